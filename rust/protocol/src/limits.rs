@@ -55,9 +55,10 @@ pub const MAX_TRANSACTION_STEPS: usize = 128;
 pub const MAX_TRANSACTION_ROOMS: usize = 8;
 /// The maximum number of locks that a transaction between rooms takes in one room.
 pub const MAX_TRANSACTION_LOCKS: usize = 1_024;
-/// The time that the rooms of a transaction have to vote. A proposal waits at most as long for
-/// locked nodes.
+/// The time that the rooms of a transaction have to vote.
 pub const TRANSACTION_TIME_MAX: Micros = Micros::from_secs(3);
+/// How long a proposal waits for locked nodes. It outlasts a transaction that misses its deadline.
+pub const LOCK_WAIT_MAX: Micros = Micros::from_secs(4);
 /// How long a room keeps a player slot and transferred nodes for a player who changes rooms.
 pub const RESERVATION_TIME: Micros = Micros::from_secs(10);
 /// The maximum number of undecided proposals per client. The client resends them after resuming.

@@ -118,8 +118,8 @@ impl<'a> Proposer<'a> {
             && self.may_write(node).is_ok()
     }
 
-    /// Whether the player has simulation authority over an unowned body. It gives an intent no rights,
-    /// because it can change at any time.
+    /// Whether the player has simulation authority over an unowned body. It gives an intent no
+    /// rights, because it can change at any time.
     pub(crate) fn simulates(self, node: &Node) -> bool {
         node.simulator().player == self.player && !self.is_deferred
     }

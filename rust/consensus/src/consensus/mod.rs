@@ -418,8 +418,8 @@ impl Consensus {
             .is_some_and(|group| group.has_stored(term, index))
     }
 
-    /// Returns the index and the data of each proposal after `after`, whether it is committed or not.
-    /// Entries that a snapshot covers may be missing.
+    /// Returns the index and the data of each proposal after `after`, whether it is committed or
+    /// not. Entries that a snapshot covers may be missing.
     pub fn entries_after(
         &self,
         group: GroupId,

@@ -38,10 +38,11 @@ pub(crate) enum DirectoryChange {
     /// Closes a room.
     Close {
         room: GroupId,
-        /// The end of the room's seal, in session time. A later entry has no effect, because the room may
-        /// have taken part in a transaction since.
+        /// The end of the room's seal, in session time. A later entry has no effect, because the
+        /// room may have taken part in a transaction since.
         until: Micros,
-        /// Whether a room that has reported players stays, because the sender may be a deposed leader.
+        /// Whether a room that has reported players stays, because the sender may be a deposed
+        /// leader.
         only_if_empty: bool,
     },
 }

@@ -168,8 +168,8 @@ impl RoomRecord {
         self.status.members.iter().map(|member| member.server())
     }
 
-    /// Whether most members are intact and up. The default room is assumed to have a quorum until it
-    /// has reported its members.
+    /// Whether most members are intact and up. The default room is assumed to have a quorum until
+    /// it has reported its members.
     pub(crate) fn has_quorum(&self, is_up: impl Fn(ServerId) -> bool) -> bool {
         let is_intact = |member: &ServerId| is_up(*member) && !self.damaged.contains(member);
         self.status.members.is_empty()

@@ -20,7 +20,7 @@ use synced_consensus::RaftEvent;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
-    intent::{Outcome, Record, TransactionMessage},
+    intent::{Outcome, Record, Rights, TransactionMessage},
     link::{CloseCode, ConnectionId},
     live::LiveDatagram,
     message::{Change, Commit, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
@@ -874,10 +874,10 @@ impl Room {
         }
     }
 
-    fn react(&mut self, player: PlayerId, transaction: &Transaction, io: &mut RoomIo<'_>) {
-        if player != PlayerId::SERVER && self.rules.has_game_rules() {
+    fn react(&mut self, author: &Rights, transaction: &Transaction, io: &mut RoomIo<'_>) {
+        if author.player != PlayerId::SERVER && self.rules.has_game_rules() {
             self.as_leader(io, |leader, context| {
-                leader.react(player, transaction, context)
+                leader.react(author, transaction, context)
             });
         }
     }
@@ -891,10 +891,17 @@ impl Room {
                 player,
                 transaction,
                 ..
-            } => self.react(*player, transaction, io),
+            } => self.react(
+                &Rights {
+                    player: *player,
+                    ..Rights::default()
+                },
+                transaction,
+                io,
+            ),
             Change::Settled(part) => {
+                self.react(&part.rights, &part.transaction, io);
                 part.rights.network = NetworkHash::UNKNOWN;
-                self.react(part.rights.player, &part.transaction, io);
             }
             Change::PlayerJoined {
                 player,
@@ -959,8 +966,8 @@ impl Room {
         }
     }
 
-    /// Prepares the room for closing. Returns the end of the seal, in session time, once no other room
-    /// depends on this one. Until then, the leader must repeat the call.
+    /// Prepares the room for closing. Returns the end of the seal, in session time, once no other
+    /// room depends on this one. Until then, the leader must repeat the call.
     pub(crate) fn seal(&mut self, io: &mut RoomIo<'_>) -> Option<Micros> {
         let mut until = None;
         self.as_leader(io, |leader, context| until = leader.seal(context));

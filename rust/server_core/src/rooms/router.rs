@@ -104,7 +104,8 @@ impl Router {
                 return state.on_transaction_message(message, io);
             }
             steward.keep_awake(io.now);
-            // A message is forwarded only once, so that two followers cannot pass it back and forth.
+            // A message is forwarded only once, so that two followers cannot pass it back and
+            // forth.
             if let Some(leader) = io
                 .cluster
                 .membership()

@@ -209,23 +209,23 @@ impl Intents {
             })
         });
         by_intent.or_else(|| {
-            let node = [&wanted.written, &wanted.moved]
-                .into_iter()
-                .find_map(|nodes| self.reserved_among(now, nodes))?;
+            let node = self
+                .reserved_among(now, &wanted.written)
+                .or_else(|| self.reserved_among(now, &wanted.moved))?;
             Some(Blocker { node, holder: None })
         })
     }
 
     /// Returns one of these sorted nodes that is reserved for a player.
-    pub(crate) fn reserved_among(&self, now: Micros, nodes: &[NodeId]) -> Option<NodeId> {
-        let mut reserved = self.reserved.values().filter(|(_, until)| now < *until);
-        reserved.find_map(|(reserved, _)| locks::common(reserved, nodes))
+    pub(crate) fn reserved_among(&self, now: Micros, wanted: &[NodeId]) -> Option<NodeId> {
+        self.reserved
+            .values()
+            .filter(|(_, until)| now < *until)
+            .find_map(|(nodes, _)| locks::common(nodes, wanted))
     }
 
-    pub(crate) fn locked_nodes(&self) -> impl Iterator<Item = NodeId> {
-        self.open
-            .values()
-            .flat_map(|open| locks::nodes(&open.locks))
+    pub(crate) fn with_locks(&self) -> impl Iterator<Item = (&Intent, &Locks)> {
+        self.open.values().map(|open| (&open.intent, &open.locks))
     }
 
     /// The space that the open intents may need.

@@ -4,10 +4,15 @@
 //! intent is logged. Until the outcome, its locks keep the nodes as they were, and the space that
 //! it needs stays free.
 
+use std::collections::BTreeMap;
+
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
-    intent::{Abort, Intent, LocalPart, Locks, Outcome, Record, Rights, RoomRole, StoredIntent},
+    intent::{
+        Abort, Intent, LocalPart, Locks, Outcome, Record, Rights, RoomRole, StoredIntent,
+        TransactionId,
+    },
     limits::MAX_TRANSACTION_LOCKS,
     message::{JoinKeyHash, PlayerEntry},
     mutation::{Limit, Mutation, Receivers, Rejection, Transaction},
@@ -28,6 +33,23 @@ use crate::{
     world::World,
 };
 
+/// The permissions with which a transaction is tried.
+#[derive(Debug, Clone, Copy)]
+enum Author<'a> {
+    /// Those that a player or the server has now.
+    Present(PlayerId),
+    /// Those that an intent stores.
+    Deferred(&'a Rights),
+}
+
+impl Author<'_> {
+    const fn player(self) -> PlayerId {
+        match self {
+            Self::Present(player) | Self::Deferred(&Rights { player, .. }) => player,
+        }
+    }
+}
+
 impl World {
     /// The state of this room's transactions with other rooms. It is empty on a client.
     #[must_use]
@@ -45,13 +67,10 @@ impl World {
         self.intents = Intents::default();
     }
 
-    /// Returns the permissions that a player or the server has now, or `None` for an unknown player.
+    /// Returns the permissions that a player has now, or `None` if it is not in the session.
     #[must_use]
     pub fn rights(&self, player: PlayerId) -> Option<Rights> {
-        (player == PlayerId::SERVER)
-            .then_some(Proposer::SERVER)
-            .or_else(|| self.proposer(player))
-            .map(Proposer::rights)
+        self.proposer(player).map(Proposer::rights)
     }
 
     /// Runs `action` while the visitor is among the players, so that rules can look up its roles.
@@ -79,7 +98,16 @@ impl World {
     pub fn blocker(
         &mut self,
         now: Micros,
-        rights: &Rights,
+        player: PlayerId,
+        transaction: &Transaction,
+    ) -> Option<Blocker> {
+        self.blocker_for(now, Author::Present(player), transaction)
+    }
+
+    fn blocker_for(
+        &mut self,
+        now: Micros,
+        author: Author<'_>,
         transaction: &Transaction,
     ) -> Option<Blocker> {
         if !self.intents.has_locks() {
@@ -98,20 +126,21 @@ impl World {
             return named;
         }
         let available = self
-            .allowance(rights.player)
+            .allowance(author.player())
             .1
             .available(now, self.shared_touched);
         let (wanted, _) = self
-            .dry_run(rights, transaction, available, |tree, effects| {
+            .dry_run(author, transaction, available, |tree, effects| {
                 locks::needed(tree, transaction, effects)
             })
             .ok()?;
         self.intents.blocker(now, &wanted)
     }
 
-    /// Whether a player's departure would change a locked node, or a player that an intent names.
+    /// Returns a lock that a player's departure has to wait for, because it may change that node.
+    /// If an intent names the player itself, the node is the root.
     #[must_use]
-    pub fn is_needed_by_intent(&self, player: PlayerId) -> bool {
+    pub fn blocker_of_departure(&self, player: PlayerId) -> Option<Blocker> {
         let names = |step: &Mutation| match *step {
             Mutation::TransferOwnership { to, .. }
             | Mutation::Call {
@@ -121,12 +150,45 @@ impl World {
             _ => false,
         };
         let is_owned = |id| self.node(id).is_some_and(|node| node.owner() == player);
-        self.intents.open().any(|Intent { part, .. }| {
-            part.rights.player == player || part.transaction.steps.iter().any(names)
-        }) || self
-            .intents
-            .locked_nodes()
-            .any(|id| is_owned(id) || self.tree.ancestors(id).any(is_owned))
+        self.intents
+            .with_locks()
+            .find_map(|(Intent { id, part, .. }, held)| {
+                let is_named =
+                    part.rights.player == player || part.transaction.steps.iter().any(names);
+                let owned = locks::nodes(held)
+                    .find(|id| is_owned(*id) || self.tree.ancestors(*id).any(is_owned));
+                Some(Blocker {
+                    node: owned.or(is_named.then_some(NodeId::ROOT))?,
+                    holder: Some(*id),
+                })
+            })
+    }
+
+    /// Like [`Self::blocker`], for the part of an intent. That also waits for the `contested`
+    /// nodes, for which earlier requests wait. Overlapping shared locks could otherwise starve
+    /// those requests.
+    pub fn blocker_of_intent(
+        &mut self,
+        now: Micros,
+        part: (&Rights, &Transaction),
+        contested: &BTreeMap<NodeId, TransactionId>,
+    ) -> Option<Blocker> {
+        let (rights, transaction) = part;
+        self.blocker_for(now, Author::Deferred(rights), transaction)
+            .or_else(|| {
+                let wanted =
+                    (!contested.is_empty()).then(|| locks::needed(&self.tree, transaction, &[]))?;
+                locks::nodes(&wanted).find_map(|node| {
+                    Some(Blocker {
+                        node,
+                        holder: Some(
+                            *contested
+                                .get(&node)
+                                .filter(|holder| self.intents.get(**holder).is_some())?,
+                        ),
+                    })
+                })
+            })
     }
 
     /// Applies the record at `log_index`, and appends its effects to `effects`. Returns the steps
@@ -273,11 +335,14 @@ impl World {
         if locks::nodes(&wanted).count() > MAX_TRANSACTION_LOCKS {
             return Err(Rejection::TooLarge(Limit::TouchedNodes));
         }
-        if let Some(blocker) = self.intents.blocker(now, &wanted) {
-            return Err(Rejection::Locked(blocker.node));
-        }
-        // A claim waits for no lock, and the new owner could take away the right to call a node.
-        if let Some(node) = self.intents.reserved_among(now, &wanted.read) {
+        // A claim changes the owner of reserved nodes at any time, so an intent cannot even read
+        // them.
+        if let Some(node) = self
+            .intents
+            .blocker(now, &wanted)
+            .map(|blocker| blocker.node)
+            .or_else(|| self.intents.reserved_among(now, &wanted.read))
+        {
             return Err(Rejection::Locked(node));
         }
         self.tree
@@ -296,7 +361,7 @@ impl World {
         inspect: impl FnOnce(&Tree, &[Effect]) -> T,
     ) -> Result<(T, u32), Rejection> {
         let result = self.dry_run(
-            rights,
+            Author::Deferred(rights),
             transaction,
             touched_max.min(MAX_TRANSACTION_LOCKS),
             inspect,
@@ -313,7 +378,7 @@ impl World {
     /// counter after the transaction.
     fn dry_run<T>(
         &mut self,
-        rights: &Rights,
+        author: Author<'_>,
         transaction: &Transaction,
         touched_max: usize,
         inspect: impl FnOnce(&Tree, &[Effect]) -> T,
@@ -321,10 +386,15 @@ impl World {
         let (savepoint, mut effects, (counter, _)) = (
             self.tree.savepoint(),
             Vec::new(),
-            self.allowance(rights.player),
+            self.allowance(author.player()),
         );
         self.tree.limit_touched(Some(touched_max));
-        let proposer = Proposer::with_rights(rights);
+        let proposer = match author {
+            Author::Present(PlayerId::SERVER) => Proposer::SERVER,
+            Author::Present(player) => Proposer::find(&self.players, self.host, player)
+                .ok_or(Rejection::PlayerMissing(player))?,
+            Author::Deferred(rights) => Proposer::with_rights(rights),
+        };
         let result = TransactionExecutor::new(
             &mut self.tree,
             &self.players,

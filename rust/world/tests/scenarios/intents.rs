@@ -1,16 +1,151 @@
-//! The promises that a room makes to transactions between rooms.
+//! An intent is a promise that no later entry can break.
 
+use proptest::prelude::*;
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{GroupId, Term},
+    id::{GroupId, LogIndex, Term},
     identity::PlayerIdentity,
-    intent::{Intent, LocalPart, Record, Reservation, RoomRole, StoredIntent, TransactionId, Vote},
-    message::Change,
+    intent::{
+        Intent, LocalPart, Outcome, Record, Reservation, RoomRole, StoredIntent, TransactionId,
+        Vote,
+    },
+    message::{Change, LogEntry},
     mutation::{Guard, Mutation, Rejection, Transaction},
     time::Micros,
 };
+use synced_world::World;
 
-use crate::common::{A, OWNED, SERVER, Session, authored, spawn};
+use crate::common::{A, OWNED, SERVER, Session, authored, history, spawn};
+
+/// A server's world, and that of a client, which knows nothing of intents.
+#[derive(Default)]
+struct Replicas {
+    server: World,
+    client: World,
+}
+
+impl Replicas {
+    fn next_index(&self) -> LogIndex {
+        self.server.log_index().next()
+    }
+
+    fn publish(&mut self, change: Change) {
+        self.client
+            .apply(self.server.log_index(), &entry(change), &mut Vec::new())
+            .map(drop)
+            .expect("a client can apply every commit");
+        assert_eq!(self.client.digest(), self.server.digest());
+    }
+
+    fn record(&mut self, record: &Record) {
+        let part = self.server.apply_record(
+            self.next_index(),
+            HlcTimestamp::ZERO,
+            record,
+            &mut Vec::new(),
+        );
+        if let Some(part) = part.expect("a committed part never fails") {
+            self.publish(Change::Settled(Box::new(part)));
+        }
+        assert_eq!(self.client.digest(), self.server.digest());
+    }
+
+    fn commit_oldest(&mut self) {
+        let oldest = self.server.intents().open().next().map(|intent| intent.id);
+        if let Some(id) = oldest {
+            self.record(&Record::Resolve {
+                id,
+                outcome: Outcome::Committed {
+                    arrived: Vec::new(),
+                },
+            });
+        }
+    }
+
+    /// Appends a change as a leader does.
+    fn append(&mut self, change: Change, as_intent: bool) {
+        let mut is_blocked = false;
+        match &change {
+            Change::PlayerLeft { player }
+                if self.server.blocker_of_departure(*player).is_some() =>
+            {
+                return;
+            }
+            Change::Transaction {
+                player,
+                seq,
+                transaction,
+            } if let Some(rights) = self.server.rights(*player) => {
+                if as_intent && can_be_intent(transaction) {
+                    let id = TransactionId {
+                        started: HlcTimestamp(seq.0),
+                        home: GroupId(0),
+                        term: Term(1),
+                    };
+                    let part = LocalPart {
+                        rights,
+                        transaction: transaction.clone(),
+                    };
+                    return self.record(&Record::Prepare(Intent {
+                        id,
+                        part,
+                        role: RoomRole::Home {
+                            seq: *seq,
+                            parts: Vec::new(),
+                        },
+                    }));
+                }
+                is_blocked = self
+                    .server
+                    .blocker(HlcTimestamp::ZERO.physical(), *player, transaction)
+                    .is_some();
+            }
+            _ => {}
+        }
+        match self
+            .server
+            .apply(self.next_index(), &entry(change.clone()), &mut Vec::new())
+        {
+            Ok(_) => self.publish(change),
+            Err(Rejection::Locked(_)) => assert!(is_blocked, "the leader would not have waited"),
+            Err(_) => {}
+        }
+    }
+}
+
+const fn entry(change: Change) -> LogEntry {
+    LogEntry {
+        hlc: HlcTimestamp::ZERO,
+        change,
+    }
+}
+
+fn can_be_intent(transaction: &Transaction) -> bool {
+    !transaction.steps.iter().any(|step| {
+        matches!(
+            step,
+            Mutation::Simulate { .. } | Mutation::EndScene { .. } | Mutation::Reshape(_)
+        )
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(400))]
+
+    #[test]
+    fn a_committed_part_runs_alike_on_servers_and_clients_whatever_came_between(changes in history::history(), dice in prop::collection::vec(0..12_u8, 84)) {
+        let mut replicas = Replicas::default();
+        for (change, die) in changes.into_iter().zip(dice) {
+            replicas.append(change, die > 7);
+            if die == 0 {
+                replicas.commit_oldest();
+            }
+        }
+        while !replicas.server.intents().is_idle() {
+            replicas.commit_oldest();
+        }
+    }
+}
 
 #[test]
 fn an_intent_cannot_depend_on_a_node_whose_owner_a_claim_may_change() {

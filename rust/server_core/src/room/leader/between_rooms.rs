@@ -3,16 +3,16 @@
 
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{ClientSeq, PlayerId, ServerId},
-    intent::{Abort, Intent, MessageBody, Outcome, Record, TransactionMessage},
-    limits::TRANSACTION_TIME_MAX,
+    id::{ClientSeq, NodeId, PlayerId, ServerId},
+    intent::{Abort, Intent, MessageBody, Outcome, Record, Rights, TransactionMessage},
+    limits::LOCK_WAIT_MAX,
     message::Change,
     mutation::{Rejection, Transaction},
     replica::LeaderReply,
     room_part::RoomFault,
     time::Micros,
 };
-use synced_world::Blocker;
+use synced_world::{Blocker, World};
 
 use super::{
     LeaderState,
@@ -57,7 +57,7 @@ impl LeaderState {
         match body {
             MessageBody::Prepare { part, rooms } => match self.waiting.vote_request(id) {
                 Some(waiter) => {
-                    if let Some(holder) = waiter.holder {
+                    if let Some(holder) = waiter.holder() {
                         participant::ask_to_yield(id, holder, context);
                     }
                 }
@@ -138,6 +138,7 @@ impl LeaderState {
             self.coordinator.run_timers(context);
             participant::inquire(context);
             self.claim_reservations(context);
+            self.retry_waiting(context);
             self.continue_transactions(context);
         }
     }
@@ -149,10 +150,21 @@ impl LeaderState {
                 self.reply(server, LeaderReply::Decided { player, seq }, context.io);
             }
         }
+        if self
+            .waiting
+            .holders()
+            .any(|holder| context.latest().intents().get(holder).is_none())
+        {
+            self.retry_waiting(context);
+        }
+        self.schedule_review(context);
+    }
+
+    fn retry_waiting(&mut self, context: &mut LeaderContext<'_, '_>) {
         for (waiter, bytes) in self.waiting.take() {
             let is_held = context.io.now < waiter.until
                 && waiter
-                    .holder
+                    .holder()
                     .is_some_and(|holder| context.latest().intents().get(holder).is_some());
             if let Some(waiter) = if is_held {
                 Some(waiter)
@@ -162,7 +174,6 @@ impl LeaderState {
                 self.waiting.push_charged((waiter, bytes));
             }
         }
-        self.schedule_review(context);
     }
 
     fn schedule_review(&mut self, context: &LeaderContext<'_, '_>) {
@@ -218,25 +229,52 @@ impl LeaderState {
     /// Appends the reactions of the game's rules to a committed transaction.
     pub(in crate::room) fn react(
         &mut self,
-        player: PlayerId,
+        author: &Rights,
         transaction: &Transaction,
         context: &mut LeaderContext<'_, '_>,
     ) {
-        if let Err(blocker) = react(player, transaction, context) {
+        if let Err(blocker) = react(author, transaction, context) {
             self.wait(
                 Waiter {
-                    request: Request::Reaction(player, transaction.clone()),
-                    holder: blocker.holder,
-                    until: context.io.now + TRANSACTION_TIME_MAX,
+                    request: Request::Reaction(author.clone(), transaction.clone()),
+                    blocker,
+                    until: context.io.now + LOCK_WAIT_MAX,
                 },
                 context,
             );
         }
     }
 
+    /// A departure cannot be rejected, so it must not enter the log while it needs a locked node.
+    /// It also follows the player's proposals.
+    pub(super) fn check_departure(
+        &self,
+        player: PlayerId,
+        context: &LeaderContext<'_, '_>,
+    ) -> Result<(), Option<Blocker>> {
+        match context.latest().blocker_of_departure(player) {
+            None if !self.waiting.has_proposals_of(player) => Ok(()),
+            blocker => Err(blocker),
+        }
+    }
+
+    pub(super) fn defer_departure(
+        &mut self,
+        player: PlayerId,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        self.registry.schedule_departure(player, context.io.now);
+        if !self
+            .waiting
+            .has(|request| matches!(request, Request::Departure(other) if *other == player))
+        {
+            self.submit(Request::Departure(player), Micros::ZERO, context);
+        }
+    }
+
     /// Appends the periodic changes of the game's rules.
     pub(in crate::room) fn tick_rules(&mut self, context: &mut LeaderContext<'_, '_>) {
-        if !self.waiting.has_tick() {
+        if !self.waiting.has(|request| matches!(request, Request::Tick)) {
             self.submit(Request::Tick, Micros::ZERO, context);
         }
     }
@@ -252,7 +290,7 @@ impl LeaderState {
         if let Some(waiter) = self.attempt(
             Waiter {
                 request,
-                holder: None,
+                blocker: None,
                 until: context.io.now + time,
             },
             context,
@@ -273,6 +311,7 @@ impl LeaderState {
                 reason: Rejection::TooMany,
             }),
             Request::Join(from, request) => self.decide(from, request, context),
+            Request::Departure(_) => self.waiting.push(waiter),
             Request::Server(_) | Request::Reaction(..) | Request::Tick => tracing::warn!(
                 "a change by the server was dropped, because too many changes wait for locked nodes"
             ),
@@ -297,23 +336,31 @@ impl LeaderState {
                 transaction,
             } => self.attempt_proposal(*from, (*player, *seq), transaction, may_wait, context),
             Request::Vote(request) => self.attempt_vote(request, may_wait, context),
-            Request::Join(_, join) if may_wait && is_behind(join.seen(), context) => Err(None),
             Request::Join(from, join) => {
-                self.decide(*from, join.clone(), context);
+                let order = if may_wait {
+                    check_order(join.seen(), context)
+                } else {
+                    Ok(())
+                };
+                order.map(|()| self.decide(*from, join.clone(), context))
+            }
+            // The player has come back.
+            Request::Departure(player) if !self.registry.is_overdue(*player, context.io.now) => {
                 Ok(())
             }
+            Request::Departure(player) => self
+                .check_departure(*player, context)
+                .map(|()| self.remove_if_disconnected(*player, context)),
             Request::Server(transaction) => {
-                append_unless_locked(vec![transaction.clone()], context).map_err(Some)
+                append_unless_locked(vec![transaction.clone()], context)
             }
-            Request::Reaction(player, transaction) => {
-                react(*player, transaction, context).map_err(Some)
-            }
+            Request::Reaction(author, transaction) => react(author, transaction, context),
             Request::Tick => {
                 let session_time = context.session_time();
                 let actions = context
                     .rules
                     .tick(context.log.latest_world(context.world), session_time);
-                append_unless_locked(actions, context).map_err(Some)
+                append_unless_locked(actions, context)
             }
         }
         .err()?;
@@ -321,11 +368,11 @@ impl LeaderState {
         let until = if may_wait {
             until
         } else {
-            context.io.now + TRANSACTION_TIME_MAX
+            context.io.now + LOCK_WAIT_MAX
         };
         Some(Waiter {
             request,
-            holder: blocker.and_then(|blocker| blocker.holder),
+            blocker,
             until,
         })
     }
@@ -362,11 +409,14 @@ impl LeaderState {
             }
             return Ok(());
         }
-        let begun = proposal::intent_for(player, seq, transaction, context)
-            .and_then(|intent| self.coordinator.begin(intent, context));
+        let begun =
+            proposal::intent_for(player, seq, transaction, self.waiting.contested(), context)
+                .and_then(|intent| self.coordinator.begin(intent, context));
         let abort = match begun {
             Ok(()) => None,
-            Err(Obstacle::Wait(blocker)) if may_wait => return Err(blocker),
+            Err(Obstacle::Wait(blocker)) if may_wait => {
+                return Err(blocker);
+            }
             Err(Obstacle::Wait(blocker)) => Some(Abort {
                 part: None,
                 reason: reason_for_timeout(blocker),
@@ -404,20 +454,30 @@ impl LeaderState {
             || seats_left.is_some_and(|left| {
                 part.follower.is_none() || self.is_fair(part.rights.network, left)
             });
-        let reason = match participant::prepare(request, has_slot, context) {
-            Ok(()) => return Ok(()),
-            Err(Obstacle::Wait(Some(_))) if self.yielding.contains(&id) => {
-                Rejection::Room(RoomFault::Conflict)
-            }
-            Err(Obstacle::Wait(blocker)) if may_wait => {
-                if let Some(holder) = blocker.and_then(|blocker| blocker.holder) {
-                    participant::ask_to_yield(id, holder, context);
+        let reason =
+            match participant::prepare(request, has_slot, self.waiting.contested(), context) {
+                Ok(()) => return Ok(()),
+                // A player decides how long its reservation lasts, and must not prolong other locks
+                // with it.
+                Err(Obstacle::Wait(Some(Blocker { node, holder: None }))) => {
+                    Rejection::Locked(node)
                 }
-                return Err(blocker);
-            }
-            Err(Obstacle::Wait(blocker)) => reason_for_timeout(blocker),
-            Err(Obstacle::Refused(reason)) => reason,
-        };
+                Err(Obstacle::Wait(Some(_))) if self.yielding.contains(&id) => {
+                    Rejection::Room(RoomFault::Conflict)
+                }
+                Err(Obstacle::Wait(
+                    blocker @ Some(Blocker {
+                        holder: Some(holder),
+                        ..
+                    }),
+                )) if may_wait => {
+                    participant::ask_to_yield(id, holder, context);
+                    return Err(blocker);
+                }
+                Err(Obstacle::Wait(None)) if may_wait => return Err(None),
+                Err(Obstacle::Wait(blocker)) => reason_for_timeout(blocker),
+                Err(Obstacle::Refused(reason)) => reason,
+            };
         context.append_record(Record::Prevent { id, reason });
         Ok(())
     }
@@ -436,24 +496,24 @@ fn blocker(
     context: &mut LeaderContext<'_, '_>,
 ) -> Option<Blocker> {
     let session_time = context.session_time();
-    let world = context
+    context
         .log
-        .speculative_world()
-        .filter(|world| world.intents().has_locks())?;
-    world.blocker(session_time, &world.rights(player)?, transaction)
+        .speculative_world()?
+        .blocker(session_time, player, transaction)
 }
 
 fn react(
-    player: PlayerId,
+    author: &Rights,
     transaction: &Transaction,
     context: &mut LeaderContext<'_, '_>,
-) -> Result<(), Blocker> {
-    let reactions = context.rules.react(
-        context.io.now,
-        context.log.latest_world(context.world),
-        player,
-        transaction,
-    );
+) -> Result<(), Option<Blocker>> {
+    let now = context.io.now;
+    let mut react = |world: &World| context.rules.react(now, world, author.player, transaction);
+    let reactions = match context.log.speculative_world() {
+        Some(world) if author.player == PlayerId::VISITOR => world.with_visitor(author, react),
+        Some(world) => react(world),
+        None => react(context.world),
+    };
     append_unless_locked(reactions, context)
 }
 
@@ -461,12 +521,12 @@ fn react(
 fn append_unless_locked(
     transactions: Vec<Transaction>,
     context: &mut LeaderContext<'_, '_>,
-) -> Result<(), Blocker> {
+) -> Result<(), Option<Blocker>> {
     if let Some(blocker) = transactions
         .iter()
         .find_map(|transaction| blocker(PlayerId::SERVER, transaction, context))
     {
-        return Err(blocker);
+        return Err(Some(blocker));
     }
     for transaction in transactions {
         context.append(Change::Transaction {
@@ -478,16 +538,26 @@ fn append_unless_locked(
     Ok(())
 }
 
-/// Whether a join would be ordered before something that its player has seen. The leader waits
+/// Checks that a join would be ordered after everything that its player has seen. The leader waits
 /// instead of adopting the timestamp, because a client could otherwise advance all clocks.
-fn is_behind(seen: HlcTimestamp, context: &mut LeaderContext<'_, '_>) -> bool {
+fn check_order(
+    seen: HlcTimestamp,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<(), Option<Blocker>> {
     let now = context.io.cluster.stamp(context.io.now);
+    let earlier = context
+        .latest()
+        .intents()
+        .open()
+        .map(|intent| intent.id)
+        .find(|id| id.started <= seen);
     let is_plausible = seen.physical() < now.physical() + JOIN_WAIT_MAX;
-    is_plausible
-        && (now <= seen
-            || context
-                .latest()
-                .intents()
-                .open()
-                .any(|intent| intent.id.started <= seen))
+    if is_plausible && (now <= seen || earlier.is_some()) {
+        Err(earlier.map(|holder| Blocker {
+            node: NodeId::ROOT,
+            holder: Some(holder),
+        }))
+    } else {
+        Ok(())
+    }
 }

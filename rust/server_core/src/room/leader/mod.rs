@@ -12,7 +12,7 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
     identity::{Numbering, PlayerIdentity},
     intent::TransactionId,
-    limits::{MAX_PLAYERS, TRANSACTION_TIME_MAX},
+    limits::{LOCK_WAIT_MAX, MAX_PLAYERS},
     message::{Admission, Change, NetworkHash, PlayerEntry},
     mutation::{OnOwnerLeft, Rejection, Transaction},
     network::{is_fair_share, is_fair_site_share},
@@ -36,8 +36,6 @@ use crate::{
 
 /// The time that other servers get to report their players to a new leader.
 const REPORT_TIME_MAX: Micros = Micros::from_secs(1);
-/// The time after which a departure that waits for a transaction is tried again.
-const DEPARTURE_RETRY: Micros = Micros::from_millis(10);
 
 /// The state that exists only during one term of leadership. The next leader rebuilds it from the
 /// world and from the requests that the other servers resend.
@@ -359,7 +357,7 @@ impl LeaderState {
                 seq,
                 transaction,
             },
-            TRANSACTION_TIME_MAX,
+            LOCK_WAIT_MAX,
             context,
         );
     }
@@ -456,11 +454,8 @@ impl LeaderState {
 
     /// Removes a player permanently, after committing the last live values of its nodes.
     fn remove(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
-        // A departure cannot be rejected, so it must not enter the log while it needs a locked node.
-        if self.waiting.has_proposals_of(player) || context.latest().is_needed_by_intent(player) {
-            let leaves_at = context.io.now + DEPARTURE_RETRY;
-            self.registry.schedule_departure(player, leaves_at);
-            return self.grace_timers.set(leaves_at, player);
+        if self.check_departure(player, context).is_err() {
+            return self.defer_departure(player, context);
         }
         if !self.registry.remove(player) {
             return;

@@ -1,17 +1,21 @@
 //! The requests that wait for locked nodes, in the order of their arrival.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
-    intent::TransactionId,
+    intent::{Rights, TransactionId},
     mutation::Transaction,
     replica::LeaderRequest,
     room_part::Operation,
     time::Micros,
 };
+use synced_world::Blocker;
 
-use crate::{config::APPEND_QUEUE_MEMORY_BYTES_MAX, room::transactions::participant::VoteRequest};
+use crate::{
+    config::APPEND_QUEUE_MEMORY_BYTES_MAX,
+    room::transactions::{Contested, participant::VoteRequest},
+};
 
 /// The memory that any waiting request is charged, in bytes. It limits their number to 16,384.
 const REQUEST_BYTES_MIN: usize = 4_096;
@@ -29,10 +33,11 @@ pub(super) enum Request {
     Vote(VoteRequest),
     /// A join that must follow what its player has seen in other rooms.
     Join(ServerId, LeaderRequest),
+    Departure(PlayerId),
     /// A transaction of the operator, or an update of the world.
     Server(Transaction),
     /// The rules run again, because their changes were computed from values that may change.
-    Reaction(PlayerId, Transaction),
+    Reaction(Rights, Transaction),
     Tick,
 }
 
@@ -56,7 +61,7 @@ impl Request {
                     .chain(part.operations.iter().map(Operation::memory_bytes))
                     .sum()
             }
-            Self::Join(..) | Self::Tick => 0,
+            Self::Join(..) | Self::Departure(_) | Self::Tick => 0,
         })
     }
 }
@@ -64,10 +69,16 @@ impl Request {
 #[derive(Debug)]
 pub(super) struct Waiter {
     pub(super) request: Request,
-    /// The transaction whose lock the request needs. Without one, the request is tried each time.
-    pub(super) holder: Option<TransactionId>,
+    /// The lock that the request needs. Unless a transaction holds it, the request is polled.
+    pub(super) blocker: Option<Blocker>,
     /// The local time at which the request stops waiting.
     pub(super) until: Micros,
+}
+
+impl Waiter {
+    pub(super) fn holder(&self) -> Option<TransactionId> {
+        self.blocker?.holder
+    }
 }
 
 #[derive(Debug, Default)]
@@ -76,6 +87,8 @@ pub(super) struct WaitList {
     bytes: usize,
     /// The memory of each player's proposals.
     players: BTreeMap<PlayerId, usize>,
+    holders: BTreeSet<TransactionId>,
+    contested: Contested,
 }
 
 impl WaitList {
@@ -87,10 +100,19 @@ impl WaitList {
         self.players.contains_key(&player)
     }
 
-    pub(super) fn has_tick(&self) -> bool {
+    pub(super) fn has(&self, is_wanted: impl Fn(&Request) -> bool) -> bool {
         self.waiters
             .iter()
-            .any(|(waiter, _)| matches!(waiter.request, Request::Tick))
+            .any(|(waiter, _)| is_wanted(&waiter.request))
+    }
+
+    /// The transactions that any request waits for.
+    pub(super) fn holders(&self) -> impl Iterator<Item = TransactionId> {
+        self.holders.iter().copied()
+    }
+
+    pub(super) const fn contested(&self) -> &Contested {
+        &self.contested
     }
 
     /// Whether a new request may wait.
@@ -110,6 +132,14 @@ impl WaitList {
     /// Adds a waiter from [`Self::take`] again.
     pub(super) fn push_charged(&mut self, (waiter, bytes): (Waiter, usize)) {
         self.bytes += bytes;
+        if let Some(Blocker {
+            node,
+            holder: Some(holder),
+        }) = waiter.blocker
+        {
+            self.holders.insert(holder);
+            self.contested.insert(node, holder);
+        }
         if let Some(player) = waiter.request.proposer() {
             *self.players.entry(player).or_default() += bytes;
         }
@@ -124,11 +154,7 @@ impl WaitList {
     /// Drops the proposals that a player's server has begun to send again.
     pub(super) fn drop_proposals_from(&mut self, proposer: PlayerId, first: ClientSeq) {
         let is_resent = |request: &Request| matches!(*request, Request::Proposal { player, seq, .. } if player == proposer && seq >= first);
-        if self
-            .waiters
-            .iter()
-            .any(|(waiter, _)| is_resent(&waiter.request))
-        {
+        if self.has_proposals_of(proposer) && self.has(is_resent) {
             self.remove(is_resent);
         }
     }

@@ -63,8 +63,8 @@ impl RoomLog {
         self.is_speculative = is_speculative;
     }
 
-    /// Creates the speculative world if there is none. Returns whether the next entry would follow it
-    /// directly, because no change is queued.
+    /// Creates the speculative world if there is none. Returns whether the next entry would follow
+    /// it directly, because no change is queued.
     pub(super) fn speculate(&mut self, committed: &World, io: &RoomIo<'_>) -> bool {
         self.speculative_world.get_or_insert_with(|| {
             let mut world = committed.clone();
@@ -124,10 +124,6 @@ impl RoomLog {
         }
     }
 
-    #[expect(
-        clippy::result_large_err,
-        reason = "the caller queues the change, and a box would allocate"
-    )]
     /// Appends an intent at once or not at all, because it is valid only for the present state.
     pub(super) fn append_intent(
         &mut self,
@@ -148,6 +144,10 @@ impl RoomLog {
         Ok(index)
     }
 
+    #[expect(
+        clippy::result_large_err,
+        reason = "the caller queues the change, and a box would allocate"
+    )]
     fn try_append(
         &mut self,
         change: Change,

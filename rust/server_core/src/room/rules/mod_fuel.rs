@@ -24,7 +24,7 @@ const SHARED: RateLimit = RateLimit::new(80_000, 20 * CALL);
 /// limit.
 #[derive(Debug, Default)]
 pub(crate) struct ModFuel {
-    players: BTreeMap<PlayerId, Account>,
+    players: BTreeMap<(PlayerId, NetworkHash), Account>,
     /// A site's buckets outlive its players, so that rejoining does not reset them.
     sites: BTreeMap<NetworkHash, SiteAccounts>,
     shared: Account,
@@ -54,6 +54,18 @@ impl Account {
     }
 }
 
+/// All visitors have the same id, so each of their networks counts as one player.
+fn key(player: PlayerId, network: NetworkHash) -> (PlayerId, NetworkHash) {
+    (
+        player,
+        if player == PlayerId::VISITOR {
+            network
+        } else {
+            NetworkHash::UNKNOWN
+        },
+    )
+}
+
 fn leak_time(units: u64, limit: RateLimit) -> Micros {
     Micros(units * 1_000_000 / u64::from(limit.per_second))
 }
@@ -61,7 +73,11 @@ fn leak_time(units: u64, limit: RateLimit) -> Micros {
 impl ModFuel {
     /// Whether this player has enough fuel left for the mod to check a proposal.
     pub(crate) fn allows(&self, now: Micros, player: PlayerId, network: NetworkHash) -> bool {
-        let own = self.players.get(&player).copied().unwrap_or_default();
+        let own = self
+            .players
+            .get(&key(player, network))
+            .copied()
+            .unwrap_or_default();
         let site = self.sites.get(&network.site()).copied().unwrap_or_default();
         own.allows(now, PLAYER)
             && site.total.allows(now, SITE)
@@ -77,13 +93,15 @@ impl ModFuel {
         instructions: u64,
     ) {
         let units = instructions.div_ceil(UNIT);
-        if self.players.len() >= NETWORKS_COUNTED_MIN && !self.players.contains_key(&player) {
+        if self.players.len() >= NETWORKS_COUNTED_MIN
+            && !self.players.contains_key(&key(player, network))
+        {
             self.players.retain(|_, account| account.empty_at > now);
             let is_used =
                 |site: &SiteAccounts| site.total.empty_at.max(site.guaranteed.empty_at) > now;
             self.sites.retain(|_, site| is_used(site));
         }
-        let own = self.players.entry(player).or_default();
+        let own = self.players.entry(key(player, network)).or_default();
         own.charge(now, PLAYER, units);
         if network == NetworkHash::UNKNOWN {
             return;

@@ -9,11 +9,16 @@ pub(super) mod coordinator;
 pub(super) mod participant;
 pub(super) mod proposal;
 
-use synced_protocol::{intent::TransactionId, time::Micros};
+use std::collections::BTreeMap;
+
+use synced_protocol::{id::NodeId, intent::TransactionId, time::Micros};
 use synced_world::Blocker;
 
 /// The time after which an unanswered message to another room is repeated.
 const REPEAT_INTERVAL: Micros = Micros::from_millis(100);
+
+/// The nodes for which requests wait, each with a transaction that has locked it.
+pub(super) type Contested = BTreeMap<NodeId, TransactionId>;
 
 /// Why a request cannot enter the log now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -15,7 +15,7 @@ use synced_protocol::{
 };
 use synced_world::{add_operations, import_scenes};
 
-use super::{Obstacle, age};
+use super::{Contested, Obstacle, age};
 use crate::{
     cluster::outbox::Route,
     config::CommitProtocol,
@@ -38,6 +38,7 @@ pub(in crate::room) struct VoteRequest {
 pub(in crate::room) fn prepare(
     request: &VoteRequest,
     has_slot: bool,
+    contested: &Contested,
     context: &mut LeaderContext<'_, '_>,
 ) -> Result<(), Obstacle<Rejection>> {
     if send_vote(request.id, context) {
@@ -52,7 +53,7 @@ pub(in crate::room) fn prepare(
     if !has_slot {
         return Err(Rejection::Room(RoomFault::Full).into());
     }
-    let intent = intent_for(request, context)?;
+    let intent = intent_for(request, contested, context)?;
     let index = context
         .log
         .append_intent(intent, context.world, context.io)
@@ -66,6 +67,7 @@ pub(in crate::room) fn prepare(
 
 fn intent_for(
     request: &VoteRequest,
+    contested: &Contested,
     context: &mut LeaderContext<'_, '_>,
 ) -> Result<Intent, Obstacle<Rejection>> {
     let RemotePart {
@@ -83,7 +85,8 @@ fn intent_for(
     let mut transaction = Transaction::default();
     let arrivals = add_operations(world, operations, &mut transaction)
         .and_then(|()| import_scenes(world, scenes, &mut transaction));
-    if let Some(blocker) = world.blocker(session_time, rights, &transaction) {
+    if let Some(blocker) = world.blocker_of_intent(session_time, (rights, &transaction), contested)
+    {
         return Err(Obstacle::Wait(Some(blocker)));
     }
     let arrivals = arrivals?;

@@ -1,7 +1,7 @@
 //! Turns a player's proposal into the home's intent, which contains the parts of all rooms.
 
 use synced_protocol::{
-    id::{ClientSeq, GroupId, PlayerId},
+    id::{ClientSeq, GroupId, NodeId, PlayerId},
     intent::{
         Abort, ExportedScene, Intent, LocalPart, RemotePart, Rights, RoomRole, TransactionId,
     },
@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 use synced_world::{Blocker, World, add_operations, export_scenes};
 
-use super::{Obstacle, access};
+use super::{Contested, Obstacle, access};
 use crate::room::context::LeaderContext;
 
 /// A part with the room that it names.
@@ -27,6 +27,7 @@ pub(in crate::room) fn intent_for(
     player: PlayerId,
     seq: ClientSeq,
     proposal: &Transaction,
+    contested: &Contested,
     context: &mut LeaderContext<'_, '_>,
 ) -> Result<Intent, Obstacle<Abort>> {
     if !context.log.speculate(context.world, context.io) {
@@ -39,7 +40,7 @@ pub(in crate::room) fn intent_for(
         .find(|intent| intent.part.rights.player == player)
     {
         return Err(Obstacle::Wait(Some(Blocker {
-            node: previous.part.transaction.first_node().unwrap_or_default(),
+            node: NodeId::ROOT,
             holder: Some(previous.id),
         })));
     }
@@ -89,7 +90,8 @@ pub(in crate::room) fn intent_for(
         .extend(transfers.map(|transfer| Mutation::Despawn {
             node: transfer.node,
         }));
-    if let Some(blocker) = world.blocker(session_time, &rights, &transaction) {
+    if let Some(blocker) = world.blocker_of_intent(session_time, (&rights, &transaction), contested)
+    {
         return Err(Obstacle::Wait(Some(blocker)));
     }
     evaluated?;

@@ -4,6 +4,7 @@ mod faults;
 mod joining;
 mod lifecycle;
 mod placement;
+mod transactions;
 
 use serde_json::Value as Json;
 use synced_client::{SessionConfig, event::EndReason};

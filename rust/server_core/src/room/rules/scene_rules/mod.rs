@@ -198,7 +198,8 @@ impl SceneRules {
         Ok(())
     }
 
-    /// Whether a node can be instantiated, because the exported scenes have its spawner and its scene.
+    /// Whether a node can be instantiated, because the exported scenes have its spawner and its
+    /// scene.
     pub(crate) fn can_spawn(&self, origin: Origin) -> bool {
         let Origin::Scene { spawner, scene } = origin else {
             return true;
