@@ -15,15 +15,30 @@ pub enum InjectedBug {
     StaleRead,
     /// A server that lost acknowledged entries restarts as the same replica.
     WrongRestart,
+    /// A player of the bank sets balances without guarding their versions.
+    UnguardedWrite,
+    /// A player of the bank takes a change of server for an abort.
+    HastyAbort,
+    /// A player who changes rooms does not tell the next room what it has seen.
+    ForgottenPast,
+    /// The network turns a commit into an abort on its way to a participant.
+    FlippedOutcome,
+    /// The network loses every commit on its way to a participant.
+    LostOutcome,
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 5] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 10] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
     (InjectedBug::StaleRead, "stale-read"),
     (InjectedBug::WrongRestart, "wrong-restart"),
+    (InjectedBug::UnguardedWrite, "unguarded-write"),
+    (InjectedBug::HastyAbort, "hasty-abort"),
+    (InjectedBug::ForgottenPast, "forgotten-past"),
+    (InjectedBug::FlippedOutcome, "flipped-outcome"),
+    (InjectedBug::LostOutcome, "lost-outcome"),
 ];
 
 impl FromStr for InjectedBug {

@@ -11,15 +11,19 @@
 //! | [`plan`] | fault plans: which faults are injected, how often and for how long |
 //! | [`simulation`] | one run: servers, players, the network, and the nemesis that injects faults |
 //! | [`system`] | the system under test: only Raft, or complete servers and clients |
+//! | [`bank`] | a workload of transactions between rooms |
+//! | [`figures`] | the commit rate and the latency of these transactions |
 //! | [`checker`] | the invariants |
 //! | [`bug`] | bugs injected on purpose, which the checker must find |
 //! | [`trace`] | traces of the replicas, checked against the TLA+ specification |
 //! | [`quic`] | the same servers and clients over real QUIC, on a simulated packet network |
 //! | [`runner`], [`report`] | runs many seeds on all cores, and summarizes the results |
 
+pub mod bank;
 pub mod bug;
 pub mod checker;
 
+pub mod figures;
 pub mod plan;
 pub mod quic;
 pub mod report;

@@ -12,6 +12,7 @@ use std::{
 use clap::Parser;
 use simulator::{
     bug::InjectedBug,
+    figures,
     plan::FaultPlan,
     quic,
     report::RunReport,
@@ -32,8 +33,10 @@ const USAGE: u8 = 2;
 /// checks invariants.
 #[derive(Debug, Parser)]
 struct Options {
+    #[command(subcommand)]
+    command: Option<Command>,
     /// The first seed
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, global = true, default_value_t = 1)]
     seed: u64,
     /// The fault plan: a file, or the name of one in rust/simulator/plans
     #[arg(long, default_value = "all")]
@@ -66,6 +69,19 @@ struct Options {
     /// line per packet over QUIC
     #[arg(long, conflicts_with_all = ["seeds", "budget_s"])]
     trace: Option<PathBuf>,
+    /// Write a trace of the transactions between rooms of a single seed to this file
+    #[arg(long, conflicts_with_all = ["seeds", "budget_s", "layer"])]
+    transaction_trace: Option<PathBuf>,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Command {
+    /// Measure the commit rate, the aborts and the latency of transactions between rooms
+    Transactions {
+        /// Number of transactions for the commit rate. The other measurements take 1 % each
+        #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
+        count: u64,
+    },
 }
 
 /// The layer that is simulated below servers and clients.
@@ -89,12 +105,23 @@ fn main() -> ExitCode {
             .with_writer(std::io::stderr)
             .init();
     }
+    if let Some(Command::Transactions { count }) = options.command {
+        let measured = figures::measure(count, options.seed, |line| println!("{line}"));
+        return ExitCode::from(
+            measured
+                .inspect_err(|error| println!("{error}"))
+                .map_or(VIOLATION, |()| SUCCESS),
+        );
+    }
     if options.layer == Layer::Quinn {
         return ExitCode::from(run_over_quic(&options));
     }
-    let code = load(&options.plan).and_then(|plan| match &options.trace {
-        Some(file) => run_traced(&options, plan, file),
-        None => Ok(run_seeds(&options, &plan)),
+    let code = load(&options.plan).and_then(|plan| {
+        if options.trace.is_some() || options.transaction_trace.is_some() {
+            run_traced(&options, plan)
+        } else {
+            Ok(run_seeds(&options, &plan))
+        }
     });
     ExitCode::from(code.unwrap_or_else(|error| {
         eprintln!("{error}");
@@ -117,9 +144,16 @@ fn load(path: &Path) -> Result<FaultPlan, String> {
     FaultPlan::parse(&text).map_err(|error| with_path(&error))
 }
 
-fn run_traced(options: &Options, plan: FaultPlan, file: &Path) -> Result<u8, String> {
-    let with_path = |error| format!("{}: {error}", file.display());
-    let trace = RaftTrace::create(file).map_err(with_path)?;
+fn run_traced(options: &Options, mut plan: FaultPlan) -> Result<u8, String> {
+    let with_path = |file: &Path, error| format!("{}: {error}", file.display());
+    let create = |file| RaftTrace::create(file).map_err(|error| with_path(file, error));
+    let trace = options.trace.as_deref().map(create).transpose()?;
+    if options.transaction_trace.is_some() {
+        plan.bank
+            .as_mut()
+            .ok_or("--transaction-trace needs a plan with a [bank] section")?
+            .is_traced = true;
+    }
     let time = Micros(options.ticks * plan.cluster.tick_us);
     let config = SimulationConfig {
         seed: options.seed,
@@ -127,9 +161,16 @@ fn run_traced(options: &Options, plan: FaultPlan, file: &Path) -> Result<u8, Str
         time,
         bug: options.bug,
     };
-    let (report, trace) = run_plan(config, Some(trace));
-    if let Some(trace) = trace {
-        trace.finish().map_err(with_path)?;
+    let (report, trace) = run_plan(config, trace);
+    if let Some((trace, file)) = trace.zip(options.trace.as_deref()) {
+        trace.finish().map_err(|error| with_path(file, error))?;
+    }
+    if let Some(file) = &options.transaction_trace {
+        let lines = report
+            .transaction_trace
+            .iter()
+            .map(|line| serde_json::to_string(line).unwrap_or_default() + "\n");
+        fs::write(file, lines.collect::<String>()).map_err(|error| with_path(file, error))?;
     }
     print_report(options, &report);
     Ok(if report.violation.is_some() {

@@ -1,10 +1,21 @@
 //! Reports of single runs, and summaries of many runs.
 
-use std::{collections::BTreeMap, fmt};
+use std::{borrow::Cow, collections::BTreeMap, fmt};
 
 use synced_protocol::{id::mix, time::Micros};
 
-use crate::checker::Violation;
+use crate::{checker::Violation, trace::TransactionLine};
+
+/// The name under which proposed transactions between rooms are counted.
+pub const PROPOSED: &str = "transactions proposed";
+/// The name under which the commits that players were told of are counted.
+pub const COMMITTED: &str = "transactions committed";
+/// The start of the names under which aborts are counted. The code of the reason follows.
+pub const ABORTED: &str = "aborted with ";
+/// The name under which crashes that lose no data are counted.
+pub const KILLED: &str = "processes killed";
+/// The name under which the servers that lead a room of the bank at the end are counted.
+pub const ROOM_LEADERS: &str = "servers that lead a room at the end";
 
 /// The report of one run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -32,17 +43,32 @@ pub struct RunReport {
     pub recoveries_us: Vec<u64>,
     /// The error of each player's session time at the end, relative to the leader, in microseconds.
     pub clock_errors_us: Vec<u64>,
+    /// The times that players of the bank have waited.
+    pub waits: Waits,
+    /// The trace of the bank's transactions, if the plan asks for it.
+    pub transaction_trace: Vec<TransactionLine>,
     /// The violated invariant, if any.
     pub violation: Option<Violation>,
 }
 
+/// The times from a proposal in the bank to its answer.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Waits {
+    /// Until a transaction within one room is confirmed.
+    pub local: Durations,
+    /// Until a transaction between rooms is certain to commit.
+    pub decided: Durations,
+    /// Until the outcome of a transaction between rooms.
+    pub outcome: Durations,
+}
+
 /// The number of occurrences by name.
-pub type EventCounts = BTreeMap<&'static str, u64>;
+pub type EventCounts = BTreeMap<Cow<'static, str>, u64>;
 
 impl RunReport {
     /// Counts an occurrence.
-    pub fn count(&mut self, what: &'static str) {
-        *self.counts.entry(what).or_default() += 1;
+    pub fn count(&mut self, what: impl Into<Cow<'static, str>>) {
+        *self.counts.entry(what.into()).or_default() += 1;
     }
 
     /// Adds an event to the hash.
@@ -74,6 +100,8 @@ pub struct Summary {
     pub recoveries_us: Durations,
     /// Errors of players' session time.
     pub clock_errors_us: Durations,
+    /// The times from proposing a transaction between rooms to its outcome.
+    pub outcomes_us: Durations,
     /// The violations, by seed.
     pub violations: BTreeMap<u64, Violation>,
 }
@@ -93,6 +121,7 @@ impl Summary {
         self.elections_us.0.extend(report.elections_us);
         self.recoveries_us.0.extend(report.recoveries_us);
         self.clock_errors_us.0.extend(report.clock_errors_us);
+        self.outcomes_us.0.extend(report.waits.outcome.0);
         if let Some(violation) = report.violation {
             self.violations.insert(report.seed, violation);
         }
@@ -121,6 +150,13 @@ impl fmt::Display for Summary {
         writeln!(f, "undisturbed part of failover: {}", self.elections_us)?;
         writeln!(f, "recovery from a partition: {}", self.recoveries_us)?;
         writeln!(f, "player clock error: {}", self.clock_errors_us)?;
+        if !self.outcomes_us.0.is_empty() {
+            writeln!(
+                f,
+                "outcome of a transaction between rooms: {}",
+                self.outcomes_us
+            )?;
+        }
         write!(f, "{} violations", self.violations.len())
     }
 }

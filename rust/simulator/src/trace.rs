@@ -1,5 +1,5 @@
-//! Traces of the Raft replicas, checked against the TLA+ specification. `tests/model/README.md`
-//! describes the format.
+//! Traces of the Raft replicas and of transactions between rooms, checked against the TLA+
+//! specifications. `tests/model/README.md` describes the formats.
 
 use std::{
     collections::BTreeMap,
@@ -9,7 +9,10 @@ use std::{
 };
 
 use serde::Serialize;
-use synced_protocol::id::ReplicaId;
+use synced_protocol::{
+    id::{GroupId, ReplicaId},
+    time::Micros,
+};
 
 /// Writes a trace to a file.
 #[derive(Debug)]
@@ -62,6 +65,49 @@ pub struct TraceLine {
     pub outgoing: Vec<String>,
     /// The replicas that hold a lease.
     pub serving: Vec<String>,
+}
+
+/// One line of a trace of transactions: a committed record, an answer to a player, or a closure.
+#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize)]
+pub struct TransactionLine {
+    /// Virtual time in microseconds.
+    pub t: u64,
+    /// `prepare`, `prevent`, `resolve`, `forget`, `told` or `close`.
+    pub action: &'static str,
+    /// The room's group.
+    pub room: String,
+    /// The term of the entry.
+    pub term: u64,
+    /// The transaction.
+    pub tx: String,
+    /// The transaction's home.
+    pub home: String,
+    /// The home's term at the start of the transaction.
+    pub tx_term: u64,
+    /// The player's proposal, for the home's intent and for answers.
+    pub proposal: String,
+    /// The participants, for the home's intent.
+    pub rooms: Vec<String>,
+    /// The nodes that an accepted intent locks exclusively.
+    pub locks: Vec<String>,
+    /// Whether the entry is stamped after the transaction's deadline.
+    pub late: bool,
+    /// The effect of the action.
+    pub result: &'static str,
+}
+
+impl TransactionLine {
+    /// Creates a line that names no transaction.
+    #[must_use]
+    pub fn new(now: Micros, action: &'static str, room: GroupId, result: &'static str) -> Self {
+        Self {
+            t: now.0,
+            action,
+            room: room.0.to_string(),
+            result,
+            ..Self::default()
+        }
+    }
 }
 
 impl RaftTrace {

@@ -1,11 +1,13 @@
 //! The checker: the invariants that must hold under all faults.
 
+mod audit;
 mod committed_log;
 mod group_log;
 mod leaders;
 mod observations;
 mod violation;
 
+pub use audit::Audit;
 pub use committed_log::CommittedLog;
 pub(crate) use group_log::has_quorum;
 pub use leaders::Leaders;

@@ -28,6 +28,11 @@ pub enum Invariant {
     OneLeader,
     /// Convergence: all replicas and players have the same state at the same log index.
     SameState,
+    /// Atomicity: all rooms resolve a transaction in the same way, and players are told and shown
+    /// only that result.
+    OneDecision,
+    /// Coins and items change rooms only as committed transactions say, so none appear or vanish.
+    Conservation,
     /// Liveness: elections and convergence take bounded time once the faults are over.
     Progress,
     /// Writes to the disk are valid, and only stored entries are applied.
@@ -47,6 +52,8 @@ impl fmt::Display for Invariant {
             Self::NoStaleRead => "no stale read",
             Self::OneLeader => "one leader",
             Self::SameState => "same state",
+            Self::OneDecision => "one decision",
+            Self::Conservation => "conservation",
             Self::Progress => "progress",
             Self::SaneStore => "sane store",
             Self::Sanity => "sanity",
@@ -93,3 +100,13 @@ impl fmt::Display for Violation {
         write!(f, "\"{invariant}\" was violated at {} us: {what}", at.0)
     }
 }
+
+/// Returns a violation of an invariant from the calling function, unless a condition holds.
+macro_rules! ensure {
+    ($condition:expr, $invariant:ident, $($what:tt)+) => {
+        if !$condition {
+            return Err(Violation::new(Invariant::$invariant, format!($($what)+)));
+        }
+    };
+}
+pub(super) use ensure;

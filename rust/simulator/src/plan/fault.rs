@@ -61,6 +61,12 @@ pub enum FaultKind {
     Grow(u16),
     /// All servers are stopped and restarted, one after another.
     RollingRestart,
+    /// All servers are killed at once, and restart within the duration.
+    RestartAll,
+    /// An operator moves a room of the bank to random servers.
+    MoveRoom,
+    /// An operator closes a room of the bank, and creates another.
+    CloseRoom,
     /// A player's connection is lost.
     PlayerDisconnect,
     /// A player crashes, and another one joins.
@@ -68,6 +74,13 @@ pub enum FaultKind {
 }
 
 impl FaultKind {
+    pub(super) const fn needs_rooms(&self) -> bool {
+        matches!(
+            self,
+            Self::MoveRoom | Self::CloseRoom | Self::Partition(PartitionShape::Room)
+        )
+    }
+
     /// Returns the name under which the report counts this fault.
     #[must_use]
     pub const fn name(&self) -> &'static str {
@@ -86,6 +99,9 @@ impl FaultKind {
 
             Self::Grow(_) => "cluster expansions",
             Self::RollingRestart => "rolling restarts",
+            Self::RestartAll => "restarts of all servers",
+            Self::MoveRoom => "room moves",
+            Self::CloseRoom => "room closures",
             Self::PlayerDisconnect => "player disconnects",
             Self::PlayerCrash => "player crashes",
         }
@@ -122,6 +138,8 @@ pub enum PartitionShape {
     Alone,
     /// Two servers that cannot reach each other, but reach all other servers.
     Pair,
+    /// The servers of one room of the bank, without any path to and from the others.
+    Room,
 }
 
 /// The server that a fault affects.
@@ -131,7 +149,7 @@ pub enum FaultTarget {
     /// Any server.
     #[default]
     Any,
-    /// The leader, or any server if there is no leader.
+    /// The leader, or any server if there is no leader. In a bank, the leader of a random room.
     Leader,
 }
 
@@ -169,6 +187,9 @@ enum FaultName {
     Transfer,
     Grow,
     RollingRestart,
+    RestartAll,
+    MoveRoom,
+    CloseRoom,
     PlayerDisconnect,
     PlayerCrash,
 }
@@ -180,6 +201,8 @@ impl FaultName {
             Self::ClockJump
                 | Self::Transfer
                 | Self::RollingRestart
+                | Self::MoveRoom
+                | Self::CloseRoom
                 | Self::PlayerDisconnect
                 | Self::PlayerCrash
         )
@@ -243,6 +266,9 @@ impl FaultEntry {
 
             FaultName::Grow => FaultKind::Grow(self.target_servers()?),
             FaultName::RollingRestart => FaultKind::RollingRestart,
+            FaultName::RestartAll => FaultKind::RestartAll,
+            FaultName::MoveRoom => FaultKind::MoveRoom,
+            FaultName::CloseRoom => FaultKind::CloseRoom,
             FaultName::PlayerDisconnect => FaultKind::PlayerDisconnect,
             FaultName::PlayerCrash => FaultKind::PlayerCrash,
         })

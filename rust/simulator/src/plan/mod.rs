@@ -1,12 +1,14 @@
 //! Fault plans: TOML files that describe the cluster, its players, network, clocks and disks, and
 //! the faults to inject.
 
+mod bank;
 mod fault;
 mod validation;
 
 use serde::Deserialize;
 use synced_protocol::{limits::MAX_SERVERS, store::Durability, time::Micros};
 
+pub use bank::{BANK_PLAYERS_MAX, BankPlan};
 pub use fault::{DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, PlannedFault};
 pub use validation::{DRIFT_PPM_MAX, PROBABILITY_MAX, PlanError};
 use validation::{probability, within};
@@ -28,6 +30,8 @@ pub struct FaultPlan {
     pub disks: DisksPlan,
     /// Crashes at critical moments.
     pub crashes: CrashesPlan,
+    /// The bank, if the players use its rooms instead of the default room.
+    pub bank: Option<BankPlan>,
     /// The injected faults.
     pub faults: Vec<PlannedFault>,
 }
@@ -127,6 +131,9 @@ pub struct CrashesPlan {
     pub after_vote: f64,
     /// Probability that the leader crashes at one of the steps of committing an entry.
     pub in_commit: f64,
+    /// Probability that a room's leader crashes when a transaction reaches the step whose turn it
+    /// is. The steps take turns, so a run visits all of them.
+    pub in_transaction: f64,
 }
 
 impl Default for ClusterPlan {
@@ -194,6 +201,10 @@ impl From<DurabilityKind> for Durability {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct PlanFile {
+    /// Whether the faults of the plan `all` are injected as well.
+    #[serde(default)]
+    all_faults: bool,
+    bank: Option<BankPlan>,
     #[serde(default)]
     cluster: ClusterPlan,
     #[serde(default)]
@@ -219,7 +230,8 @@ impl FaultPlan {
         let file: PlanFile =
             toml::from_str(text).map_err(|error| PlanError::new(error.to_string()))?;
         let faults = file.faults.into_iter().enumerate();
-        let plan = Self {
+        let mut plan = Self {
+            bank: file.bank,
             cluster: file.cluster,
             players: file.players,
             network: file.network,
@@ -230,6 +242,10 @@ impl FaultPlan {
                 .map(|(index, entry)| entry.check(index + 1))
                 .collect::<Result<_, _>>()?,
         };
+        if file.all_faults {
+            plan.faults
+                .extend(Self::parse(include_str!("../../plans/all.toml"))?.faults);
+        }
         plan.check()?;
         Ok(plan)
     }
@@ -240,6 +256,18 @@ impl FaultPlan {
             return Err(PlanError::new(format!(
                 "cluster.servers must be an odd number up to {MAX_SERVERS}, got {servers}"
             )));
+        }
+        match &self.bank {
+            Some(_) if self.cluster.system == SystemKind::Raft => {
+                return Err(PlanError::new("a bank needs cluster.system = \"full\""));
+            }
+            Some(bank) => bank.check(self.players.count)?,
+            None if self.faults.iter().any(|fault| fault.kind.needs_rooms()) => {
+                return Err(PlanError::new(
+                    "faults that concern rooms need a [bank] section",
+                ));
+            }
+            None => {}
         }
         within("cluster.tick_us", self.cluster.tick_us, 100, 100_000)?;
         let players = u64::from(self.players.count);
@@ -258,6 +286,7 @@ impl FaultPlan {
         delay("disks.sync_us", self.disks.sync_us)?;
         probability("crashes.after_vote", self.crashes.after_vote)?;
         probability("crashes.in_commit", self.crashes.in_commit)?;
+        probability("crashes.in_transaction", self.crashes.in_transaction)?;
         probability("network.loss", self.network.loss)?;
         probability("network.duplication", self.network.duplication)?;
         probability("network.reordering", self.network.reordering)

@@ -46,6 +46,7 @@ impl QuicPlayer {
             ..FullSystem::default()
         };
         let boot = PlayerBoot {
+            customer: None,
             number,
             seed: random.next_u64(),
         };

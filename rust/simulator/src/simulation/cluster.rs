@@ -1,7 +1,12 @@
 //! All servers of a run: starts, drives, checks and crashes them.
 
 use synced_consensus::{GroupStatus, RaftRole};
-use synced_protocol::{id::LogIndex, link::Logic, time::Micros};
+use synced_protocol::{
+    id::{GroupId, LogIndex},
+    link::Logic,
+    store::Members,
+    time::Micros,
+};
 
 use super::{
     environment::Environment,
@@ -16,12 +21,15 @@ use crate::{
     bug::InjectedBug,
     checker::{Invariant, Violation, has_quorum},
     plan::DataLoss,
-    system::SystemUnderTest,
+    report::KILLED,
+    system::{GROUP, SystemUnderTest},
     trace::{RaftTrace, TraceAction},
 };
 
 /// The range of the downtime after a crash during a commit. Some leaders return before an election.
 const DOWNTIME_IN_COMMIT_US: [u64; 2] = [300, 100_000];
+/// The same for a room of the bank, whose elections take longer.
+const DOWNTIME_IN_TRANSACTION_US: [u64; 2] = [300, 400_000];
 
 pub(super) struct Cluster<S: SystemUnderTest> {
     servers: Vec<SimulatedServer<S>>,
@@ -84,6 +92,20 @@ impl<S: SystemUnderTest> Cluster<S> {
             .max_by_key(|(_, status)| status.term)
     }
 
+    /// Returns the leader of the latest term of a room.
+    pub(super) fn room_leader(&self, group: GroupId) -> Option<HostId> {
+        let positions = self.servers.iter().filter_map(|server| {
+            Some((
+                server.host(),
+                S::consensus(server.logic()?).position(group)?,
+            ))
+        });
+        let leaders = positions.filter(|(_, position)| position.last_led.is_some());
+        leaders
+            .max_by_key(|(_, position)| position.term)
+            .map(|(host, _)| host)
+    }
+
     /// Starts a server, unless it is running and its disk is not full.
     pub(super) fn restart(
         &mut self,
@@ -132,7 +154,13 @@ impl<S: SystemUnderTest> Cluster<S> {
         self.record(env.now(), host, TraceAction::Step);
         if let Some(point) = self.server_mut(host).reached_crash_point(env) {
             env.report.count(point.name());
-            let until = env.now() + Micros(env.random.faults.between(DOWNTIME_IN_COMMIT_US));
+            env.crash_turn += 1;
+            let downtime = if point.group == GROUP {
+                DOWNTIME_IN_COMMIT_US
+            } else {
+                DOWNTIME_IN_TRANSACTION_US
+            };
+            let until = env.now() + Micros(env.random.faults.between(downtime));
             self.crash(env, host, DataLoss::Nothing, until);
             self.update_failover(env);
         }
@@ -147,6 +175,10 @@ impl<S: SystemUnderTest> Cluster<S> {
     ) -> Result<(), Violation> {
         let server = &mut self.servers[host.index() - 1];
         server.drain(env)?;
+        if let Some(logic) = server.logic() {
+            env.rooms
+                .check_server::<S>(env.scheduler.now(), host, logic, server.disk())?;
+        }
         if !server.logic().is_some_and(Logic::is_finished) {
             server.update_timer(&mut env.scheduler);
             return Ok(());
@@ -181,7 +213,7 @@ impl<S: SystemUnderTest> Cluster<S> {
     ) {
         let is_on_disk = env.config.plan.is_on_disk();
         let (name, loses_acknowledged) = match loss {
-            DataLoss::Nothing => ("processes killed", false),
+            DataLoss::Nothing => (KILLED, false),
             DataLoss::Power => ("power failures", !is_on_disk),
             DataLoss::Disk => ("lost disks", true),
             DataLoss::Record => ("corrupt records", true),
@@ -243,7 +275,17 @@ impl<S: SystemUnderTest> Cluster<S> {
             .servers
             .iter()
             .filter_map(SimulatedServer::cluster_members);
+        let room_survives = |(group, members): (GroupId, &Members)| {
+            let mut known = self
+                .servers
+                .iter()
+                .filter_map(|server| S::consensus(server.logic()?).members(group));
+            !members.voters.is_empty()
+                && has_quorum(members, &intact)
+                && known.all(|members| has_quorum(members, &intact))
+        };
         has_quorum(env.log.members(), &intact)
+            && env.rooms.groups().all(room_survives)
             && directories.all(|members| has_quorum(members, &intact))
             && statuses.all(|status| has_quorum(&status.members, &intact))
     }

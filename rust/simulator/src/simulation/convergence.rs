@@ -1,12 +1,16 @@
 //! Checks that all servers and players reach the same state after the faults have ended.
 
+use std::collections::BTreeSet;
+
 use synced_protocol::link::Logic;
+use synced_world::World;
 
 use super::{
     cluster::Cluster, environment::Environment, players::Players, server::SimulatedServer,
 };
 use crate::{
     checker::{Invariant, Violation},
+    report::ROOM_LEADERS,
     system::{Player, SystemUnderTest},
     trace::replica_name,
 };
@@ -58,6 +62,9 @@ pub(super) fn divergence<S: SystemUnderTest>(
     {
         return Some(format!("server {} has not applied {last}", host.0));
     }
+    if let Some(what) = env.rooms.unfinished() {
+        return Some(what);
+    }
     players.iter().find_map(|(number, player, _)| match player {
         None => Some(format!("player {number} has not been replaced")),
         Some(player) if player.is_finished() => None,
@@ -66,6 +73,14 @@ pub(super) fn divergence<S: SystemUnderTest>(
             player.pending()
         )),
         Some(player) => {
+            if let Some(customer) = player.customer() {
+                let room = customer.journey().room;
+                let is_current = player.view().map(|(_, digest)| digest)
+                    == env.rooms.audit().world(room).map(World::digest);
+                return (customer.is_waiting() || !is_current).then(|| {
+                    format!("player {number} in room {room} is waiting or behind: {customer:?}")
+                });
+            }
             let (index, digest) = player.view()?;
             (digest != env.log.view(last)?).then(|| {
                 format!("the world of player {number} at {index} differs from the world at {last}")
@@ -121,6 +136,12 @@ pub(super) fn check_final<S: SystemUnderTest>(
         )
     });
     env.report.clock_errors_us = errors.collect();
+    let leaders: BTreeSet<_> = env
+        .rooms
+        .groups()
+        .filter_map(|(group, _)| cluster.room_leader(group))
+        .collect();
+    leaders.iter().for_each(|_| env.report.count(ROOM_LEADERS));
     env.observations.check_final(&env.log)
 }
 

@@ -5,6 +5,7 @@ use synced_testbed::{Purpose, Random, VirtualClock, initial_members};
 
 use super::{
     event::{HostId, Scheduler},
+    rooms::Rooms,
     transport::Transport,
 };
 use crate::{
@@ -38,6 +39,9 @@ pub(super) struct Environment<S: SystemUnderTest> {
     pub(super) transport: Transport,
     pub(super) log: CommittedLog<S::Oracle>,
     pub(super) observations: Observations,
+    pub(super) rooms: Rooms,
+    /// The number of the next point at which a leader crashes in a transaction between rooms.
+    pub(super) crash_turn: u64,
     pub(super) random: RandomStreams,
     pub(super) report: RunReport,
 }
@@ -62,6 +66,8 @@ impl<S: SystemUnderTest> Environment<S> {
                 initial_members(config.plan.cluster.servers),
             ),
             observations: Observations::default(),
+            rooms: Rooms::new(config.plan.bank),
+            crash_turn: config.seed,
             random: RandomStreams {
                 clocks: stream(Purpose::Clocks),
                 faults: stream(Purpose::Faults),

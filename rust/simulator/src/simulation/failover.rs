@@ -129,6 +129,8 @@ fn is_fast(plan: &FaultPlan) -> bool {
     };
     2 * plan.network.server_delay_us[1] + sync_us <= plan.cluster.tick_us
         && plan.network.loss <= BOUNDED_LOSS_MAX
+// With a bank, the default room has no players, and elects at a slower pace.
+&& plan.bank.is_none()
 }
 
 fn term_with_commit<S: SystemUnderTest>(server: &SimulatedServer<S>) -> Option<Term> {

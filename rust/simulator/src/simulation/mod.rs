@@ -3,6 +3,7 @@
 
 mod cluster;
 mod convergence;
+mod crash_point;
 mod environment;
 mod event;
 mod failover;
@@ -11,6 +12,7 @@ mod nemesis;
 mod network;
 mod operator;
 mod players;
+mod rooms;
 mod server;
 mod tracing;
 mod transport;
@@ -24,7 +26,6 @@ use synced_protocol::{
 };
 use synced_testbed::Due;
 
-pub use self::environment::SimulationConfig;
 use self::{
     cluster::Cluster,
     environment::{ACT_TIME, Environment},
@@ -34,6 +35,7 @@ use self::{
     server::SimulatedServer,
     transport::{Delivery, Input},
 };
+pub use self::{crash_point::TRANSACTION_CRASH_POINTS, environment::SimulationConfig};
 use crate::{
     checker::{Invariant, Violation},
     report::RunReport,
@@ -71,13 +73,16 @@ pub fn run<S: SystemUnderTest>(
             format!("panic: {}", text.unwrap_or("no message")),
         ))
     });
-    let Simulation { env, cluster, .. } = simulation;
+    let Simulation {
+        mut env, cluster, ..
+    } = simulation;
     let at = env.now();
     let report = RunReport {
         seed: env.config.seed,
         time: at,
         entries: env.log.last().0,
-        resolved: env.observations.resolved(),
+        resolved: env.report.resolved + env.observations.resolved(),
+        transaction_trace: env.rooms.take_trace(),
         hash: env.report.hash ^ env.log.chain(),
         violation: outcome.err().map(|violation| Violation { at, ..violation }),
         ..env.report
@@ -95,9 +100,17 @@ struct Simulation<S: SystemUnderTest> {
 
 impl<S: SystemUnderTest> Simulation<S> {
     fn run(&mut self) -> Result<(), Violation> {
-        let end = self.env.config.time;
         self.schedule_start();
-        self.run_until(end)?;
+        while self.env.injects_faults() && !self.env.rooms.is_done() {
+            self.run_until(
+                self.env
+                    .config
+                    .time
+                    .min(self.env.now() + CONVERGENCE_CHECK_INTERVAL),
+            )?;
+        }
+        let end = self.env.now();
+        self.env.config.time = end;
         convergence::check_failures(&self.cluster)?;
         nemesis::end_all_faults(&mut self.env, &mut self.cluster, &mut self.operator)?;
         self.run_until(end + ACT_TIME)?;

@@ -1,5 +1,6 @@
 //! The nemesis: injects the faults of the plan, and ends them.
 
+use serde_json::json;
 use synced_protocol::time::Micros;
 use synced_testbed::Random;
 
@@ -75,7 +76,40 @@ pub(super) fn inject<S: SystemUnderTest>(
             conditions.delay_mean = conditions.delay_mean + more;
             env.scheduler.at(until, Recovery::Delay(more));
         }
-        FaultKind::Transfer => operator.ask_leader(env, cluster, &AdminRequest::Transfer)?,
+        FaultKind::Transfer => match env.rooms.choose(&mut env.random.faults) {
+            None => operator.ask_leader(env, cluster, &AdminRequest::Transfer)?,
+            Some((code, group)) => {
+                if let Some(leader) = cluster.room_leader(group) {
+                    let request = json!({"do": "transfer", "room": code.to_string()});
+                    operator.ask(env, cluster, leader, request.to_string().into())?;
+                }
+            }
+        },
+        FaultKind::MoveRoom => {
+            if let Some((code, _)) = env.rooms.choose(&mut env.random.faults) {
+                env.rooms.move_room(
+                    code,
+                    env.config.plan.cluster.servers,
+                    &mut env.random.faults,
+                );
+            }
+        }
+        FaultKind::CloseRoom => {
+            if let Some((code, _)) = env.rooms.choose(&mut env.random.faults) {
+                env.rooms.close_room(code);
+            }
+        }
+        FaultKind::RestartAll => {
+            let loss = if env.config.plan.is_on_disk() {
+                DataLoss::Power
+            } else {
+                DataLoss::Nothing
+            };
+            for host in cluster.hosts(SimulatedServer::is_running) {
+                let until = env.now() + Micros(env.random.faults.between(fault.duration_us));
+                cluster.crash(env, host, loss, until);
+            }
+        }
         FaultKind::Grow(servers) => {
             operator.resize(env, cluster, servers)?;
             env.scheduler.at(until, Recovery::Shrink);
@@ -98,16 +132,18 @@ pub(super) fn inject<S: SystemUnderTest>(
             players.crash(env, host);
         }
         kind => {
-            let leader = cluster
-                .leader()
-                .filter(|_| fault.target == FaultTarget::Leader);
+            let leader = match env.rooms.choose(&mut env.random.faults) {
+                Some((_, group)) => cluster.room_leader(group),
+                None => cluster.leader().map(|(host, _)| host),
+            };
+            let leader = leader.filter(|_| fault.target == FaultTarget::Leader);
             let any = || {
                 env.random
                     .faults
                     .choose(&cluster.hosts(SimulatedServer::is_running))
                     .copied()
             };
-            if let Some(host) = leader.map(|(host, _)| host).or_else(any) {
+            if let Some(host) = leader.or_else(any) {
                 inject_at(env, cluster, host, &kind, until);
             }
         }
@@ -178,7 +214,16 @@ fn partition<S: SystemUnderTest>(
     shape: PartitionShape,
     until: Micros,
 ) {
-    let paths = partition_paths(host, shape, &mut env.random.faults);
+    let room = env
+        .rooms
+        .choose(&mut env.random.faults)
+        .map(|(_, group)| env.rooms.hosts(group));
+    let paths = partition_paths(
+        host,
+        &room.unwrap_or_default(),
+        shape,
+        &mut env.random.faults,
+    );
     if env.has_bug(InjectedBug::StaleRead) && cluster.server(host).holds_lease(env.now()) {
         cluster
             .server_mut(host)
@@ -203,7 +248,12 @@ fn partition<S: SystemUnderTest>(
     }
 }
 
-fn partition_paths(host: HostId, shape: PartitionShape, random: &mut Random) -> Vec<Path> {
+fn partition_paths(
+    host: HostId,
+    room: &[HostId],
+    shape: PartitionShape,
+    random: &mut Random,
+) -> Vec<Path> {
     let all = || (1..=SERVERS_MAX).map(HostId);
     let others: Vec<_> = all().filter(|other| *other != host).collect();
     let (mut here, there) = match shape {
@@ -217,6 +267,9 @@ fn partition_paths(host: HostId, shape: PartitionShape, random: &mut Random) -> 
         PartitionShape::Isolate | PartitionShape::Flapping => (Vec::new(), others),
         PartitionShape::Pair => (Vec::new(), vec![others[random.index(others.len())]]),
         PartitionShape::Halves => others.into_iter().partition(|_| random.chance(0.5)),
+        PartitionShape::Room => others
+            .into_iter()
+            .partition(|other| room.contains(other) == room.contains(&host)),
     };
     here.push(host);
     here.into_iter()

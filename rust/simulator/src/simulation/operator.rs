@@ -1,5 +1,7 @@
-//! The operator: changes the members, transfers the leadership and performs rolling restarts.
+//! The operator: changes the members, manages rooms, transfers the leadership and performs rolling
+//! restarts.
 
+use bytes::Bytes;
 use synced_protocol::{
     id::ServerId,
     peer::{PeerEvent, RequestId},
@@ -16,7 +18,7 @@ use super::{
     transport::Input,
 };
 use crate::{
-    checker::Violation,
+    checker::{Violation, has_quorum},
     system::{AddedServer, AdminRequest, SystemUnderTest},
 };
 
@@ -75,6 +77,7 @@ impl Operator {
     ) -> Result<(), Violation> {
         env.scheduler
             .after(CHECK_INTERVAL, SimulatorEvent::CheckMembers);
+        self.repeat_room_requests(env, cluster)?;
         if let Some(request) = cluster
             .leader()
             .and_then(|(leader, _)| self.next_change(cluster.server(leader).cluster_members()?))
@@ -117,15 +120,51 @@ impl Operator {
         let Some((leader, _)) = cluster.leader() else {
             return Ok(());
         };
+        self.ask(env, cluster, leader, request.encode()).map(drop)
+    }
+
+    /// Sends a request to a server, and returns whether it has succeeded at once.
+    pub(super) fn ask<S: SystemUnderTest>(
+        &mut self,
+        env: &mut Environment<S>,
+        cluster: &mut Cluster<S>,
+        host: HostId,
+        bytes: Bytes,
+    ) -> Result<bool, Violation> {
         self.last_request += 1;
+        let request = RequestId(self.last_request);
+        cluster.server_mut(host).take_success();
         cluster.deliver(
             env,
-            leader,
-            Input::Peer(PeerEvent::Request {
-                request: RequestId(self.last_request),
-                bytes: request.encode(),
-            }),
-        )
+            host,
+            Input::Peer(PeerEvent::Request { request, bytes }),
+        )?;
+        Ok(cluster.server_mut(host).take_success())
+    }
+
+    /// Sends each outstanding request for a room of the bank to a random server.
+    fn repeat_room_requests<S: SystemUnderTest>(
+        &mut self,
+        env: &mut Environment<S>,
+        cluster: &mut Cluster<S>,
+    ) -> Result<(), Violation> {
+        // Rooms that are created before all servers are connected would crowd on a few.
+        if env.now() < CHECK_INTERVAL {
+            return Ok(());
+        }
+        let awake = cluster.hosts(SimulatedServer::is_awake);
+        let replicas: Vec<_> = awake
+            .iter()
+            .map(|host| cluster.server(*host).replica())
+            .collect();
+        for (room, request) in env.rooms.requests(|members| has_quorum(members, &replicas)) {
+            if let Some(host) = env.random.faults.choose(&awake)
+                && self.ask(env, cluster, *host, request.to_string().into())?
+            {
+                env.rooms.finish_request(env.scheduler.now(), room);
+            }
+        }
+        Ok(())
     }
 
     fn next_change(&self, members: &Members) -> Option<AdminRequest> {

@@ -1,6 +1,7 @@
 //! All players of a run: they join, act, observe and leave.
 
 use synced_protocol::{
+    hlc::HlcTimestamp,
     link::{Event, Logic, Output},
     time::Micros,
 };
@@ -11,6 +12,7 @@ use super::{
     event::{HostId, PLAYERS_FROM, SimulatorEvent},
 };
 use crate::{
+    bank::{Journey, customer::Customer},
     checker::Violation,
     system::{Op, Player, PlayerBoot, SystemUnderTest},
 };
@@ -86,7 +88,11 @@ impl<S: SystemUnderTest> Players<S> {
         match slot.logic.as_mut().filter(|logic| !logic.is_finished()) {
             None => self.start(env, host),
             Some(logic) if now >= slot.leaves_at && now <= env.config.time => logic.leave(local),
+            Some(_) if env.rooms.is_done() => {}
             Some(logic) => {
+                if let Some(customer) = logic.customer_mut() {
+                    customer.set_rooms(env.rooms.endowed());
+                }
                 if logic.act(local, op, &mut env.random.players) {
                     self.last_op += 1;
                     env.observations.proposed(slot.number, op);
@@ -148,20 +154,45 @@ impl<S: SystemUnderTest> Players<S> {
                 deadline.map(|deadline| slot.clock.virtual_time_of(now, deadline)),
             );
         }
+        let view = logic.view();
+        if let Some(customer) = logic.customer_mut() {
+            return env
+                .rooms
+                .check_customer(now, customer, view, &mut env.report);
+        }
         let mut has_observed = false;
         while let Some(observation) = logic.poll_observation() {
             has_observed = true;
             env.observations
                 .observe(&env.log, slot.number, observation)?;
         }
-        let view = has_observed.then(|| logic.view()).flatten();
-        view.map_or(Ok(()), |view| env.log.check_view(slot.number, view))
+        view.filter(|_| has_observed)
+            .map_or(Ok(()), |view| env.log.check_view(slot.number, view))
     }
 
     fn start(&mut self, env: &mut Environment<S>, host: HostId) {
         self.last_number += 1;
+        let (number, index) = (self.last_number, host.0 - PLAYERS_FROM);
+        let previous = self.slots[slot_index(host)]
+            .logic
+            .as_ref()
+            .and_then(Player::customer);
+        let journey = previous.and_then(Customer::next_journey);
+        if journey.is_some() {
+            env.report.count("room changes");
+        }
+        let journey = journey.or_else(|| {
+            Some(Journey {
+                traveler: number,
+                room: env.rooms.first_room(index)?,
+                seen: HlcTimestamp::ZERO,
+            })
+        });
         let boot = PlayerBoot {
-            number: self.last_number,
+            number,
+            customer: journey.and_then(|journey| {
+                Customer::new(&env.config.plan, env.config.bug, number, index, journey)
+            }),
             seed: env.random.logic.next_u64(),
         };
         let slot = self.clear(env, host);

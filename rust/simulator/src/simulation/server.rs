@@ -2,12 +2,15 @@
 
 use std::collections::VecDeque;
 
+use bytes::Bytes;
 use synced_consensus::{GroupStatus, PeerVersions, RaftConfig};
 use synced_protocol::{
-    id::{GroupId, LogIndex, ReplicaId, ServerId},
+    id::{GroupId, ReplicaId, ServerId},
+    intent::{MessageBody, TransactionMessage},
     link::{Logic, Output},
     peer::{PeerEvent, PeerLogic, PeerOutput},
-    store::{Durability, EntryKind, Members, StoreWrite, WriteId},
+    replica,
+    store::{Durability, Lifecycle, Members, StoreWrite, WriteId},
     time::Micros,
 };
 use synced_testbed::{
@@ -15,6 +18,7 @@ use synced_testbed::{
 };
 
 use super::{
+    crash_point::CrashPoint,
     environment::{Environment, hash_input, random_clock, symmetric},
     event::{HostId, Recovery, Scheduler, SimulatorEvent},
     transport::Input,
@@ -27,28 +31,6 @@ use crate::{
 
 /// The wall-clock time at the start of a run, since the Unix epoch.
 const EPOCH: Micros = Micros::from_secs(1_800_000_000);
-
-/// The point in the commit of an entry at which the leader crashes.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct CrashPoint {
-    index: LogIndex,
-    /// Whether the crash follows the commit rather than the append.
-    is_committed: bool,
-    /// Whether the messages that result from this step are still sent.
-    sends: bool,
-}
-
-impl CrashPoint {
-    /// Returns the name under which the report counts this crash.
-    pub(super) const fn name(self) -> &'static str {
-        match (self.is_committed, self.sends) {
-            (false, false) => "crashes with an entry appended",
-            (false, true) => "crashes with an entry sent",
-            (true, false) => "crashes with an entry committed",
-            (true, true) => "crashes with a commit announced",
-        }
-    }
-}
 
 pub(super) struct SimulatedServer<S: SystemUnderTest> {
     host: HostId,
@@ -75,6 +57,8 @@ pub(super) struct SimulatedServer<S: SystemUnderTest> {
     /// Whether an entry of a new term was stored since the last check.
     began_term: bool,
     crash_point: Option<CrashPoint>,
+    /// The response to the operator's last request.
+    response: Bytes,
     is_stopping: bool,
     /// Whether the server should be running, although it may have crashed.
     is_enabled: bool,
@@ -101,6 +85,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
             is_upgraded: false,
             began_term: false,
             crash_point: None,
+            response: Bytes::new(),
             is_stopping: false,
             is_enabled: host.0 <= plan.cluster.servers,
         }
@@ -182,6 +167,11 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     pub(super) fn holds_lease(&self, now: Micros) -> bool {
         self.logic()
             .is_some_and(|logic| S::consensus(logic).holds_lease(GROUP, self.local(now)))
+    }
+
+    /// Returns whether the operator's last request has succeeded, and forgets the response.
+    pub(super) fn take_success(&mut self) -> bool {
+        std::mem::take(&mut self.response).starts_with(b"{\"ok\"")
     }
 
     /// Returns whether an entry of a new term was stored since the last call.
@@ -291,7 +281,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     pub(super) fn drain(&mut self, env: &mut Environment<S>) -> Result<(), Violation> {
         while let Some(logic) = &mut self.logic {
             if let Some(output) = logic.poll_output() {
-                if matches!(output, Output::Close { .. }) || !self.is_silenced(env) {
+                if matches!(output, Output::Close { .. }) || !self.is_silenced(env, None) {
                     env.transport.output(&mut env.scheduler, self.host, output);
                 }
             } else if let Some(output) = logic.poll_peer_output() {
@@ -355,44 +345,22 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     /// If the server has reached its crash point, returns that point, updated to the step that was
     /// actually reached.
     pub(super) fn reached_crash_point(&mut self, env: &Environment<S>) -> Option<CrashPoint> {
-        let point = self.crash_point.filter(|_| env.injects_faults())?;
-        let position = S::consensus(self.logic()?).position(GROUP)?;
+        let mut point = self.crash_point.filter(|_| env.injects_faults())?;
+        let position = S::consensus(self.logic()?).position(point.group)?;
         if position.last_led.is_none() {
             self.crash_point = None;
             return None;
         }
         let is_committed = position.applied >= point.index;
-        (is_committed || !point.is_committed).then_some(CrashPoint {
-            is_committed,
-            ..point
-        })
+        let is_reached = is_committed || !point.is_committed;
+        point.is_committed = is_committed;
+        is_reached.then_some(point)
     }
 
-    /// Returns whether the server crashes before it sends anything else.
-    fn is_silenced(&mut self, env: &Environment<S>) -> bool {
+    /// Returns whether the server crashes before it sends anything else to a peer, or to players.
+    fn is_silenced(&mut self, env: &Environment<S>, peer: Option<HostId>) -> bool {
         self.reached_crash_point(env)
-            .is_some_and(|point| !point.sends)
-    }
-
-    /// Decides whether the leader crashes during the commit of the last entry of `write`.
-    fn choose_crash_point(
-        &self,
-        env: &mut Environment<S>,
-        write: &StoreWrite,
-    ) -> Option<CrashPoint> {
-        S::consensus(self.logic()?).position(GROUP)?.last_led?;
-        let entry = write
-            .entries
-            .last()
-            .filter(|entry| entry.kind == EntryKind::Normal && !entry.data.is_empty())?;
-        let random = &mut env.random.faults;
-        random
-            .chance(env.config.plan.crashes.in_commit)
-            .then(|| CrashPoint {
-                index: entry.index,
-                is_committed: random.below(2) == 1,
-                sends: random.chance(0.5),
-            })
+            .is_some_and(|point| !peer.map_or(point.sends, |peer| point.reaches(peer)))
     }
 
     fn peer_output(
@@ -409,10 +377,15 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
                     .set_peers(&mut env.scheduler, self.host, &peers);
                 return Ok(());
             }
-            PeerOutput::Respond { .. } => return Ok(()),
+            PeerOutput::Respond { bytes, .. } => {
+                self.response = bytes;
+                return Ok(());
+            }
             PeerOutput::Store(write) => return self.store(env, write),
         };
-        if !self.is_silenced(env) {
+        if !self.is_silenced(env, Some(HostId(to.0)))
+            && let Some(bytes) = tamper(env.config.bug, bytes)
+        {
             env.transport
                 .send_to_peer(&mut env.scheduler, (self.host, HostId(to.0)), lane, bytes);
         }
@@ -421,9 +394,26 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
 
     fn store(&mut self, env: &mut Environment<S>, write: StoreWrite) -> Result<(), Violation> {
         let (id, is_memory) = (write.id, write.durability == Durability::Memory);
+        let position = self
+            .logic()
+            .and_then(|logic| S::consensus(logic).position(write.group));
+        if position.is_some_and(|position| position.last_led.is_some()) {
+            let point = CrashPoint::choose(
+                &write,
+                &env.config.plan.crashes,
+                env.crash_turn,
+                &mut env.random.faults,
+            );
+            self.crash_point = if write.group == GROUP {
+                point.or(self.crash_point)
+            } else {
+                self.crash_point.or(point)
+            };
+        }
         if write.group == GROUP {
             self.observe(env, &write);
         }
+        let loaded = (write.lifecycle == Some(Lifecycle::Load)).then_some(write.group);
         let event = match self.disk.write(write) {
             Ok(()) => (is_memory || env.has_bug(InjectedBug::EarlyPublish))
                 .then_some(PeerEvent::Stored { write: id }),
@@ -437,16 +427,24 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
                 ));
             }
         };
-        if let (Some(logic), Some(event)) = (&mut self.logic, event) {
-            logic.handle_peer(self.clock.read(env.now()), event);
+        let loaded = loaded.map(|group| PeerEvent::Loaded {
+            group,
+            stored: self.disk.load(group),
+        });
+        if let Some(logic) = &mut self.logic {
+            for event in event
+                .into_iter()
+                .chain(loaded.filter(|_| !self.disk.is_full()))
+            {
+                logic.handle_peer(self.clock.read(env.now()), event);
+            }
         }
         self.begin_sync(env);
         Ok(())
     }
 
-    /// Records a write to the checked group, and chooses the crashes that it triggers.
+    /// Records a write to the checked group, and decides whether a vote is followed by a crash.
     fn observe(&mut self, env: &mut Environment<S>, write: &StoreWrite) {
-        self.crash_point = self.choose_crash_point(env, write).or(self.crash_point);
         if write.durability == Durability::Memory {
             env.log.stored(self.replica, &write.entries);
         }
@@ -487,5 +485,23 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
                 write: self.disk.last(),
             },
         );
+    }
+}
+
+/// Applies an injected bug to a message for a peer. Returns `None` if the message is lost.
+fn tamper(bug: Option<InjectedBug>, bytes: Bytes) -> Option<Bytes> {
+    // The envelope is private to the servers, but the message is at its end.
+    let is_commit = || {
+        (0..bytes.len().min(64)).any(|start| {
+            replica::decode::<TransactionMessage>(&bytes[start..])
+                .is_ok_and(|message| message.body == MessageBody::Resolve { is_committed: true })
+        })
+    };
+    match bug {
+        Some(InjectedBug::LostOutcome) if is_commit() => None,
+        Some(InjectedBug::FlippedOutcome) if is_commit() => {
+            Some([&bytes[..bytes.len() - 1], &[0]].concat().into())
+        }
+        _ => Some(bytes),
     }
 }

@@ -10,11 +10,15 @@ use synced_protocol::{
     id::{GroupId, LogIndex, ServerId},
     link::Logic,
     peer::PeerLogic,
+    room::RoomCode,
     store::{RaftEntry, StoredGroup},
     time::Micros,
 };
 
 use synced_testbed::Random;
+use synced_world::World;
+
+use crate::bank::customer::Customer;
 
 /// The Raft group of the session's log.
 pub const GROUP: GroupId = GroupId(0);
@@ -48,6 +52,10 @@ pub trait SystemUnderTest {
     /// A server's Raft state.
     fn consensus(server: &Self::Server) -> &Consensus;
 
+    /// Returns the group of a room that a server knows, and the room's world if it is loaded.
+    fn room(_server: &Self::Server, _code: RoomCode) -> Option<(GroupId, Option<&World>)> {
+        None
+    }
     /// Returns whether a server reports that a membership change is in progress.
     fn is_changing_members(_server: &Self::Server) -> bool {
         false
@@ -116,12 +124,14 @@ pub struct ServerBoot {
 }
 
 /// The parameters of a new player.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub struct PlayerBoot {
     /// The player's number, which is unique in a run.
     pub number: u64,
     /// The seed of the client.
     pub seed: u64,
+    /// The workload, if the player uses the bank.
+    pub customer: Option<Customer>,
 }
 
 /// A player: a client, and a random workload in place of the game.
@@ -139,6 +149,14 @@ pub trait Player: Logic {
     fn session_time(&self, now: Micros) -> Option<Micros>;
     /// The number of unresolved proposals.
     fn pending(&self) -> usize;
+    /// Returns the workload of a player who uses the bank, and makes no other observations.
+    fn customer(&self) -> Option<&Customer> {
+        None
+    }
+    /// Like [`Self::customer`].
+    fn customer_mut(&mut self) -> Option<&mut Customer> {
+        None
+    }
 }
 
 /// An observation of a player.

@@ -1,20 +1,16 @@
 //! Tests of the checker: each injected bug violates the invariant that is meant to reveal it.
 
 use simulator::{
-    bug::InjectedBug, checker::Invariant, plan::FaultPlan, report::RunReport, runner::run_plan,
+    bug::InjectedBug, checker::Invariant, report::RunReport, runner::run_plan,
     simulation::SimulationConfig,
 };
 use synced_protocol::time::Micros;
 
+use crate::plan;
+
 /// Each bug must be found within this number of runs.
 const SEEDS: u64 = 150;
 const TIME: Micros = Micros::from_secs(5);
-
-fn plan(name: &str) -> FaultPlan {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/plans");
-    let text = std::fs::read_to_string(format!("{folder}/{name}.toml")).unwrap();
-    FaultPlan::parse(&text).unwrap()
-}
 
 fn runs(name: &str, raft_only: bool, bug: Option<InjectedBug>) -> impl Iterator<Item = RunReport> {
     let mut plan = plan(name);

@@ -2,6 +2,32 @@
 
 #![expect(clippy::panic, clippy::unwrap_used, reason = "tests fail by panicking")]
 
+mod bank;
 mod injected_bugs;
 mod quic;
 mod runs;
+
+use simulator::{
+    bug::InjectedBug, plan::FaultPlan, report::RunReport, runner::run_plan,
+    simulation::SimulationConfig,
+};
+use synced_protocol::time::Micros;
+
+fn plan(name: &str) -> FaultPlan {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/plans");
+    let text = std::fs::read_to_string(format!("{folder}/{name}.toml")).unwrap();
+    FaultPlan::parse(&text).unwrap()
+}
+
+fn run_with(name: &str, seed: u64, secs: u64, bug: Option<InjectedBug>) -> RunReport {
+    run_plan(
+        SimulationConfig {
+            seed,
+            plan: plan(name),
+            time: Micros::from_secs(secs),
+            bug,
+        },
+        None,
+    )
+    .0
+}

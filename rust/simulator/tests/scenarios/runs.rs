@@ -2,21 +2,12 @@
 
 use std::{fs, process::Command};
 
-use simulator::{
-    plan::FaultPlan, report::RunReport, runner::run_plan, simulation::SimulationConfig,
-};
-use synced_protocol::time::Micros;
+use simulator::{plan::FaultPlan, report::RunReport};
+
+use crate::run_with;
 
 fn run(name: &str, seed: u64, secs: u64) -> RunReport {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/plans");
-    let text = fs::read_to_string(format!("{folder}/{name}.toml")).unwrap();
-    let config = SimulationConfig {
-        seed,
-        plan: FaultPlan::parse(&text).unwrap(),
-        time: Micros::from_secs(secs),
-        bug: None,
-    };
-    run_plan(config, None).0
+    run_with(name, seed, secs, None)
 }
 
 fn assert_no_violation(name: &str, seeds: u64, secs: u64) {
@@ -60,12 +51,12 @@ fn no_invariant_is_violated_when_the_leader_crashes_at_any_step_of_a_commit() {
         "crashes with an entry appended",
         "crashes with an entry sent",
         "crashes with an entry committed",
-        "crashes with a commit announced",
+        "crashes with an entry announced",
     ];
     let has_all_happened = (1..=30).any(|seed| {
         let report = run("commit-crashes", seed, 3);
         assert_eq!(report.violation, None, "seed {seed}");
-        missing.retain(|what| !report.counts.contains_key(what));
+        missing.retain(|what| !report.counts.contains_key(*what));
         missing.is_empty()
     });
     assert!(has_all_happened, "{missing:?}");

@@ -7,11 +7,13 @@ mod workload;
 use synced_client::{RetryPolicy, Session, SessionConfig};
 use synced_consensus::Consensus;
 use synced_protocol::{
-    id::LogIndex,
+    id::{GroupId, LogIndex},
     message::{Game, JoinKey},
+    room::RoomCode,
     time::Micros,
 };
-use synced_server_core::{ClusterConfig, RoomsConfig, ServerConfig};
+use synced_server_core::{ClusterConfig, CommitProtocol, RoomsConfig, ServerConfig};
+use synced_world::World;
 
 use crate::bug::InjectedBug;
 
@@ -24,6 +26,9 @@ pub use player::FullPlayer;
 /// too late.
 const RESUME_GRACE: Micros = Micros::from_secs(4);
 
+/// How long an empty room stays in memory. It is short, so that transactions load rooms.
+const UNLOAD_AFTER: Micros = Micros::from_millis(300);
+
 /// Complete servers and clients.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct FullSystem {
@@ -31,6 +36,8 @@ pub struct FullSystem {
     pub bug: Option<InjectedBug>,
     /// Whether half of the transactions also write two more nodes, with guards.
     pub multi_node_transactions: bool,
+    /// Whether transactions between rooms use two-phase commit.
+    pub two_phase: bool,
 }
 
 impl SystemUnderTest for FullSystem {
@@ -45,6 +52,12 @@ impl SystemUnderTest for FullSystem {
             // The fault plans choose the members of the default room, up to all servers.
             rooms: RoomsConfig {
                 replicas: u8::MAX,
+                unload_after: UNLOAD_AFTER,
+                commit_protocol: if self.two_phase {
+                    CommitProtocol::TwoPhase
+                } else {
+                    CommitProtocol::Parallel
+                },
                 ..RoomsConfig::DEFAULT
             },
             ..ServerConfig::new(game())
@@ -55,7 +68,7 @@ impl SystemUnderTest for FullSystem {
     }
 
     fn player(&self, boot: PlayerBoot) -> FullPlayer {
-        let config = SessionConfig {
+        let mut config = SessionConfig {
             retry: RetryPolicy {
                 first_connect: true,
                 initial: Micros::from_millis(50),
@@ -65,9 +78,13 @@ impl SystemUnderTest for FullSystem {
             },
             ..SessionConfig::new(game(), format!("player {}", boot.number))
         };
+        if let Some(customer) = &boot.customer {
+            customer.configure(&mut config);
+        }
         let key = JoinKey(u128::from(boot.seed).to_le_bytes());
         FullPlayer::new(
             Session::new(config, key, boot.seed),
+            boot.customer,
             self.multi_node_transactions,
             self.bug,
         )
@@ -87,6 +104,10 @@ impl SystemUnderTest for FullSystem {
 
     fn consensus(server: &Self::Server) -> &Consensus {
         server.consensus()
+    }
+
+    fn room(server: &Self::Server, code: RoomCode) -> Option<(GroupId, Option<&World>)> {
+        Some((server.room_group(code)?, server.room_world(code)))
     }
 
     fn is_changing_members(server: &Self::Server) -> bool {

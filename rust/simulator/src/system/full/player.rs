@@ -22,6 +22,7 @@ use super::{
     workload::{LIVE, propose},
 };
 use crate::{
+    bank::customer::Customer,
     bug::InjectedBug,
     system::{Observation, Op, Player},
 };
@@ -35,6 +36,8 @@ const LIVE_PROBABILITY: f64 = 0.1;
 #[derive(Debug)]
 pub struct FullPlayer {
     session: Session,
+    /// Replaces the workload of the default room.
+    customer: Option<Customer>,
     now: Micros,
     clock: Option<ClockEstimate>,
     player: Option<PlayerId>,
@@ -50,9 +53,15 @@ pub struct FullPlayer {
 impl FullPlayer {
     /// A player with a new session.
     #[must_use]
-    pub const fn new(session: Session, multi_node: bool, bug: Option<InjectedBug>) -> Self {
+    pub const fn new(
+        session: Session,
+        customer: Option<Customer>,
+        multi_node: bool,
+        bug: Option<InjectedBug>,
+    ) -> Self {
         Self {
             session,
+            customer,
             now: Micros::ZERO,
             clock: None,
             player: None,
@@ -68,6 +77,10 @@ impl FullPlayer {
 
     fn handle_events(&mut self) {
         while let Some(event) = self.session.poll_event() {
+            if let Some(customer) = &mut self.customer {
+                customer.on_event(self.now, &event, &mut self.session);
+                continue;
+            }
             match event {
                 SessionEvent::Clock(estimate) => self.clock = Some(estimate),
                 SessionEvent::Joined(joined) => self.joined(&joined),
@@ -148,6 +161,12 @@ impl FullPlayer {
 
 impl Player for FullPlayer {
     fn act(&mut self, now: Micros, op: Op, random: &mut Random) -> bool {
+        if let Some(customer) = &mut self.customer {
+            if !self.is_leaving {
+                customer.act(now, &mut self.session, random);
+            }
+            return false;
+        }
         let can_propose = self.pending.len() < PENDING_MAX && !self.is_leaving;
         if random.chance(LIVE_PROBABILITY) && self.set_live_value(now, op) {
             return false;
@@ -191,6 +210,14 @@ impl Player for FullPlayer {
 
     fn pending(&self) -> usize {
         self.pending.len()
+    }
+
+    fn customer(&self) -> Option<&Customer> {
+        self.customer.as_ref()
+    }
+
+    fn customer_mut(&mut self) -> Option<&mut Customer> {
+        self.customer.as_mut()
     }
 }
 

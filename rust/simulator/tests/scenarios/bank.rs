@@ -1,0 +1,113 @@
+//! Transactions between rooms: the bank stays intact under faults, and the audit finds bugs.
+
+use simulator::{
+    bug::InjectedBug,
+    checker::Invariant,
+    figures::{self, Load},
+    report::{COMMITTED, RunReport},
+    simulation::TRANSACTION_CRASH_POINTS,
+};
+
+use crate::run_with;
+
+fn run(name: &str, seed: u64, secs: u64) -> RunReport {
+    let report = run_with(name, seed, secs, None);
+    assert_eq!(report.violation, None, "plan {name}, seed {seed}");
+    report
+}
+
+#[test]
+fn the_bank_stays_intact_under_each_kind_of_fault() {
+    for (name, fault) in [
+        ("bank-all", "partitions"),
+        ("bank-partitions", "partitions"),
+        ("bank-single", "power failures"),
+        ("bank-moves", "room closures"),
+        ("bank-restarts", "restarts of all servers"),
+    ] {
+        let reports = [1, 2].map(|seed| run(name, seed, 4));
+        for what in [fault, COMMITTED, "room changes"] {
+            assert!(
+                reports
+                    .iter()
+                    .any(|report| report.counts.contains_key(what)),
+                "plan {name}: no {what}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_bank_stays_intact_when_a_leader_crashes_at_any_step_of_a_transaction() {
+    // A run starts at the crash point whose number is its seed, and continues with the next ones.
+    let mut point = 0;
+    while point < TRANSACTION_CRASH_POINTS {
+        let counts = run("bank-steps", point, 4).counts;
+        let crashes = counts
+            .iter()
+            .filter(|(what, _)| what.starts_with("crashes with"));
+        let crashes: u64 = crashes.map(|(_, count)| count).sum();
+        assert!(crashes > 0, "point {point} was not reached");
+        point += crashes;
+    }
+}
+
+#[test]
+fn a_seed_replays_the_same_run_of_the_bank() {
+    assert_eq!(run("bank-moves", 3, 2), run("bank-moves", 3, 2));
+}
+
+#[test]
+fn the_audit_finds_each_injected_bug() {
+    for (bug, name, invariant) in [
+        (
+            InjectedBug::UnguardedWrite,
+            "bank-steps",
+            Invariant::Conservation,
+        ),
+        (
+            InjectedBug::HastyAbort,
+            "bank-steps",
+            Invariant::OneDecision,
+        ),
+        (
+            InjectedBug::FlippedOutcome,
+            "bank-steps",
+            Invariant::OneDecision,
+        ),
+        (
+            InjectedBug::LostOutcome,
+            "bank-restarts",
+            Invariant::Progress,
+        ),
+        (
+            InjectedBug::ForgottenPast,
+            "bank-travels",
+            Invariant::NoStaleRead,
+        ),
+    ] {
+        let mut violations =
+            (1..=20).filter_map(|seed| run_with(name, seed, 2, Some(bug)).violation);
+        assert!(
+            violations.any(|violation| violation.invariant == invariant),
+            "{bug} was not detected"
+        );
+    }
+}
+
+#[test]
+fn a_parallel_commit_is_decided_sooner_than_a_two_phase_commit() {
+    let [parallel, two_phase] =
+        [false, true].map(|two_phase| figures::timed(two_phase, Load::Quiet, 1, 30).unwrap().waits);
+    let [local, parallel, two_phase] = [&parallel.local, &parallel.decided, &two_phase.decided]
+        .map(|waits| waits.percentile(50) as f64);
+    assert!(local > 0.0 && parallel > 0.0, "nothing was measured");
+    assert!(
+        parallel <= 1.5 * local,
+        "{parallel} us, and {local} us in one room"
+    );
+    assert!(
+        parallel <= 0.6 * two_phase,
+        "{parallel} us, and {two_phase} us in two phases"
+    );
+}
