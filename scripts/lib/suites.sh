@@ -77,7 +77,8 @@ suites_find_end_to_end() {
   suites_need "a display and an OpenXR runtime (scripts/setup-display)" \
     "binary_id(synced-tests::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^first_guide::/))" \
     scripts/setup-display
-  suites_need "a compiler for mods (scripts/setup-mods)" "$godot and test(/^mods::/)" scripts/setup-mods
+  suites_need "a compiler for mods (scripts/setup-mods)" \
+    "$godot and test(/^(mods|vault_guide)::/)" scripts/setup-mods
   suites_need "the Rust target riscv64imac-unknown-none-elf" \
     "$godot and test(=mods::the_same_rules_hold_in_rust)" available has_rust_for_mods
   suites_need "network namespaces (scripts/setup-network)" \

@@ -20,6 +20,8 @@ SYNCED_MOD_KEEP static const uint32_t synced_mod_abi = 1;
 
 /* A player's ID, as returned by SyncedSession.get_player_id(). 0 is the server. */
 typedef uint32_t PlayerID;
+/* Any player who acts from another room, like SyncedSession.VISITOR_ID. */
+#define PLAYER_VISITOR ((PlayerID)0x7fffffff)
 /* A synced node's ID. 0 means no node, or the root. */
 typedef uint64_t NodeID;
 
@@ -144,7 +146,8 @@ static inline bool get_property(NodeID node, const char *name, Variant *value) {
 /* Returns the node's owner, or 0 if it is unowned. */
 static inline PlayerID get_owner(NodeID node) { return (PlayerID)synced_mod_call(503, node, 0, 0, 0); }
 
-/* Returns whether a player's signed token grants this role, such as "admin". */
+/* Returns whether a player's signed token grants this role, such as "admin". For PLAYER_VISITOR,
+ * the roles are known only in on_propose. */
 static inline bool has_role(PlayerID player, const char *role) {
 	return synced_mod_call(508, player, (uint64_t)role, 0, 0);
 }

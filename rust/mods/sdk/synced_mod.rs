@@ -22,6 +22,8 @@ static synced_mod_abi: u32 = 1;
 
 /// A player id, as returned by `SyncedSession.get_player_id()`. 0 is the server.
 pub type PlayerId = u32;
+/// Any player who acts from another room, like `SyncedSession.VISITOR_ID`.
+pub const PLAYER_VISITOR: PlayerId = 0x7fff_ffff;
 /// A synced node's id. 0 means no node, or the root.
 pub type NodeId = u64;
 /// Allows a change, or rejects it with a reason that is passed to the player's script.
@@ -314,7 +316,8 @@ pub fn get_owner(node: NodeId) -> PlayerId {
     call(503, [node, 0, 0, 0]) as PlayerId
 }
 
-/// Whether a player's signed token grants a role, such as `admin`.
+/// Whether a player's signed token grants a role, such as `admin`. For [`PLAYER_VISITOR`], the
+/// roles are known only in `on_propose`.
 pub fn has_role(player: PlayerId, role: &CStr) -> bool {
     call(508, [player.into(), role.as_ptr() as u64, 0, 0]) != 0
 }

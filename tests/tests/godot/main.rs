@@ -52,3 +52,4 @@ mod trajectory;
 mod transactions;
 mod tree_conflicts;
 mod values;
+mod vault_guide;

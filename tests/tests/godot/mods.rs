@@ -254,7 +254,7 @@ fn code(language: &str, content: &str) -> Outcome<String> {
 }
 
 /// Compiles a mod as the guide describes.
-fn build(zig: &Path, file: &Path, source: &str) -> Outcome<PathBuf> {
+pub(crate) fn build(zig: &Path, file: &Path, source: &str) -> Outcome<PathBuf> {
     fs::write(file, source).map_err(Failure::of(file.display()))?;
     let output = Command::new(server::program()?)
         .args(["mod", "build"])

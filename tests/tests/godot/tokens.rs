@@ -166,7 +166,7 @@ fn command(text: &str) -> Outcome<String> {
 }
 
 /// Runs a command and returns the token that it prints.
-fn signed(folder: &Path, command: &str) -> Outcome<String> {
+pub(crate) fn signed(folder: &Path, command: &str) -> Outcome<String> {
     let output = shell(folder, command)?.output();
     let output = output.map_err(Failure::of("synced token"))?;
     Ok(String::from_utf8_lossy(&output.stdout)
