@@ -6,6 +6,7 @@ extends Node3D
 signal bot_reported(bot_player_id: int)
 
 const GROUP := &"avatars"
+const NOTICE_SEC := 5.0
 const TINTS: PackedColorArray = [
 	Color("5fd7c5"), Color("f2a65a"), Color("9d8df1"), Color("f27d9b"), Color("8ccf6b"), Color("6fb7ff"), Color("f2d55a"),
 ]
@@ -22,11 +23,14 @@ var activity := ""
 		if value:
 			_use_synthetic_trackers()
 
+var _notice_timer: Tween
+
 @onready var synced: SyncedNode = $SyncedNode
 @onready var head: Node3D = $Head
 @onready var left_hand: Hand = $LeftHand
 @onready var right_hand: Hand = $RightHand
 @onready var _head_shape: Node3D = $Head/Shape
+@onready var _notice: Label3D = $Head/Notice
 
 
 func _ready() -> void:
@@ -55,6 +59,15 @@ func hide_head() -> void:
 
 func show_head() -> void:
 	_head_shape.show()
+
+
+## Shows a message in front of the eyes, on this machine only. A headset does not show the HUD.
+func tell(text: String) -> void:
+	_notice.text = text
+	if _notice_timer != null:
+		_notice_timer.kill()
+	_notice_timer = create_tween()
+	_notice_timer.tween_callback(_notice.set_text.bind("")).set_delay(NOTICE_SEC)
 
 
 ## Called on every machine when a bot has written its report.

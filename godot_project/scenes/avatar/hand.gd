@@ -21,10 +21,12 @@ func held() -> Throwable:
 
 
 func grab(thing: Throwable) -> bool:
-	if is_holding() or not thing.grab.can_grab() or not thing.grab.grab(synced):
-		return false
+	return not is_holding() and thing.grab.can_grab() and thing.grab.grab(synced)
+
+
+## Called for every grab, including the one that the addon makes after a change of rooms.
+func on_grabbed(thing: Throwable) -> void:
 	_held = thing
-	return true
 
 
 ## Returns the nearest free object within reach, or null.

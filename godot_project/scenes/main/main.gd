@@ -17,6 +17,7 @@ var _is_joined := false
 @onready var _hud: Hud = $Hud
 @onready var _avatar_spawner: SyncedSpawner = $AvatarSpawner
 @onready var _starter: SessionStarter = $SessionStarter
+@onready var _portal: Portal = $Portal
 
 
 func _ready() -> void:
@@ -33,11 +34,18 @@ func _ready() -> void:
 
 
 func _on_session_joined(player_id: int) -> void:
+	if _starter.is_creating_night:
+		return
 	_is_joined = true
+	($Night as Night).is_shown = Portal.is_night()
+	_portal.show_destination(_starter.has_rooms())
 	print("joined as player %d%s" % [player_id, ", hosting at %s" % SyncedSession.get_invite_url() if SyncedSession.is_hosting() else ""])
 	var avatar := _find_own_avatar()
-	if avatar == null:
-		avatar = _spawn_avatar(player_id)
+	if avatar == null and SyncedSession.is_changing_room():
+		avatar = _spawn_avatar(_portal.exit_place)
+		avatar.head.transform = _portal.exit_head
+	elif avatar == null:
+		avatar = _spawn_avatar(_starting_place(player_id))
 	if avatar == null:
 		get_tree().quit(EXIT_FAILED)
 	elif _arguments.is_bot():
@@ -76,12 +84,17 @@ func _find_own_avatar() -> Avatar:
 	return null
 
 
-func _spawn_avatar(player_id: int) -> Avatar:
+func _starting_place(player_id: int) -> Transform3D:
 	var angle := FIRST_PLACE_RADIANS + PLACE_STEP_RADIANS * (player_id - 1)
 	var place := ($Yard/Tower as Tower).position + Vector3(sin(angle), 0.0, cos(angle)) * PLACE_METERS
+	return Transform3D(Basis(Vector3.UP, angle), place)
+
+
+func _spawn_avatar(place: Transform3D) -> Avatar:
+	var player_id := SyncedSession.get_player_id()
 	var player_name := _arguments.player_name
 	return _avatar_spawner.spawn(AVATAR, {
-		"transform": Transform3D(Basis(Vector3.UP, angle), place),
+		"transform": place,
 		"player_id": player_id,
 		"display_name": player_name if not player_name.is_empty() else "Player %d" % player_id,
 		"activity": "playing" if _arguments.is_bot() else "",
@@ -91,6 +104,7 @@ func _spawn_avatar(player_id: int) -> Avatar:
 
 ## The input controller is a child of the avatar, so that both are freed together.
 func _start_player(avatar: Avatar) -> void:
+	_portal.avatar = avatar
 	if XrInput.is_available():
 		avatar.add_child(XR_INPUT.instantiate())
 		return

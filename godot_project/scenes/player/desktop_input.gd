@@ -15,13 +15,15 @@ const REST_RIGHT := Vector3(0.24, -0.26, -0.5)
 const REST_LEFT := Vector3(-0.26, -0.34, -0.42)
 const HOLD := Vector3(0.16, -0.16, -0.55)
 
+## Static, so that the view keeps its direction when the portal replaces the avatar.
+static var _pitch := -0.12
+
 ## False if synthetic trackers move the head and hands instead.
 var moves_trackers := true
 
 var _avatar: Avatar
 var _camera := Camera3D.new()
 var _yaw := 0.0
-var _pitch := -0.12
 var _wanted: Throwable
 var _stroke := PackedVector2Array()
 
@@ -110,9 +112,13 @@ func _beside_head(offset: Vector3) -> Transform3D:
 
 
 func _reach_or_press() -> void:
+	if _avatar.right_hand.is_holding():
+		return
 	var body: Node = _hit_under_crosshair().get("collider")
 	if body is Throwable:
 		_wanted = body
+	elif body != null and body.get_parent() is SwordStone:
+		(body.get_parent() as SwordStone).put_into(_avatar.right_hand)
 	elif body != null and body.get_parent().has_method(&"press"):
 		body.get_parent().call(&"press")
 	else:

@@ -1,8 +1,8 @@
 class_name XrInput
 extends XROrigin3D
 ## Controls the parent avatar with a headset and two controllers. The grip grabs, presses a button
-## or spawns a ball. The trigger draws on the whiteboard, and the stick walks. The trackers of the
-## avatar's SyncedNodes move the head and hands.
+## or spawns a sword or a ball. The trigger draws on the whiteboard, and the stick walks. The
+## trackers of the avatar's SyncedNodes move the head and hands.
 
 const PRESSED := 0.6
 const WALK_METERS_PER_SEC := 1.8
@@ -50,9 +50,14 @@ func _grip(hand: Hand, is_gripping: bool) -> void:
 	if not is_gripping:
 		hand.release()
 		return
+	if hand.is_holding():
+		return  # The hand has come through the portal.
+	var stone: SwordStone = get_tree().get_first_node_in_group(SwordStone.GROUP)
 	var thing := hand.nearest()
 	if thing != null:
 		hand.grab(thing)
+	elif stone.hilt.global_position.distance_to(hand.global_position) < BUTTON_METERS:
+		stone.put_into(hand)
 	elif not _press_button_near(hand):
 		(get_tree().get_first_node_in_group(BallSupply.GROUP) as BallSupply).put_into(hand)
 

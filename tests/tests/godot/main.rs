@@ -10,6 +10,7 @@ mod bodies;
 mod calls;
 mod carrying;
 mod csharp;
+mod demo_portal;
 mod devices;
 mod docs;
 mod editor;
