@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::request::RequestError;
+use super::{HAS_TRANSACTIONS, request::RequestError};
 use crate::room::{
     Room,
     io::RoomIo,
@@ -42,7 +42,10 @@ impl Backups {
         io: &mut RoomIo<'_>,
     ) -> Result<Value, String> {
         if from == 0 {
-            let parts = ReplicaParts::new(world.clone(), io.cluster.stamp(io.now));
+            // Where the backup is restored, no other room could finish its transactions.
+            let mut alone = world.clone();
+            alone.abandon_intents();
+            let parts = ReplicaParts::new(alone, io.cluster.stamp(io.now));
             self.0 = Some(Backup {
                 room: io.cluster.id(),
                 parts,
@@ -96,6 +99,9 @@ pub(super) fn restore(
                     .to_owned()
                     .into(),
             );
+        }
+        _ if !room.world().intents().is_idle() => {
+            return Err(RequestError::temporary(HAS_TRANSACTIONS));
         }
         RestoreProgress::Appended { parts, .. } if number > 0 => parts,
         _ => 0,

@@ -16,7 +16,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_server_core::Rules;
+use synced_server_core::{BackupFile, Rules, read_snapshot};
 use synced_world::World;
 
 use super::{SECOND, by_code, cluster, create, in_room, persistent, replicas};
@@ -600,6 +600,19 @@ fn a_departure_and_a_snapshot_keep_an_open_intent() {
         ]),
         [99, 101]
     );
+}
+
+#[test]
+fn a_backup_has_no_intents() {
+    let (mut net, [a, b, c]) = three_banks();
+    net.stall((a, b), c);
+    let room = b.code.to_string();
+    let backup = net.operate(&json!({"do": "backup", "from": 0, "room": room}));
+    let parts = serde_json::from_value::<BackupFile>(backup)
+        .unwrap()
+        .decode_parts()
+        .unwrap();
+    assert!(read_snapshot(&parts).unwrap().intents().is_idle());
 }
 
 #[test]
