@@ -280,3 +280,27 @@ fn rooms_are_measured_while_a_server_is_killed() {
         16.0
     );
 }
+
+#[test]
+fn transactions_between_rooms_add_up_although_a_leader_is_killed() {
+    let mut command = Command::new(bench_program().unwrap());
+    command
+        .args([
+            "transactions",
+            "--json",
+            "--servers=3",
+            "--count=200",
+            "--kills=1",
+            "--timed=3",
+        ])
+        .env("TMPDIR", folder("transactions"));
+    let output = run(&mut command);
+    assert!(output.status.success(), "{}", error_text(&output));
+    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let count = |subject: &str| {
+        let mut all = figures["figures"].as_array().unwrap().iter();
+        let found = all.find(|it| it["subject"] == subject && it["figure"] == "count");
+        found.unwrap()["value"].as_f64().unwrap()
+    };
+    assert!(count("committed") >= 100.0, "{figures}");
+}

@@ -39,8 +39,12 @@ fn main() -> ExitCode {
 
 /// Measures each player count and prints the results. Stops after the first failed measurement.
 fn run(options: &Options) -> BenchResult<ExitCode> {
-    if let Some(Command::Rooms(rooms)) = &options.command {
-        let text = rooms::measure(options, rooms)?.format(options.json)?;
+    if let Some(command) = &options.command {
+        let figures = match command {
+            Command::Rooms(rooms) => rooms::measure(options, rooms),
+            Command::Transactions(run) => rooms::transactions::measure(options, run),
+        };
+        let text = figures?.format(options.json)?;
         writeln!(io::stdout(), "{text}").map_err(BenchError::new)?;
         return Ok(ExitCode::SUCCESS);
     }

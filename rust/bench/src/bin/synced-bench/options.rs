@@ -98,6 +98,25 @@ pub(crate) enum Command {
     /// Fails if a player cannot join or is disconnected, or if a write is not confirmed exactly
     /// once and in order.
     Rooms(RoomsOptions),
+    /// Measure transactions over three rooms of a local cluster, while leaders are killed.
+    ///
+    /// Fails if a transaction gets no outcome, or if the coins in the rooms differ from the sum of
+    /// the committed transactions.
+    Transactions(TransactionsOptions),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TransactionsOptions {
+    /// The minimum number of transactions while leaders are killed
+    #[arg(long, value_name = "NUMBER", default_value_t = 50_000)]
+    #[arg(value_parser = value_parser!(u32).range(1..))]
+    pub(crate) count: u32,
+    /// The number of kills, which are spread over the transactions
+    #[arg(long, value_name = "NUMBER", default_value_t = 10)]
+    pub(crate) kills: u32,
+    /// The number of transactions whose latency is measured, one at a time and without kills
+    #[arg(long, value_name = "NUMBER", default_value_t = 1_000)]
+    pub(crate) timed: u32,
 }
 
 #[derive(Debug, Args)]

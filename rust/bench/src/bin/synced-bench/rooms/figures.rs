@@ -1,4 +1,4 @@
-//! The results of `synced-bench rooms`.
+//! The results of `synced-bench rooms` and `synced-bench transactions`.
 
 use serde::Serialize;
 use synced_bench::{BenchError, BenchResult, LatencyHistogram};

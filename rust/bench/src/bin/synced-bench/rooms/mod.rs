@@ -4,6 +4,8 @@ mod cluster;
 mod figures;
 mod player;
 mod players;
+mod teller;
+pub(crate) mod transactions;
 
 use std::{thread, time::Duration};
 

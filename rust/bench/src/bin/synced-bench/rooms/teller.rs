@@ -1,0 +1,190 @@
+//! A player who moves coins between its accounts in three rooms.
+
+use synced_bench::{BenchError, BenchResult, HeadlessClient, spawn_own};
+use synced_client::event::SessionEvent;
+use synced_protocol::{
+    id::{NodeId, PlayerId, PropertyId, ServerId},
+    intent::Outcome,
+    mutation::{Access, Lane, Mutation, PropertySpec, Rejection, Transaction},
+    room_part::{Action, Operation, RoomPart},
+    time::Micros,
+    value::Value,
+};
+use synced_transport::clock;
+
+/// The name of each room, and the coins that a transfer adds to the account in it.
+pub(super) const ROOMS: [(&str, i64); 3] = [("first", -3), ("second", 1), ("third", 2)];
+const PROPERTIES: [&str; 2] = ["coins", "note"];
+const COINS: PropertyId = PropertyId(0);
+const NOTE: PropertyId = PropertyId(1);
+
+/// An answer to a teller's proposal.
+pub(super) enum Answer {
+    /// A transaction in one room is confirmed.
+    Confirmed,
+    Decided,
+    Committed,
+    Aborted(Rejection),
+}
+
+pub(super) struct Teller {
+    client: HeadlessClient,
+    player: PlayerId,
+    /// The number of the teller's account, which is the same in each room.
+    account: u32,
+    /// The accounts that this teller has spawned in its room.
+    opened: Vec<NodeId>,
+    leader: ServerId,
+    /// The time of the proposal that is not answered yet.
+    proposed_at: Option<Micros>,
+    committed: i64,
+}
+
+fn account_name(account: u32) -> String {
+    format!("Account{account}")
+}
+
+impl Teller {
+    pub(super) fn join(mut client: HeadlessClient, account: u32) -> BenchResult<Self> {
+        let mut leader = ServerId(0);
+        let player = client.join(|event| note_leader(&mut leader, &event))?;
+        Ok(Self {
+            client,
+            player,
+            account,
+            opened: Vec::new(),
+            leader,
+            proposed_at: None,
+            committed: 0,
+        })
+    }
+
+    /// The leader of the teller's room.
+    pub(super) const fn leader(&self) -> ServerId {
+        self.leader
+    }
+
+    pub(super) const fn is_waiting(&self) -> bool {
+        self.proposed_at.is_some()
+    }
+
+    /// The number of the teller's transfers that were reported as committed.
+    pub(super) const fn committed(&self) -> i64 {
+        self.committed
+    }
+
+    /// Spawns an empty account for each of `count` tellers.
+    pub(super) fn open_accounts(&mut self, count: u32) {
+        self.opened = (1..=count)
+            .map(|counter| NodeId::spawned(self.player, counter))
+            .collect();
+        let properties = PROPERTIES.map(|path| PropertySpec {
+            path: path.to_owned(),
+            lane: Lane::Confirmed,
+            value: Value::Int(0),
+        });
+        let spawn = |(account, node): (u32, &NodeId)| {
+            let mut spawn = spawn_own(
+                *node,
+                PlayerId::SERVER,
+                &account_name(account),
+                properties.to_vec(),
+            );
+            spawn.policy.write = Access::Anyone;
+            Mutation::Spawn(spawn)
+        };
+        self.propose((0..).zip(&self.opened).map(spawn).collect());
+    }
+
+    /// Writes to the first `count` accounts that this teller has opened, which waits for their locks.
+    pub(super) fn write_notes(&mut self, count: usize) {
+        let write = |&node| Mutation::SetProperties {
+            node,
+            properties: vec![(NOTE, Value::Int(self.committed))],
+        };
+        self.propose(self.opened.iter().take(count).map(write).collect());
+    }
+
+    pub(super) fn transfer(&mut self) {
+        let parts = ROOMS.map(|(room, coins)| {
+            let action = Action::Add {
+                property: PROPERTIES[0].to_owned(),
+                value: Value::Int(coins),
+            };
+            let operations = vec![Operation {
+                path: account_name(self.account),
+                action,
+            }];
+            Mutation::InRoom(Box::new(RoomPart {
+                room: room.to_owned(),
+                operations,
+                ..RoomPart::default()
+            }))
+        });
+        self.propose(parts.into());
+    }
+
+    fn propose(&mut self, steps: Vec<Mutation>) {
+        self.proposed_at = Some(clock::now());
+        self.client.propose(Transaction {
+            guards: Vec::new(),
+            steps,
+        });
+        self.client.flush();
+    }
+
+    /// Returns the next answer, and the time since its proposal.
+    pub(super) fn poll(&mut self) -> BenchResult<Option<(Answer, Micros)>> {
+        while let Some(event) = self.client.next_event() {
+            note_leader(&mut self.leader, &event);
+            let answer = match event {
+                SessionEvent::CommitEnd(end) if end.own.is_some() => Answer::Confirmed,
+                SessionEvent::Decided { .. } => Answer::Decided,
+                SessionEvent::Outcome { outcome, .. } => match *outcome {
+                    Outcome::Committed { .. } => Answer::Committed,
+                    Outcome::Aborted(abort) => Answer::Aborted(abort.reason),
+                },
+                SessionEvent::Rejected { .. } | SessionEvent::OutcomeUnknown { .. } => {
+                    return Err(BenchError::new(format_args!(
+                        "a write was not confirmed: {event:?}"
+                    )));
+                }
+                SessionEvent::Ended(reason) => return Err(self.client.ended(&reason)),
+                _ => continue,
+            };
+            let proposed_at = self
+                .proposed_at
+                .ok_or_else(|| BenchError::new("a proposal was answered twice"))?;
+            self.proposed_at
+                .take_if(|_| !matches!(answer, Answer::Decided));
+            self.committed += i64::from(matches!(answer, Answer::Committed));
+            return Ok(Some((answer, clock::now().since(proposed_at))));
+        }
+        Ok(None)
+    }
+
+    /// Leaves, and returns the coins in each account that this teller has opened.
+    pub(super) fn leave(self) -> BenchResult<Vec<Option<i64>>> {
+        let network = self.client.leave()?;
+        let coins = |node| match network
+            .session()
+            .world()?
+            .node(node)?
+            .property(COINS)?
+            .value()
+        {
+            Value::Int(coins) => Some(*coins),
+            _ => None,
+        };
+        Ok(self.opened.into_iter().map(coins).collect())
+    }
+}
+
+fn note_leader(leader: &mut ServerId, event: &SessionEvent) {
+    // The list is in the order of succession, which ends with the current leader.
+    if let SessionEvent::Servers(servers) = event
+        && let Some(last) = servers.last()
+    {
+        *leader = last.server;
+    }
+}
