@@ -169,7 +169,7 @@ pub enum ServerMessage {
     /// [`MAX_LISTED_ROOMS`](crate::limits::MAX_LISTED_ROOMS) rooms, the fullest first.
     Rooms(#[serde(deserialize_with = "bounded::list")] Vec<RoomInfo>),
     /// A transaction between rooms is committed, because all of its intents have their quorum.
-    /// [`ServerMessage::Outcome`] follows. This message is omitted or repeated after some failures.
+    /// [`ServerMessage::Outcome`] follows. This message can be repeated.
     Decided {
         /// The proposal.
         seq: ClientSeq,
