@@ -191,6 +191,14 @@ pub fn bench_program() -> Outcome<PathBuf> {
     built("synced-bench", "synced-bench")
 }
 
+/// The `simulator` program, built with the same profile as the running program.
+///
+/// # Errors
+/// Fails if the program has not been built.
+pub fn simulator_program() -> Outcome<PathBuf> {
+    built("simulator", "simulator")
+}
+
 fn built(name: &str, package: &str) -> Outcome<PathBuf> {
     let program = folder::profile()?.join(name);
     if program.is_file() {

@@ -282,6 +282,7 @@ fn rooms_are_measured_while_a_server_is_killed() {
 }
 
 #[test]
+#[ignore = "starts a cluster, and waits for a killed server"]
 fn transactions_between_rooms_add_up_although_a_leader_is_killed() {
     let mut command = Command::new(bench_program().unwrap());
     command

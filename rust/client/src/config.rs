@@ -26,8 +26,8 @@ pub struct SessionConfig {
     /// The secret from which a server derives the identity of a player without an account. Use a
     /// different key for each server, because the server learns it.
     pub device: Option<DeviceKey>,
-    /// The latest timestamp that the player has [seen](crate::Session::seen) in earlier sessions with
-    /// the same servers, or zero. The room that the player joins is at least as recent.
+    /// The latest timestamp that the player has [seen](crate::Session::seen) in earlier sessions
+    /// with the same servers, or zero. The room that the player joins is at least as recent.
     pub seen: HlcTimestamp,
     /// The secret that identifies the player who hosts the server.
     pub host_token: Option<ResumeToken>,

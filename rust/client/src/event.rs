@@ -153,9 +153,9 @@ pub enum SessionEvent {
         hlc: HlcTimestamp,
     },
     /// One of this player's transactions between rooms has ended, possibly after later proposals.
-    /// Each gets exactly one outcome unless the session ends, and never [`Rejected`](Self::Rejected)
-    /// or [`OutcomeUnknown`](Self::OutcomeUnknown). If it is committed, the preceding events
-    /// include its changes to this room.
+    /// Each gets exactly one outcome unless the session ends, and never
+    /// [`Rejected`](Self::Rejected) or [`OutcomeUnknown`](Self::OutcomeUnknown). If it is
+    /// committed, the preceding events include its changes to this room.
     Outcome {
         /// The proposal's sequence number.
         seq: ClientSeq,

@@ -192,7 +192,8 @@ impl Proposals {
         self.between_rooms.map(|sent| sent.wire_seq)
     }
 
-    /// Records that the transaction between rooms is certain to commit. Returns whether that is new.
+    /// Records that the transaction between rooms is certain to commit. Returns whether that is
+    /// new.
     pub(crate) fn mark_decision_reported(&mut self) -> bool {
         self.between_rooms
             .as_mut()

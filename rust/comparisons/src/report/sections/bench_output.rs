@@ -156,7 +156,7 @@ impl BenchOutput {
         values.collect()
     }
 
-    /// The figures of the `rooms` subcommand that have one of these names and units.
+    /// The figures of a subcommand that have one of these names and units.
     pub(super) fn figures(&self, kinds: &[(&'static str, &'static str)]) -> Vec<MeasuredValue> {
         let figures = self.0["figures"].as_array().into_iter().flatten();
         let value = |it: &Value| {

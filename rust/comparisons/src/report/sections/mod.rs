@@ -10,11 +10,12 @@ mod section;
 mod single;
 mod soak;
 mod synchronizer;
+mod transactions;
 
 pub use section::{Chapter, Section};
 
 /// All sections.
-pub const ALL: [Section; 8] = [
+pub const ALL: [Section; 9] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
@@ -22,6 +23,7 @@ pub const ALL: [Section; 8] = [
     headless::SECTION,
     apply::SECTION,
     rooms::SECTION,
+    transactions::SECTION,
     soak::SECTION,
 ];
 /// The name of the 30-minute section, which runs only on request.

@@ -96,7 +96,8 @@ impl Teller {
         self.propose((0..).zip(&self.opened).map(spawn).collect());
     }
 
-    /// Writes to the first `count` accounts that this teller has opened, which waits for their locks.
+    /// Writes to the first `count` accounts that this teller has opened, which waits for their
+    /// locks.
     pub(super) fn write_notes(&mut self, count: usize) {
         let write = |&node| Mutation::SetProperties {
             node,
