@@ -286,27 +286,33 @@ fn a_player_changes_rooms_and_back_with_a_cup_in_the_hand_or_stays_if_refused() 
     let [mut ann, mut ben] = players(&session, ["ann", "ben"], "portals")?;
     // As a game does, spawn what is missing after each join.
     let equip = format!(
-        "Circle.write_trace(\"user://circle.trace\")
-var equip := func(_id: int) -> void:
+        "var equip := func(_id: int) -> void:
 	world = player.get_node(\"World\")
 	player.set_meta(\"owned\", labelled(\"bag\").map(func(it): return it.synced.is_owner()))
 	{}
 SyncedSession.session_joined.connect(equip)
 equip.call(0)",
-        spawn("circling_hand", "hand")
+        spawn("mouse_hand", "hand")
     );
     ann.run(&format!(
         "{equip}\n{}\n{}",
         spawn("cup", "cup"),
         spawn("carrier", "bag")
     ))?;
-    ann.run("one(\"cup\").global_position = hand().global_position + Vector3(0, 0, 0.25)\none(\"cup\").get_node(\"SyncedGrab\").grab(hand().synced)")?;
-    let is_held = |distance: &str| {
-        format!(
-            "one(\"cup\").get_node(\"SyncedGrab\").get_holder() == own_hand().synced and absf({distance} - 0.25) < 0.01"
-        )
-    };
-    let is_held = is_held("one(\"cup\").global_position.distance_to(own_hand().global_position)");
+    ann.until("hand().position != Vector3.ZERO")?;
+    ann.run(
+        "var cup: Node3D = one(\"cup\")
+cup.gravity_scale = 0.0
+cup.linear_velocity = Vector3.ZERO
+cup.global_position = hand().global_position + Vector3(0, 0, 0.05)
+cup.get_node(\"SyncedGrab\").auto_grab = true
+Device.press_mouse(MOUSE_BUTTON_RIGHT, true)",
+    )?;
+    let is_at_hand = "one(\"cup\").global_position.distance_to(hand().global_position + Vector3(0, 0, 0.05)) < 0.01";
+    let is_held = format!(
+        "one(\"cup\").get_node(\"SyncedGrab\").get_holder() == hand().synced and {is_at_hand}"
+    );
+    ann.until(&is_held)?;
     let change = |player: &mut Player, arguments: &str| -> Outcome<Value> {
         player.run(&format!("var nodes: Array[SyncedNode] = [one(\"cup\").synced, one(\"bag\").synced]\nplayer.set_meta(\"result\", await SyncedSession.change_room({arguments}))"))?;
         player.get("[player.get_meta(\"result\").get(\"code\"), SyncedSession.get_fault(), \
@@ -350,7 +356,10 @@ equip.call(0)",
         ))?,
         json!([true, [true], identity])
     );
-    ben.until("one(\"cup\") != null and hands().size() == 1 and hand().position != Vector3.ZERO and absf(one(\"cup\").global_position.distance_to(hand().global_position) - 0.25) < 0.05")?;
+
+    ben.until(&format!(
+        "one(\"cup\") != null and hands().size() == 1 and {is_at_hand}"
+    ))?;
 
     // The game may replace its scene between the rooms.
     ann.run(
@@ -365,6 +374,8 @@ SyncedSession.session_left.connect(reopen, CONNECT_ONE_SHOT)",
         json!(["", "", carried])
     );
     assert!(ann.get::<bool>(&format!("{is_held} and player.get_meta(\"was_changing\")"))?);
+    ann.run("for is_pressed in [true, false]:\n\tDevice.press_mouse(MOUSE_BUTTON_RIGHT, is_pressed)\n\tawait seconds(0.1)")?;
+    ann.until("one(\"cup\").synced.get_owner_id() == 0")?;
     ben.until(
         "one(\"cup\") == null and one(\"bag\") == null and SyncedSession.get_players().size() == 1",
     )?;

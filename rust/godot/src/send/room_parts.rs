@@ -15,6 +15,8 @@ use crate::{
     engine::{
         hierarchy,
         pose::{self, GlobalPose},
+        raw::EngineValue,
+        variant,
     },
     scene::{confirm, instance::SyncedParts, report},
     state::{
@@ -253,5 +255,14 @@ fn present_values(
                 ))
             });
     let values = values.collect();
-    session.with(|state| confirm::unconfirmed(state, id, values))
+    session.with(|state| {
+        if !state.proposals().has_node(id) {
+            return confirm::unconfirmed(state, id, values);
+        }
+        // A pending change, such as a reparent, may replace a value that is confirmed now.
+        let send = |(property, value): (_, EngineValue)| {
+            Some((property, variant::to_value(&value, state.directory()).ok()?))
+        };
+        values.into_iter().filter_map(send).collect()
+    })
 }

@@ -213,7 +213,8 @@ impl SyncedSession {
     /// [SyncedNode] of each carried scene, or `null` if that scene has been despawned or its
     /// spawner or parent is still missing after five seconds. The player owns the nodes that they
     /// owned before. A node that a [SyncedGrab] held returns to the same hand, if the player has
-    /// that hand again within five seconds.
+    /// that hand again within five seconds. With [member SyncedGrab.auto_grab], it stays there
+    /// until that hand has had a closed grip and opens it.
     ///
     /// On failure, the result is empty and [method get_fault] gives the cause. If the other room
     /// refuses, [signal mutation_rejected] is emitted, and the player and the nodes stay. If the

@@ -37,7 +37,7 @@ impl AutoGrab {
     pub(super) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
         if grabs.borrow().are_used() {
             session.with(|state| self.read_grips(state));
-            self.decide(&grabs.borrow());
+            grabs.with(|grabs| self.decide(grabs));
         }
         // Each call may run a script, which may free the remaining nodes.
         let released = self
@@ -85,13 +85,12 @@ impl AutoGrab {
         self.hands.sort_unstable_by_key(|hand| hand.id);
     }
 
-    fn decide(&mut self, grabs: &Grabs) {
+    fn decide(&mut self, grabs: &mut Grabs) {
         for hand in &self.hands {
-            let mut holds = grabs.holds().iter().filter(|hold| hold.is_alive());
-            match holds.find(|hold| hold.hand().is_same(&hand.node)) {
+            match grabs.hold_of(&hand.node) {
                 Some(hold) => {
                     let threshold = hold.grab().class().grip_threshold();
-                    if hold.is_automatic() && hand.grip < RELEASE_SHARE * threshold {
+                    if hold.follow_grip(hand.grip < RELEASE_SHARE * threshold) {
                         self.released.push(hold.grab().clone());
                     }
                 }

@@ -130,8 +130,11 @@ impl CarriedHolds {
                 root.set_global_transform(
                     math::unscaled(hand_root.get_global_transform()) * hold.offset,
                 );
-                return actions::begin(session, grabs, grab, &hand, hold.is_automatic).is_err()
-                    && clock::now() < *until;
+                let begun = actions::begin(session, grabs, grab, &hand, hold.is_automatic);
+                grabs.with(|grabs| grabs.await_grip(grab));
+                if begun.is_ok() {
+                    return false;
+                }
             }
             let is_due = clock::now() >= *until;
             if is_due && !grab.class().keeps_ownership() {

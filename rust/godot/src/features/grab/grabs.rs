@@ -66,6 +66,14 @@ impl Grabs {
         Some(hold.change_hand(to))
     }
 
+    /// Keeps a node in its hand until the hand's grip has closed and opened again.
+    pub(super) fn await_grip(&mut self, grab: &GrabHandle) {
+        let holds = self.holds.iter_mut();
+        holds
+            .filter(|hold| hold.grab().is_same(grab))
+            .for_each(Hold::await_grip);
+    }
+
     pub(super) fn add(&mut self, hold: Hold) {
         self.unanswered
             .retain(|(grab, _)| !grab.is_same(hold.grab()));
@@ -99,6 +107,13 @@ impl Grabs {
 
     pub(super) fn holds(&self) -> &[Hold] {
         &self.holds
+    }
+
+    /// The hold of a hand that holds something.
+    pub(super) fn hold_of(&mut self, hand: &NodeHandle) -> Option<&mut Hold> {
+        self.holds
+            .iter_mut()
+            .find(|hold| hold.is_alive() && hold.hand().is_same(hand))
     }
 
     /// Appends each held node and the global transform at which it follows its hand.

@@ -34,6 +34,9 @@ pub(crate) struct Hold {
     state: HoldState,
     /// Whether auto-grab started the hold, and will end it.
     is_automatic: bool,
+    /// Whether the hold has come from another room, and its new hand has not reported a closed grip
+    /// yet. A new tracker starts with an open grip, which must not drop the node.
+    awaits_grip: bool,
     hand_history: MotionHistory,
     parent_history: MotionHistory,
 }
@@ -62,6 +65,7 @@ impl Hold {
             root,
             hand_root,
             is_automatic,
+            awaits_grip: false,
             state: HoldState::Requested,
             hand_history: MotionHistory::default(),
             parent_history: MotionHistory::default(),
@@ -92,6 +96,16 @@ impl Hold {
         self.is_automatic
     }
 
+    pub(super) const fn await_grip(&mut self) {
+        self.awaits_grip = true;
+    }
+
+    /// Takes the state of the hand's grip. Returns whether auto-grab must release the node.
+    pub(super) const fn follow_grip(&mut self, is_open: bool) -> bool {
+        self.awaits_grip &= is_open;
+        self.is_automatic && is_open && !self.awaits_grip
+    }
+
     pub(super) const fn state(&self) -> HoldState {
         self.state
     }
@@ -117,6 +131,7 @@ impl Hold {
         self.hand_root = to.hand_root.clone();
         self.offset = to.offset;
         self.is_automatic = to.is_automatic;
+        self.awaits_grip = false;
         self.hand_history = MotionHistory::default();
         self.parent_history = MotionHistory::default();
         true
