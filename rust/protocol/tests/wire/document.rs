@@ -70,6 +70,7 @@ fn every_limit_in_the_specification_matches_the_code() {
         ("MAX_FRAME_AGE", input::MAX_FRAME_AGE),
         ("MAX_VALUE_AGE", live::MAX_VALUE_AGE),
         ("TRANSACTION_TIME_MAX", limits::TRANSACTION_TIME_MAX),
+        ("LOCK_WAIT_MAX", limits::LOCK_WAIT_MAX),
         ("RESERVATION_TIME", limits::RESERVATION_TIME),
     ] {
         let row = format!("| `{name}` | {} |", time.0);
