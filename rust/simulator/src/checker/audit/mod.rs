@@ -175,15 +175,18 @@ impl Audit {
                 self.trace(|| line("prevent", *id, result));
             }
             Record::Resolve { id, outcome } => {
-                let (mut result, is_committed) =
-                    ("ignored", matches!(outcome, Outcome::Committed { .. }));
-                let mut is_forgotten = false;
-                if let Some(intent) = log.world().intents().get(*id) {
-                    let order = order_of(&intent.part.transaction).unwrap_or_default();
+                let is_committed = matches!(outcome, Outcome::Committed { .. });
+                let open = log.world().intents().get(*id).map(|intent| {
+                    (
+                        order_of(&intent.part.transaction).unwrap_or_default(),
+                        intent.participants().is_empty(),
+                    )
+                });
+                let result = open.map_or("ignored", |_| outcome_name(is_committed));
+                // A trace must include the record that fails a check.
+                self.trace(|| line("resolve", *id, result));
+                if let Some((order, is_alone)) = open {
                     let (first, _) = *self.decisions.entry(*id).or_insert((is_committed, now));
-                    result = outcome_name(is_committed);
-                    // The home does not keep a commit that has no participants.
-                    is_forgotten = is_committed && intent.participants().is_empty();
                     ensure!(
                         first == is_committed,
                         OneDecision,
@@ -193,10 +196,10 @@ impl Audit {
                     if is_committed {
                         change = self.run_leg(order, room, raft.index)?;
                     }
-                }
-                self.trace(|| line("resolve", *id, result));
-                if is_forgotten {
-                    self.trace(|| line("forget", *id, ""));
+                    // The home does not keep a commit that has no participants.
+                    if is_committed && is_alone {
+                        self.trace(|| line("forget", *id, ""));
+                    }
                 }
             }
             Record::Forget(ids) => ids
