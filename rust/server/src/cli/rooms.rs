@@ -34,6 +34,10 @@ pub(crate) enum RoomsCommand {
         /// The room's code
         #[arg(value_name = "CODE")]
         room: RoomCode,
+        /// Close it at once, even if most of its copies are unreachable or damaged. This can lose
+        /// or duplicate what is moving between rooms
+        #[arg(long)]
+        force: bool,
     },
     /// Move a room to other servers of the cluster, without interrupting players.
     Move(MoveRoom),

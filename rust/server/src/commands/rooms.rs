@@ -48,8 +48,11 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         RoomsCommand::Create(options) => {
             output::print(&format!("{}\n", create(client, creation(options))?))
         }
-        RoomsCommand::Close { room } => {
-            client.ask_leader(&in_room(json!({"do": "close_room"}), Some(room)))?;
+        RoomsCommand::Close { room, force } => {
+            client.ask_leader(&in_room(
+                json!({"do": "close_room", "force": force}),
+                Some(room),
+            ))?;
             output::print(&format!("closed room {room}\n"))
         }
         RoomsCommand::Move(options) => move_room(client, &options),

@@ -38,7 +38,7 @@ const REQUESTS: &str = "ask for status, players, kick, bans, ban, unban, respawn
 const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too slowly: \
     reduce their load, or raise election_ticks above the round-trip time between them";
 const HAS_TRANSACTIONS: &str = "the room is finishing its transactions with other rooms: if one of those \
-    has lost most of its servers, restart them or close that room first";
+    has lost most of its servers, restart them or close that room first with --force";
 const NO_OTHER_SERVER: &str =
     "no other server accepts players: restart a drained server, or wait until another one is up";
 
@@ -154,7 +154,7 @@ impl Admin {
             }),
             Request::Rooms { from } => Ok(rooms::list(from, io)),
             Request::CreateRoom(new) => rooms::create(*new, self.refused, io),
-            Request::CloseRoom { room } => rooms::close(&room, io, |io| {
+            Request::CloseRoom { room, force } => rooms::close(&room, force, io, |io| {
                 as_leader(Some(&room), false, held, io, |room, io| {
                     room.seal(io)
                         .ok_or_else(|| RequestError::temporary(HAS_TRANSACTIONS))

@@ -72,6 +72,9 @@ pub(super) enum Request {
     CreateRoom(Box<NewRoom>),
     CloseRoom {
         room: String,
+        /// Whether the room is closed at once, which gives up its open transactions.
+        #[serde(default)]
+        force: bool,
     },
     /// Moves a room to these servers, of which the first should lead.
     MoveRoom {

@@ -27,6 +27,8 @@ use crate::{
 const PAGE_ROOMS: usize = 500;
 /// The largest number of servers that an operator can move a room to.
 const REPLICAS_MAX: usize = 5;
+const NO_QUORUM: &str = "most of the room's copies are unreachable or damaged: restart their servers, \
+    or add --force, which can lose or duplicate what is moving between this room and others";
 
 /// Returns the room with a code, or the default room for `None`.
 pub(super) fn find<'a>(code: Option<&str>, io: &ServerIo<'a>) -> Result<&'a RoomRecord, String> {
@@ -180,19 +182,22 @@ fn property((key, value): (String, Value)) -> Result<RoomProperty, String> {
     Ok(RoomProperty { key, value })
 }
 
-/// Closes a room once `seal` has succeeded. A room without a quorum can finish no transaction, and
-/// is closed at once.
+/// Closes a room once `seal` has succeeded, or at once with `force`. A room that seems to have no
+/// quorum needs `force` too, because it may merely be out of this server's reach.
 pub(super) fn close(
     code: &str,
+    force: bool,
     io: &mut ServerIo<'_>,
     seal: impl FnOnce(&mut ServerIo<'_>) -> Result<Micros, RequestError>,
 ) -> Result<Value, RequestError> {
     match find(Some(code), io) {
         Ok(room) => {
-            let until = if room.has_quorum(|server| io.cluster.is_up(server)) {
+            let until = if force {
+                Micros(u64::MAX)
+            } else if room.has_quorum(|server| io.cluster.is_up(server)) {
                 seal(io)?
             } else {
-                Micros(u64::MAX)
+                return Err(RequestError::temporary(NO_QUORUM));
             };
             Err(submit(
                 DirectoryChange::Close {

@@ -642,6 +642,24 @@ fn a_room_is_closed_only_after_its_transactions() {
 }
 
 #[test]
+fn a_room_that_is_out_of_reach_is_closed_only_by_force() {
+    let (mut net, [_, _, c]) = three_banks();
+    net.kill(server(5));
+    net.run(SECOND);
+    for force in [false, true] {
+        net.request(
+            server(1),
+            &json!({"do": "close_room", "room": c.code.to_string(), "force": force}).to_string(),
+        );
+        net.run(SECOND);
+        assert_eq!(
+            net.server(server(1)).core.room_group(c.code).is_none(),
+            force
+        );
+    }
+}
+
+#[test]
 fn a_join_follows_what_its_player_has_seen_in_another_room() {
     let (mut net, [a, _, b]) = three_banks();
     let seq = net.propose(a.player, pay(a, b, 1));
