@@ -18,7 +18,7 @@ use super::{
     transport::Input,
 };
 use crate::{
-    checker::{Violation, has_quorum},
+    checker::Violation,
     system::{AddedServer, AdminRequest, SystemUnderTest},
 };
 
@@ -153,11 +153,7 @@ impl Operator {
             return Ok(());
         }
         let awake = cluster.hosts(SimulatedServer::is_awake);
-        let replicas: Vec<_> = awake
-            .iter()
-            .map(|host| cluster.server(*host).replica())
-            .collect();
-        for (room, request) in env.rooms.requests(|members| has_quorum(members, &replicas)) {
+        for (room, request) in env.rooms.requests() {
             if let Some(host) = env.random.faults.choose(&awake)
                 && self.ask(env, cluster, *host, request.to_string().into())?
             {

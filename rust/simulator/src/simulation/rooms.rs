@@ -169,17 +169,10 @@ impl Rooms {
         }
     }
 
-    /// Returns the operator's outstanding requests. A room is closed only while `is_available`
-    /// holds for its members, because closing it by force gives up its transactions.
-    pub(super) fn requests(
-        &self,
-        is_available: impl Fn(&Members) -> bool,
-    ) -> Vec<(RoomCode, Value)> {
-        let rooms = self
-            .rooms
+    /// Returns the operator's outstanding requests.
+    pub(super) fn requests(&self) -> Vec<(RoomCode, Value)> {
+        self.rooms
             .iter()
-            .filter(|room| !room.is_closing || is_available(&room.members));
-        rooms
             .filter_map(|room| Some((room.code, room.request.clone()?)))
             .collect()
     }
