@@ -276,7 +276,20 @@ fn the_other_rooms_scene_rules_decide_what_arrives() -> Outcome {
         "server_only",
         &format!("room {code:?}, transfer of"),
     )?;
-    assert!(ann.get::<bool>("one(\"coin\") != null")?);
+    ann.run(
+        "var forge := SyncedSpawner.new()
+forge.name = \"Forge\"
+forge.spawnable_scenes = [\"res://things/thing.tscn\"]
+player.get_node(\"Portals\").add_child(forge)
+forge.spawn(\"res://things/thing.tscn\", {label = \"blade\"})",
+    )?;
+    assert_rejected(
+        &mut ann,
+        &transfer("blade"),
+        "cannot_spawn",
+        &format!("room {code:?}, transfer of"),
+    )?;
+    assert!(ann.get::<bool>("one(\"coin\") != null and one(\"blade\") != null")?);
     session.end([ann, ben])
 }
 
