@@ -166,19 +166,10 @@ impl SessionChannel {
     /// Returns the next event. A commit's events are withheld until all of them have arrived, so
     /// the game never has to wait in the middle of a commit.
     pub fn next_event(&mut self) -> Option<SessionEvent> {
-        let event = self.pop_event()?;
-        if let SessionEvent::CommitEnd(CommitEnd { hlc, .. }) | SessionEvent::Decided { hlc, .. } =
-            event
-        {
-            self.seen = self.seen.max(hlc);
-        }
-        Some(event)
-    }
-
-    fn pop_event(&mut self) -> Option<SessionEvent> {
         if self.commit.is_empty() {
             let event = self.events.pop().ok()?;
             if !event.is_part_of_commit() {
+                self.see(&event);
                 return Some(event);
             }
             self.begin_commit(event);
@@ -186,9 +177,18 @@ impl SessionChannel {
         while self.is_commit_open {
             let event = self.events.pop().ok()?;
             self.is_commit_open = !matches!(event, SessionEvent::CommitEnd(_));
+            self.see(&event);
             self.commit.push_back(event);
         }
         self.commit.pop_front()
+    }
+
+    fn see(&mut self, event: &SessionEvent) {
+        if let SessionEvent::CommitEnd(CommitEnd { hlc, .. }) | SessionEvent::Decided { hlc, .. } =
+            *event
+        {
+            self.seen = self.seen.max(hlc);
+        }
     }
 
     /// Whether the last returned event belongs to a commit that removes a player and has further

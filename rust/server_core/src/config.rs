@@ -94,6 +94,8 @@ pub const RECENT_REDIRECTS_TIME: Micros = Micros::from_secs(10);
 pub const RECENT_REDIRECTS_MAX: usize = 256;
 /// How long a client waits for this server's log to reach the client's cursor.
 pub const CATCH_UP_MAX: Micros = Micros::from_millis(50);
+/// How long a join waits for what its player has seen in other rooms.
+pub const JOIN_WAIT_MAX: Micros = Micros::from_secs(1);
 /// The retry delay for a client whose cursor is ahead of this server's log.
 pub const RETRY_WHEN_BEHIND: Micros = Micros::from_millis(100);
 /// When a player resumes, this many of its latest proposals are checked for rejections by another

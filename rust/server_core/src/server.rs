@@ -339,7 +339,7 @@ impl Server {
                 continue;
             }
             let (rooms, Handlers { router, .. }, mut io) = self.split(now);
-            if router.send_next(rooms, &mut io) {
+            if router.is_busy(io.cluster) && router.send_next(rooms, &mut io) {
                 continue;
             }
             if let Some(group) = io.cluster.consensus_mut().poll_wanted() {

@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::{HAS_TRANSACTIONS, request::RequestError};
+use super::request::{HAS_TRANSACTIONS, RequestError};
 use crate::room::{
     Room,
     io::RoomIo,

@@ -23,7 +23,7 @@ use synced_protocol::{
 
 use self::{
     backup::Backups,
-    request::{Request, RequestError, Target},
+    request::{HAS_TRANSACTIONS, Request, RequestError, Target},
 };
 use crate::{
     cluster::Cluster,
@@ -37,8 +37,6 @@ const REQUESTS: &str = "ask for status, players, kick, bans, ban, unban, respawn
     restore, rooms, create_room, close_room, move_room, transfer, drain, add or remove";
 const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too slowly: \
     reduce their load, or raise election_ticks above the round-trip time between them";
-const HAS_TRANSACTIONS: &str = "the room is finishing its transactions with other rooms: if one of those \
-    has lost most of its servers, restart them or close that room first with --force";
 const NO_OTHER_SERVER: &str =
     "no other server accepts players: restart a drained server, or wait until another one is up";
 

@@ -173,3 +173,6 @@ impl From<String> for RequestError {
         }
     }
 }
+
+pub(super) const HAS_TRANSACTIONS: &str = "the room is finishing its transactions with other rooms: if one of those \
+    has lost most of its servers, restart them or close that room first with --force";

@@ -657,6 +657,10 @@ impl Cluster {
         }
     }
 
+    pub(crate) fn has_outbox(&self) -> bool {
+        !self.outbox.is_empty()
+    }
+
     /// Returns the next message that a room has written to another room.
     pub(crate) fn poll_outbox(&mut self) -> Option<OutgoingMessage> {
         self.outbox.pop_front()

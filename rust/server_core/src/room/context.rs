@@ -24,12 +24,12 @@ impl LeaderContext<'_, '_> {
     pub(super) fn session_time(&self) -> Micros {
         self.io.cluster.session_time(self.io.now)
     }
+}
 
-    pub(super) fn append(&mut self, change: Change) {
-        self.log.append(change, self.world, self.io);
-    }
+pub(super) fn append(change: Change, context: &mut LeaderContext<'_, '_>) {
+    context.log.append(change, context.world, context.io);
+}
 
-    pub(super) fn append_record(&mut self, record: Record) {
-        self.append(Change::BetweenRooms(Box::new(record)));
-    }
+pub(super) fn append_record(record: Record, context: &mut LeaderContext<'_, '_>) {
+    append(Change::BetweenRooms(Box::new(record)), context);
 }

@@ -1023,8 +1023,8 @@ impl Room {
     /// Sends a player the outcome of its last transaction between rooms, if that has one.
     fn send_outcome(&self, player: PlayerId, io: &mut RoomIo<'_>) {
         if let Some((seq, Some(outcome))) = self.world.intents().last_of(player) {
-            // The leader's message can be lost or late, and the player needs a timestamp if no commit
-            // in this room gives it one.
+            // The leader's message can be lost or late, and the player needs a timestamp if no
+            // commit in this room gives it one.
             if matches!(outcome, Outcome::Committed { .. }) {
                 let hlc = io.cluster.stamp(io.now);
                 self.send_to_player(player, &ServerMessage::Decided { seq, hlc }, io);

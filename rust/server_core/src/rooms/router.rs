@@ -9,7 +9,10 @@ use synced_protocol::{
 };
 
 use super::{Availability, Rooms, io::ServerIo};
-use crate::cluster::outbox::{OutgoingMessage, Route};
+use crate::cluster::{
+    Cluster,
+    outbox::{OutgoingMessage, Route},
+};
 
 /// The number of rooms whose leader is remembered.
 const LEADERS_MAX: usize = 4_096;
@@ -36,6 +39,11 @@ pub(crate) struct Router {
 }
 
 impl Router {
+    /// Whether [`Self::send_next`] may have work. This is checked after every event of the server.
+    pub(crate) fn is_busy(&self, cluster: &Cluster) -> bool {
+        !self.awaited.is_empty() || cluster.has_outbox()
+    }
+
     /// Sends the next message of this server's rooms. Returns `false` if there is none.
     pub(crate) fn send_next(&mut self, rooms: &mut Rooms, io: &mut ServerIo<'_>) -> bool {
         let Some(OutgoingMessage {

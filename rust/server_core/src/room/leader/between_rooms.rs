@@ -20,8 +20,9 @@ use super::{
 };
 use crate::{
     cluster::outbox::Route,
+    config::JOIN_WAIT_MAX,
     room::{
-        context::LeaderContext,
+        context::{LeaderContext, append, append_record},
         transactions::{
             Obstacle,
             participant::{self, VoteRequest},
@@ -32,8 +33,6 @@ use crate::{
 
 /// The interval at which a leader with transactions or waiting requests looks at their timeouts.
 const REVIEW_INTERVAL: Micros = Micros::from_millis(50);
-/// How long a join waits for what its player has seen in other rooms.
-pub(super) const JOIN_WAIT_MAX: Micros = Micros::from_secs(1);
 /// A participant stops waiting this long before the deadline, so that its reason arrives in time.
 const VOTE_MARGIN: Micros = Micros::from_millis(250);
 /// How long a room that is about to close refuses intents.
@@ -79,12 +78,13 @@ impl LeaderState {
                 self.waiting.drop_vote_request(id);
                 participant::resolve(id, is_committed, context);
             }
-            MessageBody::Yield if self.waiting.drop_vote_request(id) => {
-                context.append_record(Record::Prevent {
+            MessageBody::Yield if self.waiting.drop_vote_request(id) => append_record(
+                Record::Prevent {
                     id,
                     reason: Rejection::Room(RoomFault::Conflict),
-                })
-            }
+                },
+                context,
+            ),
             MessageBody::Yield => {
                 self.yielding.truncate(YIELDS_MAX);
                 self.yielding.push_front(id);
@@ -196,7 +196,7 @@ impl LeaderState {
             .filter_map(|identity| self.registry.find_identity(identity))
             .collect();
         for (player, _) in players {
-            context.append_record(Record::Claim(player));
+            append_record(Record::Claim(player), context);
         }
     }
 
@@ -206,7 +206,7 @@ impl LeaderState {
         let (now, half) = (context.session_time(), Micros(SEAL_TIME.0 / 2));
         if self.sealed_until < now + half {
             self.sealed_until = now + SEAL_TIME;
-            context.append_record(Record::Seal(self.sealed_until));
+            append_record(Record::Seal(self.sealed_until), context);
         }
         let intents = context.world.intents();
         Some(intents.sealed_until()).filter(|until| intents.is_idle() && now < *until)
@@ -306,10 +306,13 @@ impl LeaderState {
             Request::Proposal {
                 from, player, seq, ..
             } => self.refuse(from, (player, seq), Rejection::TooMany, context),
-            Request::Vote(VoteRequest { id, .. }) => context.append_record(Record::Prevent {
-                id,
-                reason: Rejection::TooMany,
-            }),
+            Request::Vote(VoteRequest { id, .. }) => append_record(
+                Record::Prevent {
+                    id,
+                    reason: Rejection::TooMany,
+                },
+                context,
+            ),
             Request::Join(from, request) => self.decide(from, request, context),
             Request::Departure(_) => self.waiting.push(waiter),
             Request::Server(_) | Request::Reaction(..) | Request::Tick => tracing::warn!(
@@ -431,11 +434,9 @@ impl LeaderState {
             return Ok(());
         }
         if let Some(abort) = abort {
-            context.append_record(Record::Refuse { player, seq, abort });
+            append_record(Record::Refuse { player, seq, abort }, context);
         }
-        self.sequences
-            .entry(player)
-            .and_modify(|sequence| sequence.appended = seq);
+        self.mark_appended(player, seq);
         Ok(())
     }
 
@@ -478,7 +479,7 @@ impl LeaderState {
                 Err(Obstacle::Wait(blocker)) => reason_for_timeout(blocker),
                 Err(Obstacle::Refused(reason)) => reason,
             };
-        context.append_record(Record::Prevent { id, reason });
+        append_record(Record::Prevent { id, reason }, context);
         Ok(())
     }
 }
@@ -529,11 +530,14 @@ fn append_unless_locked(
         return Err(Some(blocker));
     }
     for transaction in transactions {
-        context.append(Change::Transaction {
-            player: PlayerId::SERVER,
-            seq: ClientSeq::default(),
-            transaction,
-        });
+        append(
+            Change::Transaction {
+                player: PlayerId::SERVER,
+                seq: ClientSeq::default(),
+                transaction,
+            },
+            context,
+        );
     }
     Ok(())
 }

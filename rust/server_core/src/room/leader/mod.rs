@@ -23,14 +23,17 @@ use synced_protocol::{
 use synced_world::{Node, World};
 
 use self::{
-    between_rooms::JOIN_WAIT_MAX,
     host_role::HostRole,
     registry::{Client, PlayerRegistry},
     waiting::{Request, WaitList},
 };
-use super::{context::LeaderContext, io::RoomIo, transactions::coordinator::Coordinator};
+use super::{
+    context::{LeaderContext, append},
+    io::RoomIo,
+    transactions::coordinator::Coordinator,
+};
 use crate::{
-    config::{APPEND_QUEUE_MAX, NETWORK_PLAYERS_MIN},
+    config::{APPEND_QUEUE_MAX, JOIN_WAIT_MAX, NETWORK_PLAYERS_MIN},
     timers::{Timers, earliest},
 };
 
@@ -219,7 +222,7 @@ impl LeaderState {
             } => {
                 self.attach(player, from, context.io);
                 if self.registry.use_token(player, number) {
-                    context.append(Change::TokenUsed { player, number });
+                    append(Change::TokenUsed { player, number }, context);
                 }
             }
             LeaderRequest::Detached { player, ago } => self.detach(player, from, ago, context.io),
@@ -284,7 +287,7 @@ impl LeaderState {
             admission: applicant.admission,
             player: applicant.into_entry(player, context.io),
         };
-        context.append(change);
+        append(change, context);
     }
 
     fn return_player(
@@ -311,7 +314,7 @@ impl LeaderState {
             numbering,
             player: applicant.into_entry(player, context.io),
         };
-        context.append(change);
+        append(change, context);
     }
 
     fn review_host(&mut self, context: &mut LeaderContext<'_, '_>) {
@@ -319,7 +322,7 @@ impl LeaderState {
             tracing::info!(player = player.0, before = from.0, "host changed");
             // The previous host continues to send the values of its own nodes.
             commit_final_values(from, |node| node.owner() != from, context);
-            context.append(Change::HostChanged { player });
+            append(Change::HostChanged { player }, context);
         }
     }
 
@@ -379,16 +382,23 @@ impl LeaderState {
             .admit(context.io.now, world, queued, player, &mut transaction)
         {
             Ok(()) => {
-                self.sequences
-                    .entry(player)
-                    .and_modify(|sequence| sequence.appended = seq);
-                context.append(Change::Transaction {
-                    player,
-                    seq,
-                    transaction,
-                });
+                self.mark_appended(player, seq);
+                append(
+                    Change::Transaction {
+                        player,
+                        seq,
+                        transaction,
+                    },
+                    context,
+                );
             }
             Err(reason) => self.refuse(from, (player, seq), reason, context),
+        }
+    }
+
+    fn mark_appended(&mut self, player: PlayerId, seq: ClientSeq) {
+        if let Some(sequence) = self.sequences.get_mut(&player) {
+            sequence.appended = seq;
         }
     }
 
@@ -467,9 +477,9 @@ impl LeaderState {
         };
         commit_final_values(player, outlives, context);
         if let Some(player) = self.host_role.on_left(player, &self.registry) {
-            context.append(Change::HostChanged { player });
+            append(Change::HostChanged { player }, context);
         }
-        context.append(Change::PlayerLeft { player });
+        append(Change::PlayerLeft { player }, context);
     }
 
     fn reply(&mut self, to: ServerId, reply: LeaderReply, io: &mut RoomIo<'_>) {
@@ -521,7 +531,7 @@ fn commit_final_values(
         .live
         .final_values(player, is_wanted, world, last_entry_before)
     {
-        context.append(Change::FinalValues { player, values });
+        append(Change::FinalValues { player, values }, context);
     }
 }
 

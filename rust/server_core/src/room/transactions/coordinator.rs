@@ -18,7 +18,10 @@ use super::{Obstacle, REPEAT_INTERVAL};
 use crate::{
     cluster::outbox::Route,
     config::CommitProtocol,
-    room::{context::LeaderContext, log::AppendError},
+    room::{
+        context::{LeaderContext, append_record},
+        log::AppendError,
+    },
 };
 
 /// The number of transactions that one record forgets.
@@ -106,7 +109,7 @@ impl Ballot {
 
     fn close(&mut self, id: TransactionId, outcome: Outcome, context: &mut LeaderContext<'_, '_>) {
         self.is_closed = true;
-        context.append_record(Record::Resolve { id, outcome });
+        append_record(Record::Resolve { id, outcome }, context);
     }
 
     /// Returns the reason to abort without a vote for no, if there is one.
@@ -357,7 +360,7 @@ impl Coordinator {
             !rooms.is_empty()
         });
         for ids in forgettable.chunks(FORGET_BATCH) {
-            context.append_record(Record::Forget(ids.to_vec()));
+            append_record(Record::Forget(ids.to_vec()), context);
         }
     }
 }

@@ -19,7 +19,10 @@ use super::{Contested, Obstacle, age};
 use crate::{
     cluster::outbox::Route,
     config::CommitProtocol,
-    room::{context::LeaderContext, log::AppendError},
+    room::{
+        context::{LeaderContext, append_record},
+        log::AppendError,
+    },
 };
 
 /// The age of an intent at which the participant starts to ask the home for the outcome.
@@ -182,21 +185,27 @@ pub(in crate::room) fn resolve(
     // A commit is appended even without an intent. The home forgets the transaction once it has the
     // answer, and a deposed leader, which may lack the intent, cannot commit the entry.
     if is_committed && !is_appended {
-        context.append_record(Record::Resolve {
-            id,
-            outcome: Outcome::Committed {
-                arrived: Vec::new(),
+        append_record(
+            Record::Resolve {
+                id,
+                outcome: Outcome::Committed {
+                    arrived: Vec::new(),
+                },
             },
-        });
+            context,
+        );
     } else if is_open {
         let abort = Abort {
             part: None,
             reason: Rejection::Room(RoomFault::Unavailable),
         };
-        context.append_record(Record::Resolve {
-            id,
-            outcome: Outcome::Aborted(abort),
-        });
+        append_record(
+            Record::Resolve {
+                id,
+                outcome: Outcome::Aborted(abort),
+            },
+            context,
+        );
     }
 }
 
