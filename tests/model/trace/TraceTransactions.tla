@@ -35,12 +35,20 @@ Awaited(l) ==
   LET ts == IF l.result # "committed" THEN {} ELSE IF l.action = "told" THEN Attempts(l) ELSE {l.tx}
   IN  UNION {{p \in Participants(t) \cap Plan[t].voters : ~Sent(t, "yes", p)} : t \in ts}
 
-RECURSIVE Following(_, _), Due(_, _)
+(* Rooms on one server can take several steps at the same time, which appear in any order. *)
+Phase(l) == CASE l.action = "forget" -> 3 [] l.action # "resolve" -> 0 [] l.room = l.home -> 1 [] OTHER -> 2
+
+RECURSIVE Causes(_, _), Following(_, _), Due(_, _)
+Causes(l, i) ==
+  IF i > Len(Trace) \/ Trace[i].t # l.t THEN {}
+  ELSE IF i \notin ahead /\ Trace[i].tx = l.tx /\ Trace[i].room # l.room /\ Phase(Trace[i]) < Phase(l)
+       THEN {Trace[i].room} \cup Causes(l, i + 1)
+       ELSE Causes(l, i + 1)
 Following(r, i) ==
   IF i > Len(Trace) \/ (Trace[i].room = r /\ Trace[i].action # "told" /\ i \notin ahead) THEN i
   ELSE Following(r, i + 1)
 Due(i, visited) ==
-  LET others == Awaited(Trace[i]) \ visited
+  LET others == (Awaited(Trace[i]) \cup Causes(Trace[i], i + 1)) \ visited
       r == CHOOSE r \in others : TRUE
   IN  IF others = {} \/ Following(r, line) > Len(Trace) THEN i ELSE Due(Following(r, line), visited \cup {r})
 
