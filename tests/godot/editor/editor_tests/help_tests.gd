@@ -10,6 +10,7 @@ func test_the_help_shows_enums_by_name_with_their_descriptions() -> void:
 			"Precision tracker_precision", "enum Access:", "ACCESS_SERVER = 2", "The server and the host."])
 	await check_help("SyncedSpawner", ["Access spawn_access"])
 	await check_help("SyncedSession", ["State get_state", "enum State:", "Connecting to a session."])
+	await check_help("SyncedRoomTransaction", ["require_at_least", "Requires that"])
 
 
 func test_every_integer_choice_has_an_enum_type() -> void:
