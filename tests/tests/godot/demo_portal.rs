@@ -15,6 +15,7 @@ use synced_tests::{
 
 const AVATAR: &str = "player.get_node(\"../Main/Portal\").avatar";
 const SWORDS: &str = "player.get_node(\"../Main/SwordStone/Swords\").get_child_count()";
+const CUPS: &str = "player.get_node(\"../Main/Cups\").get_child_count()";
 const SIGN: &str = "player.get_node(\"../Main/Portal/Sign\").text";
 const IS_NIGHT: &str = "player.get_node(\"../Main/Night\").is_shown";
 
@@ -27,12 +28,19 @@ fn a_sword_goes_through_the_portal_and_back_and_refusals_are_shown() -> Outcome 
     let mut ann = start(&project, &folder, "ann", &connect)?;
     let mut ben = start(&project, &folder, "ben", &connect)?;
 
+    ann.run("player.get_node(\"../Main/Cups/Mug2\").synced.despawn()")?;
+    ann.until(&format!("{CUPS} == 5"))?;
     draw_sword(&mut ann)?;
     for (is_night, side, left_behind) in [(true, 1.0, 0), (false, -1.0, 1)] {
         ben.until(&format!("{SWORDS} == {}", 1 - left_behind))?;
         walk_through(&mut ann, side)?;
         ann.until(&format!("{IS_NIGHT} == {is_night} and is_instance_valid({AVATAR}) and {AVATAR}.right_hand.is_holding()"))?;
         assert_eq!(ann.get::<u32>(SWORDS)?, 1);
+        // The mug is missing only in the first room.
+        ann.until(&format!(
+            "is_settled() and {CUPS} == {}",
+            5 + u8::from(is_night)
+        ))?;
         ben.until(&format!("{SWORDS} == {left_behind}"))?;
     }
     ben.quit()?;

@@ -575,7 +575,10 @@ impl SessionState {
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();
         self.reported = ReportedErrors::default();
-        self.waiting = WaitingNodes::default();
+        let waiting = std::mem::take(&mut self.waiting);
+        if self.room_requests.change().is_some() {
+            self.waiting = waiting.for_next_room();
+        }
         for (id, _) in self.scene.iter() {
             self.waiting.queue_binding(id);
         }

@@ -64,6 +64,16 @@ impl WaitingNodes {
         self.returning.extend(locations);
     }
 
+    /// Returns the state for the next room, in which the despawned scene nodes may still exist.
+    pub(crate) fn for_next_room(mut self) -> Self {
+        let away: Vec<_> = self.away.keys().copied().collect();
+        self.bring_back(&away);
+        Self {
+            returning: self.returning,
+            ..Self::default()
+        }
+    }
+
     /// Schedules a node for the next binding pass.
     pub(crate) fn queue_binding(&mut self, id: NodeId) {
         self.unbound.insert(id);

@@ -207,7 +207,8 @@ impl SyncedSession {
     /// One transaction moves the scenes, as [method SyncedTransaction.transfer_to_room] does, and
     /// reserves a player slot. The player then leaves, and joins with the same identity, token and
     /// options. [signal session_left] and [signal session_joined] are emitted as usual. The current
-    /// scene stays as it is, unless a handler of [signal session_left] changes or reloads it.
+    /// scene stays as it is, unless a handler of [signal session_left] changes or reloads it. Its
+    /// nodes that were despawned in the previous room are restored.
     ///
     /// The result has the keys `code`, which is empty for the default room, and `nodes`: the new
     /// [SyncedNode] of each carried scene, or `null` if that scene has been despawned or its
