@@ -15,8 +15,6 @@ use crate::{
     variant::{self, VARIANT_BYTES},
 };
 
-/// The default name of a `SyncedNode`.
-const USUAL_NAME: &str = "SyncedNode";
 /// The cost of a lookup in the world, in instructions.
 const LOOKUP_COST: u64 = 100;
 /// Copying this many bytes takes the server as long as one instruction of a mod.
@@ -102,10 +100,7 @@ impl<'a> ServerCalls<'a> {
     fn find_node(&self, memory: GuestMemory<'_>, path: u64) -> Answer {
         let path = memory.text(path, MAX_NAME_BYTES)?;
         let path = str::from_utf8(path).unwrap_or_default();
-        // An id is derived from the path of the `SyncedNode` itself.
-        let paths = [format!("{path}/{USUAL_NAME}"), path.to_owned()];
-        let mut ids = paths.iter().map(|path| NodeId::derived(NodeId::ROOT, path));
-        let found = ids.find(|id| self.world.node(*id).is_some());
+        let found = self.world.authored_at(path).next().map(Node::id);
         Some((found.unwrap_or(NodeId::ROOT).0, LOOKUP_COST))
     }
 

@@ -125,6 +125,8 @@ pub enum RoomRole {
 pub struct Reservation {
     /// The player.
     pub identity: PlayerIdentity,
+    /// The network against whose share of the player slots the reservation counts.
+    pub network: NetworkHash,
     /// The nodes that the player will own.
     #[serde(deserialize_with = "bounded::list")]
     pub nodes: Vec<NodeId>,
@@ -286,8 +288,6 @@ pub enum StoredIntent {
         sealed_until: Micros,
         /// The counter of the last scene that was transferred into the room.
         last_spawn_counter: u32,
-        /// The time at which the visitors' leaky bucket of touched nodes will be empty.
-        touched_until: Micros,
     },
     /// An intent that is not resolved.
     Open(Box<Intent>, Locks),

@@ -555,8 +555,10 @@ pub enum Rejection {
         "{0} is a physics body, and the value has the wrong type, is out of range or has a scale of zero"
     )]
     InvalidBodyValue(NodeId),
-    /// A transaction between rooms has kept the node locked for too long.
-    #[error("{0} is locked by a transaction between rooms that is not decided yet: try again")]
+    /// A transaction between rooms has kept the node locked for too long, or has reserved it.
+    #[error(
+        "{0} is locked by a transaction between rooms, or reserved for a player who is arriving: try again"
+    )]
     Locked(NodeId),
     /// A room takes no part in a transaction between rooms.
     #[error("{0}")]

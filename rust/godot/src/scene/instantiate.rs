@@ -2,7 +2,7 @@
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
-    id::NodeId,
+    id::{NodeId, PlayerId},
     mutation::{Lane, PropertySpec, Spawn},
     value::Value,
 };
@@ -132,7 +132,7 @@ fn find_parent(
     id: NodeId,
 ) -> Option<(Spawn, u16, SpawnerHandle, Gd<Node>)> {
     let root = hierarchy::tree_root()?;
-    session.with(|state| {
+    let (spawn, scene, spawner, parent) = session.with(|state| {
         if state.waiting().is_ending(id) || state.scene().contains(id) {
             return None;
         }
@@ -140,12 +140,41 @@ fn find_parent(
         let (spawner, scene) = node.scene()?;
         let spawner = state.scene().spawner(spawner);
         let parent = tree::resolve_parent(state, &node.spawn().parent, &root);
-        let Some((spawner, parent)) = spawner.zip(parent) else {
+        let anchor = node.spawn().parent.anchor;
+        // The sender of a transferred scene could not check the path, so it may never exist here.
+        let may_fall_back = id.spawner() == Some(PlayerId::VISITOR)
+            && (anchor == NodeId::ROOT || state.directory().root(anchor).is_some());
+        let Some(spawner) = spawner.filter(|_| parent.is_some() || may_fall_back) else {
             state.waiting_mut().queue_instantiation(id);
             return None;
         };
         Some((node.spawn().clone(), scene, spawner.clone(), parent))
-    })
+    })?;
+    let parent = parent.or_else(|| fallback_parent(session, &spawner, &spawn));
+    if parent.is_none() {
+        session.with(|state| state.waiting_mut().queue_instantiation(id));
+    }
+    Some((spawn, scene, spawner, parent?))
+}
+
+/// Returns the spawner's spawn parent for a transferred scene whose own parent is missing.
+fn fallback_parent(
+    session: &SessionHandle,
+    spawner: &SpawnerHandle,
+    spawn: &Spawn,
+) -> Option<Gd<Node>> {
+    let parent = spawner
+        .is_instance_valid()
+        .then(|| spawner.class().spawn_parent())??;
+    let path = spawn.parent.path.escape_debug();
+    report::remote_error_of(
+        session,
+        spawner,
+        &format!(
+            "a scene was transferred to the parent \"{path}\", which is missing in this room, so it is added to the spawn path instead. Check the parent_path of the transfer."
+        ),
+    );
+    Some(parent)
 }
 
 /// Sets a spawned scene's synced properties and spawn properties before it enters the tree, so that

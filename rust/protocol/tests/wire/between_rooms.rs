@@ -69,6 +69,7 @@ fn operation(action: Action) -> Operation {
 fn reservation() -> Reservation {
     Reservation {
         identity: PlayerIdentity([0x1d; 16]),
+        network: NetworkHash(7),
         nodes: vec![NodeId(5)],
     }
 }
@@ -255,7 +256,7 @@ fn each_record_matches_golden_bytes() {
         DESPAWN,
         "01  01 09  01 04  01",
         IDENTITY,
-        "01 05",
+        "07 01 05",
     ];
     let (seq, abort) = (ClientSeq(1), Abort { part: None, reason });
     let outcome = Outcome::Aborted(abort);
@@ -284,7 +285,6 @@ fn each_stored_intent_matches_golden_bytes() {
         horizon: Micros(1),
         sealed_until: Micros(2),
         last_spawn_counter: 3,
-        touched_until: Micros(4),
     };
     let [read, written, anchors, moved] = [2, 3, 4, 5].map(|node| vec![NodeId(node)]);
     let role = RoomRole::Home {
@@ -301,7 +301,7 @@ fn each_stored_intent_matches_golden_bytes() {
         },
     );
     let items: [(_, &[&str]); 6] = [
-        (totals, &["00  01 02 03 04"]),
+        (totals, &["00  01 02 03"]),
         (
             open,
             &[
@@ -326,7 +326,7 @@ fn each_stored_intent_matches_golden_bytes() {
         ),
         (
             StoredIntent::Reserved(reservation(), Micros(9)),
-            &["05", IDENTITY, "01 05  09"],
+            &["05", IDENTITY, "07 01 05  09"],
         ),
     ];
     for (item, golden) in items {

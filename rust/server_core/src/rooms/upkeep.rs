@@ -382,7 +382,7 @@ fn has_transactions(room: &Room, io: &RoomIo<'_>) -> bool {
     let is_recent = || {
         io.cluster.session_time(io.now) < intents.horizon() + ACTIVITY_WINDOW
             || intents
-                .reserved_for(io.cluster.session_time(io.now))
+                .reservations(io.cluster.session_time(io.now))
                 .next()
                 .is_some()
     };

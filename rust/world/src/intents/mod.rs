@@ -14,7 +14,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::{leaky_bucket::TouchBucket, shares::Amount};
+use crate::shares::Amount;
 
 /// The vote on a transaction that is over, or whose deadline has passed.
 const TOO_LATE: Rejection = Rejection::Room(RoomFault::Unavailable);
@@ -24,7 +24,8 @@ const TOO_LATE: Rejection = Rejection::Room(RoomFault::Unavailable);
 pub struct Blocker {
     /// The locked node.
     pub node: NodeId,
-    /// The transaction that holds the lock, or `None` if the node is reserved for a player.
+    /// The transaction that holds the lock, or `None` if the node is reserved for a player. A
+    /// player decides how long its reservation lasts, so others should not wait for it.
     pub holder: Option<TransactionId>,
 }
 
@@ -45,13 +46,11 @@ pub struct Intents {
     finished: BTreeMap<TransactionId, Rejection>,
     committed: BTreeMap<TransactionId, Vec<GroupId>>,
     last: BTreeMap<PlayerId, (ClientSeq, Option<Outcome>)>,
-    /// The sorted nodes of each reservation, and its end.
-    reserved: BTreeMap<PlayerIdentity, (Vec<NodeId>, Micros)>,
+    /// Each reservation, with its nodes sorted, and its end.
+    reserved: BTreeMap<PlayerIdentity, (Reservation, Micros)>,
     horizon: Micros,
     sealed_until: Micros,
     last_spawn_counter: u32,
-    /// All visitors share one leaky bucket.
-    touched: TouchBucket,
 }
 
 impl Intents {
@@ -132,20 +131,18 @@ impl Intents {
         self.sealed_until
     }
 
-    /// The players for whom a committed transaction has reserved a slot.
-    pub fn reserved_for(&self, now: Micros) -> impl Iterator<Item = PlayerIdentity> {
+    /// The reservations of committed transactions.
+    pub fn reservations(&self, now: Micros) -> impl Iterator<Item = &Reservation> {
         self.reserved
-            .iter()
-            .filter(move |(_, (_, until))| now < *until)
-            .map(|(identity, _)| *identity)
+            .values()
+            .filter(move |(_, until)| now < *until)
+            .map(|(reservation, _)| reservation)
     }
 
-    /// Like [`reserved_for`](Self::reserved_for), but includes undecided transactions.
-    pub fn expected_players(&self, now: Micros) -> impl Iterator<Item = PlayerIdentity> {
-        let undecided = self
-            .open()
-            .filter_map(|intent| Some(reservation_of(intent)?.identity));
-        self.reserved_for(now).chain(undecided)
+    /// Like [`reservations`](Self::reservations), but includes undecided transactions.
+    pub fn expected_players(&self, now: Micros) -> impl Iterator<Item = &Reservation> {
+        self.reservations(now)
+            .chain(self.open().filter_map(reservation_of))
     }
 
     /// Returns the items of a snapshot. There are none if the room has never had a record.
@@ -156,7 +153,6 @@ impl Intents {
                 horizon: self.horizon,
                 sealed_until: self.sealed_until,
                 last_spawn_counter: self.last_spawn_counter,
-                touched_until: self.touched.empty_at(),
             });
         let open = self
             .open
@@ -173,15 +169,10 @@ impl Intents {
             .last
             .iter()
             .map(|(player, (seq, outcome))| StoredIntent::Last(*player, *seq, outcome.clone()));
-        let reserved = self.reserved.iter().map(|(&identity, (nodes, until))| {
-            StoredIntent::Reserved(
-                Reservation {
-                    identity,
-                    nodes: nodes.clone(),
-                },
-                *until,
-            )
-        });
+        let reserved = self
+            .reserved
+            .values()
+            .map(|(reservation, until)| StoredIntent::Reserved(reservation.clone(), *until));
         totals
             .into_iter()
             .chain(open)
@@ -201,27 +192,26 @@ fn reservation_of(intent: &Intent) -> Option<&Reservation> {
 
 // Locks.
 impl Intents {
-    pub(crate) fn blocker(&self, now: Micros, wanted: &Locks) -> Option<Blocker> {
-        let by_intent = self.open.iter().find_map(|(id, open)| {
+    pub(crate) fn blocker(&self, wanted: &Locks) -> Option<Blocker> {
+        self.open.iter().find_map(|(id, open)| {
             Some(Blocker {
                 node: locks::conflict(&open.locks, wanted)?,
                 holder: Some(*id),
             })
-        });
-        by_intent.or_else(|| {
-            let node = self
-                .reserved_among(now, &wanted.written)
-                .or_else(|| self.reserved_among(now, &wanted.moved))?;
-            Some(Blocker { node, holder: None })
         })
     }
 
-    /// Returns one of these sorted nodes that is reserved for a player.
-    pub(crate) fn reserved_among(&self, now: Micros, wanted: &[NodeId]) -> Option<NodeId> {
-        self.reserved
-            .values()
-            .filter(|(_, until)| now < *until)
-            .find_map(|(nodes, _)| locks::common(nodes, wanted))
+    /// Returns a node in one of these sorted lists that is reserved for a player.
+    pub(crate) fn reserved_among<const N: usize>(
+        &self,
+        now: Micros,
+        lists: [&[NodeId]; N],
+    ) -> Option<NodeId> {
+        self.reservations(now).find_map(|reservation| {
+            lists
+                .iter()
+                .find_map(|wanted| locks::common(&reservation.nodes, wanted))
+        })
     }
 
     pub(crate) fn with_locks(&self) -> impl Iterator<Item = (&Intent, &Locks)> {
@@ -237,10 +227,6 @@ impl Intents {
 
     pub(crate) const fn last_spawn_counter(&self) -> u32 {
         self.last_spawn_counter
-    }
-
-    pub(crate) const fn touched(&self) -> TouchBucket {
-        self.touched
     }
 
     /// Returns the numbers that a replica's digest covers.
@@ -281,17 +267,18 @@ impl Intents {
                 horizon,
                 sealed_until,
                 last_spawn_counter,
-                touched_until,
             } => {
                 (self.horizon, self.sealed_until) = (horizon, sealed_until);
-                self.set_visitor(last_spawn_counter, TouchBucket::new(touched_until));
+                self.last_spawn_counter = last_spawn_counter;
             }
             StoredIntent::Open(intent, locks) => self.add(*intent, locks),
             StoredIntent::Finished(id, reason) => _ = self.finished.insert(id, reason),
             StoredIntent::Committed(id, rooms) => _ = self.committed.insert(id, rooms),
             StoredIntent::Last(player, seq, outcome) => self.set_last(player, seq, outcome),
-            StoredIntent::Reserved(Reservation { identity, nodes }, until) => {
-                _ = self.reserved.insert(identity, (nodes, until))
+            StoredIntent::Reserved(reservation, until) => {
+                _ = self
+                    .reserved
+                    .insert(reservation.identity, (reservation, until))
             }
         }
     }
@@ -348,13 +335,10 @@ impl Intents {
         } else {
             self.prevent(id, TOO_LATE);
         }
-        if let Some(Reservation { identity, nodes }) =
-            reservation_of(&intent).filter(|_| is_committed)
-        {
-            let mut nodes = nodes.clone();
-            nodes.sort_unstable();
+        if let Some(mut reservation) = reservation_of(&intent).filter(|_| is_committed).cloned() {
+            reservation.nodes.sort_unstable();
             self.reserved
-                .insert(*identity, (nodes, now + RESERVATION_TIME));
+                .insert(reservation.identity, (reservation, now + RESERVATION_TIME));
         }
         Some(intent)
     }
@@ -369,7 +353,9 @@ impl Intents {
         identity: PlayerIdentity,
     ) -> Option<Vec<NodeId>> {
         self.expire_reservations(now);
-        self.reserved.remove(&identity).map(|(nodes, _)| nodes)
+        self.reserved
+            .remove(&identity)
+            .map(|(reservation, _)| reservation.nodes)
     }
 
     pub(crate) fn seal(&mut self, until: Micros) {
@@ -384,7 +370,7 @@ impl Intents {
         self.last.remove(&player);
     }
 
-    pub(crate) const fn set_visitor(&mut self, last_spawn_counter: u32, touched: TouchBucket) {
-        (self.last_spawn_counter, self.touched) = (last_spawn_counter, touched);
+    pub(crate) const fn set_last_spawn_counter(&mut self, counter: u32) {
+        self.last_spawn_counter = counter;
     }
 }

@@ -14,7 +14,8 @@ use super::paths::PathFinder;
 use crate::{node::Node, world::World};
 
 /// Appends the guards and steps for `operations` to a transaction. Comparisons and sums are
-/// evaluated now, so the intent must be the next entry in the log.
+/// evaluated now, so the intent must be the next entry in the log. `is_exported` tells whether a
+/// node is in the game's exported scenes, and is always true for a server without scene rules.
 ///
 /// # Errors
 /// Returns the [`Rejection`] for the first operation that fails. The transaction then has a guard
@@ -22,6 +23,7 @@ use crate::{node::Node, world::World};
 pub fn add_operations(
     world: &World,
     operations: &[Operation],
+    is_exported: impl Fn(NodeId) -> bool,
     transaction: &mut Transaction,
 ) -> Result<(), Rejection> {
     if operations.len() > MAX_TRANSACTION_STEPS {
@@ -36,7 +38,7 @@ pub fn add_operations(
             Action::RequireExists | Action::Call { .. } | Action::Despawn => None,
         };
         let node = paths
-            .node(path, property)?
+            .node(path, property, &is_exported)?
             .ok_or(Rejection::Room(RoomFault::PathMissing(index)))?;
         let guard = Guard::Exists { node: node.id() };
         if !transaction.guards.contains(&guard) {

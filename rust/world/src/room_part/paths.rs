@@ -26,26 +26,52 @@ impl<'a> PathFinder<'a> {
         }
     }
 
-    /// Returns the node at a path. If several nodes sync the same object, the one that has
-    /// `property` is chosen.
+    /// Returns the node at a path. Any player can add a node with any name, so the nodes of
+    /// exported scenes take precedence, and then authored nodes. Among equals, one with `property`
+    /// is chosen.
     pub(super) fn node(
         &mut self,
         path: &str,
         property: Option<&str>,
+        is_exported: impl Fn(NodeId) -> bool,
     ) -> Result<Option<&'a Node>, Rejection> {
         let path = relative(path)?;
-        if let Some(node) = self.world.node(NodeId::derived(NodeId::ROOT, path)) {
-            return Ok(Some(node));
-        }
         let has_property =
             |node: &Node| property.is_none_or(|property| node.property_at(property).is_some());
-        let (node, rest) = self.nearest(path, has_property)?;
-        Ok(node.filter(|_| rest.is_empty()))
+        let rank = |node: &&Node| {
+            (
+                !is_exported(node.id()),
+                node.origin() != Origin::Authored,
+                !has_property(node),
+            )
+        };
+        let mut found: Vec<_> = self.world.authored_at(path).collect();
+        if found
+            .first()
+            .is_none_or(|node| rank(node) != (false, false, false))
+        {
+            self.visit(path, |node, rest| {
+                found.extend(rest.is_empty().then_some(node))
+            })?;
+        }
+        Ok(found.into_iter().min_by_key(rank))
     }
 
     /// Returns the reference to the parent at a path, which need not be a synced node.
     pub(super) fn parent(&mut self, path: &str) -> Result<ParentRef, Rejection> {
-        let (anchor, rest) = self.nearest(relative(path)?, |_| true)?;
+        let (mut anchor, mut rest) = (None, relative(path)?);
+        // An authored node is preferred, as above.
+        let rank = |node: Option<&Node>, rest: &str| {
+            (
+                rest.len(),
+                node.is_some_and(|node| node.origin() != Origin::Authored),
+            )
+        };
+        self.visit(rest, |node, below| {
+            if rank(Some(node), below) < rank(anchor, rest) {
+                (anchor, rest) = (Some(node), below);
+            }
+        })?;
         Ok(ParentRef {
             anchor: anchor.map_or(NodeId::ROOT, Node::id),
             path: rest.to_owned(),
@@ -73,33 +99,26 @@ impl<'a> PathFinder<'a> {
         Ok(found)
     }
 
-    /// Returns the deepest synced node on a path, and the rest of the path.
-    fn nearest<'p>(
+    /// Calls `found` with each synced node on a path, and the rest of the path.
+    fn visit<'p>(
         &mut self,
         path: &'p str,
-        is_preferred: impl Fn(&Node) -> bool,
-    ) -> Result<(Option<&'a Node>, &'p str), Rejection> {
-        let mut best = (None, path);
+        mut found: impl FnMut(&'a Node, &'p str),
+    ) -> Result<(), Rejection> {
         // A node is not always anchored at its nearest synced ancestor, so each match is followed.
         let mut anchors = vec![(NodeId::ROOT, path)];
         while let Some((anchor, path)) = anchors.pop() {
             for node in children(self.world, anchor) {
                 self.compare()?;
-                let Some(rest) =
+                if let Some(rest) =
                     below(path, &node.parent().path).and_then(|rest| below(rest, node.name()))
-                else {
-                    continue;
-                };
-                if rest.is_empty() && is_preferred(node) {
-                    return Ok((Some(node), rest));
+                {
+                    found(node, rest);
+                    anchors.extend((!rest.is_empty()).then_some((node.id(), rest)));
                 }
-                if rest.len() < best.1.len() {
-                    best = (Some(node), rest);
-                }
-                anchors.push((node.id(), rest));
             }
         }
-        Ok(best)
+        Ok(())
     }
 
     fn compare(&mut self) -> Result<(), Rejection> {

@@ -113,9 +113,7 @@ impl World {
         if !self.intents.has_locks() {
             return None;
         }
-        let named = self
-            .intents
-            .blocker(now, &locks::needed(&self.tree, transaction, &[]));
+        let named = self.blocker_of_names(now, transaction);
         let is_structural = |step: &Mutation| {
             matches!(
                 step,
@@ -134,7 +132,19 @@ impl World {
                 locks::needed(tree, transaction, effects)
             })
             .ok()?;
-        self.intents.blocker(now, &wanted)
+        self.intents.blocker(&wanted)
+    }
+
+    /// A reservation protects a node only from steps that name it. It would otherwise pin any
+    /// parent that its player chooses.
+    fn blocker_of_names(&self, now: Micros, transaction: &Transaction) -> Option<Blocker> {
+        let named = locks::needed(&self.tree, transaction, &[]);
+        let reserved = self
+            .intents
+            .reserved_among(now, [&named.written, &named.moved]);
+        reserved
+            .map(|node| Blocker { node, holder: None })
+            .or_else(|| self.intents.blocker(&named))
     }
 
     /// Returns a lock that a player's departure has to wait for, because it may change that node.
@@ -280,10 +290,10 @@ impl World {
         left_before: Amount,
     ) -> Result<(), Rejection> {
         self.intents.expire_reservations(now);
-        if let Some(blocker) = self
-            .intents
-            .blocker(now, &locks::needed(&self.tree, transaction, effects))
-        {
+        if let Some(blocker) = self.blocker_of_names(now, transaction).or_else(|| {
+            self.intents
+                .blocker(&locks::needed(&self.tree, transaction, effects))
+        }) {
             return Err(Rejection::Locked(blocker.node));
         }
         self.tree
@@ -339,9 +349,12 @@ impl World {
         // them.
         if let Some(node) = self
             .intents
-            .blocker(now, &wanted)
+            .blocker(&wanted)
             .map(|blocker| blocker.node)
-            .or_else(|| self.intents.reserved_among(now, &wanted.read))
+            .or_else(|| {
+                self.intents
+                    .reserved_among(now, [&wanted.read, &wanted.written])
+            })
         {
             return Err(Rejection::Locked(node));
         }
@@ -424,8 +437,10 @@ impl World {
     fn allowance(&self, player: PlayerId) -> (u32, TouchBucket) {
         match self.players.get(&player) {
             Some(known) => (known.last_spawn_counter, known.touched),
+            // A shared bucket would let one visitor block the others. Their parts are small
+            // instead.
             None if player == PlayerId::VISITOR => {
-                (self.intents.last_spawn_counter(), self.intents.touched())
+                (self.intents.last_spawn_counter(), TouchBucket::default())
             }
             None => (u32::MAX, TouchBucket::default()),
         }
@@ -434,7 +449,7 @@ impl World {
     fn set_allowance(&mut self, player: PlayerId, counter: u32, bucket: TouchBucket) {
         match self.players.get_mut(&player) {
             Some(known) => (known.last_spawn_counter, known.touched) = (counter, bucket),
-            None => self.intents.set_visitor(counter, bucket),
+            None => self.intents.set_last_spawn_counter(counter),
         }
     }
 

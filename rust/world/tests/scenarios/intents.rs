@@ -9,7 +9,7 @@ use synced_protocol::{
         Intent, LocalPart, Outcome, Record, Reservation, RoomRole, StoredIntent, TransactionId,
         Vote,
     },
-    message::{Change, LogEntry},
+    message::{Change, LogEntry, NetworkHash},
     mutation::{Guard, Mutation, Rejection, Transaction},
     time::Micros,
 };
@@ -157,6 +157,7 @@ fn an_intent_cannot_depend_on_a_node_whose_owner_a_claim_may_change() {
     session.must(A, Mutation::Spawn(spawn(node, OWNED)));
     let reservation = Reservation {
         identity: PlayerIdentity(Default::default()),
+        network: NetworkHash::UNKNOWN,
         nodes: vec![node],
     };
     session

@@ -188,12 +188,12 @@ impl LeaderState {
 
     /// Gives the players who have joined the nodes that are reserved for them.
     pub(super) fn claim_reservations(&self, context: &mut LeaderContext<'_, '_>) {
-        let identities = context
+        let reservations = context
             .latest()
             .intents()
-            .reserved_for(context.session_time());
-        let players: Vec<_> = identities
-            .filter_map(|identity| self.registry.find_identity(identity))
+            .reservations(context.session_time());
+        let players: Vec<_> = reservations
+            .filter_map(|it| self.registry.find_identity(it.identity))
             .collect();
         for (player, _) in players {
             append_record(Record::Claim(player), context);
@@ -401,7 +401,7 @@ impl LeaderState {
         }
         if !transaction.is_between_rooms() {
             match blocker(player, transaction, context) {
-                Some(blocker) if may_wait => return Err(Some(blocker)),
+                Some(blocker) if may_wait && blocker.holder.is_some() => return Err(Some(blocker)),
                 Some(blocker) => self.refuse(
                     from,
                     (player, seq),
@@ -417,7 +417,9 @@ impl LeaderState {
                 .and_then(|intent| self.coordinator.begin(intent, context));
         let abort = match begun {
             Ok(()) => None,
-            Err(Obstacle::Wait(blocker)) if may_wait => {
+            Err(Obstacle::Wait(blocker))
+                if may_wait && blocker.is_none_or(|it| it.holder.is_some()) =>
+            {
                 return Err(blocker);
             }
             Err(Obstacle::Wait(blocker)) => Some(Abort {
@@ -453,7 +455,8 @@ impl LeaderState {
         let seats_left = self.seats_left(part.follower, context).checked_sub(1);
         let has_slot = is_present
             || seats_left.is_some_and(|left| {
-                part.follower.is_none() || self.is_fair(part.rights.network, left)
+                part.follower.is_none()
+                    || self.is_fair(part.rights.network, part.follower, left, context)
             });
         let reason =
             match participant::prepare(request, has_slot, self.waiting.contested(), context) {

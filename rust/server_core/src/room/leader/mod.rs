@@ -256,7 +256,9 @@ impl LeaderState {
             Some((_, before)) if before.hosts || client.hosts => applicant.client.identity = None,
             Some((player, before)) => {
                 let seats_left = self.seats_left(client.identity, context);
-                if before.network != client.network && !self.is_fair(client.network, seats_left) {
+                if before.network != client.network
+                    && !self.is_fair(client.network, client.identity, seats_left, context)
+                {
                     return self.reply(from, full(true), context.io);
                 }
                 let received = self.sequences.get(&player).map(|it| it.received);
@@ -273,7 +275,8 @@ impl LeaderState {
             None => {}
         }
         let seats_left = self.seats_left(client.identity, context).checked_sub(1);
-        let has_seat = seats_left.is_some_and(|left| self.is_fair(client.network, left));
+        let has_seat = seats_left
+            .is_some_and(|left| self.is_fair(client.network, client.identity, left, context));
         let added = has_seat.then(|| self.registry.add(applicant.client, from));
         let Some(player) = added.flatten() else {
             return self.reply(from, full(seats_left.is_some()), context.io);
@@ -426,23 +429,28 @@ impl LeaderState {
         identity: Option<PlayerIdentity>,
         context: &LeaderContext<'_, '_>,
     ) -> usize {
-        let expected = context
-            .latest()
-            .intents()
-            .expected_players(context.session_time());
-        let taken =
-            self.registry.count() + expected.filter(|other| Some(*other) != identity).count();
+        let taken = self.registry.count() + expected_networks(identity, context).count();
         MAX_PLAYERS
             .min(context.io.players_max() as usize)
             .saturating_sub(taken)
     }
 
     /// Whether a network can add a player and still leave enough free slots for other networks.
-    fn is_fair(&self, network: NetworkHash, seats_left: usize) -> bool {
-        let (in_network, in_site) = (
-            self.registry.count_in_network(network),
-            self.registry.count_in_site(network),
-        );
+    fn is_fair(
+        &self,
+        network: NetworkHash,
+        identity: Option<PlayerIdentity>,
+        seats_left: usize,
+        context: &LeaderContext<'_, '_>,
+    ) -> bool {
+        let in_network = self.registry.count_in_network(network)
+            + expected_networks(identity, context)
+                .filter(|other| *other == network)
+                .count();
+        let in_site = self.registry.count_in_site(network)
+            + expected_networks(identity, context)
+                .filter(|other| other.site() == network.site())
+                .count();
         network == NetworkHash::UNKNOWN
             || is_fair_share(in_network + 1, seats_left, NETWORK_PLAYERS_MIN)
                 && is_fair_site_share(in_site + 1, seats_left, NETWORK_PLAYERS_MIN)
@@ -489,6 +497,20 @@ impl LeaderState {
             io.cluster.send_reply(io.now, to, reply);
         }
     }
+}
+
+/// Returns the network of each player for whom a slot is reserved, except for `identity`.
+fn expected_networks(
+    identity: Option<PlayerIdentity>,
+    context: &LeaderContext<'_, '_>,
+) -> impl Iterator<Item = NetworkHash> {
+    let expected = context
+        .latest()
+        .intents()
+        .expected_players(context.session_time());
+    expected
+        .filter(move |it| Some(it.identity) != identity)
+        .map(|it| it.network)
 }
 
 /// A client that asks to join.

@@ -6,7 +6,7 @@ pub(crate) mod mod_rules;
 pub mod scene_rules;
 
 use synced_protocol::{
-    id::PlayerId,
+    id::{NodeId, PlayerId},
     limits::MAX_MUTATION_MEMORY_BYTES,
     mutation::{Limit, Rejection, Transaction},
     time::Micros,
@@ -59,6 +59,13 @@ impl ActiveRules {
 
     pub(super) fn set_spawn_access(&mut self, access: SpawnAccess) {
         self.spawn_access = access;
+    }
+
+    /// Whether a node is in the exported scenes. Without scene rules, any node may be.
+    pub(super) fn is_exported(&self, node: NodeId) -> bool {
+        self.scenes
+            .as_ref()
+            .is_none_or(|scenes| scenes.declares(node))
     }
 
     pub(super) fn has_game_rules(&self) -> bool {

@@ -86,8 +86,13 @@ fn intent_for(
         .speculative_world()
         .ok_or(Obstacle::Wait(None))?;
     let mut transaction = Transaction::default();
-    let arrivals = add_operations(world, operations, &mut transaction)
-        .and_then(|()| import_scenes(world, scenes, &mut transaction));
+    let arrivals = add_operations(
+        world,
+        operations,
+        |node| context.rules.is_exported(node),
+        &mut transaction,
+    )
+    .and_then(|()| import_scenes(world, scenes, &mut transaction));
     if let Some(blocker) = world.blocker_of_intent(session_time, (rights, &transaction), contested)
     {
         return Err(Obstacle::Wait(Some(blocker)));
@@ -112,6 +117,7 @@ fn intent_for(
     }
     let reservation = follower.map(|identity| Reservation {
         identity,
+        network: rights.network,
         nodes: arrivals.owned,
     });
     Ok(Intent {

@@ -78,7 +78,13 @@ pub(in crate::room) fn intent_for(
         .speculative_world()
         .ok_or(Obstacle::Wait(None))?;
     let evaluated = own.map_or(Ok(()), |own| {
-        add_operations(world, &own.part.operations, &mut transaction).map_err(|reason| Abort {
+        add_operations(
+            world,
+            &own.part.operations,
+            |node| context.rules.is_exported(node),
+            &mut transaction,
+        )
+        .map_err(|reason| Abort {
             part: Some(own.index),
             reason,
         })

@@ -341,6 +341,67 @@ fn a_refusal_names_its_room_and_no_player_sees_any_part() {
 }
 
 #[test]
+fn a_node_that_a_player_adds_cannot_take_the_path_of_an_authored_one() {
+    let mut net = cluster(1, |_| {});
+    let [a, b] = [(); 2].map(|()| net.bank(RoomOptions::default()));
+    let purse = net
+        .client(b.player)
+        .world()
+        .node(b.purse)
+        .unwrap()
+        .entry()
+        .spawn;
+    let [real, decoy] =
+        ["Purse/SyncedNode", "Purse"].map(|path| NodeId::derived(NodeId::ROOT, path));
+    for node in [real, decoy] {
+        net.propose(
+            b.player,
+            Mutation::Spawn(Spawn {
+                node,
+                origin: Origin::Authored,
+                owner: PlayerId::SERVER,
+                ..purse.clone()
+            }),
+        );
+    }
+    net.run(MOMENT);
+    assert_eq!(net.transact(a.player, pay(a, b, 1)), COMMITTED);
+    assert_eq!(
+        net.coins([real, decoy, b.purse].map(|purse| Bank { purse, ..b })),
+        [101, 100, 100]
+    );
+}
+
+#[test]
+fn reservations_count_against_the_share_of_their_network() {
+    let mut net = cluster(1, |_| {});
+    let (a, b) = (
+        net.bank(RoomOptions::default()),
+        net.bank(RoomOptions {
+            players_max: 20,
+            ..RoomOptions::default()
+        }),
+    );
+    net.player_address = Some([192, 0, 2, 1]);
+    let outcomes: Vec<_> = (0..17)
+        .map(|number| {
+            let player = net.attempt(SessionConfig {
+                device: Some(DeviceKey([number; 16])),
+                ..in_room(&format!("Ghost {number}"), by_code(a.code))
+            });
+            net.transact(
+                player,
+                across([RoomPart {
+                    is_destination: true,
+                    ..part(b.code, [])
+                }]),
+            )
+        })
+        .collect();
+    assert_eq!(outcomes[15..], [COMMITTED, aborted(0, RoomFault::Full)]);
+}
+
+#[test]
 fn only_the_locked_nodes_wait_and_the_deadline_frees_them() {
     let (mut net, [a, b, c]) = three_banks();
     let other = net.enter("Other", by_code(b.code));
@@ -551,6 +612,11 @@ fn a_player_takes_a_scene_into_a_room_that_keeps_its_slot() {
     );
     assert!(net.now() < sent_at + SECOND);
     net.take(b.player, new_sword);
+    net.run(MOMENT);
+    assert_eq!(
+        net.received(b.player).rejected.values().next(),
+        Some(&Rejection::Locked(new_sword))
+    );
     net.leave(player);
     let arrived = net.traveler(in_room("Knight again", by_code(b.code)));
     net.run(Micros::from_millis(100));

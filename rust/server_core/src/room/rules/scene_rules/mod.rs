@@ -198,6 +198,10 @@ impl SceneRules {
         Ok(())
     }
 
+    pub(crate) fn declares(&self, node: NodeId) -> bool {
+        self.declared.contains_key(&node)
+    }
+
     /// Whether a node can be instantiated, because the exported scenes have its spawner and its
     /// scene.
     pub(crate) fn can_spawn(&self, origin: Origin) -> bool {
