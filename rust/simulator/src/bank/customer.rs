@@ -57,6 +57,7 @@ pub struct Customer {
     journey: Journey,
     /// The latest timestamp that the player had seen before this session.
     past: HlcTimestamp,
+
     /// The room of the next session, once the player is leaving for it.
     destination: Option<RoomCode>,
     /// The rooms that have their accounts.
@@ -152,12 +153,18 @@ impl Customer {
         self.receipts.pop_front()
     }
 
-    /// Handles an event of the session.
-    pub fn on_event(&mut self, now: Micros, event: &SessionEvent, session: &mut Session) {
+    /// Handles an event of the session, which has existed for `age`.
+    pub fn on_event(
+        &mut self,
+        now: Micros,
+        age: Micros,
+        event: &SessionEvent,
+        session: &mut Session,
+    ) {
         let receipt = match event {
             SessionEvent::Joined(joined) => {
                 self.last_spawned = Some(NodeId::spawned(joined.player, joined.last_spawn_counter));
-                (!joined.resumed).then_some(Receipt::Joined(joined.log_index, self.past))
+                (!joined.resumed).then_some(Receipt::Joined(joined.log_index, self.past, age))
             }
             SessionEvent::CommitEnd(end) => {
                 self.see(end.hlc);

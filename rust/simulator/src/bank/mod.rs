@@ -48,6 +48,7 @@ pub enum Receipt {
     Written(Micros),
     /// The player has seen this room's part of a transaction.
     Witnessed(OrderId),
-    /// The player has joined with the state at this index, having seen this timestamp before.
-    Joined(LogIndex, HlcTimestamp),
+    /// The player has joined with the state at this index, having seen this timestamp before. The
+    /// duration starts with the session.
+    Joined(LogIndex, HlcTimestamp, Micros),
 }

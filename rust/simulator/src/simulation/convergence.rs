@@ -11,8 +11,8 @@ use super::{
 use crate::{
     checker::{Invariant, Violation},
     report::ROOM_LEADERS,
-    system::{Player, SystemUnderTest},
-    trace::replica_name,
+    system::{GROUP, Player, SystemUnderTest},
+    trace::{replica_name, replica_names},
 };
 
 /// Checks that only servers with a full disk have failed.
@@ -89,24 +89,18 @@ pub(super) fn divergence<S: SystemUnderTest>(
     })
 }
 
-/// Describes the Raft state of all running servers, one line each.
+/// Describes the Raft state of all running replicas, one line each.
 pub(super) fn describe<S: SystemUnderTest>(env: &Environment<S>, cluster: &Cluster<S>) -> String {
-    let lines = cluster.servers().iter().filter_map(|server| {
-        let status = server.status()?;
-        let lease = if server.holds_lease(env.now()) {
-            " with the lease"
-        } else {
-            ""
-        };
-        Some(format!(
-            "\n  {}: {:?} in term {}{lease}, log {}, committed {}",
-            replica_name(status.replica),
-            status.role,
-            status.term.0,
-            status.last.0,
-            status.committed.0
-        ))
-    });
+    let groups = [GROUP]
+        .into_iter()
+        .chain(env.rooms.groups().map(|(group, _)| group));
+    let replicas =
+        groups.flat_map(|group| cluster.servers().iter().map(move |server| (group, server)));
+    let lines = replicas.filter_map(|(group, server)| {
+let consensus = S::consensus(server.logic()?);
+let status = consensus.status(group)?;
+let lease = if consensus.holds_lease(group, server.local(env.now())) { " with the lease" } else { "" };
+Some(format!("\n  {group}, {}: {:?} in term {}{lease}, log {}, committed {}, voters {:?}, outgoing {:?}", replica_name(status.replica), status.role, status.term.0, status.last.0, status.committed.0, replica_names(&status.members.voters), replica_names(&status.members.outgoing))) });
     lines.collect()
 }
 

@@ -29,6 +29,9 @@ use crate::{
 
 /// A finished order is forgotten after this time, so that long runs need little memory.
 const MEMORY_TIME: Micros = Micros::from_secs(60);
+/// After this time, a room admits a player although older transactions are not resolved yet. It is
+/// the servers' limit, less the drift of their clocks.
+const JOIN_WAIT_MAX: Micros = Micros::from_millis(999);
 
 /// The reference state of the bank.
 #[derive(Debug, Default)]
@@ -273,7 +276,7 @@ impl Audit {
                 );
                 return Ok(());
             }
-            Receipt::Joined(index, seen) => {
+            Receipt::Joined(index, seen, wait) => {
                 let hlc = self
                     .rooms
                     .get(&room)
@@ -286,6 +289,7 @@ impl Audit {
                     "the join is stamped {hlc}, but the player had seen {seen}"
                 );
                 if let Some(id) = self.known.remove(&(journey.traveler, room))
+                    && wait < JOIN_WAIT_MAX
                     && let Some(order) = self.orders.get(&id)
                 {
                     ensure!(

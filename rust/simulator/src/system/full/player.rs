@@ -39,6 +39,7 @@ pub struct FullPlayer {
     /// Replaces the workload of the default room.
     customer: Option<Customer>,
     now: Micros,
+    started_at: Option<Micros>,
     clock: Option<ClockEstimate>,
     player: Option<PlayerId>,
     last_seq: ClientSeq,
@@ -63,6 +64,7 @@ impl FullPlayer {
             session,
             customer,
             now: Micros::ZERO,
+            started_at: None,
             clock: None,
             player: None,
             last_seq: ClientSeq(0),
@@ -76,9 +78,10 @@ impl FullPlayer {
     }
 
     fn handle_events(&mut self) {
+        let age = self.now.since(*self.started_at.get_or_insert(self.now));
         while let Some(event) = self.session.poll_event() {
             if let Some(customer) = &mut self.customer {
-                customer.on_event(self.now, &event, &mut self.session);
+                customer.on_event(self.now, age, &event, &mut self.session);
                 continue;
             }
             match event {
