@@ -19,7 +19,7 @@ use crate::{
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct RoomPart {
     /// The room's code, its name, or `default`. It may be the player's own room. Each room may
-    /// appear in only one part.
+    /// appear in only one part. Text that is a valid code is never looked up as a name.
     #[serde(deserialize_with = "bounded::text")]
     pub room: String,
     /// The room's password, if it has one.

@@ -84,13 +84,6 @@ impl RoomParts {
         proposal: &mut Proposal,
     ) -> Result<(), String> {
         let mut labels: Vec<_> = self.parts.iter().map(label).collect();
-        // The player will join by this code, so the server must not take it for a room's name.
-        let is_joined_by_code =
-            |part: &&mut RoomPart| part.is_destination && part.room.parse::<RoomCode>().is_ok();
-        self.parts
-            .iter_mut()
-            .filter(is_joined_by_code)
-            .for_each(|part| part.room.push('\n'));
         let (mut all_moved, mut writes) = (BTreeSet::new(), Vec::new());
         for (index, node, parent) in self.transfers {
             let root = node.is_instance_valid().then(|| node.class().get_root());

@@ -9,6 +9,7 @@ use std::{
 use synced_mods::{Mod, Verdict};
 use synced_protocol::{
     id::{GroupId, PlayerId},
+    intent::{Intent, Record},
     message::{Change, Commit},
     mutation::{Mutation, Transaction},
     room::RoomCode,
@@ -16,7 +17,7 @@ use synced_protocol::{
 };
 use synced_server_core::{StoredSession, stored_rooms};
 use synced_storage::{StorageError, Store};
-use synced_world::World;
+use synced_world::{Player, World};
 
 use super::{build::build, language::Language};
 use crate::{exit::Failure, output};
@@ -56,23 +57,37 @@ pub(super) fn test(file: &Path, world_dir: &Path, room: Option<RoomCode>) -> Res
         StoredSession::read(&committed(group)).map_err(|error| damaged(world_dir, error))?;
     let mut tally = Tally::default();
     for Commit { log_index, entry } in commits {
-        if let Change::Transaction {
-            player,
-            transaction,
-            ..
-        } = &entry.change
-            && *player != PlayerId::SERVER
-        {
-            let text = tally.ask(&mut game_mod, &world, *player, transaction);
-            if !text.is_empty() {
-                let name = world
-                    .player(*player)
-                    .map_or("somebody", |player| player.name());
-                output::print(&format!(
-                    "{log_index}, {name}: {}{text}\n",
-                    describe(&world, transaction)
-                ))?;
+        let mut ask = |world: &World, player, transaction| {
+            let text = tally.ask(&mut game_mod, world, player, transaction);
+            if text.is_empty() {
+                return Ok(());
             }
+            let name = world
+                .player(player)
+                .map(Player::name)
+                .filter(|_| player != PlayerId::VISITOR)
+                .unwrap_or("somebody");
+            output::print(&format!(
+                "{log_index}, {name}: {}{text}\n",
+                describe(world, transaction)
+            ))
+        };
+        match &entry.change {
+            Change::Transaction {
+                player,
+                transaction,
+                ..
+            } if *player != PlayerId::SERVER => ask(&world, *player, transaction)?,
+            Change::BetweenRooms(record) => {
+                if let Record::Prepare(Intent { part, .. }) = &**record
+                    && !part.transaction.steps.is_empty()
+                {
+                    world.with_visitor(&part.rights, |world| {
+                        ask(world, part.rights.player, &part.transaction)
+                    })?;
+                }
+            }
+            _ => {}
         }
         // Entries that were rejected originally are rejected again.
         let _ = world.apply(log_index, &entry, &mut Vec::new());

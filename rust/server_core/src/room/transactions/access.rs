@@ -116,11 +116,11 @@ fn look_up<'a>(
     io: &RoomIo<'a>,
 ) -> Result<&'a RoomRecord, RoomFault> {
     let (state, code) = (io.directory.state(), name.parse().ok());
-    let found = match name {
-        "default" => state.room(GroupId::DEFAULT_ROOM),
-        _ => code
-            .and_then(|code| state.by_code(code))
-            .or_else(|| state.by_name(name, reach)),
+    // A code is never taken for a name, or anyone could take the place of a room that has closed.
+    let found = match code {
+        Some(code) => state.by_code(code),
+        None if name == "default" => state.room(GroupId::DEFAULT_ROOM),
+        None => state.by_name(name, reach),
     };
     let is_visible = |room: &&RoomRecord| {
         room.settings
