@@ -305,6 +305,12 @@ impl Consensus {
         proposed.unwrap_or(Err(ProposeError::NotLeader { leader: None }))
     }
 
+    /// Replicates a group's proposals at once, instead of batching them until the entries in flight
+    /// are committed. This saves up to one round trip, and costs additional messages.
+    pub fn expedite(&mut self, group: GroupId) {
+        self.groups.update(group, Group::expedite);
+    }
+
     /// The next action for the driver, if any.
     pub fn poll_output(&mut self) -> Option<RaftOutput> {
         self.peers.poll().or_else(|| {

@@ -18,6 +18,8 @@ pub(super) struct ProposalQueue {
     in_flight_bytes: usize,
     /// Index of the last proposal.
     last: u64,
+    /// Whether the queued proposals must not wait for those in flight.
+    is_expedited: bool,
 }
 
 impl ProposalQueue {
@@ -28,6 +30,7 @@ impl ProposalQueue {
 
     pub(super) fn take(&mut self) -> Vec<Entry> {
         self.in_flight_bytes += std::mem::take(&mut self.queued_bytes);
+        self.is_expedited = false;
         let entry = |data| Entry {
             data,
             ..Entry::default()
@@ -56,9 +59,13 @@ impl ProposalQueue {
         self.in_flight_bytes = self.in_flight_bytes.saturating_sub(bytes);
     }
 
-    /// Returns whether the queued batch is large enough to be proposed without waiting.
-    pub(super) const fn is_batch_full(&self) -> bool {
-        self.queued_bytes >= BATCH_BYTES
+    pub(super) fn expedite(&mut self) {
+        self.is_expedited = !self.queued.is_empty();
+    }
+
+    /// Returns whether the queued batch is to be proposed without waiting.
+    pub(super) const fn is_batch_urgent(&self) -> bool {
+        self.is_expedited || self.queued_bytes >= BATCH_BYTES
     }
 
     /// Returns whether `committed` covers every entry that was proposed to raft-rs.

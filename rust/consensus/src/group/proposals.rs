@@ -30,9 +30,13 @@ impl Group {
         Ok(LogIndex(self.engine.raft.raft_log.last_index() + queued))
     }
 
-    /// Whether the queued batch is to be proposed, because nothing is in flight or it is large.
+    pub(crate) fn expedite(&mut self) {
+        self.proposals.expedite();
+    }
+
+    /// Whether the queued batch is to be proposed, because nothing is in flight or it is urgent.
     pub(crate) fn has_proposals_due(&self) -> bool {
-        self.has_batch_due() || self.proposals.is_batch_full()
+        self.has_batch_due() || self.proposals.is_batch_urgent()
     }
 
     /// Whether a batch is queued and no earlier entries are in flight.

@@ -62,7 +62,7 @@ impl Placement {
             return vec![DirectoryChange::SetServers(outdated)];
         }
         self.assess(now, state, cluster, config);
-        let mut changes = self.plan_members(state, cluster);
+        let mut changes = self.plan_members(now, state, cluster, config);
         self.moves.retain(|id, since| {
             now < *since + MOVE_TIME_MAX && state.room(*id).is_some_and(|room| !room.has_arrived())
         });
@@ -95,13 +95,17 @@ impl Placement {
     ) {
         self.down_since.retain(|server, _| !cluster.is_up(*server));
         self.servers.clear();
-        for (server, _) in state
+        for (server, record) in state
             .servers()
-            .filter(|(id, server)| !server.is_leaving && cluster.directory().contains(*id))
+            .filter(|(id, _)| cluster.directory().contains(*id))
         {
-            let is_lost = !cluster.is_up(server)
-                && now >= *self.down_since.entry(server).or_insert(now) + config.replace_after;
-            let fitness = if is_lost || cluster.is_drained(server) {
+            if !cluster.is_up(server) {
+                self.down_since.entry(server).or_insert(now);
+            }
+            if record.is_leaving {
+                continue;
+            }
+            let fitness = if self.is_lost(server, now, config) || cluster.is_drained(server) {
                 Fitness::Unwanted
             } else if cluster.is_up(server) {
                 Fitness::Available
@@ -112,12 +116,28 @@ impl Placement {
         }
     }
 
+    fn is_lost(&self, server: ServerId, now: Micros, config: &RoomsConfig) -> bool {
+        self.down_since
+            .get(&server)
+            .is_some_and(|since| now >= *since + config.replace_after)
+    }
+
     /// Makes the directory's Raft group follow the list of servers. A leaving server stays until
-    /// its rooms have moved, because the members determine who is connected.
-    fn plan_members(&self, state: &DirectoryState, cluster: &mut Cluster) -> Vec<DirectoryChange> {
+    /// its rooms have moved, because the members determine who is connected. That also holds while it is
+    /// briefly down, because a room may have no quorum without it.
+    fn plan_members(
+        &self,
+        now: Micros,
+        state: &DirectoryState,
+        cluster: &mut Cluster,
+        config: &RoomsConfig,
+    ) -> Vec<DirectoryChange> {
         let is_needed = |server| {
             let holds = |room: &RoomRecord| {
-                room.target.contains(&server) || cluster.is_up(server) && room.involves(server)
+                room.target.contains(&server)
+                    || cluster.directory().contains(server)
+                        && !self.is_lost(server, now, config)
+                        && room.involves(server)
             };
             state.rooms_from(GroupId::DEFAULT_ROOM).any(holds)
         };

@@ -201,9 +201,7 @@ impl From<DurabilityKind> for Durability {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct PlanFile {
-    /// Whether the faults of the plan `all` are injected as well, except `grow`. During other
-    /// faults, the removal of a server can complete although a room still needs that server for its
-    /// quorum.
+    /// Whether the faults of the plan `all` are injected as well.
     #[serde(default)]
     all_faults: bool,
     bank: Option<BankPlan>,
@@ -245,11 +243,8 @@ impl FaultPlan {
                 .collect::<Result<_, _>>()?,
         };
         if file.all_faults {
-            let all = Self::parse(include_str!("../../plans/all.toml"))?
-                .faults
-                .into_iter();
             plan.faults
-                .extend(all.filter(|fault| !matches!(fault.kind, FaultKind::Grow(_))));
+                .extend(Self::parse(include_str!("../../plans/all.toml"))?.faults);
         }
         plan.check()?;
         Ok(plan)

@@ -140,6 +140,9 @@ impl RoomLog {
             .filter(|data| data.len() <= INTENT_BYTES_MAX)
             .ok_or(AppendError::TooLarge)?;
         let index = io.cluster.propose(data).map_err(|_| AppendError::Busy)?;
+        // The decision waits for the slowest room, and all rooms keep their locks until then.
+        let group = io.cluster.id();
+        io.cluster.consensus_mut().expedite(group);
         self.on_appended(index, &entry, world, io);
         Ok(index)
     }
