@@ -123,8 +123,8 @@ impl Placement {
     }
 
     /// Makes the directory's Raft group follow the list of servers. A leaving server stays until
-    /// its rooms have moved, because the members determine who is connected. That also holds while it is
-    /// briefly down, because a room may have no quorum without it.
+    /// its rooms have moved, because the members determine who is connected. That also holds while
+    /// it is briefly down, because a room may have no quorum without it.
     fn plan_members(
         &self,
         now: Micros,
