@@ -7,6 +7,8 @@ pub const MAX_UDP_PAYLOAD_BYTES: usize = 1200;
 /// The maximum datagram size, in bytes. It fits in [`MAX_UDP_PAYLOAD_BYTES`] together with QUIC's
 /// framing, even with 0-RTT, and leaves 40 bytes for an acknowledgment.
 pub const MAX_DATAGRAM_BYTES: usize = 1110;
+/// The bytes that IPv4, UDP and QUIC add to the contents of a packet to a player.
+pub const PACKET_OVERHEAD_BYTES: usize = 47;
 /// The maximum size of a frame on a reliable stream, in bytes, excluding its length prefix.
 pub const MAX_FRAME_BYTES: usize = 64 * 1024;
 /// The maximum size of a frame between two servers, in bytes. It is large enough for any log entry.

@@ -146,6 +146,15 @@ pub const RELAY_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
 /// A batch is sent early when it holds this many bytes: about half of what the transport accepts at
 /// once.
 pub const RELAY_BATCH_BYTES_MAX: usize = 8 * 1024;
+/// The default limit for the data that one player receives, in bytes per second. Small rooms stay
+/// far below it, and congestion control protects slower links.
+pub const PLAYER_BANDWIDTH: u32 = 2_000_000;
+/// The time over which a budget averages the rates of frames and of live data.
+pub const BUDGET_AVERAGE_TIME: Micros = Micros::from_millis(250);
+/// How long live data can save up its budget. A sender that waits longer loses the excess.
+pub const BUDGET_BURST_TIME: Micros = Micros::from_millis(50);
+/// The part of a budget that live data keeps, however many frames are sent.
+pub const LIVE_SHARE_MIN: f32 = 0.125;
 
 const _: () = assert!(SNAPSHOT_PART_BYTES <= MAX_FRAME_BYTES);
 const _: () = assert!(FINAL_VALUES_ENTRY_BYTES <= MAX_FRAME_BYTES);
@@ -287,6 +296,9 @@ pub struct Limits {
     /// The maximum size of one client's backlog in bytes, including an overhead per frame. A client
     /// that exceeds it is disconnected.
     pub backlog_bytes_max: usize,
+    /// The limit for the data that one player receives, in bytes per second with all headers. Live
+    /// data loses detail to stay within it. Confirmed changes are sent even if they exceed it.
+    pub player_bandwidth: u32,
     /// The maximum number of frames in the resume buffer.
     pub resume_frames_max: usize,
     /// The maximum size of the resume buffer, in bytes.
@@ -303,6 +315,7 @@ impl Limits {
         bytes: RateLimit::new(4 << 20, 8 << 20),
         snapshot_bytes: RateLimit::new(1 << 20, 2 << 20),
         backlog_bytes_max: 2 * MAX_WORLD_BYTES,
+        player_bandwidth: PLAYER_BANDWIDTH,
         resume_frames_max: 16_384,
         resume_bytes_max: 8 << 20,
     };

@@ -10,6 +10,7 @@ pub(crate) mod admission;
 pub(crate) mod attempts;
 mod backlog;
 pub(crate) mod bans;
+pub(crate) mod budget;
 pub(crate) mod event;
 mod network_limits;
 mod pacing;
@@ -42,6 +43,7 @@ use self::{
     attempts::Attempts,
     backlog::Backlog,
     bans::BanList,
+    budget::{Budget, LiveClass},
     event::{ClientDatagram, ClientEvent, ConnectionState, Proposal},
     network_limits::{NetworkLimits, QuotaVerdict},
     pacing::{Paced, ProposalPacer, WaitingProposal},
@@ -128,6 +130,7 @@ pub(crate) struct Connection {
     /// The downlink loss that the client reported last, and the local time of the report.
     loss_report: Option<(Loss, Micros)>,
     backlog: Backlog,
+    budget: Budget,
     /// The datagrams to send with the next relay batch.
     batched: Vec<Bytes>,
 }
@@ -694,6 +697,7 @@ impl Gateway<'_> {
             return;
         };
         if client.backlog.is_empty() {
+            client.budget.charge_frame(frame.len());
             self.port.outbox.frame(id, frame);
         } else if client.backlog.push(frame).is_err() {
             self.close(id, CloseCode::TooSlow);
@@ -708,6 +712,7 @@ impl Gateway<'_> {
                 continue;
             }
             if client.backlog.is_empty() {
+                client.budget.charge_frame(frame.len());
                 self.port.outbox.frame(id, frame.clone());
             } else if client.backlog.push(frame.clone()).is_err() {
                 overflowed.push(id);
@@ -773,10 +778,14 @@ impl Gateway<'_> {
     /// Sends the frames of a backlog that are due. Clients take turns, so that many simultaneous
     /// joins do not delay other players.
     fn send_backlog(&mut self, now: Micros, id: ConnectionId) {
-        let Some(Connection { backlog, .. }) = self.clients.connections.get_mut(&id) else {
+        let Some(Connection {
+            backlog, budget, ..
+        }) = self.clients.connections.get_mut(&id)
+        else {
             return;
         };
         for frame in backlog.take_due(now) {
+            budget.charge_frame(frame.len());
             self.port.outbox.frame(id, frame);
         }
         if let Some(at) = backlog.schedule_turn(now, || self.port.outbox.next_turn(now)) {
@@ -926,6 +935,35 @@ impl Gateway<'_> {
     }
 }
 
+// The budget for live data.
+impl Gateway<'_> {
+    /// Returns the bytes per second, with all headers, that a class of live data can plan with.
+    pub(crate) fn live_rate(&self, now: Micros, id: ConnectionId, class: LiveClass) -> u32 {
+        let client = self.clients.connections.get(&id);
+        client.map_or(0, |client| client.budget.live_rate(now, class))
+    }
+
+    /// Returns the bytes of datagrams that a class may send now. Headers are already deducted.
+    pub(crate) fn live_allowance(&self, now: Micros, id: ConnectionId, class: LiveClass) -> usize {
+        let client = self.clients.connections.get(&id);
+        client.map_or(0, |client| client.budget.allowance(now, class))
+    }
+
+    /// Sends a datagram and charges it. What exceeds the allowance is deducted from later ones.
+    pub(crate) fn send_live(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        class: LiveClass,
+        bytes: Bytes,
+    ) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.budget.charge_datagram(now, class, bytes.len());
+            self.port.outbox.datagram(id, bytes);
+        }
+    }
+}
+
 fn charge(bucket: &mut TokenBucket, now: Micros, cost: usize) -> Result<(), CloseCode> {
     bucket
         .take(now, cost)
@@ -952,6 +990,7 @@ impl Connection {
             uplink_loss: UplinkLossMeter::new(),
             loss_report: None,
             backlog: Backlog::new(limits, now),
+            budget: Budget::new(limits.player_bandwidth, now),
             batched: Vec::new(),
         }
     }

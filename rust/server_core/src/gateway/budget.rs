@@ -1,0 +1,125 @@
+//! Shares the bytes that one player may receive between frames, trackers and live values.
+//!
+//! Frames are never held back here. Live data gets what they leave, and each [`LiveClass`] is
+//! guaranteed half of that.
+
+use synced_protocol::{
+    limits::{MAX_DATAGRAM_BYTES, PACKET_OVERHEAD_BYTES},
+    time::Micros,
+};
+
+use crate::config::{BUDGET_AVERAGE_TIME, BUDGET_BURST_TIME, LIVE_SHARE_MIN};
+
+/// The bytes that QUIC adds to each datagram within a packet: a type and a length.
+const DATAGRAM_OVERHEAD_BYTES: usize = 3;
+/// The bytes that a length prefix and QUIC's stream header add to a frame.
+const FRAME_OVERHEAD_BYTES: usize = 12;
+
+/// A kind of live data with its own share of a player's budget.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LiveClass {
+    Trackers,
+    Values,
+}
+
+/// The byte budget of one connection. All sizes include the headers of IP, UDP and QUIC.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Budget {
+    /// In bytes per second.
+    rate: f32,
+    updated_at: Micros,
+    /// The bytes that each class may send. Negative after a class has sent more.
+    credit: [f32; 2],
+    /// The recent rate of each class, in bytes per second.
+    live_rates: [f32; 2],
+    frame_rate: f32,
+    /// The bytes of the frames since `updated_at`.
+    frame_bytes: usize,
+    /// The free space in the packet that was begun at `updated_at`.
+    packet_space: usize,
+}
+
+impl Budget {
+    pub(crate) fn new(rate: u32, now: Micros) -> Self {
+        let mut budget = Self {
+            rate: rate as f32,
+            updated_at: now,
+            credit: [0.0; 2],
+            live_rates: [0.0; 2],
+            frame_rate: 0.0,
+            frame_bytes: 0,
+            packet_space: 0,
+        };
+        budget.credit = [budget.credit_max(); 2];
+        budget
+    }
+
+    /// Returns the bytes per second that a class can plan with.
+    pub(crate) fn live_rate(mut self, now: Micros, class: LiveClass) -> u32 {
+        self.advance(now);
+        let (both, other) = (self.rate_for_live(), self.live_rates[1 - class as usize]);
+        (both - other).max(both / 2.0) as u32
+    }
+
+    /// Returns the payload that a class may send now, in bytes.
+    pub(crate) fn allowance(mut self, now: Micros, class: LiveClass) -> usize {
+        self.advance(now);
+        let credit = self.credit[class as usize].max(0.0) as usize;
+        let overhead = PACKET_OVERHEAD_BYTES + DATAGRAM_OVERHEAD_BYTES;
+        credit.saturating_sub(credit.div_ceil(MAX_DATAGRAM_BYTES + overhead) * overhead)
+    }
+
+    /// Charges a datagram. Datagrams that are sent at the same time share packets.
+    pub(crate) fn charge_datagram(&mut self, now: Micros, class: LiveClass, payload: usize) {
+        self.advance(now);
+        let mut bytes = payload + DATAGRAM_OVERHEAD_BYTES;
+        if let Some(space) = self.packet_space.checked_sub(bytes) {
+            self.packet_space = space;
+        } else {
+            self.packet_space = MAX_DATAGRAM_BYTES.saturating_sub(payload);
+            bytes += PACKET_OVERHEAD_BYTES;
+        }
+        self.credit[class as usize] -= bytes as f32;
+        self.live_rates[class as usize] += bytes as f32 / seconds(BUDGET_AVERAGE_TIME);
+    }
+
+    /// Charges a frame or a pong, which take precedence over live data.
+    pub(crate) const fn charge_frame(&mut self, payload: usize) {
+        self.frame_bytes += payload + FRAME_OVERHEAD_BYTES;
+    }
+
+    fn advance(&mut self, now: Micros) {
+        if now <= self.updated_at {
+            return;
+        }
+        let (elapsed, span) = (
+            seconds(now.since(self.updated_at)),
+            seconds(BUDGET_AVERAGE_TIME),
+        );
+        let kept = (1.0 - elapsed / span).max(0.0);
+        self.live_rates = self.live_rates.map(|rate| rate * kept);
+        let packets = self.frame_bytes.div_ceil(MAX_DATAGRAM_BYTES);
+        let frame_bytes = self.frame_bytes + packets * PACKET_OVERHEAD_BYTES;
+        self.frame_rate = self.frame_rate * kept + frame_bytes as f32 / span.max(elapsed);
+        (self.updated_at, self.frame_bytes, self.packet_space) = (now, 0, 0);
+
+        // What one class cannot store goes to the other.
+        let (gain, max) = (self.rate_for_live() * elapsed / 2.0, self.credit_max());
+        let [a, b] = self.credit.map(|credit| credit.min(max) + gain);
+        self.credit = [(a, b), (b, a)].map(|(own, other)| (own + (other - max).max(0.0)).min(max));
+    }
+
+    fn rate_for_live(&self) -> f32 {
+        (self.rate - self.frame_rate).max(self.rate * LIVE_SHARE_MIN)
+    }
+
+    /// Even the lowest rate must allow the largest datagram eventually.
+    fn credit_max(&self) -> f32 {
+        let packet = MAX_DATAGRAM_BYTES + PACKET_OVERHEAD_BYTES + DATAGRAM_OVERHEAD_BYTES;
+        (self.rate_for_live() * seconds(BUDGET_BURST_TIME)).max(packet as f32)
+    }
+}
+
+fn seconds(time: Micros) -> f32 {
+    time.0 as f32 * 1e-6
+}
