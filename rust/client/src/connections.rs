@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use synced_protocol::{
     control::{FirstFrame, decode, decode_first, encode, encode_first},
+    edit::WrittenValues,
     error::DecodeError,
     id::ServerId,
     link::ConnectionId,
@@ -48,6 +49,7 @@ pub(crate) struct ServerConnection {
     has_sent: bool,
     /// Whether the first frame was received.
     has_received: bool,
+    written: WrittenValues,
 }
 
 impl Connections {
@@ -136,6 +138,15 @@ impl Connections {
             encode(message)
         } else {
             encode_first(message)
+        }
+    }
+
+    /// Returns the frame to send for a proposal. Edits refer only to earlier frames on the same
+    /// connection, so a proposal can be resent to any server.
+    pub(crate) fn shorten(&mut self, connection: ConnectionId, proposal: Bytes) -> Bytes {
+        match self.open.get_mut(&connection) {
+            Some(entry) => entry.written.shorten(proposal),
+            None => proposal,
         }
     }
 

@@ -31,6 +31,13 @@ pub const MAX_LISTED_ROOMS: usize = 80;
 pub const MAX_MUTATION_BYTES: usize = 32 * 1024;
 /// The maximum encoded size of a value, in bytes.
 pub const MAX_VALUE_BYTES: usize = 16 * 1024;
+/// The minimum encoded size of a value that is the base or the result of an
+/// [edit](crate::edit), in bytes.
+pub const MIN_EDITED_VALUE_BYTES: usize = 64;
+/// The maximum number of values that a connection keeps as bases for its client's edits.
+pub const MAX_EDIT_BASES: usize = 128;
+/// The maximum total encoded size of those values, in bytes.
+pub const MAX_EDIT_BASE_BYTES: usize = 128 * 1024;
 /// The maximum encoded size of a live value in a datagram, in bytes.
 pub const MAX_LIVE_VALUE_BYTES: usize = 512;
 /// The maximum nesting of arrays and dictionaries in a value.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
+    edit::Edit,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     identity::{Numbering, PlayerIdentity},
@@ -59,6 +60,18 @@ pub enum ClientMessage {
     /// Reports whether the player is away from the game. An away player hands over the host role.
     /// A client that has sent this once resends it on each new connection.
     Away(bool),
+    /// Like [`Propose`](Self::Propose), with some values sent as edits of the
+    /// [values that this connection wrote before](crate::edit::WrittenValues).
+    ProposeEdits {
+        /// The sequence number.
+        seq: ClientSeq,
+        /// The transaction, with null in place of each edited value.
+        transaction: Transaction,
+        /// The edits in ascending order, each with the number of its value. The values of all
+        /// `SetProperties` steps are numbered from 0.
+        #[serde(deserialize_with = "bounded::list")]
+        edits: Vec<(u32, Edit)>,
+    },
 }
 
 /// A request for the list of public rooms.

@@ -96,9 +96,9 @@ fn play(mut players: [ScriptedPlayer; 2], stop: &AtomicBool) -> Outcome {
     Ok(())
 }
 
-/// A large value that contains a number.
+/// A large value that contains a number. It shares no bytes with the last one, so it is sent whole.
 fn number(number: u64) -> Value {
-    let mut bytes = vec![0; WRITE_BYTES];
+    let mut bytes = vec![number as u8; WRITE_BYTES];
     bytes[..8].copy_from_slice(&number.to_le_bytes());
     Value::PackedByteArray(bytes)
 }

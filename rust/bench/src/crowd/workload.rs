@@ -10,7 +10,6 @@ const LIVE_VALUE_BYTES_MAX: usize = MAX_LIVE_VALUE_BYTES - 8;
 /// The creation time that marks a player's final operation. A receiver can then count the missing
 /// operations.
 const LAST: Micros = Micros(u64::MAX);
-const PADDING: u8 = 0x5a;
 
 /// The rate and size of each player's live and confirmed operations.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -42,9 +41,10 @@ pub(super) struct Operation {
 }
 
 impl Operation {
-    /// Encodes the operation, padded to `bytes`.
+    /// Encodes the operation, padded to `bytes`. The padding differs from that of the previous
+    /// operation, or only the difference would be sent.
     pub(super) fn value(self, bytes: usize) -> Value {
-        let mut value = vec![PADDING; bytes.max(OPERATION_BYTES_MIN)];
+        let mut value = vec![self.number as u8; bytes.max(OPERATION_BYTES_MIN)];
         value[..8].copy_from_slice(&self.made_at.0.to_le_bytes());
         value[8..OPERATION_BYTES_MIN].copy_from_slice(&self.number.to_le_bytes());
         Value::PackedByteArray(value)

@@ -19,6 +19,7 @@ use crate::{
 impl Session {
     pub(super) fn send_proposals(&mut self, connection: ConnectionId) {
         while let Some(frame) = self.proposals.poll_frame(self.now) {
+            let frame = self.connections.shorten(connection, frame);
             self.send_frame(connection, frame);
         }
     }

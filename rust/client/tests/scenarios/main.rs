@@ -13,6 +13,7 @@ mod allocations;
 mod arbitrary_input;
 mod between_rooms;
 mod confirmed_lane;
+mod edits;
 mod end_of_frame;
 mod events;
 mod failover;

@@ -61,7 +61,6 @@ fn of_transport(error: TransportError) -> Failure {
 struct Writer {
     game: Game,
     load: WriteLoad,
-    value: Value,
     state: WriterState,
     player: PlayerId,
     began: Micros,
@@ -90,7 +89,6 @@ impl Writer {
     fn new(game: Game, load: WriteLoad) -> Self {
         Self {
             game,
-            value: Value::PackedByteArray(vec![7; load.value_bytes]),
             load,
             state: WriterState::Connecting,
             player: PlayerId::SERVER,
@@ -218,7 +216,9 @@ impl Writer {
             self.next += 1;
             let seq = ClientSeq(self.next + 1);
             self.in_flight.push_back((seq, since));
-            let properties = vec![(PROPERTY, self.value.clone())];
+            // Each value differs from the last throughout, or the server would send back an edit.
+            let value = Value::PackedByteArray(vec![self.next as u8; self.load.value_bytes]);
+            let properties = vec![(PROPERTY, value)];
             let node = self.node();
             self.propose(seq, Mutation::SetProperties { node, properties });
         }

@@ -1,6 +1,7 @@
 //! Golden bytes of the messages after the handshake.
 
 use synced_protocol::{
+    edit::Edit,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     identity::{Numbering, PlayerIdentity},
@@ -55,6 +56,35 @@ fn a_proposal_with_every_guard_matches_golden_bytes() {
          01 01",
     );
     assert_no_tag::<ClientMessage>("01 09 01 03");
+}
+
+/// The edit that appends "!" to a text of 100 bytes.
+fn appended() -> Edit {
+    let text = |end: &str| Value::String("a".repeat(100) + end);
+    Edit::between(&text(""), &text("!")).unwrap()
+}
+
+#[test]
+fn a_proposal_with_an_edit_matches_golden_bytes() {
+    let write = Mutation::SetProperties {
+        node: NodeId(1),
+        properties: vec![(PropertyId(4), Value::Nil)],
+    };
+    let proposal = ClientMessage::ProposeEdits {
+        seq: ClientSeq(9),
+        transaction: write.into(),
+        edits: vec![(0, appended())],
+    };
+    assert_frame(
+        &proposal,
+        "07 09              # ProposeEdits: seq
+         00 01              # guards, mutations
+         03 01 01 04 01 00  # set properties: node, one property, null
+         01 00 08           # one edit: value 0, length
+         04 04 65           # 2 new bytes: the type and length of the text
+         c9 01 02           # 100 bytes of the base, from offset 2
+         02 21              # 1 new byte",
+    );
 }
 
 #[test]

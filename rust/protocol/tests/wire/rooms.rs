@@ -182,7 +182,7 @@ fn a_query_and_its_list_match_golden_bytes() {
         02 6575     # region
         01  01 6b  00 01  # properties";
     assert_frame(&list(), &["06 01", CODE, rest].concat());
-    assert_no_tag::<ClientMessage>("07");
+    assert_no_tag::<ClientMessage>("08");
     assert_no_tag::<ServerMessage>("09");
 }
 

@@ -27,6 +27,7 @@ use std::{
 use bytes::Bytes;
 use synced_protocol::{
     control::{self, FirstFrame, PROTOCOL_VERSION},
+    edit::WrittenValues,
     id::{ClientSeq, GroupId, NodeId, PlayerId},
     link::{CloseCode, CloseReason, ConnectionId, Output},
     live::{Datagram, Loss, MAX_UP_DATAGRAM_BYTES, Pong, encode_pong},
@@ -120,6 +121,8 @@ pub(crate) struct Connection {
     has_watched: bool,
     /// Only the first frame to a client has a preface.
     has_sent_first_frame: bool,
+    /// `None` until the client has joined, so that a stranger cannot make the server keep values.
+    written: Option<WrittenValues>,
     bytes: TokenBucket,
     proposals: RateLimiter,
     subscriptions: TokenBucket,
@@ -308,6 +311,9 @@ impl<'a> Gateway<'a> {
             self.clients.players -= usize::from(client.state.is_player());
             client.state = state;
             client.has_watched |= state == ConnectionState::Watching;
+            if state.is_joined() {
+                client.written.get_or_insert_default();
+            }
         }
     }
 
@@ -458,7 +464,7 @@ impl Gateway<'_> {
         if client.state == AwaitingHello {
             return self.read_first_frame(now, id, &frame);
         }
-        let message = control::decode(&frame).map_err(|_| CloseCode::Malformed)?;
+        let (message, frame) = client.decode(now, frame)?;
         match (client.state, message) {
             (Joined(player), ClientMessage::Propose { seq, transaction }) => {
                 self.limit_proposal(now, id, (player, seq), transaction, frame)
@@ -981,6 +987,7 @@ impl Connection {
             state: ConnectionState::AwaitingHello,
             has_watched: false,
             has_sent_first_frame: false,
+            written: None,
             bytes: TokenBucket::new(limits.bytes, now),
             proposals: RateLimiter::new(limits.proposals, now),
             subscriptions: TokenBucket::new(limits.interests, now),
@@ -993,6 +1000,27 @@ impl Connection {
             budget: Budget::new(limits.player_bandwidth, now),
             batched: Vec::new(),
         }
+    }
+
+    /// Decodes a frame. A proposal with edits is returned with its whole values and their frame,
+    /// so that it counts against every limit as if it had been sent whole.
+    fn decode(&mut self, now: Micros, frame: Bytes) -> Result<(ClientMessage, Bytes), CloseCode> {
+        let message = control::decode(&frame).map_err(|_| CloseCode::Malformed)?;
+        let Some(written) = &mut self.written else {
+            return Ok((message, frame));
+        };
+        let has_edits = matches!(message, ClientMessage::ProposeEdits { .. });
+        let message = written.restore(message).map_err(|_| CloseCode::Malformed)?;
+        if !has_edits {
+            return Ok((message, frame));
+        }
+        let whole = control::encode(&message).map_err(|_| CloseCode::Malformed)?;
+        charge(
+            &mut self.bytes,
+            now,
+            whole.len().saturating_sub(frame.len()),
+        )?;
+        Ok((message, whole))
     }
 
     /// Returns the client's recent loss report. The report is ignored if the client has

@@ -4,7 +4,8 @@ use std::net::Ipv4Addr;
 
 use crate::common::{TestSession, config, messages::*, setups::*};
 use synced_protocol::{
-    id::NodeId,
+    edit::Edit,
+    id::{ClientSeq, NodeId},
     limits::{MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_TRANSACTION_STEPS, MAX_UNSUBSCRIBED_NODES},
     link::CloseCode,
     live::{Datagram, Loss, MAX_UP_DATAGRAM_BYTES, ROOM_PREFIX_BYTES, encode_ping},
@@ -92,6 +93,30 @@ fn a_mutation_over_its_size_limit_is_rejected() {
     session.propose(mal, set(2));
     assert_eq!(session.client(mal).rejected.len(), 1);
     session.assert_same_world(&[ann, mal]);
+}
+
+#[test]
+fn an_edit_counts_with_its_whole_size_and_needs_a_base_on_its_connection() {
+    let bytes = RateLimit::new(0, 5 * 16_000 + 2_000);
+    let (mut session, ann, mal) = session_with(Limits {
+        bytes,
+        ..Limits::DEFAULT
+    });
+    let cup = session.spawn(mal, 1);
+    let big = Value::PackedByteArray(vec![1; 16_000]);
+    let first = session.propose(mal, set(cup, CONFIRMED, big.clone()));
+    let edit = |seq| ClientMessage::ProposeEdits {
+        seq: ClientSeq(seq),
+        transaction: set(cup, CONFIRMED, Value::Nil).into(),
+        edits: vec![(0, Edit::between(&big, &big).unwrap())],
+    };
+    for later in 1..=5 {
+        assert_eq!(session.closed(mal), None);
+        session.send(mal, &edit(first.0 + later));
+    }
+    assert_eq!(session.closed(mal), Some(CloseCode::Flooding));
+    session.send(ann, &edit(1));
+    assert_eq!(session.closed(ann), Some(CloseCode::Malformed));
 }
 
 #[test]
@@ -228,15 +253,10 @@ fn a_client_with_too_large_a_backlog_is_disconnected() {
         session.propose(ann, set(node, CONFIRMED, big.clone()));
     }
     let slow = session.join("Mal");
-    for _ in 0..20 {
-        session.propose(
-            ann,
-            set(
-                NodeId::spawned(session.player(ann), 1),
-                CONFIRMED,
-                big.clone(),
-            ),
-        );
+    let first = NodeId::spawned(session.player(ann), 1);
+    for number in 2..22 {
+        let other = Value::PackedByteArray(vec![number; 16_000]);
+        session.propose(ann, set(first, CONFIRMED, other));
     }
     assert_eq!(session.closed(slow), Some(CloseCode::TooSlow));
     assert_eq!(session.stats().cut_offs.too_slow, 1);
