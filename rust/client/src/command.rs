@@ -41,6 +41,15 @@ pub enum SessionCommand {
         /// The value.
         value: Value,
     },
+    /// Report where a streamed node is, so that servers can send distant players less detail. Send
+    /// it about every [`POSITION_INTERVAL`](crate::limits::POSITION_INTERVAL). A node without a
+    /// position counts as close to everyone.
+    SetPosition {
+        /// The node.
+        node: NodeId,
+        /// The global position, in meters. It is ignored unless it is finite.
+        position: [f32; 3],
+    },
     /// Stop sending a node's live values, because it came to rest, was despawned or changed owner.
     ForgetLive {
         /// The node.

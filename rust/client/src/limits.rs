@@ -84,6 +84,8 @@ pub const COMMAND_RING: usize = 1_024;
 pub const EVENT_RING: usize = 4_096;
 /// The retry interval for events that did not fit in the ring buffer.
 pub const EVENT_RETRY: Micros = Micros::from_millis(4);
+/// How often the positions of streamed nodes are checked for changes that servers should know.
+pub const POSITION_INTERVAL: Micros = Micros::from_millis(250);
 /// The maximum number of trackers per player.
 pub const TRACKERS_MAX: usize = 16;
 /// The maximum rate of interest messages. Further messages are queued. Servers accept twice this

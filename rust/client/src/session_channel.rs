@@ -106,6 +106,11 @@ impl SessionChannel {
         });
     }
 
+    /// Reports the global position of a streamed node, in meters.
+    pub fn set_position(&mut self, node: NodeId, position: [f32; 3]) {
+        self.push(SessionCommand::SetPosition { node, position });
+    }
+
     /// Stops sending live values of a node.
     pub fn forget_live(&mut self, node: NodeId) {
         self.push(SessionCommand::ForgetLive { node });

@@ -165,6 +165,12 @@ impl<'a> BitReader<'a> {
         Ok(quotient << k | low as u32)
     }
 
+    /// The number of bytes of which no bit has been read.
+    #[must_use]
+    pub const fn unread_bytes(&self) -> usize {
+        self.bytes.len() + self.count as usize / 8
+    }
+
     /// Checks that only the padding of the last byte is left.
     ///
     /// # Errors

@@ -34,6 +34,7 @@ mod body_value;
 mod bounded;
 pub mod bytes_io;
 pub mod control;
+pub mod curve;
 pub mod edit;
 pub mod error;
 pub mod hexadecimal;

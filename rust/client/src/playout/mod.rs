@@ -12,20 +12,21 @@
 //!
 //! Once its buffers have grown, this module only allocates for values that own heap memory.
 
-mod curve;
 mod delay;
 mod delay_slew;
 mod interpolate;
 mod least_squares;
 mod meaning;
 mod pose_smoother;
-mod rotation;
+
 mod stream_budget;
 mod trajectory;
 mod value_buffer;
 mod value_smoother;
 mod value_stream;
 mod velocity_fit;
+
+use synced_protocol::curve::{self, rotation};
 
 pub use curve::{
     Curve, EXTRAPOLATION_FULL, EXTRAPOLATION_MAX, HERMITE_SPAN_MAX, JUMP_M_MIN, SPEED_M_S_MAX,

@@ -198,7 +198,11 @@ impl Session {
                 result
             }
             Datagram::Down { .. } => Ok(()),
-            Datagram::Up(_) | Datagram::Ping { .. } => Err(DecodeError::BadMessage),
+            Datagram::Up(_)
+            | Datagram::Ping { .. }
+            | Datagram::Positions(_)
+            | Datagram::Digest(_)
+            | Datagram::Demand(_) => Err(DecodeError::BadMessage),
         }
     }
 }

@@ -232,6 +232,9 @@ impl Session {
                 mark,
                 value,
             } => self.set_live((node, property), at, mark, value),
+            SessionCommand::SetPosition { node, position } => {
+                self.upstream.set_position(node, position)
+            }
             SessionCommand::ForgetLive { node } => self.upstream.forget(node),
             SessionCommand::AttachTracker { node, feed } => self.attach(node, feed),
             SessionCommand::DetachTracker { node } => self.upstream.detach(node),

@@ -10,6 +10,7 @@ mod delta_buffer;
 mod latest_value;
 mod node_names;
 mod noise;
+mod positions;
 mod redundancy;
 mod resend_buffer;
 mod sample_source;
@@ -29,6 +30,7 @@ use synced_world::World;
 pub(crate) use self::node_names::NodeNames;
 use self::{
     delta_buffer::DeltaBuffer,
+    positions::PositionReports,
     redundancy::{Redundancy, end_to_end_loss},
     tracker_sender::{TrackerSender, TrackerStream, WriteContext},
 };
@@ -54,6 +56,7 @@ pub(crate) struct Upstream {
     config: LiveConfig,
     deltas: DeltaBuffer,
     trackers: Vec<TrackerSender>,
+    positions: PositionReports,
     redundancy: Redundancy,
     bytes: TokenBucket,
     datagrams: TokenBucket,
@@ -82,6 +85,7 @@ impl Upstream {
             config,
             deltas: DeltaBuffer::default(),
             trackers: Vec::new(),
+            positions: PositionReports::default(),
             bytes: TokenBucket::new(
                 RateLimit::new(config.bytes_per_second_max, LIVE_BURST_BYTES_MAX),
                 Micros::ZERO,
@@ -110,8 +114,18 @@ impl Upstream {
         self.deltas.set(now, (node, property), stamp, value)
     }
 
+    /// Sets the global position of a streamed node, in meters.
+    pub(crate) fn set_position(&mut self, node: NodeId, position: [f32; 3]) {
+        if position.iter().all(|number| number.is_finite()) {
+            self.positions.set(node, position.into());
+        }
+    }
+
     /// Stops sending live values of a node.
     pub(crate) fn forget(&mut self, node: NodeId) {
+        if self.trackers.iter().all(|tracker| tracker.node() != node) {
+            self.positions.remove(node);
+        }
         self.deltas.forget(node);
     }
 
@@ -158,6 +172,7 @@ impl Upstream {
 
     /// Removes a despawned node.
     pub(crate) fn remove(&mut self, node: NodeId) {
+        self.positions.remove(node);
         self.deltas.forget(node);
         self.trackers.retain(|tracker| tracker.node() != node);
     }
@@ -216,6 +231,7 @@ impl Upstream {
         meter: &mut SessionMeter,
         mut send: impl FnMut(Bytes),
     ) {
+        self.positions.poll(now, names, &mut send);
         self.deltas.refresh(now);
         let tick = !self.trackers.is_empty() && now >= self.tick_at;
         if tick || self.deltas_are_due(now) {
@@ -232,7 +248,12 @@ impl Upstream {
             .deltas
             .oldest_change()
             .map(|oldest| self.flush_at(oldest));
-        let due = [tick, waiting, self.deltas.refresh_at()];
+        let due = [
+            tick,
+            waiting,
+            self.deltas.refresh_at(),
+            self.positions.deadline(),
+        ];
         due.into_iter().flatten().min()
     }
 

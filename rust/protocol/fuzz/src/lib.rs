@@ -13,7 +13,8 @@ use synced_protocol::{
     },
     limits::MAX_VALUE_DEPTH,
     live::{
-        BlockKind, Datagram, LiveDatagram, ValueHeaders, encode_ping, encode_pong, relay_header,
+        BlockKind, Datagram, DigestItem, LiveDatagram, ValueHeaders, encode_ping, encode_pong,
+        relay_header,
     },
     time::Micros,
     value::Value,
@@ -66,6 +67,19 @@ pub fn datagram(bytes: &[u8]) {
         }
         Ok(Datagram::Pong(pong)) => assert_eq!(encode_pong(&pong), bytes),
         Ok(Datagram::Down { live, .. }) => walk(&live),
+        Ok(Datagram::Positions(report)) => {
+            let mut entries = report.entries().flatten();
+            assert!(entries.all(|(_, position)| position.iter().all(|number| number.is_finite())));
+        }
+        Ok(Datagram::Demand(demand)) => assert!(demand.entries().count() <= bytes.len()),
+        Ok(Datagram::Digest(digest)) => {
+            let _ = digest.read(|item| {
+                if let DigestItem::Record(_, record) = item {
+                    record.frames.iter().for_each(assert_sound);
+                }
+                Ok(())
+            });
+        }
         Ok(Datagram::Up(live)) => {
             walk(&live);
             relay(bytes, &live);

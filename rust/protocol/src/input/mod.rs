@@ -15,6 +15,7 @@ mod frame;
 mod interval;
 mod joints;
 mod keyframe;
+mod level;
 mod model;
 mod model_selection;
 mod motion;
@@ -23,6 +24,7 @@ mod pose;
 mod precision;
 mod predictor;
 pub(crate) mod quaternion;
+mod reduced;
 mod rotation;
 mod scalar_code;
 mod step_sizes;
@@ -36,8 +38,10 @@ pub use joints::{
     HandJoints, JOINT_ORIENTATION_ERROR_RAD_MAX, JOINT_POSITION_ERROR_M_MAX, JOINTS, Joint,
     MAX_JOINTS_BYTES, decode_joints, encode_joints,
 };
+pub use level::{DIGEST_INTERVAL, Level, PIXEL_ERROR_PER_M};
 pub use pose::Pose;
 pub use precision::Precision;
+pub use reduced::ReducedCodec;
 
 /// Appends a batch with the last [`MAX_BATCH_FRAMES`] samples of `frames`, which are ordered oldest
 /// first. Writes nothing if `frames` is empty.

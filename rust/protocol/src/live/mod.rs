@@ -9,16 +9,22 @@
 
 mod aim;
 mod block;
+mod demand;
+mod digest;
 mod loss;
 mod node_ref;
 mod packed;
+mod positions;
 mod read;
 mod value_header;
 mod write;
 
 pub use block::{Block, BlockKind};
+pub use demand::{DEMAND_LIFETIME, Demand};
+pub use digest::{Digest, DigestItem, DigestWriter, Group, MAX_RECORD_FRAMES, Record};
 pub use loss::Loss;
 pub use node_ref::NodeRef;
+pub use positions::Positions;
 pub use read::{Blocks, Datagram, LiveDatagram, Pong};
 pub use value_header::ValueHeaders;
 pub use write::{Fit, LiveWriter, encode_ping, encode_pong, relay_header};
@@ -39,6 +45,9 @@ const KIND_UP: u8 = 1;
 const KIND_DOWN: u8 = 2;
 const KIND_PING: u8 = 3;
 const KIND_PONG: u8 = 4;
+const KIND_POSITIONS: u8 = 5;
+const KIND_DIGEST: u8 = 6;
+const KIND_DEMAND: u8 = 7;
 const _: () = assert!(VALUE_NODE_SHIFT + node_ref::FORM_BITS == BLOCK_VALUE.trailing_zeros());
 
 const BLOCK_INPUT: u8 = 1;

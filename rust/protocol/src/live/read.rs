@@ -2,8 +2,9 @@
 
 use super::{
     BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, BLOCK_STAMP, BLOCK_VALUE, BLOCK_VALUE_SAME,
-    BLOCK_VALUE_SAME_END, Block, BlockKind, KIND_DOWN, KIND_PING, KIND_PONG, KIND_UP, Loss,
-    MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE, NodeRef, VALUE_PACKED, ValueHeaders, aim,
+    BLOCK_VALUE_SAME_END, Block, BlockKind, Demand, Digest, KIND_DEMAND, KIND_DIGEST, KIND_DOWN,
+    KIND_PING, KIND_PONG, KIND_POSITIONS, KIND_UP, Loss, MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE,
+    NodeRef, Positions, VALUE_PACKED, ValueHeaders, aim,
     packed::{PackedBody, PackedValue},
 };
 use crate::{
@@ -40,6 +41,12 @@ pub enum Datagram<'a> {
     },
     /// The response to a ping.
     Pong(Pong),
+    /// The positions of a player's streamed nodes, for servers.
+    Positions(Positions<'a>),
+    /// Reduced trackers of other players, from a server to a client.
+    Digest(Digest<'a>),
+    /// The detail that receivers need, from a server to a client or another server.
+    Demand(Demand<'a>),
 }
 
 /// A server's response to a ping.
@@ -76,7 +83,7 @@ impl<'a> Datagram<'a> {
     pub fn decode(bytes: &'a [u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let kind = reader.u8()?;
-        let limit = if kind == KIND_UP {
+        let limit = if matches!(kind, KIND_UP | KIND_POSITIONS) {
             MAX_UP_DATAGRAM_BYTES
         } else {
             MAX_DATAGRAM_BYTES
@@ -98,6 +105,15 @@ impl<'a> Datagram<'a> {
                     live: LiveDatagram::take(&mut reader)?,
                 });
             }
+            KIND_POSITIONS => return Positions::take(bytes, &mut reader).map(Self::Positions),
+            KIND_DIGEST => {
+                let sent_at = Micros(reader.u64()?);
+                return Ok(Self::Digest(Digest {
+                    sent_at,
+                    body: reader.rest(),
+                }));
+            }
+            KIND_DEMAND => return Ok(Self::Demand(Demand(reader.rest()))),
             KIND_PING => Self::Ping {
                 sent_at: Micros(reader.u64()?),
                 down_loss: Loss(reader.u16()?),

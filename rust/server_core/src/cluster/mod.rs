@@ -44,7 +44,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{GroupId, LogIndex, PlayerId, ReplicaId, ServerId, Term},
     intent::TransactionMessage,
-    live::{Datagram, LiveDatagram},
+    live::{Datagram, LiveDatagram, Positions},
     log_throttle::LogThrottle,
     message::{LogEntry, ServerEntry},
     peer::{PeerOutput, RequestId},
@@ -94,6 +94,8 @@ pub(crate) enum RoomMessage<'a> {
         hlc: HlcTimestamp,
         live: LiveDatagram<'a>,
     },
+    /// The positions that a player has reported to its server.
+    Positions(Positions<'a>),
     Presence(Presence),
     Unload,
     Opened,
@@ -578,16 +580,14 @@ impl Cluster {
                 [ROOM_PREFIX, rest @ ..] => split_room(rest)?,
                 all => (GroupId::DEFAULT_ROOM, all),
             };
-            let Datagram::Down { player, hlc, live } =
-                Datagram::decode(datagram).map_err(ReplicaError::Broken)?
-            else {
-                return Err(ReplicaError::Broken(DecodeError::BadMessage));
+            let message = match Datagram::decode(datagram).map_err(ReplicaError::Broken)? {
+                Datagram::Down { player, hlc, live } => self
+                    .observe(now, from, hlc)
+                    .then_some(RoomMessage::Relayed { player, hlc, live }),
+                Datagram::Positions(report) => Some(RoomMessage::Positions(report)),
+                _ => return Err(ReplicaError::Broken(DecodeError::BadMessage)),
             };
-            let is_accepted = self.observe(now, from, hlc);
-            return Ok(is_accepted.then_some(PeerMessage::Room(
-                room,
-                RoomMessage::Relayed { player, hlc, live },
-            )));
+            return Ok(message.map(|message| PeerMessage::Room(room, message)));
         }
         let envelope = envelope::decode(bytes).map_err(ReplicaError::Broken)?;
         let body = envelope.body;

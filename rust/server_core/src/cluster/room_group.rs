@@ -362,6 +362,13 @@ impl RoomCluster<'_> {
         self.cluster.outputs.extend(outputs);
     }
 
+    /// Like [`Self::relay`], for a datagram in a borrowed buffer.
+    pub(crate) fn relay_copy(&mut self, datagram: &[u8]) {
+        if !self.group.presence.is_empty() {
+            self.relay(&Bytes::copy_from_slice(datagram));
+        }
+    }
+
     fn send_encoded(
         &mut self,
         now: Micros,

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use synced_protocol::{
     id::{ClientSeq, PlayerId},
     link::ConnectionId,
-    live::LiveDatagram,
+    live::{LiveDatagram, Positions},
     message::{Hello, JoinKeyHash, RoomQuery},
     mutation::Transaction,
     room::RoomCode,
@@ -74,4 +74,5 @@ pub(crate) enum ClientDatagram<'a> {
         player: PlayerId,
         live: LiveDatagram<'a>,
     },
+    Positions(Positions<'a>),
 }

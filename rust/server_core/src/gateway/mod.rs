@@ -30,7 +30,7 @@ use synced_protocol::{
     edit::WrittenValues,
     id::{ClientSeq, GroupId, NodeId, PlayerId},
     link::{CloseCode, CloseReason, ConnectionId, Output},
-    live::{Datagram, Loss, MAX_UP_DATAGRAM_BYTES, Pong, encode_pong},
+    live::{Datagram, Loss, Pong, encode_pong},
     log_throttle::LogThrottle,
     message::{ClientMessage, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, ServerMessage},
     mutation::Transaction,
@@ -624,20 +624,27 @@ impl Gateway<'_> {
                 return Ok(None);
             }
         }
-        let live = match Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)? {
+        let datagram = match Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)? {
             Datagram::Ping { sent_at, down_loss } => {
                 client.loss_report = Some((down_loss, now));
                 return Ok(Some(ClientDatagram::Ping { sent_at }));
             }
-            Datagram::Up(live) if bytes.len() <= MAX_UP_DATAGRAM_BYTES => live,
-            Datagram::Up(_) | Datagram::Down { .. } | Datagram::Pong(_) => {
-                return Err(CloseCode::Malformed);
-            }
+            datagram @ (Datagram::Up(_) | Datagram::Positions(_)) => datagram,
+            _ => return Err(CloseCode::Malformed),
         };
         let ConnectionState::Joined(player) = client.state else {
             return Ok(None);
         };
-        client.uplink_loss.on_arrival(now, live.sequence);
+        let accepted = match datagram {
+            Datagram::Up(live) => {
+                client.uplink_loss.on_arrival(now, live.sequence);
+                ClientDatagram::Live { player, live }
+            }
+            Datagram::Positions(report) if report.player == player => {
+                ClientDatagram::Positions(report)
+            }
+            _ => return Ok(None),
+        };
         let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
         if let QuotaVerdict::Exceeded { should_log } = self.clients.stream_quotas.take_with(
             &mut self.port.stream_quotas,
@@ -652,7 +659,7 @@ impl Gateway<'_> {
             }
             return Ok(None);
         }
-        Ok(Some(ClientDatagram::Live { player, live }))
+        Ok(Some(accepted))
     }
 
     /// Retries a hello after [`TOKEN_RETRY`], because its token could not be verified yet.

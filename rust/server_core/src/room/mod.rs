@@ -22,7 +22,7 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
     intent::{Outcome, Record, Rights, TransactionMessage},
     link::{CloseCode, ConnectionId},
-    live::LiveDatagram,
+    live::{LiveDatagram, Positions},
     message::{Change, Commit, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
     mutation::{Rejection, Transaction},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
@@ -295,6 +295,19 @@ impl Room {
         }
     }
 
+    /// Stores the positions that a player has reported, and passes them on to the other servers.
+    pub(crate) fn on_positions(
+        &mut self,
+        id: ConnectionId,
+        report: &Positions<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
+        match self.live.on_positions(report, &self.world) {
+            Ok(()) => io.cluster.relay_copy(report.raw),
+            Err(_) => io.gateway.close(id, CloseCode::Malformed),
+        }
+    }
+
     /// Removes a player on behalf of the operator. The player's own server sends the refusal; the
     /// leader removes a player who is not connected.
     pub(crate) fn kick(&mut self, player: PlayerId, refusal: &Refusal, io: &mut RoomIo<'_>) {
@@ -500,6 +513,7 @@ impl Room {
                 return self.greet(from, io);
             }
             RoomMessage::Unload => return,
+            RoomMessage::Positions(report) => self.live.on_positions(&report, &self.world),
             RoomMessage::LiveValues(values) => self.live.store_replicated(values, io),
             RoomMessage::Relayed { player, hlc, live } => {
                 self.live.on_relayed(player, hlc, &live, &self.world, io)

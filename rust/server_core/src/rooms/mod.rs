@@ -256,6 +256,9 @@ impl Rooms {
                 Some(ClientDatagram::Live { player, live }) => {
                     room.on_datagram(connection, player, &live, io)
                 }
+                Some(ClientDatagram::Positions(report)) => {
+                    room.on_positions(connection, &report, io)
+                }
                 Some(ClientDatagram::Ping { sent_at }) => {
                     let (session_time, loss) =
                         (io.cluster.session_time(io.now), io.cluster.highest_loss());

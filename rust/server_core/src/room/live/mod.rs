@@ -3,6 +3,7 @@
 
 pub(super) mod catch_up;
 mod final_values;
+mod positions;
 mod relay;
 mod replication;
 mod trackers;
@@ -15,7 +16,7 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, ServerId},
     limits::{MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_PLAYERS},
     link::ConnectionId,
-    live::{Block, BlockKind, LiveDatagram},
+    live::{Block, BlockKind, LiveDatagram, Positions},
     log_throttle::LogThrottle,
     message::{Change, FinalValue, LiveEntry, LogEntry},
     replica::LiveSnapshot,
@@ -26,6 +27,7 @@ use synced_world::{Effect, Node, World};
 
 use self::{
     catch_up::LiveCatchUp,
+    positions::NodePositions,
     relay::RelayWriter,
     replication::LiveReplication,
     trackers::{InputArrival, Trackers},
@@ -42,6 +44,7 @@ use crate::{
 pub(super) struct LiveLane {
     values: LiveValues,
     trackers: Trackers,
+    positions: NodePositions,
     writer: RelayWriter,
     replication: LiveReplication,
     log_throttle: LogThrottle<PlayerId>,
@@ -56,6 +59,7 @@ impl LiveLane {
         Self {
             values: LiveValues::default(),
             trackers: Trackers::default(),
+            positions: NodePositions::default(),
             writer: RelayWriter::default(),
             replication: LiveReplication::default(),
             log_throttle: LogThrottle::new(MAX_PLAYERS),
@@ -139,6 +143,15 @@ impl LiveLane {
         Ok(())
     }
 
+    /// Stores the positions that a player of any server has reported.
+    pub(super) fn on_positions(
+        &mut self,
+        report: &Positions<'_>,
+        world: &World,
+    ) -> Result<(), DecodeError> {
+        self.positions.store(report, world)
+    }
+
     fn validate(
         &mut self,
         node: NodeId,
@@ -209,6 +222,7 @@ impl LiveLane {
                 Effect::Despawned { node } => {
                     self.values.remove_node(node);
                     self.trackers.remove(node);
+                    self.positions.remove(node);
                     gateway.forget_node(node);
                 }
                 Effect::OwnerChanged { node, .. } => self.trackers.remove(node),
@@ -236,6 +250,7 @@ impl LiveLane {
         let exists = |node| world.node(node).is_some();
         self.values.retain(exists);
         self.trackers.retain(exists);
+        self.positions.retain(exists);
     }
 
     /// Returns the next values and poses for a join snapshot, at most `bytes_max` bytes.

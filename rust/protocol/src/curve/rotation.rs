@@ -10,7 +10,8 @@ use glam::{Quat, Vec3};
 const SMALL_RAD: f32 = 1e-2;
 
 /// The logarithm: the shortest rotation vector of a rotation.
-pub(super) fn log(rotation: Quat) -> Vec3 {
+#[must_use]
+pub fn log(rotation: Quat) -> Vec3 {
     let rotation = if rotation.w < 0.0 {
         -rotation
     } else {
@@ -25,7 +26,8 @@ pub(super) fn log(rotation: Quat) -> Vec3 {
 }
 
 /// The exponential: the rotation of a rotation vector.
-pub(super) fn exp(rotation_vector: Vec3) -> Quat {
+#[must_use]
+pub fn exp(rotation_vector: Vec3) -> Quat {
     // The axis cannot be recovered if the squared length is subnormal.
     if rotation_vector.length_squared() < f32::MIN_POSITIVE {
         return Quat::IDENTITY;
@@ -34,12 +36,14 @@ pub(super) fn exp(rotation_vector: Vec3) -> Quat {
 }
 
 /// Returns the rotation vector from one orientation to another, along the shortest path.
-pub(crate) fn rotation_vector_between(from: Quat, to: Quat) -> Vec3 {
+#[must_use]
+pub fn rotation_vector_between(from: Quat, to: Quat) -> Vec3 {
     log(to * from.conjugate())
 }
 
 /// The angle between two orientations.
-pub(crate) fn angle_between(a: Quat, b: Quat) -> f32 {
+#[must_use]
+pub fn angle_between(a: Quat, b: Quat) -> f32 {
     rotation_vector_between(a, b).length()
 }
 

@@ -1,16 +1,16 @@
 //! Hermite interpolation between two samples of a controller.
 //!
-//! The sender leaves out samples that the receiver can interpolate, so both must compute exactly
-//! the same curve.
+//! Senders and servers leave out samples that the receiver can interpolate, so all must compute
+//! exactly the same curve.
+
+pub mod rotation;
 
 use glam::{Quat, Vec3};
-use synced_protocol::{
+
+use crate::{
     input::{Controls, InputFrame},
     time::Micros,
 };
-
-use super::rotation;
-use crate::limits::BATCH_INTERVAL_MAX;
 
 /// The maximum time for which a trajectory is extrapolated beyond its last sample.
 pub const EXTRAPOLATION_MAX: Micros = Micros::from_millis(50);
@@ -18,14 +18,13 @@ pub const EXTRAPOLATION_MAX: Micros = Micros::from_millis(50);
 /// uniformly.
 pub const EXTRAPOLATION_FULL: Micros = Micros::from_millis(20);
 /// Samples further apart than this are interpolated linearly, because their velocities do not
-/// describe the motion in between. This spans three batches at [`BATCH_INTERVAL_MAX`].
-pub const HERMITE_SPAN_MAX: Micros = Micros::from_millis(150);
+/// describe the motion in between. This spans the interval of the coarsest
+/// [`Level`](crate::input::Level).
+pub const HERMITE_SPAN_MAX: Micros = Micros::from_millis(360);
 /// Faster movement, in meters per second, is treated as a jump.
 pub const SPEED_M_S_MAX: f32 = 50.0;
 /// A shorter distance, in meters, is never treated as a jump.
 pub const JUMP_M_MIN: f32 = 0.1;
-
-const _: () = assert!(HERMITE_SPAN_MAX.0 >= 3 * BATCH_INTERVAL_MAX.0);
 
 /// The curve between two consecutive samples.
 #[derive(Debug, Clone)]
