@@ -47,7 +47,6 @@ pub mod lan;
 pub mod linearizability;
 pub mod meter;
 pub mod monado;
-pub mod motion;
 pub mod physics;
 pub mod player;
 pub mod ports;
@@ -60,3 +59,5 @@ pub mod terminal;
 pub mod xr_tools;
 
 pub use failure::{Failure, Outcome, print_uncaptured};
+
+pub use synced_bench::motion;

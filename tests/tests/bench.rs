@@ -305,3 +305,27 @@ fn transactions_between_rooms_add_up_although_a_leader_is_killed() {
     };
     assert!(count("committed") >= 100.0, "{figures}");
 }
+
+#[test]
+fn a_small_vr_room_shows_every_tracker_near_its_true_pose() {
+    let mut command = Command::new(bench_program().unwrap());
+    command.args([
+        "vr-crowd",
+        "--json",
+        "--only=room",
+        "--virtual-time",
+        "--percent=1",
+        "--seconds=1",
+    ]);
+    let output = run(&mut command);
+    assert!(output.status.success(), "{}", error_text(&output));
+    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let value = |figure: &str| {
+        let mut all = figures["figures"].as_array().unwrap().iter();
+        let found = all.find(|it| it["subject"] == "room" && it["figure"] == figure);
+        found.unwrap()["value"].as_f64().unwrap()
+    };
+    assert_eq!(value("not shown"), 0.0);
+    assert!((0.01..2.0).contains(&value("visible p99")), "{figures}");
+    assert!((1.0..80.0).contains(&value("received max")), "{figures}");
+}

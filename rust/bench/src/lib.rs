@@ -11,11 +11,13 @@ mod clock;
 pub mod crowd;
 mod error;
 mod file_limit;
+pub mod motion;
 mod slope;
 mod spawn;
 mod split;
 mod static_world;
 mod traffic;
+mod vr_targets;
 
 pub use client::HeadlessClient;
 pub use error::{BenchError, BenchResult};
@@ -25,6 +27,7 @@ pub use spawn::spawn_own;
 pub use split::split_evenly;
 pub use static_world::{BuiltWorld, StaticWorld};
 pub use traffic::{IP_UDP_HEADER_BYTES, Traffic, TrafficRates};
+pub use vr_targets::VR_CROWD_TARGETS;
 
 /// A latency histogram with a precision of 0.1 %.
 pub type LatencyHistogram = synced_protocol::latency::LatencyHistogram<3>;

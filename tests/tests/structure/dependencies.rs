@@ -25,7 +25,14 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("synced-testbed", &["synced-protocol"]),
     (
         "synced-bench",
-        &["synced-client", "synced-transport", "synced-protocol"],
+        &[
+            "synced-client",
+            "synced-server-core",
+            "synced-consensus",
+            "synced-transport",
+            "synced-testbed",
+            "synced-protocol",
+        ],
     ),
     (
         "synced-server",

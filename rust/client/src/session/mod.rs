@@ -267,6 +267,13 @@ impl Session {
         self.replica.as_ref()
     }
 
+    /// Converts a local time to session time, as for the stamps of samples. Returns `None` before
+    /// the first welcome.
+    #[must_use]
+    pub fn session_time(&self, local: Micros) -> Option<Micros> {
+        Some(self.clock.as_ref()?.session_time(local))
+    }
+
     fn log_index(&self) -> LogIndex {
         self.replica
             .as_ref()

@@ -1,18 +1,21 @@
 //! `synced-bench`: measures latency and load with many headless players.
 
 mod crowd;
+mod figure_list;
 mod figures;
 mod measure;
 mod memory_curve;
 mod options;
 mod player_process;
 mod report;
+mod room_cluster;
 mod rooms;
 mod samples;
 mod server_process;
 mod servers;
 mod soak;
 mod temp_folder;
+mod vr_crowd;
 
 use std::{
     io::{self, Write as _},
@@ -43,6 +46,7 @@ fn run(options: &Options) -> BenchResult<ExitCode> {
         let figures = match command {
             Command::Rooms(rooms) => rooms::measure(options, rooms),
             Command::Transactions(run) => rooms::transactions::measure(options, run),
+            Command::VrCrowd(run) => vr_crowd::measure(options, run),
         };
         let text = figures?.format(options.json)?;
         writeln!(io::stdout(), "{text}").map_err(BenchError::new)?;

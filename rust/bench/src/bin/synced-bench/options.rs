@@ -103,6 +103,47 @@ pub(crate) enum Command {
     /// Fails if a transaction gets no outcome, or if the coins in the rooms differ from the sum of
     /// the committed transactions.
     Transactions(TransactionsOptions),
+    /// Measure crowds of VR players, each with a head and two hands that are sampled at 1 kHz.
+    ///
+    /// Prints bandwidth, CPU time and the error of the shown poses, with their targets. Fails if a
+    /// player cannot join or is disconnected, but not if a target is missed.
+    VrCrowd(VrCrowdOptions),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct VrCrowdOptions {
+    /// The scenarios to run, each with new servers
+    #[arg(
+        long,
+        value_name = "NAMES",
+        value_delimiter = ',',
+        default_value = "room,rooms,crowd,cluster"
+    )]
+    pub(crate) only: Vec<VrScenario>,
+    /// Run in virtual time, where a busy machine does not affect the errors. CPU time is not
+    /// measured, and packet headers are estimated
+    #[arg(long)]
+    pub(crate) virtual_time: bool,
+    /// Reduce the players, rooms and nodes of the scenarios to this percentage, at the same density
+    #[arg(long, value_name = "NUMBER", default_value_t = 100)]
+    #[arg(value_parser = value_parser!(u32).range(1..=100))]
+    pub(crate) percent: u32,
+    /// The duration of each measurement
+    #[arg(long, value_name = "NUMBER", default_value_t = 6)]
+    #[arg(value_parser = value_parser!(u32).range(1..=3_600))]
+    pub(crate) seconds: u32,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum VrScenario {
+    /// 8 players in 5 x 5 m
+    Room,
+    /// 25 such rooms on one server
+    Rooms,
+    /// 200 players in 30 x 30 m, with a budget of 56 kB/s each
+    Crowd,
+    /// 500 players at that density and budget on five servers, always in virtual time
+    Cluster,
 }
 
 #[derive(Debug, Args)]

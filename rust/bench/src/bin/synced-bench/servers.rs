@@ -71,7 +71,7 @@ impl Servers {
         temp_folder: &TempFolder,
     ) -> BenchResult<Self> {
         let (program, folder) = (server_program(options)?, temp_folder.path().join(FOLDER));
-        let url = init_cluster(&program, &folder, options)?;
+        let url = init_cluster(&program, &folder, options.servers, options)?;
         let variables = limits_for(players);
         let start = |server| ServerProcess::start(&program, &folder, ServerId(server), &variables);
         let mut servers = Self {
@@ -183,11 +183,12 @@ pub(crate) fn server_program(options: &Options) -> BenchResult<PathBuf> {
 pub(crate) fn init_cluster(
     program: &Path,
     folder: &Path,
+    servers: u16,
     options: &Options,
 ) -> BenchResult<ServerAddress> {
     let output = Command::new(program)
         .args(["cluster", "init", "--base-port=0"])
-        .arg(format!("--servers={}", options.servers))
+        .arg(format!("--servers={servers}"))
         .arg(format!("--game={}", options.game))
         .arg(format!("--game-version={}", options.game_version))
         .arg("--directory")
@@ -210,7 +211,7 @@ pub(crate) fn init_cluster(
 }
 
 /// Returns the server limits for `players` players and the client that builds the world.
-fn limits_for(players: usize) -> [(&'static str, String); 2] {
+pub(crate) fn limits_for(players: usize) -> [(&'static str, String); 2] {
     let seats = (players * SEATS_PER_PLAYER + SPARE_SEATS).min(PLAYERS_MAX);
     let connections = (players * CONNECTIONS_PER_PLAYER).max(CONNECTIONS_MAX);
     [

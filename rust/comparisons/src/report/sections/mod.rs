@@ -11,11 +11,12 @@ mod single;
 mod soak;
 mod synchronizer;
 mod transactions;
+mod vr_crowd;
 
 pub use section::{Chapter, Section};
 
 /// All sections.
-pub const ALL: [Section; 9] = [
+pub const ALL: [Section; 10] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
@@ -24,6 +25,7 @@ pub const ALL: [Section; 9] = [
     apply::SECTION,
     rooms::SECTION,
     transactions::SECTION,
+    vr_crowd::SECTION,
     soak::SECTION,
 ];
 /// The name of the 30-minute section, which runs only on request.

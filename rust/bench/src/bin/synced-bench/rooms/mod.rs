@@ -1,7 +1,5 @@
 //! `synced-bench rooms`: measures a cluster of real server processes with many rooms.
 
-mod cluster;
-mod figures;
 mod player;
 mod players;
 mod teller;
@@ -15,8 +13,12 @@ use synced_protocol::{
     room::{Password, RoomOptions, RoomRequest},
 };
 
-use self::{cluster::RoomCluster, figures::RoomFigures, player::Writing, players::RoomPlayers};
-use crate::options::{Options, RoomsMeasurement, RoomsOptions};
+use self::{player::Writing, players::RoomPlayers};
+use crate::{
+    figure_list::FigureList,
+    options::{Options, RoomsMeasurement, RoomsOptions},
+    room_cluster::RoomCluster,
+};
 
 const IDLE_PLAYERS: usize = 10;
 /// A player in play changes a small confirmed property five times per second.
@@ -40,13 +42,13 @@ const GROWTH: f64 = 3.0;
 ///
 /// # Errors
 /// Fails if a server exits, a player cannot join, or a write is lost, doubled or reordered.
-pub(crate) fn measure(options: &Options, rooms: &RoomsOptions) -> BenchResult<RoomFigures> {
+pub(crate) fn measure(options: &Options, rooms: &RoomsOptions) -> BenchResult<FigureList> {
     if options.url.is_some() {
         return Err(BenchError::new(
             "rooms starts its own servers: remove --url",
         ));
     }
-    let mut figures = RoomFigures::default();
+    let mut figures = FigureList::default();
 
     for measurement in &rooms.only {
         let mut cluster = RoomCluster::start(options)?;
@@ -72,7 +74,7 @@ struct Run<'a> {
     options: &'a RoomsOptions,
     cluster: &'a mut RoomCluster,
     players: RoomPlayers,
-    figures: &'a mut RoomFigures,
+    figures: &'a mut FigureList,
 }
 
 fn create(is_persistent: bool) -> RoomRequest {

@@ -12,13 +12,11 @@ use synced_protocol::time::Micros;
 use synced_transport::ClientThread;
 
 use super::{
-    DOWN_TIME,
-    cluster::RoomCluster,
-    figures::RoomFigures,
-    join_or_create,
+    DOWN_TIME, join_or_create,
     teller::{Answer, ROOMS, Teller},
 };
 use crate::options::{Options, TransactionsOptions};
+use crate::{figure_list::FigureList, room_cluster::RoomCluster};
 
 /// The tellers, spread evenly over the rooms. The first one in each room opens its accounts.
 const TELLERS: u32 = 12;
@@ -35,7 +33,7 @@ const PAUSE: Duration = Duration::from_millis(5);
 ///
 /// # Errors
 /// Fails if a server exits, a transaction gets no outcome, or an account differs from the outcomes.
-pub(crate) fn measure(options: &Options, run: &TransactionsOptions) -> BenchResult<RoomFigures> {
+pub(crate) fn measure(options: &Options, run: &TransactionsOptions) -> BenchResult<FigureList> {
     if options.url.is_some() || options.servers < 3 {
         return Err(BenchError::new(
             "transactions starts its own servers and kills them: remove --url, and use at least three",
@@ -57,7 +55,7 @@ pub(crate) fn measure(options: &Options, run: &TransactionsOptions) -> BenchResu
         tellers,
         cluster,
         answered_at: Instant::now(),
-        figures: RoomFigures::default(),
+        figures: FigureList::default(),
     };
     bank.in_each_room(|teller| teller.open_accounts(TELLERS))?;
     bank.time(run.timed)?;
@@ -69,7 +67,7 @@ struct Bank {
     tellers: Vec<Teller>,
     cluster: RoomCluster,
     answered_at: Instant,
-    figures: RoomFigures,
+    figures: FigureList,
 }
 
 impl Bank {
@@ -194,7 +192,7 @@ impl Bank {
     }
 
     /// Checks that each account reflects exactly its committed transfers, so that the sum is zero.
-    fn audit(mut self) -> BenchResult<RoomFigures> {
+    fn audit(mut self) -> BenchResult<FigureList> {
         self.in_each_room(|teller| teller.write_notes(TELLERS as usize))?;
         let committed: Vec<_> = self.tellers.iter().map(Teller::committed).collect();
         for (teller, (room, coins)) in self.tellers.drain(..).zip(ROOMS) {

@@ -24,26 +24,28 @@ const UNLOAD_NEVER_MS: u32 = 24 * 3_600_000;
 /// Enough for the players' standby connections.
 const CONNECTIONS_MAX: u32 = 8_192;
 
-pub(super) struct RoomCluster {
+pub(crate) struct RoomCluster {
     /// Dropped before the folder that they use.
     processes: Vec<ServerProcess>,
     folder: TempFolder,
     program: PathBuf,
     url: ServerAddress,
     unload_after_ms: u32,
+    /// Further settings of the servers, as environment variables.
+    settings: Vec<(&'static str, String)>,
 }
 
 /// The resources that all servers use.
-pub(super) struct Usage {
+pub(crate) struct Usage {
     /// Each server's uptime and CPU time, in seconds.
     times_s: Vec<(f64, f64)>,
-    pub(super) resident_bytes: u64,
+    pub(crate) resident_bytes: u64,
     /// The replicas of rooms that are in memory.
-    pub(super) replicas: usize,
+    pub(crate) replicas: usize,
 }
 
 impl Usage {
-    pub(super) fn cores_since(&self, before: &Self) -> f64 {
+    pub(crate) fn cores_since(&self, before: &Self) -> f64 {
         let pairs = self.times_s.iter().zip(&before.times_s);
         pairs
             .map(|(now, before)| (now.1 - before.1) / (now.0 - before.0))
@@ -52,17 +54,26 @@ impl Usage {
 }
 
 impl RoomCluster {
-    pub(super) fn start(options: &Options) -> BenchResult<Self> {
+    pub(crate) fn start(options: &Options) -> BenchResult<Self> {
+        Self::start_with(options, options.servers, Vec::new())
+    }
+
+    pub(crate) fn start_with(
+        options: &Options,
+        servers: u16,
+        settings: Vec<(&'static str, String)>,
+    ) -> BenchResult<Self> {
         let (program, folder) = (server_program(options)?, TempFolder::new()?);
-        let url = init_cluster(&program, &folder.path().join("servers"), options)?;
+        let url = init_cluster(&program, &folder.path().join("servers"), servers, options)?;
         let mut cluster = Self {
             processes: Vec::new(),
             folder,
             program,
             url,
             unload_after_ms: UNLOAD_SOON_MS,
+            settings,
         };
-        cluster.start_all(options.servers)?;
+        cluster.start_all(servers)?;
         Ok(cluster)
     }
 
@@ -89,43 +100,43 @@ impl RoomCluster {
             &self.program,
             &self.folder.path().join("servers"),
             server,
-            &variables,
+            &[&variables[..], &self.settings].concat(),
         )
     }
 
-    pub(super) const fn url(&self) -> &ServerAddress {
+    pub(crate) const fn url(&self) -> &ServerAddress {
         &self.url
     }
 
-    pub(super) const fn size(&self) -> u16 {
+    pub(crate) const fn size(&self) -> u16 {
         self.processes.len() as u16
     }
 
-    pub(super) fn kill(&mut self, server: ServerId) {
+    pub(crate) fn kill(&mut self, server: ServerId) {
         self.processes[usize::from(server.0) - 1].kill();
     }
 
     /// Starts a server that was killed.
-    pub(super) fn restart(&mut self, server: ServerId) -> BenchResult {
+    pub(crate) fn restart(&mut self, server: ServerId) -> BenchResult {
         self.processes[usize::from(server.0) - 1] = self.spawn(server)?;
         Ok(())
     }
 
     /// Restarts all servers, which from then on keep empty rooms in memory.
-    pub(super) fn restart_without_unloading(&mut self) -> BenchResult {
+    pub(crate) fn restart_without_unloading(&mut self) -> BenchResult {
         self.unload_after_ms = UNLOAD_NEVER_MS;
         self.start_all(self.size())
     }
 
     /// Waits until at most the default room is loaded.
-    pub(super) fn await_unloading(&mut self) -> BenchResult {
+    pub(crate) fn await_unloading(&mut self) -> BenchResult {
         self.wait_until("the empty rooms were not unloaded", |stats| {
             stats.iter().all(|it| it.node.rooms.loaded <= 1)
         })
         .map(drop)
     }
 
-    pub(super) fn usage(&mut self) -> BenchResult<Usage> {
+    pub(crate) fn usage(&mut self) -> BenchResult<Usage> {
         let stats = self.wait_until("a server wrote no statistics", |_| true)?;
         Ok(Usage {
             times_s: stats.iter().map(|it| (it.uptime_s, it.cpu_s)).collect(),

@@ -4,7 +4,7 @@
 //! polynomial (`Swing`), so velocities are exact derivatives instead of finite differences.
 //!
 //! ```
-//! use synced_tests::motion::{Motion, RIGHT_HOME};
+//! use synced_bench::motion::{Motion, RIGHT_HOME};
 //! let throw = Motion::throw(RIGHT_HOME);
 //! let release = throw.releases()[0];
 //! assert!(throw.at(release).linear_velocity.length() > 1.5);
@@ -16,6 +16,7 @@ mod swing;
 mod trace;
 
 use glam::{DQuat, DVec3, EulerRot};
+use synced_testbed::{Purpose, Random};
 
 use hand_state::Rig;
 use noise::Noise;
@@ -44,6 +45,7 @@ const THROW_RATE: f64 = 6.0;
 /// Not a whole number of milliseconds, so that hits fall at varying offsets between samples.
 const DRUM_PAUSE_SEC: f64 = 0.0837;
 const DRUM_ARM_M: f64 = 0.25;
+const FOREARM_M: f64 = 0.3;
 
 /// A hand's movement from zero seconds to its end. It begins and ends at rest in its home position.
 #[derive(Debug, Clone)]
@@ -150,6 +152,33 @@ impl Motion {
             }
         }
         whole
+    }
+
+    /// A hand of a person who talks, for at least `seconds`: it mostly gestures or rests, and
+    /// sometimes throws or circles. `seed` determines the sequence.
+    #[must_use]
+    pub fn conversation(home: DVec3, seconds: f64, seed: u64) -> Self {
+        let mut random = Random::new(seed, Purpose::Players);
+        let mut whole = Self::gesture(home, &mut random);
+        while whole.length() < seconds {
+            whole = whole.then(match random.below(100) {
+                0..55 => Self::gesture(home, &mut random),
+                55..88 => Self::rest(home, 0.5 + 2.0 * random.unit(), random.next_u64()),
+                88..97 => Self::throw(home),
+                _ => Self::circles(home, 0.5),
+            });
+        }
+        whole
+    }
+
+    /// A few strokes of the forearm in a random direction, at up to about 1 m/s.
+    fn gesture(home: DVec3, random: &mut Random) -> Self {
+        let (sine, cosine) = (random.unit() * std::f64::consts::TAU).sin_cos();
+        let axis = DVec3::new(cosine, sine, random.unit() - 0.5).normalize();
+        let rig = Rig::new(home, DVec3::NEG_Z * FOREARM_M, axis).gripping(held());
+        let stroke =
+            |swing: Swing, _| swing.ease_to(random.unit() - 0.5, 0.4 + 0.5 * random.unit());
+        Self::of(rig, (0..3).fold(Swing::new(), stroke).ease_to(0.0, 0.6))
     }
 
     /// This motion, followed by another.

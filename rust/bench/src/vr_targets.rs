@@ -1,0 +1,19 @@
+//! The targets of `synced-bench vr-crowd`, which the benchmark report also shows.
+
+/// The subject, figure, unit and upper limit of each target.
+pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 14] = [
+    ("room", "received max", "IP kB/s", 80.0),
+    ("room", "visible p99", "pixels", 1.0),
+    ("room", "not shown", "%", 0.0),
+    ("rooms", "server CPU", "cores", 1.0),
+    ("rooms", "visible p99", "pixels", 1.0),
+    ("crowd", "received max", "IP kB/s", 56.0),
+    ("crowd", "server CPU", "cores", 0.7),
+    ("crowd", "not shown", "%", 0.0),
+    ("crowd: nearest hands", "error p99", "mm", 2.0),
+    ("cluster", "received max", "IP kB/s", 56.0),
+    ("cluster", "not shown", "%", 0.0),
+    ("world / seen nodes", "received ratio", "", 1.5),
+    ("world / seen nodes", "join bytes ratio", "", 1.5),
+    ("world / seen nodes", "join time ratio", "", 1.5),
+];
