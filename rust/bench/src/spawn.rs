@@ -31,6 +31,7 @@ pub fn spawn_own(
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Despawn,
             players_can_despawn: false,
+            visibility: Default::default(),
         },
         owner,
         properties,

@@ -99,6 +99,7 @@ impl StaticWorld {
                 transfer: Transfer::WhenFree,
                 on_owner_left: OnOwnerLeft::Release,
                 players_can_despawn: false,
+                visibility: Default::default(),
             },
             ..spawn_own(
                 node,

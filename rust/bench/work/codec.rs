@@ -41,7 +41,7 @@ pub(crate) fn visit(visitor: &mut impl BenchmarkVisitor) {
 }
 
 fn visit_commit(visitor: &mut impl BenchmarkVisitor, what: &str, entry: impl Fn() -> LogEntry) {
-    let message = || ServerMessage::Commit(commit(1, entry()));
+    let message = || ServerMessage::Update(commit(1, entry()));
     visitor.visit(&format!("codec/{what}/write"), || {
         Repeated::new(message(), |message| encode(message))
     });

@@ -4,12 +4,13 @@ use bytes::Bytes;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
-    message::{Change, Commit, Game, LogEntry},
+    message::{Change, Game, LogEntry},
     mutation::{
         Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertySpec, Spawn,
         Transaction, Transfer,
     },
     time::Micros,
+    update::Update,
     value::Value,
 };
 
@@ -57,6 +58,7 @@ pub(crate) fn cup(player: PlayerId, counter: u32) -> Spawn {
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
+            visibility: Default::default(),
         },
         owner: player,
         properties: vec![
@@ -98,9 +100,9 @@ pub(crate) fn entry(
     }
 }
 
-pub(crate) const fn commit(log_index: u64, entry: LogEntry) -> Commit {
-    let log_index = LogIndex(log_index);
-    Commit { log_index, entry }
+/// The update for an entry that spawns or writes nodes.
+pub(crate) fn commit(log_index: u64, entry: LogEntry) -> Update {
+    synced_testbed::literal_update(LogIndex(log_index), entry)
 }
 
 /// Opaque data of a log entry, different for each number.

@@ -82,6 +82,7 @@ impl ServerFixture {
             device: None,
             seen: HlcTimestamp::ZERO,
             room: RoomRequest::Default,
+            observers: Default::default(),
         };
         let bytes = control::encode_first(&ClientMessage::Hello(hello)).unwrap();
         self.handle((self.now, Event::Frame { connection, bytes }));

@@ -97,7 +97,7 @@ impl SessionFixture {
     /// Encodes the next commit.
     pub(crate) fn commit(&mut self, entry: LogEntry) -> Bytes {
         self.log_index += 1;
-        control::encode(&ServerMessage::Commit(commit(self.log_index, entry))).unwrap()
+        control::encode(&ServerMessage::Update(commit(self.log_index, entry))).unwrap()
     }
 
     pub(crate) const fn log_index(&self) -> u64 {
@@ -177,6 +177,7 @@ fn player(player: PlayerId, name: &str) -> PlayerEntry {
         roles: Vec::new(),
         host_rights: false,
         identity: None,
+        team: Default::default(),
     }
 }
 
@@ -188,6 +189,8 @@ fn node(owner: PlayerId, counter: u32) -> NodeEntry {
         spawn,
         versions,
         simulator: Default::default(),
+        audience: None,
+        location: None,
     }
 }
 

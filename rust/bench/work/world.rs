@@ -113,6 +113,7 @@ fn join(player: PlayerId) -> LogEntry {
         roles: Vec::new(),
         host_rights: false,
         identity: None,
+        team: Default::default(),
     };
     LogEntry {
         hlc: HlcTimestamp::ZERO,

@@ -8,6 +8,7 @@ use synced_protocol::{
     mutation::Transaction,
     time::Micros,
     value::Value,
+    view::Observers,
 };
 use synced_world::World;
 
@@ -78,6 +79,8 @@ pub enum SessionCommand {
     },
     /// Report whether the player is away from the game. An away player hands over the host role.
     SetAway(bool),
+    /// Set the positions from which the player looks. This may be sent every frame.
+    Observe(Observers),
     /// Replace the player's token, for later connections and later transactions between rooms.
     SetToken(SignedToken),
     /// The game's frame has ended. No more commands follow until the next frame.

@@ -1,5 +1,6 @@
 //! Configuration of a session.
 
+use synced_protocol::view::Observers;
 use synced_protocol::{
     hlc::HlcTimestamp,
     input::Precision,
@@ -29,6 +30,9 @@ pub struct SessionConfig {
     /// The latest timestamp that the player has [seen](crate::Session::seen) in earlier sessions
     /// with the same servers, or zero. The room that the player joins is at least as recent.
     pub seen: HlcTimestamp,
+    /// The positions from which the player looks at first. Without any, no node with a radius is in
+    /// view.
+    pub observers: Observers,
     /// The secret that identifies the player who hosts the server.
     pub host_token: Option<ResumeToken>,
     /// Settings for sending live data.
@@ -56,6 +60,7 @@ impl SessionConfig {
             room: RoomRequest::Default,
             device: None,
             seen: HlcTimestamp::default(),
+            observers: Observers::default(),
             host_token: None,
             live: LiveConfig::default(),
             playout: PlayoutConfig::default(),

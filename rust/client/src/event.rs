@@ -12,6 +12,7 @@ use synced_protocol::{
     simulation::Simulator,
     time::Micros,
     value::Value,
+    view::{Audience, Location, Team},
 };
 use synced_world::Node;
 
@@ -53,7 +54,7 @@ pub enum SessionEvent {
     /// The estimate of session time has changed.
     Clock(ClockEstimate),
 
-    /// A node was spawned.
+    /// A node was spawned, or has entered the view.
     Spawned(Box<SpawnedNode>),
     /// A node has the settings and properties of an updated scene. Its property ids may have
     /// changed, and its live values are void.
@@ -62,6 +63,32 @@ pub enum SessionEvent {
     Despawned {
         /// The root of the subtree to remove.
         node: NodeId,
+    },
+    /// A node and its descendants still exist, but have left the view.
+    Left {
+        /// The root of the subtree.
+        node: NodeId,
+    },
+    /// The visibility of a node was changed.
+    AudienceChanged {
+        /// The node.
+        node: NodeId,
+        /// The current settings.
+        audience: Box<Audience>,
+    },
+    /// A node has a new location.
+    Located {
+        /// The node.
+        node: NodeId,
+        /// The location, or `None` if it is unknown.
+        location: Option<Location>,
+    },
+    /// A player has a new team.
+    TeamChanged {
+        /// The player.
+        player: PlayerId,
+        /// The team.
+        team: Team,
     },
     /// The host has unloaded the scene of these nodes, or an operator has repaired it. Authored
     /// nodes are reset, even if they were despawned, and spawned nodes are removed.
@@ -228,6 +255,10 @@ impl SessionEvent {
                 | Self::Reshaped(_)
                 | Self::Despawned { .. }
                 | Self::SceneEnded { .. }
+                | Self::Left { .. }
+                | Self::AudienceChanged { .. }
+                | Self::Located { .. }
+                | Self::TeamChanged { .. }
                 | Self::Reparented { .. }
                 | Self::Detached { .. }
                 | Self::PropertySet { .. }
@@ -281,21 +312,35 @@ pub struct SpawnedNode {
     pub versions: Vec<LogIndex>,
     /// The player who simulates the node, if it is an unowned physics body.
     pub simulator: Simulator,
+    /// The visibility, if it was changed at run time.
+    pub audience: Option<Box<Audience>>,
+    /// The last reported location.
+    pub location: Option<Location>,
 }
 
-impl From<&Node> for SpawnedNode {
-    fn from(node: &Node) -> Self {
+impl From<NodeEntry> for SpawnedNode {
+    fn from(entry: NodeEntry) -> Self {
         let NodeEntry {
             spawn,
             versions,
             simulator,
+            audience,
+            location,
             ..
-        } = node.entry();
+        } = entry;
         Self {
             spawn,
             versions,
             simulator,
+            audience,
+            location,
         }
+    }
+}
+
+impl From<&Node> for SpawnedNode {
+    fn from(node: &Node) -> Self {
+        node.entry().into()
     }
 }
 
@@ -315,7 +360,7 @@ pub struct MethodCall {
 /// The end of a commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CommitEnd {
-    /// The commit's log index.
+    /// The commit's log index. It repeats if nodes have only come into range or gone out of range.
     pub log_index: LogIndex,
     /// The time at which the leader appended the entry.
     pub hlc: HlcTimestamp,

@@ -71,6 +71,9 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
             let arguments: usize = call.arguments.iter().map(Value::memory_bytes).sum();
             NODE_BYTES + call.method.len() + arguments
         }
+        SessionEvent::AudienceChanged { audience, .. } => {
+            size_of_val(&**audience) + size_of_val(audience.players.as_slice())
+        }
         SessionEvent::SceneEnded { nodes } => size_of_val(nodes.as_slice()),
         SessionEvent::Reparented { parent, .. } => PROPERTY_BYTES + parent.path.len(),
         SessionEvent::PlayerJoined(player) | SessionEvent::PlayerReturned(player) => {

@@ -27,6 +27,7 @@ mod event_queue;
 pub mod feed;
 mod interests;
 pub mod limits;
+mod observers;
 pub mod physics;
 pub mod playout;
 mod presence;

@@ -36,6 +36,9 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::Reparent { .. }
         | Mutation::TransferOwnership { .. }
         | Mutation::Simulate { .. }
+        | Mutation::SetVisibility { .. }
+        | Mutation::SetTeam { .. }
+        | Mutation::Locate { .. }
         | Mutation::EndScene { .. } => Ok(()),
     })?;
     // Only the server knows whether one of the parts names the player's own room.

@@ -1,10 +1,7 @@
 //! The difference between two worlds as events, for a snapshot after a reconnection.
 
-use synced_protocol::{
-    id::{NodeId, PropertyId},
-    mutation::Origin,
-};
-use synced_world::{Node, World};
+use synced_protocol::{id::NodeId, message::PlayerEntry, mutation::Origin};
+use synced_world::{Effect, Node, World, push_differences};
 
 use crate::event::SessionEvent;
 
@@ -30,6 +27,17 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
         let entry = player.entry(id);
         match old.player(id).map(|before| before.entry(id)) {
             Some(before) if before == entry => {}
+            Some(before)
+                if PlayerEntry {
+                    team: entry.team,
+                    ..before.clone()
+                } == entry =>
+            {
+                emit(SessionEvent::TeamChanged {
+                    player: id,
+                    team: entry.team,
+                })
+            }
             Some(before) if entry.identity.is_some() && before.identity == entry.identity => {
                 emit(SessionEvent::PlayerReturned(entry))
             }
@@ -66,57 +74,77 @@ fn returned(old: &World, new: &World) -> Vec<NodeId> {
 }
 
 fn diff_nodes(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
+    let mut effects = Vec::new();
     for_each_top_down(new, |node| match old.node(node.id()) {
         None => emit(SessionEvent::Spawned(Box::new(node.into()))),
-        Some(before) => emit_changes(before, node, emit),
+        Some(before) => {
+            push_differences(before, node, false, &mut effects);
+            effects
+                .drain(..)
+                .filter_map(|effect| event_of(new, &effect))
+                .for_each(&mut *emit);
+        }
     });
     for node in topmost_removed(old, new) {
-        // An authored node that was removed without a tombstone belongs to a scene that has ended.
+        // A snapshot does not tell why a node is missing. If it has no tombstone, it has left the
+        // view if it can do so. Otherwise an authored node belongs to a scene that has ended.
         let is_authored = old
             .node(node)
             .is_some_and(|node| node.origin() == Origin::Authored);
-        if is_authored && !new.is_despawned(node) {
-            emit(SessionEvent::SceneEnded { nodes: vec![node] });
-        } else {
-            emit(SessionEvent::Despawned { node });
-        }
+        let can_leave = old
+            .lineage(node)
+            .any(|it| !it.visibility().is_public || it.visibility().radius().is_some());
+        emit(match (new.is_despawned(node), can_leave, is_authored) {
+            (false, true, _) => SessionEvent::Left { node },
+            (false, false, true) => SessionEvent::SceneEnded { nodes: vec![node] },
+            _ => SessionEvent::Despawned { node },
+        });
     }
 }
 
-fn emit_changes(before: &Node, now: &Node, emit: &mut impl FnMut(SessionEvent)) {
-    let node = now.id();
-    if before.parent() != now.parent() {
-        emit(SessionEvent::Reparented {
+/// Returns the event for an effect that `world` reflects. Effects that need more than the state
+/// have none.
+pub(crate) fn event_of(world: &World, effect: &Effect) -> Option<SessionEvent> {
+    let entry = |player| Some(world.player(player)?.entry(player));
+    Some(match *effect {
+        Effect::Reparented { node } => SessionEvent::Reparented {
             node,
-            parent: Box::new(now.parent().clone()),
-        });
-    }
-    if before.owner() != now.owner() {
-        emit(SessionEvent::OwnerChanged {
-            node,
-            from: before.owner(),
-            to: now.owner(),
-        });
-    }
-    if before.simulator() != now.simulator() {
-        emit(SessionEvent::SimulatorChanged {
-            node,
-            to: now.simulator(),
-        });
-    }
-    if !before.has_shape_of(now) {
-        return emit(SessionEvent::Reshaped(Box::new(now.into())));
-    }
-    for ((property, before), now) in (0..).zip(before.properties()).zip(now.properties()) {
-        if before.version() != now.version() || before.value() != now.value() {
-            emit(SessionEvent::PropertySet {
+            parent: Box::new(world.node(node)?.parent().clone()),
+        },
+        Effect::PropertySet { node, property } => {
+            let set = world.node(node)?.property(property)?;
+            SessionEvent::PropertySet {
                 node,
-                property: PropertyId(property),
-                value: now.value().clone(),
-                version: now.version(),
-            });
+                property,
+                value: set.value().clone(),
+                version: set.version(),
+            }
         }
-    }
+        Effect::Reshaped { node } => SessionEvent::Reshaped(Box::new(world.node(node)?.into())),
+        Effect::OwnerChanged { node, from, to } => SessionEvent::OwnerChanged { node, from, to },
+        Effect::SimulatorChanged { node, to } => SessionEvent::SimulatorChanged { node, to },
+        Effect::AudienceChanged { node } => SessionEvent::AudienceChanged {
+            node,
+            audience: Box::new(world.node(node)?.audience()?.clone()),
+        },
+        Effect::Located { node } => SessionEvent::Located {
+            node,
+            location: world.node(node)?.location(),
+        },
+        Effect::TeamChanged { player } => SessionEvent::TeamChanged {
+            player,
+            team: world.player(player)?.team(),
+        },
+        Effect::PlayerJoined { player } => SessionEvent::PlayerJoined(entry(player)?),
+        Effect::PlayerReturned { player } => SessionEvent::PlayerReturned(entry(player)?),
+        Effect::HostChanged { to } => SessionEvent::HostChanged(to),
+        Effect::PlayerLeft { player } => SessionEvent::PlayerLeft(player),
+        Effect::Spawned { .. }
+        | Effect::Despawned { .. }
+        | Effect::Detached { .. }
+        | Effect::Called { .. }
+        | Effect::SceneEnded => return None,
+    })
 }
 
 /// Returns the removed nodes whose parents were not removed.

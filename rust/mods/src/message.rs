@@ -44,12 +44,18 @@ struct Values {
     before: Vec<u8>,
 }
 
-/// Whether a mutation is passed to mods. Simulation claims follow from physics, and only the host
-/// can end a scene or reshape a node, so those are not.
+/// Whether a mutation is passed to mods. Simulation claims and locations follow from motion,
+/// visibility changes no value, and only the host can end a scene, reshape a node or set a team, so
+/// those are not.
 pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
     !matches!(
         mutation,
-        Mutation::Simulate { .. } | Mutation::EndScene { .. } | Mutation::Reshape(_)
+        Mutation::Simulate { .. }
+            | Mutation::Locate { .. }
+            | Mutation::SetVisibility { .. }
+            | Mutation::SetTeam { .. }
+            | Mutation::EndScene { .. }
+            | Mutation::Reshape(_)
     )
 }
 
@@ -76,6 +82,9 @@ impl Message {
             }
             Mutation::Call { node, .. } => (Kind::Call, *node, nobody, NodeId::ROOT),
             Mutation::Simulate { .. }
+            | Mutation::Locate { .. }
+            | Mutation::SetVisibility { .. }
+            | Mutation::SetTeam { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
             | Mutation::InRoom(_) => {

@@ -6,9 +6,10 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
     error::DecodeError,
-    limits::MAX_FRAME_BYTES,
+    limits::{MAX_FRAME_BYTES, MAX_NODE_BYTES},
     memory,
     message::{ClientMessage, ServerMessage},
+    update::Update,
 };
 
 /// The protocol version, sent in the connection preface.
@@ -42,6 +43,32 @@ impl Message for ServerMessage {}
 pub fn encode(message: &impl Message) -> Result<Bytes, DecodeError> {
     let bytes = Vec::with_capacity(FRAME_BYTES_USUAL);
     encode_behind(bytes, message).map(Bytes::from)
+}
+
+/// Encodes an update as one frame, or as several if it is large.
+///
+/// # Errors
+/// Returns [`DecodeError::TooLong`] if a single change exceeds the protocol's limits.
+pub fn encode_update(mut update: Update, mut each: impl FnMut(Bytes)) -> Result<(), DecodeError> {
+    if update.changes.len() > 1 && update.weight() > MAX_NODE_BYTES {
+        let (mut part, mut weight) = (Vec::new(), 0);
+        for change in std::mem::take(&mut update.changes) {
+            weight += change.weight();
+            if weight > MAX_NODE_BYTES && !part.is_empty() {
+                let changes = std::mem::take(&mut part);
+                let part = Update {
+                    changes,
+                    is_last: false,
+                    ..update
+                };
+                each(encode(&ServerMessage::Update(part))?);
+                weight = change.weight();
+            }
+            part.push(change);
+        }
+        update.changes = part;
+    }
+    encode(&ServerMessage::Update(update)).map(each)
 }
 
 /// Encodes the first frame of a connection: magic bytes, protocol version, message.

@@ -174,6 +174,8 @@ pub struct ExportedNode {
     pub part: Option<PartPath>,
     /// Whether the proposing player owns the node.
     pub is_owned: bool,
+    /// Whether the node was hidden at run time. It stays hidden, but its list and team are dropped.
+    pub is_hidden: bool,
 }
 
 /// The outcome of a transaction between rooms.

@@ -1,7 +1,7 @@
 //! The types that all other crates share, and their wire format.
 //!
-//! - Messages: [`message`], [`mutation`] and [`value`] for the confirmed lane, [`live`] and
-//!   [`input`] for the live lane.
+//! - Messages: [`message`], [`mutation`], [`update`], [`view`] and [`value`] for the confirmed
+//!   lane, [`live`] and [`input`] for the live lane.
 //! - Encoding: [`wire`] is the protocol specification. [`control`] and [`live`] implement it.
 //! - Driver interfaces: [`link`] connects the logic to the transport. [`peer`], [`store`] and
 //!   [`replica`] connect a server to the rest of its cluster and to its disk.
@@ -36,6 +36,7 @@ pub mod bytes_io;
 pub mod control;
 pub mod curve;
 pub mod edit;
+mod entry;
 pub mod error;
 pub mod hexadecimal;
 pub mod hlc;
@@ -62,7 +63,9 @@ pub mod short_text;
 pub mod simulation;
 pub mod store;
 pub mod time;
+pub mod update;
 pub mod value;
+pub mod view;
 
 #[doc = include_str!("wire.md")]
 pub mod wire {}

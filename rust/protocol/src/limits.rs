@@ -99,6 +99,12 @@ pub const MAX_NODES: usize = 65_536;
 /// The maximum number of nodes that a player can unsubscribe from. Live data of any further nodes
 /// is still relayed.
 pub const MAX_UNSUBSCRIBED_NODES: usize = 4_096;
+/// The maximum number of players for whom one node is made visible individually.
+pub const MAX_LISTED_PLAYERS: usize = 256;
+/// The maximum number of positions from which a player looks.
+pub const MAX_OBSERVERS: usize = 4;
+/// The maximum magnitude of a coordinate of an observer or a location, in meters.
+pub const MAX_COORDINATE_M: f32 = 1e7;
 /// The maximum depth of the tree.
 pub const MAX_TREE_DEPTH: usize = 64;
 /// The maximum number of nodes that a transaction may touch indirectly, such as descendants. This

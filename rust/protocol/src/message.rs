@@ -9,18 +9,19 @@ use crate::{
     edit::Edit,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
-    identity::{Numbering, PlayerIdentity},
+    identity::Numbering,
     intent::{LocalPart, Outcome, Record},
     memory,
-    mutation::{Rejection, Spawn, Transaction},
+    mutation::{Rejection, Transaction},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
-    short_text::Role,
-    simulation::Simulator,
     time::Micros,
+    update::Update,
     value::Value,
+    view::Observers,
 };
 
 pub use crate::{
+    entry::{NodeEntry, PlayerEntry},
     identity::SignedToken,
     network::NetworkHash,
     refusal::{Game, Refusal, TokenFault},
@@ -72,6 +73,8 @@ pub enum ClientMessage {
         #[serde(deserialize_with = "bounded::list")]
         edits: Vec<(u32, Edit)>,
     },
+    /// Reports the positions from which the player looks.
+    Observe(Observers),
 }
 
 /// A request for the list of public rooms.
@@ -107,6 +110,8 @@ pub struct Hello {
     /// The latest timestamp that the player has seen in any room of this cluster, or zero. The join
     /// is ordered after it.
     pub seen: HlcTimestamp,
+    /// The positions from which the player looks.
+    pub observers: Observers,
 }
 
 /// A secret that a client keeps on its device. The player's identity is derived from it.
@@ -162,8 +167,8 @@ pub enum ServerMessage {
     Refused(Refusal),
     /// A part of a world snapshot, sent to a client that is joining or is too far behind to resume.
     Snapshot(SnapshotPart),
-    /// A committed log entry.
-    Commit(Commit),
+    /// A change to the player's view.
+    Update(Update),
     /// A proposal of this client was rejected.
     Rejected {
         /// The proposal.
@@ -190,7 +195,7 @@ pub enum ServerMessage {
         hlc: HlcTimestamp,
     },
     /// A transaction between rooms has ended. If it is committed and has steps in this room, the
-    /// [commit](Change::Settled) with these steps has been sent. The player's last outcome is sent
+    /// update with their results has been sent. The player's last outcome is sent
     /// again after each welcome, behind the snapshot or the missed commits.
     Outcome {
         /// The proposal.
@@ -311,27 +316,6 @@ pub struct SnapshotPart {
     pub last: bool,
 }
 
-/// A player in the world.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PlayerEntry {
-    /// The player.
-    pub player: PlayerId,
-    /// The display name.
-    #[serde(deserialize_with = "bounded::text")]
-    pub name: String,
-    /// Whether the player's game runs the server. Such a player is always the host, and has all
-    /// permissions.
-    pub hosts: bool,
-    /// Whether the player has [`Access::Server`](crate::mutation::Access::Server) while it is the
-    /// host.
-    pub host_rights: bool,
-    /// The identity, or `None` if the player has neither an account nor a device key.
-    pub identity: Option<PlayerIdentity>,
-    /// The roles from the player's signed token, at most [`MAX_ROLES`](crate::limits::MAX_ROLES).
-    #[serde(deserialize_with = "bounded::list")]
-    pub roles: Vec<Role>,
-}
-
 /// The claims of a player's signed token that servers store. They are not sent to clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Admission {
@@ -344,20 +328,6 @@ pub struct Admission {
 /// Identifies a player's account without revealing it.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct AccountHash(pub [u8; 16]);
-
-/// The current state of a node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct NodeEntry {
-    /// The node with its current parent, owner and values.
-    pub spawn: Spawn,
-    /// The version of each property.
-    #[serde(deserialize_with = "bounded::list")]
-    pub versions: Vec<LogIndex>,
-    /// The player who simulates the node, if it is an unowned physics body.
-    pub simulator: Simulator,
-    /// The anchor below which the node was spawned, if it has been moved to another anchor since.
-    pub moved_from: Option<NodeId>,
-}
 
 /// The latest live value of a property.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -409,7 +379,7 @@ pub struct FinalValue {
 /// A committed log entry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Commit {
-    /// The entry's log index. Rejected entries are not sent, so there may be gaps.
+    /// The entry's log index.
     pub log_index: LogIndex,
     /// The entry.
     pub entry: LogEntry,
@@ -442,10 +412,9 @@ pub enum Change {
         player: PlayerEntry,
         /// Identifies the client when it retries its hello.
         key_hash: JoinKeyHash,
-        /// The network that the player connects from. Clients receive [`NetworkHash::UNKNOWN`].
+        /// The network that the player connects from.
         network: NetworkHash,
-        /// The claims of the player's token, or `None` if no token was required. Clients always
-        /// receive `None`.
+        /// The claims of the player's token, or `None` if no token was required.
         admission: Option<Admission>,
     },
     /// A player left permanently.
@@ -502,6 +471,6 @@ pub enum Change {
     /// A step of a transaction between rooms. This entry is not sent to clients.
     BetweenRooms(Box<Record>),
     /// This room's part of a committed transaction between rooms, without its guards. It is never
-    /// in the log: clients receive it in place of the record that ran the part.
+    /// in the log: servers publish its results in place of the record that ran the part.
     Settled(Box<LocalPart>),
 }

@@ -12,6 +12,7 @@ use crate::{
     short_text::{Reason, Role},
     simulation::SimulationClaim,
     value::Value,
+    view::{Location, Team, Visibility, VisibilityChange},
 };
 
 /// A change to the world.
@@ -87,6 +88,28 @@ pub enum Mutation {
     /// [between rooms](crate::intent), which is decided after later proposals if those do not need
     /// its nodes. A player has one such transaction in progress at a time.
     InRoom(Box<RoomPart>),
+    /// Changes who sees a node. Only its owner may do this, and the player who spawns a scene in
+    /// the same transaction.
+    SetVisibility {
+        /// The node.
+        node: NodeId,
+        /// The change.
+        change: VisibilityChange,
+    },
+    /// Puts a player in a team. Only the server and a host with host rights may do this.
+    SetTeam {
+        /// The player.
+        player: PlayerId,
+        /// The team.
+        team: Team,
+    },
+    /// Reports where nodes with a radius are. Skips a node that is missing. Also skips a node that
+    /// has a location, unless the player may write or simulate it.
+    Locate {
+        /// The nodes with their locations.
+        #[serde(deserialize_with = "bounded::list")]
+        nodes: Vec<(NodeId, Location)>,
+    },
 }
 
 /// The new settings and property list of an existing node.
@@ -203,6 +226,9 @@ pub struct Policy {
     /// Whether players with write access may despawn an [authored](Origin::Authored) node even if
     /// they are not the host. Ignored for other origins.
     pub players_can_despawn: bool,
+    /// The players who see the node, until that is [changed](Mutation::SetVisibility).
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub visibility: Visibility,
 }
 
 impl Policy {
@@ -221,21 +247,32 @@ impl Policy {
     }
 
     /// Bit 0 is set if the node is despawned when its owner leaves, and bit 2 if players can
-    /// despawn it. Bit 1 is always 0.
+    /// despawn it. Bit 1 is set if the visibility is not the default.
     #[must_use]
-    pub const fn flags(self) -> u8 {
-        self.on_owner_left as u8 | (self.players_can_despawn as u8) << 2
+    pub fn flags(self) -> u8 {
+        self.on_owner_left as u8
+            | u8::from(!is_default(&self.visibility)) << 1
+            | u8::from(self.players_can_despawn) << 2
     }
 }
 
-/// Human-readable formats name each field. The wire format packs the last two fields into the
-/// [flags](Policy::flags) byte.
+fn is_default(visibility: &Visibility) -> bool {
+    *visibility == Visibility::OPEN
+}
+
+/// Human-readable formats name each field. The wire format has a [flags](Policy::flags) byte, and
+/// omits the default visibility.
 impl Serialize for Policy {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {
             return Self::serialize(self, serializer);
         }
-        (self.write, self.call, self.transfer, self.flags()).serialize(serializer)
+        let head = (self.write, self.call, self.transfer, self.flags());
+        if is_default(&self.visibility) {
+            head.serialize(serializer)
+        } else {
+            (head, self.visibility).serialize(serializer)
+        }
     }
 }
 
@@ -244,21 +281,43 @@ impl<'de> Deserialize<'de> for Policy {
         if deserializer.is_human_readable() {
             return Self::deserialize(deserializer);
         }
-        let (write, call, transfer, flags): (_, _, _, u8) = Deserialize::deserialize(deserializer)?;
-        if flags & !0b101 != 0 {
-            return Err(de::Error::custom("a policy has unknown flags"));
+        deserializer.deserialize_tuple(2, PolicyVisitor)
+    }
+}
+
+struct PolicyVisitor;
+
+impl<'de> de::Visitor<'de> for PolicyVisitor {
+    type Value = Policy;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a policy")
+    }
+
+    fn visit_seq<A: de::SeqAccess<'de>>(self, mut fields: A) -> Result<Policy, A::Error> {
+        let missing = || de::Error::custom("a policy is incomplete");
+        let (write, call, transfer, flags): (_, _, _, u8) =
+            fields.next_element()?.ok_or_else(missing)?;
+        let visibility = if flags & 2 == 0 {
+            Visibility::OPEN
+        } else {
+            fields.next_element()?.ok_or_else(missing)?
+        };
+        if flags & !0b111 != 0 || (flags & 2 == 0) != is_default(&visibility) {
+            return Err(de::Error::custom("a policy has invalid flags"));
         }
         let on_owner_left = if flags & 1 == 0 {
             OnOwnerLeft::Release
         } else {
             OnOwnerLeft::Despawn
         };
-        Ok(Self {
+        Ok(Policy {
             write,
             call,
             transfer,
             on_owner_left,
             players_can_despawn: flags & 4 != 0,
+            visibility,
         })
     }
 }
@@ -272,6 +331,7 @@ impl Default for Policy {
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
+            visibility: Visibility::OPEN,
         }
     }
 }
@@ -383,7 +443,10 @@ impl Transaction {
             | Mutation::Reparent { node, .. }
             | Mutation::SetProperties { node, .. }
             | Mutation::TransferOwnership { node, .. }
+            | Mutation::SetVisibility { node, .. }
             | Mutation::Call { node, .. } => Some(*node),
+            Mutation::Locate { nodes } => nodes.first().map(|(node, _)| *node),
+            Mutation::SetTeam { .. } => None,
             Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
                 nodes.first().copied()
             }
@@ -404,7 +467,11 @@ impl Mutation {
             Self::Spawn(spawn) => spawn.memory_bytes(),
             Self::Reshape(reshape) => reshape.memory_bytes(),
             Self::InRoom(part) => part.memory_bytes(),
-            Self::Despawn { .. } | Self::TransferOwnership { .. } => 0,
+            Self::Despawn { .. }
+            | Self::TransferOwnership { .. }
+            | Self::SetVisibility { .. }
+            | Self::SetTeam { .. } => 0,
+            Self::Locate { nodes } => nodes.len() * memory::ITEM_BYTES,
             Self::Reparent { parent, .. } => parent.path.len(),
             Self::SetProperties { properties, .. } => {
                 properties.iter().map(|(_, value)| slot(value)).sum()
@@ -617,6 +684,8 @@ limits! {
     Roles = "number of roles per player",
     /// The per-IP quota, which is half of the nodes and bytes that other addresses leave free.
     Share = "per-IP quota of nodes and bytes",
+/// [`MAX_LISTED_PLAYERS`](crate::limits::MAX_LISTED_PLAYERS).
+ListedPlayers = "number of players for whom a node is visible individually (use a team)",
 }
 
 impl Rejection {

@@ -13,6 +13,7 @@ mod link;
 mod members;
 mod path;
 mod random;
+mod updates;
 
 pub use clock::VirtualClock;
 pub use disk::{GroupImage, SimulatedDisk, WriteError};
@@ -22,3 +23,4 @@ pub use link::{ConnectionLane, Links};
 pub use members::{address, initial_group, initial_members, server_at};
 pub use path::{NetworkConditions, NetworkPath};
 pub use random::{Purpose, Random};
+pub use updates::literal_update;

@@ -1,10 +1,10 @@
 //! A digest of the world, to compare replicas.
 //!
 //! The digest is the sum, modulo 2^64, of one hash per item. The items are each node's header (id,
-//! origin, parent, home, name, policy, owner, simulator, and the path and lane of each property),
-//! each property's value and version, each player, the host, and each tombstone. The order of the
-//! items does not matter, and a change costs one subtraction and one addition. The digest excludes
-//! the log index, decided proposals and spawn counters.
+//! origin, parent, home, name, policy, owner, simulator, audience, location, and the path and lane
+//! of each property), each property's value and version, each player, the host, and each tombstone.
+//! The order of the items does not matter, and a change costs one subtraction and one addition. The
+//! digest excludes the log index, decided proposals and spawn counters.
 //!
 //! Each hash applies [`mix`] to the item's content, eight bytes at a time. Two different worlds
 //! collide with a probability of 2^-64. The digest is not cryptographic.
@@ -16,6 +16,7 @@ use synced_protocol::{
     replica::PlayerRecord,
     short_text::Role,
     simulation::Simulator,
+    view::{Audience, Location, Visibility},
 };
 
 use crate::shares::Shares;
@@ -30,6 +31,8 @@ pub(crate) struct NodeHeader<'a> {
     pub(crate) policy: Policy,
     pub(crate) owner: PlayerId,
     pub(crate) simulator: Simulator,
+    pub(crate) audience: Option<&'a Audience>,
+    pub(crate) location: Option<Location>,
 }
 
 /// `properties` yields the path and lane of each property.
@@ -46,6 +49,18 @@ pub(crate) fn hash_header<'a>(
     hasher.policy(header.policy);
     let Simulator { since, player } = header.simulator;
     hasher.numbers([header.owner.0.into(), player.0.into(), since.0]);
+    if let Some(audience) = header.audience {
+        hasher.visibility(&audience.visibility);
+        audience
+            .players
+            .iter()
+            .for_each(|player| hasher.number(player.0.into()));
+    }
+    match header.location {
+        Some(Location::At(position)) => hasher.numbers(position.map(|it| it.to_bits().into())),
+        Some(Location::With(node)) => hasher.number(node.0),
+        None => {}
+    }
     for (path, lane) in properties {
         hasher.bytes(path.as_bytes());
         hasher.number(lane as u64);
@@ -72,7 +87,11 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
     let mut hasher = Hasher::new(Domain::Player);
     hasher.number(entry.player.0.into());
     hasher.bytes(entry.name.as_bytes());
-    hasher.numbers([entry.hosts.into(), entry.host_rights.into()]);
+    hasher.numbers([
+        entry.hosts.into(),
+        entry.host_rights.into(),
+        entry.team.0.into(),
+    ]);
     hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
     for role in &entry.roles {
         hasher.bytes(role.as_str().as_bytes());
@@ -217,6 +236,18 @@ impl Hasher {
         };
         self.choice(transfer, role);
         self.number(policy.flags().into());
+        if policy.visibility != Visibility::OPEN {
+            self.visibility(&policy.visibility);
+        }
+    }
+
+    fn visibility(&mut self, visibility: &Visibility) {
+        self.choice(visibility.is_public.into(), visibility.role);
+        self.numbers([
+            visibility.team.0.into(),
+            visibility.radius_cm.into(),
+            visibility.owner_only,
+        ]);
     }
 }
 

@@ -65,6 +65,23 @@ pub enum Effect {
         /// The new simulator.
         to: Simulator,
     },
+    /// The visibility of a node was changed.
+    AudienceChanged {
+        /// The node.
+        node: NodeId,
+    },
+    /// A node has a new location.
+    Located {
+        /// The node.
+        node: NodeId,
+    },
+    /// A step that ends scenes is complete. The effects for their nodes come first.
+    SceneEnded,
+    /// A player has a new team.
+    TeamChanged {
+        /// The player.
+        player: PlayerId,
+    },
     /// A remote procedure call must be delivered.
     Called {
         /// The node.
@@ -92,6 +109,32 @@ pub enum Effect {
         /// The player.
         player: PlayerId,
     },
+}
+
+impl Effect {
+    /// The node that is affected, or `None` if the effect concerns the room.
+    #[must_use]
+    pub const fn node(&self) -> Option<NodeId> {
+        match *self {
+            Self::Spawned { node }
+            | Self::Despawned { node }
+            | Self::Reparented { node }
+            | Self::Detached { node, .. }
+            | Self::PropertySet { node, .. }
+            | Self::Reshaped { node }
+            | Self::OwnerChanged { node, .. }
+            | Self::SimulatorChanged { node, .. }
+            | Self::AudienceChanged { node }
+            | Self::Located { node }
+            | Self::Called { node, .. } => Some(node),
+            Self::SceneEnded
+            | Self::TeamChanged { .. }
+            | Self::PlayerJoined { .. }
+            | Self::PlayerReturned { .. }
+            | Self::HostChanged { .. }
+            | Self::PlayerLeft { .. } => None,
+        }
+    }
 }
 
 /// The outcome of an entry that was not rejected.

@@ -1,12 +1,15 @@
 //! The replicated scene tree, as a deterministic state machine.
 //!
-//! Leader, followers and clients apply the same log entries in the same order with [`World::apply`]
-//! and reach the same state, which [`World::digest`] verifies. Permissions, guards and limits are
+//! All servers of a room apply the same log entries in the same order with [`World::apply`] and
+//! reach the same state, which [`World::digest`] verifies. Permissions, guards and limits are
 //! checked when an entry is applied, and only here.
 //!
 //! A world built by [`World::from_snapshot`] behaves like the original, except that it lacks the
 //! deduplication and rate limit state from before the snapshot. Servers restore that state from
-//! [`World::player_records`], and do not send duplicate or rate-limited entries to clients.
+//! [`World::player_records`].
+//!
+//! A client holds only its [view](World::view). It receives the [results](World::results) of the
+//! entries, and applies them with [`World::apply_change`].
 
 mod despawn;
 mod digest;
@@ -32,4 +35,4 @@ pub use player::Player;
 pub use reshape::{SceneProperty, ShapeChange, changed_settings, plan_reshape};
 pub use room_part::{Arrivals, add_operations, export_scenes, import_scenes};
 pub use snapshot_writer::SnapshotWriter;
-pub use world::{ReplicaMismatch, SnapshotError, SnapshotReader, World};
+pub use world::{ReplicaMismatch, SnapshotError, SnapshotReader, World, push_differences};

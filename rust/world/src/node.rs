@@ -3,7 +3,8 @@
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{
-        MAX_NAME_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES,
+        MAX_LISTED_PLAYERS, MAX_NAME_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH,
+        MAX_VALUE_MEMORY_BYTES,
     },
     memory,
     message::{NetworkHash, NodeEntry},
@@ -14,6 +15,7 @@ use synced_protocol::{
     short_text::Role,
     simulation::Simulator,
     value::Value,
+    view::{Audience, Location, Sight, Visibility},
 };
 
 use crate::{
@@ -33,6 +35,8 @@ pub struct Node {
     policy: Policy,
     owner: PlayerId,
     simulator: Simulator,
+    audience: Option<Box<Audience>>,
+    location: Option<Location>,
     /// The network of the player who spawned the node. Not included in client snapshots.
     creator: NetworkHash,
     properties: Vec<Property>,
@@ -62,7 +66,11 @@ pub(crate) struct VersionedValue {
 
 /// An upper bound on the size of a node's ids, tags, counts and lengths in a snapshot. Most of
 /// these fields take up to 9 bytes.
-const NODE_OVERHEAD_BYTES: usize = 82;
+const NODE_OVERHEAD_BYTES: usize = 97;
+/// The corresponding upper bound for a visibility that is not the default, with its role.
+const VISIBILITY_BYTES: usize = 56;
+/// The corresponding upper bound for a listed player.
+const LISTED_PLAYER_BYTES: usize = 5;
 /// The corresponding upper bound for a property.
 const PROPERTY_OVERHEAD_BYTES: usize = 16;
 
@@ -116,6 +124,25 @@ impl Node {
     #[must_use]
     pub const fn simulator(&self) -> Simulator {
         self.simulator
+    }
+
+    /// The current visibility: that of the [audience](Self::audience), or else of the policy.
+    #[must_use]
+    pub fn visibility(&self) -> &Visibility {
+        self.audience()
+            .map_or(&self.policy.visibility, |audience| &audience.visibility)
+    }
+
+    /// The visibility and the listed players, if they were changed at run time.
+    #[must_use]
+    pub fn audience(&self) -> Option<&Audience> {
+        self.audience.as_deref()
+    }
+
+    /// The last reported location.
+    #[must_use]
+    pub const fn location(&self) -> Option<Location> {
+        self.location
     }
 
     /// Whether the node is a physics body, which players simulate while it is unowned.
@@ -189,7 +216,33 @@ impl Node {
             versions: self.properties.iter().map(Property::version).collect(),
             simulator: self.simulator,
             moved_from: (self.home != self.parent.anchor).then_some(self.home),
+            audience: self.audience.clone(),
+            location: self.location,
         }
+    }
+
+    /// Returns the entry for a player with this sight. Withheld values are null and have the
+    /// version 0.
+    #[must_use]
+    pub fn entry_for(&self, sight: Sight) -> NodeEntry {
+        let mut entry = self.entry();
+        let values = entry.spawn.properties.iter_mut().zip(&mut entry.versions);
+        for (index, (spec, version)) in (0..).zip(values) {
+            if sight != Sight::Full && self.visibility().is_owner_only(PropertyId(index)) {
+                (spec.value, *version) = (Value::Nil, LogIndex::ZERO);
+            }
+        }
+        entry
+    }
+
+    /// Creates a node from its entry. Overwrites `scratch`.
+    pub(crate) fn from_entry(entry: NodeEntry, scratch: &mut Vec<u8>) -> Result<Self, Rejection> {
+        let mut node = Self::build(entry.spawn, entry.versions.into_iter(), scratch)?;
+        (node.simulator, node.location) =
+            (entry.simulator, entry.location.filter(Location::is_valid));
+        node.home = entry.moved_from.unwrap_or(node.home);
+        node.set_audience(entry.audience)?;
+        Ok(node)
     }
 
     /// Creates a node. `versions` yields the version of each property. Overwrites `scratch`.
@@ -208,6 +261,7 @@ impl Node {
             origin: spawn.origin,
             bytes: NODE_OVERHEAD_BYTES
                 + role_bytes(spawn.policy)
+                + usize::from(spawn.policy.visibility != Visibility::OPEN) * VISIBILITY_BYTES
                 + spawn.name.len()
                 + spawn.parent.path.len(),
             home: spawn.parent.anchor,
@@ -217,6 +271,8 @@ impl Node {
             policy: spawn.policy,
             owner: spawn.owner,
             simulator: Simulator::default(),
+            audience: None,
+            location: None,
             creator: NetworkHash::default(),
             properties: Vec::with_capacity(spawn.properties.len()),
             header_hash: 0,
@@ -269,7 +325,35 @@ impl Node {
         };
         let mut node = Self::build(spawn, std::iter::repeat(version), scratch)?;
         (node.creator, node.simulator) = (self.creator, self.simulator);
-        node.set_home(self.home);
+        (node.home, node.location) = (self.home, self.location);
+        // What a script has hidden stays hidden, and the other settings are those of the new scene.
+        let audience = self.audience.clone().map(|mut audience| {
+            let (old, new, set) = (
+                self.policy.visibility,
+                reshape.policy.visibility,
+                audience.visibility,
+            );
+            audience.visibility = Visibility {
+                is_public: if set.is_public == old.is_public {
+                    new.is_public
+                } else {
+                    set.is_public
+                },
+                team: if set.team == old.team {
+                    new.team
+                } else {
+                    set.team
+                },
+                radius_cm: if set.radius_cm == old.radius_cm {
+                    new.radius_cm
+                } else {
+                    set.radius_cm
+                },
+                ..new
+            };
+            audience
+        });
+        node.set_audience(audience)?;
         Ok(node)
     }
 
@@ -308,9 +392,33 @@ impl Node {
         before
     }
 
-    pub(crate) fn set_home(&mut self, home: NodeId) {
-        self.home = home;
+    pub(crate) fn set_audience(
+        &mut self,
+        audience: Option<Box<Audience>>,
+    ) -> Result<(), Rejection> {
+        if audience
+            .as_ref()
+            .is_some_and(|it| it.players.len() > MAX_LISTED_PLAYERS)
+        {
+            return Err(Rejection::TooLarge(Limit::ListedPlayers));
+        }
+        let size = |audience: &Option<Box<Audience>>| {
+            audience.as_ref().map_or(0, |it| {
+                VISIBILITY_BYTES + LISTED_PLAYER_BYTES * it.players.len()
+            })
+        };
+        self.bytes = self.bytes - size(&self.audience) + size(&audience);
+        self.memory_bytes = self.memory_bytes - 2 * size(&self.audience) + 2 * size(&audience);
+        self.audience = audience;
         self.header_hash = self.compute_header_hash();
+        Ok(())
+    }
+
+    /// Returns the previous location.
+    pub(crate) fn set_location(&mut self, location: Option<Location>) -> Option<Location> {
+        let before = std::mem::replace(&mut self.location, location);
+        self.header_hash = self.compute_header_hash();
+        before
     }
 
     /// Returns the previous owner.
@@ -370,6 +478,8 @@ impl Node {
             policy: self.policy,
             owner: self.owner,
             simulator: self.simulator,
+            audience: self.audience(),
+            location: self.location,
         };
         let properties = self.properties.iter();
         digest::hash_header(

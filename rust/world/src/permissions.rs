@@ -8,6 +8,7 @@ use synced_protocol::{
     message::NetworkHash,
     mutation::{Access, Origin, Policy, Rejection, Transfer},
     short_text::Role,
+    view::{Sight, Team},
 };
 
 use crate::{node::Node, player::Player};
@@ -24,6 +25,9 @@ pub(crate) struct Proposer<'a> {
     /// The network whose quota is charged for the player's spawns. A hosting game has no quota.
     pub(crate) network: NetworkHash,
     roles: &'a [Role],
+    team: Team,
+    /// Whether no rule hides anything from the player.
+    sees_all: bool,
     /// Whether the transaction is the part of an intent, which runs only once its outcome is known.
     pub(crate) is_deferred: bool,
 }
@@ -36,7 +40,18 @@ impl<'a> Proposer<'a> {
         acts_as_server: true,
         network: NetworkHash::UNKNOWN,
         roles: &[],
+        team: Team::NONE,
+        sees_all: true,
         is_deferred: false,
+    };
+
+    /// A player who owns nothing, and has no role and no team.
+    pub(crate) const STRANGER: Self = Self {
+        player: PlayerId::VISITOR,
+        hosts: false,
+        acts_as_server: false,
+        sees_all: false,
+        ..Self::SERVER
     };
 
     /// Returns the proposer of an intent.
@@ -47,8 +62,54 @@ impl<'a> Proposer<'a> {
             acts_as_server: rights.acts_as_server,
             network: rights.network,
             roles: &rights.roles,
+            team: Team::NONE,
+            sees_all: rights.player == PlayerId::SERVER,
             is_deferred: true,
         }
+    }
+
+    /// Adds what the player sees now, which an intent does not store.
+    pub(crate) fn with_sight_of(self, player: Option<&Player>) -> Self {
+        match player {
+            Some(player) => Self {
+                team: player.team,
+                sees_all: player.hosts,
+                ..self
+            },
+            None => self,
+        }
+    }
+
+    /// Lifts the rules of visibility, which may have changed since an intent was checked.
+    pub(crate) const fn seeing_all(self) -> Self {
+        Self {
+            sees_all: true,
+            ..self
+        }
+    }
+
+    /// Returns how much of a node the player receives, provided that it sees the parent.
+    pub(crate) fn sight(self, node: &Node) -> Sight {
+        let rules = node.visibility();
+        if self.sees_all || self.owns(node) {
+            return Sight::Full;
+        }
+        let is_visible = rules.is_public
+            || (self.team != Team::NONE && self.team == rules.team)
+            || rules.role.is_some_and(|role| self.has_role(role))
+            || node
+                .audience()
+                .is_some_and(|it| it.players.contains(&self.player));
+        match (is_visible, rules.owner_only) {
+            (false, _) => Sight::Hidden,
+            (true, 0) => Sight::Full,
+            (true, _) => Sight::Partial,
+        }
+    }
+
+    /// Checks that the player has the rights of the owner.
+    pub(crate) fn may_govern(self, node: &Node) -> Result<(), Rejection> {
+        self.may(Access::Owner, node)
     }
 
     pub(crate) fn rights(self) -> Rights {
@@ -78,6 +139,8 @@ impl<'a> Proposer<'a> {
             acts_as_server: known.hosts || (known.host_rights && player == host),
             network,
             roles: &known.roles,
+            team: known.team,
+            sees_all: known.hosts,
             is_deferred: false,
         })
     }

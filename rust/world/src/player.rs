@@ -5,6 +5,7 @@ use synced_protocol::{
     identity::PlayerIdentity,
     message::{Admission, JoinKeyHash, NetworkHash, PlayerEntry},
     short_text::Role,
+    view::Team,
 };
 
 use crate::{digest, leaky_bucket::TouchBucket};
@@ -17,6 +18,7 @@ pub struct Player {
     pub(crate) host_rights: bool,
     pub(crate) identity: Option<PlayerIdentity>,
     pub(crate) roles: Vec<Role>,
+    pub(crate) team: Team,
     pub(crate) key_hash: JoinKeyHash,
     pub(crate) admission: Option<Admission>,
     pub(crate) token_used: u32,
@@ -38,6 +40,7 @@ impl Player {
             host_rights: entry.host_rights,
             identity: entry.identity,
             roles: entry.roles.clone(),
+            team: entry.team,
             key_hash,
             admission,
             token_used: 0,
@@ -62,6 +65,7 @@ impl Player {
             host_rights: self.host_rights,
             identity: self.identity,
             roles: self.roles.clone(),
+            team: self.team,
         }
     }
 
@@ -87,6 +91,12 @@ impl Player {
     #[must_use]
     pub fn roles(&self) -> &[Role] {
         &self.roles
+    }
+
+    /// The team.
+    #[must_use]
+    pub const fn team(&self) -> Team {
+        self.team
     }
 
     /// Identifies the client when it retries its hello. Only servers know this value.

@@ -150,6 +150,7 @@ impl fmt::Display for ShapeChange {
 
 /// Returns the inspector's names of the settings in which two policies differ.
 pub fn changed_settings(one: Policy, other: Policy) -> impl Iterator<Item = &'static str> {
+    let (sees, other_sees) = (one.visibility, other.visibility);
     let settings = [
         ("write_access", one.write != other.write),
         ("call_access", one.call != other.call),
@@ -161,6 +162,14 @@ pub fn changed_settings(one: Policy, other: Policy) -> impl Iterator<Item = &'st
         (
             "players_can_despawn",
             one.players_can_despawn != other.players_can_despawn,
+        ),
+        ("public_visibility", sees.is_public != other_sees.is_public),
+        ("visibility_team", sees.team != other_sees.team),
+        ("visibility_role", sees.role != other_sees.role),
+        ("visibility_radius", sees.radius_cm != other_sees.radius_cm),
+        (
+            "owner_only_properties",
+            sees.owner_only != other_sees.owner_only,
         ),
     ];
     settings

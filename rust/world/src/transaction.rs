@@ -6,10 +6,12 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_CALL_ARGUMENTS, MAX_PROPERTIES, MAX_TRANSACTION_STEPS},
     mutation::{
-        Guard, Lane, Limit, Mutation, ParentRef, Receivers, Rejection, Reshape, Spawn, Transaction,
+        Guard, Lane, Limit, Mutation, Origin, ParentRef, Receivers, Rejection, Reshape, Spawn,
+        Transaction,
     },
     simulation::{SimulationClaim, Simulator},
     value::Value,
+    view::{Audience, Location, Sight, VisibilityChange},
 };
 
 use crate::{
@@ -30,6 +32,8 @@ pub(crate) struct TransactionExecutor<'a> {
     spawn_counter: u32,
     version: LogIndex,
     effects: &'a mut Vec<Effect>,
+    /// The nodes that this transaction has spawned are in `effects` from this index on.
+    first_effect: usize,
 }
 
 impl<'a> TransactionExecutor<'a> {
@@ -47,6 +51,7 @@ impl<'a> TransactionExecutor<'a> {
             proposer,
             spawn_counter,
             version,
+            first_effect: effects.len(),
             effects,
         }
     }
@@ -76,18 +81,41 @@ impl<'a> TransactionExecutor<'a> {
         Ok(self.spawn_counter)
     }
 
+    /// Returns a node that the proposer sees. A hidden node counts as missing, because its id can
+    /// be guessed, and taking ownership of it would reveal it.
+    fn get(&self, id: NodeId) -> Result<&Node, Rejection> {
+        let is_hidden = |node: &Node| {
+            self.proposer.sight(node) == Sight::Hidden && !self.has_spawned(node.id())
+        };
+        if self.tree.has_private_nodes() && self.tree.lineage(id).any(is_hidden) {
+            return Err(Rejection::NodeMissing(id));
+        }
+        self.tree.get(id)
+    }
+
+    fn check_anchor(&self, anchor: NodeId) -> Result<(), Rejection> {
+        if anchor == NodeId::ROOT || !self.tree.has_private_nodes() {
+            return Ok(());
+        }
+        self.get(anchor).map(drop)
+    }
+
+    fn has_spawned(&self, node: NodeId) -> bool {
+        self.effects[self.first_effect..].contains(&Effect::Spawned { node })
+    }
+
     fn guard_holds(&self, guard: &Guard) -> bool {
         match *guard {
-            Guard::Exists { node } => self.tree.get(node).is_ok(),
+            Guard::Exists { node } => self.get(node).is_ok(),
             Guard::OwnerIs { node, owner } => {
-                self.tree.get(node).is_ok_and(|node| node.owner() == owner)
+                self.get(node).is_ok_and(|node| node.owner() == owner)
             }
             Guard::VersionIs {
                 node,
                 property,
                 version,
             } => {
-                let node = self.tree.get(node).ok();
+                let node = self.get(node).ok();
                 let property = node.and_then(|node| node.property(property));
                 property.is_some_and(|property| property.version() == version)
             }
@@ -104,6 +132,9 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::Simulate { nodes, claim } => self.simulate(nodes, *claim),
             Mutation::EndScene { nodes } => self.end_scene(nodes),
             Mutation::Reshape(reshape) => self.reshape(reshape),
+            Mutation::SetVisibility { node, change } => self.set_visibility(*node, *change),
+            Mutation::SetTeam { player, .. } => self.check_team(*player),
+            Mutation::Locate { nodes } => self.locate(nodes),
             // The leader removes these steps before a transaction enters the log.
             Mutation::InRoom(_) => Err(Rejection::TooLarge(Limit::Steps)),
             Mutation::Call {
@@ -120,6 +151,7 @@ impl<'a> TransactionExecutor<'a> {
 
     fn spawn(&mut self, spawn: &Spawn) -> Result<(), Rejection> {
         check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
+        self.check_anchor(spawn.parent.anchor)?;
         let versions = iter::repeat(self.version);
         let mut node = Node::build(spawn.clone(), versions, self.tree.scratch())?;
         node.set_creator(self.proposer.network);
@@ -129,7 +161,7 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     fn despawn(&mut self, node: NodeId) -> Result<(), Rejection> {
-        self.proposer.may_despawn(self.tree.get(node)?)?;
+        self.proposer.may_despawn(self.get(node)?)?;
         self.remove(node, Tombstones::Add)
     }
 
@@ -140,16 +172,21 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     fn reparent(&mut self, node: NodeId, parent: &ParentRef) -> Result<(), Rejection> {
-        self.proposer.may_write(self.tree.get(node)?)?;
+        self.proposer.may_write(self.get(node)?)?;
         check_name(&parent.path)?;
+        self.check_anchor(parent.anchor)?;
         self.tree.check_parent(node, parent.anchor)?;
+        let restricts = |id| self.tree.lineage(id).any(|it| !it.visibility().is_open());
+        if restricts(self.tree.get(node)?.parent().anchor) || restricts(parent.anchor) {
+            self.tree.charge_reveal(node)?;
+        }
         self.tree.reparent(node, parent.clone())?;
         self.effects.push(Effect::Reparented { node });
         Ok(())
     }
 
     fn set(&mut self, node: NodeId, properties: &[(PropertyId, Value)]) -> Result<(), Rejection> {
-        let target = self.tree.get(node)?;
+        let target = self.get(node)?;
         let is_body_property = |(property, _): &(PropertyId, Value)| {
             let property = target.property(*property);
             property.is_some_and(|property| property.lane() == Lane::Body)
@@ -181,9 +218,12 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     fn transfer(&mut self, node: NodeId, to: PlayerId) -> Result<(), Rejection> {
-        self.proposer.may_transfer(self.tree.get(node)?, to)?;
+        self.proposer.may_transfer(self.get(node)?, to)?;
         if to != PlayerId::SERVER && !self.players.contains_key(&to) {
             return Err(Rejection::PlayerMissing(to));
+        }
+        if !self.tree.get(node)?.visibility().is_open() {
+            self.tree.charge_reveal(node)?;
         }
         let target = self.tree.get(node)?;
         // A player who releases a body keeps simulating it.
@@ -202,7 +242,7 @@ impl<'a> TransactionExecutor<'a> {
     fn simulate(&mut self, nodes: &[NodeId], claim: SimulationClaim) -> Result<(), Rejection> {
         self.tree.visit(nodes.len())?;
         for &id in nodes {
-            let node = self.tree.node(id);
+            let node = self.get(id).ok();
             if let Some(node) = node.filter(|node| self.proposer.may_simulate(node)) {
                 let to = claim.decide(node.simulator(), self.proposer.player, self.version);
                 change_simulator(self.tree, id, to, self.effects)?;
@@ -234,6 +274,7 @@ impl<'a> TransactionExecutor<'a> {
                 self.effects.push(Effect::Despawned { node });
             }
         }
+        self.effects.push(Effect::SceneEnded);
         Ok(())
     }
 
@@ -246,6 +287,65 @@ impl<'a> TransactionExecutor<'a> {
         self.effects.push(Effect::Reshaped { node });
         // The node may no longer be a body, or its simulator may have lost access.
         change_simulator(self.tree, node, Simulator::default(), self.effects)
+    }
+
+    fn set_visibility(&mut self, node: NodeId, change: VisibilityChange) -> Result<(), Rejection> {
+        let target = self.get(node)?;
+        // A player could have spawned its own scene as the owner, but not an authored node.
+        if target.origin() == Origin::Authored || !self.has_spawned(node) {
+            self.proposer.may_govern(target)?;
+        }
+        let before = target.audience().cloned().unwrap_or_else(|| Audience {
+            visibility: *target.visibility(),
+            players: Vec::new(),
+        });
+        if let VisibilityChange::Player(player, true) = change {
+            self.check_player(player)?;
+        }
+        let mut audience = before.clone();
+        audience.apply(change);
+        if audience != before {
+            self.tree.charge_reveal(node)?;
+            self.tree.set_audience(node, audience)?;
+            self.effects.push(Effect::AudienceChanged { node });
+        }
+        Ok(())
+    }
+
+    /// The caller changes the team once the transaction has succeeded, because only the tree can be
+    /// rolled back.
+    fn check_team(&mut self, player: PlayerId) -> Result<(), Rejection> {
+        if !self.proposer.acts_as_server {
+            return Err(Rejection::ServerOnly(NodeId::ROOT));
+        }
+        self.check_player(player)?;
+        self.tree.visit(self.tree.count_private_nodes())?;
+        self.effects.push(Effect::TeamChanged { player });
+        Ok(())
+    }
+
+    /// An intent cannot name a player, who could leave before the outcome.
+    fn check_player(&self, player: PlayerId) -> Result<(), Rejection> {
+        let is_present = self.players.contains_key(&player) && !self.proposer.is_deferred;
+        is_present
+            .then_some(())
+            .ok_or(Rejection::PlayerMissing(player))
+    }
+
+    fn locate(&mut self, nodes: &[(NodeId, Location)]) -> Result<(), Rejection> {
+        self.tree.visit(nodes.len())?;
+        for &(node, location) in nodes {
+            let may_locate = |it: &Node| {
+                it.location().is_none()
+                    || self.proposer.simulates(it)
+                    || self.proposer.may_write(it).is_ok()
+            };
+            if location.is_valid() && self.get(node).is_ok_and(may_locate) {
+                self.tree.set_location(node, Some(location))?;
+                self.effects.push(Effect::Located { node });
+            }
+        }
+        Ok(())
     }
 
     fn check_receivers(&self, receivers: Receivers) -> Result<(), Rejection> {
@@ -264,17 +364,26 @@ impl<'a> TransactionExecutor<'a> {
         method: &str,
         arguments: &[Value],
     ) -> Result<(), Rejection> {
-        self.proposer.may_call(self.tree.get(node)?)?;
-        check_name(method)?;
-        if arguments.len() > MAX_CALL_ARGUMENTS {
-            return Err(Rejection::TooLarge(Limit::Arguments));
-        }
-        for argument in arguments {
-            encode_value(argument, self.tree.scratch())?;
-        }
+        self.proposer.may_call(self.get(node)?)?;
+        check_call(self.tree, method, arguments)?;
         self.effects.push(Effect::Called { node, step });
         Ok(())
     }
+}
+
+/// Checks the limits of a call.
+pub(crate) fn check_call(
+    tree: &mut Tree,
+    method: &str,
+    arguments: &[Value],
+) -> Result<(), Rejection> {
+    check_name(method)?;
+    if arguments.len() > MAX_CALL_ARGUMENTS {
+        return Err(Rejection::TooLarge(Limit::Arguments));
+    }
+    arguments
+        .iter()
+        .try_for_each(|argument| encode_value(argument, tree.scratch()).map(drop))
 }
 
 /// Changes the owner of a node. Emits no effect if the owner is unchanged.
@@ -287,6 +396,15 @@ pub(crate) fn change_owner(
     let from = tree.set_owner(node, to)?;
     if from != to {
         effects.push(Effect::OwnerChanged { node, from, to });
+        // The node stays where its holder was, until its new authority reports a location.
+        if let Some(Location::With(holder)) = tree.get(node)?.location() {
+            let place = tree
+                .lineage(holder)
+                .filter_map(Node::location)
+                .find(|it| matches!(it, Location::At(_)));
+            tree.set_location(node, place)?;
+            effects.push(Effect::Located { node });
+        }
     }
     Ok(())
 }

@@ -16,6 +16,7 @@ use synced_protocol::{
     mutation::{Limit, ParentRef, Rejection, Reshape},
     simulation::Simulator,
     value::Value,
+    view::{Audience, Location},
 };
 
 use crate::{
@@ -26,6 +27,9 @@ use crate::{
 
 /// Visiting this many nodes costs about as much as despawning one node.
 const VISITS_PER_TOUCHED_NODE: usize = 8;
+
+/// Sending this many bytes to the players who gain sight of a node counts as one touched node.
+const BYTES_PER_TOUCHED_NODE: usize = 256;
 
 const TOMBSTONE: Amount = Amount {
     nodes: 1,
@@ -56,6 +60,8 @@ pub(crate) struct Tree {
     touched: usize,
     touched_max: Option<usize>,
     waives_quotas: bool,
+    /// The number of nodes that are not public.
+    private_nodes: usize,
 }
 
 /// A node with its descendants.
@@ -84,6 +90,7 @@ enum Undo {
     Reparented(NodeId, ParentRef),
     OwnerChanged(NodeId, PlayerId),
     SimulatorChanged(NodeId, Simulator),
+    Located(NodeId, Option<Location>),
     PropertySet(NodeId, PropertyId, VersionedValue),
 }
 
@@ -328,6 +335,77 @@ impl Tree {
         self.insert(node)
     }
 
+    /// Replaces a node with a copy that has this audience.
+    pub(crate) fn set_audience(&mut self, id: NodeId, audience: Audience) -> Result<(), Rejection> {
+        let mut node = self.get(id)?.clone();
+        let (creator, before) = (node.creator(), node.amount());
+        node.set_audience(Some(Box::new(audience)))?;
+        let now = node.amount();
+        // Only growth is checked against the quotas, because a player's departure cannot be
+        // rejected.
+        if let Some(old) = self.take(id) {
+            self.digest = self
+                .digest
+                .wrapping_sub(old.hash())
+                .wrapping_add(node.hash());
+            self.undo.push(Undo::Removed(old));
+        }
+        self.undo.push(Undo::Inserted(id));
+        self.put(Arc::new(node));
+        self.resize(creator, before, now)
+    }
+
+    pub(crate) fn set_location(
+        &mut self,
+        id: NodeId,
+        location: Option<Location>,
+    ) -> Result<(), Rejection> {
+        let before = self.change(id, |node| node.set_location(location))?;
+        self.undo.push(Undo::Located(id, before));
+        Ok(())
+    }
+
+    /// Charges for sending a node and its descendants to the players who come to see them.
+    pub(crate) fn charge_reveal(&mut self, id: NodeId) -> Result<(), Rejection> {
+        let nodes = self.subtree(id)?.nodes;
+        let bytes: usize = nodes
+            .iter()
+            .filter_map(|id| self.node(*id))
+            .map(Node::bytes)
+            .sum();
+        self.touch(bytes.div_ceil(BYTES_PER_TOUCHED_NODE))
+    }
+
+    pub(crate) const fn count_private_nodes(&self) -> usize {
+        self.private_nodes
+    }
+
+    /// Whether any node is not public.
+    pub(crate) const fn has_private_nodes(&self) -> bool {
+        self.private_nodes > 0
+    }
+
+    /// Returns a copy with the nodes that `select` returns, and without the state of quotas.
+    pub(crate) fn filtered(&self, mut select: impl FnMut(&Arc<Node>) -> Option<Arc<Node>>) -> Self {
+        let digest = self
+            .tombstones
+            .keys()
+            .map(|id| digest::hash_tombstone(*id))
+            .fold(0, u64::wrapping_add);
+        let mut tree = Self {
+            tombstones: self.tombstones.clone(),
+            digest,
+            ..Self::default()
+        };
+        for node in self.nodes.values().filter_map(&mut select) {
+            tree.digest = tree.digest.wrapping_add(node.hash());
+            tree.bytes += node.bytes();
+            tree.memory_bytes += node.memory_bytes();
+            tree.put(node);
+        }
+        tree
+    }
+
     /// Prevents an authored node from being spawned again. The tombstone counts toward the quota of
     /// `creator`.
     pub(crate) fn add_tombstone(&mut self, id: NodeId, creator: NetworkHash) {
@@ -494,10 +572,13 @@ impl Tree {
 
     /// Returns the ancestors of a node, the nearest first.
     pub(crate) fn ancestors(&self, id: NodeId) -> impl Iterator<Item = NodeId> {
+        self.lineage(id).skip(1).map(Node::id)
+    }
+
+    /// Returns a node, followed by its ancestors.
+    pub(crate) fn lineage(&self, id: NodeId) -> impl Iterator<Item = &Node> {
         let parent = |node: &&Node| self.node(node.parent().anchor);
         std::iter::successors(self.node(id), parent)
-            .skip(1)
-            .map(Node::id)
     }
 
     /// Returns the depth that `node` would have as a child of `anchor`. Children of the root have
@@ -538,12 +619,14 @@ impl Tree {
     }
 
     fn put(&mut self, node: Arc<Node>) {
+        self.private_nodes += usize::from(!node.visibility().is_public);
         self.children.insert((node.parent().anchor, node.id()));
         self.nodes.insert(node.id(), node);
     }
 
     fn take(&mut self, id: NodeId) -> Option<Arc<Node>> {
         let node = self.nodes.remove(&id)?;
+        self.private_nodes -= usize::from(!node.visibility().is_public);
         self.children.remove(&(node.parent().anchor, id));
         Some(node)
     }
@@ -574,6 +657,11 @@ impl Tree {
             Undo::SimulatorChanged(id, simulator) => {
                 if let Some(node) = self.get_mut(id) {
                     node.set_simulator(simulator);
+                }
+            }
+            Undo::Located(id, location) => {
+                if let Some(node) = self.get_mut(id) {
+                    node.set_location(location);
                 }
             }
             Undo::PropertySet(id, property, versioned) => {

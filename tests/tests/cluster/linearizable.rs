@@ -214,6 +214,7 @@ fn spawn(node: NodeId, owner: &HeadlessPlayer) -> Spawn {
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
+            visibility: Default::default(),
         },
         ..counter_workload::spawn(node, owner)
     }

@@ -192,6 +192,7 @@ pub(crate) fn hello(name: &str, resume: Option<Resume>) -> ClientMessage {
         device: None,
         seen: HlcTimestamp::ZERO,
         room: RoomRequest::Default,
+        observers: Default::default(),
     })
 }
 

@@ -49,6 +49,7 @@ impl DownstreamTest {
                 roles: Vec::new(),
                 host_rights: false,
                 identity: None,
+                team: Default::default(),
             };
             test.commit(
                 NOW,

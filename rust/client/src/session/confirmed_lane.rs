@@ -4,8 +4,8 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId},
     link::ConnectionId,
-    message::{Change, Commit},
     mutation::{Rejection, Transaction},
+    update::{Cause, Update},
 };
 use synced_world::Effect;
 
@@ -13,7 +13,7 @@ use super::{Session, prediction::Prediction};
 use crate::{
     event::{CommitEnd, SessionEvent},
     proposals::NeverSent,
-    replica,
+    replica::{self, UpdateParts},
 };
 
 impl Session {
@@ -65,21 +65,34 @@ impl Session {
         }
     }
 
-    pub(super) fn handle_commit(&mut self, commit: Commit) {
-        if commit.log_index <= self.replayed_until {
+    pub(super) fn handle_update(&mut self, update: Update, frame: &[u8]) {
+        if !update.is_last {
+            if !self.update_parts.add(frame) {
+                self.protocol_error();
+            }
             return;
         }
-        let wire_seq = self.own_seq(&commit.entry.change);
+        let earlier = std::mem::take(&mut self.update_parts);
+        let is_entry = !matches!(update.cause, Cause::Range | Cause::Refresh);
+        if is_entry && update.log_index <= self.replayed_until {
+            return;
+        }
+        let wire_seq = match update.cause {
+            Cause::Proposal { player, seq } if Some(player) == self.player() => Some(seq),
+            _ => None,
+        };
         let own = wire_seq.map_or(Ok(None), |wire_seq| self.proposals.find(wire_seq));
         let own = own.map(|own| own.map(|pending| pending.seq));
+        let is_in_order = update.log_index > self.log_index()
+            || (!is_entry && update.log_index == self.log_index());
         // A transaction between rooms is never committed as it was proposed.
-        let is_valid = commit.log_index > self.log_index()
-            && (wire_seq.is_none() || wire_seq != self.proposals.between_rooms());
+        let is_valid =
+            is_in_order && (wire_seq.is_none() || wire_seq != self.proposals.between_rooms());
         let (Ok(own), true) = (own, is_valid) else {
             self.protocol_error();
             return;
         };
-        if !self.apply(commit, own) {
+        if !self.apply((earlier, update), own) {
             self.meter.counters.divergences += 1;
             self.protocol_error();
         } else if let Some(wire_seq) = wire_seq {
@@ -95,12 +108,13 @@ impl Session {
         }
     }
 
-    /// Applies a commit to the replica and emits its events. Returns `false` if the replica has
+    /// Applies an update to the replica and emits its events. Returns `false` if the replica has
     /// diverged.
-    fn apply(&mut self, commit: Commit, own: Option<ClientSeq>) -> bool {
+    fn apply(&mut self, update: (UpdateParts, Update), own: Option<ClientSeq>) -> bool {
+        let Update { log_index, hlc, .. } = update.1;
         let end = CommitEnd {
-            log_index: commit.log_index,
-            hlc: commit.entry.hlc,
+            log_index,
+            hlc,
             own,
             received_at: self.now,
         };
@@ -108,9 +122,7 @@ impl Session {
         let Some(world) = &mut self.replica else {
             return false;
         };
-        let events = &mut self.events;
-        let emit = |event| events.push_back(event);
-        if replica::apply(world, commit, me, &mut self.effects, emit).is_err() {
+        if replica::apply(world, update, me, &mut self.effects, &mut self.events).is_err() {
             return false;
         }
         self.after_commit(&end);
@@ -180,14 +192,6 @@ impl Session {
     pub(super) fn report_unknown_outcomes(&mut self, last_wire_seq: ClientSeq) {
         while let Some(pending) = self.proposals.pop_decided(last_wire_seq) {
             self.emit(SessionEvent::OutcomeUnknown { seq: pending.seq });
-        }
-    }
-
-    /// Returns the wire sequence number if this player proposed the change.
-    fn own_seq(&self, change: &Change) -> Option<ClientSeq> {
-        match change {
-            Change::Transaction { player, seq, .. } if Some(*player) == self.player() => Some(*seq),
-            _ => None,
         }
     }
 

@@ -177,6 +177,7 @@ impl Session {
             game: self.config.game.clone(),
             player_name: self.config.player_name.clone(),
             key: self.key,
+            observers: self.observers.current(),
             resume: self
                 .identity
                 .map(|identity| identity.token)

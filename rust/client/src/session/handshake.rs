@@ -17,6 +17,7 @@ use crate::{
     cluster_view::LeaderUpdate,
     event::{CommitEnd, EndReason, Joined, SessionEvent},
     limits::SNAPSHOT_LIVE_MEMORY_MAX,
+    replica::UpdateParts,
     server_discovery::Interruption,
     world_diff,
 };
@@ -37,7 +38,7 @@ impl Session {
                 _ => self.protocol_error(),
             },
             Phase::Up { .. } => match decode(bytes) {
-                Ok(ServerMessage::Commit(commit)) => self.handle_commit(commit),
+                Ok(ServerMessage::Update(update)) => self.handle_update(update, bytes),
                 Ok(ServerMessage::Decided { seq, hlc }) => self.handle_decided(seq, hlc),
                 Ok(ServerMessage::Outcome { seq, outcome }) => self.handle_outcome(seq, outcome),
                 Ok(ServerMessage::Rejected { seq, reason, .. }) => {
@@ -236,6 +237,8 @@ impl Session {
         self.proposals.resume(welcome.last_seq);
         self.interests.connected();
         self.presence.connected();
+        self.observers.connected();
+        self.update_parts = UpdateParts::default();
         self.backoff.connected(self.now);
         if self.replica.as_ref().is_some_and(is_hosted) {
             self.backoff

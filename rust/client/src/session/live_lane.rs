@@ -93,6 +93,7 @@ impl Session {
             proposal,
             interest,
             self.presence.poll_deadline(),
+            self.observers.poll_deadline(),
         ];
         due.into_iter().flatten().min()
     }

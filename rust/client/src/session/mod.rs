@@ -53,8 +53,10 @@ use crate::{
     event::{EndReason, SessionEvent},
     event_queue::EventQueue,
     interests::Interests,
+    observers::ObserverReports,
     presence::Presence,
     proposals::Proposals,
+    replica::UpdateParts,
     room_choice::RoomChoice,
     server_discovery::ServerDiscovery,
     stats::{Counters, SessionMeter, WorldStats},
@@ -86,6 +88,7 @@ pub struct Session {
     standby_backoff: StandbyBackoff,
     /// Commits up to this index may be received again, and are ignored.
     replayed_until: LogIndex,
+    update_parts: UpdateParts,
     reported_server: Option<(ServerId, Term)>,
     clock: Option<ClockSync>,
     /// Session time when the current connection was welcomed.
@@ -102,6 +105,7 @@ pub struct Session {
     downstream: Downstream,
     interests: Interests,
     presence: Presence,
+    observers: ObserverReports,
     losses: LossReport,
     meter: SessionMeter,
     /// The counters when the statistics were last reported.
@@ -182,6 +186,7 @@ impl Session {
             upstream: Upstream::new(config.live),
             downstream: Downstream::new(config.playout),
             room: RoomChoice::new(config.room.clone()),
+            observers: ObserverReports::new(config.observers),
             config,
             key,
             phase: Phase::Waiting {
@@ -196,6 +201,7 @@ impl Session {
             discovery: ServerDiscovery::default(),
             standby_backoff: StandbyBackoff::default(),
             replayed_until: LogIndex::ZERO,
+            update_parts: UpdateParts::default(),
             reported_server: None,
             clock: None,
             up_since: Micros::ZERO,
@@ -243,6 +249,7 @@ impl Session {
             SessionCommand::EndFrame if self.proposals.has_unsent() => {}
             SessionCommand::EndFrame => self.upstream.end_frame(self.now),
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
+            SessionCommand::Observe(observers) => self.observers.set(observers),
             SessionCommand::SetToken(token) => self.config.token = token,
             SessionCommand::CopyWorld(receiver) => self.want_world_copy(receiver),
             SessionCommand::Leave => self.leave(),
@@ -327,6 +334,9 @@ impl Session {
                 self.send_proposals(connection);
                 self.send_interests(connection);
                 if let Some(frame) = self.presence.poll_frame(self.now) {
+                    self.send_frame(connection, frame);
+                }
+                if let Some(frame) = self.observers.poll_frame(self.now) {
                     self.send_frame(connection, frame);
                 }
                 self.send_live(connection);

@@ -268,10 +268,10 @@ fn the_session_and_its_channel_keep_the_latest_timestamp() {
         hlc: HlcTimestamp(9),
         ..snapshot(10)
     };
-    let ServerMessage::Commit(first) = commit(11, spawn_cup(1)) else {
+    let ServerMessage::Update(first) = commit(11, spawn_cup(1)) else {
         unreachable!()
     };
-    let (at_first, first) = (first.entry.hlc, ServerMessage::Commit(first));
+    let (at_first, first) = (first.hlc, ServerMessage::Update(first));
     for (frame, seen) in [
         (
             encode_first(&ServerMessage::Welcome(welcome(ME, 10))),

@@ -89,6 +89,8 @@ fn a_diverged_replica_is_counted_and_replaced_by_a_snapshot() {
             spawn,
             versions: vec![LogIndex(12), LogIndex(11)],
             simulator: Default::default(),
+            audience: None,
+            location: None,
         }],
         ..snapshot(12)
     };

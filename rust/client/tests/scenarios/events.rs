@@ -2,7 +2,7 @@
 
 use crate::common::{
     COLOUR, POSE, authored_cup, cup, give, ms, paint,
-    scripted::{ME, OTHER, ScriptedServer, commit, events, spawn_cup, transaction},
+    scripted::{ME, OTHER, ScriptedServer, events, spawn_cup, transaction},
     under,
 };
 use bytes::Bytes;
@@ -39,7 +39,7 @@ fn every_step_of_a_transaction_emits_events_even_if_a_later_step_undoes_it() {
             Mutation::Despawn { node: mug },
         ],
     };
-    script.send(&commit(11, transaction(OTHER, 1, steps)));
+    script.send(&script.results(11, transaction(OTHER, 1, steps)));
     assert_eq!(script.closed_with(), None);
     script.game.assert_equals(script.session.world().unwrap());
     assert_eq!(script.game.nodes[&tray].owner, ME);
@@ -59,7 +59,7 @@ fn a_transfer_to_the_current_owner_causes_no_event() {
             give(tray, ME),
         ],
     };
-    let message = commit(11, transaction(OTHER, 1, steps));
+    let message = script.results(11, transaction(OTHER, 1, steps));
     let (connection, bytes) = (script.connection(), encode(&message).unwrap());
     script
         .session
@@ -86,7 +86,7 @@ fn own_datagrams_are_ignored_and_invalid_ones_are_counted() {
     let node = NodeId::spawned(ME, 1);
     script.propose(1, Mutation::Spawn(cup(node, ME)));
     let change = transaction(ME, 1, Mutation::Spawn(cup(node, ME)));
-    script.send(&commit(11, change));
+    script.send(&script.results(11, change));
     script.datagram(relayed(ME, 0, node, ms(1)));
     assert!(script.game.live.is_empty());
     script.datagram(encode_ping(ms(1), Loss::NONE).to_vec());
@@ -108,9 +108,9 @@ fn own_datagrams_are_ignored_and_invalid_ones_are_counted() {
 #[test]
 fn unread_live_values_do_not_accumulate() {
     let mut script = ScriptedServer::up();
-    script.send(&commit(11, spawn_cup(1)));
+    script.send(&script.results(11, spawn_cup(1)));
     let node = authored_cup().node;
-    script.send(&commit(12, transaction(OTHER, 2, give(node, OTHER))));
+    script.send(&script.results(12, transaction(OTHER, 2, give(node, OTHER))));
     let connection = script.connection();
     let count = 2 * QUEUED_EVENTS_LIVE_MAX as u64;
     for number in 0..count {
@@ -142,9 +142,9 @@ fn when_a_player_leaves_each_nodes_policy_is_applied() {
     let spawns = [gone, child, cup(NodeId::spawned(OTHER, 3), OTHER)];
     for (index, spawn) in (0..).zip(spawns) {
         let change = transaction(OTHER, 1 + index, Mutation::Spawn(spawn));
-        script.send(&commit(11 + index, change));
+        script.send(&script.results(11 + index, change));
     }
-    script.send(&commit(20, Change::PlayerLeft { player: OTHER }));
+    script.send(&script.results(20, Change::PlayerLeft { player: OTHER }));
     assert_eq!(script.closed_with(), None);
     script.game.assert_equals(script.session.world().unwrap());
     assert_eq!(script.game.nodes.len(), 1);
@@ -156,7 +156,7 @@ fn final_values_are_reported_as_property_changes_unless_skipped() {
     let [mug, tray] = [1, 2].map(|counter| NodeId::spawned(OTHER, counter));
     for (index, node) in (0..).zip([mug, tray]) {
         let change = transaction(OTHER, 1 + index, Mutation::Spawn(cup(node, OTHER)));
-        script.send(&commit(11 + index, change));
+        script.send(&script.results(11 + index, change));
     }
     script.datagram(relayed(OTHER, 0, mug, ms(1)));
     let value = |node, property, number| FinalValue {
@@ -172,8 +172,8 @@ fn final_values_are_reported_as_property_changes_unless_skipped() {
         value(tray, POSE, 4),
     ];
     let player = OTHER;
-    script.send(&commit(13, Change::FinalValues { player, values }));
-    script.send(&commit(14, Change::PlayerLeft { player }));
+    script.send(&script.results(13, Change::FinalValues { player, values }));
+    script.send(&script.results(14, Change::PlayerLeft { player }));
     assert_eq!(script.closed_with(), None);
     script.game.assert_equals(script.session.world().unwrap());
     for (node, number) in [(mug, 2), (tray, 4)] {

@@ -164,6 +164,8 @@ fn hands_in_a_snapshot_are_emitted_and_invalid_poses_are_counted() {
         spawn: cup(NodeId::spawned(owner, counter), owner),
         versions: vec![LogIndex(5), LogIndex(5)],
         simulator: Default::default(),
+        audience: None,
+        location: None,
     });
     let sent_at = Micros::from_secs(1_700_000_000);
     let poses = nodes.iter().map(|node| {

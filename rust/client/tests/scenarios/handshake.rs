@@ -251,6 +251,8 @@ fn full_of_live_values(node: NodeId, last: bool) -> SnapshotPart {
             spawn,
             versions: vec![LogIndex(1); 64],
             simulator: Default::default(),
+            audience: None,
+            location: None,
         }],
         live: live.collect(),
         last,

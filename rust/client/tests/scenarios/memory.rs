@@ -123,6 +123,8 @@ fn a_snapshot_is_refused_if_its_world_or_live_values_exceed_the_memory_limit() {
             versions: vec![LogIndex(1); 2],
             simulator: Default::default(),
             moved_from: None,
+            audience: None,
+            location: None,
         }
     };
     let live = LiveEntry {
@@ -202,6 +204,7 @@ fn thousands_of_streaming_players_take_no_more_memory_than_a_thousand() {
             roles: Vec::new(),
             host_rights: false,
             identity: None,
+            team: Default::default(),
         }));
     script.send(&ServerMessage::Snapshot(part));
     let mut held_by = |players: &[PlayerId]| {

@@ -105,6 +105,7 @@ impl RandomWorld {
             roles: Vec::new(),
             host_rights: false,
             identity: None,
+            team: Default::default(),
         };
         self.apply(Change::PlayerJoined {
             player,

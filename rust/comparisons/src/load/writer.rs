@@ -4,12 +4,13 @@ use std::{collections::VecDeque, time::Duration};
 
 use bytes::Bytes;
 use synced_bench::spawn_own;
+use synced_protocol::update::Cause;
 use synced_protocol::{
     control,
     hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     link::{CloseCode, ConnectionId, Event, Logic, Output, Target as LinkTarget},
-    message::{Change, ClientMessage, Game, Hello, JoinKey, ServerMessage, SignedToken},
+    message::{ClientMessage, Game, Hello, JoinKey, ServerMessage, SignedToken},
     mutation::{Lane, Mutation, PropertySpec, Transaction},
     room::RoomRequest,
     time::Micros,
@@ -144,6 +145,7 @@ impl Writer {
             device: None,
             seen: HlcTimestamp::ZERO,
             room: RoomRequest::Default,
+            observers: Default::default(),
         };
         self.send(control::encode_first(&ClientMessage::Hello(hello)));
     }
@@ -158,8 +160,8 @@ impl Writer {
             };
         }
         match control::decode(bytes) {
-            Ok(ServerMessage::Commit(commit)) => {
-                if let Change::Transaction { player, seq, .. } = commit.entry.change
+            Ok(ServerMessage::Update(update)) => {
+                if let Cause::Proposal { player, seq } = update.cause
                     && player == self.player
                 {
                     self.confirmed(now, seq);

@@ -197,6 +197,10 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             lifecycle::player_left(session, player);
         }
         SessionEvent::Spawned(spawned) => nodes::spawn(session, *spawned),
+        SessionEvent::Left { .. }
+        | SessionEvent::AudienceChanged { .. }
+        | SessionEvent::Located { .. }
+        | SessionEvent::TeamChanged { .. } => {}
         SessionEvent::Reshaped(reshaped) => nodes::reshape(session, *reshaped),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => {
             nodes::reset_world(session)

@@ -118,6 +118,8 @@ impl ReplicatedNodes {
                 spawn,
                 versions,
                 simulator: Simulator::default(),
+                audience: None,
+                location: None,
             },
             is_confirmed: false,
         };

@@ -27,6 +27,7 @@ pub(crate) fn world() -> World {
         roles: vec![Role::new("score")],
         host_rights: false,
         identity: None,
+        team: Default::default(),
     };
     let key_hash = JoinKeyHash([1; 16]);
     let spawn = Spawn {

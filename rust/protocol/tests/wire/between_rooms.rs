@@ -9,7 +9,7 @@ use synced_protocol::{
         Outcome, Record, RemotePart, Reservation, Rights, RoomRole, StoredIntent, TransactionId,
         TransactionMessage, Vote,
     },
-    message::{Change, ClientMessage, Commit, LogEntry, ServerMessage},
+    message::{Change, ClientMessage, LogEntry, ServerMessage},
     mutation::{Mutation, Rejection},
     network::NetworkHash,
     replica::ReplicaPart,
@@ -82,15 +82,11 @@ fn intent(role: RoomRole) -> Intent {
     }
 }
 
-fn commit(change: Change) -> ServerMessage {
-    let entry = LogEntry {
+const fn commit(change: Change) -> LogEntry {
+    LogEntry {
         hlc: HlcTimestamp(6),
         change,
-    };
-    ServerMessage::Commit(Commit {
-        log_index: LogIndex(5),
-        entry,
-    })
+    }
 }
 
 fn remote_part() -> RemotePart {
@@ -98,6 +94,7 @@ fn remote_part() -> RemotePart {
         spawn: cup(),
         part: Some(part_path()),
         is_owned: true,
+        is_hidden: false,
     };
     RemotePart {
         room: GroupId(9),
@@ -178,7 +175,7 @@ pub(crate) fn committed() -> ServerMessage {
     }
 }
 
-pub(crate) fn prepare_in_home() -> ServerMessage {
+pub(crate) fn prepare_in_home() -> LogEntry {
     let role = RoomRole::Home {
         seq: ClientSeq(1),
         parts: vec![remote_part()],
@@ -227,14 +224,14 @@ fn each_answer_matches_golden_bytes() {
     );
     assert_no_tag::<ServerMessage>("08 01 02");
     let settled = commit(Change::Settled(Box::new(local_part())));
-    assert_frame(&settled, &["03 05 06  09", RIGHTS, DESPAWN].concat());
+    assert_frame(&settled, &["06  09", RIGHTS, DESPAWN].concat());
 }
 
 #[test]
 fn each_record_matches_golden_bytes() {
     let (id, reason, player) = (TRANSACTION, Rejection::TooMany, PlayerId(7));
     let prepare = [
-        "03 05 06  08  00",
+        "06  08  00",
         ID,
         RIGHTS,
         DESPAWN,

@@ -47,6 +47,7 @@ fn hello(resume: Option<Resume>) -> ClientMessage {
         device: None,
         seen: HlcTimestamp(0x0301),
         room: RoomRequest::Default,
+        observers: Default::default(),
     })
 }
 

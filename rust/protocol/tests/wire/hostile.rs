@@ -9,13 +9,16 @@ use synced_protocol::{
     limits::{MAX_FRAME_BYTES, MAX_VALUE_BYTES},
     live::Datagram,
     message::{
-        Change, ClientMessage, Commit, FinalValue, Game, Hello, JoinKey, Leader, LiveEntry,
-        LivePose, LogEntry, NodeEntry, PlayerEntry, Refusal, ServerEntry, ServerMessage,
-        SignedToken, SnapshotPart,
+        ClientMessage, Game, Hello, JoinKey, Leader, LiveEntry, LivePose, NodeEntry, PlayerEntry,
+        Refusal, ServerEntry, ServerMessage, SignedToken, SnapshotPart,
     },
     mutation::{Guard, Mutation, ParentRef, Receivers, Transaction},
     room::RoomRequest,
     value::Value,
+};
+use synced_protocol::{
+    update::{Cause, Update, ViewChange},
+    view::{Audience, Visibility},
 };
 
 use crate::rooms;
@@ -74,6 +77,7 @@ fn frames() -> Vec<Vec<u8>> {
         device: None,
         seen: Default::default(),
         room: RoomRequest::Default,
+        observers: Default::default(),
     });
     let refused = ServerMessage::Refused(Refusal::Game {
         server: game(),
@@ -84,7 +88,7 @@ fn frames() -> Vec<Vec<u8>> {
         control::encode(&refused),
         control::encode(&every_mutation()),
         control::encode(&every_list_of_a_snapshot()),
-        control::encode(&final_values()),
+        control::encode(&update()),
         control::encode(&leader_status()),
         control::encode(&rooms::quick_match()),
         control::encode(&rooms::list()),
@@ -139,12 +143,15 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             roles: Vec::new(),
             host_rights: false,
             identity: None,
+            team: Default::default(),
         }],
         nodes: vec![NodeEntry {
             moved_from: None,
             spawn: cup(),
             versions: vec![LogIndex(1)],
             simulator: Default::default(),
+            audience: None,
+            location: None,
         }],
         despawned: vec![NodeId(2)],
         live: vec![LiveEntry {
@@ -180,23 +187,34 @@ fn leader_status() -> ServerMessage {
     })
 }
 
-fn final_values() -> ServerMessage {
-    let value = FinalValue {
-        node: NodeId(1),
-        property: PropertyId(0),
-        newer_than: LogIndex(1),
-        value: Value::Array(vec![Value::String("x".to_owned())]),
+fn update() -> ServerMessage {
+    let value = Value::Array(vec![Value::String("x".to_owned())]);
+    let audience = Audience {
+        visibility: Visibility::OPEN,
+        players: vec![PlayerId(1)],
     };
-    let change = Change::FinalValues {
-        player: PlayerId(1),
-        values: vec![value],
-    };
-    ServerMessage::Commit(Commit {
-        log_index: LogIndex(2),
-        entry: LogEntry {
-            hlc: Default::default(),
-            change,
+    let changes = vec![
+        ViewChange::Set {
+            node: NodeId(1),
+            property: PropertyId(0),
+            value: value.clone(),
         },
+        ViewChange::Call {
+            node: NodeId(1),
+            method: "m".to_owned(),
+            arguments: vec![value],
+            caller: PlayerId(1),
+            receivers: Default::default(),
+        },
+        ViewChange::EndScene(vec![NodeId(1)]),
+        ViewChange::Audience(NodeId(1), Box::new(audience)),
+    ];
+    ServerMessage::Update(Update {
+        log_index: LogIndex(2),
+        hlc: Default::default(),
+        cause: Cause::Entry,
+        changes,
+        is_last: true,
     })
 }
 

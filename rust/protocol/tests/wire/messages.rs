@@ -6,8 +6,8 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     identity::{Numbering, PlayerIdentity},
     message::{
-        Change, ClientMessage, Commit, FinalValue, JoinKeyHash, LiveEntry, LivePose, LogEntry,
-        NetworkHash, NodeEntry, PlayerEntry, ServerMessage, SnapshotPart,
+        Change, ClientMessage, FinalValue, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash,
+        NodeEntry, PlayerEntry, ServerMessage, SnapshotPart,
     },
     mutation::{Guard, Lane, Mutation, PropertySpec, Transaction},
     short_text::Role,
@@ -125,6 +125,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             roles: vec![Role::new("vip")],
             host_rights: true,
             identity: Some(PlayerIdentity([0x1d; 16])),
+            team: Default::default(),
         }],
         nodes: vec![NodeEntry {
             spawn,
@@ -134,6 +135,8 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
                 player: PlayerId(1),
             },
             moved_from: Some(NodeId(7)),
+            audience: None,
+            location: None,
         }],
         despawned: vec![NodeId(0x8000_0000_0000_0001)],
         live: vec![LiveEntry {
@@ -157,13 +160,13 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          fd efcdab8967452301       # hlc
          01                        # host
          01  01  03 416e6e  01  01 # players: player, name, hosts, host rights
-         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d  01 03 766970 # identity, roles
+         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d  01 03 766970  00 # identity, roles, team
          01                        # nodes
          {without_property}
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
          01  0b                    # versions
          09  01                    # simulator: since, player
-         01  07                    # moved from
+         01  07  00  00            # moved from, audience, location
          01  fd 0100000000000080   # despawned
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  03 abcdef # poses: node, sent at, a batch of three bytes
@@ -173,15 +176,10 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
 }
 
 #[test]
-fn each_change_in_a_commit_matches_golden_bytes() {
-    let commit = |change| {
-        ServerMessage::Commit(Commit {
-            log_index: LogIndex(5),
-            entry: LogEntry {
-                hlc: HlcTimestamp(6),
-                change,
-            },
-        })
+fn each_change_in_a_log_entry_matches_golden_bytes() {
+    let commit = |change| LogEntry {
+        hlc: HlcTimestamp(6),
+        change,
     };
     let transaction = Change::Transaction {
         player: PlayerId(1),
@@ -190,7 +188,7 @@ fn each_change_in_a_commit_matches_golden_bytes() {
     };
     assert_frame(
         &commit(transaction),
-        "03 05 06        # Commit, index, hlc
+        "06              # hlc
          00 01 02        # transaction: player, seq
          00 01 01 03     # no guards, one mutation, despawn: node",
     );
@@ -202,6 +200,7 @@ fn each_change_in_a_commit_matches_golden_bytes() {
             roles: Vec::new(),
             host_rights: false,
             identity: None,
+            team: Default::default(),
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,
@@ -209,12 +208,12 @@ fn each_change_in_a_commit_matches_golden_bytes() {
     };
     assert_frame(
         &commit(joined),
-        "03 05 06  01  fb 2c01  02 426f  00 00 00  00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
+        "06  01  fb 2c01  02 426f  00 00 00  00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
     );
     let left = Change::PlayerLeft {
         player: PlayerId(7),
     };
-    assert_frame(&commit(left), "03 05 06  02  07");
+    assert_frame(&commit(left), "06  02  07");
     let value = |node, property, newer_than, value| FinalValue {
         node: NodeId(node),
         property: PropertyId(property),
@@ -230,7 +229,7 @@ fn each_change_in_a_commit_matches_golden_bytes() {
     };
     assert_frame(
         &commit(final_values),
-        "03 05 06  03  07                                     # final_values: player
+        "06  03  07                                     # final_values: player
          02                                                   # values: node, property, index, value
          fd 0200000001000000  3f  04       09 07 0000803f 000000c0
          03                   00  fb fb00  01 00",
@@ -239,7 +238,7 @@ fn each_change_in_a_commit_matches_golden_bytes() {
         player: PlayerId(7),
         number: 3,
     };
-    assert_frame(&commit(used), "03 05 06  04  07 03");
+    assert_frame(&commit(used), "06  04  07 03");
     let returned = Change::PlayerReturned {
         player: PlayerEntry {
             player: PlayerId(7),
@@ -248,6 +247,7 @@ fn each_change_in_a_commit_matches_golden_bytes() {
             host_rights: true,
             identity: None,
             roles: Vec::new(),
+            team: Default::default(),
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,
@@ -256,14 +256,14 @@ fn each_change_in_a_commit_matches_golden_bytes() {
     };
     assert_frame(
         &commit(returned),
-        "03 05 06  05  07  02 426f  00 01 00  00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
+        "06  05  07  02 426f  00 01 00  00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
          fc 00000100  fc 00000001 # token used, last seq",
     );
     assert_frame(
         &commit(Change::HostChanged {
             player: PlayerId(7),
         }),
-        "03 05 06  06  07",
+        "06  06  07",
     );
     assert_frame(
         &commit(Change::Restore {
@@ -271,7 +271,7 @@ fn each_change_in_a_commit_matches_golden_bytes() {
             part: vec![0xaa, 0xbb],
             is_last: true,
         }),
-        "03 05 06  07  02  02 aabb  01",
+        "06  07  02  02 aabb  01",
     );
-    assert_no_tag::<ServerMessage>("03 05 06 0a");
+    assert_no_tag::<LogEntry>("06 0a");
 }

@@ -36,6 +36,7 @@ pub(crate) fn cup() -> Spawn {
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
+            visibility: Default::default(),
         },
         owner: PlayerId(1),
         properties: Vec::new(),
@@ -124,7 +125,7 @@ fn each_mutation_matches_golden_bytes() {
         Mutation::Reshape(reshape),
         "08 05  00 01 00 00  02  01 61 01 00  01 62 00 01 01 00",
     );
-    assert_no_tag::<ClientMessage>(&[PROPOSE, "0a"].concat());
+    assert_no_tag::<ClientMessage>(&[PROPOSE, "0d"].concat());
 }
 
 /// Returns [`CUP`] with one line replaced by `bytes`. `comment` selects the line.
@@ -182,6 +183,7 @@ fn each_policy_option_matches_golden_bytes() {
             transfer: transfers[index],
             on_owner_left: partings[index % 2],
             players_can_despawn: false,
+            visibility: Default::default(),
         };
         let bytes = format!("0{index} 0{} 0{index} 0{}", 2 - index, index % 2);
         let spawn = Spawn { policy, ..cup() };
@@ -195,6 +197,7 @@ fn each_policy_option_matches_golden_bytes() {
         transfer: Transfer::Role(role),
         on_owner_left: OnOwnerLeft::Release,
         players_can_despawn: true,
+        visibility: Default::default(),
     };
     let spawn = Spawn { policy, ..cup() };
     let bytes = "03 03 766970  03 03 766970  03 03 766970  04";

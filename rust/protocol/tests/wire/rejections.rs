@@ -72,11 +72,12 @@ fn each_limit_matches_golden_bytes() {
         (Limit::Numbers, "0a 0c"),
         (Limit::Roles, "0a 0d"),
         (Limit::Share, "0a 0e"),
+        (Limit::ListedPlayers, "0a 0f"),
     ];
     for (limit, golden) in limits {
         assert_rejection(Rejection::TooLarge(limit), golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "0a 0f"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "0a 10"].concat());
 }
 
 #[test]

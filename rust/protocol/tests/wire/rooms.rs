@@ -112,6 +112,7 @@ fn hello(room: RoomRequest) -> ClientMessage {
         room,
         device: Some(DeviceKey([0x44; 16])),
         seen: Default::default(),
+        observers: Default::default(),
     })
 }
 

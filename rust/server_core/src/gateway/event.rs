@@ -51,6 +51,8 @@ pub(crate) enum ClientEvent {
     Leave(ConnectionId),
     /// The player reports whether it is away.
     Away(PlayerId, bool),
+    /// The observers of the player have moved.
+    Observed(ConnectionId),
     Proposal(Proposal),
 }
 

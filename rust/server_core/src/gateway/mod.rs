@@ -37,6 +37,7 @@ use synced_protocol::{
     rate_limit::TokenBucket,
     room::RoomCode,
     time::Micros,
+    view::Observers,
 };
 
 use self::{
@@ -129,6 +130,7 @@ pub(crate) struct Connection {
     leader_queries: TokenBucket,
     datagrams: RateLimiter,
     unsubscribed: UnsubscribedNodes,
+    observers: Observers,
     uplink_loss: UplinkLossMeter,
     /// The downlink loss that the client reported last, and the local time of the report.
     loss_report: Option<(Loss, Micros)>,
@@ -334,6 +336,15 @@ impl<'a> Gateway<'a> {
     pub(crate) const fn player_count(&self) -> usize {
         self.clients.players
     }
+
+    /// Returns the positions from which a client claims to look.
+    pub(crate) fn observers(&self, id: ConnectionId) -> Observers {
+        self.clients
+            .connections
+            .get(&id)
+            .map(|client| client.observers)
+            .unwrap_or_default()
+    }
 }
 
 // Opening and closing connections.
@@ -441,10 +452,16 @@ impl Gateway<'_> {
         id: ConnectionId,
         frame: Bytes,
     ) -> Option<ClientEvent> {
-        self.read_frame(now, id, frame).unwrap_or_else(|code| {
+        let event = self.read_frame(now, id, frame).unwrap_or_else(|code| {
             self.close(id, code);
             None
-        })
+        });
+        if let (Some(ClientEvent::Hello(_, hello)), Some(client)) =
+            (&event, self.clients.connections.get_mut(&id))
+        {
+            client.observers = hello.observers;
+        }
+        event
     }
 
     fn read_frame(
@@ -473,6 +490,11 @@ impl Gateway<'_> {
                 charge(&mut client.leader_queries, now, 1)?;
                 Ok(Some(ClientEvent::Away(player, is_away)))
             }
+            (Joined(_), ClientMessage::Observe(observers)) => {
+                charge(&mut client.subscriptions, now, 1)?;
+                client.observers = observers;
+                Ok(Some(ClientEvent::Observed(id)))
+            }
             (Joined(_), ClientMessage::Interest { node, wanted }) => {
                 charge(&mut client.subscriptions, now, 1)?;
                 client.unsubscribed.set(node, !wanted);
@@ -489,7 +511,8 @@ impl Gateway<'_> {
                 Watching,
                 ClientMessage::Propose { .. }
                 | ClientMessage::Interest { .. }
-                | ClientMessage::Away(_),
+                | ClientMessage::Away(_)
+                | ClientMessage::Observe(_),
             ) => Ok(None),
             (_, ClientMessage::Leave) => Ok(Some(ClientEvent::Leave(id))),
             (state, ClientMessage::Hello(hello)) if client.has_watched => {
@@ -715,6 +738,25 @@ impl Gateway<'_> {
         } else if client.backlog.push(frame).is_err() {
             self.close(id, CloseCode::TooSlow);
         }
+    }
+
+    /// Sends the frames of an update to a joined client. A large update is paced like a snapshot.
+    pub(crate) fn send_update(&mut self, now: Micros, id: ConnectionId, frames: &[Bytes]) {
+        if !self.state(id).is_some_and(ConnectionState::is_joined) {
+            return;
+        }
+        if frames.len() > 1 && !self.awaits_snapshot(id) {
+            return self.send_paced(now, id, frames.iter().cloned(), false);
+        }
+        frames.iter().for_each(|frame| self.send(id, frame.clone()));
+    }
+
+    /// Whether frames are waiting to be sent to a client.
+    pub(crate) fn has_backlog(&self, id: ConnectionId) -> bool {
+        self.clients
+            .connections
+            .get(&id)
+            .is_some_and(|client| !client.backlog.is_empty())
     }
 
     /// Sends a frame to all joined clients.
@@ -1001,6 +1043,7 @@ impl Connection {
             leader_queries: TokenBucket::new(LEADER_QUERIES, now),
             datagrams: RateLimiter::new(limits.datagrams, now),
             unsubscribed: UnsubscribedNodes::default(),
+            observers: Observers::default(),
             uplink_loss: UplinkLossMeter::new(),
             loss_report: None,
             backlog: Backlog::new(limits, now),

@@ -14,16 +14,19 @@ mod proposals;
 mod replication;
 pub(crate) mod rules;
 mod transactions;
+mod views;
 
 use bytes::Bytes;
 use synced_consensus::RaftEvent;
 use synced_protocol::{
+    control::encode_update,
+    error::DecodeError,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
     intent::{Outcome, Record, Rights, TransactionMessage},
     link::{CloseCode, ConnectionId},
     live::{LiveDatagram, Positions},
-    message::{Change, Commit, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
+    message::{Change, Commit, Leader, LogEntry, Refusal, ServerMessage},
     mutation::{Rejection, Transaction},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
     time::Micros,
@@ -53,6 +56,7 @@ use self::{
         game_rules::RuleSet,
         scene_rules::{SceneRules, SpawnAccess},
     },
+    views::Views,
 };
 use crate::{
     cluster::{Cluster, RoomMessage, load::Presence, room_group::RoomGroup},
@@ -80,6 +84,7 @@ pub(crate) struct Room {
     /// Whether a snapshot was requested while a backup was being restored.
     is_snapshot_deferred: bool,
     publisher: Publisher,
+    views: Views,
     join_snapshots: JoinSnapshots,
     live: LiveLane,
     /// Whether this replica has stopped applying the log, because it would diverge if it continued.
@@ -101,6 +106,7 @@ impl Room {
             backup: BackupParts::default(),
             is_snapshot_deferred: false,
             publisher: Publisher::new(limits),
+            views: Views::default(),
             join_snapshots: JoinSnapshots::default(),
             live: LiveLane::new(),
             has_failed: false,
@@ -185,6 +191,7 @@ impl Room {
             self.rules.deadline().filter(|_| is_ticking),
             self.log.deadline(),
             self.join_snapshots.deadline(),
+            self.views.deadline(),
             self.live.deadline(),
         ])
     }
@@ -218,7 +225,10 @@ impl Room {
             announce_presence(io);
         }
         self.log.continue_snapshot(io);
-        self.join_snapshots.send_next_part(&self.live, io);
+        self.join_snapshots
+            .send_next_part(&self.live, &self.views, io);
+        let searched = self.views.search(&self.world, io);
+        self.on_published(searched);
     }
 
     /// Continues the work that was waiting for the log. Runs after the log is polled.
@@ -239,7 +249,7 @@ impl Room {
         while let Some(event) = self.players.resume_next_waiting(&self.world, io) {
             self.on_player_event(event, io);
         }
-        self.start_join_snapshot(io);
+        self.start_join_snapshots(io);
         self.link.update_watchers(io);
         self.handle_released(io);
         if io.gateway.player_count() != io.cluster.announced_players() as usize {
@@ -272,6 +282,7 @@ impl Room {
                 let request = self.players.set_away(player, is_away);
                 self.ask_leader(request, io);
             }
+            ClientEvent::Observed(id) => self.views.on_observed(io.now, id),
             ClientEvent::Leave(id) => {
                 self.leave(id, io);
                 io.gateway.close(id, CloseCode::Done);
@@ -367,6 +378,7 @@ impl Room {
     /// Starts the grace period of the players whose connections were closed or released.
     fn handle_released(&mut self, io: &mut RoomIo<'_>) {
         while let Some((id, state)) = io.gateway.poll_released() {
+            self.views.close(id);
             if let Some(event) = self.players.release(io.now, id, state) {
                 self.on_player_event(event, io);
             }
@@ -408,37 +420,51 @@ impl Room {
         cursor: LogIndex,
         io: &mut RoomIo<'_>,
     ) {
-        let Some(missed) = self.publisher.missed_frames(player, cursor, &self.world) else {
+        let Some(mut missed) = self.publisher.missed_frames(player, cursor, &self.world) else {
             io.gateway.set_state(id, ConnectionState::Joining(player));
             return self.join_snapshots.add(id);
         };
         if self.players.welcome(id, player, true, &self.world, io) {
+            self.views.open(id, player, true, &self.world, io);
+            let refresh = self.views.refresh(id, &self.world, io);
+            self.on_published(refresh.map_or(Ok(()), |update| {
+                encode_update(update, |frame| missed.push(frame))
+            }));
             io.gateway.send_paced(io.now, id, missed, false);
             self.send_outcome(player, io);
         }
     }
 
-    fn start_join_snapshot(&mut self, io: &mut RoomIo<'_>) {
-        let Some(mut receivers) = self.join_snapshots.take_waiting() else {
-            return;
-        };
-        receivers.retain(|&id| match io.gateway.state(id) {
-            Some(ConnectionState::Joining(player)) => {
-                self.players.welcome(id, player, false, &self.world, io)
+    fn start_join_snapshots(&mut self, io: &mut RoomIo<'_>) {
+        while let Some(mut receivers) = self.join_snapshots.take_waiting(self.views.is_open()) {
+            let mut players = Vec::new();
+            receivers.retain(|&id| match io.gateway.state(id) {
+                Some(ConnectionState::Joining(player))
+                    if self.players.welcome(id, player, false, &self.world, io) =>
+                {
+                    self.views.open(id, player, false, &self.world, io);
+                    players.push(player);
+                    true
+                }
+                _ => false,
+            });
+            self.join_snapshots
+                .start(receivers, &self.world, &self.live, &self.views, io);
+            for player in players {
+                self.send_outcome(player, io);
             }
-            _ => false,
-        });
-        let players: Vec<_> = receivers
-            .iter()
-            .filter_map(|id| match io.gateway.state(*id)? {
-                ConnectionState::Joined(player) => Some(player),
-                _ => None,
-            })
-            .collect();
-        self.join_snapshots
-            .start(receivers, &self.world, &self.live, io);
-        for player in players {
-            self.send_outcome(player, io);
+        }
+    }
+
+    /// Tells the live lane which nodes have entered or left views. Stops the replica if an update
+    /// could not be encoded.
+    fn on_published(&mut self, result: Result<(), DecodeError>) {
+        for (connection, node, is_shown) in self.views.take_changes() {
+            self.live.on_view_changed(connection, node, is_shown);
+        }
+        if let Err(error) = result {
+            tracing::error!("cannot encode an update: {error}");
+            self.has_failed = true;
         }
     }
 
@@ -762,6 +788,7 @@ impl Room {
         self.world = world;
         self.log.restart_at(self.world.log_index());
         self.publisher.restart_at(self.world.log_index());
+        self.views = Views::new(&self.world);
         self.players.reset(&self.world);
         self.proposals.close_all();
         self.live.retain_existing(&self.world);
@@ -913,27 +940,13 @@ impl Room {
                 transaction,
                 io,
             ),
-            Change::Settled(part) => {
-                self.react(&part.rights, &part.transaction, io);
-                part.rights.network = NetworkHash::UNKNOWN;
-            }
+            Change::Settled(part) => self.react(&part.rights, &part.transaction, io),
             Change::PlayerJoined {
-                player,
-                key_hash,
-                network,
-                admission,
+                player, key_hash, ..
             }
             | Change::PlayerReturned {
-                player,
-                key_hash,
-                network,
-                admission,
-                ..
-            } => {
-                // Players must not learn each other's networks and accounts.
-                (*network, *admission) = (NetworkHash::UNKNOWN, None);
-                joined = Some((player.player, *key_hash));
-            }
+                player, key_hash, ..
+            } => joined = Some((player.player, *key_hash)),
             Change::PlayerLeft { player } => {
                 self.proposals.close(*player);
                 // The player may have reconnected just as its grace period ended.
@@ -953,10 +966,13 @@ impl Room {
         }
         self.live
             .on_commit(&commit.entry, &self.effects, &self.world, io.gateway);
-        if let Err(error) = self.publisher.publish(commit, io.gateway) {
-            tracing::error!("cannot encode a commit: {error}");
-            self.has_failed = true;
-        } else if let Some((player, key_hash)) = joined
+        let update = self.world.results(commit.entry, &self.effects);
+        let results = self.views.select(update, &self.effects, &self.world, io);
+        let published = self
+            .publisher
+            .publish(commit.log_index, results, &mut self.views, io);
+        self.on_published(published);
+        if let Some((player, key_hash)) = joined
             && let Some(event) = self
                 .players
                 .on_joined(player, key_hash, &self.world, io.gateway)

@@ -185,7 +185,7 @@ impl Player {
                 !self.received.confirmed.contains_key(&seq),
                 "{seq} was confirmed before"
             ),
-            ServerMessage::Commit(_)
+            ServerMessage::Update(_)
             | ServerMessage::Refused(_)
             | ServerMessage::Decided { .. }
             | ServerMessage::Outcome { .. } => {}

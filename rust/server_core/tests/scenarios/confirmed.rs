@@ -1,10 +1,11 @@
 //! The confirmed lane, from the players' view.
 
 use crate::common::{HOST_TOKEN, TestSession, config, messages::*, setups::*};
+use synced_protocol::update::Cause;
 use synced_protocol::{
     id::LogIndex,
     link::{CloseCode, Event, Logic},
-    message::{Change, ClientMessage, Hello, Resume},
+    message::{ClientMessage, Hello, Resume},
     mutation::{Access, Mutation, Policy, Rejection, Spawn},
     time::Micros,
     value::Value,
@@ -116,7 +117,7 @@ fn commits_are_stamped_with_monotonic_session_time() {
     session.advance(Micros::from_secs(3));
     session.propose(ann, give(cup, session.player(ann)));
     let commits = &session.client(ann).commits;
-    let stamps: Vec<_> = commits.iter().map(|commit| commit.entry.hlc).collect();
+    let stamps: Vec<_> = commits.iter().map(|commit| commit.hlc).collect();
     assert!(stamps.is_sorted_by(|a, b| a < b));
     assert_eq!(stamps.last().unwrap().physical(), session.session_time());
     assert_eq!(session.client(ann).welcome().session_time.0 % 1_000_000, 0);
@@ -164,8 +165,8 @@ fn a_large_snapshot_is_paced_and_later_commits_follow_it() {
     session.advance(Micros::from_secs(3));
     session.spawn(ann, 22);
     assert!(matches!(
-        session.client(bob).commits[0].entry.change,
-        Change::Transaction { .. }
+        session.client(bob).commits[0].cause,
+        Cause::Proposal { .. }
     ));
     session.assert_same_world(&[ann, bob]);
 }

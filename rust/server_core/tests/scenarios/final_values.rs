@@ -1,10 +1,11 @@
 //! The last live values of a player who leaves are committed.
 
 use crate::common::{HOST_TOKEN, TestSession, config, messages::*};
+use synced_protocol::update::{Cause, Update, ViewChange};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     link::ConnectionId,
-    message::{Change, ClientMessage, Hello, Resume},
+    message::{ClientMessage, Hello, Resume},
     mutation::{Mutation, OnOwnerLeft, Policy},
     time::Micros,
     value::Value,
@@ -38,10 +39,10 @@ fn confirmed(session: &TestSession, node: NodeId) -> Value {
 /// The number of final values in each commit that a player received.
 fn rested(session: &TestSession, id: ConnectionId) -> Vec<usize> {
     let commits = session.client(id).commits.iter();
-    let values = commits.filter_map(|commit| match &commit.entry.change {
-        Change::FinalValues { values, .. } => Some(values.len()),
-        _ => None,
-    });
+    let is_final = |commit: &&Update| {
+        commit.cause == Cause::Entry && matches!(commit.changes[..], [ViewChange::Set { .. }, ..])
+    };
+    let values = commits.filter(is_final).map(|commit| commit.changes.len());
     values.collect()
 }
 
@@ -68,10 +69,15 @@ fn live_values_are_committed_before_the_player_is_removed() {
     let [.., rested, left] = &session.client(ann).commits[..] else {
         panic!("too few values were received");
     };
-    assert!(
-        matches!(&rested.entry.change, Change::FinalValues { player: of, .. } if *of == player)
+    assert_eq!(
+        rested.changes,
+        [ViewChange::Set {
+            node: cup,
+            property: LIVE,
+            value: Value::Int(7)
+        }]
     );
-    assert_eq!(left.entry.change, Change::PlayerLeft { player });
+    assert_eq!(left.changes.last(), Some(&ViewChange::PlayerLeft(player)));
     assert_eq!(confirmed(&session, cup), Value::Int(7));
     assert_eq!(
         session.world_of(ann).node(cup).unwrap().owner(),

@@ -24,6 +24,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             Mutation::SetProperties { node, .. }
             | Mutation::TransferOwnership { node, .. }
             | Mutation::Reshape(Reshape { node, .. })
+            | Mutation::SetVisibility { node, .. }
             | Mutation::Despawn { node } => locks.written.push(*node),
             Mutation::Call { node, .. } => locks.read.push(*node),
             Mutation::Spawn(Spawn { node, parent, .. }) | Mutation::Reparent { node, parent } => {
@@ -31,8 +32,12 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
                 locks.moved.push(*node);
                 locks.anchors.push(parent.anchor);
             }
-            // No intent depends on who simulates a body.
-            Mutation::Simulate { .. } | Mutation::EndScene { .. } | Mutation::InRoom(_) => {}
+            // No intent depends on who simulates a body, on locations or on teams.
+            Mutation::Simulate { .. }
+            | Mutation::Locate { .. }
+            | Mutation::SetTeam { .. }
+            | Mutation::EndScene { .. }
+            | Mutation::InRoom(_) => {}
         }
     }
     for effect in effects {

@@ -3,11 +3,12 @@
 use std::cmp::Ordering;
 
 use synced_protocol::{
-    id::{NodeId, PropertyId},
+    id::{NodeId, PlayerId, PropertyId},
     limits::MAX_TRANSACTION_STEPS,
     mutation::{Guard, Lane, Limit, Mutation, Receivers, Rejection, Transaction},
     room_part::{Action, Comparison, Operation, RoomFault},
     value::Value,
+    view::Sight,
 };
 
 use super::paths::PathFinder;
@@ -39,6 +40,7 @@ pub fn add_operations(
         };
         let node = paths
             .node(path, property, &is_exported)?
+            .filter(|node| world.sight(PlayerId::VISITOR, node.id()) != Sight::Hidden)
             .ok_or(Rejection::Room(RoomFault::PathMissing(index)))?;
         let guard = Guard::Exists { node: node.id() };
         if !transaction.guards.contains(&guard) {
@@ -101,6 +103,8 @@ fn find<'a>(node: &'a Node, path: &str) -> Result<(PropertyId, &'a Value), Fault
         .find(|(_, property)| property.path() == path && property.lane() != Lane::Spawn);
     found
         .map(|(id, property)| (PropertyId(id), property.value()))
+        // A comparison would reveal the value.
+        .filter(|(id, _)| !node.visibility().is_owner_only(*id))
         .ok_or(RoomFault::PropertyMissing)
 }
 

@@ -10,6 +10,7 @@ use synced_protocol::{
     mutation::{Limit, Mutation, Origin, Rejection, Spawn, Transaction},
     room_part::{PartPath, RoomFault, SceneTransfer},
     value::Value,
+    view::VisibilityChange,
 };
 
 use super::paths::PathFinder;
@@ -95,6 +96,7 @@ fn in_spawn_order(
         },
         part,
         is_owned: node.owner() == player,
+        is_hidden: node.policy().visibility.is_public && !node.visibility().is_public,
     };
     let mut left: BTreeMap<_, _> = nodes.iter().map(|node| (node.id(), *node)).collect();
     let mut exported = Vec::new();
@@ -158,7 +160,12 @@ pub fn import_scenes(
                 arrivals.roots.push(spawn.node);
             }
             arrivals.owned.extend(node.is_owned.then_some(spawn.node));
+            let hide = Mutation::SetVisibility {
+                node: spawn.node,
+                change: VisibilityChange::Public(false),
+            };
             transaction.steps.push(Mutation::Spawn(spawn));
+            transaction.steps.extend(node.is_hidden.then_some(hide));
         }
     }
     Ok(arrivals)

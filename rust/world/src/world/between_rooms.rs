@@ -19,6 +19,7 @@ use synced_protocol::{
     room::RoomRefusal,
     room_part::RoomFault,
     time::Micros,
+    view::Team,
 };
 
 use crate::{
@@ -82,6 +83,7 @@ impl World {
             host_rights: false,
             identity: None,
             roles: rights.roles.clone(),
+            team: Team::NONE,
         };
         let visitor = Player {
             network: rights.network,
@@ -202,7 +204,8 @@ impl World {
     }
 
     /// Applies the record at `log_index`, and appends its effects to `effects`. Returns the steps
-    /// that it ran, which clients receive as [`Change::Settled`](synced_protocol::message::Change).
+    /// that it ran, whose results are published as
+    /// [`Change::Settled`](synced_protocol::message::Change).
     ///
     /// # Errors
     /// Returns the [`Rejection`] if the steps of a committed intent fail, which indicates a bug.
@@ -265,7 +268,7 @@ impl World {
         let (savepoint, effects_before) = (self.tree.savepoint(), effects.len());
         self.tree.limit_touched(None);
         self.tree.waive_quotas(true);
-        let proposer = Proposer::with_rights(&part.rights);
+        let proposer = Proposer::with_rights(&part.rights).seeing_all();
         let result = TransactionExecutor::new(
             &mut self.tree,
             &self.players,
@@ -406,7 +409,9 @@ impl World {
             Author::Present(PlayerId::SERVER) => Proposer::SERVER,
             Author::Present(player) => Proposer::find(&self.players, self.host, player)
                 .ok_or(Rejection::PlayerMissing(player))?,
-            Author::Deferred(rights) => Proposer::with_rights(rights),
+            Author::Deferred(rights) => {
+                Proposer::with_rights(rights).with_sight_of(self.players.get(&rights.player))
+            }
         };
         let result = TransactionExecutor::new(
             &mut self.tree,

@@ -69,7 +69,7 @@ impl World {
         self.player(player).is_some_and(Player::hosts)
     }
 
-    fn set_host(&mut self, to: PlayerId, effects: &mut Vec<Effect>) {
+    pub(super) fn set_host(&mut self, to: PlayerId, effects: &mut Vec<Effect>) {
         let others = self
             .players_digest
             .wrapping_sub(digest::hash_host(self.host));

@@ -3,8 +3,10 @@
 mod between_rooms;
 mod host_role;
 mod restore;
+mod results;
 mod returning;
 mod snapshot_reader;
+mod view;
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -12,10 +14,11 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_PLAYERS, MAX_ROLES},
     message::{Admission, Change, FinalValue, JoinKeyHash, LogEntry, PlayerEntry},
-    mutation::{Access, Lane, Limit, OnOwnerLeft, Policy, Rejection, Transaction},
+    mutation::{Access, Lane, Limit, Mutation, OnOwnerLeft, Policy, Rejection, Transaction},
     simulation::Simulator,
     time::Micros,
     value::Value,
+    view::VisibilityChange,
 };
 
 use crate::{
@@ -32,6 +35,7 @@ use crate::{
 
 pub use restore::ReplicaMismatch;
 pub use snapshot_reader::{SnapshotError, SnapshotReader};
+pub use view::push_differences;
 
 /// The replicated state: players and nodes.
 #[derive(Debug, Default, Clone)]
@@ -333,6 +337,7 @@ impl World {
         self.intents.forget_player(id);
         self.pass_on_host_role(id, effects);
         self.stop_simulating(id, |_, _| true, effects)?;
+        self.unlist(id, effects)?;
         let goes_with_owner = |node: &Node| {
             node.owner() == id
                 && node.policy().on_owner_left == OnOwnerLeft::Despawn
@@ -495,7 +500,39 @@ impl World {
                 .check_intents(now, transaction, &effects[effects_before..], left_before)
                 .map(|()| *counter);
         }
-        self.finish(savepoint, result, effects, effects_before)
+        let counter = self.finish(savepoint, result, effects, effects_before)?;
+        for step in &transaction.steps {
+            if let Mutation::SetTeam { player, team } = *step {
+                self.change_player(player, |known| known.team = team);
+            }
+        }
+        Ok(counter)
+    }
+
+    fn change_player(&mut self, id: PlayerId, change: impl FnOnce(&mut Player)) {
+        if let Some(player) = self.players.get_mut(&id) {
+            let others = self.players_digest.wrapping_sub(player.hash(id));
+            change(player);
+            self.players_digest = others.wrapping_add(player.hash(id));
+        }
+    }
+
+    /// Removes a player from the lists of all nodes.
+    fn unlist(&mut self, player: PlayerId, effects: &mut Vec<Effect>) -> Result<(), Rejection> {
+        let listed = self.nodes().filter_map(|node| {
+            Some((
+                node.id(),
+                node.audience()
+                    .filter(|it| it.players.contains(&player))?
+                    .clone(),
+            ))
+        });
+        for (node, mut audience) in listed.collect::<Vec<_>>() {
+            audience.apply(VisibilityChange::Player(player, false));
+            self.tree.set_audience(node, audience)?;
+            effects.push(Effect::AudienceChanged { node });
+        }
+        Ok(())
     }
 
     /// Commits the changes of a transaction, or rolls them back if it has failed.

@@ -34,6 +34,7 @@ impl World {
         let others = self.players_digest.wrapping_sub(known.hash(id));
         *known = Player {
             hosts: known.hosts,
+            team: known.team,
             token_used: numbering.token_used,
             last_seq: numbering.last_seq,
             last_spawn_counter: known.last_spawn_counter,

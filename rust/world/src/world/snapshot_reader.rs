@@ -6,7 +6,7 @@ use synced_protocol::{
     mutation::Rejection,
 };
 
-use crate::{effect::ApplyOutcome, node::Node, spawn::check_id, world::World};
+use crate::{effect::ApplyOutcome, world::World};
 
 impl World {
     /// Builds a world from a snapshot. Ignores the live values and input batches in the snapshot.
@@ -88,34 +88,10 @@ impl SnapshotReader {
         if entry.versions.len() != entry.spawn.properties.len() {
             return Err(SnapshotError::Versions(node));
         }
-        self.insert(entry)
-            .map_err(|reason| SnapshotError::Node { node, reason })
-    }
-
-    fn insert(&mut self, entry: NodeEntry) -> Result<(), Rejection> {
-        let NodeEntry {
-            spawn,
-            versions,
-            simulator,
-            moved_from,
-        } = entry;
-        check_id(&spawn)?;
-        if spawn.owner != PlayerId::SERVER && self.world.player(spawn.owner).is_none() {
-            return Err(Rejection::PlayerMissing(spawn.owner));
-        }
-        if simulator.player != PlayerId::SERVER && self.world.player(simulator.player).is_none() {
-            return Err(Rejection::PlayerMissing(simulator.player));
-        }
-        let tree = &mut self.world.tree;
-        tree.check_unused(spawn.node)?;
-        tree.check_parent(spawn.node, spawn.parent.anchor)?;
-        let mut node = Node::build(spawn, versions.into_iter(), tree.scratch())?;
-        node.set_simulator(simulator);
-        if let Some(home) = moved_from {
-            node.set_home(home);
-        }
-        tree.insert(node)?;
-        tree.commit();
+        self.world
+            .insert_entry(entry)
+            .map_err(|reason| SnapshotError::Node { node, reason })?;
+        self.world.tree.commit();
         Ok(())
     }
 

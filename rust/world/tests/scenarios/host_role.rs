@@ -24,6 +24,7 @@ fn with_host_rights() -> Session {
             host_rights: true,
             identity: None,
             roles: Vec::new(),
+            team: Default::default(),
         };
         let joined = Change::PlayerJoined {
             player,

@@ -247,6 +247,7 @@ fn a_players_name_is_limited() {
             roles: Vec::new(),
             host_rights: false,
             identity: None,
+            team: Default::default(),
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,

@@ -41,6 +41,8 @@ fn entry(spawn: Spawn) -> NodeEntry {
         spawn,
         versions,
         simulator: Default::default(),
+        audience: None,
+        location: None,
     }
 }
 
@@ -52,6 +54,7 @@ fn player(player: PlayerId) -> PlayerEntry {
         roles: Vec::new(),
         host_rights: false,
         identity: None,
+        team: Default::default(),
     }
 }
 

@@ -7,13 +7,14 @@ use std::{
 };
 
 use bytes::Bytes;
+use synced_protocol::update::Update;
 use synced_protocol::{
     control,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     link::{ConnectionId, Event, Logic, Output},
     message::{
-        Change, ClientMessage, Commit, JoinKeyHash, Leader, LogEntry, NetworkHash, PlayerEntry,
+        Change, ClientMessage, JoinKeyHash, Leader, LogEntry, NetworkHash, PlayerEntry,
         ResumeToken, ServerMessage, SnapshotPart, Welcome,
     },
     mutation::{Rejection, Transaction},
@@ -156,8 +157,8 @@ impl HostileServer {
                 transaction,
             };
             let answer = match self.apply(change) {
-                (commit, Ok(_)) => ServerMessage::Commit(commit),
-                (Commit { log_index, .. }, Err(reason)) => ServerMessage::Rejected {
+                (update, Ok(_)) => ServerMessage::Update(update),
+                (Update { log_index, .. }, Err(reason)) => ServerMessage::Rejected {
                     seq,
                     log_index,
                     reason,
@@ -170,8 +171,8 @@ impl HostileServer {
 
     /// Sends a commit whether or not the world accepts it.
     pub(super) fn commit_unchecked(&mut self, change: Change) -> Outcome {
-        let (commit, _) = self.apply(change);
-        self.send(&ServerMessage::Commit(commit))
+        let (update, _) = self.apply(change);
+        self.send(&ServerMessage::Update(update))
     }
 
     /// Sends a message, unless it is too long for a frame.
@@ -185,20 +186,29 @@ impl HostileServer {
     }
 
     fn commit(&mut self, change: Change) -> Outcome<bool> {
-        let (commit, outcome) = self.apply(change);
+        let (update, outcome) = self.apply(change);
         let is_applied = outcome == Ok(ApplyOutcome::Applied);
         if is_applied {
-            self.send(&ServerMessage::Commit(commit))?;
+            let mut frames = Vec::new();
+            control::encode_update(update, |frame| frames.push(frame))
+                .map_err(std::io::Error::other)?;
+            frames
+                .into_iter()
+                .try_for_each(|frame| self.send_frame(frame))?;
         }
         Ok(is_applied)
     }
 
-    fn apply(&mut self, change: Change) -> (Commit, Result<ApplyOutcome, Rejection>) {
+    fn apply(&mut self, change: Change) -> (Update, Result<ApplyOutcome, Rejection>) {
         self.log_index = self.log_index.next();
         let hlc = HlcTimestamp::from_physical(now());
         let (log_index, entry) = (self.log_index, LogEntry { hlc, change });
-        let outcome = self.world.apply(log_index, &entry, &mut Vec::new());
-        (Commit { log_index, entry }, outcome)
+        let mut effects = Vec::new();
+        let outcome = self.world.apply(log_index, &entry, &mut effects);
+        match outcome {
+            Ok(_) => (self.world.results(entry, &effects), outcome),
+            Err(_) => (synced_testbed::literal_update(log_index, entry), outcome),
+        }
     }
 
     fn send_frame(&self, bytes: Bytes) -> Outcome {
@@ -254,6 +264,7 @@ fn entry(player: PlayerId, hosts: bool) -> PlayerEntry {
         roles: Vec::new(),
         host_rights: false,
         identity: None,
+        team: Default::default(),
     }
 }
 

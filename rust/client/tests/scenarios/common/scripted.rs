@@ -8,7 +8,7 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId},
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output},
     message::{
-        Change, ClientMessage, Commit, Hello, JoinKey, Leader, LogEntry, PlayerEntry, ResumeToken,
+        Change, ClientMessage, Hello, JoinKey, Leader, LogEntry, PlayerEntry, ResumeToken,
         ServerMessage, SnapshotPart, Welcome,
     },
     mutation::{Mutation, Transaction},
@@ -110,6 +110,21 @@ impl ScriptedServer {
 
     pub fn send(&mut self, message: &ServerMessage) {
         self.frame(encode(message).unwrap());
+    }
+
+    /// Returns the results of applying a change to the session's world.
+    pub fn results(&self, log_index: u64, change: Change) -> ServerMessage {
+        let (mut world, entry, mut effects) = (
+            self.session.world().unwrap().clone(),
+            entry(log_index, change),
+            Vec::new(),
+        );
+        assert!(
+            world
+                .apply(LogIndex(log_index), &entry, &mut effects)
+                .is_ok()
+        );
+        ServerMessage::Update(world.results(entry, &effects))
     }
 
     pub fn close(&mut self, reason: CloseReason) {
@@ -218,6 +233,7 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
         roles: Vec::new(),
         host_rights: false,
         identity: None,
+        team: Default::default(),
     };
     SnapshotPart {
         log_index: LogIndex(log_index),
@@ -227,14 +243,19 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
     }
 }
 
+fn entry(log_index: u64, change: Change) -> LogEntry {
+    LogEntry {
+        hlc: HlcTimestamp::from_physical(Micros::from_secs(1_700_000_000) + Micros(log_index)),
+        change,
+    }
+}
+
+/// The update that states a change literally.
 pub fn commit(log_index: u64, change: Change) -> ServerMessage {
-    ServerMessage::Commit(Commit {
-        log_index: LogIndex(log_index),
-        entry: LogEntry {
-            hlc: HlcTimestamp::from_physical(Micros::from_secs(1_700_000_000) + Micros(log_index)),
-            change,
-        },
-    })
+    ServerMessage::Update(synced_testbed::literal_update(
+        LogIndex(log_index),
+        entry(log_index, change),
+    ))
 }
 
 pub fn transaction(player: PlayerId, seq: u64, transaction: impl Into<Transaction>) -> Change {

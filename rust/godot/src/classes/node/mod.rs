@@ -303,6 +303,7 @@ impl SyncedNode {
                 OnOwnerLeft::Release
             },
             players_can_despawn: self.players_can_despawn,
+            visibility: Default::default(),
         }
     }
 

@@ -39,6 +39,7 @@ impl Player {
             device: None,
             seen: HlcTimestamp::ZERO,
             room: self.room.clone(),
+            observers: Default::default(),
         })
     }
 }

@@ -531,6 +531,7 @@ impl Applicant {
             host_rights: io.config.host_rights,
             identity: self.client.identity,
             roles: self.roles,
+            team: Default::default(),
         }
     }
 }

@@ -87,7 +87,7 @@ mod tests {
         hlc::HlcTimestamp,
         id::{NodeId, PropertyId},
         limits::MAX_LIVE_VALUE_BYTES,
-        message::{Change, Commit, LogEntry, ServerMessage},
+        message::{Change, LogEntry},
     };
 
     use super::*;
@@ -107,14 +107,10 @@ mod tests {
             player: PlayerId::MAX,
             values,
         };
-        let commit = Commit {
-            log_index: LogIndex(u64::MAX),
-            entry: LogEntry {
-                hlc: HlcTimestamp(u64::MAX),
-                change,
-            },
+        let message = LogEntry {
+            hlc: HlcTimestamp(u64::MAX),
+            change,
         };
-        let message = ServerMessage::Commit(commit);
         control::encode(&message).unwrap().len()
     }
 

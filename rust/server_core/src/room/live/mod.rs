@@ -245,6 +245,9 @@ impl LiveLane {
         }
     }
 
+    /// Handles a node that has entered or left the view of a connection.
+    pub(super) const fn on_view_changed(&mut self, _: ConnectionId, _: NodeId, _is_shown: bool) {}
+
     /// Drops the values and poses of nodes that are not in the world.
     pub(super) fn retain_existing(&mut self, world: &World) {
         let exists = |node| world.node(node).is_some();

@@ -199,6 +199,7 @@ mod tests {
                 roles: Vec::new(),
                 host_rights: false,
                 identity: None,
+                team: Default::default(),
             };
             let entry = LogEntry {
                 hlc: HlcTimestamp::default(),

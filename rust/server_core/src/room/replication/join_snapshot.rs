@@ -1,9 +1,7 @@
 //! Sends the whole world to joining players.
 //!
-//! All waiting clients share one snapshot. It is encoded part by part, so that other events are not
-//! delayed.
-
-use std::mem;
+//! All waiting clients share one snapshot, unless their views differ. It is encoded part by part,
+//! so that other events are not delayed.
 
 use synced_protocol::{
     control,
@@ -18,6 +16,7 @@ use crate::{
     room::{
         io::RoomIo,
         live::{LiveLane, catch_up::LiveCatchUp},
+        views::Views,
     },
     stats::ServerStats,
 };
@@ -54,17 +53,21 @@ impl JoinSnapshots {
         self.current = None;
     }
 
-    /// Returns the waiting clients if a snapshot can be started for them.
-    pub(crate) fn take_waiting(&mut self) -> Option<Vec<ConnectionId>> {
-        (self.current.is_none() && !self.waiting.is_empty()).then(|| mem::take(&mut self.waiting))
+    /// Returns the waiting clients for which a snapshot can be started: all of them, or else the
+    /// first.
+    pub(crate) fn take_waiting(&mut self, is_shared: bool) -> Option<Vec<ConnectionId>> {
+        let count = if is_shared { self.waiting.len() } else { 1 };
+        (self.current.is_none() && !self.waiting.is_empty())
+            .then(|| self.waiting.drain(..count).collect())
     }
 
     /// Starts a snapshot for clients that were just welcomed.
-    pub(crate) fn start(
+    pub(in crate::room) fn start(
         &mut self,
         receivers: Vec<ConnectionId>,
         world: &World,
         live: &LiveLane,
+        views: &Views,
         io: &mut RoomIo<'_>,
     ) {
         if receivers.is_empty() {
@@ -75,21 +78,27 @@ impl JoinSnapshots {
         receivers
             .iter()
             .for_each(|id| io.gateway.begin_snapshot(*id));
+        let world = if views.is_open() {
+            world.clone()
+        } else {
+            views.of(receivers[0]).filter(world)
+        };
         self.current = Some(JoinSnapshot {
             receivers,
-            world: SnapshotWriter::new(
-                world.clone(),
-                io.cluster.stamp(io.now),
-                SNAPSHOT_PART_BYTES,
-            ),
+            world: SnapshotWriter::new(world, io.cluster.stamp(io.now), SNAPSHOT_PART_BYTES),
             live: LiveCatchUp::default(),
             next_part_at: io.now,
         });
-        self.send_next_part(live, io);
+        self.send_next_part(live, views, io);
     }
 
     /// Encodes and sends the next part, if it is due.
-    pub(crate) fn send_next_part(&mut self, live: &LiveLane, io: &mut RoomIo<'_>) {
+    pub(in crate::room) fn send_next_part(
+        &mut self,
+        live: &LiveLane,
+        views: &Views,
+        io: &mut RoomIo<'_>,
+    ) {
         let Some(snapshot) = self
             .current
             .as_mut()
@@ -98,7 +107,18 @@ impl JoinSnapshots {
             return;
         };
         snapshot.next_part_at = io.now + SNAPSHOT_PART_INTERVAL;
-        let part = snapshot.next_part(live);
+        let mut part = snapshot.next_part(live);
+        // Live values are newer than the snapshot's world, and may have been hidden since.
+        for view in snapshot
+            .receivers
+            .iter()
+            .filter(|_| !views.is_open())
+            .map(|id| views.of(*id))
+        {
+            part.live
+                .retain(|entry| view.shows_property(entry.node, entry.property));
+            part.poses.retain(|pose| view.shows(pose.node));
+        }
         let is_last = part.last;
         let frame = control::encode(&ServerMessage::Snapshot(part));
         snapshot.receivers.retain(|&id| {

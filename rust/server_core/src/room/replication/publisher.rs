@@ -9,7 +9,7 @@ use synced_protocol::{
     error::DecodeError,
     id::{ClientSeq, LogIndex, PlayerId},
     link::ConnectionId,
-    message::{Commit, ServerMessage},
+    message::ServerMessage,
     mutation::Rejection,
 };
 use synced_world::World;
@@ -17,6 +17,10 @@ use synced_world::World;
 use crate::{
     config::{Limits, SKIPPED_REJECTIONS_MAX},
     gateway::Gateway,
+    room::{
+        io::RoomIo,
+        views::{Results, Views, selection::Selection},
+    },
     stats::ServerStats,
 };
 
@@ -34,21 +38,34 @@ impl Publisher {
         }
     }
 
-    /// Sends a commit to all joined players.
+    /// Sends each joined player its results of a commit.
     ///
     /// # Errors
-    /// Fails if the commit does not fit into a frame, which the protocol's limits rule out.
-    pub(crate) fn publish(
+    /// Fails if a change does not fit into a frame, which the protocol's limits rule out.
+    pub(in crate::room) fn publish(
         &mut self,
-        commit: Commit,
-        gateway: &mut Gateway,
+        log_index: LogIndex,
+        results: Results,
+        views: &mut Views,
+        io: &mut RoomIo<'_>,
     ) -> Result<(), DecodeError> {
-        let log_index = commit.log_index;
-        let frame = control::encode(&ServerMessage::Commit(commit))?;
-        gateway.broadcast(&frame);
-        self.buffer
-            .push(log_index, Recipient::All, ResumeMessage::Frame(frame));
-        Ok(())
+        match results {
+            Results::Shared(update) => control::encode_update(update, |frame| {
+                io.gateway.broadcast(&frame);
+                self.buffer
+                    .push(log_index, Recipient::All, ResumeMessage::Frame(frame));
+            }),
+            Results::Selected(selection) => {
+                views.send(&selection, io)?;
+                let bytes = selection.bytes();
+                self.buffer.push(
+                    log_index,
+                    Recipient::All,
+                    ResumeMessage::Selection(selection, bytes),
+                );
+                Ok(())
+            }
+        }
     }
 
     /// Sends a rejection to the proposer, if it is connected. Returns the frame.
@@ -112,6 +129,11 @@ impl Publisher {
         for message in self.buffer.after(cursor, player)? {
             match message {
                 ResumeMessage::Frame(frame) => frames.push(frame.clone()),
+                ResumeMessage::Selection(selection, _) => {
+                    if let Some(update) = selection.replay(player) {
+                        control::encode_update(update, |frame| frames.push(frame)).ok()?;
+                    }
+                }
                 // Only the server that rejected these proposals knows the real reason.
                 ResumeMessage::SkippedProposals { first, last } => {
                     let rejected =
@@ -172,10 +194,12 @@ enum Recipient {
 }
 
 /// A buffered frame, or a range of rejected proposals.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 enum ResumeMessage {
     /// An encoded message.
     Frame(Bytes),
+    /// Results that differ between players, with their memory in bytes.
+    Selection(Box<Selection>, usize),
     /// Proposals that a server rejected without a log entry. They appear as a gap in the logged
     /// sequence numbers.
     SkippedProposals { first: ClientSeq, last: ClientSeq },
@@ -253,6 +277,7 @@ impl ResumeMessage {
     fn bytes(&self) -> usize {
         match self {
             Self::Frame(frame) => frame.len(),
+            Self::Selection(_, bytes) => *bytes,
             Self::SkippedProposals { .. } => 0,
         }
     }
@@ -282,6 +307,7 @@ mod tests {
         let missed = buffer.after(LogIndex(cursor), player)?;
         let first = |message: &ResumeMessage| match message {
             ResumeMessage::Frame(frame) => frame[0],
+            ResumeMessage::Selection(..) => unreachable!(),
             ResumeMessage::SkippedProposals { first, .. } => first.0 as u8,
         };
         Some(missed.map(first).collect())

@@ -164,7 +164,10 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
         match step {
             Mutation::InRoom(part) => parts.push(&**part),
             // These steps do not name the nodes that they need.
-            Mutation::Simulate { .. } | Mutation::EndScene { .. } | Mutation::Reshape(_) => {
+            Mutation::Simulate { .. }
+            | Mutation::SetTeam { .. }
+            | Mutation::EndScene { .. }
+            | Mutation::Reshape(_) => {
                 return Err(Rejection::TooLarge(Limit::Steps));
             }
             step => steps.push(step.clone()),

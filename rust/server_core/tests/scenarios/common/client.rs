@@ -6,12 +6,13 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     link::{CloseCode, ConnectionId},
     message::{
-        ClientMessage, Commit, Hello, JoinKey, Leader, LiveEntry, LivePose, Refusal, Resume,
-        ResumeToken, ServerMessage, Welcome,
+        ClientMessage, Hello, JoinKey, Leader, LiveEntry, LivePose, Refusal, Resume, ResumeToken,
+        ServerMessage, Welcome,
     },
     mutation::{Rejection, Transaction},
+    update::{Cause, Update},
 };
-use synced_world::{ApplyOutcome, Effect, SnapshotReader, World};
+use synced_world::{Effect, SnapshotReader, World};
 
 use super::{TestSession, messages};
 
@@ -24,7 +25,7 @@ pub struct Client {
     pub closed: Option<CloseCode>,
     pub datagrams: Vec<Bytes>,
     /// Commits received one by one since the connection was established.
-    pub commits: Vec<Commit>,
+    pub commits: Vec<Update>,
     pub effects: Vec<Effect>,
     pub rejected: Vec<(ClientSeq, LogIndex, Rejection)>,
     pub live: Vec<LiveEntry>,
@@ -146,7 +147,7 @@ impl Client {
                     self.read_snapshot();
                 }
             }
-            ServerMessage::Commit(commit) => self.on_commit(commit),
+            ServerMessage::Update(update) => self.on_update(update),
             ServerMessage::Rejected {
                 seq,
                 log_index,
@@ -170,11 +171,24 @@ impl Client {
         self.world = Some(world);
     }
 
-    fn on_commit(&mut self, commit: Commit) {
-        let world = self.world.as_mut().expect("commits follow the snapshot");
-        let outcome = world.apply(commit.log_index, &commit.entry, &mut self.effects);
-        assert_eq!(outcome, Ok(ApplyOutcome::Applied), "{commit:?}");
-        self.commits.push(commit);
+    fn on_update(&mut self, update: Update) {
+        let world = self.world.as_mut().expect("updates follow the snapshot");
+        let may_repeat = matches!(update.cause, Cause::Range | Cause::Refresh)
+            || self.commits.last().is_some_and(|last| !last.is_last);
+        assert!(
+            update.log_index > world.log_index()
+                || may_repeat && update.log_index == world.log_index(),
+            "{update:?}"
+        );
+        world.begin_update(update.log_index);
+        for change in &update.changes {
+            assert_eq!(
+                world.apply_change(change, &mut self.effects),
+                Ok(()),
+                "{update:?}"
+            );
+        }
+        self.commits.push(update);
     }
 }
 

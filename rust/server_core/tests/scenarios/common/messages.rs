@@ -29,6 +29,7 @@ pub fn hello(name: &str) -> Hello {
         device: None,
         seen: HlcTimestamp::ZERO,
         room: RoomRequest::Default,
+        observers: Default::default(),
     }
 }
 

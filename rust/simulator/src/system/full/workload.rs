@@ -129,6 +129,7 @@ fn policy(random: &mut Random) -> Policy {
             OnOwnerLeft::Despawn
         },
         players_can_despawn: false,
+        visibility: Default::default(),
     }
 }
 

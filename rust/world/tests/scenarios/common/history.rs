@@ -42,6 +42,7 @@ fn joins(id: u32) -> Change {
         roles: Vec::new(),
         host_rights: false,
         identity: None,
+        team: Default::default(),
     };
     Change::PlayerJoined {
         player,
@@ -116,11 +117,13 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         | Mutation::SetProperties { node, .. }
         | Mutation::Reshape(Reshape { node, .. })
         | Mutation::TransferOwnership { node, .. }
+        | Mutation::SetVisibility { node, .. }
         | Mutation::Call { node, .. } => pick(node, known),
+        Mutation::Locate { nodes } => nodes.iter_mut().for_each(|(node, _)| pick(node, known)),
         Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
             nodes.iter_mut().for_each(|node| pick(node, known))
         }
-        Mutation::InRoom(_) => {}
+        Mutation::InRoom(_) | Mutation::SetTeam { .. } => {}
     }
 }
 
@@ -160,6 +163,7 @@ fn change() -> impl Strategy<Value = Change> {
             roles: Vec::new(),
             host_rights: false,
             identity: None,
+            team: Default::default(),
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,
@@ -308,6 +312,7 @@ fn policy() -> impl Strategy<Value = Policy> {
             transfer,
             on_owner_left,
             players_can_despawn,
+            visibility: Default::default(),
         },
     )
 }

@@ -7,6 +7,7 @@ pub mod history;
 
 use std::collections::BTreeMap;
 
+use synced_protocol::view::Visibility;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
@@ -34,6 +35,7 @@ pub const OPEN: Policy = Policy {
     transfer: Transfer::Always,
     on_owner_left: OnOwnerLeft::Release,
     players_can_despawn: true,
+    visibility: Visibility::OPEN,
 };
 pub const OWNED: Policy = Policy {
     write: Access::Owner,
@@ -41,6 +43,7 @@ pub const OWNED: Policy = Policy {
     transfer: Transfer::WhenFree,
     on_owner_left: OnOwnerLeft::Release,
     players_can_despawn: true,
+    visibility: Visibility::OPEN,
 };
 
 /// A world and its log.
@@ -85,6 +88,7 @@ impl Session {
             roles: Vec::new(),
             host_rights: false,
             identity: None,
+            team: Default::default(),
         };
         self.add(player, network)
     }
@@ -101,6 +105,7 @@ impl Session {
             roles,
             host_rights: false,
             identity: None,
+            team: Default::default(),
         };
         self.add(player, NetworkHash::UNKNOWN)
     }

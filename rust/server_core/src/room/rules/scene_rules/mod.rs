@@ -167,7 +167,8 @@ impl SceneRules {
         player: PlayerId,
         transaction: &mut Transaction,
     ) -> Result<(), Rejection> {
-        let count = transaction.steps.len();
+        let is_counted = |step: &&Mutation| !matches!(step, Mutation::Locate { .. });
+        let count = transaction.steps.iter().filter(is_counted).count();
         let mut comparisons = COMPARISONS_MAX;
         let mut parts = None;
         for step in &mut transaction.steps {

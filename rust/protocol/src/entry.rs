@@ -1,0 +1,54 @@
+//! The state of a player and of a node, as snapshots and updates carry it.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    bounded,
+    id::{LogIndex, NodeId, PlayerId},
+    identity::PlayerIdentity,
+    mutation::Spawn,
+    short_text::Role,
+    simulation::Simulator,
+    view::{Audience, Location, Team},
+};
+
+/// A player in the world.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlayerEntry {
+    /// The player.
+    pub player: PlayerId,
+    /// The display name.
+    #[serde(deserialize_with = "bounded::text")]
+    pub name: String,
+    /// Whether the player's game runs the server. Such a player is always the host, and has all
+    /// permissions.
+    pub hosts: bool,
+    /// Whether the player has [`Access::Server`](crate::mutation::Access::Server) while it is the
+    /// host.
+    pub host_rights: bool,
+    /// The identity, or `None` if the player has neither an account nor a device key.
+    pub identity: Option<PlayerIdentity>,
+    /// The roles from the player's signed token, at most [`MAX_ROLES`](crate::limits::MAX_ROLES).
+    #[serde(deserialize_with = "bounded::list")]
+    pub roles: Vec<Role>,
+    /// The team.
+    pub team: Team,
+}
+
+/// The current state of a node.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct NodeEntry {
+    /// The node with its current parent, owner and values.
+    pub spawn: Spawn,
+    /// The version of each property.
+    #[serde(deserialize_with = "bounded::list")]
+    pub versions: Vec<LogIndex>,
+    /// The player who simulates the node, if it is an unowned physics body.
+    pub simulator: Simulator,
+    /// The anchor below which the node was spawned, if it has been moved to another anchor since.
+    pub moved_from: Option<NodeId>,
+    /// The visibility, if it was changed at run time.
+    pub audience: Option<Box<Audience>>,
+    /// The last reported location.
+    pub location: Option<Location>,
+}

@@ -1,0 +1,210 @@
+//! The results that a server publishes into a player's view.
+//!
+//! A client does not execute transactions, because it may lack the nodes that they name. It
+//! receives what has changed in its view.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    bounded,
+    entry::{NodeEntry, PlayerEntry},
+    hlc::HlcTimestamp,
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
+    mutation::{ParentRef, Receivers},
+    simulation::Simulator,
+    value::Value,
+    view::{Audience, Location, Team},
+};
+
+/// Changes that a client applies together.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Update {
+    /// The index of the last log entry that the view reflects afterwards. It is the version of the
+    /// values that are [set](ViewChange::Set). Entries that do not concern the player leave gaps.
+    pub log_index: LogIndex,
+    /// The time at which the leader appended that entry, or at which the range changed.
+    pub hlc: HlcTimestamp,
+    /// What caused the changes.
+    pub cause: Cause,
+    /// The changes, in order. A change to a node that the client lacks is ignored.
+    #[serde(deserialize_with = "bounded::list")]
+    pub changes: Vec<ViewChange>,
+    /// Whether this is the update's last frame. All of its frames agree in the other fields.
+    pub is_last: bool,
+}
+
+/// The cause of an [`Update`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Cause {
+    /// A player's proposal was committed. The proposer always receives this update.
+    Proposal {
+        /// The player.
+        player: PlayerId,
+        /// The proposal.
+        seq: ClientSeq,
+    },
+    /// Any other log entry was committed.
+    Entry,
+    /// Nodes have come into range or gone out of range. The log index may repeat.
+    Range,
+    /// After a resume, all nodes in range enter again. Any other node with a radius leaves. The log
+    /// index may repeat.
+    Refresh,
+}
+
+/// One change to a view.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum ViewChange {
+    /// A property has a new value.
+    Set {
+        /// The node.
+        node: NodeId,
+        /// The property.
+        property: PropertyId,
+        /// The value.
+        value: Value,
+    },
+    /// A remote procedure call.
+    Call {
+        /// The node.
+        node: NodeId,
+        /// The method's name.
+        #[serde(deserialize_with = "bounded::text")]
+        method: String,
+        /// The arguments.
+        #[serde(deserialize_with = "bounded::list")]
+        arguments: Vec<Value>,
+        /// The player who made the call.
+        caller: PlayerId,
+        /// The players who run the method. A call to one player is sent to no other.
+        receivers: Receivers,
+    },
+    /// A node was spawned or has become visible. It replaces the client's copy, if there is one.
+    /// Withheld properties are null and have the version 0.
+    Enter(Box<NodeEntry>),
+    /// A node and its descendants still exist, but are no longer in the view.
+    Leave(NodeId),
+    /// A node and its descendants were despawned. Authored nodes leave tombstones, even if they
+    /// were not in the view.
+    Despawn(NodeId),
+    /// See [`Mutation::EndScene`](crate::mutation::Mutation::EndScene).
+    EndScene(#[serde(deserialize_with = "bounded::list")] Vec<NodeId>),
+    /// A node has a new parent. The node leaves the view if the client lacks that parent.
+    Reparent {
+        /// The node.
+        node: NodeId,
+        /// The new parent.
+        parent: ParentRef,
+        /// Whether the node was moved out of a carrier that the same update despawns.
+        is_detached: bool,
+    },
+    /// A node has the settings and properties of an updated scene.
+    Reshape(Box<NodeEntry>),
+    /// A node has a new owner.
+    Owner(NodeId, PlayerId),
+    /// A physics body has a new simulator.
+    Simulator(NodeId, Simulator),
+    /// A node has a new audience.
+    Audience(NodeId, Box<Audience>),
+    /// A node has a new location, or none.
+    Locate(NodeId, Option<Location>),
+    /// A player joined, or a new client has taken the place of a player.
+    Player(Box<PlayerEntry>),
+    /// A player has a new team.
+    Team(PlayerId, Team),
+    /// The host role moved to this player.
+    Host(PlayerId),
+    /// A player left permanently.
+    PlayerLeft(PlayerId),
+}
+
+impl Update {
+    /// The sum of the [weights](ViewChange::weight) of the changes, in bytes.
+    #[must_use]
+    pub fn weight(&self) -> usize {
+        self.changes.iter().map(ViewChange::weight).sum()
+    }
+}
+
+impl ViewChange {
+    /// The node that changes, or `None` if the change concerns the room.
+    #[must_use]
+    pub fn node(&self) -> Option<NodeId> {
+        match self {
+            Self::Enter(entry) | Self::Reshape(entry) => Some(entry.spawn.node),
+            Self::Set { node, .. }
+            | Self::Call { node, .. }
+            | Self::Reparent { node, .. }
+            | Self::Leave(node)
+            | Self::Despawn(node)
+            | Self::Owner(node, _)
+            | Self::Simulator(node, _)
+            | Self::Audience(node, _)
+            | Self::Locate(node, _) => Some(*node),
+            Self::EndScene(_)
+            | Self::Player(_)
+            | Self::Team(..)
+            | Self::Host(_)
+            | Self::PlayerLeft(_) => None,
+        }
+    }
+
+    /// The [memory](crate::memory) cost of the change's content, in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        match self {
+            Self::Set { value, .. } => value.memory_bytes(),
+            Self::Call {
+                method, arguments, ..
+            } => method.len() + arguments.iter().map(Value::memory_bytes).sum::<usize>(),
+            Self::Enter(entry) | Self::Reshape(entry) => entry.spawn.memory_bytes(),
+            _ => self.weight(),
+        }
+    }
+
+    /// An upper bound on the change's [frame weight](crate::memory::frame_weight), in bytes.
+    #[must_use]
+    pub fn weight(&self) -> usize {
+        /// The tags, ids and lengths of one item.
+        const ITEM: usize = 32;
+        /// The fixed fields of a node or a player, with all roles.
+        const ENTRY: usize = 320;
+        let listed = |audience: &Audience| 2 * ITEM + 5 * audience.players.len();
+        ITEM + match self {
+            Self::Set { value, .. } => value.frame_weight(),
+            Self::Call {
+                method, arguments, ..
+            } => {
+                method.len()
+                    + arguments
+                        .iter()
+                        .map(|value| ITEM + value.frame_weight())
+                        .sum::<usize>()
+            }
+            Self::Enter(entry) | Self::Reshape(entry) => {
+                let spawn = &entry.spawn;
+                let properties = spawn
+                    .properties
+                    .iter()
+                    .map(|spec| ITEM + spec.path.len() + spec.value.frame_weight());
+                let names = spawn.name.len() + spawn.parent.path.len();
+                ENTRY
+                    + names
+                    + properties.sum::<usize>()
+                    + entry.audience.as_deref().map_or(0, listed)
+            }
+            Self::EndScene(nodes) => 9 * nodes.len(),
+            Self::Reparent { parent, .. } => parent.path.len(),
+            Self::Audience(_, audience) => listed(audience),
+            Self::Player(player) => ENTRY + player.name.len() + ITEM * player.roles.len(),
+            Self::Leave(_)
+            | Self::Despawn(_)
+            | Self::Owner(..)
+            | Self::Simulator(..)
+            | Self::Locate(..)
+            | Self::Team(..)
+            | Self::Host(_)
+            | Self::PlayerLeft(_) => 0,
+        }
+    }
+}

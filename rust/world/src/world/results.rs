@@ -1,0 +1,177 @@
+//! Turns an applied entry into the changes that bring a client's copy to the same state.
+
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
+    message::{Change, LogEntry, NodeEntry},
+    mutation::Mutation,
+    simulation::Simulator,
+    update::{Cause, Update, ViewChange},
+    value::Value,
+};
+
+use crate::{effect::Effect, world::World};
+
+impl World {
+    /// Returns the results of the entry that was applied last, for a player who sees everything.
+    /// `effects` are that entry's effects.
+    #[must_use]
+    pub fn results(&self, entry: LogEntry, effects: &[Effect]) -> Update {
+        let (cause, caller, steps) = match entry.change {
+            Change::Transaction {
+                player: PlayerId::SERVER,
+                transaction,
+                ..
+            } => (Cause::Entry, PlayerId::SERVER, transaction.steps),
+            Change::Transaction {
+                player,
+                seq,
+                transaction,
+            } => (Cause::Proposal { player, seq }, player, transaction.steps),
+            Change::Settled(part) => (Cause::Entry, part.rights.player, part.transaction.steps),
+            _ => (Cause::Entry, PlayerId::SERVER, Vec::new()),
+        };
+        // The world has only the final state, so the values in between come from the steps.
+        let mut stated = StatedChanges {
+            steps: steps.into_iter(),
+            values: Vec::new().into_iter(),
+            written: NodeId::ROOT,
+            next: None,
+            caller,
+            version: self.log_index,
+        };
+        let mut changes = Vec::with_capacity(effects.len());
+        changes.extend(
+            effects
+                .iter()
+                .filter_map(|effect| self.result(effect, &mut stated)),
+        );
+        // These come last, because a body that the same entry puts to rest has no simulator.
+        changes.extend(effects.iter().filter_map(|effect| match *effect {
+            Effect::SimulatorChanged { node, to } => Some(ViewChange::Simulator(node, to)),
+            _ => None,
+        }));
+        Update {
+            log_index: self.log_index,
+            hlc: entry.hlc,
+            cause,
+            changes,
+            is_last: true,
+        }
+    }
+
+    fn result(&self, effect: &Effect, stated: &mut StatedChanges) -> Option<ViewChange> {
+        Some(match *effect {
+            Effect::Spawned { .. }
+            | Effect::Reparented { .. }
+            | Effect::Called { .. }
+            | Effect::SceneEnded => stated.take()?,
+            Effect::PropertySet { node, property } => match stated.take() {
+                Some(change) => change,
+                None => ViewChange::Set {
+                    node,
+                    property,
+                    value: self.node(node)?.property(property)?.value().clone(),
+                },
+            },
+            // A step covers the descendants. A departure has no steps, and lists each node, so that clients can spread it over frames.
+            Effect::Despawned { node } => match stated.peek() {
+                Some(ViewChange::Despawn(top)) if *top == node => stated.take()?,
+                Some(_) => return None,
+                None => ViewChange::Despawn(node),
+            },
+            Effect::Detached {
+                node, ref parent, ..
+            } => ViewChange::Reparent {
+                node,
+                parent: (**parent).clone(),
+                is_detached: true,
+            },
+            Effect::Reshaped { node } => ViewChange::Reshape(Box::new(self.node(node)?.entry())),
+            Effect::OwnerChanged { node, to, .. } => ViewChange::Owner(node, to),
+            Effect::AudienceChanged { node } => {
+                ViewChange::Audience(node, Box::new(self.node(node)?.audience()?.clone()))
+            }
+            Effect::Located { node } => ViewChange::Locate(node, self.node(node)?.location()),
+            Effect::PlayerJoined { player } | Effect::PlayerReturned { player } => {
+                ViewChange::Player(Box::new(self.player(player)?.entry(player)))
+            }
+            Effect::TeamChanged { player } => ViewChange::Team(player, self.player(player)?.team()),
+            Effect::HostChanged { to } => ViewChange::Host(to),
+            Effect::PlayerLeft { player } => ViewChange::PlayerLeft(player),
+            Effect::SimulatorChanged { .. } => return None,
+        })
+    }
+}
+
+/// The changes that the steps of a transaction state in full, in the order of their effects.
+struct StatedChanges {
+    steps: std::vec::IntoIter<Mutation>,
+    /// The remaining values of the current step, which writes the node in `written`.
+    values: std::vec::IntoIter<(PropertyId, Value)>,
+    written: NodeId,
+    next: Option<ViewChange>,
+    caller: PlayerId,
+    version: LogIndex,
+}
+
+impl StatedChanges {
+    fn peek(&mut self) -> Option<&ViewChange> {
+        self.next = self.take();
+        self.next.as_ref()
+    }
+
+    fn take(&mut self) -> Option<ViewChange> {
+        if self.next.is_some() {
+            return self.next.take();
+        }
+        loop {
+            if let Some((property, value)) = self.values.next() {
+                return Some(ViewChange::Set {
+                    node: self.written,
+                    property,
+                    value,
+                });
+            }
+            return Some(match self.steps.next()? {
+                Mutation::SetProperties { node, properties } => {
+                    (self.written, self.values) = (node, properties.into_iter());
+                    continue;
+                }
+                Mutation::Spawn(spawn) => ViewChange::Enter(Box::new(NodeEntry {
+                    versions: vec![self.version; spawn.properties.len()],
+                    spawn,
+                    simulator: Simulator::default(),
+                    moved_from: None,
+                    audience: None,
+                    location: None,
+                })),
+                Mutation::Despawn { node } => ViewChange::Despawn(node),
+                Mutation::EndScene { nodes } => ViewChange::EndScene(nodes),
+                Mutation::Reparent { node, parent } => ViewChange::Reparent {
+                    node,
+                    parent,
+                    is_detached: false,
+                },
+                Mutation::Call {
+                    node,
+                    method,
+                    arguments,
+                    receivers,
+                } => ViewChange::Call {
+                    node,
+                    method,
+                    arguments,
+                    caller: self.caller,
+                    receivers,
+                },
+                Mutation::TransferOwnership { .. }
+                | Mutation::Simulate { .. }
+                | Mutation::Reshape(_)
+                | Mutation::InRoom(_)
+                | Mutation::SetVisibility { .. }
+                | Mutation::SetTeam { .. }
+                | Mutation::Locate { .. } => continue,
+            });
+        }
+    }
+}

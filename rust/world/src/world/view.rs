@@ -1,0 +1,340 @@
+//! A player's view of the world: what the rules let it see, and the changes that a client applies.
+//!
+//! A client checks no permissions, because it may lack the state on which they depend. It checks only that its tree stays valid and within the limits.
+
+use std::sync::Arc;
+
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
+    limits::{MAX_ROLES, MAX_TOUCHED_NODES},
+    message::{JoinKeyHash, NetworkHash, NodeEntry, PlayerEntry},
+    mutation::{Lane, Limit, Origin, ParentRef, Rejection},
+    update::ViewChange,
+    view::Sight,
+};
+
+use crate::{
+    effect::Effect,
+    node::{Node, check_name},
+    permissions::Proposer,
+    player::Player,
+    spawn::check_id,
+    transaction::{change_simulator, check_call},
+    world::World,
+};
+
+/// The number of nodes that one update may touch indirectly. No valid entry comes close.
+const TOUCHED_PER_UPDATE_MAX: usize = 8 * MAX_TOUCHED_NODES;
+
+impl World {
+    /// Returns how much of a node the rules let a player see, regardless of the distance. A player who is not in the session sees what is public.
+    #[must_use]
+    pub fn sight(&self, player: PlayerId, node: NodeId) -> Sight {
+        let viewer = self.proposer(player).unwrap_or(Proposer::STRANGER);
+        let mut sights = self.tree.lineage(node).map(|node| viewer.sight(node));
+        let own = sights.next().unwrap_or(Sight::Hidden);
+        if sights.any(|sight| sight == Sight::Hidden) {
+            Sight::Hidden
+        } else {
+            own
+        }
+    }
+
+    /// Like [`Self::sight`], for a player who is known to see the node's parent.
+    #[must_use]
+    pub fn own_sight(&self, player: PlayerId, node: &Node) -> Sight {
+        self.proposer(player)
+            .unwrap_or(Proposer::STRANGER)
+            .sight(node)
+    }
+
+    /// Returns a node, followed by its ancestors.
+    pub fn lineage(&self, node: NodeId) -> impl Iterator<Item = &Node> {
+        self.tree.lineage(node)
+    }
+
+    /// Returns the copy of the world that a client with this sight holds. `sight` must hide the descendants of each node that it hides.
+    #[must_use]
+    pub fn view(&self, mut sight: impl FnMut(NodeId) -> Sight) -> Self {
+        let mut scratch = Vec::new();
+        let tree = self.tree.filtered(|node| match sight(node.id()) {
+            Sight::Hidden => None,
+            Sight::Partial => Node::from_entry(node.entry_for(Sight::Partial), &mut scratch)
+                .ok()
+                .map(Arc::new),
+            Sight::Full => Some(Arc::clone(node)),
+        });
+        Self {
+            log_index: self.log_index,
+            players: self.players.clone(),
+            tree,
+            host: self.host,
+            players_digest: self.players_digest,
+            ..Self::default()
+        }
+    }
+
+    /// Prepares a client's copy for the changes of an update.
+    pub const fn begin_update(&mut self, log_index: LogIndex) {
+        self.log_index = log_index;
+        self.tree.limit_touched(Some(TOUCHED_PER_UPDATE_MAX));
+    }
+
+    /// Applies a change to a client's copy, and appends its effects. A node that leaves the view has the effect [`Effect::Despawned`]. A change to a missing node has no effect.
+    ///
+    /// # Errors
+    /// Returns a [`Rejection`] and changes nothing if the tree would be invalid or exceed a limit.
+    pub fn apply_change(
+        &mut self,
+        change: &ViewChange,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let (savepoint, effects_before) = (self.tree.savepoint(), effects.len());
+        let result = self.run_change(change, effects).map(|()| 0);
+        self.finish(savepoint, result, effects, effects_before)
+            .map(drop)
+    }
+
+    fn run_change(
+        &mut self,
+        change: &ViewChange,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let known = change.node().map(|node| self.node(node));
+        match *change {
+            ViewChange::Enter(ref entry) => return self.enter(entry, false, effects),
+            ViewChange::Despawn(node) if matches!(known, Some(None)) => {
+                if node.is_derived() && !node.is_part() {
+                    self.tree.check_capacity()?;
+                    self.tree.add_tombstone(node, NetworkHash::UNKNOWN);
+                }
+            }
+            _ if matches!(known, Some(None)) => {}
+            ViewChange::Set {
+                node,
+                property,
+                ref value,
+            } => {
+                let slot = known.flatten().and_then(|node| node.property(property));
+                if slot.is_some_and(|slot| slot.lane() == Lane::Body && !slot.accepts(value)) {
+                    return Err(Rejection::InvalidBodyValue(node));
+                }
+                self.tree
+                    .set_property(node, property, value, self.log_index)?;
+                effects.push(Effect::PropertySet { node, property });
+            }
+            ViewChange::Call {
+                node,
+                ref method,
+                ref arguments,
+                ..
+            } => {
+                check_call(&mut self.tree, method, arguments)?;
+                effects.push(Effect::Called { node, step: 0 });
+            }
+            ViewChange::Leave(node) => self.remove_subtree(node, false, effects)?,
+            ViewChange::Despawn(node) => self.remove_subtree(node, true, effects)?,
+            ViewChange::EndScene(ref nodes) => {
+                for &node in nodes {
+                    if node == NodeId::ROOT {
+                        self.tree.clear_tombstones()?;
+                    }
+                    self.tree.clear_tombstone(node);
+                    self.remove_subtree(node, false, effects)?;
+                }
+            }
+            ViewChange::Reparent {
+                node, ref parent, ..
+            } if self.lacks(parent) => self.remove_subtree(node, false, effects)?,
+            ViewChange::Reparent {
+                node, ref parent, ..
+            } => {
+                check_name(&parent.path)?;
+                self.tree.check_parent(node, parent.anchor)?;
+                self.tree.reparent(node, parent.clone())?;
+                effects.push(Effect::Reparented { node });
+            }
+            ViewChange::Reshape(ref entry) => self.enter(entry, true, effects)?,
+            ViewChange::Owner(node, to) => {
+                self.check_player(to)?;
+                let from = self.tree.set_owner(node, to)?;
+                effects.push(Effect::OwnerChanged { node, from, to });
+            }
+            ViewChange::Simulator(node, to) => {
+                self.check_player(to.player)?;
+                change_simulator(&mut self.tree, node, to, effects)?;
+            }
+            ViewChange::Audience(node, ref audience) => {
+                self.tree.set_audience(node, (**audience).clone())?;
+                effects.push(Effect::AudienceChanged { node });
+            }
+            ViewChange::Locate(node, location) => {
+                self.tree
+                    .set_location(node, location.filter(|it| it.is_valid()))?;
+                effects.push(Effect::Located { node });
+            }
+            ViewChange::Player(ref entry) => self.put_player(entry, effects)?,
+            ViewChange::Team(player, team) => {
+                self.player(player)
+                    .ok_or(Rejection::PlayerMissing(player))?;
+                self.change_player(player, |known| known.team = team);
+                effects.push(Effect::TeamChanged { player });
+            }
+            // A join may have moved the role already.
+            ViewChange::Host(to) if to == self.host => {}
+            ViewChange::Host(to) => {
+                self.check_player(to)?;
+                self.set_host(to, effects);
+            }
+            ViewChange::PlayerLeft(player) => {
+                let known = self
+                    .players
+                    .remove(&player)
+                    .ok_or(Rejection::PlayerMissing(player))?;
+                self.players_digest = self.players_digest.wrapping_sub(known.hash(player));
+                effects.push(Effect::PlayerLeft { player });
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a node, or replaces it and lists the differences. Its children stay where they are.
+    fn enter(
+        &mut self,
+        entry: &NodeEntry,
+        is_reshaped: bool,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let node = entry.spawn.node;
+        if self.lacks(&entry.spawn.parent) {
+            return self.remove_subtree(node, false, effects);
+        }
+        let Some(before) = self.node(node).cloned() else {
+            self.insert_entry(entry.clone())?;
+            effects.push(Effect::Spawned { node });
+            return Ok(());
+        };
+        if (before.origin(), before.name()) != (entry.spawn.origin, &entry.spawn.name) {
+            return Err(Rejection::NodeExists(node));
+        }
+        if *before.parent() != entry.spawn.parent {
+            self.tree.check_parent(node, entry.spawn.parent.anchor)?;
+        }
+        self.tree.remove(node);
+        self.insert_entry(entry.clone())?;
+        push_differences(&before, self.tree.get(node)?, is_reshaped, effects);
+        Ok(())
+    }
+
+    /// Adds a node whose parent, owner and simulator exist.
+    pub(super) fn insert_entry(&mut self, entry: NodeEntry) -> Result<(), Rejection> {
+        let spawn = &entry.spawn;
+        if entry.versions.len() != spawn.properties.len() {
+            return Err(Rejection::TooLarge(Limit::Properties));
+        }
+        check_id(spawn)?;
+        self.check_player(spawn.owner)?;
+        self.check_player(entry.simulator.player)?;
+        self.tree.check_unused(spawn.node)?;
+        self.tree.check_parent(spawn.node, spawn.parent.anchor)?;
+        let node = Node::from_entry(entry, self.tree.scratch())?;
+        self.tree.insert(node)
+    }
+
+    fn remove_subtree(
+        &mut self,
+        top: NodeId,
+        adds_tombstones: bool,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        for node in self.tree.subtree(top)?.nodes.into_iter().rev() {
+            let Some(origin) = self.node(node).map(Node::origin) else {
+                continue;
+            };
+            self.tree.remove(node);
+            if adds_tombstones && origin == Origin::Authored {
+                self.tree.add_tombstone(node, NetworkHash::UNKNOWN);
+            }
+            effects.push(Effect::Despawned { node });
+        }
+        Ok(())
+    }
+
+    fn put_player(
+        &mut self,
+        entry: &PlayerEntry,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let player = entry.player;
+        if self.player(player).is_none() {
+            return self
+                .join(entry, JoinKeyHash::default(), None, effects)
+                .map(drop);
+        }
+        check_name(&entry.name)?;
+        if entry.roles.len() > MAX_ROLES {
+            return Err(Rejection::TooLarge(Limit::Roles));
+        }
+        self.change_player(player, |known| {
+            *known = Player::new(entry, JoinKeyHash::default(), None)
+        });
+        effects.push(Effect::PlayerReturned { player });
+        Ok(())
+    }
+
+    fn lacks(&self, parent: &ParentRef) -> bool {
+        parent.anchor != NodeId::ROOT && self.node(parent.anchor).is_none()
+    }
+
+    fn check_player(&self, player: PlayerId) -> Result<(), Rejection> {
+        let exists = player == PlayerId::SERVER || self.player(player).is_some();
+        exists.then_some(()).ok_or(Rejection::PlayerMissing(player))
+    }
+}
+
+/// Appends the effects that turn one state of a node into another. `is_reshaped` voids its live values even if its settings are the same.
+pub fn push_differences(before: &Node, now: &Node, is_reshaped: bool, effects: &mut Vec<Effect>) {
+    let node = now.id();
+    let changes = [
+        (before.parent() != now.parent(), Effect::Reparented { node }),
+        (
+            before.owner() != now.owner(),
+            Effect::OwnerChanged {
+                node,
+                from: before.owner(),
+                to: now.owner(),
+            },
+        ),
+        (
+            before.simulator() != now.simulator(),
+            Effect::SimulatorChanged {
+                node,
+                to: now.simulator(),
+            },
+        ),
+        (
+            before.audience() != now.audience(),
+            Effect::AudienceChanged { node },
+        ),
+        (
+            before.location() != now.location(),
+            Effect::Located { node },
+        ),
+    ];
+    effects.extend(
+        changes
+            .into_iter()
+            .filter_map(|(differs, effect)| differs.then_some(effect)),
+    );
+    if is_reshaped || !before.has_shape_of(now) {
+        return effects.push(Effect::Reshaped { node });
+    }
+    for ((index, before), now) in (0..).zip(before.properties()).zip(now.properties()) {
+        if before.version() != now.version() || before.value() != now.value() {
+            effects.push(Effect::PropertySet {
+                node,
+                property: PropertyId(index),
+            });
+        }
+    }
+}
