@@ -105,13 +105,13 @@ impl Logic for RoomBrowser {
             Event::Connected { .. } => self.send_query(),
             Event::Frame { bytes, .. } => self.handle_answer(&bytes),
             Event::Closed { reason, .. } => self.result = Some(Err(EndReason::Closed(reason))),
-            Event::Datagram { .. } | Event::Woken if now >= deadline => {
+            Event::Datagram { .. } | Event::Woken | Event::Measured(_) if now >= deadline => {
                 self.finish(
                     CloseCode::HandshakeTimeout,
                     Err(EndReason::Closed(CloseReason::TimedOut)),
                 );
             }
-            Event::Datagram { .. } | Event::Woken => {}
+            Event::Datagram { .. } | Event::Woken | Event::Measured(_) => {}
         }
     }
 

@@ -65,6 +65,9 @@ pub struct LiveStats {
     /// The largest jitter of any other player, in microseconds: the 99th percentile of the lateness
     /// minus its median.
     pub jitter_us_max: u64,
+    /// The bytes per second to which congestion control limits this player's live data, or 0 if the
+    /// uplink has shown no limit.
+    pub up_limit: u64,
 }
 
 /// This player's replica of the world.

@@ -54,6 +54,26 @@ pub enum Event {
     },
     /// The deadline has passed, or another thread has queued work.
     Woken,
+    /// The driver has measured a path or itself.
+    Measured(Measurement),
+}
+
+/// A reason for the logic to adapt its rate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Measurement {
+    /// Congestion control has changed a connection's limit. A new connection has none.
+    Bandwidth {
+        /// The connection.
+        connection: ConnectionId,
+        /// The bytes per second that are left for datagrams after frames and headers, or `None` if
+        /// the path has shown no limit.
+        limit: Option<u32>,
+    },
+    /// The load of a server's thread, about ten times per second while it has work.
+    Load {
+        /// The part of the time since the previous measurement in which the thread did not sleep.
+        busy_percent: u8,
+    },
 }
 
 /// An action that the logic requests.
@@ -74,7 +94,7 @@ pub enum Output {
         /// The frame, at most [`MAX_FRAME_BYTES`](crate::limits::MAX_FRAME_BYTES).
         bytes: Bytes,
     },
-    /// Send a datagram. It is dropped if the send buffer is full.
+    /// Send a datagram. It is dropped if the path is congested or the send buffer is full.
     Datagram {
         /// The connection to send on.
         connection: ConnectionId,

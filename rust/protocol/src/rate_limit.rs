@@ -63,6 +63,12 @@ impl TokenBucket {
         }
     }
 
+    /// Changes the sustained rate from `now` on.
+    pub fn set_rate(&mut self, now: Micros, per_second: u32) {
+        self.fill(now);
+        self.rate.per_second = per_second;
+    }
+
     /// Whether at least `tokens` tokens are available.
     #[must_use]
     pub fn has(&self, now: Micros, tokens: usize) -> bool {

@@ -155,6 +155,16 @@ pub const BUDGET_AVERAGE_TIME: Micros = Micros::from_millis(250);
 pub const BUDGET_BURST_TIME: Micros = Micros::from_millis(50);
 /// The part of a budget that live data keeps, however many frames are sent.
 pub const LIVE_SHARE_MIN: f32 = 0.125;
+/// The most that one class of live data can save up, in bytes. Both fit into the transport's buffer.
+pub const BUDGET_BURST_BYTES_MAX: usize = 24 * 1024;
+/// A server is overloaded if its thread is busy for this part of the time, in percent.
+pub const OVERLOAD_PERCENT: u8 = 90;
+/// The number of consecutive reports of overload after which budgets are lowered.
+pub const OVERLOAD_REPORTS: u8 = 3;
+/// Lowered budgets rise again while the thread is less busy than this, in percent.
+pub const RELIEF_PERCENT: u8 = 80;
+/// The budget that live data keeps on an overloaded server, in bytes per second.
+pub const OVERLOAD_BANDWIDTH_MIN: u32 = 16_000;
 
 const _: () = assert!(SNAPSHOT_PART_BYTES <= MAX_FRAME_BYTES);
 const _: () = assert!(FINAL_VALUES_ENTRY_BYTES <= MAX_FRAME_BYTES);

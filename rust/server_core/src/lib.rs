@@ -62,6 +62,6 @@ pub use room::{
 };
 pub use server::Server;
 pub use stats::{
-    BlockRejections, Disconnects, RoomStats, SentTraffic, ServerCounters, ServerStats,
+    BlockRejections, BudgetStats, Disconnects, RoomStats, SentTraffic, ServerCounters, ServerStats,
 };
 pub use synced_protocol::rate_limit::RateLimit;

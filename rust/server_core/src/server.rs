@@ -4,7 +4,7 @@ use bytes::Bytes;
 use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftEvent};
 use synced_protocol::{
     id::{GroupId, LogIndex, ServerId},
-    link::{Event, Logic, Output},
+    link::{Event, Logic, Measurement, Output},
     message::Game,
     peer::{PeerEvent, PeerLogic, PeerOutput},
     replica,
@@ -423,7 +423,13 @@ impl Logic for Server {
         let room = match &event {
             Event::Frame { connection, .. }
             | Event::Datagram { connection, .. }
-            | Event::Closed { connection, .. } => io.port.room_of(*connection),
+            | Event::Closed { connection, .. }
+            | Event::Measured(Measurement::Bandwidth { connection, .. }) => {
+                io.port.room_of(*connection)
+            }
+            Event::Measured(Measurement::Load { busy_percent }) => {
+                return io.port.on_load(*busy_percent);
+            }
             Event::Connected { .. } => None,
             Event::Woken => {
                 rooms.tick(&mut io);
@@ -440,6 +446,11 @@ impl Logic for Server {
             (Some(room), Event::Closed { connection, reason }) => {
                 rooms.with_room(room, &mut io, |_, io| {
                     io.gateway.on_closed(connection, &reason)
+                });
+            }
+            (Some(room), Event::Measured(Measurement::Bandwidth { connection, limit })) => {
+                rooms.with_room(room, &mut io, |_, io| {
+                    io.gateway.on_bandwidth(now, connection, limit)
                 });
             }
             (_, event) => lobby.handle(event, rooms, &mut io),

@@ -19,6 +19,9 @@ pub struct ServerStats {
     pub refused: BlockRejections,
     /// The traffic to all players.
     pub sent: SentTraffic,
+    /// The budgets of the players who are connected to this server.
+    #[serde(default)]
+    pub budget: BudgetStats,
     /// Connections that this server closed, by reason.
     pub cut_offs: Disconnects,
     /// The number of players in the default room. The fields about a world describe that room.
@@ -44,6 +47,25 @@ pub struct ServerStats {
     /// The state of the cluster, or `None` for a standalone server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterStats>,
+}
+
+/// The current budgets for live data. Rates are in bytes per second for one player.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BudgetStats {
+    /// The `player_bandwidth` setting.
+    pub player_bandwidth: u32,
+    /// The lowest budget of any player, after confirmed changes, congestion and overload.
+    pub lowest: u32,
+    /// The highest rate of live data that any player receives.
+    pub live_max: u32,
+    /// The number of players who use nearly all of their budget, and so may be losing detail.
+    pub players_limited: usize,
+    /// The number of players whose link has shown a limit.
+    pub players_congested: usize,
+    /// How busy the server's thread was recently, in percent.
+    pub busy_percent: u8,
+    /// The limit for all players while the server is overloaded.
+    pub overload_limit: Option<u32>,
 }
 
 /// Counts of the rooms other than the default room.

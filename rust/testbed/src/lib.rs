@@ -4,6 +4,7 @@
 //! and clients in an [`EventLoop`]. The simulator models connections and disks in more detail, and
 //! builds directly on [`EventQueue`], [`NetworkPath`] and [`SimulatedDisk`].
 
+mod bottleneck;
 pub mod builders;
 mod clock;
 mod disk;
@@ -15,6 +16,7 @@ mod path;
 mod random;
 mod updates;
 
+pub use bottleneck::Bottleneck;
 pub use clock::VirtualClock;
 pub use disk::{GroupImage, SimulatedDisk, WriteError};
 pub use event_loop::{EventLoop, Machine, NoClient, Timeouts};

@@ -103,14 +103,18 @@
 //! its type: 1 for the ordered stream and 2 for the bulk stream. Length-prefixed frames follow.
 //! Operators use `synced-operator/1`, where each stream carries one request and its response.
 //!
-//! The congestion window is fixed, because a window that shrinks on loss delays live data by
-//! hundreds of milliseconds. This is not congestion control: the logic must limit its send rate,
-//! and lower the rate when [`TransportStats`] reports loss.
+//! # Congestion control
+//! A player connection follows queueing delay and heavy loss, and tolerates random loss and jitter.
+//! Once its path has shown a limit, the logic receives the rate that is left for datagrams as
+//! [`Measurement::Bandwidth`](synced_protocol::link::Measurement::Bandwidth). Datagrams beyond the
+//! congestion window are dropped, so that frames do not wait behind them. A server's logic also
+//! receives the load of its thread. Connections between servers have a fixed window.
 
 mod address;
 pub mod clock;
 pub mod cluster;
 mod conditioner;
+mod congestion;
 mod connection;
 mod disk;
 mod driver;

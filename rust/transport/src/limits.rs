@@ -46,12 +46,24 @@ pub const SEND_QUEUE_BYTES_MAX: usize = MAX_WORLD_BYTES + 4 * 1024 * 1024;
 /// How long a peer may accept no queued data before it is disconnected.
 pub const SEND_STALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The size of a connection's datagram send buffer. On overflow, the oldest datagrams are dropped.
-pub const DATAGRAM_SEND_BUFFER_BYTES: usize = 16 * 1024;
+pub const DATAGRAM_SEND_BUFFER_BYTES: usize = 64 * 1024;
 /// The size of a connection's datagram receive buffer. On overflow, the oldest datagrams are
 /// dropped.
 pub const DATAGRAM_RECEIVE_BUFFER_BYTES: usize = 256 * 1024;
-/// The fixed congestion window of a connection, in bytes; see [`crate`].
+/// The largest congestion window of a player connection, in bytes.
 pub const CONGESTION_WINDOW_BYTES: u64 = 256 * 1024;
+/// The congestion window of a player connection that has sent little and met no limit, in bytes.
+pub const INITIAL_WINDOW_BYTES: u64 = 64 * 1024;
+/// The shortest time over which congestion control measures a path.
+pub const CONGESTION_ROUND_MIN: Micros = Micros::from_millis(100);
+/// The lowest capacity that congestion control assumes, in bytes per second.
+pub const BANDWIDTH_MIN: u32 = 16_000;
+/// Datagrams up to this size, such as pings and pongs, are never dropped because of congestion.
+pub const URGENT_DATAGRAM_BYTES_MAX: usize = 48;
+/// How long either side of a player connection may hold back an acknowledgement.
+pub const MAX_ACK_DELAY: Duration = Duration::from_millis(20);
+/// The shortest time over which a server measures its load.
+pub const LOAD_INTERVAL: Micros = Micros::from_millis(100);
 /// The requested size of a socket's send buffer and of its receive buffer, in bytes; the system may
 /// grant less.
 pub const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;

@@ -29,7 +29,9 @@ impl EventRecorder {
 
 impl Logic for EventRecorder {
     fn handle(&mut self, _: Micros, event: Event) {
-        let _ = self.events.send(event);
+        if !matches!(event, Event::Measured(_)) {
+            let _ = self.events.send(event);
+        }
     }
 
     fn poll_output(&mut self) -> Option<Output> {

@@ -46,6 +46,7 @@ impl Session {
             entry.deadline = None;
         }
         self.replayed_until = LogIndex::ZERO;
+        self.upstream.limit_rate(self.now, None);
         let deadline = self.now + self.answer_timeout();
         self.phase = Phase::HelloSent {
             connection,

@@ -140,6 +140,7 @@ impl Session {
         LiveStats {
             redundancy: self.upstream.redundancy(self.now).into(),
             up_loss: self.losses.up.0.into(),
+            up_limit: self.upstream.rate_limit().map_or(0, u64::from),
             down_loss: self.losses.down.0.into(),
             peers_loss: self.losses.peers.0.into(),
             playout_delay_us_max: self.downstream.delay_max().0,

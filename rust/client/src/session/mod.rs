@@ -33,7 +33,7 @@ use std::{collections::VecDeque, sync::mpsc::Sender};
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId, ServerId, Term},
-    link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output},
+    link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Measurement, Output},
     live::Loss,
     message::{JoinKey, LiveEntry, LivePose, ResumeToken, Welcome},
     time::Micros,
@@ -374,7 +374,12 @@ impl Logic for Session {
                 self.handle_standby_frame(connection, &bytes);
             }
             Event::Closed { connection, reason } => self.closed(connection, reason),
-            Event::Frame { .. } | Event::Datagram { .. } | Event::Woken => {}
+            Event::Measured(Measurement::Bandwidth { connection, limit })
+                if self.is_current(connection) =>
+            {
+                self.upstream.limit_rate(self.now, limit)
+            }
+            Event::Frame { .. } | Event::Datagram { .. } | Event::Woken | Event::Measured(_) => {}
         }
         self.tick();
     }

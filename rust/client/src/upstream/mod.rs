@@ -60,6 +60,8 @@ pub(crate) struct Upstream {
     redundancy: Redundancy,
     bytes: TokenBucket,
     datagrams: TokenBucket,
+    /// The limit of congestion control, in bytes per second.
+    rate_limit: Option<u32>,
     writer: LiveWriter,
     chunk: BytesMut,
     sequence: u32,
@@ -96,6 +98,7 @@ impl Upstream {
             ),
             writer: LiveWriter::with_precision(config.precision),
             chunk: BytesMut::new(),
+            rate_limit: None,
             sequence: 0,
             tick_at: Micros::ZERO,
             flushed_at: Micros::ZERO,
@@ -215,6 +218,20 @@ impl Upstream {
     pub(crate) fn learn_loss(&mut self, now: Micros, up: Loss, peers: Loss, others: usize) {
         self.redundancy
             .learn(now, end_to_end_loss(up, peers, others));
+    }
+
+    /// Applies the limit of congestion control, in bytes per second.
+    pub(crate) fn limit_rate(&mut self, now: Micros, limit: Option<u32>) {
+        self.rate_limit = limit;
+        let rate = self
+            .config
+            .bytes_per_second_max
+            .min(limit.unwrap_or(u32::MAX));
+        self.bytes.set_rate(now, rate);
+    }
+
+    pub(crate) const fn rate_limit(&self) -> Option<u32> {
+        self.rate_limit
     }
 
     /// The number of previous batches that each datagram repeats.

@@ -253,7 +253,7 @@ impl Logic for Writer {
             Event::Connected { .. } => self.send_hello(),
             Event::Frame { bytes, .. } => self.receive(now, &bytes),
             Event::Closed { reason, .. } if self.state != WriterState::Over => self.fail(reason),
-            Event::Closed { .. } | Event::Datagram { .. } | Event::Woken => {}
+            Event::Closed { .. } | Event::Datagram { .. } | Event::Woken | Event::Measured(_) => {}
         }
         self.send_due_writes(now);
         self.end_when_acknowledged(now);

@@ -60,6 +60,8 @@ pub(crate) struct HostOptions {
     pub players_max: u32,
     /// How long a disconnected player stays in the session.
     pub resume_grace: Micros,
+    /// The most that one player receives, in bytes per second.
+    pub player_bandwidth: u32,
     /// The game's rules.
     pub mods: RuleFactory,
     /// The access rule of each spawner, taken from the host's scenes.
@@ -195,6 +197,7 @@ fn server_config(game: &Game, options: &HostOptions) -> ServerConfig {
     config.epoch_offset = clock::unix_now() - clock::now();
     config.players_max = options.players_max;
     config.resume_grace = options.resume_grace;
+    config.limits.player_bandwidth = options.player_bandwidth;
     config.rooms.is_enabled = false;
     config
 }

@@ -68,6 +68,9 @@ pub(crate) struct SettingFlags {
     /// The maximum number of players
     #[arg(long, value_name = "NUMBER")]
     players_max: Option<BoundedInt<1, 10_000>>,
+    /// The most that one player receives, in bytes per second
+    #[arg(long, value_name = "BYTES")]
+    player_bandwidth: Option<BoundedInt<8_000, 1_000_000_000>>,
     /// The log filter: error, warn, info, debug, trace, or a list such as
     /// info,synced_server_core=debug
     #[arg(long, value_name = "FILTER")]

@@ -46,6 +46,7 @@ pub(crate) struct Settings {
     pub(crate) log_format: LogFormat,
     pub(crate) players_max: BoundedInt<1, 10_000>,
     pub(crate) connections_max: BoundedInt<1, 65_536>,
+    player_bandwidth: BoundedInt<8_000, 1_000_000_000>,
     resume_grace_ms: Millis<0, HOUR_MS>,
     pub(crate) host_rights: bool,
     handshake_timeout_ms: Millis<100, HOUR_MS>,
@@ -138,6 +139,7 @@ impl Settings {
                     self.input_samples_burst_max.0,
                 ),
             },
+            player_bandwidth: self.player_bandwidth.0,
             ..Limits::DEFAULT
         };
         Ok(ServerConfig {

@@ -19,7 +19,7 @@ pub(crate) fn collect(
     cluster: &Cluster,
     directory: &Directory,
 ) -> ServerStats {
-    let mut stats = rooms.stats(cluster);
+    let mut stats = rooms.stats(cluster, port.budget_stats());
     stats.rooms.total = directory.state().room_count();
     stats.failure = cluster.failure();
     stats.cluster = cluster.stats().map(|stats| ClusterStats {

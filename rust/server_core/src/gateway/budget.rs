@@ -8,12 +8,17 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::config::{BUDGET_AVERAGE_TIME, BUDGET_BURST_TIME, LIVE_SHARE_MIN};
+use crate::{
+    config::{BUDGET_AVERAGE_TIME, BUDGET_BURST_BYTES_MAX, BUDGET_BURST_TIME, LIVE_SHARE_MIN},
+    stats::BudgetStats,
+};
 
 /// The bytes that QUIC adds to each datagram within a packet: a type and a length.
 const DATAGRAM_OVERHEAD_BYTES: usize = 3;
 /// The bytes that a length prefix and QUIC's stream header add to a frame.
 const FRAME_OVERHEAD_BYTES: usize = 12;
+/// A budget counts as limiting from this usage on. Senders change their detail in steps.
+const EXHAUSTED_SHARE: f32 = 0.7;
 
 /// A kind of live data with its own share of a player's budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,8 +30,11 @@ pub(crate) enum LiveClass {
 /// The byte budget of one connection. All sizes include the headers of IP, UDP and QUIC.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Budget {
-    /// In bytes per second.
+    /// The configured rate, in bytes per second.
     rate: f32,
+    /// The rates to which congestion control and the server's load limit live data.
+    link_limit: Option<u32>,
+    load_limit: Option<u32>,
     updated_at: Micros,
     /// The bytes that each class may send. Negative after a class has sent more.
     credit: [f32; 2],
@@ -43,6 +51,8 @@ impl Budget {
     pub(crate) fn new(rate: u32, now: Micros) -> Self {
         let mut budget = Self {
             rate: rate as f32,
+            link_limit: None,
+            load_limit: None,
             updated_at: now,
             credit: [0.0; 2],
             live_rates: [0.0; 2],
@@ -52,6 +62,29 @@ impl Budget {
         };
         budget.credit = [budget.credit_max(); 2];
         budget
+    }
+
+    pub(crate) fn set_link_limit(&mut self, now: Micros, limit: Option<u32>) {
+        self.advance(now);
+        self.link_limit = limit;
+    }
+
+    pub(crate) const fn with_load_limit(self, load_limit: Option<u32>) -> Self {
+        Self { load_limit, ..self }
+    }
+
+    /// Returns the recent rate of live data, in bytes per second.
+    pub(crate) fn live_usage(&self) -> f32 {
+        self.live_rates.iter().sum()
+    }
+
+    pub(crate) fn add_stats(mut self, now: Micros, stats: &mut BudgetStats) {
+        self.advance(now);
+        let (rate, used) = (self.rate_for_live(), self.live_usage());
+        stats.lowest = stats.lowest.min(rate as u32);
+        stats.live_max = stats.live_max.max(used as u32);
+        stats.players_congested += usize::from(self.link_limit.is_some());
+        stats.players_limited += usize::from(used >= EXHAUSTED_SHARE * rate);
     }
 
     /// Returns the bytes per second that a class can plan with.
@@ -83,7 +116,7 @@ impl Budget {
         self.live_rates[class as usize] += bytes as f32 / seconds(BUDGET_AVERAGE_TIME);
     }
 
-    /// Charges a frame or a pong, which take precedence over live data.
+    /// Charges a frame, which takes precedence over live data.
     pub(crate) const fn charge_frame(&mut self, payload: usize) {
         self.frame_bytes += payload + FRAME_OVERHEAD_BYTES;
     }
@@ -110,16 +143,69 @@ impl Budget {
     }
 
     fn rate_for_live(&self) -> f32 {
-        (self.rate - self.frame_rate).max(self.rate * LIVE_SHARE_MIN)
+        let left = (self.rate - self.frame_rate).max(self.rate * LIVE_SHARE_MIN);
+        let limits = [self.link_limit, self.load_limit].into_iter().flatten();
+        limits.fold(left, |rate, limit| rate.min(limit as f32))
     }
 
     /// Even the lowest rate must allow the largest datagram eventually.
     fn credit_max(&self) -> f32 {
         let packet = MAX_DATAGRAM_BYTES + PACKET_OVERHEAD_BYTES + DATAGRAM_OVERHEAD_BYTES;
-        (self.rate_for_live() * seconds(BUDGET_BURST_TIME)).max(packet as f32)
+        (self.rate_for_live() * seconds(BUDGET_BURST_TIME))
+            .clamp(packet as f32, BUDGET_BURST_BYTES_MAX as f32)
     }
 }
 
 fn seconds(time: Micros) -> f32 {
     time.0 as f32 * 1e-6
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{LiveClass::*, *};
+
+    /// Lets classes send all that they may for two seconds, beside `frames` bytes per second.
+    /// Returns the rate of each class at the end, in kB/s.
+    fn saturate(mut budget: Budget, classes: &[LiveClass], frames: usize) -> [f32; 2] {
+        let mut now = Micros::ZERO;
+        for _ in 0..200 {
+            now = now + Micros::from_millis(10);
+            budget.charge_frame(frames / 100);
+            for &class in classes {
+                while budget.allowance(now, class) >= 200 {
+                    budget.charge_datagram(now, class, 200);
+                }
+            }
+        }
+        budget.live_rates.map(|rate| rate / 1e3)
+    }
+
+    #[test]
+    fn frames_come_first_and_each_class_may_use_what_the_other_leaves() {
+        let budget = Budget::new(100_000, Micros::ZERO);
+        let mut congested = budget;
+        congested.set_link_limit(Micros::ZERO, Some(40_000));
+        for (budget, classes, frames, expected) in [
+            (budget, &[Trackers, Values][..], 0, [49.0, 49.0]),
+            (budget, &[Values], 0, [0.0, 95.0]),
+            (budget, &[Trackers, Values], 54_000, [20.0, 20.0]),
+            (budget, &[Trackers], 500_000, [12.5, 0.0]),
+            (congested, &[Trackers, Values], 0, [19.0, 19.0]),
+            (
+                budget.with_load_limit(Some(20_000)),
+                &[Values],
+                0,
+                [0.0, 18.0],
+            ),
+        ] {
+            let rates = saturate(budget, classes, frames);
+            let is_close = |class: usize| {
+                (rates[class] - expected[class]).abs() <= 0.05 * expected[class] + 1.0
+            };
+            assert!(
+                is_close(0) && is_close(1),
+                "{rates:?} instead of {expected:?}"
+            );
+        }
+    }
 }

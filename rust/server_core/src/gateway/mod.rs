@@ -13,6 +13,7 @@ pub(crate) mod bans;
 pub(crate) mod budget;
 pub(crate) mod event;
 mod network_limits;
+mod overload;
 mod pacing;
 mod packet_loss;
 mod relay_batch;
@@ -48,6 +49,7 @@ use self::{
     budget::{Budget, LiveClass},
     event::{ClientDatagram, ClientEvent, ConnectionState, Proposal},
     network_limits::{NetworkLimits, QuotaVerdict},
+    overload::Overload,
     pacing::{Paced, ProposalPacer, WaitingProposal},
     packet_loss::UplinkLossMeter,
     relay_batch::RelayBatch,
@@ -61,7 +63,7 @@ use crate::{
     },
     rate_limit::{RateLimiter, RateVerdict},
     secret::Secret,
-    stats::{Disconnects, SentTraffic, ServerStats},
+    stats::{BudgetStats, Disconnects, SentTraffic, ServerStats},
     timers::{Timers, earliest},
 };
 
@@ -74,6 +76,7 @@ pub(crate) struct PlayerPort {
     /// The room of each connection that has left the lobby.
     routes: BTreeMap<ConnectionId, GroupId>,
     outbox: Outbox,
+    overload: Overload,
     admission: Admission,
     attempts: Attempts,
     /// The quotas of each network in all rooms together.
@@ -143,6 +146,9 @@ pub(crate) struct Connection {
 /// The outputs that wait for the driver.
 #[derive(Debug, Default)]
 struct Outbox {
+    /// Frames and pongs, which overtake live data.
+    urgent: VecDeque<Output>,
+    /// Live data, and closes, which must be the last output of their connection.
     outputs: VecDeque<Output>,
     sent: SentTraffic,
     /// The time of the last turn that was reserved for a client with a backlog.
@@ -178,6 +184,7 @@ impl PlayerPort {
             secret: secret.inverted(),
             routes: BTreeMap::new(),
             outbox: Outbox::default(),
+            overload: Overload::default(),
             admission: Admission::default(),
             attempts: Attempts::default(),
             change_quotas: NetworkLimits::for_all_rooms(NETWORK_CHANGES),
@@ -244,7 +251,28 @@ impl PlayerPort {
     }
 
     pub(crate) fn poll_output(&mut self) -> Option<Output> {
-        self.outbox.outputs.pop_front()
+        let outbox = &mut self.outbox;
+        outbox
+            .urgent
+            .pop_front()
+            .or_else(|| outbox.outputs.pop_front())
+    }
+
+    pub(crate) fn on_load(&mut self, busy_percent: u8) {
+        self.overload.on_load(busy_percent);
+    }
+
+    /// Returns the statistics of the budgets, to which the rooms add their players.
+    pub(crate) fn budget_stats(&self) -> BudgetStats {
+        let (player_bandwidth, overload_limit) =
+            (self.limits.player_bandwidth, self.overload.ceiling());
+        BudgetStats {
+            player_bandwidth,
+            lowest: player_bandwidth.min(overload_limit.unwrap_or(u32::MAX)),
+            busy_percent: self.overload.busy_percent(),
+            overload_limit,
+            ..BudgetStats::default()
+        }
     }
 
     pub(crate) fn add_stats(&self, stats: &mut ServerStats) {
@@ -282,6 +310,19 @@ impl Clients {
 
     pub(crate) const fn player_count(&self) -> usize {
         self.players
+    }
+
+    pub(crate) fn add_budget_stats(&self, now: Micros, stats: &mut BudgetStats) {
+        for client in self
+            .connections
+            .values()
+            .filter(|client| client.state.is_player())
+        {
+            client
+                .budget
+                .with_load_limit(stats.overload_limit)
+                .add_stats(now, stats);
+        }
     }
 
     pub(crate) fn deadline(&self) -> Option<Micros> {
@@ -916,7 +957,7 @@ impl Gateway<'_> {
         };
         self.port
             .outbox
-            .datagram(id, Bytes::copy_from_slice(&encode_pong(&pong)));
+            .pong(id, Bytes::copy_from_slice(&encode_pong(&pong)));
     }
 
     /// Returns the highest downlink loss that a player of this server reported recently.
@@ -994,14 +1035,14 @@ impl Gateway<'_> {
 impl Gateway<'_> {
     /// Returns the bytes per second, with all headers, that a class of live data can plan with.
     pub(crate) fn live_rate(&self, now: Micros, id: ConnectionId, class: LiveClass) -> u32 {
-        let client = self.clients.connections.get(&id);
-        client.map_or(0, |client| client.budget.live_rate(now, class))
+        self.budget(id)
+            .map_or(0, |budget| budget.live_rate(now, class))
     }
 
     /// Returns the bytes of datagrams that a class may send now. Headers are already deducted.
     pub(crate) fn live_allowance(&self, now: Micros, id: ConnectionId, class: LiveClass) -> usize {
-        let client = self.clients.connections.get(&id);
-        client.map_or(0, |client| client.budget.allowance(now, class))
+        self.budget(id)
+            .map_or(0, |budget| budget.allowance(now, class))
     }
 
     /// Sends a datagram and charges it. What exceeds the allowance is deducted from later ones.
@@ -1013,9 +1054,25 @@ impl Gateway<'_> {
         bytes: Bytes,
     ) {
         if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.budget = client.budget.with_load_limit(self.port.overload.ceiling());
             client.budget.charge_datagram(now, class, bytes.len());
+            self.port
+                .overload
+                .on_sent(bytes.len(), client.budget.live_usage());
             self.port.outbox.datagram(id, bytes);
         }
+    }
+
+    /// Applies the limit of congestion control, in bytes per second.
+    pub(crate) fn on_bandwidth(&mut self, now: Micros, id: ConnectionId, limit: Option<u32>) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.budget.set_link_limit(now, limit);
+        }
+    }
+
+    fn budget(&self, id: ConnectionId) -> Option<Budget> {
+        let client = self.clients.connections.get(&id)?;
+        Some(client.budget.with_load_limit(self.port.overload.ceiling()))
     }
 }
 
@@ -1088,14 +1145,24 @@ impl Outbox {
     fn frame(&mut self, connection: ConnectionId, bytes: Bytes) {
         self.sent.frames += 1;
         self.sent.frame_bytes += bytes.len() as u64;
-        self.outputs.push_back(Output::Frame { connection, bytes });
+        self.urgent.push_back(Output::Frame { connection, bytes });
     }
 
     fn datagram(&mut self, connection: ConnectionId, bytes: Bytes) {
-        self.sent.datagrams += 1;
-        self.sent.datagram_bytes += bytes.len() as u64;
+        self.count_datagram(&bytes);
         self.outputs
             .push_back(Output::Datagram { connection, bytes });
+    }
+
+    fn pong(&mut self, connection: ConnectionId, bytes: Bytes) {
+        self.count_datagram(&bytes);
+        self.urgent
+            .push_back(Output::Datagram { connection, bytes });
+    }
+
+    fn count_datagram(&mut self, bytes: &[u8]) {
+        self.sent.datagrams += 1;
+        self.sent.datagram_bytes += bytes.len() as u64;
     }
 
     /// Reserves the next free turn for sending part of a backlog.

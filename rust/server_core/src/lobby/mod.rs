@@ -95,7 +95,8 @@ impl Lobby {
                 }
             }
             Event::Woken if self.retry_at.is_some_and(|at| at <= io.now) => self.retry(rooms, io),
-            Event::Woken => {}
+            // The lobby sends too little for a link to show its limit.
+            Event::Woken | Event::Measured(_) => {}
         }
         // No connection in the lobby has a player.
         while Gateway::new(io.port, &mut self.clients)

@@ -38,7 +38,7 @@ use crate::{
         Room,
         io::{Latencies, RoomIo},
     },
-    stats::{RoomStats, ServerStats},
+    stats::{BudgetStats, RoomStats, ServerStats},
     timers::earliest,
 };
 
@@ -131,11 +131,14 @@ impl Rooms {
     }
 
     /// Returns the counters of all rooms, and the state of the default room.
-    pub(crate) fn stats(&self, cluster: &Cluster) -> ServerStats {
-        let mut stats = self.retired.clone();
+    pub(crate) fn stats(&self, cluster: &Cluster, budget: BudgetStats) -> ServerStats {
+        let mut stats = ServerStats {
+            budget,
+            ..self.retired.clone()
+        };
         self.loaded
             .values()
-            .for_each(|slot| slot.replica.add_stats(&mut stats));
+            .for_each(|slot| slot.replica.add_stats(cluster.last_event_at(), &mut stats));
         let others = || {
             self.loaded
                 .range(GroupId::FIRST_ROOM..)
@@ -535,7 +538,7 @@ impl Rooms {
             return;
         };
         slot.replica.dismiss_clients(id, io);
-        slot.replica.add_stats(&mut self.retired);
+        slot.replica.add_stats(io.now, &mut self.retired);
         self.active -= usize::from(slot.replica.is_active());
         if let Some(at) = slot.scheduled {
             self.deadlines.remove(&(at, id));

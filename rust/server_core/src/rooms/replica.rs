@@ -105,9 +105,10 @@ impl Replica {
         self.room.serves(now, &self.group, cluster)
     }
 
-    pub(super) fn add_stats(&self, stats: &mut ServerStats) {
+    pub(super) fn add_stats(&self, now: Micros, stats: &mut ServerStats) {
         self.room.add_stats(stats);
         stats.served += self.clients.player_count();
+        self.clients.add_budget_stats(now, &mut stats.budget);
     }
 
     /// Runs `action` with the room and the parts of the server that it works with.

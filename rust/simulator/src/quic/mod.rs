@@ -26,11 +26,18 @@ use crate::bug::InjectedBug;
 /// leader is killed and restarted; then the next leader is isolated for a while; then everything
 /// must converge. Only [`InjectedBug::DoubleApply`] can be injected here.
 ///
-/// The virtual clock is shared by the whole process, so only one run takes place at a time.
-///
 /// # Errors
 /// Returns an error if the runtime cannot be created or a server cannot start.
 pub fn run(seed: u64, time: Duration, bug: Option<InjectedBug>) -> Result<QuicReport, String> {
+    in_virtual_time(async { QuicScenario::new(seed, bug)?.run(time).await })?
+}
+
+/// Runs a future with a paused clock that starts at zero. The virtual clock is shared by the whole
+/// process, so only one run takes place at a time.
+///
+/// # Errors
+/// Returns an error if the runtime cannot be created.
+pub fn in_virtual_time<T>(future: impl Future<Output = T>) -> Result<T, String> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let mut builder = tokio::runtime::Builder::new_current_thread();
@@ -41,8 +48,8 @@ pub fn run(seed: u64, time: Duration, bug: Option<InjectedBug>) -> Result<QuicRe
         .start_paused(true)
         .max_blocking_threads(1);
     let runtime = builder.build().map_err(|error| error.to_string())?;
-    runtime.block_on(async {
+    Ok(runtime.block_on(async {
         clock::simulate();
-        QuicScenario::new(seed, bug)?.run(time).await
-    })
+        future.await
+    }))
 }

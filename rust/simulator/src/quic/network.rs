@@ -9,7 +9,9 @@ use std::{
 };
 
 use synced_protocol::{id::mix, time::Micros};
-use synced_testbed::{Due, EventQueue, NetworkConditions, NetworkPath, Purpose, Random};
+use synced_testbed::{
+    Bottleneck, Due, EventQueue, NetworkConditions, NetworkPath, Purpose, Random,
+};
 use synced_transport::{PacketNetwork, PacketSocket};
 use tokio::{
     sync::Notify,
@@ -25,7 +27,6 @@ pub struct SimulatedPacketNetwork {
     seed: u64,
     started_at: Instant,
     path: NetworkPath,
-    conditions: NetworkConditions,
     state: Mutex<NetworkState>,
     /// Wakes [`run`](Self::run) after a packet was sent.
     packet_sent: Notify,
@@ -42,6 +43,9 @@ struct NetworkState {
     last_socket: u64,
     /// Hosts that can neither send nor receive.
     isolated: BTreeSet<IpAddr>,
+    conditions: NetworkConditions,
+    /// The links through which hosts receive.
+    bottlenecks: BTreeMap<IpAddr, Bottleneck>,
     in_flight: EventQueue<InFlightPacket>,
     packets: Vec<SentPacket>,
 }
@@ -90,13 +94,14 @@ impl SimulatedPacketNetwork {
             seed,
             started_at: Instant::now(),
             path,
-            conditions,
             state: Mutex::new(NetworkState {
                 inboxes: BTreeMap::new(),
                 random_streams: BTreeMap::new(),
                 last_ports: BTreeMap::new(),
                 last_socket: 0,
                 isolated: BTreeSet::new(),
+                conditions,
+                bottlenecks: BTreeMap::new(),
                 in_flight: EventQueue::new(),
                 packets: Vec::new(),
             }),
@@ -119,6 +124,16 @@ impl SimulatedPacketNetwork {
         } else {
             state.isolated.remove(&ip);
         }
+    }
+
+    /// Changes the conditions for later packets.
+    pub fn set_conditions(&self, conditions: NetworkConditions) {
+        self.state().conditions = conditions;
+    }
+
+    /// Makes all later packets to a host pass through a bottleneck.
+    pub fn limit(&self, ip: IpAddr, bottleneck: Bottleneck) {
+        self.state().bottlenecks.insert(ip, bottleneck);
     }
 
     /// Kills a host's process: its sockets no longer work.
@@ -175,11 +190,16 @@ impl SimulatedPacketNetwork {
         if state.isolated.contains(&from.ip()) {
             return;
         }
-        let seed = self.seed;
+        let bottleneck = state.bottlenecks.get_mut(&to.ip());
+        let Some(now) = bottleneck.map_or(Some(now), |link| link.transmit(now, packet.len()))
+        else {
+            return;
+        };
+        let (seed, conditions) = (self.seed, state.conditions);
         let random = state.random_streams.entry((from, to));
         let random =
             random.or_insert_with(|| Random::new(path_hash(seed, from, to), Purpose::Network));
-        let arrivals = self.path.arrivals_of_datagram(now, self.conditions, random);
+        let arrivals = self.path.arrivals_of_datagram(now, conditions, random);
         for at in arrivals.into_iter().flatten() {
             let packet = packet.to_vec();
             state

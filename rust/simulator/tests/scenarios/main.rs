@@ -3,6 +3,7 @@
 #![expect(clippy::panic, clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod bank;
+mod congestion;
 mod injected_bugs;
 mod quic;
 mod runs;

@@ -15,6 +15,8 @@ pub(crate) enum ConnectionEvent<I, C> {
     Datagram(ConnectionKey<I>, Bytes),
     Frame(ConnectionKey<I>, Bytes),
     Bulk(ConnectionKey<I>, Bytes),
+    /// The rate for datagrams has changed, in bytes per second.
+    Bandwidth(ConnectionKey<I>, Option<u32>),
     /// The connection has ended. This event follows all of the connection's frames.
     Closed(ConnectionKey<I>, ConnectionEnd),
     Custom(C),

@@ -1,9 +1,12 @@
 //! The state that the driver shares with the task of one connection.
 
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
 use quinn::Connection;
 use synced_protocol::link::CloseCode;
 
 use super::{quic, send_queue::SendQueue};
+use crate::congestion::controller::PathCongestion;
 
 /// Selects one of a connection's reliable streams.
 #[derive(Debug, Clone, Copy)]
@@ -18,12 +21,26 @@ pub(crate) enum Stream {
 pub(super) struct ConnectionHandle {
     connection: Connection,
     queues: [SendQueue; 2],
+    /// `None` with a fixed window.
+    congestion: Mutex<Option<Arc<PathCongestion>>>,
 }
 
 impl ConnectionHandle {
     pub(super) fn new(connection: Connection, queue_bytes_max: usize) -> Self {
         let queues = [queue_bytes_max; 2].map(SendQueue::new);
-        Self { connection, queues }
+        let congestion = Mutex::new(PathCongestion::of(&connection));
+        Self {
+            connection,
+            queues,
+            congestion,
+        }
+    }
+
+    /// Returns the congestion state of the connection's path. It is replaced when the path changes.
+    pub(super) fn congestion(&self) -> MutexGuard<'_, Option<Arc<PathCongestion>>> {
+        self.congestion
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn connection(&self) -> &Connection {

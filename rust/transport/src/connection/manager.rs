@@ -162,9 +162,10 @@ where
         }
     }
 
-    /// Sends a datagram. If the send buffer is full, its oldest datagrams are dropped.
+    /// Sends a datagram, unless the path is congested. If the send buffer is full, its oldest
+    /// datagrams are dropped.
     pub(crate) fn send_datagram(&self, id: I, datagram: Bytes) {
-        let Some(connection) = self.handle(id).map(ConnectionHandle::connection) else {
+        let Some(handle) = self.handle(id) else {
             return;
         };
         let bytes = datagram.len();
@@ -172,8 +173,17 @@ where
             tracing::error!(bytes, "cannot send a datagram to {id}: too large");
             return self.context.stats.count_dropped_datagram();
         }
-        let has_room = connection.datagram_send_buffer_space() >= bytes;
-        if connection.send_datagram(datagram).is_err() || !has_room {
+        let space = handle.connection().datagram_send_buffer_space();
+        let queued = self
+            .context
+            .policy
+            .datagram_send_buffer_bytes
+            .saturating_sub(space);
+        let is_admitted = handle
+            .congestion()
+            .as_ref()
+            .is_none_or(|path| path.admit_datagram(bytes, queued));
+        if !is_admitted || handle.connection().send_datagram(datagram).is_err() || space < bytes {
             self.context.stats.count_dropped_datagram();
         }
     }
@@ -273,9 +283,9 @@ where
 
     /// Discards events that the logic must not receive, and removes connections that have closed.
     fn filter(&mut self, event: ConnectionEvent<I, C>) -> Option<ConnectionEvent<I, C>> {
-        use ConnectionEvent::{Bulk, Closed, Custom, Datagram, Established, Frame};
+        use ConnectionEvent::{Bandwidth, Bulk, Closed, Custom, Datagram, Established, Frame};
         match &event {
-            Datagram(key, _) | Frame(key, _) | Bulk(key, _) => {
+            Datagram(key, _) | Frame(key, _) | Bulk(key, _) | Bandwidth(key, _) => {
                 let handle = self.current(*key)?;
                 if !self.context.policy.receives_while_closing && handle.close_code().is_some() {
                     return None;

@@ -5,7 +5,6 @@
 //! that differ between players and peers.
 
 mod accept;
-mod congestion;
 pub(crate) mod event;
 mod framing;
 pub(crate) mod group;

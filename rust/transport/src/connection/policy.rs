@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use synced_protocol::limits::{MAX_FRAME_BYTES, MAX_PEER_FRAME_BYTES};
 
-use crate::limits;
+use crate::{congestion::controller::CongestionControl, limits};
 
 /// The limits and behavior of one kind of connection. [`limits`] documents the values.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ pub(crate) struct ConnectionPolicy {
     pub(crate) streams_max: u32,
     pub(crate) stream_window_bytes: u32,
     pub(crate) send_window_bytes: u64,
-    pub(crate) congestion_window_bytes: u64,
+    pub(crate) congestion: CongestionControl,
     pub(crate) datagram_send_buffer_bytes: usize,
     /// The assumed round-trip time of a new connection. A lost first packet is retransmitted after
     /// three times this value.
@@ -67,11 +67,11 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     streams_max: 1,
     stream_window_bytes: limits::STREAM_WINDOW_BYTES,
     send_window_bytes: limits::SEND_WINDOW_BYTES,
-    congestion_window_bytes: limits::CONGESTION_WINDOW_BYTES,
+    congestion: CongestionControl::Adaptive,
     datagram_send_buffer_bytes: limits::DATAGRAM_SEND_BUFFER_BYTES,
     initial_rtt: Duration::from_millis(100),
     packet_threshold: 64,
-    max_ack_delay: Duration::from_millis(20),
+    max_ack_delay: limits::MAX_ACK_DELAY,
 };
 
 /// The policy for connections between the servers of a cluster. Operators use it too.
@@ -94,7 +94,7 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     streams_max: limits::PEER_STREAMS_MAX,
     stream_window_bytes: limits::PEER_STREAM_WINDOW_BYTES,
     send_window_bytes: limits::PEER_SEND_WINDOW_BYTES,
-    congestion_window_bytes: limits::PEER_CONGESTION_WINDOW_BYTES,
+    congestion: CongestionControl::FixedWindow(limits::PEER_CONGESTION_WINDOW_BYTES),
     datagram_send_buffer_bytes: limits::PEER_DATAGRAM_SEND_BUFFER_BYTES,
     initial_rtt: Duration::from_millis(10),
     packet_threshold: 16,

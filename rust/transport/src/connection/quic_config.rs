@@ -16,7 +16,7 @@ use rustls::{
 };
 use synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 
-use super::{congestion::FixedWindow, policy::ConnectionPolicy};
+use super::policy::ConnectionPolicy;
 use crate::{
     error::TransportError,
     limits,
@@ -152,7 +152,7 @@ fn transport_config(
         .send_window(policy.send_window_bytes)
         .datagram_send_buffer_size(policy.datagram_send_buffer_bytes)
         .datagram_receive_buffer_size(Some(limits::DATAGRAM_RECEIVE_BUFFER_BYTES))
-        .congestion_controller_factory(Arc::new(FixedWindow::new(policy.congestion_window_bytes)))
+        .congestion_controller_factory(Arc::new(policy.congestion))
         .packet_threshold(policy.packet_threshold)
         .time_threshold(TIME_THRESHOLD)
         .ack_frequency_config(Some(acks))

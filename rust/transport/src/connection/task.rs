@@ -3,6 +3,7 @@
 
 use std::{
     future::pending,
+    mem,
     sync::{Arc, OnceLock},
 };
 
@@ -20,6 +21,7 @@ use super::{
     writer::{FrameWriteError, FrameWriter},
 };
 use crate::{
+    congestion::controller::PathCongestion,
     limits,
     stats::{self, TransportStats},
 };
@@ -89,6 +91,7 @@ impl<I: Copy, C> ConnectionTask<I, C> {
             end = self.read_datagrams() => end,
             end = self.read_streams(receive, bulk_receive) => end,
             end = self.write_streams(send, bulk_send) => end,
+            end = self.report_bandwidth() => end,
         }
     }
 
@@ -106,6 +109,28 @@ impl<I: Copy, C> ConnectionTask<I, C> {
             // Without a stream there is nothing to flush.
             code = self.handle.queue(Stream::Ordered).closing() => Err(self.close(code)),
         }
+    }
+
+    /// Never ends.
+    async fn report_bandwidth(&self) -> ConnectionEnd {
+        let connection = self.handle.connection();
+        let (mut remote, mut reported) = (connection.remote_address(), None);
+        loop {
+            let Some(path) = self.handle.congestion().clone() else {
+                break;
+            };
+            let rate = path.datagram_rate();
+            if mem::replace(&mut reported, rate) != rate {
+                let event = ConnectionEvent::Bandwidth(self.key, rate);
+                let _ = self.context.events.send(event).await;
+            }
+            path.changed().await;
+            if remote != connection.remote_address() {
+                remote = connection.remote_address();
+                *self.handle.congestion() = PathCongestion::of(connection);
+            }
+        }
+        pending().await
     }
 
     async fn read_datagrams(&self) -> ConnectionEnd {

@@ -3,12 +3,15 @@
 use std::sync::Arc;
 
 use synced_protocol::{
-    link::{Event, Logic},
+    link::{Event, Logic, Measurement},
     time::Micros,
 };
 use tokio::task;
 
-use super::signals::{StopSignal, Waker};
+use super::{
+    load::LoadMeter,
+    signals::{StopSignal, Waker},
+};
 use crate::{
     clock, connection::group::ConnectionGroup, error::TransportError, limits,
     players::connections::PlayerConnections, stats::TransportStats, timer::PreciseTimer,
@@ -23,6 +26,8 @@ pub(crate) struct Driver<L, P> {
     peers: P,
     timer: PreciseTimer,
     last_wake: Option<Micros>,
+    /// Only servers measure their load.
+    load: Option<LoadMeter>,
 }
 
 impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
@@ -33,6 +38,7 @@ impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
         peers: P,
     ) -> Result<Self, TransportError> {
         Ok(Self {
+            load: players.is_server().then(LoadMeter::new).flatten(),
             logic,
             players,
             peers,
@@ -76,7 +82,12 @@ impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
         }
         self.peers.handle_pending(&mut self.logic);
         self.players.handle_pending(&mut self.logic);
-        if woken || self.deadline() <= clock::now() {
+        let now = clock::now();
+        if let Some(busy_percent) = self.load.as_mut().and_then(|load| load.poll(now)) {
+            self.logic
+                .handle(now, Event::Measured(Measurement::Load { busy_percent }));
+        }
+        if woken || self.deadline() <= now {
             self.wake();
         }
         true

@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, mem, sync::Arc};
 
 use quinn::{ConnectionError, Endpoint};
-use synced_protocol::link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target};
+use synced_protocol::link::{
+    CloseCode, CloseReason, ConnectionId, Event, Logic, Measurement, Output, Target,
+};
 use tokio::task::AbortHandle;
 
 use super::{acceptor::PlayerAcceptor, connect::Connector};
@@ -61,6 +63,10 @@ impl PlayerConnections {
             connector: None,
             attempts: BTreeMap::new(),
         }
+    }
+
+    pub(crate) const fn is_server(&self) -> bool {
+        self.connector.is_none()
     }
 
     pub(crate) fn stats(&self) -> Arc<TransportStats> {
@@ -129,6 +135,12 @@ impl<L: Logic + Send> ConnectionGroup<L> for PlayerConnections {
                     connection: key.id,
                     bytes,
                 })
+            }
+            ConnectionEvent::Bandwidth(key, limit) => {
+                Some(Event::Measured(Measurement::Bandwidth {
+                    connection: key.id,
+                    limit,
+                }))
             }
             ConnectionEvent::Closed(key, end) => Some(closed(key.id, close_reason(end))),
             ConnectionEvent::Custom(ConnectFailed(id, reason)) => {

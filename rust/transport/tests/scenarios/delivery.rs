@@ -59,11 +59,11 @@ fn an_oversized_datagram_is_dropped_and_counted() {
 }
 
 #[test]
-fn a_full_send_buffer_drops_the_oldest_datagrams_and_counts_them() {
+fn a_burst_beyond_the_window_is_dropped_and_counted_but_a_small_datagram_passes() {
     let pair = ConnectedPair::new();
     let burst: u32 = 200;
     for number in 0..burst {
-        let mut datagram = vec![0; 1000];
+        let mut datagram = vec![0; if number + 1 < burst { 1000 } else { 4 }];
         datagram[..4].copy_from_slice(&number.to_le_bytes());
         pair.client.sends_datagram(pair.at_client, datagram);
     }

@@ -443,7 +443,7 @@ impl Frontend {
 impl Logic for Frontend {
     fn handle(&mut self, now: Micros, event: Event) {
         match event {
-            Event::Connected { .. } => {}
+            Event::Connected { .. } | Event::Measured(_) => {}
             Event::Frame { connection, bytes } => self.receive(now, connection, &bytes),
             Event::Datagram { connection, bytes } => self.forward(now, connection, |connection| {
                 Event::Datagram { connection, bytes }

@@ -28,12 +28,13 @@ use crate::{
     tracker,
 };
 
-const HOST_OPTIONS: [&str; 8] = [
+const HOST_OPTIONS: [&str; 9] = [
     "identity",
     "player_name",
     "port",
     "address",
     "players_max",
+    "player_bandwidth",
     "reconnect_msec",
     "mods",
     "world_file",
@@ -89,6 +90,9 @@ impl SyncedSession {
     /// `mods`: the game's rules, as paths of files compiled by [code]synced mod build[/code], such
     /// as `["res://rules.elf"]`; `world_file`: the path of a file from [method save_world], whose
     /// world the session starts with.
+    ///
+    /// The option `player_bandwidth` (`2000000`) is the most that one player receives, in bytes per
+    /// second. Live data loses detail to stay within it.
     ///
     /// The option `identity` is the same as for [method connect_to_server].
     ///
@@ -253,6 +257,11 @@ fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, 
             0..=3_600_000,
         )?),
         players_max: options.integer("players_max", 64, 1..=1_024)? as u32,
+        player_bandwidth: options.integer(
+            "player_bandwidth",
+            synced_server_core::config::PLAYER_BANDWIDTH.into(),
+            8_000..=1_000_000_000,
+        )? as u32,
         mods: GameMods::load(&options.texts("mods")?)?.into_rules(),
         spawn_access: state.scene().spawn_access().clone(),
         world_file: options

@@ -214,7 +214,7 @@ impl Logic for RaftServer {
                 self.players.remove(&connection);
             }
             Event::Woken => self.consensus.advance(now),
-            Event::Connected { .. } | Event::Datagram { .. } => {}
+            Event::Connected { .. } | Event::Datagram { .. } | Event::Measured(_) => {}
         }
         self.handle_raft_events();
     }

@@ -83,7 +83,7 @@ impl<E: From<Event>> Logic for ScriptedLogic<E> {
         let mut script = self.script.lock().unwrap();
         let output = script.reply.and_then(|reply| reply(&event));
         script.outputs.extend(output);
-        if !matches!(event, Event::Woken) {
+        if !matches!(event, Event::Woken | Event::Measured(_)) {
             let _ = self.events.send(event.into());
         }
     }

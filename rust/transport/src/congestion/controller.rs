@@ -1,0 +1,196 @@
+//! Connects the [`Estimator`] to quinn, and to the driver.
+
+use std::{
+    any::Any,
+    mem,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+
+use quinn::{
+    Connection,
+    congestion::{Controller, ControllerFactory},
+};
+use quinn_proto::RttEstimator;
+use synced_protocol::{limits::MAX_DATAGRAM_BYTES, time::Micros};
+use tokio::sync::Notify;
+
+use super::estimator::Estimator;
+use crate::limits::{INITIAL_WINDOW_BYTES, URGENT_DATAGRAM_BYTES_MAX};
+
+/// The kind of congestion control of a connection.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum CongestionControl {
+    /// Follows queueing delay and loss.
+    Adaptive,
+    /// A window of this many bytes, for networks that the operator has sized for their traffic.
+    FixedWindow(u64),
+}
+
+impl ControllerFactory for CongestionControl {
+    fn build(self: Arc<Self>, now: Instant, _: u16) -> Box<dyn Controller> {
+        match *self {
+            Self::Adaptive => Box::new(Adaptive {
+                path: Arc::default(),
+                origin: now,
+                smoothed: None,
+                is_in_batch: false,
+            }),
+            Self::FixedWindow(bytes) => Box::new(FixedWindow(bytes)),
+        }
+    }
+}
+
+/// The congestion state of a connection's network path.
+#[derive(Debug, Default)]
+pub(crate) struct PathCongestion {
+    state: Mutex<PathState>,
+    changed: Notify,
+}
+
+#[derive(Debug, Default)]
+struct PathState {
+    estimator: Estimator,
+    /// Until the next acknowledgement, this includes packets that quinn does not count.
+    in_flight: u64,
+}
+
+impl PathCongestion {
+    /// Returns the state of the current path, or `None` if the connection has a fixed window.
+    pub(crate) fn of(connection: &Connection) -> Option<Arc<Self>> {
+        let controller = connection.congestion_state().into_any();
+        Some(controller.downcast_ref::<Adaptive>()?.path.clone())
+    }
+
+    /// Returns the rate for the contents of datagrams in bytes per second, if it is limited.
+    pub(crate) fn datagram_rate(&self) -> Option<u32> {
+        self.state().estimator.datagram_rate()
+    }
+
+    /// Waits until the rate may have changed, or the connection may have moved to another path.
+    pub(crate) async fn changed(&self) {
+        self.changed.notified().await;
+    }
+
+    /// Returns whether a datagram may join the `queued` bytes in quinn's buffer, and records it.
+    ///
+    /// quinn sends all datagrams before any frame, so those that waited for the window would keep
+    /// frames waiting too. Two may wait nevertheless, or a long transfer would silence them.
+    pub(crate) fn admit_datagram(&self, bytes: usize, queued: usize) -> bool {
+        let mut state = self.state();
+        let free = state.estimator.window().saturating_sub(state.in_flight) as usize;
+        let is_admitted = bytes <= URGENT_DATAGRAM_BYTES_MAX
+            || queued + bytes <= free.max(2 * MAX_DATAGRAM_BYTES);
+        if is_admitted {
+            state.estimator.on_datagram(bytes);
+        }
+        is_admitted
+    }
+
+    fn state(&self) -> MutexGuard<'_, PathState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[derive(Debug, Clone)]
+struct Adaptive {
+    path: Arc<PathCongestion>,
+    origin: Instant,
+    /// quinn's smoothed round-trip time at the previous acknowledgement.
+    smoothed: Option<Duration>,
+    is_in_batch: bool,
+}
+
+impl Adaptive {
+    fn time(&self, at: Instant) -> Micros {
+        Micros(at.saturating_duration_since(self.origin).as_micros() as u64)
+    }
+}
+
+impl Controller for Adaptive {
+    fn on_sent(&mut self, _: Instant, bytes: u64, _: u64) {
+        let mut state = self.path.state();
+        state.in_flight += bytes;
+        state.estimator.on_sent(bytes);
+    }
+
+    fn on_ack(&mut self, _: Instant, _: Instant, bytes: u64, _: bool, rtt: &RttEstimator) {
+        let estimator = &mut self.path.state().estimator;
+        estimator.on_acked(bytes);
+        if !mem::replace(&mut self.is_in_batch, true)
+            && let Some(before) = self.smoothed.replace(rtt.get())
+        {
+            // quinn reveals its samples, from which it has subtracted the receiver's delay, only as
+            // a moving average with a weight of 1/8 (RFC 9002 section 5.3). This undoes the average
+            // for the previous batch.
+            let sample = (8 * rtt.get()).saturating_sub(7 * before);
+            estimator.on_round_trip(sample.max(rtt.min()).as_secs_f32());
+        }
+    }
+
+    fn on_end_acks(&mut self, now: Instant, in_flight: u64, _: bool, _: Option<u64>) {
+        let mut state = self.path.state();
+        let before = state.estimator.datagram_rate();
+        (state.in_flight, self.is_in_batch) = (in_flight, false);
+        state.estimator.on_batch_end(self.time(now), in_flight);
+        if state.estimator.datagram_rate() != before {
+            self.path.changed.notify_one();
+        }
+    }
+
+    fn on_congestion_event(&mut self, _: Instant, sent: Instant, _: bool, lost_bytes: u64) {
+        let mut state = self.path.state();
+        state.in_flight = state.in_flight.saturating_sub(lost_bytes);
+        state.estimator.on_lost(self.time(sent), lost_bytes);
+    }
+
+    fn on_mtu_update(&mut self, _: u16) {}
+
+    fn window(&self) -> u64 {
+        self.path.state().estimator.window()
+    }
+
+    fn clone_box(&self) -> Box<dyn Controller> {
+        Box::new(self.clone())
+    }
+
+    fn initial_window(&self) -> u64 {
+        INITIAL_WINDOW_BYTES
+    }
+
+    fn into_any(self: Box<Self>) -> Box<dyn Any> {
+        self
+    }
+}
+
+/// quinn drops a controller when it has abandoned its path.
+impl Drop for Adaptive {
+    fn drop(&mut self) {
+        self.path.changed.notify_one();
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+struct FixedWindow(u64);
+
+impl Controller for FixedWindow {
+    fn on_congestion_event(&mut self, _: Instant, _: Instant, _: bool, _: u64) {}
+
+    fn on_mtu_update(&mut self, _: u16) {}
+
+    fn window(&self) -> u64 {
+        self.0
+    }
+
+    fn clone_box(&self) -> Box<dyn Controller> {
+        Box::new(*self)
+    }
+
+    fn initial_window(&self) -> u64 {
+        self.0
+    }
+
+    fn into_any(self: Box<Self>) -> Box<dyn Any> {
+        self
+    }
+}
