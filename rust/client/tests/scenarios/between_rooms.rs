@@ -10,7 +10,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     identity::SignedToken,
-    intent::{Abort, LocalPart, Outcome, Record, Rights},
+    intent::{Abort, LocalPart, Outcome, Rights},
     limits::{MAX_TRANSACTION_ROOMS, MAX_VALUE_BYTES},
     link::{CloseCode, Event, Logic, Output},
     message::{Change, ClientMessage, JoinKey, ServerMessage, SnapshotPart, Welcome},
@@ -220,14 +220,12 @@ fn a_settled_part_has_the_events_of_a_transaction_by_its_player() {
 
 #[test]
 fn answers_of_the_wrong_kind_are_protocol_errors() {
-    let record = Change::BetweenRooms(Box::new(Record::Seal(Micros::ZERO)));
     let as_plain = transaction(ME, 1, Mutation::Spawn(authored_cup()));
     for message in [
         decided(2),
         committed(2),
         decided(3),
         committed(3),
-        commit(11, record),
         commit(11, as_plain),
     ] {
         let mut script = ScriptedServer::up();

@@ -70,12 +70,10 @@ fn a_diverged_replica_is_counted_and_replaced_by_a_snapshot() {
     let mut script = ScriptedServer::up();
     script.send(&commit(11, spawn_cup(1)));
     let node = authored_cup().node;
-    script.send(&commit(12, transaction(OTHER, 2, paint(node, 5))));
-    assert_eq!(
-        script.closed_with(),
-        MALFORMED,
-        "only its owner paints a cup"
-    );
+    let missing =
+        synced_testbed::builders::set(node, synced_protocol::id::PropertyId(9), Value::Nil);
+    script.send(&commit(12, transaction(OTHER, 2, missing)));
+    assert_eq!(script.closed_with(), MALFORMED, "a cup has two properties");
 
     script.wait_for_attempt();
     script.connect();

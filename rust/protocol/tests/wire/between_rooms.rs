@@ -120,7 +120,7 @@ fn remote_part_bytes() -> String {
         IDENTITY,
         lists,
         CUP,
-        "01 04 01 62  01 # part, is owned\n",
+        "01 04 01 62  01 00 # part, is owned, is hidden\n",
     ]
     .concat()
 }

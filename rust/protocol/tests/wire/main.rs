@@ -20,5 +20,6 @@ mod mutations;
 mod rejections;
 mod replicas;
 mod rooms;
+mod updates;
 mod values;
 mod version;

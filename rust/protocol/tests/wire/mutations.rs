@@ -203,7 +203,7 @@ fn each_policy_option_matches_golden_bytes() {
     let bytes = "03 03 766970  03 03 766970  03 03 766970  04";
     let golden = ["00", &cup_with("policy", bytes)].concat();
     assert_mutation(Mutation::Spawn(spawn), &golden);
-    for bytes in ["04", "00 04", "00 00 04", "00 00 00 02", "00 00 00 08"] {
+    for bytes in ["04", "00 04", "00 00 04", "00 00 00 08"] {
         assert_no_tag::<ClientMessage>(&cup_until("policy", bytes));
     }
 }

@@ -145,7 +145,7 @@ fn each_room_request_matches_golden_bytes() {
         ),
         (quick_match(), ["04", FILTER, OPTIONS].concat()),
     ] {
-        assert_frame(&message, &[HELLO, &request, DEVICE, "00"].concat());
+        assert_frame(&message, &[HELLO, &request, DEVICE, "00 00"].concat());
     }
     assert_no_tag::<ClientMessage>(&[HELLO, "05"].concat());
 }
@@ -183,7 +183,7 @@ fn a_query_and_its_list_match_golden_bytes() {
         02 6575     # region
         01  01 6b  00 01  # properties";
     assert_frame(&list(), &["06 01", CODE, rest].concat());
-    assert_no_tag::<ClientMessage>("08");
+    assert_no_tag::<ClientMessage>("09");
     assert_no_tag::<ServerMessage>("09");
 }
 

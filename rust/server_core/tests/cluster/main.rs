@@ -33,6 +33,7 @@ mod restart;
 mod rooms;
 mod time;
 mod tokens;
+mod views;
 mod wall_clock;
 
 use synced_protocol::message::Game;

@@ -12,7 +12,7 @@ use synced_client::{
 use synced_protocol::{
     control::{self, FirstFrame},
     hlc::HlcTimestamp,
-    id::{ClientSeq, LogIndex, PlayerId, ServerId},
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, ServerId},
     intent::Outcome,
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
     live::{Datagram, Pong},
@@ -48,6 +48,12 @@ pub struct Received {
     /// The codes with which servers closed connections.
     pub closed: Vec<CloseCode>,
     pub ended: Option<EndReason>,
+    /// All frames and datagrams, one after the other.
+    pub traffic: Vec<u8>,
+    /// The methods that were called, in order.
+    pub calls: Vec<String>,
+    /// The nodes that have left the view, in order.
+    pub left: Vec<NodeId>,
 }
 
 pub struct Player {
@@ -215,6 +221,8 @@ impl Player {
                 );
                 received.outcomes.insert(seq, (now, *outcome));
             }
+            SessionEvent::Called(call) => received.calls.push(call.method),
+            SessionEvent::Left { node } => received.left.push(node),
             SessionEvent::OutcomeUnknown { .. } => received.unknown += 1,
             SessionEvent::Ended(reason) => received.ended = Some(reason),
             _ => {}
@@ -233,6 +241,9 @@ impl Logic for Player {
         }
         if let Some(events) = &mut self.suspended {
             return events.push(event);
+        }
+        if let Event::Frame { bytes, .. } | Event::Datagram { bytes, .. } = &event {
+            self.received.traffic.extend_from_slice(bytes);
         }
         match &event {
             Event::Frame { connection, bytes } => self.record_frame(*connection, bytes),

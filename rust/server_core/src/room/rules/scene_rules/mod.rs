@@ -336,7 +336,11 @@ fn follow(spawn: &mut Spawn, rules: &NodeRules) -> Result<(), Rejection> {
 /// Returns the policy for a node that is in no scene. The exception is the node that the addon adds
 /// to each XR Tools snap zone at run time, which any player may write.
 fn default_policy(spawn: &Spawn) -> Policy {
-    let default = Policy::default();
+    // The default visibility could reveal what the scene hides.
+    let default = Policy {
+        visibility: spawn.policy.visibility,
+        ..Policy::default()
+    };
     let is_snapped = |spec: &PropertySpec| spec.path == "snapped" && spec.lane == Lane::Confirmed;
     if spawn.name == "SyncedSnapZone"
         && spawn.properties.len() == 1

@@ -1,0 +1,259 @@
+//! Golden bytes of updates, and of the messages that shape a view.
+
+use synced_protocol::{
+    control,
+    hlc::HlcTimestamp,
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
+    message::{ClientMessage, NodeEntry, PlayerEntry, ServerMessage},
+    mutation::{Mutation, ParentRef, Receivers},
+    short_text::Role,
+    simulation::Simulator,
+    update::{Cause, Update, ViewChange},
+    value::Value,
+    view::{Audience, Location, Observers, Team, Visibility, VisibilityChange},
+};
+
+use crate::{
+    golden::{PROPOSE, assert_frame, assert_no_tag, hex, propose},
+    mutations::{CUP, cup},
+};
+
+const NODE: NodeId = NodeId(3);
+const PLAYER: PlayerId = PlayerId(7);
+const VISIBILITY: &str = "00 02 01 0176 fb 2c01 05 # is public, team, role, radius, owner only\n";
+
+fn visibility() -> Visibility {
+    Visibility {
+        is_public: false,
+        team: Team(2),
+        role: Some(Role::new("v")),
+        radius_cm: 300,
+        owner_only: 0b101,
+    }
+}
+
+const fn update(cause: Cause, changes: Vec<ViewChange>) -> Update {
+    Update {
+        log_index: LogIndex(5),
+        hlc: HlcTimestamp(6),
+        cause,
+        changes,
+        is_last: true,
+    }
+}
+
+#[test]
+fn each_cause_matches_golden_bytes() {
+    let proposal = Cause::Proposal {
+        player: PLAYER,
+        seq: ClientSeq(2),
+    };
+    for (cause, golden) in [
+        (proposal, "00 07 02"),
+        (Cause::Entry, "01"),
+        (Cause::Range, "02"),
+        (Cause::Refresh, "03"),
+    ] {
+        assert_frame(
+            &ServerMessage::Update(update(cause, Vec::new())),
+            &[
+                "03 05 06 # Update, index, hlc\n",
+                golden,
+                " 00 01 # changes, is last",
+            ]
+            .concat(),
+        );
+    }
+    assert_no_tag::<ServerMessage>("03 05 06 04");
+}
+
+#[test]
+fn each_view_change_matches_golden_bytes() {
+    let audience = Box::new(Audience {
+        visibility: visibility(),
+        players: vec![PLAYER],
+    });
+    let entry = Box::new(NodeEntry {
+        spawn: cup(),
+        versions: Vec::new(),
+        simulator: Simulator::default(),
+        moved_from: None,
+        audience: Some(audience.clone()),
+        location: Some(Location::With(NODE)),
+    });
+    let entry_bytes = [CUP, "\n00  00 00  00  01 ", VISIBILITY, "01 07  01 01 03"].concat();
+    let player = PlayerEntry {
+        player: PLAYER,
+        name: "Bo".to_owned(),
+        hosts: false,
+        host_rights: true,
+        identity: None,
+        roles: Vec::new(),
+        team: Team(2),
+    };
+    let changes: [(_, &[&str]); _] = [
+        (
+            ViewChange::Set {
+                node: NODE,
+                property: PropertyId(4),
+                value: Value::Nil,
+            },
+            &["00 03 04 01 00"],
+        ),
+        (
+            ViewChange::Call {
+                node: NODE,
+                method: "m".to_owned(),
+                arguments: vec![Value::Nil],
+                caller: PLAYER,
+                receivers: Receivers::Others,
+            },
+            &["01 03 016d 01 0100 07 01"],
+        ),
+        (ViewChange::Enter(entry.clone()), &["02 ", &entry_bytes]),
+        (ViewChange::Leave(NODE), &["03 03"]),
+        (ViewChange::Despawn(NODE), &["04 03"]),
+        (ViewChange::EndScene(vec![NODE]), &["05 01 03"]),
+        (
+            ViewChange::Reparent {
+                node: NODE,
+                parent: ParentRef {
+                    anchor: NodeId(2),
+                    path: "p".to_owned(),
+                },
+                is_detached: true,
+            },
+            &["06 03 02 0170 01"],
+        ),
+        (ViewChange::Reshape(entry), &["07 ", &entry_bytes]),
+        (ViewChange::Owner(NODE, PLAYER), &["08 03 07"]),
+        (
+            ViewChange::Simulator(
+                NODE,
+                Simulator {
+                    since: LogIndex(4),
+                    player: PLAYER,
+                },
+            ),
+            &["09 03 04 07"],
+        ),
+        (
+            ViewChange::Audience(NODE, audience),
+            &["0a 03 ", VISIBILITY, "01 07"],
+        ),
+        (
+            ViewChange::Locate(NODE, Some(Location::At([1.0, 0.0, -2.0]))),
+            &["0b 03 01 00 0000803f 00000000 000000c0"],
+        ),
+        (
+            ViewChange::Player(Box::new(player)),
+            &["0c 07 02426f 00 01 00 00 02"],
+        ),
+        (ViewChange::Team(PLAYER, Team(2)), &["0d 07 02"]),
+        (ViewChange::Host(PLAYER), &["0e 07"]),
+        (ViewChange::PlayerLeft(PLAYER), &["0f 07"]),
+    ];
+    for (change, golden) in changes {
+        let golden = golden.concat();
+        assert!(hex(&golden).len() <= change.weight(), "{change:?}");
+        assert_frame(
+            &ServerMessage::Update(update(Cause::Entry, vec![change])),
+            &["03 05 06 01 01\n", &golden, "\n01"].concat(),
+        );
+    }
+}
+
+#[test]
+fn a_large_update_is_split_into_frames_in_order() {
+    let set = |number| ViewChange::Set {
+        node: NODE,
+        property: PropertyId(0),
+        value: Value::PackedByteArray(vec![number; 10_000]),
+    };
+    let changes: Vec<_> = (0..20).map(set).collect();
+    let mut parts = Vec::new();
+    control::encode_update(
+        update(Cause::Entry, changes.clone()),
+        |frame| match control::decode(&frame) {
+            Ok(ServerMessage::Update(part)) => parts.push(part),
+            other => panic!("{other:?}"),
+        },
+    )
+    .unwrap();
+    assert_eq!(parts.iter().position(|part| part.is_last), Some(4));
+    assert_eq!(
+        parts
+            .into_iter()
+            .flat_map(|part| part.changes)
+            .collect::<Vec<_>>(),
+        changes
+    );
+}
+
+#[test]
+fn each_step_that_shapes_a_view_matches_golden_bytes() {
+    let set = |change| Mutation::SetVisibility { node: NODE, change };
+    for (step, golden) in [
+        (set(VisibilityChange::Public(true)), "0a 03 00 01"),
+        (
+            set(VisibilityChange::Player(PLAYER, true)),
+            "0a 03 01 07 01",
+        ),
+        (set(VisibilityChange::Team(Team(2))), "0a 03 02 02"),
+        (set(VisibilityChange::Radius(300)), "0a 03 03 fb 2c01"),
+        (
+            Mutation::SetTeam {
+                player: PLAYER,
+                team: Team(2),
+            },
+            "0b 07 02",
+        ),
+        (
+            Mutation::Locate {
+                nodes: vec![(NODE, Location::With(NodeId(2)))],
+            },
+            "0c 01 03 01 02",
+        ),
+    ] {
+        assert_frame(&propose(step), &[PROPOSE, golden].concat());
+    }
+}
+
+#[test]
+fn a_policy_has_a_visibility_only_if_its_flag_says_so() {
+    let reshape = |visibility| {
+        propose(Mutation::Reshape(synced_protocol::mutation::Reshape {
+            node: NODE,
+            policy: synced_protocol::mutation::Policy {
+                visibility,
+                ..Default::default()
+            },
+            properties: Vec::new(),
+        }))
+    };
+    assert_frame(
+        &reshape(Visibility::OPEN),
+        &[PROPOSE, "08 03  00 01 00 00  00"].concat(),
+    );
+    assert_frame(
+        &reshape(visibility()),
+        &[PROPOSE, "08 03  00 01 00 02 ", VISIBILITY, "00"].concat(),
+    );
+}
+
+#[test]
+fn observers_are_limited_in_number_and_range() {
+    assert_frame(
+        &ClientMessage::Observe(Observers::new([[1.0, 0.0, -2.0]])),
+        "08 01 0000803f 00000000 000000c0",
+    );
+    let hostile = [
+        "08 07 0000c07f 00000000 00000000 0000807f 00000000 00000000 ",
+        &"00".repeat(5 * 12),
+    ]
+    .concat();
+    assert_eq!(
+        control::decode(&hex(&hostile)),
+        Ok(ClientMessage::Observe(Observers::new([[0.0; 3]; 4])))
+    );
+}
