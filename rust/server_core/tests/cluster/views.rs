@@ -12,6 +12,7 @@ use synced_testbed::{
     Purpose, Random,
     builders::{authored_node, call, property, under},
 };
+use synced_world::{Node, World};
 
 use crate::{
     messages::{CONFIRMED, LIVE, despawn, give, instance, set, steps},
@@ -147,11 +148,19 @@ fn assert_views(net: &Net) {
                 world.sight(player.id(), node)
             }
         };
+        let entries = |world: &World| world.nodes().map(Node::entry).collect::<Vec<_>>();
+        let (own, expected) = (player.world(), world.view(sight));
+        let (has, needs) = (entries(own), entries(&expected));
+        let differing = has
+            .iter()
+            .chain(&needs)
+            .filter(|it| !has.contains(it) || !needs.contains(it));
         assert_eq!(
-            player.world().digest(),
-            world.view(sight).digest(),
-            "{}",
-            player.name
+            own.digest(),
+            expected.digest(),
+            "{}: {:?}",
+            player.name,
+            differing.collect::<Vec<_>>()
         );
         assert_eq!(player.pending(), 0);
     }

@@ -118,7 +118,16 @@ impl Selection {
         let (last, rest): (Vec<_>, Vec<_>) = rest
             .into_iter()
             .partition(|change| matches!(change, ViewChange::PlayerLeft(_)));
-        for change in rest {
+        // A node that was moved into a despawned subtree is elsewhere on the clients.
+        let is_lost = |node: &&NodeId| {
+            world.node(**node).is_none() && !rest.contains(&ViewChange::Despawn(**node))
+        };
+        let lost: Vec<_> = moves
+            .keys()
+            .filter(is_lost)
+            .map(|node| ViewChange::Despawn(*node))
+            .collect();
+        for change in rest.into_iter().chain(lost) {
             selection.add_result(change, world);
         }
         for node in top_down {
