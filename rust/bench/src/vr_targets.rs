@@ -1,7 +1,7 @@
 //! The targets of `synced-bench vr-crowd`, which the benchmark report also shows.
 
 /// The subject, figure, unit and upper limit of each target.
-pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 14] = [
+pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 15] = [
     ("room", "received max", "IP kB/s", 80.0),
     ("room", "visible p99", "pixels", 1.0),
     ("room", "not shown", "%", 0.0),
@@ -16,4 +16,5 @@ pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 14] = [
     ("world / seen nodes", "received ratio", "", 1.5),
     ("world / seen nodes", "join bytes ratio", "", 1.5),
     ("world / seen nodes", "join time ratio", "", 1.5),
+    ("slow link", "confirmation p95", "ms", 100.0),
 ];

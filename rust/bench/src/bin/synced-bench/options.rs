@@ -117,7 +117,7 @@ pub(crate) struct VrCrowdOptions {
         long,
         value_name = "NAMES",
         value_delimiter = ',',
-        default_value = "room,rooms,crowd,cluster"
+        default_value = "room,rooms,crowd,cluster,world,slow-link"
     )]
     pub(crate) only: Vec<VrScenario>,
     /// Run in virtual time, where a busy machine does not affect the errors. CPU time is not
@@ -144,6 +144,10 @@ pub(crate) enum VrScenario {
     Crowd,
     /// 500 players at that density and budget on five servers, always in virtual time
     Cluster,
+    /// 20 players in a world of 10,000 nodes, against the same with only the nodes that they see
+    World,
+    /// A room of 40 in which one link drops to 1 Mbit/s, never in virtual time
+    SlowLink,
 }
 
 #[derive(Debug, Args)]

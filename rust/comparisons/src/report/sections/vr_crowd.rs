@@ -23,7 +23,7 @@ pub(super) const SECTION: Section = Section {
 
 const TIME_MAX: Duration = Duration::from_secs(900);
 /// The names and units of the figures in the table.
-const FIGURES: [(&str, &str); 15] = [
+const FIGURES: [(&str, &str); 16] = [
     ("players", ""),
     ("received mean", "IP kB/s"),
     ("received max", "IP kB/s"),
@@ -39,6 +39,7 @@ const FIGURES: [(&str, &str); 15] = [
     ("received ratio", ""),
     ("join bytes ratio", ""),
     ("join time ratio", ""),
+    ("confirmation p95", "ms"),
 ];
 
 const ABOUT: &str = "\
@@ -55,7 +56,8 @@ in virtual time with a round trip of 20 ms, so its packet headers are estimated,
 acknowledgments.
 
 In *world*, 20 players stand in a world of 10,000 changing nodes that have a visibility radius. \
-*seen nodes* is the same without the nodes that nobody sees.";
+*seen nodes* is the same without the nodes that nobody sees. In *slow link*, one of 40 players has a \
+round trip of 50 ms and drops to 1 Mbit/s. Its figures are measured from 2 s after the drop.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let (percent, seconds) = bench.by_length((100, 10), (20, 3), (1, 1));

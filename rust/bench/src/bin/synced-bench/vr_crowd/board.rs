@@ -11,7 +11,7 @@ use super::errors::PoseErrors;
 const PACKET_BYTES: u64 = 47;
 const ITEM_BYTES: u64 = 3;
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Phase {
     /// Players join and spawn their nodes, but do not move.
     #[default]
@@ -35,9 +35,7 @@ impl Board {
         records.len() - 1
     }
 
-    /// Stores a player's record, and returns the current phase.
-    pub(super) fn exchange(&self, player: usize, record: &PlayerRecord) -> Phase {
-        self.records()[player].clone_from(record);
+    pub(super) fn phase(&self) -> Phase {
         *lock(&self.phase)
     }
 
@@ -62,6 +60,8 @@ pub(super) struct PlayerRecord {
     pub(super) is_ready: bool,
 
     pub(super) failure: Option<String>,
+    /// The time that the server took to confirm each probe during the measurement.
+    pub(super) confirmations: Vec<Micros>,
 }
 
 /// The cost of joining, from the first attempt to connect.

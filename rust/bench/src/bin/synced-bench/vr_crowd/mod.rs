@@ -7,22 +7,27 @@ mod board;
 mod errors;
 mod people;
 mod player;
+mod scenery;
 mod screen;
 mod stage;
 
 use std::sync::Arc;
 
-use synced_bench::{BenchError, BenchResult, VR_CROWD_TARGETS};
+use synced_bench::{BenchError, BenchResult, LatencyHistogram, VR_CROWD_TARGETS};
 use synced_client::SessionConfig;
 use synced_protocol::{
     room::{RoomOptions, RoomRequest},
     time::Micros,
 };
 
+use synced_transport::{NetworkConditioner, NetworkConditions};
+
 use self::{
-    board::{Board, Phase},
+    board::{Board, Join, Phase, PlayerRecord},
+    errors::PoseErrors,
     people::Person,
-    player::VrPlayer,
+    player::{Role, VrPlayer},
+    scenery::Scenery,
     stage::{RealStage, ServerSetup, Stage, VirtualStage},
 };
 use crate::{
@@ -40,6 +45,12 @@ const POLL: Micros = Micros::from_millis(2);
 /// The timeout for each player's join.
 const JOIN_TIME_MAX: Micros = Micros::from_secs(60);
 
+/// The slow link's round trip and its bandwidth after the drop, and the time that the server has to
+/// adapt.
+const SLOW_ROUND_TRIP: Micros = Micros::from_millis(50);
+const SLOW_BITS_PER_SECOND: u64 = 1_000_000;
+const ADAPTING_TIME: Micros = Micros::from_secs(2);
+
 #[derive(Debug, Clone, Copy)]
 struct Scenario {
     name: &'static str,
@@ -51,6 +62,19 @@ struct Scenario {
     player_bandwidth: Option<u32>,
     /// The number of players who may be joining at once.
     joining_max: usize,
+    /// The cells of the scenery's grid, or 0 for no scenery.
+    nodes: usize,
+    /// Whether the cells that no player sees stay empty.
+    omits_unseen: bool,
+    /// Whether the first player's link drops. That player is then the only viewer.
+    has_slow_link: bool,
+}
+
+/// The figures that are compared between scenarios.
+struct Costs {
+    received: f64,
+    join_bytes: f64,
+    join_time: f64,
 }
 
 const ROOM: Scenario = Scenario {
@@ -61,6 +85,9 @@ const ROOM: Scenario = Scenario {
     servers: 1,
     player_bandwidth: None,
     joining_max: 16,
+    nodes: 0,
+    omits_unseen: false,
+    has_slow_link: false,
 };
 const ROOMS: Scenario = Scenario {
     name: "rooms",
@@ -81,6 +108,26 @@ const CLUSTER: Scenario = Scenario {
     servers: 5,
     ..CROWD
 };
+const WORLD: Scenario = Scenario {
+    name: "world",
+    players: 20,
+    area_m2: 8.0 * 8.0,
+    joining_max: 1,
+    nodes: 10_000,
+    ..ROOM
+};
+const SEEN_NODES: Scenario = Scenario {
+    name: "seen nodes",
+    omits_unseen: true,
+    ..WORLD
+};
+const SLOW_LINK: Scenario = Scenario {
+    name: "slow link",
+    players: 40,
+    area_m2: 5.0 * ROOM.area_m2,
+    has_slow_link: true,
+    ..ROOM
+};
 
 /// Runs the selected scenarios.
 ///
@@ -100,12 +147,35 @@ pub(crate) fn measure(options: &Options, run: &VrCrowdOptions) -> BenchResult<Fi
                 .play(options, run, &mut figures);
             played.map_err(|error| BenchError::new(format_args!("{}: {error}", scenario.name)))
         };
-        match scenario {
-            VrScenario::Room => play(ROOM)?,
-            VrScenario::Rooms => play(ROOMS)?,
-            VrScenario::Crowd => play(CROWD)?,
-            VrScenario::Cluster => play(CLUSTER)?,
-        };
+        let costs = play(match scenario {
+            VrScenario::Room => ROOM,
+            VrScenario::Rooms => ROOMS,
+            VrScenario::Crowd => CROWD,
+            VrScenario::Cluster => CLUSTER,
+            VrScenario::World => WORLD,
+            VrScenario::SlowLink => SLOW_LINK,
+        })?;
+        if matches!(scenario, VrScenario::World) {
+            let (seen, subject) = (play(SEEN_NODES)?, "world / seen nodes");
+            figures.add(
+                subject,
+                "received ratio",
+                "",
+                costs.received / seen.received,
+            );
+            figures.add(
+                subject,
+                "join bytes ratio",
+                "",
+                costs.join_bytes / seen.join_bytes,
+            );
+            figures.add(
+                subject,
+                "join time ratio",
+                "",
+                costs.join_time / seen.join_time,
+            );
+        }
     }
     VR_CROWD_TARGETS
         .into_iter()
@@ -125,6 +195,7 @@ impl Scenario {
         let players = reduce(self.players).max(PLAYERS_MIN);
         Self {
             players,
+            nodes: reduce(self.nodes),
             area_m2: self.area_m2 * players as f64 / self.players as f64,
             ..self
         }
@@ -135,47 +206,105 @@ impl Scenario {
         options: &Options,
         run: &VrCrowdOptions,
         figures: &mut FigureList,
-    ) -> BenchResult {
+    ) -> BenchResult<Costs> {
         let Self {
             name,
             servers,
             player_bandwidth,
             ..
         } = self;
-        let players = self.rooms * self.players;
+        let (players, builders) = (self.rooms * self.players, usize::from(self.nodes > 0));
         let setup = ServerSetup {
             servers,
-            players,
+            players: players + builders,
             player_bandwidth,
         };
-        let mut stage: Box<dyn Stage> = if run.virtual_time || servers > 1 {
+        let link = self.has_slow_link.then(|| NetworkConditioner::new(1));
+        let conditions = NetworkConditions {
+            round_trip: SLOW_ROUND_TRIP,
+            ..NetworkConditions::default()
+        };
+        link.iter().for_each(|link| link.set(conditions));
+        let mut stage: Box<dyn Stage> = if (run.virtual_time || servers > 1) && link.is_none() {
             Box::new(VirtualStage::start(options, setup)?)
         } else {
-            Box::new(RealStage::start(options, setup)?)
+            Box::new(RealStage::start(options, setup, link.clone())?)
         };
         let board = Arc::<Board>::default();
         self.gather(options, &mut *stage, &board)?;
         board.begin(Phase::WarmUp);
         stage.run(WARM_UP);
+        if let Some(link) = link {
+            link.set(NetworkConditions {
+                bits_per_second: SLOW_BITS_PER_SECOND,
+                ..conditions
+            });
+            stage.run(ADAPTING_TIME);
+        }
         board.begin(Phase::Measure);
         figures.add(name, "players", "", players as f64);
         let rates = stage.measure(Micros::from_secs(run.seconds.into()), name, figures)?;
         await_players(&mut *stage, &board, 0)?;
+        let counted = if self.has_slow_link {
+            0..1
+        } else {
+            builders..rates.len()
+        };
+        Ok(self.report(
+            &rates[counted.clone()],
+            &board.records()[counted],
+            &board.errors(),
+            figures,
+        ))
+    }
 
-        figures.add(
-            name,
-            "received mean",
-            "IP kB/s",
-            rates.iter().sum::<f64>() / players as f64 / 1e3,
-        );
+    fn report(
+        self,
+        rates: &[f64],
+        records: &[PlayerRecord],
+        errors: &PoseErrors,
+        figures: &mut FigureList,
+    ) -> Costs {
+        let name = self.name;
+        let median = |of: fn(Join) -> f64| {
+            let mut values: Vec<_> = records.iter().filter_map(|it| it.join.map(of)).collect();
+            values.sort_by(f64::total_cmp);
+            values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
+        };
+        let costs = Costs {
+            received: rates.iter().sum::<f64>() / rates.len() as f64,
+            join_bytes: median(|join| join.bytes as f64),
+            join_time: median(|join| join.time.as_secs_f64()),
+        };
+        figures.add(name, "received mean", "IP kB/s", costs.received / 1e3);
         figures.add(
             name,
             "received max",
             "IP kB/s",
-            rates.into_iter().fold(0.0, f64::max) / 1e3,
+            rates.iter().copied().fold(0.0, f64::max) / 1e3,
         );
-        board.errors().report(name, figures);
-        Ok(())
+        if self.nodes > 0 {
+            figures.add(name, "join nodes", "", median(|join| join.nodes as f64));
+            figures.add(name, "join bytes", "kB", costs.join_bytes / 1e3);
+            figures.add(name, "join time", "ms", costs.join_time * 1e3);
+        }
+        let mut times = LatencyHistogram::default();
+        records
+            .iter()
+            .flat_map(|it| &it.confirmations)
+            .for_each(|time| times.record(*time));
+        if times.count() > 0 {
+            figures.add(name, "confirmations", "", times.count() as f64);
+            for (figure, share) in [
+                ("confirmation p50", 0.5),
+                ("confirmation p95", 0.95),
+                ("confirmation max", 1.0),
+            ] {
+                figures.add(name, figure, "ms", times.quantile_ms(share));
+            }
+        }
+        errors.report(name, figures);
+        costs
     }
 
     fn gather(self, options: &Options, stage: &mut dyn Stage, board: &Arc<Board>) -> BenchResult {
@@ -189,6 +318,22 @@ impl Scenario {
                 room as u64,
             )
             .into();
+            if self.nodes > 0 {
+                // The builder joins first, so it is the host, who has every node in range.
+                let scenery = Scenery::new(
+                    self.nodes,
+                    self.omits_unseen.then(|| self.area_m2.sqrt() as f32),
+                );
+                let config = SessionConfig::new(options.game(), "builder");
+                stage.add(VrPlayer::new(
+                    config,
+                    board,
+                    &people,
+                    0,
+                    Role::Builder(scenery),
+                ))?;
+                await_players(stage, board, 0)?;
+            }
             for person in 0..self.players {
                 let number = room * self.players + person;
                 let mut config = SessionConfig::new(options.game(), format!("player {number}"));
@@ -198,13 +343,12 @@ impl Scenario {
                         ..RoomOptions::default()
                     }));
                 }
-                stage.add(VrPlayer::new(
-                    config,
-                    board,
-                    &people,
-                    person,
-                    number.is_multiple_of(viewer_step),
-                ))?;
+                let role = match (self.has_slow_link, number) {
+                    (true, 0) => Role::Prober,
+                    (false, _) if number.is_multiple_of(viewer_step) => Role::Viewer,
+                    _ => Role::Counter,
+                };
+                stage.add(VrPlayer::new(config, board, &people, person, role))?;
                 await_players(stage, board, self.joining_max - 1)?;
             }
         }

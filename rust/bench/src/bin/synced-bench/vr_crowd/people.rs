@@ -69,6 +69,11 @@ impl Person {
         (0..count).map(person).collect()
     }
 
+    /// Returns the position of the head before the motion begins.
+    pub(super) fn home(&self) -> DVec3 {
+        self.true_at(HEAD, self.epoch).position
+    }
+
     /// Returns the exact state of a tracker, in global space.
     pub(super) fn true_at(&self, tracker: usize, at: Micros) -> HandState {
         let (motion, seconds) = (&self.trackers[tracker], at.since(self.epoch).as_secs_f64());

@@ -1,11 +1,13 @@
 //! A VR player: a real session, and a game that runs on the session's thread to save wake-ups.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use rtrb::{Producer, RingBuffer};
 use synced_bench::spawn_own;
 use synced_client::{
-    Session, SessionConfig, TrackerFeed, command::SessionCommand, event::SessionEvent,
+    Session, SessionConfig, TrackerFeed,
+    command::SessionCommand,
+    event::{CommitEnd, SessionEvent},
     limits::TRACKER_BACKLOG_MAX,
 };
 use synced_protocol::{
@@ -14,13 +16,15 @@ use synced_protocol::{
     link::{Event, Logic, Output},
     live::Datagram,
     message::JoinKey,
-    mutation::{Mutation, Transaction},
+    mutation::{Mutation, Receivers, Transaction},
     time::Micros,
+    view::Observers,
 };
 
 use super::{
     board::{Board, Join, Phase, PlayerRecord, WireEstimate},
-    people::{Person, TRACKERS},
+    people::{HEAD, Person, TRACKERS},
+    scenery::Scenery,
     screen::{Screen, node_name},
 };
 
@@ -28,6 +32,20 @@ const SAMPLE_INTERVAL: Micros = Micros::from_millis(1);
 const VIEWER_FRAME: Micros = Micros(11_111);
 /// A player without a screen only has to notice the next phase, and to report its position.
 const COUNTER_FRAME: Micros = Micros::from_millis(100);
+
+const BUILDER_FRAME: Micros = Micros::from_millis(20);
+const PROBE_INTERVAL: Micros = Micros::from_millis(100);
+
+pub(super) enum Role {
+    /// Moves, and only counts the bytes of the others' motion.
+    Counter,
+    /// Moves, and shows the others.
+    Viewer,
+    /// A viewer who also times the confirmation of calls.
+    Prober,
+    /// Has no trackers, but builds and changes the world.
+    Builder(Scenery),
+}
 
 pub(super) struct VrPlayer {
     session: Session,
@@ -38,8 +56,11 @@ pub(super) struct VrPlayer {
     /// The people in the room, and this player's index among them.
     people: Arc<[Person]>,
     person: usize,
-    /// Without a screen, the player only counts the bytes of the others' motion.
+    role: Role,
     screen: Option<Screen>,
+    /// The unconfirmed probes with their times, and the time of the next one.
+    probes: BTreeMap<ClientSeq, Micros>,
+    probe_at: Micros,
     id: Option<PlayerId>,
     last_seq: ClientSeq,
     feeds: Vec<Producer<InputFrame>>,
@@ -53,12 +74,13 @@ pub(super) struct VrPlayer {
 
 impl VrPlayer {
     pub(super) fn new(
-        config: SessionConfig,
+        mut config: SessionConfig,
         board: &Arc<Board>,
         people: &Arc<[Person]>,
         person: usize,
-        has_screen: bool,
+        role: Role,
     ) -> Self {
+        config.observers = Observers::new([people[person].home().as_vec3().into()]);
         let number = board.add_player();
         let seed = mix(number as u64 + 1);
         Self {
@@ -68,7 +90,10 @@ impl VrPlayer {
             phase: Phase::Gather,
             people: people.clone(),
             person,
-            screen: has_screen.then(|| Screen::new(people.len())),
+            screen: matches!(role, Role::Viewer | Role::Prober).then(|| Screen::new(people.len())),
+            role,
+            probes: BTreeMap::new(),
+            probe_at: Micros::ZERO,
             id: None,
             last_seq: ClientSeq(0),
             feeds: Vec::new(),
@@ -126,37 +151,74 @@ impl VrPlayer {
 
     fn run_frame(&mut self, now: Micros, session_now: Micros) {
         self.frame_at = now
-            + if self.screen.is_some() {
-                VIEWER_FRAME
-            } else {
-                COUNTER_FRAME
+            + match self.role {
+                Role::Counter => COUNTER_FRAME,
+                Role::Viewer | Role::Prober => VIEWER_FRAME,
+                Role::Builder(_) => BUILDER_FRAME,
             };
+        self.phase = self.board.phase();
+        let Some(id) = self.id else { return };
+        let steps = match &mut self.role {
+            Role::Builder(scenery) if !scenery.is_built() => scenery.build(id),
+            _ if self.phase == Phase::Gather => return,
+            Role::Builder(scenery) => scenery.change(),
+            _ => return self.play(now, session_now, id),
+        };
+        if !steps.is_empty() {
+            self.propose(now, steps);
+        }
+    }
 
-        self.phase = self.board.exchange(self.number, &self.record);
-        if let Some(id) = self
-            .id
-            .filter(|_| self.phase >= Phase::WarmUp && self.feeds.is_empty())
-        {
-            self.sample_at = session_now;
-            for tracker in 0..TRACKERS {
+    fn play(&mut self, now: Micros, session_now: Micros, id: PlayerId) {
+        for tracker in 0..TRACKERS {
+            let node = node_of(id, tracker);
+            if self.feeds.len() == tracker {
                 let (producer, samples) = RingBuffer::new(TRACKER_BACKLOG_MAX);
-                let (node, feed) = (node_of(id, tracker), TrackerFeed::new(samples));
-                self.session
-                    .command(now, SessionCommand::AttachTracker { node, feed });
+                self.session.command(
+                    now,
+                    SessionCommand::AttachTracker {
+                        node,
+                        feed: TrackerFeed::new(samples),
+                    },
+                );
                 self.feeds.push(producer);
+                self.sample_at = session_now;
+            }
+            let position = self.people[self.person]
+                .true_at(tracker, session_now)
+                .position
+                .as_vec3()
+                .into();
+            self.session
+                .command(now, SessionCommand::SetPosition { node, position });
+            if tracker == HEAD {
+                self.session
+                    .command(now, SessionCommand::Observe(Observers::new([position])));
             }
         }
-        if let Some(screen) = self
-            .screen
-            .as_mut()
-            .filter(|_| self.phase == Phase::Measure)
-        {
+        if self.phase != Phase::Measure {
+            return;
+        }
+        if let Some(screen) = &mut self.screen {
             screen.show(
                 &self.people,
                 self.person,
                 session_now,
                 &mut self.board.errors(),
             );
+        }
+        if matches!(self.role, Role::Prober) && now >= self.probe_at {
+            self.probe_at = now + PROBE_INTERVAL;
+            self.propose(
+                now,
+                vec![Mutation::Call {
+                    node: node_of(id, HEAD),
+                    method: "probe".to_owned(),
+                    arguments: Vec::new(),
+                    receivers: Receivers::Everyone,
+                }],
+            );
+            self.probes.insert(self.last_seq, now);
         }
     }
 
@@ -177,10 +239,17 @@ impl VrPlayer {
                         Vec::new(),
                     ))
                 };
-                self.propose(now, (0..TRACKERS).map(spawn).collect());
+                if !matches!(self.role, Role::Builder(_)) {
+                    self.propose(now, (0..TRACKERS).map(spawn).collect());
+                }
             }
-            SessionEvent::CommitEnd(end) if end.own == Some(self.last_seq) => {
-                self.record.is_ready = true
+            SessionEvent::CommitEnd(CommitEnd { own: Some(seq), .. }) => {
+                let is_building =
+                    matches!(&self.role, Role::Builder(scenery) if !scenery.is_built());
+                self.record.is_ready |= *seq == self.last_seq && !is_building;
+                self.record
+                    .confirmations
+                    .extend(self.probes.remove(seq).map(|at| now.since(at)));
             }
             SessionEvent::Rejected { .. }
             | SessionEvent::Reconnecting { .. }
@@ -191,7 +260,7 @@ impl VrPlayer {
             }
             _ => return,
         }
-        self.board.exchange(self.number, &self.record);
+        self.board.records()[self.number].clone_from(&self.record);
     }
 
     /// Counts what has arrived, and returns whether the session needs it.

@@ -8,7 +8,8 @@ use synced_protocol::{id::ReplicaId, time::Micros};
 use synced_server_core::{ClusterConfig, Server, ServerConfig};
 use synced_testbed::{EventLoop, NetworkConditions, Timeouts, initial_group};
 use synced_transport::{
-    ClientEndpoint, ClientEndpointConfig, ClientThread, DriverHandle, Waker, clock, process_usage,
+    ClientEndpoint, ClientEndpointConfig, ClientThread, DriverHandle, NetworkConditioner, Waker,
+    clock, process_usage,
 };
 
 use super::player::VrPlayer;
@@ -55,10 +56,16 @@ pub(super) struct RealStage {
     players: Vec<DriverHandle<VrPlayer>>,
     threads: Vec<ClientThread>,
     cluster: RoomCluster,
+    first_link: Option<NetworkConditioner>,
 }
 
 impl RealStage {
-    pub(super) fn start(options: &Options, setup: ServerSetup) -> BenchResult<Self> {
+    /// `first_link` emulates the network of the first player.
+    pub(super) fn start(
+        options: &Options,
+        setup: ServerSetup,
+        first_link: Option<NetworkConditioner>,
+    ) -> BenchResult<Self> {
         raise_file_limit(setup.players)?;
         let mut settings = limits_for(setup.players).to_vec();
         settings.extend(
@@ -69,6 +76,7 @@ impl RealStage {
         let threads: Result<_, _> = (0..CLIENT_THREADS).map(|_| ClientThread::start()).collect();
         Ok(Self {
             players: Vec::new(),
+            first_link,
             threads: threads.map_err(BenchError::new)?,
             cluster: RoomCluster::start_with(options, setup.servers, settings)?,
         })
@@ -89,7 +97,10 @@ impl Stage for RealStage {
 
     fn add(&mut self, player: VrPlayer) -> BenchResult {
         let thread = &self.threads[self.players.len() % CLIENT_THREADS];
-        let endpoint = ClientEndpoint::new(ClientEndpointConfig::new(self.cluster.url().clone()));
+        let endpoint = ClientEndpoint::new(ClientEndpointConfig {
+            conditioner: self.first_link.take(),
+            ..ClientEndpointConfig::new(self.cluster.url().clone())
+        });
         let handle = endpoint.and_then(|endpoint| endpoint.spawn_in(thread, player, Waker::new()));
         self.players.push(handle.map_err(BenchError::new)?);
         Ok(())
