@@ -25,10 +25,14 @@ pub enum InjectedBug {
     FlippedOutcome,
     /// The network loses every commit on its way to a participant.
     LostOutcome,
+    /// A player is served the view of another player.
+    WrongView,
+    /// A player does not run the calls that it receives.
+    LostCall,
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 10] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 12] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -39,6 +43,8 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 10] = [
     (InjectedBug::ForgottenPast, "forgotten-past"),
     (InjectedBug::FlippedOutcome, "flipped-outcome"),
     (InjectedBug::LostOutcome, "lost-outcome"),
+    (InjectedBug::WrongView, "wrong-view"),
+    (InjectedBug::LostCall, "lost-call"),
 ];
 
 impl FromStr for InjectedBug {

@@ -13,6 +13,7 @@
 //! | [`system`] | the system under test: only Raft, or complete servers and clients |
 //! | [`bank`] | a workload of transactions between rooms |
 //! | [`figures`] | the commit rate and the latency of these transactions |
+//! | [`views`] | a workload with hidden nodes, teams, private calls and moving observers |
 //! | [`checker`] | the invariants |
 //! | [`bug`] | bugs injected on purpose, which the checker must find |
 //! | [`trace`] | traces of the replicas, checked against the TLA+ specification |
@@ -31,3 +32,4 @@ pub mod runner;
 pub mod simulation;
 pub mod system;
 pub mod trace;
+pub mod views;

@@ -48,6 +48,7 @@ pub fn run_plan(
     let full = FullSystem {
         bug,
         multi_node_transactions: config.plan.players.multi_node_transactions,
+        views: config.plan.players.views,
         two_phase: config.plan.bank.is_some_and(|bank| bank.two_phase),
     };
     match config.plan.cluster.system {

@@ -41,6 +41,12 @@ impl<O: Oracle> CommittedLog<O> {
         self.last
     }
 
+    /// The reference model.
+    #[must_use]
+    pub const fn oracle(&self) -> &O {
+        &self.oracle
+    }
+
     /// The hash of all entries.
     #[must_use]
     pub fn chain(&self) -> u64 {

@@ -5,6 +5,7 @@ mod committed_log;
 mod group_log;
 mod leaders;
 mod observations;
+mod views;
 mod violation;
 
 pub use audit::Audit;
@@ -12,4 +13,5 @@ pub use committed_log::CommittedLog;
 pub(crate) use group_log::has_quorum;
 pub use leaders::Leaders;
 pub use observations::Observations;
+pub use views::{check_evidence, unfinished_view};
 pub use violation::{Invariant, Violation};

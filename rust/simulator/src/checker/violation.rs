@@ -33,6 +33,8 @@ pub enum Invariant {
     OneDecision,
     /// Coins and items change rooms only as committed transactions say, so none appear or vanish.
     Conservation,
+    /// No player receives a value or a call that the rules hide from it.
+    Secrecy,
     /// Liveness: elections and convergence take bounded time once the faults are over.
     Progress,
     /// Writes to the disk are valid, and only stored entries are applied.
@@ -54,6 +56,7 @@ impl fmt::Display for Invariant {
             Self::SameState => "same state",
             Self::OneDecision => "one decision",
             Self::Conservation => "conservation",
+            Self::Secrecy => "secrecy",
             Self::Progress => "progress",
             Self::SaneStore => "sane store",
             Self::Sanity => "sanity",

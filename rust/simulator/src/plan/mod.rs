@@ -84,6 +84,8 @@ pub struct PlayersPlan {
     pub stay_ms: u64,
     /// Whether half of the transactions also write two more nodes, with guards.
     pub multi_node_transactions: bool,
+    /// Whether players hide nodes, change teams, make private calls and move.
+    pub views: bool,
 }
 
 /// The network between servers, and between servers and players.
@@ -155,6 +157,7 @@ impl Default for PlayersPlan {
             think_ms: 40,
             stay_ms: 30_000,
             multi_node_transactions: false,
+            views: false,
         }
     }
 }

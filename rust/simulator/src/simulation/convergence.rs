@@ -9,9 +9,9 @@ use super::{
     cluster::Cluster, environment::Environment, players::Players, server::SimulatedServer,
 };
 use crate::{
-    checker::{Invariant, Violation},
+    checker::{Invariant, Violation, unfinished_view},
     report::ROOM_LEADERS,
-    system::{GROUP, Player, SystemUnderTest},
+    system::{GROUP, Oracle, Player, SystemUnderTest},
     trace::{replica_name, replica_names},
 };
 
@@ -80,6 +80,11 @@ pub(super) fn divergence<S: SystemUnderTest>(
                 return (customer.is_waiting() || !is_current).then(|| {
                     format!("player {number} in room {room} is waiting or behind: {customer:?}")
                 });
+            }
+            if let Some(((witness, replica), history)) =
+                player.witness().zip(env.log.oracle().history())
+            {
+                return unfinished_view(history, last, witness, replica?);
             }
             let (index, digest) = player.view()?;
             (digest != env.log.view(last)?).then(|| {

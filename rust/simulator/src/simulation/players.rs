@@ -2,10 +2,12 @@
 
 use synced_protocol::{
     hlc::HlcTimestamp,
+    id::LogIndex,
     link::{Event, Logic, Output},
     time::Micros,
 };
 use synced_testbed::VirtualClock;
+use synced_world::World;
 
 use super::{
     environment::{ACT_TIME, Environment, hash_input, random_clock},
@@ -13,8 +15,8 @@ use super::{
 };
 use crate::{
     bank::{Journey, customer::Customer},
-    checker::Violation,
-    system::{Op, Player, PlayerBoot, SystemUnderTest},
+    checker::{Violation, check_evidence},
+    system::{Op, Oracle, Player, PlayerBoot, SystemUnderTest},
 };
 
 pub(super) struct Players<S: SystemUnderTest> {
@@ -165,6 +167,20 @@ impl<S: SystemUnderTest> Players<S> {
             has_observed = true;
             env.observations
                 .observe(&env.log, slot.number, observation)?;
+        }
+        if let Some(((witness, replica), history)) =
+            logic.witness_mut().zip(env.log.oracle().history())
+        {
+            let (evidence, checked) =
+                witness.take(replica.map_or(LogIndex::ZERO, World::log_index));
+            for (_, is_datagram) in &evidence.markers {
+                env.report.count(if *is_datagram {
+                    "markers in datagrams"
+                } else {
+                    "markers in frames"
+                });
+            }
+            return check_evidence(history, &evidence, checked, replica);
         }
         view.filter(|_| has_observed)
             .map_or(Ok(()), |view| env.log.check_view(slot.number, view))

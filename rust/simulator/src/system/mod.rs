@@ -18,7 +18,10 @@ use synced_protocol::{
 use synced_testbed::Random;
 use synced_world::World;
 
-use crate::bank::customer::Customer;
+use crate::{
+    bank::customer::Customer,
+    views::{History, Witness},
+};
 
 /// The Raft group of the session's log.
 pub const GROUP: GroupId = GroupId(0);
@@ -149,6 +152,14 @@ pub trait Player: Logic {
     fn session_time(&self, now: Micros) -> Option<Micros>;
     /// The number of unresolved proposals.
     fn pending(&self) -> usize;
+    /// Returns the witness and the replica of a player who sees only part of the world.
+    fn witness(&self) -> Option<(&Witness, Option<&World>)> {
+        None
+    }
+    /// Like [`Self::witness`].
+    fn witness_mut(&mut self) -> Option<(&mut Witness, Option<&World>)> {
+        None
+    }
     /// Returns the workload of a player who uses the bank, and makes no other observations.
     fn customer(&self) -> Option<&Customer> {
         None
@@ -190,6 +201,11 @@ pub trait Oracle {
     /// Reads the timestamp from an entry's data, if the system has timestamps.
     #[must_use]
     fn timestamp(_data: &[u8]) -> Option<HlcTimestamp> {
+        None
+    }
+
+    /// Returns all states of the world, if players see only parts of it.
+    fn history(&self) -> Option<&History> {
         None
     }
 

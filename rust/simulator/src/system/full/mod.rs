@@ -15,7 +15,7 @@ use synced_protocol::{
 use synced_server_core::{ClusterConfig, CommitProtocol, RoomsConfig, ServerConfig};
 use synced_world::World;
 
-use crate::bug::InjectedBug;
+use crate::{bug::InjectedBug, views::Witness};
 
 use super::{PlayerBoot, ServerBoot, SystemUnderTest};
 
@@ -38,6 +38,8 @@ pub struct FullSystem {
     pub multi_node_transactions: bool,
     /// Whether transactions between rooms use two-phase commit.
     pub two_phase: bool,
+    /// Whether players use the workload of [`views`](crate::views).
+    pub views: bool,
 }
 
 impl SystemUnderTest for FullSystem {
@@ -49,6 +51,8 @@ impl SystemUnderTest for FullSystem {
         let config = ServerConfig {
             epoch_offset: boot.wall_offset,
             resume_grace: RESUME_GRACE,
+            // Only a host with rights assigns teams.
+            host_rights: self.views,
             // The fault plans choose the members of the default room, up to all servers.
             rooms: RoomsConfig {
                 replicas: u8::MAX,
@@ -85,13 +89,14 @@ impl SystemUnderTest for FullSystem {
         FullPlayer::new(
             Session::new(config, key, boot.seed),
             boot.customer,
+            self.views.then(|| Witness::new(self.bug)),
             self.multi_node_transactions,
             self.bug,
         )
     }
 
     fn oracle(&self) -> WorldOracle {
-        WorldOracle::default()
+        WorldOracle::new(self.views)
     }
 
     fn applied(server: &Self::Server) -> LogIndex {

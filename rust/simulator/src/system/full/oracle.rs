@@ -10,13 +10,17 @@ use synced_protocol::{
 };
 use synced_world::{ApplyOutcome, Effect, World};
 
-use crate::system::{EntryEffect, Op, Oracle};
+use crate::{
+    system::{EntryEffect, Op, Oracle},
+    views::{CommittedCall, History},
+};
 
 /// A world that only applies the committed log.
 #[derive(Debug, Default)]
 pub struct WorldOracle {
     world: World,
     effects: Vec<Effect>,
+    history: Option<History>,
 }
 
 impl Oracle for WorldOracle {
@@ -24,6 +28,10 @@ impl Oracle for WorldOracle {
         replica::decode::<LogEntry>(data)
             .ok()
             .map(|entry| entry.hlc)
+    }
+
+    fn history(&self) -> Option<&History> {
+        self.history.as_ref()
     }
 
     fn apply(&mut self, entry: &RaftEntry) -> EntryEffect {
@@ -47,17 +55,32 @@ impl Oracle for WorldOracle {
         let outcome = self
             .world
             .apply(entry.index, &entry_of_log, &mut self.effects);
+        let applied = outcome == Ok(ApplyOutcome::Applied);
+        if let Some(history) = &mut self.history {
+            history.record(
+                entry.index,
+                &self.world,
+                call_of(&entry_of_log.change).filter(|_| applied),
+            );
+        }
         EntryEffect {
             op,
             skips,
 
-            applied: outcome == Ok(ApplyOutcome::Applied),
+            applied,
             ..self.state()
         }
     }
 }
 
 impl WorldOracle {
+    pub(super) fn new(keeps_history: bool) -> Self {
+        Self {
+            history: keeps_history.then(History::default),
+            ..Self::default()
+        }
+    }
+
     fn state(&self) -> EntryEffect {
         EntryEffect {
             digest: self.world.replica_digest(),
@@ -75,10 +98,36 @@ pub(super) fn op_of(transaction: &Transaction) -> Option<Op> {
     }
 }
 
+fn call_of(change: &Change) -> Option<CommittedCall> {
+    let Change::Transaction {
+        player,
+        transaction,
+        ..
+    } = change
+    else {
+        return None;
+    };
+    let Mutation::Call {
+        node,
+        arguments,
+        receivers,
+        ..
+    } = transaction.steps.last()?
+    else {
+        return None;
+    };
+    Some(CommittedCall {
+        op: op_in(arguments)?.0,
+        node: *node,
+        caller: *player,
+        receivers: *receivers,
+    })
+}
+
 /// The operation in the arguments of a call.
 pub(super) fn op_in(arguments: &[Value]) -> Option<Op> {
     match arguments {
-        [Value::Int(op)] => Some(Op(op.cast_unsigned())),
+        [Value::Int(op), ..] => Some(Op(op.cast_unsigned())),
         _ => None,
     }
 }

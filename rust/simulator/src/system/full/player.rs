@@ -16,6 +16,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_testbed::Random;
+use synced_world::World;
 
 use super::{
     oracle::op_in,
@@ -25,6 +26,7 @@ use crate::{
     bank::customer::Customer,
     bug::InjectedBug,
     system::{Observation, Op, Player},
+    views::{Witness, workload::Turn},
 };
 
 /// The maximum number of unresolved proposals.
@@ -38,6 +40,8 @@ pub struct FullPlayer {
     session: Session,
     /// Replaces the workload of the default room.
     customer: Option<Customer>,
+    /// Set if the player uses the workload of views.
+    witness: Option<Witness>,
     now: Micros,
     started_at: Option<Micros>,
     clock: Option<ClockEstimate>,
@@ -57,12 +61,14 @@ impl FullPlayer {
     pub const fn new(
         session: Session,
         customer: Option<Customer>,
+        witness: Option<Witness>,
         multi_node: bool,
         bug: Option<InjectedBug>,
     ) -> Self {
         Self {
             session,
             customer,
+            witness,
             now: Micros::ZERO,
             started_at: None,
             clock: None,
@@ -83,6 +89,9 @@ impl FullPlayer {
             if let Some(customer) = &mut self.customer {
                 customer.on_event(self.now, age, &event, &mut self.session);
                 continue;
+            }
+            if let Some(witness) = &mut self.witness {
+                witness.on_event(&event);
             }
             match event {
                 SessionEvent::Clock(estimate) => self.clock = Some(estimate),
@@ -178,8 +187,21 @@ impl Player for FullPlayer {
         else {
             return false;
         };
+        if let Some(witness) = &mut self.witness
+            && let Some(command) = Turn::new(world, player, op.0, random).command(now)
+        {
+            if let SessionCommand::Observe(observers) = command {
+                witness.on_move(observers);
+            }
+            self.session.command(now, command);
+            return false;
+        }
         let spawned = NodeId::spawned(player, self.last_spawned + 1);
-        let transaction = Box::new(propose(world, player, spawned, op, self.multi_node, random));
+        let mut transaction =
+            Box::new(propose(world, player, spawned, op, self.multi_node, random));
+        if self.witness.is_some() {
+            Turn::new(world, player, op.0, random).vary(&mut transaction);
+        }
         if matches!(transaction.steps.first(), Some(Mutation::Spawn(_))) {
             self.last_spawned += 1;
         }
@@ -215,6 +237,14 @@ impl Player for FullPlayer {
         self.pending.len()
     }
 
+    fn witness(&self) -> Option<(&Witness, Option<&World>)> {
+        Some((self.witness.as_ref()?, self.session.world()))
+    }
+
+    fn witness_mut(&mut self) -> Option<(&mut Witness, Option<&World>)> {
+        Some((self.witness.as_mut()?, self.session.world()))
+    }
+
     fn customer(&self) -> Option<&Customer> {
         self.customer.as_ref()
     }
@@ -227,12 +257,19 @@ impl Player for FullPlayer {
 impl Logic for FullPlayer {
     fn handle(&mut self, now: Micros, event: Event) {
         self.now = now;
+        if let Some(witness) = &mut self.witness {
+            witness.on_input(&event);
+        }
         self.session.handle(now, event);
         self.handle_events();
     }
 
     fn poll_output(&mut self) -> Option<Output> {
-        self.session.poll_output()
+        let output = self.session.poll_output()?;
+        if let Some(witness) = &mut self.witness {
+            witness.on_output(&output);
+        }
+        Some(output)
     }
 
     fn poll_deadline(&self) -> Option<Micros> {

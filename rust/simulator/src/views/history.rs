@@ -1,0 +1,61 @@
+//! Every state of the whole world, and every call.
+
+use std::{collections::BTreeMap, ops::Bound};
+
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId},
+    mutation::Receivers,
+};
+use synced_world::World;
+
+/// The results of the committed log.
+#[derive(Debug, Default)]
+pub struct History {
+    worlds: BTreeMap<LogIndex, World>,
+    calls: BTreeMap<LogIndex, CommittedCall>,
+}
+
+/// The call that ends a committed transaction.
+#[derive(Debug, Clone, Copy)]
+pub struct CommittedCall {
+    /// The transaction's operation.
+    pub op: u64,
+    /// The node.
+    pub node: NodeId,
+    /// The player who made the call.
+    pub caller: PlayerId,
+    /// The players who run the method, if they see the node.
+    pub receivers: Receivers,
+}
+
+impl History {
+    /// Records the world after an entry, and the entry's call.
+    pub fn record(&mut self, index: LogIndex, world: &World, call: Option<CommittedCall>) {
+        self.worlds.insert(index, world.clone());
+        self.calls.extend(call.map(|call| (index, call)));
+    }
+
+    /// Returns the world at an index, or `None` before the first entry.
+    #[must_use]
+    pub fn world_at(&self, index: LogIndex) -> Option<&World> {
+        self.worlds
+            .range(..=index)
+            .next_back()
+            .map(|(_, world)| world)
+    }
+
+    /// Returns the world at an index and all later ones, the newest first.
+    pub fn worlds_since(&self, index: LogIndex) -> impl Iterator<Item = &World> {
+        let later = self.worlds.range(index.next()..).rev();
+        later.map(|(_, world)| world).chain(self.world_at(index))
+    }
+
+    /// Returns the calls after an index in log order, each with the world after its entry.
+    pub fn calls_after(
+        &self,
+        index: LogIndex,
+    ) -> impl Iterator<Item = (LogIndex, CommittedCall, &World)> {
+        let calls = self.calls.range((Bound::Excluded(index), Bound::Unbounded));
+        calls.map(|(index, call)| (*index, *call, &self.worlds[index]))
+    }
+}
