@@ -150,8 +150,12 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     fn spawn(&mut self, spawn: &Spawn) -> Result<(), Rejection> {
-        check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
-        self.check_anchor(spawn.parent.anchor)?;
+        // The reason for a rejection must not tell whether a hidden node exists.
+if self.tree.has_private_nodes() { self.check_anchor(spawn.parent.anchor)?;
+let is_own = |node: NodeId| node.spawner() == Some(self.proposer.player) || node.is_part_spawned_by(self.proposer.player);
+if spawn.origin != Origin::Authored && !is_own(spawn.node) { return Err(Rejection::ForeignId(spawn.node)); } }
+check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
+        
         let versions = iter::repeat(self.version);
         let mut node = Node::build(spawn.clone(), versions, self.tree.scratch())?;
         node.set_creator(self.proposer.network);
