@@ -155,7 +155,8 @@ pub const BUDGET_AVERAGE_TIME: Micros = Micros::from_millis(250);
 pub const BUDGET_BURST_TIME: Micros = Micros::from_millis(50);
 /// The part of a budget that live data keeps, however many frames are sent.
 pub const LIVE_SHARE_MIN: f32 = 0.125;
-/// The most that one class of live data can save up, in bytes. Both fit into the transport's buffer.
+/// The most that one class of live data can save up, in bytes. Both fit into the transport's
+/// buffer.
 pub const BUDGET_BURST_BYTES_MAX: usize = 24 * 1024;
 /// A server is overloaded if its thread is busy for this part of the time, in percent.
 pub const OVERLOAD_PERCENT: u8 = 90;

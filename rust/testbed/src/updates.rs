@@ -8,7 +8,8 @@ use synced_protocol::{
     update::{Cause, Update, ViewChange},
 };
 
-/// Returns the update that states an entry literally, without checking it and without its indirect effects. Steps whose result depends on a world are left out.
+/// Returns the update that states an entry literally, without checking it and without its indirect
+/// effects. Steps whose result depends on a world are left out.
 #[must_use]
 pub fn literal_update(log_index: LogIndex, entry: LogEntry) -> Update {
     let of_steps = |caller, steps: Vec<Mutation>| {

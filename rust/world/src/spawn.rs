@@ -15,7 +15,8 @@ pub(crate) fn check_spawn(
     last_counter: &mut u32,
     spawn: &Spawn,
 ) -> Result<(), Rejection> {
-    check_id(spawn)?; tree.check_unused(spawn.node)?;
+    check_id(spawn)?;
+    tree.check_unused(spawn.node)?;
     check_owner(proposer, spawn)?;
     tree.check_parent(spawn.node, spawn.parent.anchor)?;
     match spawn.origin {

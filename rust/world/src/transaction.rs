@@ -151,11 +151,18 @@ impl<'a> TransactionExecutor<'a> {
 
     fn spawn(&mut self, spawn: &Spawn) -> Result<(), Rejection> {
         // The reason for a rejection must not tell whether a hidden node exists.
-if self.tree.has_private_nodes() { self.check_anchor(spawn.parent.anchor)?;
-let is_own = |node: NodeId| node.spawner() == Some(self.proposer.player) || node.is_part_spawned_by(self.proposer.player);
-if spawn.origin != Origin::Authored && !is_own(spawn.node) { return Err(Rejection::ForeignId(spawn.node)); } }
-check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
-        
+        if self.tree.has_private_nodes() {
+            self.check_anchor(spawn.parent.anchor)?;
+            let is_own = |node: NodeId| {
+                node.spawner() == Some(self.proposer.player)
+                    || node.is_part_spawned_by(self.proposer.player)
+            };
+            if spawn.origin != Origin::Authored && !is_own(spawn.node) {
+                return Err(Rejection::ForeignId(spawn.node));
+            }
+        }
+        check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
+
         let versions = iter::repeat(self.version);
         let mut node = Node::build(spawn.clone(), versions, self.tree.scratch())?;
         node.set_creator(self.proposer.network);
@@ -286,6 +293,11 @@ check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
         let node = reshape.node;
         if !self.proposer.acts_as_server {
             return Err(Rejection::ServerOnly(node));
+        }
+        // A new policy could reveal what another player hides from the host.
+        let target = self.get(node)?;
+        if self.proposer.sight(target) != Sight::Full {
+            self.proposer.may_govern(target)?;
         }
         self.tree.reshape(reshape, self.version)?;
         self.effects.push(Effect::Reshaped { node });

@@ -67,7 +67,8 @@ use crate::{
     timers::earliest,
 };
 
-/// One replica of a room. Every server applies all commits and sends them to its own players.
+/// One replica of a room. Every server applies all commits and sends their results to its own
+/// players.
 #[derive(Debug)]
 pub(crate) struct Room {
     world: World,
@@ -663,10 +664,7 @@ impl Room {
                 self.proposals.on_refused(player, seq, reason);
                 self.send_early_rejections(player, io);
             }
-            LeaderReply::Decided { player, seq } => {
-                let hlc = io.cluster.stamp(io.now);
-                self.send_to_player(player, &ServerMessage::Decided { seq, hlc }, io);
-            }
+            LeaderReply::Decided { player, seq } => self.send_decided(player, seq, io),
             LeaderReply::Moved { player } => {
                 if let Some(id) = self.players.connection_of(player) {
                     self.link.redirect_player(id, io);
@@ -1056,8 +1054,7 @@ impl Room {
             // The leader's message can be lost or late, and the player needs a timestamp if no
             // commit in this room gives it one.
             if matches!(outcome, Outcome::Committed { .. }) {
-                let hlc = io.cluster.stamp(io.now);
-                self.send_to_player(player, &ServerMessage::Decided { seq, hlc }, io);
+                self.send_decided(player, seq, io);
             }
 
             self.send_to_player(
@@ -1069,6 +1066,11 @@ impl Room {
                 io,
             );
         }
+    }
+
+    fn send_decided(&self, player: PlayerId, seq: ClientSeq, io: &mut RoomIo<'_>) {
+        let hlc = io.cluster.stamp(io.now);
+        self.send_to_player(player, &ServerMessage::Decided { seq, hlc }, io);
     }
 
     /// Sends a message if the player is connected to this server and was welcomed.

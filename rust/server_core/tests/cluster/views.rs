@@ -3,7 +3,7 @@
 use synced_client::{SessionConfig, command::SessionCommand};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
-    mutation::{Guard, Lane, Mutation, Receivers, Rejection, Spawn, Transaction},
+    mutation::{Guard, Lane, Mutation, Receivers, Rejection, Reshape, Spawn, Transaction},
     time::Micros,
     value::Value,
     view::{Location, Observers, Sight, Team, Visibility, VisibilityChange},
@@ -131,7 +131,8 @@ fn whisper(node: NodeId, method: &str, to: PlayerId) -> Mutation {
     }
 }
 
-/// Asserts that each active player holds exactly the server's state of the nodes that it has, and lacks only what is hidden or has a radius.
+/// Asserts that each active player holds exactly the server's state of the nodes that it has, and
+/// lacks only what is hidden or has a radius.
 #[track_caller]
 fn assert_views(net: &Net) {
     let world = net.core(net.alive()[0]).world();
@@ -337,6 +338,21 @@ fn a_hidden_node_cannot_be_taken_guarded_called_or_joined() {
 
     act(&mut net, host, [despawn(deck)]);
     assert!(net.client(eve).world().is_despawned(deck));
+}
+
+#[test]
+fn the_host_cannot_reveal_a_players_secrets_by_reshaping_them() {
+    let (mut net, [host, ann, ..]) = room();
+    for (counter, visibility) in [(1, PRIVATE), (2, OWNER_ONLY)] {
+        let (node, secret) = spawn(&net, ann, counter, visibility);
+        act(&mut net, ann, [Mutation::Spawn(secret)]);
+        let reshape = Reshape {
+            node,
+            policy: Default::default(),
+            properties: Vec::new(),
+        };
+        assert!(try_to(&mut net, host, Mutation::Reshape(reshape)).is_some());
+    }
 }
 
 #[test]

@@ -73,7 +73,8 @@ impl World {
                     value: self.node(node)?.property(property)?.value().clone(),
                 },
             },
-            // A step covers the descendants. A departure has no steps, and lists each node, so that clients can spread it over frames.
+            // A step covers the descendants. A departure has no steps, and lists each node, so that
+            // clients can spread it over frames.
             Effect::Despawned { node } => match stated.peek() {
                 Some(ViewChange::Despawn(top)) if *top == node => stated.take()?,
                 Some(_) => return None,

@@ -1,6 +1,7 @@
 //! A player's view of the world: what the rules let it see, and the changes that a client applies.
 //!
-//! A client checks no permissions, because it may lack the state on which they depend. It checks only that its tree stays valid and within the limits.
+//! A client checks no permissions, because it may lack the state on which they depend. It checks
+//! only that its tree stays valid and within the limits.
 
 use std::sync::Arc;
 
@@ -27,7 +28,8 @@ use crate::{
 const TOUCHED_PER_UPDATE_MAX: usize = 8 * MAX_TOUCHED_NODES;
 
 impl World {
-    /// Returns how much of a node the rules let a player see, regardless of the distance. A player who is not in the session sees what is public.
+    /// Returns how much of a node the rules let a player see, regardless of the distance. A player
+    /// who is not in the session sees what is public.
     #[must_use]
     pub fn sight(&self, player: PlayerId, node: NodeId) -> Sight {
         let viewer = self.proposer(player).unwrap_or(Proposer::STRANGER);
@@ -53,7 +55,8 @@ impl World {
         self.tree.lineage(node)
     }
 
-    /// Returns the copy of the world that a client with this sight holds. `sight` must hide the descendants of each node that it hides.
+    /// Returns the copy of the world that a client with this sight holds. `sight` must hide the
+    /// descendants of each node that it hides.
     #[must_use]
     pub fn view(&self, mut sight: impl FnMut(NodeId) -> Sight) -> Self {
         let mut scratch = Vec::new();
@@ -80,7 +83,8 @@ impl World {
         self.tree.limit_touched(Some(TOUCHED_PER_UPDATE_MAX));
     }
 
-    /// Applies a change to a client's copy, and appends its effects. A node that leaves the view has the effect [`Effect::Despawned`]. A change to a missing node has no effect.
+    /// Applies a change to a client's copy, and appends its effects. A node that leaves the view
+    /// has the effect [`Effect::Despawned`]. A change to a missing node has no effect.
     ///
     /// # Errors
     /// Returns a [`Rejection`] and changes nothing if the tree would be invalid or exceed a limit.
@@ -292,7 +296,8 @@ impl World {
     }
 }
 
-/// Appends the effects that turn one state of a node into another. `is_reshaped` voids its live values even if its settings are the same.
+/// Appends the effects that turn one state of a node into another. `is_reshaped` voids its live
+/// values even if its settings are the same.
 pub fn push_differences(before: &Node, now: &Node, is_reshaped: bool, effects: &mut Vec<Effect>) {
     let node = now.id();
     let changes = [

@@ -1,6 +1,7 @@
 //! Caches who sees each node that is not open to everyone.
 //!
-//! The world has only the state after a commit. The cache still has the state before it, so the two together tell which nodes enter and leave each view.
+//! The world has only the state after a commit. The cache still has the state before it, so the two
+//! together tell which nodes enter and leave each view.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -146,7 +147,8 @@ impl Exposures {
             .filter(move |node| self.get(*node).sight(player) != world.sight(player, *node))
     }
 
-    /// Recomputes the nodes in `transitions`, and fills in their `after`. Adds each descendant whose exposure changes with them.
+    /// Recomputes the nodes in `transitions`, and fills in their `after`. Adds each descendant
+    /// whose exposure changes with them.
     pub(super) fn update(&mut self, transitions: &mut BTreeMap<NodeId, Transition>, world: &World) {
         // Parents come first, because a node's exposure depends on that of its parent.
         let mut queue: BTreeSet<_> = transitions

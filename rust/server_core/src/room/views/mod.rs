@@ -1,6 +1,7 @@
 //! The view of each connected player: the part of the world that it receives.
 //!
-//! A room in which every node is open has no state here beyond its list of players, and sends each commit to all of them as one frame.
+//! A room in which every node is open has no state here beyond its list of players, and sends each
+//! commit to all of them as one frame.
 
 mod exposure;
 mod ranges;
@@ -38,7 +39,8 @@ const SEARCH_WORK_MAX: usize = 20_000;
 const SEARCH_PAUSE: Micros = Micros::from_millis(10);
 /// The maximum size of the units that enter a range per search, in bytes. One unit always fits.
 const ENTERING_BYTES_MAX: usize = 32 * 1024;
-/// A player receives a blank update after this many commits that did not concern it. Its cursor would otherwise fall out of the resume buffer.
+/// A player receives a blank update after this many commits that did not concern it. Its cursor
+/// would otherwise fall out of the resume buffer.
 const SKIPPED_COMMITS_MAX: u32 = 128;
 
 #[derive(Debug, Default)]
@@ -147,12 +149,14 @@ impl Views {
         self.search_at
     }
 
-    /// Returns the nodes that have entered or left a view since the last call, and whether each is shown.
+    /// Returns the nodes that have entered or left a view since the last call, and whether each is
+    /// shown.
     pub(super) fn take_changes(&mut self) -> Vec<(ConnectionId, NodeId, bool)> {
         std::mem::take(&mut self.changes)
     }
 
-    /// Opens the view of a player who was welcomed. A player who resumes keeps the units at the edge of its range.
+    /// Opens the view of a player who was welcomed. A player who resumes keeps the units at the
+    /// edge of its range.
     pub(super) fn open(
         &mut self,
         id: ConnectionId,
@@ -188,7 +192,8 @@ impl Views {
         self.viewers.remove(&id);
     }
 
-    /// Returns the update that tells a resumed player which units are in its range, if the room has any.
+    /// Returns the update that tells a resumed player which units are in its range, if the room has
+    /// any.
     pub(super) fn refresh(
         &mut self,
         id: ConnectionId,
@@ -321,7 +326,8 @@ impl Views {
             })
     }
 
-    /// Decides for each player whether the new units of a commit are in range. The proposer gets them in any case, because its game already shows what it has spawned.
+    /// Decides for each player whether the new units of a commit are in range. The proposer gets
+    /// them in any case, because its game already shows what it has spawned.
     fn start_units(
         &mut self,
         transitions: &BTreeMap<NodeId, Transition>,
@@ -443,7 +449,8 @@ impl Views {
         Ok(())
     }
 
-    /// Sends a player the units that have left its range, and the nearest that have entered. Each unit is an update of its own, so that a game can spread them over frames.
+    /// Sends a player the units that have left its range, and the nearest that have entered. Each
+    /// unit is an update of its own, so that a game can spread them over frames.
     fn update_range(
         &mut self,
         id: ConnectionId,

@@ -1,6 +1,7 @@
 //! Finds the nodes with a radius that are in a player's range.
 //!
-//! A *unit* is a node with a radius and without such an ancestor. It comes into range together with its descendants.
+//! A *unit* is a node with a radius and without such an ancestor. It comes into range together with
+//! its descendants.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,8 @@ use super::exposure::Exposures;
 
 /// A unit leaves the range at this multiple of the distance at which it enters.
 const HYSTERESIS: f32 = 1.2;
-/// The surroundings of a body stay in range of the player who moves it up to this distance, in meters. The body would otherwise fall through them.
+/// The surroundings of a body stay in range of the player who moves it up to this distance, in
+/// meters. The body would otherwise fall through them.
 const BODY_REACH: f32 = 4.0;
 /// A location can be wrong by this share of the radius, because small movements are not reported.
 const LOCATION_ERROR: f32 = 0.2;
@@ -34,7 +36,8 @@ struct Place {
     radius: f32,
 }
 
-/// The units of a room, in a hierarchical grid. Each unit is in a cell that is at least as large as its radius, so a search visits only the neighboring cells of each size.
+/// The units of a room, in a hierarchical grid. Each unit is in a cell that is at least as large as
+/// its radius, so a search visits only the neighboring cells of each size.
 #[derive(Debug, Default)]
 pub(super) struct Units {
     /// The cell of each unit that has a position.
@@ -96,7 +99,8 @@ impl Units {
         }
     }
 
-    /// Returns the units that should be in range, each with its distance in meters. Adds the number of units that it has examined to `work`.
+    /// Returns the units that should be in range, each with its distance in meters. Adds the number
+    /// of units that it has examined to `work`.
     pub(super) fn search(
         &self,
         seeker: Seeker<'_>,
@@ -161,7 +165,8 @@ impl Units {
         found
     }
 
-    /// Adds the units that are held by a unit in range, and those that contain the spawner of one. A game cannot instantiate a scene without its spawner.
+    /// Adds the units that are held by a unit in range, and those that contain the spawner of one.
+    /// A game cannot instantiate a scene without its spawner.
     fn add_dependents(
         &self,
         found: &mut BTreeMap<NodeId, f32>,
@@ -229,7 +234,8 @@ impl Place {
     }
 }
 
-/// Whether a node that has just become a unit starts in a player's range. The next search decides the less common cases. `was_seen` is true for a node that existed before.
+/// Whether a node that has just become a unit starts in a player's range. The next search decides
+/// the less common cases. `was_seen` is true for a node that existed before.
 pub(super) fn starts_in_range(
     node: &Node,
     was_seen: bool,

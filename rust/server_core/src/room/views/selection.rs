@@ -14,7 +14,8 @@ use super::exposure::{Exposure, Transition};
 
 /// The changes of one commit, each with the condition under which a player receives it.
 ///
-/// The rules depend only on the log. Every server therefore builds the same selection, and can replay it to a player who resumes there.
+/// The rules depend only on the log. Every server therefore builds the same selection, and can
+/// replay it to a player who resumes there.
 #[derive(Debug)]
 pub(crate) struct Selection {
     /// The update without changes.
@@ -76,7 +77,8 @@ impl Selection {
 
     /// Selects by sight. `transitions` has each node that the commit names or affects.
     ///
-    /// The steps in between could reveal what the final state hides, or name a parent that a player lacks. Nodes therefore first take their final place, parents before children.
+    /// The steps in between could reveal what the final state hides, or name a parent that a player
+    /// lacks. Nodes therefore first take their final place, parents before children.
     pub(super) fn new(
         mut update: Update,
         transitions: BTreeMap<NodeId, Transition>,
@@ -163,7 +165,8 @@ impl Selection {
         }
     }
 
-    /// Every game has the authored nodes in its scene, and must remove them even if they are not in its view.
+    /// Every game has the authored nodes in its scene, and must remove them even if they are not in
+    /// its view.
     fn add_unseen_despawns(&mut self, world: &World) {
         for index in 0..self.subjects.len() {
             let node = self.subjects[index].0;
@@ -224,7 +227,9 @@ impl Selection {
 
     /// Returns each subject with a player's sight of it. A despawned node keeps its last sight.
     ///
-    /// `range` is `None` for a replay, because the units that the client holds are unknown. The client then receives the changes of all units and ignores those that it lacks. A node that moves to another unit enters again.
+    /// `range` is `None` for a replay, because the units that the client holds are unknown. The
+    /// client then receives the changes of all units and ignores those that it lacks. A node that
+    /// moves to another unit enters again.
     pub(super) fn sights<'a>(
         &'a self,
         player: PlayerId,
