@@ -122,6 +122,9 @@ public static class SyncedSession
     public static double PlayoutDelayMinMsec { get => Native.Get("playout_delay_min_msec").As<double>(); set => Native.Set("playout_delay_min_msec", value); }
     public static double PlayoutDelayMaxMsec { get => Native.Get("playout_delay_max_msec").As<double>(); set => Native.Set("playout_delay_max_msec", value); }
     public static double BatchIntervalMsec { get => Native.Get("batch_interval_msec").As<double>(); set => Native.Set("batch_interval_msec", value); }
+    public static long LocalDeltaMaxCount { get => Native.Get("local_delta_max_count").As<long>(); set => Native.Set("local_delta_max_count", value); }
+    public static double LocalDeltaMaxAge { get => Native.Get("local_delta_max_age").As<double>(); set => Native.Set("local_delta_max_age", value); }
+    public static double GlobalDataUpdateInterval { get => Native.Get("global_data_update_interval").As<double>(); set => Native.Set("global_data_update_interval", value); }
     public static long TrackerRedundancy { get => Native.Get("tracker_redundancy").As<long>(); set => Native.Set("tracker_redundancy", value); }
     public static long LivePrecision { get => Native.Get("live_precision").As<long>(); set => Native.Set("live_precision", value); }
     public static long StandbyConnections { get => Native.Get("standby_connections").As<long>(); set => Native.Set("standby_connections", value); }

@@ -5,6 +5,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     input::Precision,
     message::{DeviceKey, Game, ResumeToken, SignedToken},
+    push::PushConfig,
     room::RoomRequest,
     time::Micros,
 };
@@ -74,12 +75,11 @@ impl SessionConfig {
 /// Settings for sending live data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LiveConfig {
-    /// The maximum time for which changes are batched before they are sent. This is also the
-    /// interval between datagrams with samples. Clamped between [`BATCH_INTERVAL_MIN`] and
+    /// The interval between datagrams with samples. Clamped between [`BATCH_INTERVAL_MIN`] and
     /// [`BATCH_INTERVAL_MAX`].
     pub send_interval: Micros,
-    /// A datagram is sent immediately once this many properties have changed.
-    pub send_at_once_changes: usize,
+    /// When live values are sent. A server may shorten the refresh interval.
+    pub push: PushConfig,
     /// The bandwidth limit for live datagrams, in bytes per second. Near the limit, redundancy is
     /// reduced. Data that exceeds it is queued and sent oldest first.
     pub bytes_per_second_max: u32,
@@ -124,7 +124,7 @@ impl Default for LiveConfig {
     fn default() -> Self {
         Self {
             send_interval: Micros::from_millis(4),
-            send_at_once_changes: 64,
+            push: PushConfig::PLAYER,
             bytes_per_second_max: LIVE_BYTES_PER_SECOND_MAX,
             redundancy_min: 2,
             redundancy_max: 6,

@@ -98,7 +98,7 @@ pub const AIM_RESEND_INTERVAL: Micros = Micros::from_millis(250);
 /// The minimum interval between two messages with a hand's joints.
 pub const JOINTS_INTERVAL_MIN: Micros = Micros::from_millis(33);
 /// The maximum number of live values per player. Further values are dropped and counted.
-pub const LIVE_VALUES_MAX: usize = 16_384;
+pub const LIVE_VALUES_MAX: usize = synced_protocol::push::MAX_ALIASES;
 /// The maximum number of unsent samples per tracker. Beyond this, the oldest samples are dropped
 /// and counted.
 pub const TRACKER_BACKLOG_MAX: usize = 256;
@@ -112,7 +112,7 @@ pub const REDUNDANCY_MAX: u8 = 8;
 /// so the transport drops nothing.
 pub const LIVE_BURST_BYTES_MAX: u32 = 12 * 1024;
 /// The default bandwidth limit for live data, in bytes per second.
-pub const LIVE_BYTES_PER_SECOND_MAX: u32 = 300_000;
+pub const LIVE_BYTES_PER_SECOND_MAX: u32 = 600_000;
 /// The maximum rate of live datagrams. Servers accept 100 more per second.
 pub const LIVE_DATAGRAMS_PER_SECOND_MAX: u32 = 1_000;
 /// The maximum burst of live datagrams.
@@ -130,9 +130,6 @@ pub const STANDBY_RETRY_MAX: Micros = Micros::from_secs(8);
 pub const FAILOVER_GRACE: Micros = Micros::from_millis(250);
 /// A server that is suspected to have failed must respond within two round trips plus this time.
 pub const SUSPICION_MIN: Micros = Micros::from_millis(5);
-/// Live values that were sent up to this long before a failed server's last message may have been
-/// lost in the failure.
-pub const UNCERTAIN_BEFORE_LOSS: Micros = Micros::from_millis(100);
 /// The connect timeout for a server that another server recommended. It may be unreachable from the
 /// client even though other servers can reach it.
 pub const NAMED_SERVER_TIMEOUT: Micros = Micros::from_secs(1);

@@ -26,6 +26,20 @@ impl<'a> BitWriter<'a> {
         }
     }
 
+    /// Continues after [`Self::pause`].
+    pub(crate) const fn resume(out: &'a mut Vec<u8>, (pending, count): (u64, u32)) -> Self {
+        Self {
+            out,
+            pending,
+            count,
+        }
+    }
+
+    /// Returns the bits that are not in the output yet, and their number.
+    pub(crate) const fn pause(self) -> (u64, u32) {
+        (self.pending, self.count)
+    }
+
     /// Appends the lowest `count` bits of `value`, at most 32.
     #[inline]
     pub fn put(&mut self, value: u32, count: u32) {

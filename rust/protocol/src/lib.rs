@@ -54,6 +54,7 @@ pub mod message;
 pub mod mutation;
 pub mod network;
 pub mod peer;
+pub mod push;
 pub mod rate_limit;
 pub mod refusal;
 pub mod replica;

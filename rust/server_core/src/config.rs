@@ -8,6 +8,7 @@ use synced_protocol::{
     },
     live::MAX_UP_DATAGRAM_BYTES,
     message::{Game, ResumeToken},
+    push::PushConfig,
     rate_limit::RateLimit,
     time::Micros,
 };
@@ -56,8 +57,13 @@ pub const NETWORK_BUSY_ROOMS_MAX: u32 = 4;
 pub const NETWORK_STREAMS_DATAGRAM_BYTES_MIN: usize = 200;
 /// Idle networks are evicted once this many networks are tracked.
 pub const NETWORKS_COUNTED_MIN: usize = 64;
-/// The longest time between two refreshes of every live value, unless configured otherwise.
-pub const GLOBAL_DATA_UPDATE_INTERVAL: Micros = Micros::from_secs(1);
+/// The maximum number of live values that the players of a room stream at the same time. Further
+/// values are not relayed.
+pub const STREAMED_VALUES_MAX: usize = 1 << 17;
+/// The minimum number of players at which live values are sent in batches.
+pub const PUSH_BATCH_PLAYERS_MIN: usize = 9;
+/// A batch of live values lasts this long times the number of players.
+pub const PUSH_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
 /// How far a datagram's send time may be ahead of session time.
 pub const CLOCK_OFFSET_MAX: Micros = Micros::from_millis(500);
 /// The extra distance that a hand may move between two samples, on top of the speed limit, in
@@ -202,9 +208,8 @@ pub struct ServerConfig {
     pub handshake_timeout: Micros,
     /// How long a disconnected player stays in the world.
     pub resume_grace: Micros,
-    /// The maximum time after which clients resend each live value. It is sent in the welcome
-    /// message.
-    pub global_data_update_interval: Micros,
+    /// When live values are sent to players. Players refresh their own values at least as often.
+    pub push: PushConfig,
     /// How far a datagram's send time may be ahead of session time.
     pub clock_offset_max: Micros,
     /// The limits that an operator may want to change.
@@ -225,7 +230,7 @@ impl ServerConfig {
             epoch_offset: Micros::ZERO,
             handshake_timeout: HANDSHAKE_TIMEOUT,
             resume_grace: RESUME_GRACE,
-            global_data_update_interval: GLOBAL_DATA_UPDATE_INTERVAL,
+            push: PushConfig::SERVER,
             clock_offset_max: CLOCK_OFFSET_MAX,
             limits: Limits::DEFAULT,
         }

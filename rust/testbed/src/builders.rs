@@ -1,10 +1,13 @@
 //! Builders for the nodes and mutations that tests propose.
 
+use bytes::Bytes;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
     mutation::{
         Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Receivers, Spawn, Transaction,
     },
+    push::{Packed, ValueName, ValueUpdate, ValueWriter},
+    time::Micros,
     value::Value,
 };
 
@@ -91,4 +94,39 @@ pub fn steps(steps: impl IntoIterator<Item = Mutation>) -> Transaction {
         guards: Vec::new(),
         steps: steps.into_iter().collect(),
     }
+}
+
+/// A datagram with exact live values of a player, all stamped with the send time. It needs no
+/// earlier datagram to be read.
+///
+/// # Panics
+/// Panics unless there is a value and all values fit.
+#[must_use]
+#[expect(clippy::expect_used, reason = "only tests call this")]
+pub fn values_datagram(
+    player: PlayerId,
+    sequence: u32,
+    stamp: Micros,
+    values: &[(NodeId, PropertyId, Value)],
+) -> Bytes {
+    let mut writer = ValueWriter::default();
+    writer.begin(sequence, stamp);
+    for &(node, property, ref value) in values {
+        let packed = &Packed::new(value, None, &mut Vec::new()).expect("the value is small enough");
+        let name = ValueName {
+            node,
+            property,
+            player,
+        };
+        assert!(
+            writer.add(ValueUpdate {
+                name,
+                stamp,
+                is_thinned: false,
+                packed
+            }),
+            "the values fit"
+        );
+    }
+    writer.finish().expect("there is a value")
 }

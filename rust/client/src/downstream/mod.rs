@@ -7,8 +7,9 @@ mod remote_player;
 mod sample_dedup;
 mod sequence_window;
 mod tracker_streams;
+mod value_link;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map::Entry};
 
 use synced_protocol::{
     error::DecodeError,
@@ -17,6 +18,7 @@ use synced_protocol::{
     limits::MAX_PROPERTIES,
     live::{BlockKind, LiveDatagram, Loss},
     message::{LiveEntry, LivePose},
+    push::{Ack, ValueName, ValueUpdate, ValuesDatagram},
     time::Micros,
     value::Value,
 };
@@ -26,6 +28,7 @@ use self::{
     heap_budget::HeapBudget,
     remote_player::RemotePlayer,
     tracker_streams::{SampleBatch, TrackerStreams},
+    value_link::ValueLink,
 };
 use crate::{
     config::PlayoutConfig,
@@ -33,7 +36,7 @@ use crate::{
     limits::REMOTE_PLAYERS_MAX,
     playout::{HERMITE_SPAN_MAX, INTERPOLATION_SPAN_MAX, is_spatial},
     server_discovery::Interruption,
-    stats::Counters,
+    stats::{Counters, SessionMeter},
 };
 
 type Key = (NodeId, PropertyId);
@@ -49,6 +52,9 @@ pub(crate) struct Downstream {
     config: PlayoutConfig,
     values: BTreeMap<Key, Micros>,
     heap: HeapBudget,
+    link: ValueLink,
+    /// The greatest lateness of each player's values in the current datagram.
+    latenesses: Vec<(PlayerId, Micros)>,
     trackers: TrackerStreams,
     remotes: BTreeMap<PlayerId, RemotePlayer>,
 }
@@ -58,6 +64,16 @@ pub(crate) struct ReceivedDatagram<'a> {
     pub(crate) player: PlayerId,
     pub(crate) live: LiveDatagram<'a>,
     /// The arrival time, in session time.
+    pub(crate) at: Micros,
+}
+
+/// A datagram of other players' values.
+pub(crate) struct ReceivedValues<'a> {
+    pub(crate) datagram: &'a ValuesDatagram<'a>,
+    /// This player.
+    pub(crate) own: PlayerId,
+    /// The arrival time, in local time and in session time.
+    pub(crate) now: Micros,
     pub(crate) at: Micros,
 }
 
@@ -105,12 +121,7 @@ impl Downstream {
             counters.live_foreign += 1;
             return Ok(());
         }
-        if self.remotes.len() >= REMOTE_PLAYERS_MAX && !self.remotes.contains_key(&player) {
-            self.remotes.pop_last();
-        }
-        let config = self.config;
-        let remote = self.remotes.entry(player);
-        let remote = remote.or_insert_with(|| RemotePlayer::new(config));
+        let remote = remote(&mut self.remotes, player, self.config);
         let after_gap = remote.count(at, live.sequence, counters);
         let arrival = DatagramArrival {
             sent_at: live.sent_at,
@@ -145,6 +156,93 @@ impl Downstream {
         Ok(())
     }
 
+    /// Emits events for the new values in a datagram.
+    ///
+    /// A datagram can overtake the frame that makes its node known or its sender the owner. It is then
+    /// not acknowledged, so the server sends its values again.
+    ///
+    /// # Errors
+    /// Returns a `DecodeError` if an entry is malformed. Earlier values have already been emitted.
+    pub(crate) fn receive_values(
+        &mut self,
+        received: ReceivedValues<'_>,
+        world: &World,
+        meter: &mut SessionMeter,
+        mut emit: impl FnMut(SessionEvent),
+    ) -> Result<(), DecodeError> {
+        let ReceivedValues {
+            datagram,
+            own,
+            now,
+            at,
+        } = received;
+        let is_first = self.link.count(at, datagram.sequence, &mut meter.counters);
+        let mut newest = None;
+        let accept = |ValueUpdate {
+                          name,
+                          stamp,
+                          is_thinned,
+                          ..
+                      }: ValueUpdate<'_>,
+                      value: Value| {
+            let ValueName {
+                node,
+                property,
+                player,
+            } = name;
+            let may_stream = |node| player != own && world.may_stream_value(player, node, property);
+            if !world.node(node).is_some_and(may_stream) {
+                meter.counters.live_foreign += 1;
+                return false;
+            }
+            let key = (node, property);
+            // A host or server may relay values that it should have rejected.
+            if !world.accepts_live(node, property, &value) || !self.heap.admits(key, &value) {
+                return true;
+            }
+            if let Some(before) = advance(&mut self.values, key, stamp) {
+                let lateness = lateness(&value, before, stamp, at);
+                // The first datagram of a connection is late because of the interruption.
+                if let Some(lateness) = lateness.filter(|_| !is_thinned && !is_first) {
+                    match self
+                        .latenesses
+                        .iter_mut()
+                        .rfind(|(other, _)| *other == player)
+                    {
+                        Some((_, greatest)) => *greatest = lateness.max(*greatest),
+                        None => self.latenesses.push((player, lateness)),
+                    }
+                }
+                newest = newest.max((!is_thinned).then_some(stamp));
+                emit(live_value(key, stamp, value));
+            }
+            true
+        };
+        let result = self.link.receiver_mut().receive(now, datagram, accept);
+        if let Some(newest) = newest {
+            meter.propagation.record(datagram.sent_at.since(newest));
+            meter.relay.record(at.since(datagram.sent_at));
+        }
+        for (player, lateness) in self.latenesses.drain(..) {
+            if let Some(delay) =
+                remote(&mut self.remotes, player, self.config).value_arrived(at, lateness)
+            {
+                emit(SessionEvent::PlayoutDelay { player, delay });
+            }
+        }
+        result
+    }
+
+    /// The local time at which the next acknowledgement of values is due.
+    pub(crate) const fn ack_at(&self) -> Option<Micros> {
+        self.link.receiver().ack_at()
+    }
+
+    /// Returns the acknowledgement of values, if it is due.
+    pub(crate) fn poll_ack(&mut self, now: Micros) -> Option<Ack> {
+        self.link.receiver_mut().poll_ack(now)
+    }
+
     /// Returns the event for a live value from a snapshot, if the value is new.
     pub(crate) fn receive_entry(
         &mut self,
@@ -160,7 +258,7 @@ impl Downstream {
         let key = (node, property);
         let newer = world.accepts_live(node, property, &value)
             && self.heap.admits(key, &value)
-            && self.advance(key, stamp);
+            && advance(&mut self.values, key, stamp).is_some();
         newer.then(|| live_value(key, stamp, value))
     }
 
@@ -195,6 +293,7 @@ impl Downstream {
         let losses = self.remotes.values_mut();
         losses
             .filter_map(|remote| remote.loss(now))
+            .chain(self.link.loss(now))
             .min()
             .unwrap_or_default()
     }
@@ -216,7 +315,7 @@ impl Downstream {
         for effect in effects {
             match *effect {
                 Effect::PropertySet { node, property } if is_live(world, (node, property)) => {
-                    self.advance((node, property), hlc.physical());
+                    advance(&mut self.values, (node, property), hlc.physical());
                 }
                 Effect::OwnerChanged { node, from, .. } if !simulates(world, from, node) => {
                     self.sender_changed(node, hlc.physical());
@@ -248,6 +347,7 @@ impl Downstream {
     /// short interruption, each player's statistics are kept so that the playout delay does not
     /// change.
     pub(crate) fn connected(&mut self, after: Interruption) {
+        self.link = ValueLink::default();
         match after {
             Interruption::Short => self
                 .remotes
@@ -302,7 +402,7 @@ impl Downstream {
                 // A host or server may relay values that it should have rejected.
                 if world.accepts_live(node, property, &value)
                     && self.heap.admits(key, &value)
-                    && self.advance(key, stamp)
+                    && advance(&mut self.values, key, stamp).is_some()
                 {
                     if is_spatial(&value) {
                         summary.observe_motion(before, Some(stamp), INTERPOLATION_SPAN_MAX, at);
@@ -316,21 +416,6 @@ impl Downstream {
             }
         }
         Ok(())
-    }
-
-    /// Updates the newest timestamp. Returns `false` if `stamp` is not newer.
-    fn advance(&mut self, key: Key, stamp: Micros) -> bool {
-        match self.values.get_mut(&key) {
-            Some(newest) if *newest >= stamp => false,
-            Some(newest) => {
-                *newest = stamp;
-                true
-            }
-            None => {
-                self.values.insert(key, stamp);
-                true
-            }
-        }
     }
 
     /// Resets the node's newest timestamps to the time at which its owner or simulator changed. The
@@ -380,6 +465,41 @@ impl DatagramSummary {
             self.lateness = self.lateness.max(Some(at.since(before)));
         }
     }
+}
+
+fn remote(
+    remotes: &mut BTreeMap<PlayerId, RemotePlayer>,
+    player: PlayerId,
+    config: PlayoutConfig,
+) -> &mut RemotePlayer {
+    if remotes.len() >= REMOTE_PLAYERS_MAX && !remotes.contains_key(&player) {
+        remotes.pop_last();
+    }
+    remotes
+        .entry(player)
+        .or_insert_with(|| RemotePlayer::new(config))
+}
+
+/// Updates the newest timestamp of a property. Returns the previous one, which is zero for a new
+/// property, or `None` if `stamp` is not newer.
+fn advance(stamps: &mut BTreeMap<Key, Micros>, key: Key, stamp: Micros) -> Option<Micros> {
+    match stamps.entry(key) {
+        Entry::Occupied(mut newest) => (stamp > *newest.get()).then(|| newest.insert(stamp)),
+        Entry::Vacant(first) => {
+            first.insert(stamp);
+            Some(Micros::ZERO)
+        }
+    }
+}
+
+/// Returns how long the playout had to wait for a value, if the value belongs to a moving stream.
+fn lateness(value: &Value, before: Micros, stamp: Micros, at: Micros) -> Option<Micros> {
+    match value {
+        // The physics engine bridges the time between two states.
+        Value::Body(_) => Some(at.since(stamp)),
+        _ => is_spatial(value).then(|| at.since(before)),
+    }
+    .filter(|_| stamp.since(before) <= INTERPOLATION_SPAN_MAX)
 }
 
 fn simulates(world: &World, player: PlayerId, node: NodeId) -> bool {

@@ -58,6 +58,11 @@ impl RemotePlayer {
         self.delay.arrived(now, lateness)
     }
 
+    /// Like [`Self::arrived`], for live values, which have datagrams of their own.
+    pub(super) fn value_arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
+        self.delay.arrived(now, lateness)
+    }
+
     pub(super) fn loss(&mut self, now: Micros) -> Option<Loss> {
         self.loss.loss(now)
     }

@@ -8,7 +8,7 @@ use synced_protocol::{
     mutation::{Access, Lane, Mutation, Policy, Spawn, Transfer},
     value::Value,
 };
-use synced_testbed::builders::{property, scene_instance};
+use synced_testbed::builders::{property, scene_instance, values_datagram};
 
 use super::*;
 use crate::playout::MARGIN;
@@ -114,12 +114,37 @@ impl DownstreamTest {
         events
     }
 
+    /// The events of one datagram of values.
+    fn values(
+        &mut self,
+        player: PlayerId,
+        stamp: Micros,
+        values: &[(NodeId, PropertyId, Value)],
+    ) -> Vec<SessionEvent> {
+        let bytes = values_datagram(player, 0, stamp, values);
+        let Ok(Datagram::Values(datagram)) = Datagram::decode(&bytes) else {
+            panic!("not a datagram")
+        };
+        let received = ReceivedValues {
+            datagram: &datagram,
+            own: PlayerId(3),
+            now: self.now,
+            at: self.now,
+        };
+        let (mut events, mut meter) = (Vec::new(), SessionMeter::default());
+        meter.counters = self.counters;
+        let emit = |event| events.push(event);
+        self.downstream
+            .receive_values(received, &self.world, &mut meter, emit)
+            .unwrap();
+        self.counters = meter.counters;
+        events
+    }
+
     /// The stamp emitted for a pose, in microseconds after [`NOW`].
     fn pose(&mut self, player: PlayerId, stamp_us: u64) -> Option<u64> {
         let stamp = NOW + Micros(stamp_us);
-        let events = self.receive(player, 0, |writer| {
-            let _ = writer.value(CUP, POSE, stamp, &Value::Nil);
-        });
+        let events = self.values(player, stamp, &[(CUP, POSE, Value::Nil)]);
         match events.as_slice() {
             [] => None,
             [SessionEvent::LiveValue { stamp, .. }] => Some(stamp.since(NOW).0),
@@ -205,13 +230,21 @@ fn data_for_missing_nodes_and_for_confirmed_properties_is_dropped() {
     let mut test = DownstreamTest::new();
     let stranger = PlayerId(9);
     assert_eq!(test.pose(stranger, 1), None);
-    let events = test.receive(ANN, 0, |writer| {
-        let _ = writer.value(CUP, COLOUR, NOW, &Value::Nil);
-        let _ = writer.value(CUP, PropertyId(7), NOW, &Value::Nil);
-        let _ = writer.value(NodeId(77), POSE, NOW, &Value::Nil);
-    });
+    let keys = [(CUP, COLOUR), (CUP, PropertyId(7)), (NodeId(77), POSE)];
+    let events = test.values(
+        ANN,
+        NOW,
+        &keys.map(|(node, property)| (node, property, Value::Nil)),
+    );
     assert!(events.is_empty());
     assert_eq!(test.counters.live_foreign, 4);
+    assert_eq!(
+        test.downstream.ack_at(),
+        None,
+        "the server must send them again"
+    );
+    test.pose(ANN, 1);
+    assert!(test.downstream.ack_at().is_some());
 }
 
 #[test]
@@ -243,12 +276,9 @@ fn a_gap_is_healed_if_no_sample_fits_in_it() {
 fn delays(interval: Micros, value: &Value) -> Vec<Micros> {
     let mut test = DownstreamTest::new();
     let mut events = Vec::new();
-    for sequence in 0..40 {
+    for _ in 0..40 {
         test.now = test.now + interval;
-        let stamp = test.now;
-        events.extend(test.receive(ANN, sequence, |writer| {
-            let _ = writer.value(CUP, POSE, stamp, value);
-        }));
+        events.extend(test.values(ANN, test.now, &[(CUP, POSE, value.clone())]));
     }
     let delays = events.into_iter().filter_map(|event| match event {
         SessionEvent::PlayoutDelay { player: ANN, delay } => Some(delay),
@@ -330,9 +360,7 @@ fn a_live_value_that_no_server_should_relay_is_dropped() {
     let mut test = DownstreamTest::new();
     let mut events = |sequence, value| {
         let stamp = NOW + Micros(u64::from(sequence) + 1);
-        let events = test.receive(ANN, sequence, |writer| {
-            let _ = writer.value(CUP, POSE, stamp, &value);
-        });
+        let events = test.values(ANN, stamp, &[(CUP, POSE, value)]);
         let is_value = |event: &&SessionEvent| matches!(event, SessionEvent::LiveValue { .. });
         events.iter().filter(is_value).count()
     };

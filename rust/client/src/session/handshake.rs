@@ -255,9 +255,8 @@ impl Session {
         };
         self.downstream.connected(after);
         let interval = welcome.global_data_update_interval;
-        let last_received_at = self.last_received_at;
         self.upstream
-            .connected(self.now, interval, after, last_received_at);
+            .connected(self.now, welcome.session_time, interval, after);
         if let Some(search) = quiet {
             self.meter.counters.failovers += 1;
             self.meter

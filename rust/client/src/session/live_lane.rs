@@ -7,14 +7,20 @@ use synced_protocol::{
     link::{ConnectionId, Output},
     live::{Datagram, Pong, encode_ping},
     message::{LiveEntry, LivePose},
+    push::ValuesDatagram,
     time::Micros,
     value::Value,
 };
 
 use super::{Phase, Session};
 use crate::{
-    downstream::ReceivedDatagram, event::SessionEvent, event_queue::EventQueue, feed::TrackerFeed,
-    stats::LiveStats, teleport::TeleportMark, upstream::NodeNames,
+    downstream::{ReceivedDatagram, ReceivedValues},
+    event::SessionEvent,
+    event_queue::EventQueue,
+    feed::TrackerFeed,
+    stats::LiveStats,
+    teleport::TeleportMark,
+    upstream::NodeNames,
 };
 
 impl Session {
@@ -66,6 +72,9 @@ impl Session {
             self.losses.down = down_loss;
             send(Bytes::copy_from_slice(&encode_ping(sent_at, down_loss)));
         }
+        if let Some(ack) = self.downstream.poll_ack(self.now) {
+            send(self.upstream.write_ack(self.now, ack));
+        }
         let names = NodeNames {
             player: self.identity.map_or(PlayerId::SERVER, |own| own.player),
             world: self.replica.as_ref(),
@@ -91,6 +100,7 @@ impl Session {
             clock,
             upstream,
             proposal,
+            self.downstream.ack_at(),
             interest,
             self.presence.poll_deadline(),
             self.observers.poll_deadline(),
@@ -170,6 +180,28 @@ impl Session {
         );
     }
 
+    fn handle_values(&mut self, datagram: &ValuesDatagram<'_>) -> Result<(), DecodeError> {
+        let own = self.player();
+        let (Phase::Up { .. }, Some(world), Some(clock), Some(own)) =
+            (&self.phase, &self.replica, &self.clock, own)
+        else {
+            return Ok(());
+        };
+        let received = ReceivedValues {
+            datagram,
+            own,
+            now: self.now,
+            at: clock.session_time(self.now),
+        };
+        let (events, mut unread) = (&mut self.events, 0);
+        let emit = |event| emit_live_event(events, &mut unread, event);
+        let result = self
+            .downstream
+            .receive_values(received, world, &mut self.meter, emit);
+        self.meter.counters.live_unread += unread;
+        result
+    }
+
     fn decode_datagram(&mut self, bytes: &Bytes) -> Result<(), DecodeError> {
         match Datagram::decode(bytes)? {
             Datagram::Pong(pong) => {
@@ -200,6 +232,11 @@ impl Session {
                 result
             }
             Datagram::Down { .. } => Ok(()),
+            Datagram::Values(datagram) => self.handle_values(&datagram),
+            Datagram::Ack(ack) => {
+                self.upstream.on_ack(self.now, ack);
+                Ok(())
+            }
             Datagram::Up(_)
             | Datagram::Ping { .. }
             | Datagram::Positions(_)

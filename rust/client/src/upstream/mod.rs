@@ -1,12 +1,10 @@
 //! Sends this player's live property values and tracker samples, and controls the send rate.
 //!
-//! Data is batched until the oldest item has waited for
-//! [`send_interval`](crate::config::LiveConfig::send_interval) or a datagram is full. Without
-//! trackers, changes are normally sent at the end of their frame. They wait if a datagram was sent
-//! within the interval, or if the frame also made a proposal. The oldest data is written first, so
-//! nothing starves under the rate limit.
+//! Samples are sent every [`send_interval`](crate::config::LiveConfig::send_interval), and values
+//! that are due share their packets. Without trackers, values are normally sent at the end of their
+//! frame. They wait if a datagram was sent within the maximum age, or if the frame also made a
+//! proposal. The oldest data is written first, so nothing starves under the rate limit.
 
-mod delta_buffer;
 mod latest_value;
 mod node_names;
 mod noise;
@@ -16,11 +14,14 @@ mod resend_buffer;
 mod sample_source;
 mod thinning;
 mod tracker_sender;
+mod values;
 
 use bytes::{Bytes, BytesMut};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
+    limits::MAX_DATAGRAM_BYTES,
     live::{Fit, LiveWriter, Loss, MAX_UP_DATAGRAM_BYTES},
+    push::Ack,
     rate_limit::{RateLimit, TokenBucket},
     time::Micros,
     value::Value,
@@ -29,18 +30,17 @@ use synced_world::World;
 
 pub(crate) use self::node_names::NodeNames;
 use self::{
-    delta_buffer::DeltaBuffer,
     positions::PositionReports,
     redundancy::{Redundancy, end_to_end_loss},
     tracker_sender::{TrackerSender, TrackerStream, WriteContext},
+    values::OwnValues,
 };
 use crate::{
     clock::ClockSync,
     config::LiveConfig,
     feed::TrackerFeed,
     limits::{
-        LIVE_BURST_BYTES_MAX, LIVE_BURST_DATAGRAMS_MAX, LIVE_DATAGRAMS_PER_SECOND_MAX,
-        TRACKERS_MAX, UNCERTAIN_BEFORE_LOSS,
+        LIVE_BURST_BYTES_MAX, LIVE_BURST_DATAGRAMS_MAX, LIVE_DATAGRAMS_PER_SECOND_MAX, TRACKERS_MAX,
     },
     server_discovery::Interruption,
     stats::SessionMeter,
@@ -54,7 +54,7 @@ const CHUNK_BYTES: usize = 32 * 1024;
 #[derive(Debug)]
 pub(crate) struct Upstream {
     config: LiveConfig,
-    deltas: DeltaBuffer,
+    values: OwnValues,
     trackers: Vec<TrackerSender>,
     positions: PositionReports,
     redundancy: Redundancy,
@@ -67,16 +67,6 @@ pub(crate) struct Upstream {
     sequence: u32,
     /// The time at which to read the trackers next.
     tick_at: Micros,
-    flushed_at: Micros,
-    /// Whether the frame has ended, so that pending changes can be sent without further batching.
-    has_frame_ended: bool,
-}
-
-/// The next block to write.
-#[derive(Debug, Clone, Copy)]
-enum NextBlock {
-    Delta,
-    Tracker(usize, TrackerStream),
 }
 
 impl Upstream {
@@ -85,7 +75,7 @@ impl Upstream {
         Self {
             redundancy: Redundancy::new(&config),
             config,
-            deltas: DeltaBuffer::default(),
+            values: OwnValues::new(&config),
             trackers: Vec::new(),
             positions: PositionReports::default(),
             bytes: TokenBucket::new(
@@ -96,13 +86,11 @@ impl Upstream {
                 RateLimit::new(LIVE_DATAGRAMS_PER_SECOND_MAX, LIVE_BURST_DATAGRAMS_MAX),
                 Micros::ZERO,
             ),
-            writer: LiveWriter::with_precision(config.precision),
+            writer: LiveWriter::default(),
             chunk: BytesMut::new(),
             rate_limit: None,
             sequence: 0,
             tick_at: Micros::ZERO,
-            flushed_at: Micros::ZERO,
-            has_frame_ended: false,
         }
     }
 
@@ -114,7 +102,7 @@ impl Upstream {
         stamp: Micros,
         value: Value,
     ) -> bool {
-        self.deltas.set(now, (node, property), stamp, value)
+        self.values.set(now, (node, property), stamp, &value)
     }
 
     /// Sets the global position of a streamed node, in meters.
@@ -129,23 +117,35 @@ impl Upstream {
         if self.trackers.iter().all(|tracker| tracker.node() != node) {
             self.positions.remove(node);
         }
-        self.deltas.forget(node);
+        self.values.forget(node);
     }
 
     /// Drops a live value that is not newer than a confirmed write at session time `at`.
     pub(crate) fn superseded(&mut self, key: (NodeId, PropertyId), at: Micros) {
-        self.deltas.superseded(key, at);
+        self.values.superseded(key, at);
     }
 
     /// Records the end of the game's frame. Only samples can arrive before the next frame.
-    pub(crate) fn end_frame(&mut self, now: Micros) {
-        let has_waited = now.since(self.flushed_at) >= self.config.send_interval;
-        self.has_frame_ended = has_waited && self.trackers.is_empty();
+    pub(crate) fn end_frame(&mut self) {
+        if self.trackers.is_empty() {
+            self.values.end_frame();
+        }
+    }
+
+    /// Handles the server's acknowledgement of this player's values.
+    pub(crate) fn on_ack(&mut self, now: Micros, ack: Ack) {
+        self.values.on_ack(now, ack);
+    }
+
+    /// Encodes an acknowledgement of other players' values, and counts it against the rate limit.
+    pub(crate) fn write_ack(&mut self, now: Micros, ack: Ack) -> Bytes {
+        self.datagrams.take(now, 1);
+        self.values.write_ack(ack)
     }
 
     /// Resends the node's values, because other players may have missed them.
     pub(crate) fn resend(&mut self, now: Micros, node: NodeId) {
-        self.deltas.resend(now, node);
+        self.values.resend(now, node);
     }
 
     /// Attaches a tracker. Returns `false` if there are too many trackers.
@@ -176,7 +176,7 @@ impl Upstream {
     /// Removes a despawned node.
     pub(crate) fn remove(&mut self, node: NodeId) {
         self.positions.remove(node);
-        self.deltas.forget(node);
+        self.values.forget(node);
         self.trackers.retain(|tracker| tracker.node() != node);
     }
 
@@ -185,7 +185,7 @@ impl Upstream {
     pub(crate) fn replaced(&mut self, player: PlayerId, before: &World, world: &World) {
         let gone = |id: NodeId| before.node(id).is_some() && world.node(id).is_none();
         self.trackers.retain(|tracker| !gone(tracker.node()));
-        self.deltas.retain(|id| match world.node(id) {
+        self.values.retain(|id| match world.node(id) {
             Some(node) => {
                 world.may_stream(player, node)
                     && before.node(id).is_none_or(|old| old.has_shape_of(node))
@@ -194,19 +194,16 @@ impl Upstream {
         });
     }
 
-    /// Handles a new connection. Values sent since the last message from the previous server, at
-    /// `last_received_at`, are resent immediately. All other values are resent within
-    /// `refresh_interval`. After a long interruption, old samples are dropped.
+    /// Handles a new connection. All values are sent again. After a long interruption, old samples are
+    /// dropped.
     pub(crate) fn connected(
         &mut self,
         now: Micros,
+        session_time: Micros,
         refresh_interval: Micros,
         after: Interruption,
-        last_received_at: Micros,
     ) {
-        self.deltas.set_refresh_interval(refresh_interval);
-        self.deltas
-            .resend_since(now, last_received_at - UNCERTAIN_BEFORE_LOSS);
+        self.values.connected(now, session_time, refresh_interval);
         for tracker in &mut self.trackers {
             tracker.connected(now, after);
         }
@@ -249,11 +246,11 @@ impl Upstream {
         mut send: impl FnMut(Bytes),
     ) {
         self.positions.poll(now, names, &mut send);
-        self.deltas.refresh(now);
+        self.values.run_timers(now);
         let tick = !self.trackers.is_empty() && now >= self.tick_at;
-        if tick || self.deltas_are_due(now) {
+        if tick || self.flush_at().is_some_and(|at| at <= now) {
             self.read_trackers(now, clock, meter);
-            self.flush(now, clock, names, meter, &mut send);
+            self.flush(now, clock, meter, &mut send);
             self.advance_tick(now);
         }
     }
@@ -261,44 +258,27 @@ impl Upstream {
     /// Returns the time of the next poll.
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {
         let tick = (!self.trackers.is_empty()).then_some(self.tick_at);
-        let waiting = self
-            .deltas
-            .oldest_change()
-            .map(|oldest| self.flush_at(oldest));
         let due = [
             tick,
-            waiting,
-            self.deltas.refresh_at(),
+            self.flush_at(),
+            self.values.deadline(),
             self.positions.deadline(),
         ];
         due.into_iter().flatten().min()
     }
 
-    fn deltas_are_due(&self, now: Micros) -> bool {
-        let Some(oldest) = self.deltas.oldest_change() else {
-            return false;
-        };
-        let many = self.deltas.changed_count() >= self.config.send_at_once_changes
-            || self.deltas.changed_bytes() >= MAX_UP_DATAGRAM_BYTES;
-        now >= self.flush_at(oldest) || (many && self.can_send(now))
-    }
-
-    fn flush_at(&self, oldest: Micros) -> Micros {
-        let wait = if self.has_frame_ended {
-            Micros::ZERO
-        } else {
-            self.config.send_interval
-        };
-        (oldest + wait).max(self.can_send_at())
+    /// The time at which the waiting values are sent.
+    fn flush_at(&self) -> Option<Micros> {
+        Some(self.values.flush_at()?.max(self.can_send_at()))
     }
 
     /// Whether the rate limits allow a full datagram.
     fn can_send(&self, now: Micros) -> bool {
-        self.bytes.has(now, MAX_UP_DATAGRAM_BYTES) && self.datagrams.has(now, 1)
+        self.bytes.has(now, MAX_DATAGRAM_BYTES) && self.datagrams.has(now, 1)
     }
 
     fn can_send_at(&self) -> Micros {
-        let bytes_at = self.bytes.ready_at(MAX_UP_DATAGRAM_BYTES);
+        let bytes_at = self.bytes.ready_at(MAX_DATAGRAM_BYTES);
         bytes_at.max(self.datagrams.ready_at(1))
     }
 
@@ -325,46 +305,48 @@ impl Upstream {
         &mut self,
         now: Micros,
         clock: &ClockSync,
-        names: NodeNames<'_>,
         meter: &mut SessionMeter,
         send: &mut impl FnMut(Bytes),
     ) {
         let session_now = clock.session_time(now);
-        self.flushed_at = now;
-        self.has_frame_ended = false;
         while self.can_send(now) {
-            self.writer.begin(self.sequence, session_now);
             self.trackers
                 .iter_mut()
                 .for_each(TrackerSender::begin_datagram);
-            let context = WriteContext {
-                now,
-                session_now,
-                redundancy: self.redundancy(now),
-                thinning: self.config.thinning,
-            };
-            self.fill(context, names, meter);
-            if self.writer.is_empty() {
-                return;
-            }
-            let bytes = self.take_datagram();
+            let samples = self.next(now).map(|(since, ..)| since);
+            let values = self.values.oldest().filter(|since| *since <= now);
+            let bytes =
+                if values.is_some_and(|values| samples.is_none_or(|samples| values < samples)) {
+                    // There is no datagram if all of these values have been withdrawn.
+                    let Some(bytes) = self.values.write(now, session_now) else {
+                        continue;
+                    };
+                    bytes
+                } else {
+                    self.writer.begin(self.sequence, session_now);
+                    let context = WriteContext {
+                        now,
+                        session_now,
+                        redundancy: self.redundancy(now),
+                        thinning: self.config.thinning,
+                    };
+                    self.fill(context, meter);
+                    if self.writer.is_empty() {
+                        return;
+                    }
+                    self.sequence = self.sequence.wrapping_add(1);
+                    self.take_datagram()
+                };
             self.bytes.take(now, bytes.len());
             self.datagrams.take(now, 1);
-            self.sequence = self.sequence.wrapping_add(1);
             send(bytes);
         }
     }
 
-    /// Fills one datagram, the oldest data first.
-    fn fill(&mut self, context: WriteContext, names: NodeNames<'_>, meter: &mut SessionMeter) {
-        while let Some(next) = self.next(context.now) {
-            let fit = match next {
-                NextBlock::Delta => self.deltas.write(context.now, names, &mut self.writer),
-                NextBlock::Tracker(index, stream) => {
-                    self.trackers[index].write(stream, context, &mut self.writer, meter)
-                }
-            };
-            match fit {
+    /// Fills one datagram of trackers, the oldest data first.
+    fn fill(&mut self, context: WriteContext, meter: &mut SessionMeter) {
+        while let Some((_, index, stream)) = self.next(context.now) {
+            match self.trackers[index].write(stream, context, &mut self.writer, meter) {
                 Fit::Written => {}
                 Fit::Full => return,
                 Fit::TooLarge => meter.counters.live_values_too_large += 1,
@@ -372,20 +354,17 @@ impl Upstream {
         }
     }
 
-    fn next(&self, now: Micros) -> Option<NextBlock> {
-        let trackers = self.trackers.iter().enumerate();
-        let oldest = trackers
+    /// Returns the tracker's stream that has waited longest, and since when.
+    fn next(&self, now: Micros) -> Option<(Micros, usize, TrackerStream)> {
+        let waiting = self
+            .trackers
+            .iter()
+            .enumerate()
             .filter_map(|(index, tracker)| {
                 let (since, stream) = tracker.oldest(now)?;
                 Some((since, index, stream))
-            })
-            .min();
-        match (oldest, self.deltas.oldest_change()) {
-            (Some((tracker, ..)), Some(delta)) if delta < tracker => Some(NextBlock::Delta),
-            (Some((_, index, stream)), _) => Some(NextBlock::Tracker(index, stream)),
-            (None, Some(_)) => Some(NextBlock::Delta),
-            (None, None) => None,
-        }
+            });
+        waiting.min()
     }
 
     /// Returns the finished datagram. It is copied into a shared chunk, to save allocations.

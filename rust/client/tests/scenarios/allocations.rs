@@ -146,7 +146,7 @@ fn a_hundred_objects_are_sent_without_an_allocation_per_value() {
     };
     second(&mut script);
     let last = second(&mut script);
-    assert!(last.outputs >= 120, "{last:?}");
+    assert!(last.outputs >= 60, "{last:?}");
     assert!(last.allocations <= PER_SECOND_MAX, "{last:?}");
 }
 

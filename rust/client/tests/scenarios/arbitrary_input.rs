@@ -26,6 +26,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
+use synced_testbed::builders::values_datagram;
 
 /// An input from the server, the driver or the game.
 #[derive(Debug, Clone)]
@@ -168,8 +169,16 @@ fn datagrams() -> impl Strategy<Value = Bytes> {
                 ..InputFrame::default()
             };
             let _ = writer.input(node, &[frame], Precision::default());
-            let _ = writer.value(node, PropertyId(1), Micros(at), &Value::Nil);
-            let header = relay_header(if mine { ME } else { OTHER }, HlcTimestamp(hlc));
+            let player = if mine { ME } else { OTHER };
+            if sequence % 2 == 0 {
+                return values_datagram(
+                    player,
+                    sequence,
+                    Micros(at),
+                    &[(node, PropertyId(1), Value::Nil)],
+                );
+            }
+            let header = relay_header(player, HlcTimestamp(hlc));
             [&header, &writer.bytes()[1..]].concat().into()
         },
     );

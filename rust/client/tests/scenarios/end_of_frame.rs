@@ -42,13 +42,13 @@ fn frame(script: &mut ScriptedServer, proposes: bool) {
 
 /// How many live datagrams were sent.
 fn live(script: &ScriptedServer) -> usize {
-    let is_live = |output: &&Output| matches!(output, Output::Datagram { bytes, .. } if matches!(Datagram::decode(bytes), Ok(Datagram::Up(_))));
+    let is_live = |output: &&Output| matches!(output, Output::Datagram { bytes, .. } if matches!(Datagram::decode(bytes), Ok(Datagram::Values(_))));
     script.outputs.iter().filter(is_live).count()
 }
 
 #[test]
 fn live_values_are_sent_at_once_unless_their_frame_has_an_earlier_proposal() {
-    let age = LiveConfig::default().send_interval;
+    let age = LiveConfig::default().push.local_delta_max_age;
     let mut script = ScriptedServer::up();
     script.now = script.now + age;
     frame(&mut script, false);

@@ -9,15 +9,15 @@ use bytes::Bytes;
 use synced_client::{event::SessionEvent, limits::QUEUED_EVENTS_LIVE_MAX};
 use synced_protocol::{
     control::encode,
-    hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId},
     link::{Event, Logic},
-    live::{LiveWriter, Loss, encode_ping, relay_header},
+    live::{Loss, encode_ping},
     message::{Change, FinalValue},
     mutation::{Mutation, OnOwnerLeft, Transaction},
     time::Micros,
     value::Value,
 };
+use synced_testbed::builders::values_datagram;
 
 #[test]
 fn every_step_of_a_transaction_emits_events_even_if_a_later_step_undoes_it() {
@@ -73,11 +73,7 @@ fn a_transfer_to_the_current_owner_causes_no_event() {
 
 /// Returns a live datagram with one value, as a server relays it.
 fn relayed(player: PlayerId, sequence: u32, node: NodeId, stamp: Micros) -> Bytes {
-    let mut writer = LiveWriter::default();
-    writer.begin(sequence, stamp);
-    let _ = writer.value(node, POSE, stamp, &Value::Nil);
-    let header = relay_header(player, HlcTimestamp::from_physical(stamp));
-    [&header, &writer.bytes()[1..]].concat().into()
+    values_datagram(player, sequence, stamp, &[(node, POSE, Value::Nil)])
 }
 
 #[test]
@@ -95,8 +91,8 @@ fn own_datagrams_are_ignored_and_invalid_ones_are_counted() {
     script.event(Event::Woken);
     let counters = script.game.stats.counters;
     assert_eq!(
-        (counters.live_received, counters.datagrams_malformed),
-        (0, 2)
+        (counters.live_foreign, counters.datagrams_malformed),
+        (1, 2)
     );
     assert_eq!(
         script.closed_with(),

@@ -58,25 +58,24 @@ fn seen(net: &Network, player: usize, node: NodeId) -> Option<&Value> {
 }
 
 #[test]
-fn a_live_pose_takes_17_bytes_and_comes_to_rest_exactly() {
+fn a_moving_pose_takes_5_bytes_and_comes_to_rest_exactly() {
     let (mut net, cup, _) = with_cup(GOOD, 3);
     let sizes = Arc::new(Mutex::new(Vec::new()));
     let kept = sizes.clone();
     net.set_filter(Box::new(move |from, datagram| {
-        if let (ANN, Datagram::Up(live)) = (from, datagram) {
-            let blocks = live.blocks().map(Result::unwrap);
-            kept.lock()
-                .unwrap()
-                .extend(blocks.map(|block| block.raw.len()));
+        if let (ANN, Datagram::Values(values)) = (from, datagram) {
+            kept.lock().unwrap().push(values.entry_bytes());
         }
         true
     }));
     let pose = |x| Value::Transform3D([1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0, x, 1.5, -2.0]);
-    let at = net.client_time(ANN);
-    let channel = &mut net.client_mut(ANN).channel;
-    channel.set_live(cup, POSE, at, pose(0.123_456));
-    net.run_for(ms(100));
-    assert_eq!(*sizes.lock().unwrap(), [1 + 3 + 1 + 12]);
+    for x in [0.1, 0.123_456] {
+        let at = net.client_time(ANN);
+        net.client_mut(ANN).channel.set_live(cup, POSE, at, pose(x));
+        net.run_for(ms(100));
+    }
+    // The values of one datagram share three bytes for their stamp and the end mark.
+    assert_eq!(*sizes.lock().unwrap(), [24, 3 + 5]);
     let Some(Value::Transform3D(shown)) = seen(&net, BOB, cup) else {
         panic!("nothing is shown");
     };

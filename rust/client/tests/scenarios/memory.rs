@@ -13,15 +13,14 @@ use synced_client::{
 };
 use synced_protocol::{
     control::encode,
-    hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId},
     limits::MAX_WORLD_MEMORY_BYTES,
     link::{CloseCode, CloseReason, Event, Logic},
-    live::{Fit, LiveWriter, relay_header},
     message::{LiveEntry, NodeEntry, PlayerEntry, ServerMessage, SnapshotPart},
     mutation::{Mutation, Receivers},
     value::Value,
 };
+use synced_testbed::builders::values_datagram;
 
 use crate::common::{
     POSE, authored_cup, cup, game, ms,
@@ -59,11 +58,12 @@ fn with_cup() -> ScriptedServer {
 
 /// Passes a live value to the session, but does not read its events.
 fn stream(script: &mut ScriptedServer, player: PlayerId, node: NodeId, step: u64, value: &Value) {
-    let mut writer = LiveWriter::default();
-    writer.begin(step as u32, ms(step));
-    assert_eq!(writer.value(node, POSE, ms(step), value), Fit::Written);
-    let header = relay_header(player, HlcTimestamp::from_physical(ms(step)));
-    let bytes = [&header, &writer.bytes()[1..]].concat().into();
+    let bytes = values_datagram(
+        player,
+        step as u32,
+        ms(step),
+        &[(node, POSE, value.clone())],
+    );
     let connection = script.connection();
     let datagram = Event::Datagram { connection, bytes };
     script.session.handle(script.now, datagram);

@@ -130,6 +130,9 @@ pub(crate) fn host(
     let host_token = ResumeToken(random()?);
     let mut config = server_config(&session.game, &options);
     config.host_token = Some(host_token);
+    // The server keeps its own maximum age, or the host's changes would wait twice.
+    config.push.local_delta_max_count = session.live.push.local_delta_max_count;
+    config.push.global_data_update_interval = session.live.push.global_data_update_interval;
     session.host_token = Some(host_token);
     server_log::collect();
     let mut server = start_server(config, saved)?;

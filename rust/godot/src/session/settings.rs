@@ -6,7 +6,11 @@ use synced_client::{
     config::{LiveConfig, PlayoutConfig},
     limits::{BATCH_INTERVAL_MAX, BATCH_INTERVAL_MIN, REDUNDANCY_MAX, STANDBY_CONNECTIONS_MAX},
 };
-use synced_protocol::{input::Precision, time::Micros};
+use synced_protocol::{
+    input::Precision,
+    push::{MAX_ALIASES, PushConfig},
+    time::Micros,
+};
 
 /// The upper limit of `playout_delay_min_msec` and `playout_delay_max_msec`. Every playout buffer
 /// holds this much history.
@@ -26,6 +30,9 @@ pub(crate) struct StreamProperties {
     pub playout_delay_min_msec: f64,
     pub playout_delay_max_msec: f64,
     pub batch_interval_msec: f64,
+    pub local_delta_max_count: i64,
+    pub local_delta_max_age: f64,
+    pub global_data_update_interval: f64,
     pub tracker_redundancy: i64,
     pub live_precision: i64,
 }
@@ -63,10 +70,31 @@ impl StreamProperties {
         let default = LiveConfig::default();
         Ok(LiveConfig {
             send_interval: interval,
+            push: self.push()?,
             redundancy_min: redundancy,
             redundancy_max: default.redundancy_max.max(redundancy),
             precision: self.live_precision()?,
             ..default
+        })
+    }
+
+    fn push(&self) -> Result<PushConfig, String> {
+        let given = self.local_delta_max_count;
+        let count = usize::try_from(given)
+            .ok()
+            .filter(|count| (1..=MAX_ALIASES).contains(count));
+        let ages = Micros::ZERO..=PushConfig::AGE_MAX;
+        let intervals = PushConfig::INTERVAL_MIN..=Micros::from_secs(3_600);
+        Ok(PushConfig {
+            local_delta_max_count: count.ok_or_else(|| {
+                format!("local_delta_max_count is {given}: choose 1 to {MAX_ALIASES}")
+            })?,
+            local_delta_max_age: msec("local_delta_max_age", self.local_delta_max_age, ages)?,
+            global_data_update_interval: msec(
+                "global_data_update_interval",
+                self.global_data_update_interval,
+                intervals,
+            )?,
         })
     }
 
@@ -139,6 +167,9 @@ mod tests {
         playout_delay_min_msec: 10.0,
         playout_delay_max_msec: 200.0,
         batch_interval_msec: 4.0,
+        local_delta_max_count: 256,
+        local_delta_max_age: 4.0,
+        global_data_update_interval: 1_000.0,
         tracker_redundancy: 2,
         live_precision: 1,
     };
@@ -159,7 +190,7 @@ mod tests {
                 playout_delay_max_msec: most,
                 batch_interval_msec: interval,
                 tracker_redundancy: redundancy,
-                live_precision: 1,
+                ..GIVEN
             };
             let streams = given.check().unwrap();
             assert_eq!(streams.live, streams.live.within_limits());
@@ -201,6 +232,9 @@ mod tests {
         let messages = [
             fault(|given| given.batch_interval_msec = 0.99),
             fault(|given| given.batch_interval_msec = 50.01),
+            fault(|given| given.local_delta_max_count = 0),
+            fault(|given| given.local_delta_max_age = 101.0),
+            fault(|given| given.global_data_update_interval = 1.0),
             fault(|given| given.tracker_redundancy = -1),
             fault(|given| given.tracker_redundancy = 9),
             fault(|given| given.live_precision = 3),
@@ -214,6 +248,9 @@ mod tests {
             [
                 "batch_interval_msec is 0.99: choose 1 to 50 milliseconds",
                 "batch_interval_msec is 50.01: choose 1 to 50 milliseconds",
+                "local_delta_max_count is 0: choose 1 to 16384",
+                "local_delta_max_age is 101: choose 0 to 100 milliseconds",
+                "global_data_update_interval is 1: choose 100 to 3600000 milliseconds",
                 "tracker_redundancy is -1: choose 0 to 8",
                 "tracker_redundancy is 9: choose 0 to 8",
                 "live_precision is 3: choose PRECISION_UNROUNDED, or PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE of SyncedNode",

@@ -67,6 +67,18 @@ pub fn datagram(bytes: &[u8]) {
         }
         Ok(Datagram::Pong(pong)) => assert_eq!(encode_pong(&pong), bytes),
         Ok(Datagram::Down { live, .. }) => walk(&live),
+Ok(Datagram::Ack(ack)) => assert_eq!(ack.encode(), bytes),
+Ok(Datagram::Values(values)) => {
+// The second pass finds the baselines of the first.
+let mut receiver = synced_protocol::push::ValueReceiver::default();
+let mut next = values;
+next.sequence = next.sequence.wrapping_add(1);
+for values in [values, next] {
+let _ = receiver.receive(values.sent_at, &values, |update, _| {
+update.packed.coarser(1).is_none_or(|coarser| coarser.value().is_ok())
+});
+}
+}
         Ok(Datagram::Positions(report)) => {
             let mut entries = report.entries().flatten();
             assert!(entries.all(|(_, position)| position.iter().all(|number| number.is_finite())));

@@ -22,9 +22,9 @@ pub(crate) struct QuaternionGrid {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct QuantizedQuaternion {
     /// The index of the largest component: 0 for x, 1 for y, 2 for z, 3 for w.
-    largest: u32,
+    pub(crate) largest: u32,
     /// The three ratios, each from `-steps` to `steps`.
-    ratios: [i32; 3],
+    pub(crate) ratios: [i32; 3],
 }
 
 const OTHERS: [[usize; 3]; 4] = [[1, 2, 3], [0, 2, 3], [0, 1, 3], [0, 1, 2]];

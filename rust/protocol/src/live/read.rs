@@ -14,6 +14,7 @@ use crate::{
     id::{NodeId, PlayerId},
     limits::{MAX_DATAGRAM_BYTES, MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES},
     memory::MemoryBudget,
+    push::{Ack, KIND_ACK, KIND_VALUES, ValuesDatagram},
     time::Micros,
     value::Value,
 };
@@ -41,6 +42,10 @@ pub enum Datagram<'a> {
     },
     /// The response to a ping.
     Pong(Pong),
+    /// Live values, in any direction.
+    Values(ValuesDatagram<'a>),
+    /// The acknowledgement of live values.
+    Ack(Ack),
     /// The positions of a player's streamed nodes, for servers.
     Positions(Positions<'a>),
     /// Reduced trackers of other players, from a server to a client.
@@ -125,6 +130,8 @@ impl<'a> Datagram<'a> {
                 up_loss: Loss(reader.u16()?),
                 peers_loss: Loss(reader.u16()?),
             }),
+            KIND_VALUES => Self::Values(ValuesDatagram::take(&mut reader)?),
+            KIND_ACK => Self::Ack(Ack::take(&mut reader)?),
             tag => {
                 return Err(DecodeError::BadTag {
                     what: "datagram",

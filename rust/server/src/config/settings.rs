@@ -3,6 +3,7 @@
 use std::{env, path::Path};
 
 use serde::{Deserialize, Serialize};
+use synced_protocol::push::PushConfig;
 use synced_protocol::{limits::MAX_GAME_BYTES, message::Game, time::Micros};
 use synced_server_core::{
     InputLimits, Limits, RateLimit, ServerConfig, cluster::config::RegionName,
@@ -50,7 +51,9 @@ pub(crate) struct Settings {
     resume_grace_ms: Millis<0, HOUR_MS>,
     pub(crate) host_rights: bool,
     handshake_timeout_ms: Millis<100, HOUR_MS>,
-    global_data_update_interval_ms: Millis<10, HOUR_MS>,
+    local_delta_max_count: BoundedInt<1, 16_384>,
+    local_delta_max_age: Millis<0, 100>,
+    global_data_update_interval: Millis<100, HOUR_MS>,
     proposals_per_second_max: BoundedInt<1, 1_000_000>,
     proposals_burst_max: BoundedInt<1, 1_000_000>,
     datagrams_per_second_max: BoundedInt<1, 1_000_000>,
@@ -148,7 +151,11 @@ impl Settings {
             resume_grace: self.resume_grace_ms.0,
             host_rights: self.host_rights,
             handshake_timeout: self.handshake_timeout_ms.0,
-            global_data_update_interval: self.global_data_update_interval_ms.0,
+            push: PushConfig {
+                local_delta_max_count: self.local_delta_max_count.0 as usize,
+                local_delta_max_age: self.local_delta_max_age.0,
+                global_data_update_interval: self.global_data_update_interval.0,
+            },
             limits,
             rooms: self.rooms.config(),
             other_games: self.games()?[1..].iter().map(GameSettings::game).collect(),

@@ -48,6 +48,7 @@ use synced_protocol::{
     log_throttle::LogThrottle,
     message::{LogEntry, ServerEntry},
     peer::{PeerOutput, RequestId},
+    push::ValuesDatagram,
     replica::{self, LeaderReply, LeaderRequest, LiveSnapshot, ReplicaError},
     store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup},
     time::Micros,
@@ -96,6 +97,8 @@ pub(crate) enum RoomMessage<'a> {
     },
     /// The positions that a player has reported to its server.
     Positions(Positions<'a>),
+    /// Live values, which their senders' server has validated.
+    Values(ValuesDatagram<'a>),
     Presence(Presence),
     Unload,
     Opened,
@@ -585,6 +588,9 @@ impl Cluster {
                     .observe(now, from, hlc)
                     .then_some(RoomMessage::Relayed { player, hlc, live }),
                 Datagram::Positions(report) => Some(RoomMessage::Positions(report)),
+                Datagram::Values(values) => self
+                    .observe(now, from, HlcTimestamp::from_physical(values.sent_at))
+                    .then_some(RoomMessage::Values(values)),
                 _ => return Err(ReplicaError::Broken(DecodeError::BadMessage)),
             };
             return Ok(message.map(|message| PeerMessage::Room(room, message)));

@@ -362,6 +362,11 @@ impl RoomCluster<'_> {
         self.cluster.outputs.extend(outputs);
     }
 
+    /// Whether other servers have players in the room.
+    pub(crate) fn has_remote_players(&self) -> bool {
+        !self.group.presence.is_empty()
+    }
+
     /// Like [`Self::relay`], for a datagram in a borrowed buffer.
     pub(crate) fn relay_copy(&mut self, datagram: &[u8]) {
         if !self.group.presence.is_empty() {

@@ -7,6 +7,7 @@ use synced_protocol::{
     live::{LiveDatagram, Positions},
     message::{Hello, JoinKeyHash, RoomQuery},
     mutation::Transaction,
+    push::{Ack, ValuesDatagram},
     room::RoomCode,
     time::Micros,
 };
@@ -77,4 +78,6 @@ pub(crate) enum ClientDatagram<'a> {
         live: LiveDatagram<'a>,
     },
     Positions(Positions<'a>),
+    Values(PlayerId, ValuesDatagram<'a>),
+    Ack(Ack),
 }

@@ -135,6 +135,8 @@ pub(crate) struct Connection {
     unsubscribed: UnsubscribedNodes,
     observers: Observers,
     uplink_loss: UplinkLossMeter,
+    /// Datagrams of values have sequence numbers of their own.
+    values_loss: UplinkLossMeter,
     /// The downlink loss that the client reported last, and the local time of the report.
     loss_report: Option<(Loss, Micros)>,
     backlog: Backlog,
@@ -693,7 +695,10 @@ impl Gateway<'_> {
                 client.loss_report = Some((down_loss, now));
                 return Ok(Some(ClientDatagram::Ping { sent_at }));
             }
-            datagram @ (Datagram::Up(_) | Datagram::Positions(_)) => datagram,
+            datagram @ (Datagram::Up(_)
+            | Datagram::Positions(_)
+            | Datagram::Values(_)
+            | Datagram::Ack(_)) => datagram,
             _ => return Err(CloseCode::Malformed),
         };
         let ConnectionState::Joined(player) = client.state else {
@@ -704,6 +709,12 @@ impl Gateway<'_> {
                 client.uplink_loss.on_arrival(now, live.sequence);
                 ClientDatagram::Live { player, live }
             }
+            Datagram::Values(values) => {
+                client.values_loss.on_arrival(now, values.sequence);
+                ClientDatagram::Values(player, values)
+            }
+            // Acknowledgements are caused by the values of others, so they use no quota.
+            Datagram::Ack(ack) => return Ok(Some(ClientDatagram::Ack(ack))),
             Datagram::Positions(report) if report.player == player => {
                 ClientDatagram::Positions(report)
             }
@@ -952,7 +963,10 @@ impl Gateway<'_> {
             ping_sent_at,
             received_at: session_time,
             sent_at: session_time,
-            up_loss: client.uplink_loss.loss(now),
+            up_loss: client
+                .uplink_loss
+                .loss(now)
+                .max(client.values_loss.loss(now)),
             peers_loss: self.highest_loss(now, Some(id)).max(remote_loss),
         };
         self.port
@@ -1021,6 +1035,12 @@ impl Gateway<'_> {
         self.clients
             .relay_batch
             .restart(now, self.clients.connections.len());
+    }
+
+    /// Returns the nodes that a client has unsubscribed from, or `None` unless it has joined.
+    pub(crate) fn unsubscribed(&self, id: ConnectionId) -> Option<&UnsubscribedNodes> {
+        let client = self.clients.connections.get(&id)?;
+        client.state.is_joined().then_some(&client.unsubscribed)
     }
 
     /// Removes a despawned node from all subscriptions.
@@ -1102,6 +1122,7 @@ impl Connection {
             unsubscribed: UnsubscribedNodes::default(),
             observers: Observers::default(),
             uplink_loss: UplinkLossMeter::new(),
+            values_loss: UplinkLossMeter::new(),
             loss_report: None,
             backlog: Backlog::new(limits, now),
             budget: Budget::new(limits.player_bandwidth, now),

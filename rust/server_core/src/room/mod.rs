@@ -28,6 +28,7 @@ use synced_protocol::{
     live::{LiveDatagram, Positions},
     message::{Change, Commit, Leader, LogEntry, Refusal, ServerMessage},
     mutation::{Rejection, Transaction},
+    push::{Ack, ValuesDatagram},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
     time::Micros,
 };
@@ -194,6 +195,7 @@ impl Room {
             self.join_snapshots.deadline(),
             self.views.deadline(),
             self.live.deadline(),
+            self.live.values_deadline(),
         ])
     }
 
@@ -225,11 +227,13 @@ impl Room {
             self.live.replicate(io);
             announce_presence(io);
         }
+
         self.log.continue_snapshot(io);
         self.join_snapshots
             .send_next_part(&self.live, &self.views, io);
         let searched = self.views.search(&self.world, io);
         self.on_published(searched);
+        self.live.flush_values(&self.world, &self.views, io);
     }
 
     /// Continues the work that was waiting for the log. Runs after the log is polled.
@@ -307,6 +311,26 @@ impl Room {
         }
     }
 
+    pub(crate) fn on_values(
+        &mut self,
+        id: ConnectionId,
+        player: PlayerId,
+        values: &ValuesDatagram<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
+        if self
+            .live
+            .on_values(Some((id, player)), values, &self.world, &self.views, io)
+            .is_err()
+        {
+            io.gateway.close(id, CloseCode::Malformed);
+        }
+    }
+
+    pub(crate) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
+        self.live.on_ack(now, id, ack);
+    }
+
     /// Stores the positions that a player has reported, and passes them on to the other servers.
     pub(crate) fn on_positions(
         &mut self,
@@ -380,6 +404,7 @@ impl Room {
     fn handle_released(&mut self, io: &mut RoomIo<'_>) {
         while let Some((id, state)) = io.gateway.poll_released() {
             self.views.close(id);
+            self.live.on_released(id);
             if let Some(event) = self.players.release(io.now, id, state) {
                 self.on_player_event(event, io);
             }
@@ -541,6 +566,10 @@ impl Room {
             }
             RoomMessage::Unload => return,
             RoomMessage::Positions(report) => self.live.on_positions(&report, &self.world),
+            RoomMessage::Values(values) => {
+                self.live
+                    .on_values(None, &values, &self.world, &self.views, io)
+            }
             RoomMessage::LiveValues(values) => self.live.store_replicated(values, io),
             RoomMessage::Relayed { player, hlc, live } => {
                 self.live.on_relayed(player, hlc, &live, &self.world, io)

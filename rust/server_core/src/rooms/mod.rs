@@ -262,6 +262,10 @@ impl Rooms {
                 Some(ClientDatagram::Positions(report)) => {
                     room.on_positions(connection, &report, io)
                 }
+                Some(ClientDatagram::Values(player, values)) => {
+                    room.on_values(connection, player, &values, io)
+                }
+                Some(ClientDatagram::Ack(ack)) => room.on_ack(io.now, connection, ack),
                 Some(ClientDatagram::Ping { sent_at }) => {
                     let (session_time, loss) =
                         (io.cluster.session_time(io.now), io.cluster.highest_loss());

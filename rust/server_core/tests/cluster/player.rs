@@ -252,7 +252,8 @@ impl Logic for Player {
                     .received
                     .pongs
                     .extend(self.home().map(|home| (now, home, pong))),
-                Datagram::Down { .. } => self.received.relayed += 1,
+                Datagram::Down { .. } | Datagram::Values(_) => self.received.relayed += 1,
+                Datagram::Ack(_) => {}
                 _ => panic!("servers do not send this datagram"),
             },
             Event::Closed {

@@ -10,6 +10,7 @@ use rtrb::{Producer, RingBuffer};
 use synced_protocol::{
     input::{HandJoints, InputFrame, Pose, decode_batch},
     live::{BlockKind, Datagram},
+    push::ValueReceiver,
 };
 
 use super::*;
@@ -37,7 +38,7 @@ fn all_samples() -> LiveConfig {
 impl UpstreamTest {
     fn new(config: LiveConfig) -> Self {
         let mut upstream = Upstream::new(config);
-        upstream.connected(START, Micros::from_secs(1), Interruption::Long, START);
+        upstream.connected(START, START, Micros::from_secs(1), Interruption::Long);
         Self {
             upstream,
             clock: ClockSync::new(START, START + Micros::from_secs(1_000)),
@@ -60,7 +61,7 @@ impl UpstreamTest {
     }
 
     fn end_frame(&mut self) {
-        self.upstream.end_frame(self.now);
+        self.upstream.end_frame();
     }
 
     /// Polls at each deadline until `end`.
@@ -103,9 +104,21 @@ struct Content {
 }
 
 fn content(bytes: &[u8]) -> Content {
-    assert!(bytes.len() <= MAX_UP_DATAGRAM_BYTES);
-    let Ok(Datagram::Up(live)) = Datagram::decode(bytes) else {
-        panic!("not a datagram");
+    let live = match Datagram::decode(bytes).unwrap() {
+        Datagram::Up(live) => live,
+        // Nothing is acknowledged in these tests, so each datagram can be read alone.
+        Datagram::Values(datagram) => {
+            let mut content = Content::default();
+            let read = ValueReceiver::default().receive(START, &datagram, |update, value| {
+                let Value::Int(value) = value else {
+                    panic!("{value:?}")
+                };
+                content.values.push((update.name.node, value));
+                true
+            });
+            return read.map(|()| content).unwrap();
+        }
+        other => panic!("{other:?}"),
     };
     let mut content = Content {
         sequence: live.sequence,

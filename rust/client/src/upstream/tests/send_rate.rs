@@ -60,19 +60,23 @@ fn a_change_is_sent_at_its_maximum_age_or_when_a_datagram_is_full() {
     let [(at, bytes)] = test.sent.as_slice() else {
         panic!("{} datagrams", test.sent.len());
     };
-    assert_eq!(*at, changed + LiveConfig::default().send_interval);
+    assert_eq!(
+        *at,
+        changed + LiveConfig::default().push.local_delta_max_age
+    );
     assert_eq!(content(bytes).values, [(NodeId(1), 1), (NodeId(2), 2)]);
 
     test.sent.clear();
     let changed = test.now;
-    (1..=64).for_each(|node| test.set(node, 3));
+    let count = LiveConfig::default().push.local_delta_max_count;
+    (1..=count as u64).for_each(|node| test.set(node, 3));
     test.run_for(Micros::from_millis(20));
     let values: usize = test
         .sent
         .iter()
         .map(|(_, bytes)| content(bytes).values.len())
         .sum();
-    assert_eq!(values, 64);
+    assert_eq!(values, count);
     assert!(
         test.sent.iter().all(|(at, _)| *at == changed),
         "{:?}",
@@ -101,7 +105,7 @@ fn all_changes_of_a_frame_are_sent_in_one_datagram_at_its_end() {
 
 #[test]
 fn frames_shorter_than_the_maximum_age_share_datagrams() {
-    let pace = LiveConfig::default().send_interval;
+    let pace = LiveConfig::default().push.local_delta_max_age;
     let mut test = UpstreamTest::new(LiveConfig::default());
     for frame in 0..1_000 {
         test.run_for(Micros::from_millis(1));
@@ -119,7 +123,7 @@ fn frames_shorter_than_the_maximum_age_share_datagrams() {
 }
 
 #[test]
-fn the_end_of_a_frame_sends_no_extra_datagram_while_a_tracker_is_attached() {
+fn the_end_of_a_frame_sends_no_extra_packet_while_a_tracker_is_attached() {
     let mut test = UpstreamTest::new(all_samples());
     let mut hand = test.tracker(HAND);
     for ms in 0..1_000 {
@@ -130,6 +134,8 @@ fn the_end_of_a_frame_sends_no_extra_datagram_while_a_tracker_is_attached() {
             test.end_frame();
         }
     }
+    // Datagrams that are sent together share a packet.
+    test.sent.dedup_by_key(|(at, _)| *at);
     assert!(
         (248..=252).contains(&test.sent.len()),
         "{}",
@@ -149,7 +155,7 @@ fn full_datagrams_of_values_do_not_delay_samples() {
             test.run_for(Micros::from_millis(1));
             hand.push(sample(test.now)).unwrap();
         }
-        (1..=64).for_each(|node| test.set(node, round));
+        (1..=256).for_each(|node| test.set(node, round));
     }
     test.run_for(Micros::from_millis(10));
     let capture = test.meter.stats().capture;
@@ -177,7 +183,7 @@ fn no_property_starves_under_the_rate_limit() {
             longest = longest.max(*at - before);
         }
     }
-    // 500 values of 21 bytes, interleaved with samples, saturate the rate limit for over half a
+    // 500 values of 11 bytes, interleaved with samples, saturate the rate limit for about half a
     // second.
     assert!(longest < Micros::from_millis(900), "{longest:?}");
     assert!(

@@ -35,7 +35,10 @@ pub fn connected(connection: ConnectionId) -> Event {
 }
 
 pub const fn is_live(datagram: &Datagram<'_>) -> bool {
-    matches!(datagram, Datagram::Up(_) | Datagram::Down { .. })
+    matches!(
+        datagram,
+        Datagram::Up(_) | Datagram::Down { .. } | Datagram::Values(_)
+    )
 }
 
 pub fn game() -> Game {

@@ -59,14 +59,35 @@ pub(crate) struct SyncedSession {
     #[init(val = 200.0)]
     playout_delay_max_msec: f64,
 
-    /// How long controller samples and live values are batched into one datagram, in milliseconds,
-    /// from `1` to `50`. The default of `4` sends at most 250 datagrams per second. A longer
-    /// interval saves bandwidth but adds latency. If the player has no controller, live values are
-    /// sent at the end of the frame in which they changed, at most once per interval. Takes effect
-    /// at the next [method connect_to_server] or [method host].
+    /// How long controller samples are batched into one datagram, in milliseconds, from `1` to `50`.
+    /// The default of `4` sends at most 250 datagrams per second. A longer interval saves bandwidth
+    /// but adds latency. Takes effect at the next [method connect_to_server] or [method host].
     #[var]
     #[init(val = 4.0)]
     batch_interval_msec: f64,
+
+    /// Changes of live properties are sent at once when there are this many, from `1` to `16384`.
+    /// The default of `256` is about one full datagram. Takes effect at the next
+    /// [method connect_to_server] or [method host].
+    #[var]
+    #[init(val = 256)]
+    local_delta_max_count: i64,
+
+    /// The longest time for which the change of a live property waits for further changes, in
+    /// milliseconds, from `0` to `100`; `4` by default. If the player has no controller, changes are
+    /// sent at the end of their frame, at most once in this time. A longer time saves bandwidth but
+    /// adds latency. Takes effect at the next [method connect_to_server] or [method host].
+    #[var]
+    #[init(val = 4.0)]
+    local_delta_max_age: f64,
+
+    /// The interval at which every live value is sent in full, in milliseconds, from `100` to
+    /// `3600000`; `1000` by default. In between, only differences are sent. If the server's setting
+    /// of the same name is shorter, it applies instead. Takes effect at the next
+    /// [method connect_to_server] or [method host].
+    #[var]
+    #[init(val = 1000.0)]
+    global_data_update_interval: f64,
 
     /// The minimum number of later datagrams that repeat each controller sample, from `0` to `8`,
     /// to compensate for packet loss. With the default of `2`, losing two consecutive datagrams has
@@ -79,7 +100,7 @@ pub(crate) struct SyncedSession {
     /// The precision of each coordinate of streamed positions and rotations ([Vector3],
     /// [Quaternion], [Basis] and [Transform3D]): [constant SyncedNode.PRECISION_EXACT],
     /// [constant SyncedNode.PRECISION_FINE] (the default) or
-    /// [constant SyncedNode.PRECISION_COARSE]. A pose takes 12 bytes at fine precision, and 48 with
+    /// [constant SyncedNode.PRECISION_COARSE]. A moving pose takes about 9 bytes at fine precision, and 35 with
     /// [constant PRECISION_UNROUNDED]. Values that cannot be quantized are sent unrounded:
     /// positions beyond 1 km (exact) or 2 km (fine), skewed or mirrored bases, and short vectors.
     /// The value at which a property comes to rest is confirmed unrounded. All other types are

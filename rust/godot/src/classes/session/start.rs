@@ -96,6 +96,9 @@ impl SyncedSession {
             playout_delay_min_msec: self.playout_delay_min_msec,
             playout_delay_max_msec: self.playout_delay_max_msec,
             batch_interval_msec: self.batch_interval_msec,
+            local_delta_max_count: self.local_delta_max_count,
+            local_delta_max_age: self.local_delta_max_age,
+            global_data_update_interval: self.global_data_update_interval,
             tracker_redundancy: self.tracker_redundancy,
             live_precision: self.live_precision,
         };

@@ -4,6 +4,7 @@
 pub(super) mod catch_up;
 mod final_values;
 mod positions;
+mod push;
 mod relay;
 mod replication;
 mod trackers;
@@ -19,6 +20,7 @@ use synced_protocol::{
     live::{Block, BlockKind, LiveDatagram, Positions},
     log_throttle::LogThrottle,
     message::{Change, FinalValue, LiveEntry, LogEntry},
+    push::{Ack, ValueName, ValuesDatagram},
     replica::LiveSnapshot,
     time::Micros,
     value::Value,
@@ -28,13 +30,14 @@ use synced_world::{Effect, Node, World};
 use self::{
     catch_up::LiveCatchUp,
     positions::NodePositions,
+    push::{Audience, ValuePush},
     relay::RelayWriter,
     replication::LiveReplication,
     trackers::{InputArrival, Trackers},
-    validation::{InputViolation, check_aim, check_joints},
+    validation::{InputViolation, check_aim, check_joints, check_value},
     values::LiveValues,
 };
-use super::io::RoomIo;
+use super::{io::RoomIo, views::Views};
 use crate::{
     gateway::Gateway,
     stats::{BlockRejections, ServerStats},
@@ -45,6 +48,7 @@ pub(super) struct LiveLane {
     values: LiveValues,
     trackers: Trackers,
     positions: NodePositions,
+    push: ValuePush,
     writer: RelayWriter,
     replication: LiveReplication,
     log_throttle: LogThrottle<PlayerId>,
@@ -60,6 +64,7 @@ impl LiveLane {
             values: LiveValues::default(),
             trackers: Trackers::default(),
             positions: NodePositions::default(),
+            push: ValuePush::default(),
             writer: RelayWriter::default(),
             replication: LiveReplication::default(),
             log_throttle: LogThrottle::new(MAX_PLAYERS),
@@ -143,6 +148,104 @@ impl LiveLane {
         Ok(())
     }
 
+    /// Stores and relays the valid values of a datagram. `sender` is `None` if another server has
+    /// validated them. They are checked again, because this server's world may differ.
+    pub(super) fn on_values(
+        &mut self,
+        sender: Option<(ConnectionId, PlayerId)>,
+        datagram: &ValuesDatagram<'_>,
+        world: &World,
+        views: &Views,
+        io: &mut RoomIo<'_>,
+    ) -> Result<(), DecodeError> {
+        let (now, session_time, is_local) =
+            (io.now, io.cluster.session_time(io.now), sender.is_some());
+        if is_local {
+            io.latencies
+                .propagation
+                .record(session_time.since(datagram.sent_at));
+        }
+        let (latest, mut is_ahead) = (session_time + io.config.clock_offset_max, false);
+        let mut invalid = None;
+        let admit = |ValueName {
+                         node,
+                         property,
+                         player,
+                     },
+                     stamp,
+                     value: Value| {
+            if is_local && stamp > latest {
+                is_ahead = true;
+                return false;
+            }
+            if !world
+                .node(node)
+                .is_some_and(|node| world.may_stream_value(player, node, property))
+            {
+                self.rejections.authority += u64::from(is_local);
+                return false;
+            }
+            if let Err(violation) = check_value(world, node, property, &value) {
+                if is_local {
+                    violation.count(&mut self.rejections);
+                    invalid = Some((player, node, violation));
+                }
+                return false;
+            }
+            self.blocks_relayed += u64::from(is_local);
+            let is_superseded = self.values.is_superseded((node, property), stamp);
+            let entry = LiveEntry {
+                node,
+                property,
+                stamp,
+                value,
+            };
+            if is_local {
+                self.values.insert(entry)
+            } else {
+                self.values.insert_replicated(entry)
+            }
+            !is_superseded
+        };
+        let audience = Audience {
+            world,
+            views,
+            positions: &self.positions,
+        };
+        let result = self.push.on_datagram(sender, datagram, audience, io, admit);
+        self.datagrams_ahead += u64::from(is_ahead);
+        if let Some((player, node, violation)) = invalid {
+            self.log_violation(now, player, node, violation);
+        }
+        result
+    }
+
+    pub(super) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
+        self.push.on_ack(now, id, ack);
+    }
+
+    /// Drops the baselines of a connection that no longer has a player.
+    pub(super) fn on_released(&mut self, id: ConnectionId) {
+        self.push.remove_link(id);
+    }
+
+    /// The time of the next [`Self::flush_values`].
+    pub(super) fn values_deadline(&self) -> Option<Micros> {
+        self.push.deadline()
+    }
+
+    /// Sends the values and acknowledgements that are due.
+    pub(super) fn flush_values(&mut self, world: &World, views: &Views, io: &mut RoomIo<'_>) {
+        self.push.flush(
+            Audience {
+                world,
+                views,
+                positions: &self.positions,
+            },
+            io,
+        );
+    }
+
     /// Stores the positions that a player of any server has reported.
     pub(super) fn on_positions(
         &mut self,
@@ -191,13 +294,17 @@ impl LiveLane {
     }
 
     fn reject(&mut self, now: Micros, player: PlayerId, node: NodeId, violation: InputViolation) {
-        match violation {
-            InputViolation::Speed => self.rejections.speed += 1,
-            InputViolation::AngularSpeed => self.rejections.angular_speed += 1,
-            InputViolation::Area => self.rejections.area += 1,
-            InputViolation::Age => self.rejections.age += 1,
-            InputViolation::Samples => self.rejections.samples += 1,
-        }
+        violation.count(&mut self.rejections);
+        self.log_violation(now, player, node, violation);
+    }
+
+    fn log_violation(
+        &mut self,
+        now: Micros,
+        player: PlayerId,
+        node: NodeId,
+        violation: InputViolation,
+    ) {
         if self.log_throttle.check(now, player).is_some() {
             tracing::warn!(
                 player = player.0,
@@ -223,6 +330,7 @@ impl LiveLane {
                     self.values.remove_node(node);
                     self.trackers.remove(node);
                     self.positions.remove(node);
+                    self.push.remove_node(node);
                     gateway.forget_node(node);
                 }
                 Effect::OwnerChanged { node, .. } => self.trackers.remove(node),
@@ -230,14 +338,19 @@ impl LiveLane {
                     self.trackers
                         .retain(|node| world.node(node).is_some_and(|node| node.owner() != player));
                 }
-                Effect::Reshaped { node } => self.values.remove_node(node),
+                Effect::Reshaped { node } => {
+                    self.values.remove_node(node);
+                    self.push.remove_node(node);
+                }
                 Effect::PropertySet { node, property } if is_final => {
-                    self.values.on_final(node, property, stamp)
+                    self.values.on_final(node, property, stamp);
+                    self.push.supersede(node, property, Micros(u64::MAX));
                 }
                 Effect::PropertySet { node, property } => {
                     let written = world.node(node).and_then(|node| node.property(property));
                     if written.is_some_and(|written| written.lane().is_live()) {
                         self.values.on_confirmed(node, property, stamp);
+                        self.push.supersede(node, property, stamp);
                     }
                 }
                 _ => {}
@@ -246,7 +359,11 @@ impl LiveLane {
     }
 
     /// Handles a node that has entered or left the view of a connection.
-    pub(super) const fn on_view_changed(&mut self, _: ConnectionId, _: NodeId, _is_shown: bool) {}
+    pub(super) fn on_view_changed(&mut self, id: ConnectionId, node: NodeId, is_shown: bool) {
+        if is_shown {
+            self.push.on_entered(id, node);
+        }
+    }
 
     /// Drops the values and poses of nodes that are not in the world.
     pub(super) fn retain_existing(&mut self, world: &World) {
@@ -254,6 +371,7 @@ impl LiveLane {
         self.values.retain(exists);
         self.trackers.retain(exists);
         self.positions.retain(exists);
+        self.push.retain(exists);
     }
 
     /// Returns the next values and poses for a join snapshot, at most `bytes_max` bytes.
@@ -303,6 +421,7 @@ impl LiveLane {
     /// Frees the buffer for relayed datagrams.
     pub(super) fn release_buffers(&mut self) {
         self.writer = RelayWriter::default();
+        self.push.release_buffers();
     }
 
     pub(super) fn remove_peer(&mut self, server: ServerId) {

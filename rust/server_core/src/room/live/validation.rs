@@ -5,11 +5,17 @@ use std::{fmt, iter};
 use glam::Vec3;
 use synced_protocol::{
     error::DecodeError,
+    id::{NodeId, PropertyId},
     input::{InputFrame, Pose, decode_batch, decode_joints},
     time::Micros,
+    value::Value,
 };
+use synced_world::World;
 
-use crate::config::{InputLimits, MOVE_JUDGED_MAX, MOVE_SLACK_M};
+use crate::{
+    config::{InputLimits, MOVE_JUDGED_MAX, MOVE_SLACK_M},
+    stats::BlockRejections,
+};
 
 /// The limit that a block violates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,6 +30,18 @@ pub(crate) enum InputViolation {
     Age,
     /// The rate of new samples is too high.
     Samples,
+}
+
+impl InputViolation {
+    pub(crate) const fn count(self, rejections: &mut BlockRejections) {
+        match self {
+            Self::Speed => rejections.speed += 1,
+            Self::AngularSpeed => rejections.angular_speed += 1,
+            Self::Area => rejections.area += 1,
+            Self::Age => rejections.age += 1,
+            Self::Samples => rejections.samples += 1,
+        }
+    }
 }
 
 impl fmt::Display for InputViolation {
@@ -81,6 +99,20 @@ pub(crate) fn check_batch(
     };
     decode_batch(batch, sent_at, |frame| check.add(&frame))?;
     Ok(check.finish())
+}
+
+/// Checks that a live property accepts a value.
+pub(crate) fn check_value(
+    world: &World,
+    node: NodeId,
+    property: PropertyId,
+    value: &Value,
+) -> Result<(), InputViolation> {
+    match value {
+        Value::Body(body) if !body.is_plausible() => Err(InputViolation::Speed),
+        _ if world.accepts_live(node, property, value) => Ok(()),
+        _ => Err(InputViolation::Area),
+    }
 }
 
 /// Checks that an aim is within the area.

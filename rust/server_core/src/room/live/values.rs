@@ -85,6 +85,13 @@ impl LiveValues {
         self.clear(node, property, stamp.max(latest_stamp));
     }
 
+    /// Whether a confirmed write is at least as new as a live value with this stamp.
+    pub(crate) fn is_superseded(&self, key: PropertyKey, stamp: Micros) -> bool {
+        self.slots
+            .get(&key)
+            .is_some_and(|slot| slot.value.is_none() && slot.stamp >= stamp)
+    }
+
     /// Removes a despawned node.
     pub(crate) fn remove_node(&mut self, node: NodeId) {
         while let Some((&key, slot)) = self.slots.range(keys_of(node)).next() {

@@ -470,7 +470,7 @@ impl Players {
             last_seq: known.last_seq(),
             last_between_rooms: world.intents().last_of(player).map(|(seq, _)| seq),
             last_spawn_counter: known.last_spawn_counter(),
-            global_data_update_interval: io.config.global_data_update_interval,
+            global_data_update_interval: io.config.push.global_data_update_interval,
             leader: Leader {
                 serves: true,
                 ..io.cluster.leader_update()

@@ -1,0 +1,38 @@
+//! The end of the connection at which live values arrive.
+
+use synced_protocol::{live::Loss, push::ValueReceiver, time::Micros};
+
+use super::{loss_meter::LossMeter, sequence_window::SequenceWindow};
+use crate::stats::Counters;
+
+/// Counts the server's datagrams of values, which have sequence numbers of their own.
+#[derive(Debug, Default)]
+pub(super) struct ValueLink {
+    receiver: ValueReceiver,
+    /// `None` before the connection's first datagram.
+    window: Option<SequenceWindow>,
+    loss: LossMeter,
+}
+
+impl ValueLink {
+    /// Counts a datagram that arrives at a session time, and returns whether it is the first.
+    pub(super) fn count(&mut self, at: Micros, sequence: u32, counters: &mut Counters) -> bool {
+        let is_first = self.window.is_none();
+        let window = self.window.get_or_insert(SequenceWindow::before(sequence));
+        let outcome = window.count(sequence, counters);
+        self.loss.record(at, outcome.decided, outcome.lost);
+        is_first
+    }
+
+    pub(super) fn loss(&mut self, at: Micros) -> Option<Loss> {
+        self.loss.loss(at)
+    }
+
+    pub(super) const fn receiver(&self) -> &ValueReceiver {
+        &self.receiver
+    }
+
+    pub(super) const fn receiver_mut(&mut self) -> &mut ValueReceiver {
+        &mut self.receiver
+    }
+}

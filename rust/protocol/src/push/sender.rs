@@ -1,0 +1,357 @@
+//! Decides which live values one receiver gets next, and against which baselines.
+//!
+//! A sender holds no values. It asks for the newest one when it writes, and forgets a property for
+//! which there is none. So a server stores each value once, and nothing is sent, repeated or
+//! refreshed after its owner has withdrawn it.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BinaryHeap},
+};
+
+use bytes::Bytes;
+
+use super::{
+    ack::Ack,
+    config::PushConfig,
+    entry::{EntryHeader, MAX_ALIASES, ValueName, ValueUpdate},
+    in_flight::InFlight,
+    numbers::Numbers,
+    writer::ValueWriter,
+};
+use crate::time::Micros;
+
+/// A refresh is spread over up to this many steps, so that it causes no burst.
+const REFRESH_STEPS_MAX: usize = 16;
+/// The aliases of one step, unless there are too many.
+const REFRESH_STEP_ALIASES: usize = 64;
+/// A value that has waited for bandwidth for this long counts as thinned.
+const THINNED_AFTER: Micros = Micros::from_millis(50);
+
+/// How much of a property a receiver gets. The default is everything.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Detail {
+    /// The level of precision, from 0 to [`LEVEL_MAX`](super::LEVEL_MAX).
+    pub level: u8,
+    /// The interval between two values, or zero for every value.
+    pub interval: Micros,
+}
+
+/// The sending end of one direction of a connection. It holds about 250 bytes per alias.
+#[derive(Debug)]
+pub struct ValueSender {
+    config: PushConfig,
+    aliases: BTreeMap<ValueName, u16>,
+    slots: Vec<Option<Slot>>,
+    free: BinaryHeap<Reverse<u16>>,
+    /// The waiting aliases by the time at which they became due. The one that has waited longest
+    /// goes first, so nothing starves when bandwidth is short.
+    queue: BinaryHeap<Reverse<(Micros, u16)>>,
+    /// The number of changes that became due since the queue was last emptied.
+    changes: usize,
+    flushed_at: Micros,
+    sequence: u32,
+    in_flight: InFlight,
+    refresh_at: Micros,
+    /// The next alias to refresh.
+    refresh_cursor: usize,
+    /// The last alias that was considered for reuse.
+    reuse_cursor: usize,
+}
+
+#[derive(Debug)]
+struct Slot {
+    name: ValueName,
+    detail: Detail,
+    is_queued: bool,
+    /// Whether the value has changed since it was last sent.
+    has_changed: bool,
+    needs_refresh: bool,
+    /// The time and the datagram of the last entry.
+    sent: Option<(Micros, u32)>,
+    /// `None` until the receiver has acknowledged the name.
+    baseline: Option<Baseline>,
+    /// The next baseline. Only one is in flight, so both ends store two values per alias whatever
+    /// the round trip is.
+    candidate: Option<Baseline>,
+    /// The receiver's bank that holds the baseline.
+    bank: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Baseline {
+    sequence: u32,
+    is_refresh: bool,
+    /// `None` for a long value.
+    numbers: Option<Numbers>,
+}
+
+impl ValueSender {
+    /// Creates a sender. Its sequence numbers start from the session time, so they are newer than
+    /// those of an earlier sender on the same connection.
+    #[must_use]
+    pub fn new(config: PushConfig, session_time: Micros) -> Self {
+        Self {
+            config,
+            aliases: BTreeMap::new(),
+            slots: Vec::new(),
+            free: BinaryHeap::new(),
+            queue: BinaryHeap::new(),
+            changes: 0,
+            flushed_at: Micros::ZERO,
+            sequence: (session_time.0 >> 8) as u32,
+            in_flight: InFlight::default(),
+            refresh_at: Micros::ZERO,
+            refresh_cursor: 0,
+            reuse_cursor: 0,
+        }
+    }
+
+    /// Whether the property has an alias, and is therefore refreshed.
+    #[must_use]
+    pub fn contains(&self, name: ValueName) -> bool {
+        self.aliases.contains_key(&name)
+    }
+
+    /// Schedules the newest value of a property. Does nothing if the property is new and
+    /// [`MAX_ALIASES`] others are waiting.
+    pub fn changed(&mut self, now: Micros, name: ValueName, detail: Detail) {
+        let Some(alias) = self
+            .aliases
+            .get(&name)
+            .copied()
+            .or_else(|| self.insert(now, name))
+        else {
+            return;
+        };
+        let Some(slot) = &mut self.slots[usize::from(alias)] else {
+            return;
+        };
+        (slot.detail, slot.has_changed) = (detail, true);
+        let interval = detail.interval.0;
+        let due_at = match slot.sent {
+            // Thinned values wait for the same instants, so that they share datagrams.
+            Some((at, _)) if now.since(at).0 < interval => {
+                Micros((now.0 / interval + 1) * interval)
+            }
+            _ => now,
+        };
+        self.changes += usize::from(due_at == now && !slot.is_queued);
+        slot.enqueue(due_at, alias, &mut self.queue);
+    }
+
+    /// Adopts the baselines that an acknowledgement confirms. A false one harms only its sender,
+    /// until the next refresh.
+    pub fn on_ack(&mut self, now: Micros, ack: Ack) {
+        self.in_flight.on_ack(now, ack, |sequence, alias| {
+            if let Some(slot) = &mut self.slots[usize::from(alias)]
+                && let Some(candidate) = slot.candidate.take_if(|it| it.sequence == sequence)
+            {
+                (slot.baseline, slot.bank) = (Some(candidate), !slot.bank);
+            }
+        });
+    }
+
+    /// Schedules the values whose last datagram counts as lost by now.
+    pub fn repeat_lost(&mut self, now: Micros) {
+        self.in_flight.expire(now, |sequence, alias| {
+            let Some(slot) = &mut self.slots[usize::from(alias)] else {
+                return;
+            };
+            let lost = slot.candidate.take_if(|it| it.sequence == sequence);
+            if lost.is_some_and(|lost| lost.is_refresh) {
+                // The receiver may be unable to read other entries, so start over.
+                slot.baseline = None;
+            }
+            if slot.sent.is_some_and(|(_, last)| last == sequence) {
+                slot.enqueue(now, alias, &mut self.queue);
+            }
+        });
+    }
+
+    /// Schedules the values that are due for a refresh.
+    pub fn refresh(&mut self, now: Micros) {
+        if now < self.refresh_at || self.aliases.is_empty() {
+            return;
+        }
+        let count = self.slots.len();
+        let steps = count.div_ceil(REFRESH_STEP_ALIASES).min(REFRESH_STEPS_MAX);
+        let start = self.refresh_cursor % count;
+        self.refresh_cursor = count.min(start + count.div_ceil(steps));
+        for alias in start..self.refresh_cursor {
+            if let Some(slot) = &mut self.slots[alias] {
+                slot.needs_refresh = true;
+                slot.enqueue(now, alias as u16, &mut self.queue);
+            }
+        }
+        self.refresh_cursor %= count;
+        self.refresh_at = now + Micros(self.refresh_interval().0 / steps as u64);
+    }
+
+    /// The next time at which to call [`Self::repeat_lost`] and [`Self::refresh`].
+    #[must_use]
+    pub fn deadline(&self) -> Option<Micros> {
+        let refresh_at = (!self.aliases.is_empty()).then_some(self.refresh_at);
+        refresh_at
+            .into_iter()
+            .chain(self.in_flight.deadline())
+            .min()
+    }
+
+    /// The time at which the value that has waited longest became due, or becomes due.
+    #[must_use]
+    pub fn oldest(&self) -> Option<Micros> {
+        self.queue.peek().map(|Reverse((due_at, _))| *due_at)
+    }
+
+    /// The time at which to [write](Self::write). If `is_complete`, no further change is about to
+    /// follow, so changes wait only to keep datagrams one maximum age apart.
+    #[must_use]
+    pub fn flush_at(&self, is_complete: bool) -> Option<Micros> {
+        let (oldest, age) = (self.oldest()?, self.config.local_delta_max_age);
+        Some(if self.changes >= self.config.local_delta_max_count {
+            oldest
+        } else if is_complete {
+            (self.flushed_at + age).clamp(oldest, oldest + age)
+        } else {
+            oldest + age
+        })
+    }
+
+    /// Returns a datagram of at most `bytes_max` bytes with values that are due, if there are any
+    /// and the first one fits. `newest` returns a property's value at a level of precision, or
+    /// `None` if the receiver must not get it.
+    pub fn write<'a>(
+        &mut self,
+        (now, session_time): (Micros, Micros),
+        bytes_max: usize,
+        writer: &mut ValueWriter,
+        mut newest: impl FnMut(ValueName, u8) -> Option<ValueUpdate<'a>>,
+    ) -> Option<Bytes> {
+        let sequence = self.sequence;
+        writer.begin(sequence, session_time);
+        while let Some(&Reverse((due_at, alias))) = self.queue.peek()
+            && due_at <= now
+        {
+            if let Some(slot) = &mut self.slots[usize::from(alias)] {
+                if let Some(mut update) = newest(slot.name, slot.detail.level) {
+                    update.is_thinned |=
+                        now.since(due_at) > self.config.local_delta_max_age + THINNED_AFTER;
+                    if !slot.write((now, sequence), alias, update, bytes_max, writer) {
+                        break;
+                    }
+                    self.in_flight.add(now, sequence, alias);
+                } else {
+                    self.remove(alias);
+                }
+            }
+            self.queue.pop();
+        }
+        let datagram = writer.finish();
+        self.sequence = sequence.wrapping_add(datagram.is_some().into());
+        // The rest of a large frame does not wait just because its first part filled a datagram.
+        if datagram.is_some() && self.changes < self.config.local_delta_max_count {
+            self.flushed_at = now;
+        }
+        if self.oldest().is_none_or(|due_at| due_at > now) {
+            self.changes = 0;
+        }
+        datagram
+    }
+
+    fn refresh_interval(&self) -> Micros {
+        self.config
+            .global_data_update_interval
+            .max(PushConfig::INTERVAL_MIN)
+    }
+
+    fn insert(&mut self, now: Micros, name: ValueName) -> Option<u16> {
+        if self.aliases.is_empty() {
+            self.refresh_at = now + self.refresh_interval();
+        }
+        if self.aliases.len() == MAX_ALIASES {
+            self.reuse_cursor = (self.reuse_cursor + 1) % MAX_ALIASES;
+            self.slots[self.reuse_cursor]
+                .as_ref()
+                .filter(|slot| !slot.is_queued)?;
+            self.remove(self.reuse_cursor as u16);
+        }
+        let Reverse(alias) = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(None);
+            Reverse(self.slots.len() as u16 - 1)
+        });
+        self.slots[usize::from(alias)] = Some(Slot {
+            name,
+            detail: Detail::default(),
+            is_queued: false,
+            has_changed: false,
+            needs_refresh: false,
+            sent: None,
+            baseline: None,
+            candidate: None,
+            bank: false,
+        });
+        self.aliases.insert(name, alias);
+        Some(alias)
+    }
+
+    fn remove(&mut self, alias: u16) {
+        if let Some(slot) = self.slots[usize::from(alias)].take() {
+            self.aliases.remove(&slot.name);
+            self.free.push(Reverse(alias));
+        }
+    }
+}
+
+impl Slot {
+    fn enqueue(
+        &mut self,
+        due_at: Micros,
+        alias: u16,
+        queue: &mut BinaryHeap<Reverse<(Micros, u16)>>,
+    ) {
+        if !std::mem::replace(&mut self.is_queued, true) {
+            queue.push(Reverse((due_at, alias)));
+        }
+    }
+
+    /// Returns `false` if the entry does not fit.
+    fn write(
+        &mut self,
+        (now, sequence): (Micros, u32),
+        alias: u16,
+        update: ValueUpdate<'_>,
+        bytes_max: usize,
+        writer: &mut ValueWriter,
+    ) -> bool {
+        let (numbers, is_refresh) = (update.packed.numbers(), self.needs_refresh);
+        let known = self.baseline.filter(|_| !is_refresh);
+        let baseline = known.and_then(|known| known.numbers);
+        let baseline = baseline.filter(|old| numbers.is_some_and(|new| new.has_shape_of(old)));
+        let header = EntryHeader {
+            alias,
+            name: known.is_none().then_some(self.name),
+            stamp: update.stamp,
+            is_thinned: update.is_thinned
+                || !self.has_changed
+                || self.detail.interval > Micros::ZERO,
+            bank: self.bank,
+            is_delta: baseline.is_some(),
+            // A refresh that replaced a first baseline in flight could prevent any on a slow path.
+            is_kept: self.candidate.is_none() || is_refresh && self.baseline.is_some(),
+        };
+        if !writer.add_entry(&header, update.packed, baseline.as_ref(), bytes_max) {
+            return false;
+        }
+        if header.is_kept {
+            self.candidate = Some(Baseline {
+                sequence,
+                is_refresh,
+                numbers,
+            });
+        }
+        (self.is_queued, self.has_changed, self.needs_refresh) = (false, false, false);
+        self.sent = Some((now, sequence));
+        true
+    }
+}

@@ -1,0 +1,236 @@
+//! A sender and a receiver on a path that loses, repeats and reorders datagrams.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use proptest::prelude::*;
+
+use super::super::*;
+use crate::{
+    id::{NodeId, PlayerId, PropertyId},
+    input::Precision,
+    live::Datagram,
+    time::Micros,
+    value::Value,
+};
+
+const START: Micros = Micros::from_secs(1_000);
+const FRAME: Micros = Micros::from_millis(16);
+
+struct Path {
+    now: Micros,
+    sender: ValueSender,
+    receiver: ValueReceiver,
+    writer: ValueWriter,
+    newest: BTreeMap<NodeId, (Micros, Packed)>,
+    /// Everything that was ever set, and the newest stamp that has arrived.
+    history: BTreeMap<(NodeId, Micros), Value>,
+    arrived: BTreeMap<NodeId, Micros>,
+}
+
+impl Path {
+    fn new() -> Self {
+        Self {
+            now: START,
+            sender: ValueSender::new(PushConfig::SERVER, START),
+            receiver: ValueReceiver::default(),
+            writer: ValueWriter::default(),
+            newest: BTreeMap::new(),
+            history: BTreeMap::new(),
+            arrived: BTreeMap::new(),
+        }
+    }
+
+    fn set(&mut self, node: u64, value: &Value, detail: Detail) {
+        let node = NodeId(node);
+        let packed = Packed::new(value, Some(Precision::Fine), &mut Vec::new()).unwrap();
+        self.history
+            .insert((node, self.now), packed.value().unwrap());
+        self.newest.insert(node, (self.now, packed));
+        let name = ValueName {
+            node,
+            property: PropertyId(0),
+            player: PlayerId(1),
+        };
+        self.sender.changed(self.now, name, detail);
+    }
+
+    /// Returns the next datagram, and then lets a frame pass.
+    fn send(&mut self, bytes_max: usize) -> Option<Bytes> {
+        let now = self.now;
+        self.now = now + FRAME;
+        self.sender.repeat_lost(now);
+        self.sender.refresh(now);
+        self.sender
+            .write((now, now), bytes_max, &mut self.writer, |name, _| {
+                let (stamp, packed) = self.newest.get(&name.node)?;
+                Some(ValueUpdate {
+                    name,
+                    stamp: *stamp,
+                    is_thinned: false,
+                    packed,
+                })
+            })
+    }
+
+    /// Returns the number of values, and checks that each is exactly what was set.
+    fn deliver(&mut self, bytes: &[u8]) -> usize {
+        let Ok(Datagram::Values(datagram)) = Datagram::decode(bytes) else {
+            panic!("{bytes:?}")
+        };
+        let mut count = 0;
+        let read = self.receiver.receive(self.now, &datagram, |update, value| {
+            assert_eq!(value, self.history[&(update.name.node, update.stamp)]);
+            let arrived = self.arrived.entry(update.name.node).or_default();
+            (*arrived, count) = (update.stamp.max(*arrived), count + 1);
+            true
+        });
+        read.map(|()| count).unwrap()
+    }
+
+    fn acknowledge(&mut self) {
+        if let Some(ack) = self.receiver.poll_ack(self.now) {
+            self.sender.on_ack(self.now, ack);
+        }
+    }
+
+    /// Runs a frame without loss. Returns the bytes and the values that were sent.
+    fn frame(&mut self, bytes_max: usize) -> (usize, usize) {
+        let sent = self
+            .send(bytes_max)
+            .map(|bytes| (bytes.len(), self.deliver(&bytes)));
+        self.acknowledge();
+        sent.unwrap_or_default()
+    }
+
+    fn has_all(&self) -> bool {
+        self.newest
+            .iter()
+            .all(|(node, (stamp, _))| self.arrived.get(node) == Some(stamp))
+    }
+}
+
+fn moving(node: u64, frame: u64) -> Value {
+    let angle = frame as f32 * 0.05 + node as f32;
+    Value::Vector3([0.5 * angle.cos(), 0.5 * angle.sin(), 0.0])
+}
+
+proptest! {
+    /// Each step changes or withdraws a value, and delivers an earlier datagram or acknowledgement.
+    #[test]
+    fn no_loss_or_order_yields_a_wrong_value_and_the_last_one_arrives(
+        steps in prop::collection::vec((0..4_u64, 0..8_u8, 0..12_usize, 0..12_usize), 1..300),
+    ) {
+        let mut path = Path::new();
+        let (mut datagrams, mut acks) = (Vec::new(), Vec::new());
+        for (frame, (node, kind, datagram_age, ack_age)) in (0..).zip(steps) {
+            match kind {
+                0 => drop(path.newest.remove(&NodeId(node))),
+                1 => path.set(node, &Value::Int(-(frame as i64)), Detail::default()),
+                2 => path.set(node, &Value::PackedByteArray(vec![frame as u8; 60]), Detail::default()),
+                _ => path.set(node, &moving(node, frame), Detail::default()),
+            }
+            datagrams.extend(path.send(usize::MAX));
+            if let Some(bytes) = datagrams.iter().nth_back(datagram_age.saturating_sub(4)) {
+                path.deliver(bytes);
+            }
+            acks.extend(path.receiver.poll_ack(path.now + ACK_DELAY_MAX));
+            if let Some(ack) = acks.iter().nth_back(ack_age.saturating_sub(8)) {
+                path.sender.on_ack(path.now, *ack);
+            }
+        }
+        (0..100).for_each(|_| _ = path.frame(usize::MAX));
+        prop_assert!(path.has_all());
+    }
+}
+
+#[test]
+fn a_moving_vector_takes_less_than_five_bytes_with_refreshes() {
+    let (mut path, mut bytes, mut values) = (Path::new(), 0, 0);
+    for frame in 0..250 {
+        (1..=50).for_each(|node| path.set(node, &moving(node, frame), Detail::default()));
+        let sent = path.frame(usize::MAX);
+        (bytes, values) = (bytes + sent.0, values + sent.1);
+    }
+    assert_eq!(values, 250 * 50);
+    assert!(bytes < 5 * values, "{bytes}");
+}
+
+#[test]
+fn a_lost_last_value_is_repeated_long_before_the_refresh_and_then_only_refreshed() {
+    let mut path = Path::new();
+    path.set(1, &moving(1, 0), Detail::default());
+    path.send(usize::MAX);
+    let frames: Vec<_> = (1..190).filter(|_| path.frame(usize::MAX).1 > 0).collect();
+    assert_eq!(frames, [14, 63, 126, 189]);
+}
+
+#[test]
+fn nothing_starves_when_only_a_few_values_fit() {
+    let mut path = Path::new();
+    for frame in 0..100 {
+        (1..=50).for_each(|node| path.set(node, &moving(node, frame), Detail::default()));
+        assert!(path.frame(100).0 <= 100);
+        let oldest = (1..=50).map(|node| path.arrived.get(&NodeId(node)).map_or(START, |at| *at));
+        assert!(path.now - oldest.min().unwrap() <= Micros(11 * FRAME.0));
+    }
+}
+
+#[test]
+fn a_thinned_value_keeps_its_interval_and_its_last_change_arrives() {
+    let (mut path, mut values) = (Path::new(), 0);
+    let detail = Detail {
+        level: 0,
+        interval: Micros(4 * FRAME.0),
+    };
+    for frame in 0..42 {
+        path.set(1, &moving(1, frame), detail);
+        values += path.frame(usize::MAX).1;
+    }
+    assert_eq!(values, 11);
+    (0..4).for_each(|_| _ = path.frame(usize::MAX));
+    assert!(path.has_all());
+}
+
+#[test]
+fn a_forged_acknowledgement_earns_nothing_but_the_refresh() {
+    let mut path = Path::new();
+    path.set(1, &moving(1, 0), Detail::default());
+    let lost = path.send(usize::MAX).unwrap();
+    let Ok(Datagram::Values(lost)) = Datagram::decode(&lost) else {
+        panic!("{lost:?}")
+    };
+    for ahead in [0, 1, 1 << 31] {
+        let newest = lost.sequence.wrapping_add(ahead);
+        path.sender.on_ack(
+            path.now,
+            Ack {
+                newest,
+                bits: u64::MAX,
+                interval_ms: 0,
+            },
+        );
+    }
+    assert_eq!(path.send(usize::MAX), None);
+    path.set(1, &moving(1, 1), Detail::default());
+    let sent: Vec<_> = (0..70)
+        .map(|_| path.frame(usize::MAX))
+        .filter(|sent| sent.0 > 0)
+        .collect();
+    // The receiver cannot read the repeated difference, and the repetitions slow down.
+    assert!(sent.len() <= 6 && sent[0].1 == 0, "{sent:?}");
+    assert!(path.has_all());
+}
+
+#[test]
+fn values_beyond_the_last_alias_replace_settled_ones() {
+    let mut path = Path::new();
+    for node in 1..=MAX_ALIASES as u64 + 100 {
+        path.set(node, &Value::Bool(true), Detail::default());
+        if node % 100 == 0 {
+            path.frame(usize::MAX);
+        }
+    }
+    (0..300).for_each(|_| _ = path.frame(usize::MAX));
+    assert!(path.has_all());
+}

@@ -1,0 +1,4 @@
+//! Tests of hybrid push.
+
+mod delivery;
+mod precision;

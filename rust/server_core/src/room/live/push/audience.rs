@@ -1,0 +1,56 @@
+//! Which live values a player may get, and how far away they are.
+
+use synced_protocol::{id::NodeId, link::ConnectionId, push::ValueName, view::Observers};
+use synced_world::World;
+
+use crate::{
+    gateway::{Gateway, subscriptions::UnsubscribedNodes},
+    room::{
+        live::positions::NodePositions,
+        views::{View, Views},
+    },
+};
+
+/// What the room knows about all receivers.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::room::live) struct Audience<'a> {
+    pub(in crate::room::live) world: &'a World,
+    pub(in crate::room::live) views: &'a Views,
+    pub(in crate::room::live) positions: &'a NodePositions,
+}
+
+/// What the room knows about one receiver.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Recipient<'a> {
+    /// `None` unless the player has joined.
+    unsubscribed: Option<&'a UnsubscribedNodes>,
+    view: View<'a>,
+    observers: Observers,
+}
+
+impl<'a> Audience<'a> {
+    pub(super) fn recipient(self, id: ConnectionId, gateway: &'a Gateway<'_>) -> Recipient<'a> {
+        Recipient {
+            unsubscribed: gateway.unsubscribed(id),
+            view: self.views.of(id),
+            observers: gateway.observers(id),
+        }
+    }
+
+    pub(super) fn position(self, node: NodeId) -> Option<[f32; 3]> {
+        self.positions.get(node)
+    }
+}
+
+impl Recipient<'_> {
+    pub(super) fn gets(&self, name: ValueName) -> bool {
+        self.unsubscribed
+            .is_some_and(|nodes| !nodes.contains(name.node))
+            && self.view.shows_property(name.node, name.property)
+    }
+
+    /// Returns the distance from the nearest observer in meters, if it is known.
+    pub(super) fn distance_to(&self, position: Option<[f32; 3]>) -> Option<f32> {
+        self.observers.distance_to(position?)
+    }
+}

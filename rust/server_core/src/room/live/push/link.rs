@@ -1,0 +1,149 @@
+//! The live values on one player's connection, in both directions.
+
+use synced_protocol::{
+    error::DecodeError,
+    link::ConnectionId,
+    push::{
+        Ack, Detail, MAX_VALUES_DATAGRAM_BYTES, PushConfig, ValueName, ValueReceiver, ValueSender,
+        ValueUpdate, ValueWriter, ValuesDatagram,
+    },
+    time::Micros,
+    value::Value,
+};
+
+use super::{
+    audience::Audience,
+    detail::{INTERVAL_MAX, Pressure},
+    sources::Sources,
+};
+use crate::{gateway::budget::LiveClass, room::io::RoomIo, timers::earliest};
+
+/// When the budget is used up, the link waits for this many bytes, which hold any value.
+const RESUME_BYTES: usize = 640;
+
+#[derive(Debug)]
+pub(super) struct Link {
+    sender: ValueSender,
+    receiver: ValueReceiver,
+    pressure: Pressure,
+    /// The time until which the budget allows no datagram.
+    blocked_until: Micros,
+    /// The shortest interval at which anyone has needed this player's values since the last
+    /// acknowledgement, and the interval that this acknowledgement asked for.
+    demand: Option<Micros>,
+    requested_interval: Micros,
+}
+
+impl Link {
+    pub(super) fn new(config: PushConfig, session_time: Micros) -> Self {
+        Self {
+            sender: ValueSender::new(config, session_time),
+            receiver: ValueReceiver::default(),
+            pressure: Pressure::default(),
+            blocked_until: Micros::ZERO,
+            demand: None,
+            requested_interval: Micros::ZERO,
+        }
+    }
+
+    pub(super) fn receive(
+        &mut self,
+        now: Micros,
+        datagram: &ValuesDatagram<'_>,
+        accept: impl FnMut(ValueUpdate<'_>, Value) -> bool,
+    ) -> Result<(), DecodeError> {
+        self.receiver.receive(now, datagram, accept)
+    }
+
+    pub(super) fn on_ack(&mut self, now: Micros, ack: Ack) {
+        self.sender.on_ack(now, ack);
+    }
+
+    /// The interval at which the player has been asked to send.
+    pub(super) const fn requested_interval(&self) -> Micros {
+        self.requested_interval
+    }
+
+    /// Records the shortest interval at which a receiver gets this player's latest values.
+    pub(super) fn add_demand(&mut self, interval: Micros) {
+        self.demand = Some(interval.min(self.demand.unwrap_or(INTERVAL_MAX)));
+    }
+
+    pub(super) fn detail(&self, distance: Option<f32>, is_body: bool) -> Detail {
+        self.pressure.detail(distance, is_body)
+    }
+
+    /// Schedules a value that is new, or that this player has never been sent.
+    pub(super) fn offer(&mut self, now: Micros, name: ValueName, detail: Detail, is_new: bool) {
+        if is_new || !self.sender.contains(name) {
+            self.sender.changed(now, name, detail);
+        }
+    }
+
+    pub(super) fn deadline(&self) -> Option<Micros> {
+        earliest([
+            self.flush_at(),
+            self.sender.deadline(),
+            self.receiver.ack_at(),
+        ])
+    }
+
+    /// Sends what is due, as far as the budget allows. Returns whether values were due.
+    pub(super) fn flush(
+        &mut self,
+        id: ConnectionId,
+        sources: &Sources,
+        audience: Audience<'_>,
+        writer: &mut ValueWriter,
+        io: &mut RoomIo<'_>,
+    ) -> bool {
+        let (now, class) = (io.now, LiveClass::Values);
+        if let Some(ack) = self.receiver.poll_ack(now) {
+            self.requested_interval = self.demand.take().unwrap_or(self.requested_interval);
+            let interval_ms = (self.requested_interval.0 / 1_000) as u8;
+            io.gateway
+                .send_live(now, id, class, writer.ack(Ack { interval_ms, ..ack }));
+        }
+        self.sender.repeat_lost(now);
+        self.sender.refresh(now);
+        if self.flush_at().is_none_or(|at| now < at) {
+            return false;
+        }
+        let times = (now, io.cluster.session_time(now));
+        while self.sender.oldest().is_some_and(|due_at| due_at <= now) {
+            let allowance = io.gateway.live_allowance(now, id, class);
+            let recipient = audience.recipient(id, io.gateway);
+            let newest = |name, level| {
+                sources
+                    .get(name, level, audience.world)
+                    .filter(|_| recipient.gets(name))
+            };
+            let datagram = self.sender.write(times, allowance, writer, newest);
+            let left = allowance - datagram.as_ref().map_or(0, |datagram| datagram.len());
+            if let Some(datagram) = datagram {
+                io.gateway.send_live(now, id, class, datagram);
+            }
+            if allowance < MAX_VALUES_DATAGRAM_BYTES
+                && self.sender.oldest().is_some_and(|due_at| due_at <= now)
+            {
+                // Waiting for a large datagram also saves packets on an overloaded server.
+                let rate = io.gateway.live_rate(now, id, class).max(1);
+                let missing = RESUME_BYTES.saturating_sub(left).max(RESUME_BYTES / 2);
+                self.blocked_until = now + Micros(1 + missing as u64 * 1_000_000 / u64::from(rate));
+                self.pressure.observe(
+                    now,
+                    self.sender.oldest().map_or(Micros::ZERO, |due_at| {
+                        now.since(due_at) - io.config.push.local_delta_max_age
+                    }),
+                );
+                return true;
+            }
+        }
+        self.pressure.observe(now, Micros::ZERO);
+        true
+    }
+
+    fn flush_at(&self) -> Option<Micros> {
+        Some(self.sender.flush_at(true)?.max(self.blocked_until))
+    }
+}
