@@ -79,6 +79,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "synced-comparisons",
         &[
             "synced-tests",
+            "synced-testbed",
             "synced-bench",
             "synced-server-core",
             "synced-consensus",

@@ -29,9 +29,10 @@ pub struct Chart {
 type NamedLine = (String, Vec<(f64, f64)>);
 
 const SIZE: (u32, u32) = (860, 460);
-const FONT: (&str, u32) = ("sans-serif", 17);
+/// The family and size of all text but titles.
+pub const FONT: (&str, u32) = ("sans-serif", 17);
 /// A palette that is safe for color-blind readers (Okabe and Ito, 2008).
-const COLORS: [RGBColor; 8] = [
+pub const COLORS: [RGBColor; 8] = [
     RGBColor(0, 114, 178),
     RGBColor(230, 159, 0),
     RGBColor(0, 158, 115),

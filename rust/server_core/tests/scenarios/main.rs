@@ -30,3 +30,4 @@ mod rules;
 mod saved_worlds;
 mod scene_rules;
 mod tokens;
+mod values;

@@ -23,7 +23,9 @@ pub struct Client {
     pub welcome: Option<Welcome>,
     pub refused: Option<Refusal>,
     pub closed: Option<CloseCode>,
+    /// All datagrams but acknowledgements.
     pub datagrams: Vec<Bytes>,
+    pub acks: Vec<synced_protocol::push::Ack>,
     /// Commits received one by one since the connection was established.
     pub commits: Vec<Update>,
     pub effects: Vec<Effect>,

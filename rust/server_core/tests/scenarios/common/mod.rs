@@ -21,6 +21,7 @@ use synced_protocol::{
     control,
     id::{GroupId, LogIndex, ReplicaId, ServerId},
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output},
+    live::Datagram,
     message::{ClientMessage, Game, ResumeToken},
     peer::{PeerEvent, PeerLogic, PeerOutput},
     store::{StoreWrite, StoredGroup},
@@ -215,9 +216,10 @@ impl TestSession {
                 Output::Frame { connection, bytes } => {
                     self.client_mut(connection).on_frame(&bytes);
                 }
-                Output::Datagram { connection, bytes } => {
-                    self.client_mut(connection).datagrams.push(bytes);
-                }
+                Output::Datagram { connection, bytes } => match Datagram::decode(&bytes) {
+                    Ok(Datagram::Ack(ack)) => self.client_mut(connection).acks.push(ack),
+                    _ => self.client_mut(connection).datagrams.push(bytes),
+                },
                 Output::Close { connection, code } => {
                     self.client_mut(connection).closed = Some(code);
                     let reason = CloseReason::ByUs(code);
