@@ -26,6 +26,14 @@ impl<'a> BitWriter<'a> {
         }
     }
 
+    /// Pads the current byte with zeros, and appends whole bytes.
+    pub(crate) fn put_bytes(&mut self, bytes: &[u8]) {
+        self.out
+            .extend_from_slice(&self.pending.to_le_bytes()[..self.count.div_ceil(8) as usize]);
+        self.out.extend_from_slice(bytes);
+        (self.pending, self.count) = (0, 0);
+    }
+
     /// Continues after [`Self::pause`].
     pub(crate) const fn resume(out: &'a mut Vec<u8>, (pending, count): (u64, u32)) -> Self {
         Self {
@@ -183,6 +191,11 @@ impl<'a> BitReader<'a> {
     #[must_use]
     pub const fn unread_bytes(&self) -> usize {
         self.bytes.len() + self.count as usize / 8
+    }
+
+    /// Skips the rest of the current byte.
+    pub(crate) const fn align(&mut self) {
+        self.skip(self.count % 8);
     }
 
     /// Checks that only the padding of the last byte is left.

@@ -248,10 +248,12 @@ impl Upstream {
         self.positions.poll(now, names, &mut send);
         self.values.run_timers(now);
         let tick = !self.trackers.is_empty() && now >= self.tick_at;
-        if tick || self.flush_at().is_some_and(|at| at <= now) {
+        if tick {
             self.read_trackers(now, clock, meter);
-            self.flush(now, clock, meter, &mut send);
             self.advance_tick(now);
+        }
+        if tick || self.flush_at().is_some_and(|at| at <= now) {
+            self.flush(now, clock, meter, &mut send);
         }
     }
 

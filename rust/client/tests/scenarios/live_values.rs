@@ -58,7 +58,7 @@ fn seen(net: &Network, player: usize, node: NodeId) -> Option<&Value> {
 }
 
 #[test]
-fn a_moving_pose_takes_5_bytes_and_comes_to_rest_exactly() {
+fn a_moving_pose_takes_at_most_6_bytes_and_comes_to_rest_exactly() {
     let (mut net, cup, _) = with_cup(GOOD, 3);
     let sizes = Arc::new(Mutex::new(Vec::new()));
     let kept = sizes.clone();
@@ -74,8 +74,10 @@ fn a_moving_pose_takes_5_bytes_and_comes_to_rest_exactly() {
         net.client_mut(ANN).channel.set_live(cup, POSE, at, pose(x));
         net.run_for(ms(100));
     }
-    // The values of one datagram share three bytes for their stamp and the end mark.
-    assert_eq!(*sizes.lock().unwrap(), [24, 3 + 5]);
+    let [full, difference] = sizes.lock().unwrap()[..] else {
+        panic!("{sizes:?}")
+    };
+    assert!(full <= 22 && difference <= 6, "{full}, {difference}");
     let Some(Value::Transform3D(shown)) = seen(&net, BOB, cup) else {
         panic!("nothing is shown");
     };

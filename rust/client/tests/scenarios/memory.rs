@@ -13,9 +13,11 @@ use synced_client::{
 };
 use synced_protocol::{
     control::encode,
+    hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId},
     limits::MAX_WORLD_MEMORY_BYTES,
     link::{CloseCode, CloseReason, Event, Logic},
+    live::relay_header,
     message::{LiveEntry, NodeEntry, PlayerEntry, ServerMessage, SnapshotPart},
     mutation::{Mutation, Receivers},
     value::Value,
@@ -208,7 +210,15 @@ fn thousands_of_streaming_players_take_no_more_memory_than_a_thousand() {
         }));
     script.send(&ServerMessage::Snapshot(part));
     let mut held_by = |players: &[PlayerId]| {
-        let send = |player: &PlayerId| stream(&mut script, *player, NodeId(1), 1, &Value::Nil);
+        let send = |player: &PlayerId| {
+            // A datagram of trackers that has no blocks.
+            let header = relay_header(*player, HlcTimestamp::ZERO);
+            let (connection, bytes) =
+                (script.connection(), [&header[..], &[0; 12]].concat().into());
+            script
+                .session
+                .handle(script.now, Event::Datagram { connection, bytes });
+        };
         measure(|| players.iter().for_each(send)).bytes_current
     };
     let (first, further) = players.split_at(REMOTE_PLAYERS_MAX);

@@ -1,7 +1,7 @@
 //! Values as integers, so that two values can be subtracted.
 //!
 //! Transforms are quantized, unless they are not finite, too far from the origin, skewed or
-//! mirrored. Other short values are split into words without loss.
+//! mirrored. Other values of a fixed size are split into words without loss.
 
 use glam::{DQuat, Mat3, Quat};
 

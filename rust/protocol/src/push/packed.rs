@@ -13,14 +13,14 @@ use crate::{
 
 const LENGTH_BITS: u32 = MAX_LIVE_VALUE_BYTES.ilog2() + 1;
 
-/// A quantized or encoded value. Only values of more than 49 bytes are on the heap.
+/// A quantized or encoded value. Only strings, arrays and dictionaries are on the heap.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Packed(Content);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Content {
     Numbers(Numbers),
-    /// A long value, which is always sent in full.
+    /// An encoded value, which is always sent in full.
     Bytes(Vec<u8>),
 }
 
@@ -40,10 +40,8 @@ impl Packed {
         }
         scratch.clear();
         value.encode(scratch);
-        Some(
-            Numbers::words(scratch)
-                .map_or_else(|| Self(Content::Bytes(scratch.clone())), Self::from),
-        )
+        let words = Numbers::words(scratch).filter(|_| !value.has_variable_size());
+        Some(words.map_or_else(|| Self(Content::Bytes(scratch.clone())), Self::from))
     }
 
     /// Returns the value at a level of detail from 1 to [`LEVEL_MAX`](super::LEVEL_MAX), or `None`
@@ -83,7 +81,8 @@ impl Packed {
             Content::Numbers(numbers) => numbers.put(bits),
             Content::Bytes(bytes) => {
                 bits.put(bytes.len() as u32, LENGTH_BITS);
-                bytes.iter().for_each(|&byte| bits.put(byte.into(), 8));
+                // Aligned text can be found in decrypted traffic, as the tests for secrets need.
+                bits.put_bytes(bytes);
             }
         }
     }
@@ -97,6 +96,7 @@ impl Packed {
         if length > limit {
             return Err(DecodeError::TooLong { what, limit });
         }
+        bits.align();
         let mut bytes = vec![0; length];
         for byte in &mut bytes {
             *byte = bits.take(8)? as u8;

@@ -82,7 +82,7 @@ struct Slot {
 struct Baseline {
     sequence: u32,
     is_refresh: bool,
-    /// `None` for a long value.
+    /// `None` for a value that is always sent in full.
     numbers: Option<Numbers>,
 }
 

@@ -17,6 +17,7 @@ mod ids;
 mod joints;
 mod messages;
 mod mutations;
+mod push;
 mod rejections;
 mod replicas;
 mod rooms;

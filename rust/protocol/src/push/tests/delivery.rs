@@ -225,12 +225,18 @@ fn a_forged_acknowledgement_earns_nothing_but_the_refresh() {
 #[test]
 fn values_beyond_the_last_alias_replace_settled_ones() {
     let mut path = Path::new();
+    // One datagram per frame cannot refresh this many values every second.
+    let config = PushConfig {
+        global_data_update_interval: Micros::from_secs(60),
+        ..PushConfig::SERVER
+    };
+    path.sender = ValueSender::new(config, START);
     for node in 1..=MAX_ALIASES as u64 + 100 {
         path.set(node, &Value::Bool(true), Detail::default());
-        if node % 100 == 0 {
+        if node % 64 == 0 {
             path.frame(usize::MAX);
         }
     }
-    (0..300).for_each(|_| _ = path.frame(usize::MAX));
+    path.frame(usize::MAX);
     assert!(path.has_all());
 }
