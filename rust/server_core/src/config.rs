@@ -144,6 +144,11 @@ pub const LOG_SNAPSHOT_PART_INTERVAL: Micros = Micros::from_millis(1);
 pub const FINAL_VALUES_ENTRY_BYTES: usize = 32 * 1024;
 /// The overhead of a proposal's frame, in bytes: its tag and sequence number.
 pub const PROPOSAL_OVERHEAD_BYTES: usize = 10;
+/// How often the levels of detail of the trackers that a player receives are chosen.
+pub const DETAIL_PLAN_INTERVAL: Micros = Micros::from_millis(240);
+/// The maximum number of one player's trackers that are sent at reduced levels of detail. Clients
+/// have no more.
+pub const REDUCED_TRACKERS_MAX: usize = 16;
 /// The minimum number of players at which relayed datagrams are batched.
 pub const RELAY_BATCH_PLAYERS_MIN: usize = 9;
 /// A relay batch lasts this long times the number of players. If a batch fits into one packet per

@@ -1,6 +1,7 @@
 //! Receives other players' live datagrams.
 
 mod continuity;
+mod digests;
 mod heap_budget;
 mod loss_meter;
 mod remote_player;
@@ -33,13 +34,16 @@ use self::{
 use crate::{
     config::PlayoutConfig,
     event::SessionEvent,
-    limits::REMOTE_PLAYERS_MAX,
-    playout::{HERMITE_SPAN_MAX, INTERPOLATION_SPAN_MAX, is_spatial},
+    limits::{BATCH_INTERVAL_MAX, REMOTE_PLAYERS_MAX},
+    playout::{INTERPOLATION_SPAN_MAX, is_spatial},
     server_discovery::Interruption,
     stats::{Counters, SessionMeter},
 };
 
 type Key = (NodeId, PropertyId);
+
+/// A longer gap between the batches of a tracker is a pause, not a delay.
+const TRACKER_PAUSE: Micros = Micros(3 * BATCH_INTERVAL_MAX.0);
 
 /// Turns live datagrams into events.
 ///
@@ -123,6 +127,7 @@ impl Downstream {
         }
         let remote = remote(&mut self.remotes, player, self.config);
         let after_gap = remote.count(at, live.sequence, counters);
+
         let arrival = DatagramArrival {
             sent_at: live.sent_at,
             at,
@@ -385,12 +390,7 @@ impl Downstream {
                 };
                 let received = self.trackers.receive_batch(batch, counters, emit)?;
                 summary.connected = Some(summary.connected.unwrap_or(true) && received.connects);
-                summary.observe_motion(
-                    received.newest_before,
-                    received.newest,
-                    HERMITE_SPAN_MAX,
-                    at,
-                );
+                summary.observe_motion(received.newest_before, received.newest, TRACKER_PAUSE, at);
             }
             BlockKind::Value {
                 property,

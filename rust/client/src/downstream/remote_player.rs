@@ -1,9 +1,14 @@
 //! Loss, jitter and playout delay for one remote player.
 
-use synced_protocol::{live::Loss, time::Micros};
+use synced_protocol::{input::Level, live::Loss, time::Micros};
 
 use super::{loss_meter::LossMeter, sequence_window::SequenceWindow};
 use crate::{config::PlayoutConfig, playout::PlayoutDelay, stats::Counters};
+
+/// How long the notice of a coarser level holds. Servers repeat it until the level changes.
+const NOTICE_LIFETIME: Micros = Micros::from_millis(800);
+/// The longest network delay that is assumed on the basis of one digest.
+const GUESS_MAX: Micros = Micros::from_millis(100);
 
 /// Statistics of the datagrams received from one player.
 #[derive(Debug)]
@@ -14,7 +19,14 @@ pub(super) struct RemotePlayer {
     /// interruption and does not reflect the network.
     is_first: bool,
     loss: LossMeter,
+    /// The delay that the network needs. The level of the player's trackers adds to it.
     delay: PlayoutDelay,
+    level: Level,
+    /// The level that is about to follow, and the time at which that notice expires.
+    notice: (Level, Micros),
+    /// Replaces the network's delay until that has been measured.
+    guess: Micros,
+    reported: Option<Micros>,
 }
 
 impl RemotePlayer {
@@ -24,12 +36,17 @@ impl RemotePlayer {
             is_first: true,
             loss: LossMeter::default(),
             delay: PlayoutDelay::new(config),
+            level: Level::EXACT,
+            notice: (Level::EXACT, Micros::ZERO),
+            guess: config.delay_min,
+            reported: None,
         }
     }
 
     /// Counts a datagram, and returns whether earlier datagrams may be missing.
     pub(super) fn count(&mut self, now: Micros, sequence: u32, counters: &mut Counters) -> bool {
         self.is_first = self.window.is_none();
+        self.level = Level::EXACT;
         let window = self
             .window
             .get_or_insert_with(|| SequenceWindow::before(sequence));
@@ -55,12 +72,40 @@ impl RemotePlayer {
         if self.is_first {
             return None;
         }
-        self.delay.arrived(now, lateness)
+        self.value_arrived(now, lateness)
+    }
+
+    /// Records that the player's trackers arrive at a reduced level, `transit` after they were
+    /// sampled. The datagrams that the server omits meanwhile do not count as lost.
+    pub(super) fn reduced(&mut self, level: Level, transit: Micros) {
+        (self.level, self.window, self.is_first) = (level, None, false);
+        if self.reported.is_none() {
+            self.guess = self.guess.max(transit.min(GUESS_MAX));
+        }
+    }
+
+    /// Records that a coarser level is about to follow.
+    pub(super) fn notice(&mut self, now: Micros, level: Level) {
+        self.notice = (level, now + NOTICE_LIFETIME);
+    }
+
+    /// Returns the playout delay if it differs from the last one that was returned.
+    pub(super) fn changed_delay(&mut self, now: Micros) -> Option<Micros> {
+        let (next, until) = self.notice;
+        let level = if now < until {
+            self.level.max(next)
+        } else {
+            self.level
+        };
+        let is_known = level != Level::EXACT || self.reported.is_some();
+        let delay = self.delay.delay().or(is_known.then_some(self.guess))? + level.delay();
+        (self.reported.replace(delay) != Some(delay)).then_some(delay)
     }
 
     /// Like [`Self::arrived`], for live values, which have datagrams of their own.
     pub(super) fn value_arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
-        self.delay.arrived(now, lateness)
+        self.delay.arrived(now, lateness - self.level.delay());
+        self.changed_delay(now)
     }
 
     pub(super) fn loss(&mut self, now: Micros) -> Option<Loss> {
@@ -68,7 +113,7 @@ impl RemotePlayer {
     }
 
     pub(super) const fn delay(&self) -> Option<Micros> {
-        self.delay.delay()
+        self.reported
     }
 
     pub(super) const fn jitter(&self) -> Micros {

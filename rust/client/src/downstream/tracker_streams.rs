@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     error::DecodeError,
     id::NodeId,
-    input::{Pose, decode_batch, decode_joints},
+    input::{InputFrame, Pose, decode_batch, decode_joints},
     time::Micros,
 };
 use synced_world::World;
@@ -58,23 +58,12 @@ impl TrackerStreams {
         emit: &mut impl FnMut(SessionEvent),
     ) -> Result<ReceivedBatch, DecodeError> {
         let node = batch.node;
-        if self.samples.len() >= REMOTE_TRACKERS_MAX && !self.samples.contains_key(&node) {
-            // No real game has this many controllers. Clearing may emit some samples twice, which
-            // trajectories ignore. Refusing the new node instead would let one player block
-            // everyone who joins later.
-            self.samples.clear();
-        }
-        let SampleStream { dedup, continuity } = self.samples.entry(node).or_default();
+        let SampleStream { dedup, continuity } = self.stream(node);
         let newest_before = dedup.newest();
         let mut times = BatchTimes::default();
         decode_batch(batch.bytes, batch.sent_at, |frame| {
             times.add(frame.sampled_at);
-            let order = dedup.insert(frame.sampled_at);
-            if order != SampleOrder::Duplicate {
-                counters.samples_received += 1;
-                counters.samples_late += u64::from(order == SampleOrder::Late);
-                emit(SessionEvent::Input { node, frame });
-            }
+            emit_if_new(node, frame, dedup, counters, emit);
         })?;
         let connects = newest_before
             .is_some_and(|before| continuity.connects(before, &times, batch.after_gap));
@@ -83,6 +72,33 @@ impl TrackerStreams {
             newest: dedup.newest(),
             connects,
         })
+    }
+
+    /// Emits the samples of a digest that are new. Returns the time of the newest sample before and
+    /// after them.
+    pub(super) fn receive_frames(
+        &mut self,
+        node: NodeId,
+        frames: &[InputFrame],
+        counters: &mut Counters,
+        emit: &mut impl FnMut(SessionEvent),
+    ) -> [Option<Micros>; 2] {
+        let dedup = &mut self.stream(node).dedup;
+        let before = dedup.newest();
+        for frame in frames {
+            emit_if_new(node, *frame, dedup, counters, emit);
+        }
+        [before, dedup.newest()]
+    }
+
+    fn stream(&mut self, node: NodeId) -> &mut SampleStream {
+        if self.samples.len() >= REMOTE_TRACKERS_MAX && !self.samples.contains_key(&node) {
+            // No real game has this many controllers. Clearing may emit some samples twice, which
+            // trajectories ignore. Refusing the new node instead would let one player block
+            // everyone who joins later.
+            self.samples.clear();
+        }
+        self.samples.entry(node).or_default()
     }
 
     /// Emits an aim pose that has a newer timestamp, even if the pose is unchanged. The game may
@@ -134,6 +150,21 @@ impl TrackerStreams {
     #[cfg(test)]
     pub(super) fn is_empty(&self) -> bool {
         self.samples.is_empty() && self.aims.is_empty() && self.joints.is_empty()
+    }
+}
+
+fn emit_if_new(
+    node: NodeId,
+    frame: InputFrame,
+    dedup: &mut SampleDedup,
+    counters: &mut Counters,
+    emit: &mut impl FnMut(SessionEvent),
+) {
+    let order = dedup.insert(frame.sampled_at);
+    if order != SampleOrder::Duplicate {
+        counters.samples_received += 1;
+        counters.samples_late += u64::from(order == SampleOrder::Late);
+        emit(SessionEvent::Input { node, frame });
     }
 }
 

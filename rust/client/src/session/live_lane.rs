@@ -5,7 +5,7 @@ use synced_protocol::{
     error::DecodeError,
     id::{NodeId, PlayerId, PropertyId},
     link::{ConnectionId, Output},
-    live::{Datagram, Pong, encode_ping},
+    live::{Datagram, Digest, Pong, encode_ping},
     message::{LiveEntry, LivePose},
     push::ValuesDatagram,
     time::Micros,
@@ -202,6 +202,22 @@ impl Session {
         result
     }
 
+    fn handle_digest(&mut self, digest: &Digest<'_>) -> Result<(), DecodeError> {
+        let (Phase::Up { .. }, Some(world), Some(clock)) =
+            (&self.phase, &self.replica, &self.clock)
+        else {
+            return Ok(());
+        };
+        let at = clock.session_time(self.now);
+        let (events, counters, mut unread) = (&mut self.events, &mut self.meter.counters, 0);
+        let emit = |event| emit_live_event(events, &mut unread, event);
+        let result = self
+            .downstream
+            .receive_digest(digest, at, world, counters, emit);
+        counters.live_unread += unread;
+        result
+    }
+
     fn decode_datagram(&mut self, bytes: &Bytes) -> Result<(), DecodeError> {
         match Datagram::decode(bytes)? {
             Datagram::Pong(pong) => {
@@ -237,11 +253,19 @@ impl Session {
                 self.upstream.on_ack(self.now, ack);
                 Ok(())
             }
-            Datagram::Up(_)
-            | Datagram::Ping { .. }
-            | Datagram::Positions(_)
-            | Datagram::Digest(_)
-            | Datagram::Demand(_) => Err(DecodeError::BadMessage),
+            Datagram::Digest(digest) => self.handle_digest(&digest),
+            Datagram::Demand(demand) => {
+                for entry in demand.entries() {
+                    let (player, level) = entry?;
+                    if self.player() == Some(player) {
+                        self.upstream.set_demand(self.now, level);
+                    }
+                }
+                Ok(())
+            }
+            Datagram::Up(_) | Datagram::Ping { .. } | Datagram::Positions(_) => {
+                Err(DecodeError::BadMessage)
+            }
         }
     }
 }

@@ -239,7 +239,7 @@ impl Session {
                 value,
             } => self.set_live((node, property), at, mark, value),
             SessionCommand::SetPosition { node, position } => {
-                self.upstream.set_position(node, position)
+                self.upstream.set_position(self.now, node, position)
             }
             SessionCommand::ForgetLive { node } => self.upstream.forget(node),
             SessionCommand::AttachTracker { node, feed } => self.attach(node, feed),

@@ -5,6 +5,7 @@
 //! frame. They wait if a datagram was sent within the maximum age, or if the frame also made a
 //! proposal. The oldest data is written first, so nothing starves under the rate limit.
 
+mod demand;
 mod latest_value;
 mod node_names;
 mod noise;
@@ -19,6 +20,7 @@ mod values;
 use bytes::{Bytes, BytesMut};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
+    input::Level,
     limits::MAX_DATAGRAM_BYTES,
     live::{Fit, LiveWriter, Loss, MAX_UP_DATAGRAM_BYTES},
     push::Ack,
@@ -30,6 +32,7 @@ use synced_world::World;
 
 pub(crate) use self::node_names::NodeNames;
 use self::{
+    demand::TrackerDemand,
     positions::PositionReports,
     redundancy::{Redundancy, end_to_end_loss},
     tracker_sender::{TrackerSender, TrackerStream, WriteContext},
@@ -58,6 +61,7 @@ pub(crate) struct Upstream {
     trackers: Vec<TrackerSender>,
     positions: PositionReports,
     redundancy: Redundancy,
+    demand: TrackerDemand,
     bytes: TokenBucket,
     datagrams: TokenBucket,
     /// The limit of congestion control, in bytes per second.
@@ -77,6 +81,7 @@ impl Upstream {
             config,
             values: OwnValues::new(&config),
             trackers: Vec::new(),
+            demand: TrackerDemand::default(),
             positions: PositionReports::default(),
             bytes: TokenBucket::new(
                 RateLimit::new(config.bytes_per_second_max, LIVE_BURST_BYTES_MAX),
@@ -106,9 +111,9 @@ impl Upstream {
     }
 
     /// Sets the global position of a streamed node, in meters.
-    pub(crate) fn set_position(&mut self, node: NodeId, position: [f32; 3]) {
+    pub(crate) fn set_position(&mut self, now: Micros, node: NodeId, position: [f32; 3]) {
         if position.iter().all(|number| number.is_finite()) {
-            self.positions.set(node, position.into());
+            self.positions.set(now, node, position.into());
         }
     }
 
@@ -207,6 +212,7 @@ impl Upstream {
         for tracker in &mut self.trackers {
             tracker.connected(now, after);
         }
+        self.demand = TrackerDemand::default();
         self.tick_at = now;
     }
 
@@ -215,6 +221,18 @@ impl Upstream {
     pub(crate) fn learn_loss(&mut self, now: Micros, up: Loss, peers: Loss, others: usize) {
         self.redundancy
             .learn(now, end_to_end_loss(up, peers, others));
+        self.redundancy.learn_uplink(up);
+    }
+
+    /// Records the finest level at which any player needs this player's trackers.
+    pub(crate) fn set_demand(&mut self, now: Micros, level: Level) {
+        self.demand = TrackerDemand::new(now, level);
+        self.tick_at = self.tick_at.min(now + self.pace(now));
+    }
+
+    /// The interval between datagrams with samples.
+    fn pace(&self, now: Micros) -> Micros {
+        self.demand.interval(now, self.config.send_interval)
     }
 
     /// Applies the limit of congestion control, in bytes per second.
@@ -233,7 +251,11 @@ impl Upstream {
 
     /// The number of previous batches that each datagram repeats.
     pub(crate) fn redundancy(&self, now: Micros) -> u8 {
-        self.redundancy.within(self.bytes.percent(now))
+        let redundancy = self.redundancy.within(self.bytes.percent(now));
+        match self.demand.level(now) {
+            Level::EXACT => redundancy,
+            _ => redundancy.min(self.redundancy.to_server()),
+        }
     }
 
     /// Writes all data that is due and passes each datagram to `send`.
@@ -285,7 +307,7 @@ impl Upstream {
     }
 
     fn read_trackers(&mut self, now: Micros, clock: &ClockSync, meter: &mut SessionMeter) {
-        let how = (self.config.send_interval, self.config.thinning);
+        let how = (self.pace(now), self.config.thinning, self.demand.level(now));
         for tracker in &mut self.trackers {
             tracker.read(now, clock, how, meter);
         }
@@ -294,7 +316,7 @@ impl Upstream {
 
     /// Keeps ticks regular when the driver wakes late, unless it missed a whole tick.
     fn advance_tick(&mut self, now: Micros) {
-        let pace = self.config.send_interval;
+        let pace = self.pace(now);
         let next = self.tick_at + pace;
         self.tick_at = if now >= self.tick_at && next > now {
             next

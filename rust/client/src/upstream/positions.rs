@@ -6,7 +6,7 @@ use bytes::Bytes;
 use glam::Vec3;
 use synced_protocol::{id::NodeId, live::Positions, time::Micros};
 
-use super::NodeNames;
+use super::node_names::NodeNames;
 use crate::limits::{LIVE_VALUES_MAX, POSITION_INTERVAL};
 
 /// A node is reported again once it has moved this far, in meters.
@@ -20,6 +20,8 @@ const REFRESH_INTERVALS: u8 = 8;
 const LEAP_M: f32 = 2.0;
 /// The maximum number of datagrams per interval, each with at least 40 nodes.
 const DATAGRAMS_MAX: usize = 8;
+/// A position that the game no longer sets is reported for this long. Servers keep the last one.
+const LIFETIME: Micros = Micros::from_secs(3);
 
 #[derive(Debug, Default)]
 pub(super) struct PositionReports {
@@ -33,20 +35,22 @@ pub(super) struct PositionReports {
 #[derive(Debug)]
 struct Report {
     position: Vec3,
+    set_at: Micros,
     sent: Vec3,
     /// The intervals until the position is sent even if it is unchanged.
     wait: u8,
 }
 
 impl PositionReports {
-    pub(super) fn set(&mut self, node: NodeId, position: Vec3) {
+    pub(super) fn set(&mut self, now: Micros, node: NodeId, position: Vec3) {
         if let Some(report) = self.nodes.get_mut(&node) {
-            report.position = position;
+            (report.position, report.set_at) = (position, now);
         } else if self.nodes.len() < LIVE_VALUES_MAX {
             self.nodes.insert(
                 node,
                 Report {
                     position,
+                    set_at: now,
                     sent: Vec3::INFINITY,
                     wait: 0,
                 },
@@ -68,7 +72,7 @@ impl PositionReports {
             return;
         }
         self.due_at = now + POSITION_INTERVAL;
-        let Some(world) = names.world else { return };
+
         Positions::begin(names.player, &mut self.out);
         let (empty, mut datagrams) = (self.out.len(), 0);
         let from = self.next.take().unwrap_or(NodeId(0));
@@ -90,11 +94,8 @@ impl PositionReports {
         if self.out.len() > empty {
             send(Bytes::copy_from_slice(&self.out));
         }
-        // A node that is missing from the world may be about to spawn.
-        self.nodes.retain(|node, report| match world.node(*node) {
-            Some(node) => world.may_stream(names.player, node),
-            None => report.wait != REFRESH_INTERVALS,
-        });
+        self.nodes
+            .retain(|_, report| now.since(report.set_at) < LIFETIME);
     }
 }
 

@@ -23,6 +23,7 @@ pub(super) struct Redundancy {
     min: u8,
     max: u8,
     loss: f32,
+    up_loss: f32,
     learned_at: Micros,
     target: u8,
 }
@@ -33,6 +34,7 @@ impl Redundancy {
         Self {
             min: config.redundancy_min,
             max: config.redundancy_max,
+            up_loss: 0.0,
             loss: 0.0,
             learned_at: Micros::ZERO,
             target: config.redundancy_min,
@@ -50,8 +52,23 @@ impl Redundancy {
         let decay = (-span.as_secs_f64() / time.as_secs_f64()).exp() as f32;
         self.loss = loss + (self.loss - loss) * decay;
         self.learned_at = now;
-        let enough = |repeats: &u8| residual(self.loss, *repeats) <= RESIDUAL_LOSS_MAX;
-        self.target = (self.min..self.max).find(enough).unwrap_or(self.max);
+        self.target = self.sufficient(self.min, self.loss);
+    }
+
+    /// Returns the redundancy while no receiver gets the datagrams themselves. It covers only the
+    /// loss on the way to the server.
+    pub(super) fn to_server(&self) -> u8 {
+        self.sufficient(self.min.min(1), self.up_loss)
+    }
+
+    /// Records the loss rate on the way to the server.
+    pub(super) fn learn_uplink(&mut self, loss: Loss) {
+        self.up_loss = loss.ratio();
+    }
+
+    fn sufficient(&self, min: u8, loss: f32) -> u8 {
+        let enough = |repeats: &u8| residual(loss, *repeats) <= RESIDUAL_LOSS_MAX;
+        (min..self.max).find(enough).unwrap_or(self.max)
     }
 
     /// Returns the redundancy for a fill level of the rate limiter's bucket, in percent. Redundancy

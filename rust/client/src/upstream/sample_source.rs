@@ -2,11 +2,12 @@
 
 use rtrb::Consumer;
 use synced_protocol::{
-    input::{InputFrame, Precision},
+    input::{InputFrame, Level, Precision},
     time::Micros,
 };
 
 use super::{
+    demand::loosen,
     noise::{ErrorBounds, NoiseEstimator},
     thinning::mark_kept,
 };
@@ -18,6 +19,7 @@ pub(super) struct SampleSource {
     source: Consumer<InputFrame>,
     precision: Precision,
     noise: NoiseEstimator,
+    level: Level,
     /// The last sample that was returned, if any, followed by the new samples.
     read: Vec<InputFrame>,
     kept: Vec<bool>,
@@ -30,6 +32,7 @@ impl SampleSource {
             source,
             precision,
             noise: NoiseEstimator::default(),
+            level: Level::EXACT,
             read: Vec::with_capacity(TRACKER_BACKLOG_MAX),
             kept: Vec::with_capacity(TRACKER_BACKLOG_MAX),
             newest: Micros::ZERO,
@@ -42,7 +45,12 @@ impl SampleSource {
 
     /// The maximum error of an interpolated sample.
     pub(super) fn bounds(&self) -> ErrorBounds {
-        self.noise.bounds(self.precision)
+        loosen(self.noise.bounds(self.precision), self.level)
+    }
+
+    /// Sets the finest level that any receiver needs.
+    pub(super) const fn set_level(&mut self, level: Level) {
+        self.level = level;
     }
 
     pub(super) fn replace(&mut self, source: Consumer<InputFrame>, precision: Precision) {

@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::NodeId,
-    input::{HandJoints, InputFrame, MAX_BATCH_FRAMES, Pose},
+    input::{HandJoints, InputFrame, Level, MAX_BATCH_FRAMES, Pose},
     live::{Fit, LiveWriter},
     time::Micros,
 };
@@ -123,14 +123,16 @@ impl TrackerSender {
         self.waiting_since = None;
     }
 
-    /// Reads the sources. `tick` is the interval between flushes.
+    /// Reads the sources. `tick` is the interval between flushes, and `level` the finest one that
+    /// any receiver needs.
     pub(super) fn read(
         &mut self,
         now: Micros,
         clock: &ClockSync,
-        (tick, thinning): (Micros, bool),
+        (tick, thinning, level): (Micros, bool, Level),
         meter: &mut SessionMeter,
     ) {
+        self.samples.set_level(level);
         let new = self.samples.read(now, clock, thinning, meter);
         meter.counters.samples_dropped += self.buffer.push(new) as u64;
         let quiet = Micros(tick.0 * REPEAT_AFTER_TICKS);

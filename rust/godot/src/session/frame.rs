@@ -19,7 +19,7 @@ use crate::{
         binding::{self, BindingTime},
         carried, departure, reshape, returning,
     },
-    send::{change_detection::ChangeDetector, spawn},
+    send::{change_detection::ChangeDetector, positions::PositionPass, spawn},
     state::{AwayReason, FrameCost, SessionHandle, SessionState},
     tracker::openxr,
 };
@@ -44,6 +44,7 @@ pub(crate) struct LateFrame {
     xr_tools: XrToolsPass,
     inherited: InheritedPass,
     changes: ChangeDetector,
+    positions: PositionPass,
     bodies: BodyList,
     retries: RetryPass,
     frames: u64,
@@ -123,6 +124,7 @@ impl LateFrame {
         self.run_features(session, features);
         self.changes.run(session);
         session.with(|state| {
+            self.positions.run(state, clock::now());
             if let Some(channel) = state.connection_mut().channel() {
                 channel.flush();
             }

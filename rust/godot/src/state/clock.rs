@@ -8,6 +8,9 @@ use synced_protocol::{id::PlayerId, time::Micros};
 
 use super::tick_stamp::FrameTime;
 
+/// A player's first playout delay is adopted at once if it exceeds the initial one by this much.
+const FIRST_SLEW_MAX: Micros = Micros::from_millis(60);
+
 /// If the session's clock steps back by more than this, playout times step back too. After a
 /// smaller step, playout pauses until the clock has caught up instead of running backwards.
 const STEP_BACK_MAX: Micros = Micros::from_millis(250);
@@ -68,8 +71,14 @@ impl SessionClock {
     /// Sets the playout delay that a player's stream needs.
     pub(crate) fn set_playout_delay(&mut self, player: PlayerId, delay: Micros) {
         let now = self.now;
+        // A distant player needs so long a delay that slewing to it would stutter for seconds.
+        let is_distant = delay >= self.initial_delay + FIRST_SLEW_MAX;
         let begun = PlayoutClock {
-            slew: DelaySlew::new(self.initial_delay),
+            slew: DelaySlew::new(if is_distant {
+                delay
+            } else {
+                self.initial_delay
+            }),
             shown_at: now - self.initial_delay,
         };
         let playout = self.players.entry(player).or_insert(begun);

@@ -131,6 +131,11 @@ impl SyncedProperty {
         matches!(self.state, PropertyState::Live(_))
     }
 
+    /// Whether this is a live property whose value is changing.
+    pub(crate) const fn is_moving(&self) -> bool {
+        matches!(&self.state, PropertyState::Live(live) if !live.is_at_rest())
+    }
+
     pub(crate) const fn state_mut(&mut self) -> &mut PropertyState {
         &mut self.state
     }

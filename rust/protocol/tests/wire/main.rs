@@ -9,6 +9,7 @@ mod allocations;
 mod batches;
 mod between_rooms;
 mod datagrams;
+mod digests;
 mod document;
 mod golden;
 mod handshake;

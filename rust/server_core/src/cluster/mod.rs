@@ -44,7 +44,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{GroupId, LogIndex, PlayerId, ReplicaId, ServerId, Term},
     intent::TransactionMessage,
-    live::{Datagram, LiveDatagram, Positions},
+    live::{Datagram, Demand, LiveDatagram, Positions},
     log_throttle::LogThrottle,
     message::{LogEntry, ServerEntry},
     peer::{PeerOutput, RequestId},
@@ -99,6 +99,8 @@ pub(crate) enum RoomMessage<'a> {
     Positions(Positions<'a>),
     /// Live values, which their senders' server has validated.
     Values(ValuesDatagram<'a>),
+    /// The detail at which the players of another server need trackers.
+    Demand(Demand<'a>),
     Presence(Presence),
     Unload,
     Opened,
@@ -587,6 +589,7 @@ impl Cluster {
                 Datagram::Down { player, hlc, live } => self
                     .observe(now, from, hlc)
                     .then_some(RoomMessage::Relayed { player, hlc, live }),
+                Datagram::Demand(demand) => Some(RoomMessage::Demand(demand)),
                 Datagram::Positions(report) => Some(RoomMessage::Positions(report)),
                 Datagram::Values(values) => self
                     .observe(now, from, HlcTimestamp::from_physical(values.sent_at))

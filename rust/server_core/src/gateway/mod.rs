@@ -57,9 +57,10 @@ use self::{
 };
 use crate::{
     config::{
-        BACKLOG_TURN_INTERVAL, LEADER_QUERIES, LOSS_REPORT_AGE_MAX, Limits, MEMORY_PER_CHANGE_BYTE,
-        NETWORK_CHANGES, NETWORK_PACE, NETWORK_STREAMS, NETWORK_STREAMS_DATAGRAM_BYTES_MIN,
-        REFUSALS_LOGGED_MAX, STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
+        BACKLOG_TURN_INTERVAL, LEADER_QUERIES, LOSS_REPORT_AGE_MAX, LOSS_WINDOW, Limits,
+        MEMORY_PER_CHANGE_BYTE, NETWORK_CHANGES, NETWORK_PACE, NETWORK_STREAMS,
+        NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REFUSALS_LOGGED_MAX, STEP_BYTES_MIN, ServerConfig,
+        TOKEN_RETRY,
     },
     rate_limit::{RateLimiter, RateVerdict},
     secret::Secret,
@@ -94,6 +95,8 @@ pub(crate) struct Clients {
     connections: BTreeMap<ConnectionId, Connection>,
     /// The number of connections that [are players](ConnectionState::is_player).
     players: usize,
+    /// Counts the changes to the set of joined connections.
+    joined_changes: u64,
     /// Connections that were detached from their player, with their former state.
     released: VecDeque<(ConnectionId, ConnectionState)>,
     timers: Timers<Timer>,
@@ -139,10 +142,21 @@ pub(crate) struct Connection {
     values_loss: UplinkLossMeter,
     /// The downlink loss that the client reported last, and the local time of the report.
     loss_report: Option<(Loss, Micros)>,
+    /// Until this time, the client may count datagrams that were omitted as lost.
+    loss_invalid_until: Micros,
     backlog: Backlog,
     budget: Budget,
     /// The datagrams to send with the next relay batch.
     batched: Vec<Bytes>,
+}
+
+/// What has become of a relayed datagram.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Relayed {
+    Sent,
+    /// The client gets none of its nodes.
+    Filtered,
+    OverBudget,
 }
 
 /// The outputs that wait for the driver.
@@ -296,6 +310,7 @@ impl Clients {
         Self {
             connections: BTreeMap::new(),
             players: 0,
+            joined_changes: 0,
             released: VecDeque::new(),
             timers: Timers::new(),
             change_quotas: NetworkLimits::new(NETWORK_CHANGES),
@@ -354,6 +369,7 @@ impl<'a> Gateway<'a> {
         if let Some(client) = self.clients.connections.get_mut(&id) {
             self.clients.players += usize::from(state.is_player());
             self.clients.players -= usize::from(client.state.is_player());
+            self.clients.joined_changes += u64::from(state.is_joined() || client.state.is_joined());
             client.state = state;
             client.has_watched |= state == ConnectionState::Watching;
             if state.is_joined() {
@@ -380,6 +396,11 @@ impl<'a> Gateway<'a> {
         self.clients.players
     }
 
+    /// Returns a number that changes whenever a connection joins or ceases to be joined.
+    pub(crate) const fn joined_changes(&self) -> u64 {
+        self.clients.joined_changes
+    }
+
     /// Returns the positions from which a client claims to look.
     pub(crate) fn observers(&self, id: ConnectionId) -> Observers {
         self.clients
@@ -403,6 +424,7 @@ impl Gateway<'_> {
     pub(crate) fn take(&mut self, id: ConnectionId) -> Option<Connection> {
         self.port.routes.remove(&id);
         let client = self.clients.connections.remove(&id)?;
+        self.clients.joined_changes += u64::from(client.state.is_joined());
         self.clients.players -= usize::from(client.state.is_player());
         Some(client)
     }
@@ -449,6 +471,7 @@ impl Gateway<'_> {
                 .push_back(Output::Close { connection, code });
         }
         self.clients.players = 0;
+        self.clients.joined_changes += 1;
     }
 
     /// Sends a client the reason for its refusal and closes the connection. `detail` is only
@@ -985,28 +1008,53 @@ impl Gateway<'_> {
         reports.max().unwrap_or(Loss::NONE)
     }
 
-    /// Relays a datagram to all joined clients except its sender, either at once or with the
-    /// current batch. `bytes` is the datagram's size. `filter` removes the nodes that a client has
-    /// unsubscribed from.
+    /// Relays a datagram with trackers to a joined client, either at once or with the current
+    /// batch. `filter` removes the nodes that the client must not get. `is_after_gap` is true if
+    /// earlier datagrams of the sender were omitted. Call [`Self::end_relay`] after the last
+    /// client.
     pub(crate) fn relay(
         &mut self,
         now: Micros,
-        sender: Option<ConnectionId>,
-        bytes: usize,
-        mut filter: impl FnMut(&UnsubscribedNodes) -> Option<Bytes>,
-    ) {
-        let is_immediate = self.clients.relay_batch.is_idle(now);
-        for (&id, client) in &mut self.clients.connections {
-            if Some(id) == sender || !client.state.is_joined() {
-                continue;
-            }
-            match filter(&client.unsubscribed) {
-                Some(datagram) if is_immediate => self.port.outbox.datagram(id, datagram),
-                Some(datagram) => client.batched.push(datagram),
-                None => {}
-            }
+        id: ConnectionId,
+        is_after_gap: bool,
+        filter: impl FnOnce(&UnsubscribedNodes) -> Option<Bytes>,
+    ) -> Relayed {
+        let Some(client) = self.clients.connections.get_mut(&id) else {
+            return Relayed::Filtered;
+        };
+        let Some(datagram) = filter(&client.unsubscribed) else {
+            return Relayed::Filtered;
+        };
+        if datagram.len() > client.budget.allowance(now, LiveClass::Trackers) {
+            return Relayed::OverBudget;
         }
-        if is_immediate {
+        if is_after_gap {
+            client.loss_invalid_until = now + LOSS_WINDOW + LOSS_REPORT_AGE_MAX;
+        }
+        if self.clients.relay_batch.is_idle(now) {
+            client
+                .budget
+                .charge_datagram(now, LiveClass::Trackers, datagram.len());
+            self.port.outbox.datagram(id, datagram);
+        } else {
+            client.batched.push(datagram);
+        }
+        Relayed::Sent
+    }
+
+    /// Returns the first joined connection from `from` on that does not belong to `except`.
+    pub(crate) fn next_joined(&self, from: ConnectionId, except: PlayerId) -> Option<ConnectionId> {
+        let mut clients = self.clients.connections.range(from..);
+        clients
+            .find(|(_, client)| {
+                client.state.is_joined() && client.state != ConnectionState::Joined(except)
+            })
+            .map(|(id, _)| *id)
+    }
+
+    /// Completes the relaying of a datagram of `bytes` bytes.
+    pub(crate) fn end_relay(&mut self, now: Micros, bytes: usize) {
+        if self.clients.relay_batch.is_idle(now) {
             self.clients
                 .relay_batch
                 .restart(now, self.clients.connections.len());
@@ -1029,6 +1077,9 @@ impl Gateway<'_> {
         }
         for (&id, client) in &mut self.clients.connections {
             for datagram in client.batched.drain(..) {
+                client
+                    .budget
+                    .charge_datagram(now, LiveClass::Trackers, datagram.len());
                 self.port.outbox.datagram(id, datagram);
             }
         }
@@ -1124,6 +1175,7 @@ impl Connection {
             uplink_loss: UplinkLossMeter::new(),
             values_loss: UplinkLossMeter::new(),
             loss_report: None,
+            loss_invalid_until: Micros::ZERO,
             backlog: Backlog::new(limits, now),
             budget: Budget::new(limits.player_bandwidth, now),
             batched: Vec::new(),
@@ -1151,12 +1203,13 @@ impl Connection {
         Ok((message, whole))
     }
 
-    /// Returns the client's recent loss report. The report is ignored if the client has
-    /// unsubscribed from nodes, because it would count the resulting gaps as losses.
+    /// Returns the client's recent loss report. The report is ignored after datagrams were
+    /// omitted, because the client may count the resulting gaps as losses.
     fn recent_loss(&self, now: Micros) -> Option<Loss> {
         let (loss, at) = self.loss_report?;
         let is_valid = self.state.is_joined()
             && self.unsubscribed.is_empty()
+            && now >= self.loss_invalid_until
             && now.since(at) <= LOSS_REPORT_AGE_MAX;
         is_valid.then_some(loss)
     }

@@ -196,6 +196,7 @@ impl Room {
             self.views.deadline(),
             self.live.deadline(),
             self.live.values_deadline(),
+            self.live.trackers_deadline(),
         ])
     }
 
@@ -228,6 +229,7 @@ impl Room {
             announce_presence(io);
         }
 
+        self.live.flush_trackers(&self.views, io);
         self.log.continue_snapshot(io);
         self.join_snapshots
             .send_next_part(&self.live, &self.views, io);
@@ -304,7 +306,7 @@ impl Room {
     ) {
         if self
             .live
-            .on_datagram(id, player, live, &self.world, io)
+            .on_datagram(player, live, &self.world, &self.views, io)
             .is_err()
         {
             io.gateway.close(id, CloseCode::Malformed);
@@ -565,6 +567,7 @@ impl Room {
                 return self.greet(from, io);
             }
             RoomMessage::Unload => return,
+            RoomMessage::Demand(demand) => self.live.on_demand(io.now, &demand),
             RoomMessage::Positions(report) => self.live.on_positions(&report, &self.world),
             RoomMessage::Values(values) => {
                 self.live
@@ -572,7 +575,8 @@ impl Room {
             }
             RoomMessage::LiveValues(values) => self.live.store_replicated(values, io),
             RoomMessage::Relayed { player, hlc, live } => {
-                self.live.on_relayed(player, hlc, &live, &self.world, io)
+                self.live
+                    .on_relayed(player, hlc, &live, &self.world, &self.views, io)
             }
         };
         if let Err(error) = result {

@@ -33,6 +33,7 @@ mod restart;
 mod rooms;
 mod time;
 mod tokens;
+mod tracker_detail;
 mod views;
 mod wall_clock;
 

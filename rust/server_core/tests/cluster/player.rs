@@ -41,6 +41,10 @@ pub struct Received {
     pub poses: Vec<LivePose>,
     /// The number of relayed live datagrams.
     pub relayed: usize,
+    pub datagram_bytes: u64,
+    /// The samples and playout delays of other players.
+    pub streams: Vec<SessionEvent>,
+    pub digests: usize,
     pub welcomes: Vec<Welcome>,
     pub leader_updates: Vec<Leader>,
     /// Pongs, with their time of arrival and their sender.
@@ -68,6 +72,10 @@ pub struct Player {
     pub false_cursor: Option<LogIndex>,
     /// While set, the client is suspended and its events are queued here.
     pub suspended: Option<Vec<Event>>,
+    /// The number of live datagrams that the client has sent.
+    pub live_sent: usize,
+    /// Whether two of every three digests are lost.
+    pub drops_digests: bool,
     session: Session,
     home: Option<(ServerId, ConnectionId)>,
     is_in_snapshot: bool,
@@ -85,6 +93,8 @@ impl Player {
             entry,
             only_reaches: None,
             false_cursor: None,
+            live_sent: 0,
+            drops_digests: false,
             suspended: None,
             session,
             home: None,
@@ -224,6 +234,9 @@ impl Player {
             SessionEvent::Called(call) => received.calls.push(call.method),
             SessionEvent::Left { node } => received.left.push(node),
             SessionEvent::OutcomeUnknown { .. } => received.unknown += 1,
+            SessionEvent::Input { .. } | SessionEvent::PlayoutDelay { .. } => {
+                received.streams.push(event)
+            }
             SessionEvent::Ended(reason) => received.ended = Some(reason),
             _ => {}
         }
@@ -245,6 +258,9 @@ impl Logic for Player {
         if let Event::Frame { bytes, .. } | Event::Datagram { bytes, .. } = &event {
             self.received.traffic.extend_from_slice(bytes);
         }
+        if let Event::Datagram { bytes, .. } = &event {
+            self.received.datagram_bytes += bytes.len() as u64;
+        }
         match &event {
             Event::Frame { connection, bytes } => self.record_frame(*connection, bytes),
             Event::Datagram { bytes, .. } => match Datagram::decode(bytes).unwrap() {
@@ -254,6 +270,14 @@ impl Logic for Player {
                     .extend(self.home().map(|home| (now, home, pong))),
                 Datagram::Down { .. } | Datagram::Values(_) => self.received.relayed += 1,
                 Datagram::Ack(_) => {}
+
+                Datagram::Digest(_) => {
+                    self.received.digests += 1;
+                    if self.drops_digests && !self.received.digests.is_multiple_of(3) {
+                        return;
+                    }
+                }
+                Datagram::Demand(_) => {}
                 _ => panic!("servers do not send this datagram"),
             },
             Event::Closed {
@@ -299,7 +323,10 @@ impl Logic for Player {
                     replace_cursor(bytes, cursor);
                 }
             }
-            Output::Datagram { .. } => {}
+            Output::Datagram { bytes, .. } => {
+                self.live_sent +=
+                    usize::from(matches!(Datagram::decode(bytes), Ok(Datagram::Up(_))))
+            }
         }
         Some(output)
     }

@@ -2,6 +2,7 @@
 //! values for players who join later.
 
 pub(super) mod catch_up;
+mod fanout;
 mod final_values;
 mod positions;
 mod push;
@@ -11,13 +12,14 @@ mod trackers;
 mod validation;
 mod values;
 
+use bytes::Bytes;
 use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId, ServerId},
     limits::{MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_PLAYERS},
     link::ConnectionId,
-    live::{Block, BlockKind, LiveDatagram, Positions},
+    live::{Block, BlockKind, Demand, LiveDatagram, Positions},
     log_throttle::LogThrottle,
     message::{Change, FinalValue, LiveEntry, LogEntry},
     push::{Ack, ValueName, ValuesDatagram},
@@ -29,6 +31,7 @@ use synced_world::{Effect, Node, World};
 
 use self::{
     catch_up::LiveCatchUp,
+    fanout::{Fanout, Sights},
     positions::NodePositions,
     push::{Audience, ValuePush},
     relay::RelayWriter,
@@ -49,6 +52,7 @@ pub(super) struct LiveLane {
     trackers: Trackers,
     positions: NodePositions,
     push: ValuePush,
+    fanout: Fanout,
     writer: RelayWriter,
     replication: LiveReplication,
     log_throttle: LogThrottle<PlayerId>,
@@ -65,6 +69,7 @@ impl LiveLane {
             trackers: Trackers::default(),
             positions: NodePositions::default(),
             push: ValuePush::default(),
+            fanout: Fanout::default(),
             writer: RelayWriter::default(),
             replication: LiveReplication::default(),
             log_throttle: LogThrottle::new(MAX_PLAYERS),
@@ -78,10 +83,10 @@ impl LiveLane {
     /// Relays the valid blocks of a datagram from a player of this server.
     pub(super) fn on_datagram(
         &mut self,
-        sender: ConnectionId,
         player: PlayerId,
         live: &LiveDatagram<'_>,
         world: &World,
+        views: &Views,
         io: &mut RoomIo<'_>,
     ) -> Result<(), DecodeError> {
         let session_time = io.cluster.session_time(io.now);
@@ -104,17 +109,14 @@ impl LiveLane {
                 continue;
             }
             self.blocks_relayed += 1;
-            self.writer.add(node, &block);
+            self.add_block(io.now, (player, node), &block, world);
             if let Some(entry) = live_entry(node, block.kind) {
                 self.values.insert(entry);
             }
         }
         if let Some(datagram) = self.writer.finish() {
             io.cluster.relay(&datagram);
-            io.gateway
-                .relay(io.now, Some(sender), datagram.len(), |unsubscribed| {
-                    self.writer.filter(&datagram, unsubscribed)
-                });
+            self.relay((player, live.sent_at), &datagram, views, io);
         }
         Ok(())
     }
@@ -127,23 +129,24 @@ impl LiveLane {
         hlc: HlcTimestamp,
         live: &LiveDatagram<'_>,
         world: &World,
+        views: &Views,
         io: &mut RoomIo<'_>,
     ) -> Result<(), DecodeError> {
         self.writer.begin(player, hlc, live);
         for block in live.blocks() {
             let block = block?;
             if let Some(node) = authorized_node(player, &block, world) {
-                self.writer.add(node, &block);
+                if let BlockKind::Input { batch } = block.kind {
+                    self.trackers.decode(batch, live.sent_at)?;
+                }
+                self.add_block(io.now, (player, node), &block, world);
                 if let Some(entry) = live_entry(node, block.kind) {
                     self.values.insert_replicated(entry);
                 }
             }
         }
         if let Some(datagram) = self.writer.finish() {
-            io.gateway
-                .relay(io.now, None, datagram.len(), |unsubscribed| {
-                    self.writer.filter(&datagram, unsubscribed)
-                });
+            self.relay((player, live.sent_at), &datagram, views, io);
         }
         Ok(())
     }
@@ -246,6 +249,79 @@ impl LiveLane {
         );
     }
 
+    fn add_block(
+        &mut self,
+        now: Micros,
+        (player, node): (PlayerId, NodeId),
+        block: &Block<'_>,
+        world: &World,
+    ) {
+        self.writer.add(node, block);
+        if !matches!(block.kind, BlockKind::Value { .. }) {
+            self.fanout.add(
+                now,
+                (player, node),
+                &block.kind,
+                self.trackers.decoded(),
+                world,
+            );
+        }
+    }
+
+    fn relay(
+        &mut self,
+        source: (PlayerId, Micros),
+        datagram: &Bytes,
+        views: &Views,
+        io: &mut RoomIo<'_>,
+    ) {
+        if self.writer.has_values() {
+            // Live values have no levels of detail, so everyone gets their datagrams.
+            let mut from = ConnectionId(0);
+            while let Some(id) = io.gateway.next_joined(from, source.0) {
+                let view = views.of(id);
+                io.gateway.relay(io.now, id, false, |unsubscribed| {
+                    self.writer.filter(datagram, |node| {
+                        view.shows(node) && !unsubscribed.contains(node)
+                    })
+                });
+                from = ConnectionId(id.0 + 1);
+            }
+            return io.gateway.end_relay(io.now, datagram.len());
+        }
+        let sights = Sights {
+            views,
+            positions: &self.positions,
+        };
+        self.fanout
+            .relay(source, datagram, &mut self.writer, sights, io);
+    }
+
+    /// Records the detail at which the players of another server need trackers.
+    pub(super) fn on_demand(
+        &mut self,
+        now: Micros,
+        demand: &Demand<'_>,
+    ) -> Result<(), DecodeError> {
+        self.fanout.on_demand(now, demand)
+    }
+
+    /// The time of the next [`Self::flush_trackers`].
+    pub(super) const fn trackers_deadline(&self) -> Option<Micros> {
+        self.fanout.deadline()
+    }
+
+    /// Sends the reduced trackers that are due.
+    pub(super) fn flush_trackers(&mut self, views: &Views, io: &mut RoomIo<'_>) {
+        self.fanout.tick(
+            Sights {
+                views,
+                positions: &self.positions,
+            },
+            io,
+        );
+    }
+
     /// Stores the positions that a player of any server has reported.
     pub(super) fn on_positions(
         &mut self,
@@ -331,10 +407,16 @@ impl LiveLane {
                     self.trackers.remove(node);
                     self.positions.remove(node);
                     self.push.remove_node(node);
+                    self.fanout.remove_node(node);
                     gateway.forget_node(node);
                 }
-                Effect::OwnerChanged { node, .. } => self.trackers.remove(node),
+                Effect::OwnerChanged { node, .. } => {
+                    self.trackers.remove(node);
+                    self.fanout.remove_node(node);
+                }
+                Effect::PlayerLeft { player } => self.fanout.remove_player(player),
                 Effect::PlayerReturned { player } => {
+                    self.fanout.remove_player(player);
                     self.trackers
                         .retain(|node| world.node(node).is_some_and(|node| node.owner() != player));
                 }
@@ -362,6 +444,7 @@ impl LiveLane {
     pub(super) fn on_view_changed(&mut self, id: ConnectionId, node: NodeId, is_shown: bool) {
         if is_shown {
             self.push.on_entered(id, node);
+            self.fanout.on_shown(id, node);
         }
     }
 
@@ -372,6 +455,7 @@ impl LiveLane {
         self.trackers.retain(exists);
         self.positions.retain(exists);
         self.push.retain(exists);
+        self.fanout.retain_existing(world);
     }
 
     /// Returns the next values and poses for a join snapshot, at most `bytes_max` bytes.
@@ -418,10 +502,11 @@ impl LiveLane {
         self.blocks_relayed
     }
 
-    /// Frees the buffer for relayed datagrams.
+    /// Frees the buffers for relayed datagrams.
     pub(super) fn release_buffers(&mut self) {
         self.writer = RelayWriter::default();
         self.push.release_buffers();
+        self.fanout = Fanout::default();
     }
 
     pub(super) fn remove_peer(&mut self, server: ServerId) {

@@ -7,12 +7,10 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
     live::{
-        Block, LiveDatagram, MAX_UP_DATAGRAM_BYTES, RELAY_OVERHEAD_BYTES, ValueHeaders,
+        Block, BlockKind, LiveDatagram, MAX_UP_DATAGRAM_BYTES, RELAY_OVERHEAD_BYTES, ValueHeaders,
         relay_header,
     },
 };
-
-use crate::gateway::subscriptions::UnsubscribedNodes;
 
 /// Datagrams share buffers of this size; a buffer is freed when the last of its datagrams is sent.
 const CHUNK_BYTES: usize = 64 * 1024;
@@ -28,6 +26,7 @@ pub(crate) struct RelayWriter {
     /// The timestamp that was written last.
     stamp_block: Range<usize>,
     heads: ValueHeaders,
+    has_values: bool,
 }
 
 impl RelayWriter {
@@ -40,10 +39,12 @@ impl RelayWriter {
         self.buffer.extend_from_slice(&live.sent_at.0.to_le_bytes());
         self.header_bytes = self.buffer.len();
         self.stamp_block = 0..0;
+        self.has_values = false;
         self.heads = ValueHeaders::default();
     }
 
     pub(crate) fn add(&mut self, node: NodeId, block: &Block<'_>) {
+        self.has_values |= matches!(block.kind, BlockKind::Value { .. });
         let needs_stamp = !block.stamp_block.is_empty()
             && block.stamp_block != &self.buffer[self.stamp_block.clone()];
         if needs_stamp {
@@ -56,31 +57,34 @@ impl RelayWriter {
         self.push_block(Some(node), start);
     }
 
+    pub(crate) const fn has_values(&self) -> bool {
+        self.has_values
+    }
+
     /// The datagram, if it has any blocks.
     pub(crate) fn finish(&mut self) -> Option<Bytes> {
         (!self.blocks.is_empty()).then(|| self.buffer.split().freeze())
     }
 
-    /// Returns the last datagram without a client's unsubscribed nodes. The datagram is copied only
-    /// if it contains such a node.
+    /// Returns the last datagram with only the nodes that a client gets. The datagram is copied
+    /// only if it contains other nodes.
     pub(crate) fn filter(
         &mut self,
         datagram: &Bytes,
-        unsubscribed: &UnsubscribedNodes,
+        is_shown: impl Fn(NodeId) -> bool,
     ) -> Option<Bytes> {
-        let is_unsubscribed =
-            |(node, _): &(Option<NodeId>, _)| node.is_some_and(|node| unsubscribed.contains(node));
-        if unsubscribed.is_empty() || !self.blocks.iter().any(is_unsubscribed) {
+        let is_omitted = |(node, _): &(Option<NodeId>, _)| node.is_some_and(|node| !is_shown(node));
+        if !self.blocks.iter().any(is_omitted) {
             return Some(datagram.clone());
         }
         let mut nodes = self.blocks.iter().filter(|(node, _)| node.is_some());
-        if nodes.all(is_unsubscribed) {
+        if nodes.all(is_omitted) {
             return None;
         }
         self.reserve_buffer();
         self.buffer
             .extend_from_slice(&datagram[..self.header_bytes]);
-        for (_, range) in self.blocks.iter().filter(|block| !is_unsubscribed(block)) {
+        for (_, range) in self.blocks.iter().filter(|block| !is_omitted(block)) {
             self.buffer.extend_from_slice(&datagram[range.clone()]);
         }
         Some(self.buffer.split().freeze())

@@ -4,8 +4,12 @@
 use std::collections::BTreeMap;
 
 use synced_protocol::{
-    error::DecodeError, id::NodeId, input::decode_batch, message::LivePose,
-    rate_limit::TokenBucket, time::Micros,
+    error::DecodeError,
+    id::NodeId,
+    input::{InputFrame, decode_batch},
+    message::LivePose,
+    rate_limit::TokenBucket,
+    time::Micros,
 };
 
 use super::{
@@ -23,6 +27,8 @@ pub(crate) struct Trackers {
     /// The total capacity of all stored batches, in bytes.
     bytes: usize,
     tick: ChangeTick,
+    /// The samples of the batch that was decoded last.
+    decoded: Vec<InputFrame>,
 }
 
 #[derive(Debug)]
@@ -60,7 +66,7 @@ impl Trackers {
             .entry(node)
             .or_insert_with(|| Tracker::new(limits, now));
         let times = (arrival.sent_at, arrival.session_time - limits.age_max);
-        let checked = match check_batch(limits, batch, times, tracker.newest)? {
+        let checked = match check_batch(limits, batch, times, tracker.newest, &mut self.decoded)? {
             Ok(checked) => checked,
             Err(violation) => return Ok(Err(violation)),
         };
@@ -79,6 +85,17 @@ impl Trackers {
             self.bytes += tracker.batch.capacity();
         }
         Ok(Ok(()))
+    }
+
+    /// Decodes a batch that another server has checked.
+    pub(crate) fn decode(&mut self, batch: &[u8], sent_at: Micros) -> Result<(), DecodeError> {
+        self.decoded.clear();
+        decode_batch(batch, sent_at, |frame| self.decoded.push(frame))
+    }
+
+    /// The samples of the batch that was accepted or decoded last.
+    pub(crate) fn decoded(&self) -> &[InputFrame] {
+        &self.decoded
     }
 
     /// Stores a batch that another server relayed, if it is newer.

@@ -81,13 +81,14 @@ pub(crate) struct CheckedBatch {
     pub(crate) newest: SamplePoint,
 }
 
-/// Decodes and checks a batch. `previous` is the newest sample relayed so far, and `oldest` is the
-/// earliest sample time that is accepted.
+/// Decodes a batch into `frames` and checks it. `previous` is the newest sample relayed so far, and
+/// `oldest` is the earliest sample time that is accepted.
 pub(crate) fn check_batch(
     limits: &InputLimits,
     batch: &[u8],
     (sent_at, oldest): (Micros, Micros),
     previous: Option<SamplePoint>,
+    frames: &mut Vec<InputFrame>,
 ) -> Result<Result<CheckedBatch, InputViolation>, DecodeError> {
     let mut check = BatchCheck {
         limits,
@@ -97,7 +98,11 @@ pub(crate) fn check_batch(
         new_samples: 0,
         violation: None,
     };
-    decode_batch(batch, sent_at, |frame| check.add(&frame))?;
+    frames.clear();
+    decode_batch(batch, sent_at, |frame| {
+        check.add(&frame);
+        frames.push(frame);
+    })?;
     Ok(check.finish())
 }
 

@@ -1,0 +1,87 @@
+//! Receives other players' trackers at reduced levels of detail.
+
+use synced_protocol::{
+    error::DecodeError,
+    input::Level,
+    live::{Digest, DigestItem, Group},
+    time::Micros,
+};
+use synced_world::{Node, World};
+
+use super::{DatagramSummary, Downstream, TRACKER_PAUSE, remote};
+use crate::{event::SessionEvent, stats::Counters};
+
+impl Downstream {
+    /// Emits events for the new data in a digest that arrived at session time `at`.
+    ///
+    /// # Errors
+    /// Returns a `DecodeError` if an item is malformed. Earlier items have already been emitted.
+    pub(crate) fn receive_digest(
+        &mut self,
+        digest: &Digest<'_>,
+        at: Micros,
+        world: &World,
+        counters: &mut Counters,
+        mut emit: impl FnMut(SessionEvent),
+    ) -> Result<(), DecodeError> {
+        let mut measured = None;
+        digest.read(|item| {
+            let (group, record) = match item {
+                DigestItem::Record(group, record) => (group, record),
+                DigestItem::Notice(player, level) => {
+                    if let Some(remote) = self.remotes.get_mut(&player) {
+                        remote.notice(at, level);
+                        remote
+                            .changed_delay(at)
+                            .into_iter()
+                            .for_each(|delay| emit(SessionEvent::PlayoutDelay { player, delay }));
+                    }
+                    return Ok(());
+                }
+            };
+            let Group {
+                player,
+                level,
+                time,
+            } = group;
+            let node = record.node.resolve(player, |ids| world.only_node_in(ids));
+            let node = node.and_then(|node| world.node(node));
+            let Some(node) = node
+                .filter(|node| world.may_stream(player, node))
+                .map(Node::id)
+            else {
+                counters.live_foreign += 1;
+                return Ok(());
+            };
+            let [before, newest] =
+                self.trackers
+                    .receive_frames(node, record.frames, counters, &mut emit);
+            if let Some(aim) = record.aim {
+                self.trackers.receive_aim(node, time, aim, &mut emit);
+            }
+            if let Some((stamp, packed)) = record.joints {
+                self.trackers
+                    .receive_joints(node, stamp, packed, &mut emit)?;
+            }
+            // The records of a group are equally late, and those of paused trackers have no level.
+            if level != Level::EXACT && newest > before && measured.replace(group) != Some(group) {
+                let mut summary = DatagramSummary::default();
+                summary.observe_motion(
+                    before,
+                    newest,
+                    TRACKER_PAUSE + Micros(2 * level.interval().0),
+                    at,
+                );
+                let remote = remote(&mut self.remotes, player, self.config);
+                remote.reduced(level, at.since(time));
+                let delay = summary
+                    .lateness
+                    .and_then(|lateness| remote.arrived(at, lateness));
+                if let Some(delay) = delay.or_else(|| remote.changed_delay(at)) {
+                    emit(SessionEvent::PlayoutDelay { player, delay });
+                }
+            }
+            Ok(())
+        })
+    }
+}

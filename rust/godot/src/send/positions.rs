@@ -1,0 +1,57 @@
+//! Reports where this player's streamed nodes are, so that distant players receive less detail.
+
+use godot::classes::Node3D;
+use synced_client::limits::POSITION_INTERVAL;
+use synced_protocol::{id::PlayerId, time::Micros};
+
+use crate::{
+    state::{SceneNode, SessionState, SharedBody, SyncedProperty},
+    tracker::CaptureMode,
+};
+
+/// The pass that reads global positions. It calls the engine only a few times per second and node.
+#[derive(Debug, Default)]
+pub(crate) struct PositionPass {
+    due_at: Micros,
+}
+
+impl PositionPass {
+    pub(crate) fn run(&mut self, state: &mut SessionState, now: Micros) {
+        if now < self.due_at {
+            return;
+        }
+        self.due_at = now + POSITION_INTERVAL;
+        let parts = state.parts();
+        let me = parts.connection.me();
+        let Some(channel) = parts.connection.channel() else {
+            return;
+        };
+        for (id, node) in parts
+            .scene
+            .iter()
+            .filter(|(_, node)| is_streaming(node, me))
+        {
+            if node.root().is_instance_valid()
+                && let Ok(root) = node.root().clone().try_cast::<Node3D>()
+                && root.is_inside_tree()
+            {
+                channel.set_position(id, root.get_global_position().to_array());
+            }
+        }
+    }
+}
+
+fn is_streaming(node: &SceneNode, me: PlayerId) -> bool {
+    if node.body().is_some_and(SharedBody::is_simulated_by_me) {
+        return node.is_body_awake();
+    }
+    let mut properties = node
+        .binding()
+        .into_iter()
+        .flat_map(|binding| binding.properties());
+    node.is_streamed_by(me)
+        && (node
+            .tracker()
+            .is_some_and(|tracker| tracker.mode() == CaptureMode::Streamed)
+            || properties.any(SyncedProperty::is_moving))
+}

@@ -1,0 +1,80 @@
+//! The level at which one receiver gets one sender's trackers, and its changes.
+
+use synced_protocol::{input::Level, time::Micros};
+
+/// Clients lengthen their playout delay by one part in this many of the elapsed time.
+const SLEW_ONE_IN: u64 = 20;
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Link {
+    /// `None` while the receiver sees none of the trackers.
+    level: Option<Level>,
+    wanted: Level,
+    /// The additional playout delay that the receiver has had time to build up.
+    prepared: Micros,
+    distance_m: f32,
+    /// Whether a datagram was omitted since the last one that was relayed.
+    has_gap: bool,
+}
+
+impl Link {
+    pub(super) fn exact() -> Self {
+        Self {
+            level: Some(Level::EXACT),
+            ..Self::default()
+        }
+    }
+
+    pub(super) const fn level(self) -> Option<Level> {
+        self.level
+    }
+
+    pub(super) const fn distance_m(self) -> f32 {
+        self.distance_m
+    }
+
+    pub(super) const fn has_gap(self) -> bool {
+        self.has_gap
+    }
+
+    pub(super) const fn set_gap(&mut self, has_gap: bool) {
+        self.has_gap = has_gap;
+    }
+
+    pub(super) const fn close(&mut self) {
+        self.level = None;
+    }
+
+    /// Moves toward a level, and returns the current one. A coarser level waits until the receiver
+    /// has lengthened its playout delay, unless it is urgent. `elapsed` is the time since the last
+    /// call.
+    pub(super) fn aim(
+        &mut self,
+        wanted: Level,
+        distance_m: f32,
+        elapsed: Micros,
+        is_urgent: bool,
+    ) -> Level {
+        let mut level = self.level.unwrap_or(wanted);
+        let had_notice = self.wanted > level;
+        self.prepared = if had_notice {
+            self.prepared + Micros(elapsed.0 / SLEW_ONE_IN)
+        } else {
+            level.delay()
+        };
+        if wanted > level {
+            let is_ready =
+                |next: &Level| *next <= wanted && (is_urgent || next.delay() <= self.prepared);
+            level = Level::all().take_while(is_ready).fold(level, Level::max);
+        }
+        self.prepared = self.prepared.max(level.delay());
+        (self.level, self.wanted, self.distance_m) = (Some(level), wanted, distance_m);
+        level
+    }
+
+    /// Records that the current level has just been sent up to its newest sample. Only then can a
+    /// finer level take over without a gap.
+    pub(super) fn on_updated(&mut self) {
+        self.level = self.level.map(|level| level.min(self.wanted));
+    }
+}

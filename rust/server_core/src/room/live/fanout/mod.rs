@@ -1,0 +1,497 @@
+//! Sends each player the trackers of the others, at the detail that it can see and afford.
+//!
+//! ```text
+//! datagram -> Sender -+- exact level: relayed at once ------------------------> receiver
+//!                     +- Track, encoded once per level -> Queue -> digest ----> receiver
+//! observers, positions, budget -> plan -> the Link of each sender and receiver -> demand
+//! ```
+//!
+//! All trackers of a player have the same level, because they share a playout delay.
+
+mod link;
+mod plan;
+mod queue;
+mod sender;
+mod track;
+
+use std::{collections::BTreeMap, iter, slice};
+
+use bytes::{Bytes, BytesMut};
+use synced_protocol::{
+    error::DecodeError,
+    id::{NodeId, PlayerId},
+    input::{DIGEST_INTERVAL, InputFrame, Level},
+    limits::{MAX_DATAGRAM_BYTES, PACKET_OVERHEAD_BYTES},
+    link::ConnectionId,
+    live::{BlockKind, DEMAND_LIFETIME, Demand, DigestWriter, NodeRef},
+    time::Micros,
+};
+use synced_world::World;
+
+use self::{
+    link::Link,
+    plan::Candidate,
+    queue::Queue,
+    sender::{Encoder, PAUSE, Sender, share},
+};
+use super::{positions::NodePositions, relay::RelayWriter};
+use crate::{
+    config::DETAIL_PLAN_INTERVAL,
+    gateway::{Gateway, Relayed, budget::LiveClass, event::ConnectionState},
+    room::{io::RoomIo, views::Views},
+};
+
+/// A plan uses this share of the budget. The rest absorbs bursts, and changes until the next plan.
+const PLANNED_SHARE: f32 = 0.88;
+/// Beyond this share, levels are lowered without waiting for the receiver's playout delay.
+const URGENT_SHARE: f32 = 0.98;
+/// Receivers are served in turns within each interval, so that other events wait less.
+const TURNS_MAX: usize = 4;
+const RECEIVERS_PER_TURN_MIN: usize = 16;
+/// A sender is idle after this time without a datagram. All its records have been repeated then.
+const IDLE: Micros = Micros::from_millis(1_500);
+/// How often a paused tracker is sent after entering a view. A datagram may be lost, or overtake
+/// the node.
+const ENTRY_REPEATS: u8 = 3;
+
+#[derive(Debug, Default)]
+pub(super) struct Fanout {
+    senders: BTreeMap<PlayerId, Sender>,
+    /// The sender of each tracked node.
+    nodes: BTreeMap<NodeId, PlayerId>,
+    receivers: Vec<Receiver>,
+    /// The [`Gateway::joined_changes`] that `receivers` reflects.
+    joined_changes: Option<u64>,
+    /// `None` while all senders are idle.
+    tick_at: Option<Micros>,
+    turn: usize,
+    report_at: Micros,
+    encoder: Encoder,
+    candidates: Vec<Candidate>,
+    digest: DigestWriter,
+    demand: Vec<u8>,
+    chunk: BytesMut,
+}
+
+#[derive(Debug)]
+struct Receiver {
+    connection: ConnectionId,
+    player: PlayerId,
+    queue: Queue,
+    served_at: Micros,
+    planned_at: Micros,
+    plan_at: Micros,
+    /// Whether the budget has lowered any level.
+    is_short: bool,
+    /// The trackers that have entered the view, and how often each is still to be sent.
+    entered: BTreeMap<NodeId, u8>,
+    /// The last demand for the player's own trackers, and when it was sent.
+    demand: (Level, Micros),
+}
+
+/// What decides who receives a tracker, and at which level.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Sights<'a> {
+    pub(super) views: &'a Views,
+    pub(super) positions: &'a NodePositions,
+}
+
+// Input.
+impl Fanout {
+    /// Stores a valid block. `frames` are the samples of an input block.
+    pub(super) fn add(
+        &mut self,
+        now: Micros,
+        (player, node): (PlayerId, NodeId),
+        block: &BlockKind<'_>,
+        frames: &[InputFrame],
+        world: &World,
+    ) {
+        if let Some(former) = self
+            .nodes
+            .insert(node, player)
+            .filter(|former| *former != player)
+        {
+            self.senders
+                .entry(former)
+                .and_modify(|sender| sender.remove(node));
+        }
+        let sender = self.senders.entry(player).or_insert_with(|| {
+            let link = |receiver: &Receiver| {
+                if receiver.is_short || receiver.player == player {
+                    Link::default()
+                } else {
+                    Link::exact()
+                }
+            };
+            Sender::new(now, player, self.receivers.iter().map(link).collect())
+        });
+        let name = NodeRef::shortest(node, player, |ids| world.only_node_in(ids));
+        if let Some(evicted) = sender.add(now, (node, name), block, frames) {
+            self.nodes.remove(&evicted);
+        }
+    }
+
+    /// Relays a datagram whose blocks have been added, and queues the records that it completes.
+    pub(super) fn relay(
+        &mut self,
+        (player, sent_at): (PlayerId, Micros),
+        datagram: &Bytes,
+        writer: &mut RelayWriter,
+        sights: Sights<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
+        let now = io.now;
+        self.update_receivers(now, sights, io.gateway);
+        let Some(sender) = self.senders.get_mut(&player) else {
+            return;
+        };
+        self.tick_at.get_or_insert(now + DIGEST_INTERVAL);
+        sender.count(now, sent_at, datagram.len());
+        let mut is_relayed = false;
+        for (link, receiver) in sender.links_mut().iter_mut().zip(&mut self.receivers) {
+            if link.level() != Some(Level::EXACT) {
+                link.set_gap(true);
+                continue;
+            }
+            let view = sights.views.of(receiver.connection);
+            let relayed =
+                io.gateway
+                    .relay(now, receiver.connection, link.has_gap(), |unsubscribed| {
+                        writer.filter(datagram, |node| {
+                            view.shows(node) && !unsubscribed.contains(node)
+                        })
+                    });
+            link.set_gap(relayed != Relayed::Sent);
+            is_relayed |= relayed == Relayed::Sent;
+            if relayed == Relayed::OverBudget {
+                receiver.plan_at = now;
+            }
+        }
+        if is_relayed {
+            io.gateway.end_relay(now, datagram.len());
+        }
+        queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+    }
+
+    /// Records what the players of another server need.
+    pub(super) fn on_demand(
+        &mut self,
+        now: Micros,
+        demand: &Demand<'_>,
+    ) -> Result<(), DecodeError> {
+        for entry in demand.entries() {
+            let (player, level) = entry?;
+            self.senders
+                .entry(player)
+                .and_modify(|sender| sender.need(now, level));
+        }
+        Ok(())
+    }
+
+    /// Handles a node that has entered the view of a connection.
+    pub(super) fn on_shown(&mut self, connection: ConnectionId, node: NodeId) {
+        if self.nodes.contains_key(&node)
+            && let Some(receiver) = self
+                .receivers
+                .iter_mut()
+                .find(|it| it.connection == connection)
+        {
+            receiver.entered.insert(node, ENTRY_REPEATS);
+            receiver.plan_at = Micros::ZERO;
+            self.tick_at.get_or_insert(Micros::ZERO);
+        }
+    }
+
+    /// Removes a node that was despawned or has a new owner.
+    pub(super) fn remove_node(&mut self, node: NodeId) {
+        if let Some(player) = self.nodes.remove(&node) {
+            self.senders
+                .entry(player)
+                .and_modify(|sender| sender.remove(node));
+        }
+    }
+
+    pub(super) fn remove_player(&mut self, player: PlayerId) {
+        for track in self.senders.remove(&player).iter().flat_map(Sender::tracks) {
+            self.nodes.remove(&track.node());
+        }
+    }
+
+    /// Drops the players and nodes that are not in the world.
+    pub(super) fn retain_existing(&mut self, world: &World) {
+        self.senders
+            .retain(|player, _| world.player(*player).is_some());
+        self.nodes.retain(|node, player| {
+            let Some(sender) = self.senders.get_mut(player) else {
+                return false;
+            };
+            let exists = world.node(*node).is_some();
+            if !exists {
+                sender.remove(*node);
+            }
+            exists
+        });
+    }
+
+    /// Follows the connections that have joined or left.
+    fn update_receivers(&mut self, now: Micros, sights: Sights<'_>, gateway: &Gateway<'_>) {
+        if self.joined_changes.replace(gateway.joined_changes()) == Some(gateway.joined_changes()) {
+            return;
+        }
+        for index in (0..self.receivers.len()).rev() {
+            let Receiver {
+                connection, player, ..
+            } = self.receivers[index];
+            if gateway.state(connection) != Some(ConnectionState::Joined(player)) {
+                self.receivers.swap_remove(index);
+                for sender in self.senders.values_mut() {
+                    sender.links_mut().swap_remove(index);
+                }
+            }
+        }
+        for (connection, state) in gateway.connections() {
+            if let ConnectionState::Joined(player) = state
+                && self.receivers.iter().all(|it| it.connection != connection)
+            {
+                self.receivers.push(Receiver {
+                    connection,
+                    player,
+                    queue: Queue::default(),
+                    served_at: now,
+                    planned_at: now,
+                    plan_at: now,
+                    is_short: false,
+                    entered: BTreeMap::new(),
+                    demand: (Level::EXACT, now),
+                });
+                for sender in self.senders.values_mut() {
+                    sender.links_mut().push(Link::default());
+                }
+                let index = self.receivers.len() - 1;
+                self.plan(now, index, sights, gateway);
+                // Spread the later plans of players who arrive together.
+                self.receivers[index].plan_at =
+                    now + Micros(DIGEST_INTERVAL.0 * index as u64 % DETAIL_PLAN_INTERVAL.0);
+            }
+        }
+    }
+}
+
+// Output.
+impl Fanout {
+    pub(super) const fn deadline(&self) -> Option<Micros> {
+        self.tick_at
+    }
+
+    /// Sends the digests and demands of the next turn, if it is due.
+    pub(super) fn tick(&mut self, sights: Sights<'_>, io: &mut RoomIo<'_>) {
+        let now = io.now;
+        let Some(due_at) = self.tick_at.filter(|at| *at <= now) else {
+            return;
+        };
+        self.update_receivers(now, sights, io.gateway);
+        let turns = (self.receivers.len() / RECEIVERS_PER_TURN_MIN).clamp(1, TURNS_MAX);
+        self.turn = (self.turn + 1) % turns;
+        let step = Micros(DIGEST_INTERVAL.0 / turns as u64);
+        self.tick_at = Some(if due_at + step > now {
+            due_at + step
+        } else {
+            now + step
+        });
+        for index in (self.turn..self.receivers.len()).step_by(turns) {
+            if self.receivers[index].plan_at <= now {
+                self.plan(now, index, sights, io.gateway);
+            }
+            self.serve(index, sights, io);
+        }
+        if self.turn != 0 {
+            return;
+        }
+        let mut is_active = self
+            .receivers
+            .iter()
+            .any(|it| !it.queue.is_empty() || !it.entered.is_empty());
+        for sender in self
+            .senders
+            .values_mut()
+            .filter(|it| now.since(it.heard_at()) < IDLE)
+        {
+            is_active = true;
+            if now.since(sender.heard_at()) >= PAUSE {
+                queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+            }
+        }
+        self.report_demand(io);
+        self.tick_at = self.tick_at.filter(|_| is_active);
+    }
+
+    /// Chooses the levels of one receiver.
+    fn plan(&mut self, now: Micros, index: usize, sights: Sights<'_>, gateway: &Gateway<'_>) {
+        let receiver = &mut self.receivers[index];
+        let id = receiver.connection;
+        let (view, observers, unsubscribed) = (
+            sights.views.of(id),
+            gateway.observers(id),
+            gateway.unsubscribed(id),
+        );
+        self.candidates.clear();
+        for (&player, sender) in &mut self.senders {
+            let (mut is_shown, mut wanted, mut distance_m) = (false, 0_u8, None::<f32>);
+            for track in sender
+                .tracks()
+                .iter()
+                .filter(|track| player != receiver.player && view.shows(track.node()))
+            {
+                is_shown = true;
+                if unsubscribed.is_none_or(|it| !it.contains(track.node())) {
+                    wanted += 1;
+                    let distance = sights
+                        .positions
+                        .get(track.node())
+                        .and_then(|position| observers.distance_to(position));
+                    distance_m = distance_m.into_iter().chain(distance).reduce(f32::min);
+                }
+            }
+            if !is_shown {
+                sender.links_mut()[index].close();
+            } else if wanted > 0 {
+                let is_active = now.since(sender.heard_at()) < IDLE;
+                let part = f32::from(wanted * u8::from(is_active)) / sender.tracks().len() as f32;
+                let rates = sender.rates().map(|rate| rate * part);
+                self.candidates.push(Candidate {
+                    player,
+                    distance_m,
+                    rates,
+                    current: sender.link(index).level(),
+                    level: Level::EXACT,
+                });
+            }
+        }
+        let rate = gateway.live_rate(now, id, LiveClass::Trackers) as f32;
+        let headers = (PACKET_OVERHEAD_BYTES + DigestWriter::HEADER_BYTES) as f32
+            / DIGEST_INTERVAL.as_secs_f64() as f32;
+        let budget = (rate - headers).max(rate / 2.0);
+        receiver.is_short = plan::choose(&mut self.candidates, budget * PLANNED_SHARE);
+
+        let pending: f32 = self
+            .candidates
+            .iter()
+            .map(|it| it.rate(it.current.unwrap_or(it.level).min(it.level)))
+            .sum();
+        let (elapsed, is_urgent) = (
+            now.since(receiver.planned_at),
+            pending > budget * URGENT_SHARE,
+        );
+        for candidate in &self.candidates {
+            let Some(sender) = self.senders.get_mut(&candidate.player) else {
+                continue;
+            };
+            let level = sender.links_mut()[index].aim(
+                candidate.level,
+                candidate.nearest_m(),
+                elapsed,
+                is_urgent,
+            );
+            sender.use_level(now, level);
+            sender.use_level(now, candidate.level.min(level));
+            if candidate.level > level {
+                receiver.queue.notify(candidate.player, candidate.level);
+            }
+        }
+        receiver.entered.retain(|node, repeats| {
+            let sender = self
+                .nodes
+                .get(node)
+                .and_then(|player| self.senders.get(player));
+            if let Some(update) =
+                sender.and_then(|it| it.encode_paused(now, *node, &mut self.encoder))
+            {
+                receiver.queue.push(slice::from_ref(&update), 1.0);
+            }
+            *repeats -= 1;
+            *repeats > 0
+        });
+        (receiver.planned_at, receiver.plan_at) = (now, now + DETAIL_PLAN_INTERVAL);
+    }
+
+    /// Sends one receiver its digests, and the demand for its own trackers.
+    fn serve(&mut self, index: usize, sights: Sights<'_>, io: &mut RoomIo<'_>) {
+        let (now, receiver, gateway) = (io.now, &mut self.receivers[index], &mut *io.gateway);
+        let (id, class) = (receiver.connection, LiveClass::Trackers);
+        if let Some(sender) = self.senders.get(&receiver.player) {
+            let (level, (told, told_at)) = (sender.demand(now), receiver.demand);
+            // A return to the exact level is not repeated, because the last demand expires.
+            if level != told
+                || (level != Level::EXACT && now.since(told_at).0 >= DEMAND_LIFETIME.0 / 4)
+            {
+                receiver.demand = (level, now);
+                Demand::write(&mut iter::once((receiver.player, level)), &mut self.demand);
+                gateway.send_live(now, id, class, share(&mut self.chunk, &self.demand));
+            }
+        }
+        // A packet costs about the same CPU time whatever its size, so a low budget fills fewer.
+        let can_wait = receiver.is_short
+            && now.since(receiver.served_at).0 < 3 * DIGEST_INTERVAL.0 / 2
+            && receiver.queue.bytes() < MAX_DATAGRAM_BYTES / 2;
+        if !receiver.queue.is_empty() && !can_wait {
+            receiver.served_at = now;
+            let (view, unsubscribed) = (sights.views.of(id), gateway.unsubscribed(id));
+            receiver.queue.retain(|node| {
+                view.shows(node) && unsubscribed.is_none_or(|it| !it.contains(node))
+            });
+            let (times, allowance) = (
+                (now, io.cluster.session_time(now)),
+                gateway.live_allowance(now, id, class),
+            );
+            receiver
+                .queue
+                .flush(times, allowance, &mut self.digest, |digest| {
+                    gateway.send_live(now, id, class, share(&mut self.chunk, digest))
+                });
+        }
+    }
+
+    /// Tells the other servers which levels this server's players use, if a report is due.
+    fn report_demand(&mut self, io: &mut RoomIo<'_>) {
+        let now = io.now;
+        if now < self.report_at {
+            return;
+        }
+        self.report_at = now + DETAIL_PLAN_INTERVAL;
+        let mut needs = self
+            .senders
+            .iter()
+            .filter_map(|(player, sender)| Some((*player, sender.local_demand(now)?)))
+            .peekable();
+        while needs.peek().is_some() {
+            Demand::write(&mut needs, &mut self.demand);
+            io.cluster.relay_copy(&self.demand);
+        }
+    }
+}
+
+/// Encodes the levels of a sender that are due, and queues each for its receivers.
+fn queue_records(
+    now: Micros,
+    sender: &mut Sender,
+    encoder: &mut Encoder,
+    receivers: &mut [Receiver],
+) {
+    sender.encode(now, encoder);
+    let mut updates = [&[][..]; Level::COUNT];
+    Level::all().for_each(|level| updates[level.index()] = encoder.updates(level));
+    if updates.iter().all(|updates| updates.is_empty()) {
+        return;
+    }
+    for (link, receiver) in sender.links_mut().iter_mut().zip(receivers) {
+        if let Some(level) = link.level()
+            && !updates[level.index()].is_empty()
+        {
+            receiver
+                .queue
+                .push(updates[level.index()], link.distance_m());
+            link.on_updated();
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! The records that wait for one receiver's next digest, and their accumulating priorities.
+
+use std::cmp::Reverse;
+
+use bytes::Bytes;
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    input::{DIGEST_INTERVAL, Level},
+    limits::MAX_DATAGRAM_BYTES,
+    live::{DigestWriter, Group},
+    time::Micros,
+};
+
+/// A record that has waited this long is replaced by the next one of its tracker.
+const STALE: Micros = Micros(2 * DIGEST_INTERVAL.0);
+/// The same for a record with a button change or a jump.
+const STALE_EVENT: Micros = Micros::from_secs(1);
+/// The usual size of a group's header.
+const HEADER_BYTES: usize = 4;
+
+/// A record of one tracker.
+#[derive(Debug, Clone)]
+pub(super) struct Update {
+    pub(super) group: Group,
+    node: NodeId,
+    record: Bytes,
+    stale_at: Micros,
+    /// The local time since which the receiver has lacked news of the tracker.
+    since: Micros,
+    distance_m: f32,
+}
+
+impl Update {
+    pub(super) fn new(
+        now: Micros,
+        group: Group,
+        node: NodeId,
+        record: Bytes,
+        has_event: bool,
+    ) -> Self {
+        let stale_at = now + if has_event { STALE_EVENT } else { STALE };
+        Self {
+            group,
+            node,
+            record,
+            stale_at,
+            since: now,
+            distance_m: 1.0,
+        }
+    }
+
+    /// The visible error grows with the wait and falls with the distance, so every record
+    /// eventually comes first.
+    fn priority(&self, now: Micros) -> u64 {
+        ((now.since(self.since) + DIGEST_INTERVAL).0 as f32 / self.distance_m) as u64
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Queue {
+    updates: Vec<Update>,
+    notices: Vec<(PlayerId, Level)>,
+}
+
+impl Queue {
+    pub(super) const fn is_empty(&self) -> bool {
+        self.updates.is_empty() && self.notices.is_empty()
+    }
+
+    /// The approximate size of the digests that the records need.
+    pub(super) fn bytes(&self) -> usize {
+        let sizes = self
+            .updates
+            .iter()
+            .map(|update| update.record.len() + HEADER_BYTES);
+        DigestWriter::HEADER_BYTES + sizes.sum::<usize>()
+    }
+
+    pub(super) fn push(&mut self, updates: &[Update], distance_m: f32) {
+        // Beyond the range of the coarsest level, a greater distance would starve a tracker.
+        let distance_m = distance_m.clamp(0.5, 64.0);
+        self.updates.extend(updates.iter().map(|update| Update {
+            distance_m,
+            ..update.clone()
+        }));
+    }
+
+    /// Announces a coarser level in the next digest.
+    pub(super) fn notify(&mut self, player: PlayerId, level: Level) {
+        self.notices.push((player, level));
+    }
+
+    /// Drops the records of nodes that the receiver may not or does not want to see.
+    pub(super) fn retain(&mut self, is_shown: impl Fn(NodeId) -> bool) {
+        self.updates.retain(|update| is_shown(update.node));
+    }
+
+    /// Passes digests of at most `allowance` bytes in total to `send`. The other records wait.
+    pub(super) fn flush(
+        &mut self,
+        (now, session_time): (Micros, Micros),
+        mut allowance: usize,
+        writer: &mut DigestWriter,
+        mut send: impl FnMut(&[u8]),
+    ) {
+        if self.bytes() > allowance {
+            self.prioritize(now);
+        }
+        let mut updates = self.updates.iter().peekable();
+        let mut notices = self.notices.drain(..).peekable();
+        loop {
+            let bytes_max = allowance.min(MAX_DATAGRAM_BYTES);
+            writer.begin(session_time);
+            while updates
+                .next_if(|update| writer.add(update.group, &update.record, bytes_max))
+                .is_some()
+            {}
+            let notice = |(player, level)| Group {
+                player,
+                level,
+                time: session_time,
+            };
+            while notices
+                .next_if(|it| writer.add(notice(*it), &[], bytes_max))
+                .is_some()
+            {}
+            let Some(digest) = writer.bytes() else { break };
+            allowance -= digest.len();
+            send(digest);
+        }
+        let sent = self.updates.len() - updates.len();
+        self.updates.drain(..sent);
+    }
+
+    /// Replaces stale records, and puts the most urgent ones first.
+    fn prioritize(&mut self, now: Micros) {
+        self.updates
+            .sort_unstable_by_key(|update| (update.node, update.group.time));
+        self.updates.dedup_by(|newer, older| {
+            let is_replaced = newer.node == older.node && older.stale_at <= now;
+            if is_replaced {
+                newer.since = older.since;
+                std::mem::swap(newer, older);
+            }
+            is_replaced
+        });
+        self.updates.sort_unstable_by_key(|update| {
+            (
+                Reverse(update.priority(now)),
+                update.group.player,
+                update.group.time,
+            )
+        });
+    }
+}

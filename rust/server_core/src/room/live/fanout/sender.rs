@@ -1,0 +1,278 @@
+//! One player's trackers, encoded once for each level that a receiver uses.
+
+use bytes::{Bytes, BytesMut};
+use synced_protocol::{
+    id::{NodeId, PlayerId, mix},
+    input::{InputFrame, Level},
+    limits::PACKET_OVERHEAD_BYTES,
+    live::{BlockKind, DEMAND_LIFETIME, Group, NodeRef},
+    time::Micros,
+};
+
+use super::{
+    link::Link,
+    queue::Update,
+    track::{Reducer, Track, whole_millisecond},
+};
+use crate::config::{DETAIL_PLAN_INTERVAL, REDUCED_TRACKERS_MAX};
+
+/// Records and digests share buffers of this size.
+const CHUNK_BYTES: usize = 32 * 1024;
+/// The assumed size of a record until one has been measured, and the size of a group's header.
+const RECORD_BYTES: f32 = 18.0;
+const GROUP_BYTES: f32 = 3.5;
+/// The weight of a new measurement in a moving average.
+const SMOOTHING: f32 = 0.2;
+/// A datagram that is at most this early still ends a level's interval.
+const EARLY_MAX: Micros = Micros::from_millis(15);
+/// A stream counts as paused after this time without a datagram.
+pub(super) const PAUSE: Micros = Micros::from_millis(100);
+
+#[derive(Debug)]
+pub(super) struct Sender {
+    player: PlayerId,
+    tracks: Vec<Track>,
+    /// One link for each receiver, in the order of the receivers.
+    links: Vec<Link>,
+    levels: [LevelState; Level::COUNT],
+    /// The local time of the last datagram, and the latest send time.
+    heard_at: Micros,
+    sent_at: Micros,
+    /// The bytes of the datagrams since a local time.
+    meter: (Micros, usize),
+    /// The rate of the exact level, in bytes per second.
+    exact_rate: f32,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct LevelState {
+    /// The times until which a receiver of this server, and of any server, needs the level.
+    used_until: Micros,
+    needed_until: Micros,
+    /// The send time from which the next records are due. `None` while the level is unused.
+    due_at: Option<Micros>,
+    /// The average size of one interval's records.
+    bytes: Option<f32>,
+}
+
+/// The buffers in which records are encoded.
+#[derive(Debug, Default)]
+pub(super) struct Encoder {
+    reducer: Reducer,
+    chunk: BytesMut,
+    /// The records of one sender, ordered by level.
+    updates: Vec<Update>,
+}
+
+impl Encoder {
+    /// Returns the records that were encoded last for a level.
+    pub(super) fn updates(&self, level: Level) -> &[Update] {
+        let start = self
+            .updates
+            .partition_point(|update| update.group.level < level);
+        &self.updates[start
+            ..self
+                .updates
+                .partition_point(|update| update.group.level <= level)]
+    }
+}
+
+/// Copies bytes into a shared buffer, to save allocations.
+pub(super) fn share(chunk: &mut BytesMut, bytes: &[u8]) -> Bytes {
+    if chunk.capacity() < bytes.len() {
+        chunk.reserve(CHUNK_BYTES);
+    }
+    chunk.extend_from_slice(bytes);
+    chunk.split().freeze()
+}
+
+impl Sender {
+    /// Creates a sender that stays at its full rate until the other servers have had time to report
+    /// their needs.
+    pub(super) fn new(now: Micros, player: PlayerId, links: Vec<Link>) -> Self {
+        let mut sender = Self {
+            player,
+            tracks: Vec::new(),
+            links,
+            levels: Default::default(),
+            heard_at: now,
+            sent_at: Micros::ZERO,
+            meter: (now, 0),
+            exact_rate: 0.0,
+        };
+        sender.need(now, Level::EXACT);
+        sender
+    }
+
+    pub(super) fn tracks(&self) -> &[Track] {
+        &self.tracks
+    }
+
+    pub(super) const fn links_mut(&mut self) -> &mut Vec<Link> {
+        &mut self.links
+    }
+
+    pub(super) fn link(&self, receiver: usize) -> Link {
+        self.links[receiver]
+    }
+
+    pub(super) const fn heard_at(&self) -> Micros {
+        self.heard_at
+    }
+
+    /// Stores a block. Returns the node of a track that had to make room for it.
+    pub(super) fn add(
+        &mut self,
+        now: Micros,
+        (node, name): (NodeId, NodeRef),
+        block: &BlockKind<'_>,
+        frames: &[InputFrame],
+    ) -> Option<NodeId> {
+        if let Some(track) = self.tracks.iter_mut().find(|track| track.node() == node) {
+            track.add(now, name, block, frames);
+            return None;
+        }
+        let oldest = self
+            .tracks
+            .iter()
+            .min_by_key(|track| track.heard_at())
+            .map(Track::node);
+        let evicted = oldest.filter(|_| self.tracks.len() == REDUCED_TRACKERS_MAX);
+        self.tracks.retain(|track| Some(track.node()) != evicted);
+        let mut track = Track::new(node);
+        track.add(now, name, block, frames);
+        self.tracks.push(track);
+        evicted
+    }
+
+    pub(super) fn remove(&mut self, node: NodeId) {
+        self.tracks.retain(|track| track.node() != node);
+    }
+
+    /// Counts a datagram whose blocks have been added.
+    pub(super) fn count(&mut self, now: Micros, sent_at: Micros, bytes: usize) {
+        (self.heard_at, self.sent_at) = (now, self.sent_at.max(sent_at));
+        self.meter.1 += bytes + PACKET_OVERHEAD_BYTES;
+        let elapsed = now.since(self.meter.0);
+        if elapsed >= DETAIL_PLAN_INTERVAL {
+            // The rate of a sender that was asked for less does not show what it would send.
+            let kept = if self.demand(now) == Level::EXACT {
+                1.0 - SMOOTHING
+            } else {
+                1.0
+            };
+            self.exact_rate =
+                (self.meter.1 as f32 / elapsed.as_secs_f64() as f32).max(self.exact_rate * kept);
+            self.meter = (now, 0);
+        }
+    }
+
+    /// Encodes the levels that are due. Following the sender's datagrams instead of a timer adds
+    /// no delay, and spreads the senders over time.
+    pub(super) fn encode(&mut self, now: Micros, encoder: &mut Encoder) {
+        encoder.updates.clear();
+        let sent_at = self.sent_at + now.since(self.heard_at);
+        let time = self
+            .tracks
+            .iter()
+            .map(Track::time)
+            .fold(whole_millisecond(self.sent_at), Micros::max);
+        for (level, state) in Level::all().zip(&mut self.levels).skip(1) {
+            if state.used_until <= now {
+                state.due_at = None;
+                continue;
+            }
+            let interval = level.interval();
+            let wait = match state.due_at {
+                Some(due_at) if sent_at < due_at => continue,
+                Some(_) => interval - Micros(interval.0 / 8 + 1_000).min(EARLY_MAX),
+                // A new receiver starts the levels of all senders at once.
+                None => Micros(mix(self.player.0.into()) % interval.0),
+            };
+            state.due_at = Some(sent_at + wait);
+            let (group, mut size) = (
+                Group {
+                    player: self.player,
+                    level,
+                    time,
+                },
+                GROUP_BYTES,
+            );
+            for track in &mut self.tracks {
+                if let Some((record, has_event)) = track.encode(group, &mut encoder.reducer) {
+                    size += record.len() as f32;
+                    let record = share(&mut encoder.chunk, record);
+                    encoder
+                        .updates
+                        .push(Update::new(now, group, track.node(), record, has_event));
+                }
+            }
+            let average = state.bytes.get_or_insert(size);
+            *average += (size - *average) * SMOOTHING;
+        }
+        for track in &mut self.tracks {
+            track.trim(|level| self.levels[level.index()].used_until > now);
+        }
+    }
+
+    /// Encodes the newest state of a tracker whose stream has paused.
+    pub(super) fn encode_paused(
+        &self,
+        now: Micros,
+        node: NodeId,
+        encoder: &mut Encoder,
+    ) -> Option<Update> {
+        let track = self
+            .tracks
+            .iter()
+            .find(|track| track.node() == node && now.since(track.heard_at()) >= PAUSE)?;
+        let group = Group {
+            player: self.player,
+            level: Level::EXACT,
+            time: track.time(),
+        };
+        let record = share(
+            &mut encoder.chunk,
+            track.encode_whole(group, &mut encoder.reducer)?,
+        );
+        Some(Update::new(now, group, node, record, false))
+    }
+
+    /// Returns the bytes per second of each level.
+    pub(super) fn rates(&self) -> [f32; Level::COUNT] {
+        let mut rates = [self.exact_rate; Level::COUNT];
+        let assumed = GROUP_BYTES + RECORD_BYTES * self.tracks.len() as f32;
+        for (level, state) in Level::all().zip(&self.levels).skip(1) {
+            let per_second = 1e6 / level.interval().0 as f32;
+            rates[level.index()] = state
+                .bytes
+                .map_or((assumed * per_second).min(self.exact_rate), |bytes| {
+                    bytes * per_second
+                });
+        }
+        rates
+    }
+
+    /// Records that a receiver of this server uses a level.
+    pub(super) fn use_level(&mut self, now: Micros, level: Level) {
+        self.levels[level.index()].used_until = now + Micros(2 * DETAIL_PLAN_INTERVAL.0);
+        self.need(now, level);
+    }
+
+    /// Records that a receiver of any server needs a level.
+    pub(super) fn need(&mut self, now: Micros, level: Level) {
+        self.levels[level.index()].needed_until = now + DEMAND_LIFETIME;
+    }
+
+    /// Returns the finest level that a receiver of this server uses.
+    pub(super) fn local_demand(&self, now: Micros) -> Option<Level> {
+        Level::all().find(|level| self.levels[level.index()].used_until > now)
+    }
+
+    /// Returns the finest level that any receiver needs.
+    pub(super) fn demand(&self, now: Micros) -> Level {
+        Level::all()
+            .find(|level| self.levels[level.index()].needed_until > now)
+            .unwrap_or(Level::COARSEST)
+    }
+}
