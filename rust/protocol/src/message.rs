@@ -10,7 +10,7 @@ use crate::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     identity::Numbering,
-    intent::{LocalPart, Outcome, Record},
+    intent::{Outcome, Record},
     memory,
     mutation::{Rejection, Transaction},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
@@ -401,7 +401,7 @@ pub enum Change {
     Transaction {
         /// The player, or [`PlayerId::SERVER`] for the game's own rules.
         player: PlayerId,
-        /// The proposal's sequence number, or 0 for a transaction from the game's rules.
+        /// The proposal's sequence number, or 0 if the transaction does not answer a proposal.
         seq: ClientSeq,
         /// The transaction.
         transaction: Transaction,
@@ -431,7 +431,7 @@ pub enum Change {
         values: Vec<FinalValue>,
     },
     /// Records that a player has received a resume token, which invalidates all earlier tokens.
-    /// This entry is not sent to clients.
+    ///
     TokenUsed {
         /// The player.
         player: PlayerId,
@@ -458,7 +458,7 @@ pub enum Change {
         player: PlayerId,
     },
     /// A part of a backup that an operator restores into an empty room. The last part replaces the
-    /// world. This entry is not sent to clients.
+    /// world.
     Restore {
         /// The part's number, from 0.
         number: u32,
@@ -468,9 +468,6 @@ pub enum Change {
         /// Whether this is the last part.
         is_last: bool,
     },
-    /// A step of a transaction between rooms. This entry is not sent to clients.
+    /// A step of a transaction between rooms.
     BetweenRooms(Box<Record>),
-    /// This room's part of a committed transaction between rooms, without its guards. It is never
-    /// in the log: servers publish its results in place of the record that ran the part.
-    Settled(Box<LocalPart>),
 }

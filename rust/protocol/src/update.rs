@@ -52,6 +52,18 @@ pub enum Cause {
     Refresh,
 }
 
+impl Cause {
+    /// Returns the cause for a player's transaction. Its `seq` is 0 if it answers no proposal.
+    #[must_use]
+    pub const fn of(player: PlayerId, seq: ClientSeq) -> Self {
+        if seq.0 == 0 {
+            Self::Entry
+        } else {
+            Self::Proposal { player, seq }
+        }
+    }
+}
+
 /// One change to a view.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ViewChange {

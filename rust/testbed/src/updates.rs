@@ -23,14 +23,7 @@ pub fn literal_update(log_index: LogIndex, entry: LogEntry) -> Update {
             player,
             seq,
             transaction,
-        } => (
-            Cause::Proposal { player, seq },
-            of_steps(player, transaction.steps),
-        ),
-        Change::Settled(part) => (
-            Cause::Entry,
-            of_steps(part.rights.player, part.transaction.steps),
-        ),
+        } => (Cause::of(player, seq), of_steps(player, transaction.steps)),
         Change::PlayerJoined { player, .. } | Change::PlayerReturned { player, .. } => {
             (Cause::Entry, vec![ViewChange::Player(Box::new(player))])
         }

@@ -10,12 +10,13 @@ use synced_client::{
     Session, SessionConfig, command::SessionCommand, limits::DISCOVERY_CONNECTIONS_MAX,
     teleport::TeleportMark,
 };
+use synced_protocol::update::{Cause, Update, ViewChange};
 use synced_protocol::{
     control::{encode, encode_first},
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     input::{InputFrame, Precision},
-    intent::{LocalPart, Outcome, Rights},
+    intent::Outcome,
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output},
     live::{LiveWriter, Pong, encode_pong, relay_header},
     message::{
@@ -76,17 +77,7 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
                     final_value(NodeId::spawned(player, 1), seq),
                 ],
             },
-            6 => Change::Settled(Box::new(LocalPart {
-                rights: Rights {
-                    player: PlayerId(seq as u32 + 5),
-                    ..Rights::default()
-                },
-                transaction: if mine {
-                    in_rooms(1)
-                } else {
-                    give(node, ME).into()
-                },
-            })),
+            6 => transaction(PlayerId(seq as u32 + 5), 0, give(node, ME)),
             _ => Change::PlayerJoined {
                 player: entry(PlayerId(seq as u32)),
                 key_hash: JoinKeyHash::default(),
@@ -118,6 +109,16 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
             ServerMessage::Snapshot(part)
         }),
         8 => (0..40_u64, change).prop_map(|(index, change)| commit(index, change)),
+        3 => (0..40_u64, 0..2_usize, 0..3_usize, any::<bool>()).prop_map(move |(index, cause, change, is_last)| {
+            let changes = [ViewChange::Leave(node), ViewChange::Despawn(node), ViewChange::Host(OTHER)];
+            ServerMessage::Update(Update {
+                log_index: LogIndex(index),
+                hlc: HlcTimestamp(index),
+                cause: [Cause::Range, Cause::Refresh][cause],
+                changes: changes[change..].to_vec(),
+                is_last,
+            })
+        }),
         2 => (0..5_u64).prop_map(|seq| ServerMessage::Rejected {
             seq: ClientSeq(seq),
             log_index: LogIndex(1),

@@ -10,7 +10,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     identity::SignedToken,
-    intent::{Abort, LocalPart, Outcome, Rights},
+    intent::{Abort, Outcome},
     limits::{MAX_TRANSACTION_ROOMS, MAX_VALUE_BYTES},
     link::{CloseCode, Event, Logic, Output},
     message::{Change, ClientMessage, JoinKey, ServerMessage, SnapshotPart, Welcome},
@@ -198,15 +198,8 @@ fn a_settled_part_has_the_events_of_a_transaction_by_its_player() {
         arguments: Vec::new(),
         receivers: Receivers::Others,
     };
-    let part = LocalPart {
-        rights: Rights {
-            player: PlayerId::VISITOR,
-            ..Rights::default()
-        },
-        transaction: call.into(),
-    };
     script.send(&commit(11, spawn_cup(1)));
-    let bytes = encode(&commit(12, Change::Settled(Box::new(part)))).unwrap();
+    let bytes = encode(&commit(12, transaction(PlayerId::VISITOR, 0, call))).unwrap();
     let connection = script.connection();
     script
         .session

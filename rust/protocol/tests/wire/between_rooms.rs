@@ -223,8 +223,6 @@ fn each_answer_matches_golden_bytes() {
         "08 01  01  01 fc  0b # aborted: part, reason",
     );
     assert_no_tag::<ServerMessage>("08 01 02");
-    let settled = commit(Change::Settled(Box::new(local_part())));
-    assert_frame(&settled, &["06  09", RIGHTS, DESPAWN].concat());
 }
 
 #[test]

@@ -273,5 +273,5 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
         }),
         "06  07  02  02 aabb  01",
     );
-    assert_no_tag::<LogEntry>("06 0a");
+    assert_no_tag::<LogEntry>("06 09");
 }

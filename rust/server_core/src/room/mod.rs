@@ -23,7 +23,7 @@ use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
-    intent::{Outcome, Record, Rights, TransactionMessage},
+    intent::{LocalPart, Outcome, Record, Rights, TransactionMessage},
     link::{CloseCode, ConnectionId},
     live::{LiveDatagram, Positions},
     message::{Change, Commit, Leader, LogEntry, Refusal, ServerMessage},
@@ -954,6 +954,18 @@ impl Room {
         }
     }
 
+    /// Sends the players the results of the commit that was applied last.
+    fn publish(&mut self, commit: Commit, io: &mut RoomIo<'_>) {
+        self.live
+            .on_commit(&commit.entry, &self.effects, &self.world, io.gateway);
+        let update = self.world.results(commit.entry, &self.effects);
+        let results = self.views.select(update, &self.effects, &self.world, io);
+        let published = self
+            .publisher
+            .publish(commit.log_index, results, &mut self.views, io);
+        self.on_published(published);
+    }
+
     /// Updates all components after a commit has changed the world, and publishes the commit.
     fn on_applied(&mut self, mut commit: Commit, io: &mut RoomIo<'_>) {
         self.log.count_commit();
@@ -971,7 +983,7 @@ impl Room {
                 transaction,
                 io,
             ),
-            Change::Settled(part) => self.react(&part.rights, &part.transaction, io),
+
             Change::PlayerJoined {
                 player, key_hash, ..
             }
@@ -995,14 +1007,7 @@ impl Room {
             } => return self.on_backup_part(*number, std::mem::take(part), *is_last, io),
             Change::FinalValues { .. } | Change::HostChanged { .. } | Change::BetweenRooms(_) => {}
         }
-        self.live
-            .on_commit(&commit.entry, &self.effects, &self.world, io.gateway);
-        let update = self.world.results(commit.entry, &self.effects);
-        let results = self.views.select(update, &self.effects, &self.world, io);
-        let published = self
-            .publisher
-            .publish(commit.log_index, results, &mut self.views, io);
-        self.on_published(published);
+        self.publish(commit, io);
         if let Some((player, key_hash)) = joined
             && let Some(event) = self
                 .players
@@ -1054,16 +1059,25 @@ impl Room {
             .world
             .apply_record(log_index, hlc, record, &mut self.effects)
         {
-            Ok(Some(part)) => self.on_applied(
-                Commit {
-                    log_index,
-                    entry: LogEntry {
-                        hlc,
-                        change: Change::Settled(Box::new(part)),
+            Ok(Some(LocalPart {
+                rights,
+                transaction,
+            })) => {
+                self.log.count_commit();
+                self.react(&rights, &transaction, io);
+                let change = Change::Transaction {
+                    player: rights.player,
+                    seq: ClientSeq(0),
+                    transaction,
+                };
+                self.publish(
+                    Commit {
+                        log_index,
+                        entry: LogEntry { hlc, change },
                     },
-                },
-                io,
-            ),
+                    io,
+                );
+            }
             Ok(None) => {}
             Err(reason) => tracing::error!(
                 "cannot apply this room's part of a committed transaction: {reason}"

@@ -204,8 +204,7 @@ impl World {
     }
 
     /// Applies the record at `log_index`, and appends its effects to `effects`. Returns the steps
-    /// that it ran, whose results are published as
-    /// [`Change::Settled`](synced_protocol::message::Change).
+    /// that it ran, so that their [results](Self::results) can be published.
     ///
     /// # Errors
     /// Returns the [`Rejection`] if the steps of a committed intent fail, which indicates a bug.
@@ -260,7 +259,7 @@ impl World {
     }
 
     /// Runs a committed part. Its rate limits and quotas were checked with its intent.
-    pub(super) fn settle(
+    fn settle(
         &mut self,
         part: &LocalPart,
         effects: &mut Vec<Effect>,

@@ -279,7 +279,6 @@ impl World {
             Change::BetweenRooms(record) => self
                 .run_record(entry.hlc.physical(), record, effects)
                 .map(|_| ApplyOutcome::Applied),
-            Change::Settled(part) => self.settle(part, effects),
         }
     }
 

@@ -18,16 +18,10 @@ impl World {
     pub fn results(&self, entry: LogEntry, effects: &[Effect]) -> Update {
         let (cause, caller, steps) = match entry.change {
             Change::Transaction {
-                player: PlayerId::SERVER,
-                transaction,
-                ..
-            } => (Cause::Entry, PlayerId::SERVER, transaction.steps),
-            Change::Transaction {
                 player,
                 seq,
                 transaction,
-            } => (Cause::Proposal { player, seq }, player, transaction.steps),
-            Change::Settled(part) => (Cause::Entry, part.rights.player, part.transaction.steps),
+            } => (Cause::of(player, seq), player, transaction.steps),
             _ => (Cause::Entry, PlayerId::SERVER, Vec::new()),
         };
         // The world has only the final state, so the values in between come from the steps.

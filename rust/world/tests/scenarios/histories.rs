@@ -1,6 +1,6 @@
 //! Invariants that hold for every sequence of log entries.
 
-use crate::common::{Session, history};
+use crate::common::{Session, follow, history};
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use synced_protocol::{
     hlc::HlcTimestamp,
@@ -101,6 +101,19 @@ proptest! {
         }
         prop_assert_eq!(replica.digest(), session.world.digest());
         prop_assert_eq!(state_of(&replica), state_of(&session.world));
+    }
+
+    #[test]
+    fn the_results_of_the_entries_make_the_same_world(changes in history::history()) {
+        let (mut session, mut client) = (Session::default(), World::new());
+        for change in changes {
+            if session.commit(change) == Ok(ApplyOutcome::Applied) {
+                let (_, entry) = session.log.last().unwrap();
+                follow(&mut client, &session.world.results(entry.clone(), &session.effects));
+            }
+            prop_assert_eq!(state_of(&client), state_of(&session.world));
+            prop_assert_eq!(client.digest(), session.world.digest());
+        }
     }
 
     #[test]

@@ -13,9 +13,10 @@ use synced_protocol::{
     mutation::{Guard, Mutation, Rejection, Transaction},
     time::Micros,
 };
+use synced_world::Effect;
 use synced_world::World;
 
-use crate::common::{A, OWNED, SERVER, Session, authored, history, spawn};
+use crate::common::{A, OWNED, SERVER, Session, authored, follow, history, spawn};
 
 /// A server's world, and that of a client, which knows nothing of intents.
 #[derive(Default)]
@@ -29,23 +30,28 @@ impl Replicas {
         self.server.log_index().next()
     }
 
-    fn publish(&mut self, change: Change) {
-        self.client
-            .apply(self.server.log_index(), &entry(change), &mut Vec::new())
-            .map(drop)
-            .expect("a client can apply every commit");
+    fn publish(&mut self, change: Change, effects: &[Effect]) {
+        follow(
+            &mut self.client,
+            &self.server.results(entry(change), effects),
+        );
         assert_eq!(self.client.digest(), self.server.digest());
     }
 
     fn record(&mut self, record: &Record) {
-        let part = self.server.apply_record(
-            self.next_index(),
-            HlcTimestamp::ZERO,
-            record,
-            &mut Vec::new(),
-        );
+        let mut effects = Vec::new();
+        let part =
+            self.server
+                .apply_record(self.next_index(), HlcTimestamp::ZERO, record, &mut effects);
         if let Some(part) = part.expect("a committed part never fails") {
-            self.publish(Change::Settled(Box::new(part)));
+            self.publish(
+                Change::Transaction {
+                    player: part.rights.player,
+                    seq: Default::default(),
+                    transaction: part.transaction,
+                },
+                &effects,
+            );
         }
         assert_eq!(self.client.digest(), self.server.digest());
     }
@@ -102,11 +108,12 @@ impl Replicas {
             }
             _ => {}
         }
+        let mut effects = Vec::new();
         match self
             .server
-            .apply(self.next_index(), &entry(change.clone()), &mut Vec::new())
+            .apply(self.next_index(), &entry(change.clone()), &mut effects)
         {
-            Ok(_) => self.publish(change),
+            Ok(_) => self.publish(change, &effects),
             Err(Rejection::Locked(_)) => assert!(is_blocked, "the leader would not have waited"),
             Err(_) => {}
         }

@@ -74,8 +74,7 @@ fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
         | Change::PlayerReturned { .. }
         | Change::HostChanged { .. }
         | Change::Restore { .. }
-        | Change::BetweenRooms(_)
-        | Change::Settled(_) => {}
+        | Change::BetweenRooms(_) => {}
     }
 }
 

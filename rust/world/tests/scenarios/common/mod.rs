@@ -225,3 +225,15 @@ pub fn with_cup(policy: Policy) -> (Session, NodeId) {
     session.must(A, Mutation::Spawn(spawn(cup, policy)));
     (session, cup)
 }
+
+/// Applies an update to a client's copy.
+pub fn follow(client: &mut World, update: &synced_protocol::update::Update) {
+    client.begin_update(update.log_index);
+    for change in &update.changes {
+        assert_eq!(
+            client.apply_change(change, &mut Vec::new()),
+            Ok(()),
+            "{change:?}"
+        );
+    }
+}
