@@ -78,8 +78,9 @@ pub const QUEUED_EVENTS_MAX: usize = 4 * MAX_NODES;
 /// When this many events are queued for the game, further live values and samples are dropped.
 /// Later updates replace them.
 pub const QUEUED_EVENTS_LIVE_MAX: usize = 8_192;
-/// The capacity of the ring buffer for commands to the network thread.
-pub const COMMAND_RING: usize = 1_024;
+/// The capacity of the ring buffer for commands to the network thread. Further commands of a frame
+/// wait for the next frame.
+pub const COMMAND_RING: usize = 2_048;
 /// The capacity of the ring buffer for events to the game.
 pub const EVENT_RING: usize = 4_096;
 /// The retry interval for events that did not fit in the ring buffer.

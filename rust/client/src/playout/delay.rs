@@ -1,6 +1,6 @@
 //! Adaptive playout delay of a jitter buffer.
 
-use std::collections::VecDeque;
+use std::{cmp::Reverse, collections::VecDeque};
 
 use synced_protocol::time::Micros;
 
@@ -25,26 +25,50 @@ pub const CHECK_INTERVAL: Micros = Micros::from_millis(50);
 pub const RISE_MIN: Micros = Micros(500);
 /// The delay decreases only after a shorter delay has been sufficient for this long.
 pub const FALL_DELAY: Micros = Micros::from_secs(2);
+/// Timestamps that differ by at most this belong to one frame of the sender. A teleport mark shifts
+/// a timestamp slightly.
+const SAME_FRAME: Micros = Micros(4);
 
 /// Recommends a playout delay for one player's streams.
 ///
 /// The *lateness* of an arrival is the time from the previous newest timestamp to that arrival. If
-/// the lateness exceeds the delay, the buffer was empty for the excess time. The recommended delay
-/// keeps the buffer empty for less than 1/[`LATE_TIME_ONE_IN`] of the time, ignoring stalls, and
-/// adds a margin. It increases immediately, and decreases once a noticeably shorter delay has been
-/// sufficient for [`FALL_DELAY`].
+/// the lateness exceeds the delay, the buffer was empty for the excess time. That time counts once,
+/// however many datagrams were waited for. The recommended delay keeps the buffer empty for less
+/// than 1/[`LATE_TIME_ONE_IN`] of the time, ignoring stalls, and adds a margin. It increases
+/// immediately, and decreases once a noticeably shorter delay has been sufficient for
+/// [`FALL_DELAY`].
 #[derive(Debug)]
 pub struct PlayoutDelay {
     config: PlayoutConfig,
     /// The time and lateness of each arrival, oldest first.
     arrivals: VecDeque<(Micros, Micros)>,
-    scratch: Vec<Micros>,
+    waits: Vec<Wait>,
     next_check_at: Micros,
     delay: Option<Micros>,
     jitter: Micros,
     /// The start of the period in which a shorter delay has been sufficient, and the longest delay
     /// needed in that period.
     lower_since: Option<(Micros, Micros)>,
+}
+
+/// A period in which the same data was the oldest that had not arrived. The times are in
+/// microseconds, and have 32 bits because every remote player has a list of waits.
+#[derive(Debug, Clone, Copy)]
+struct Wait {
+    /// The lateness at the end of the period.
+    lateness: u32,
+    length: u32,
+}
+
+impl Wait {
+    /// Creates a wait that lasts for its whole lateness.
+    fn new(lateness: Micros) -> Self {
+        let lateness = u32::try_from(lateness.0).unwrap_or(u32::MAX);
+        Self {
+            lateness,
+            length: lateness,
+        }
+    }
 }
 
 impl PlayoutDelay {
@@ -54,7 +78,7 @@ impl PlayoutDelay {
         Self {
             config,
             arrivals: VecDeque::with_capacity(ARRIVALS_MAX),
-            scratch: Vec::with_capacity(ARRIVALS_MAX),
+            waits: Vec::with_capacity(ARRIVALS_MAX),
             next_check_at: Micros::ZERO,
             delay: None,
             jitter: Micros::ZERO,
@@ -77,6 +101,11 @@ impl PlayoutDelay {
     /// Records that data from a moving stream arrived at `now` with this lateness. Returns the
     /// recommended delay if it has changed.
     pub fn arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
+        // A large frame takes many datagrams, and is as late as the last of them.
+        let is_same_frame = |(at, before): &mut (Micros, Micros)| {
+            (*at - *before).0.abs_diff((now - lateness).0) <= SAME_FRAME.0
+        };
+        self.arrivals.pop_back_if(is_same_frame);
         if self.arrivals.len() == ARRIVALS_MAX {
             self.arrivals.pop_front();
         }
@@ -99,15 +128,49 @@ impl PlayoutDelay {
     /// Returns the delay that is sufficient for all but a small fraction of the time.
     fn needed(&mut self, now: Micros) -> Option<Micros> {
         let (started_at, _) = self.arrivals.front()?;
-        let budget = now.since(*started_at).0 / LATE_TIME_ONE_IN;
-        self.scratch.clear();
-        let all = self.arrivals.iter().map(|(_, lateness)| *lateness);
-        self.scratch.extend(all);
-        self.scratch.sort_unstable_by(|a, b| b.cmp(a));
-        self.jitter = jitter(&self.scratch);
-        let stalls = (self.scratch.len() / STALL_ONE_IN).max(1);
-        let delay = smallest_delay(self.scratch.get(stalls..)?, budget)? + MARGIN;
+        // The first few arrivals would give a high estimate, which would take long to fall.
+        let budget = now.since(*started_at).max(Micros(WINDOW.0 / 2)).0 / LATE_TIME_ONE_IN;
+        self.jitter = self.measure_jitter();
+        self.collect_waits();
+        self.waits
+            .sort_unstable_by_key(|wait| Reverse(wait.lateness));
+        let stalls = (self.arrivals.len() / STALL_ONE_IN).max(1);
+        let delay = smallest_delay(self.waits.get(stalls..)?, budget)? + MARGIN;
         Some(delay.min(self.config.delay_max).max(self.config.delay_min))
+    }
+
+    /// Returns the 99th percentile of the lateness minus its median.
+    fn measure_jitter(&mut self) -> Micros {
+        self.waits.clear();
+        self.waits.extend(
+            self.arrivals
+                .iter()
+                .map(|&(_, lateness)| Wait::new(lateness)),
+        );
+        let [late, usual] = [100, 2].map(|part| {
+            let index = self.waits.len() / part;
+            self.waits
+                .select_nth_unstable_by_key(index, |wait| Reverse(wait.lateness))
+                .1
+                .lateness
+        });
+        Micros(u64::from(late - usual))
+    }
+
+    /// Divides the time up to the newest arrival into waits that do not overlap.
+    fn collect_waits(&mut self) {
+        self.waits.clear();
+        let mut later: Option<(Micros, Micros)> = None;
+        for &(at, lateness) in self.arrivals.iter().rev() {
+            if let Some(((ended_at, since), wait)) = later.zip(self.waits.last_mut()) {
+                if at - lateness >= since {
+                    continue;
+                }
+                wait.length = wait.length.min(Wait::new(ended_at.since(at)).length);
+            }
+            later = Some((at, at - lateness));
+            self.waits.push(Wait::new(lateness));
+        }
     }
 
     fn decide(&mut self, now: Micros, needed: Micros) -> Option<Micros> {
@@ -139,28 +202,21 @@ impl PlayoutDelay {
     }
 }
 
-/// Returns the 99th percentile minus the median. `latenesses` must be in descending order.
-fn jitter(latenesses: &[Micros]) -> Micros {
-    let [late, usual] = [100, 2].map(|part| latenesses.get(latenesses.len() / part));
-    late.zip(usual)
-        .map_or(Micros::ZERO, |(late, usual)| *late - *usual)
-}
-
-/// Returns the smallest delay that `latenesses` exceed by at most `budget` microseconds in total.
-/// `latenesses` must be in descending order.
-fn smallest_delay(latenesses: &[Micros], budget: u64) -> Option<Micros> {
-    let mut delay = *latenesses.first()?;
-    let mut left = budget;
-    for (count, lateness) in (0_u64..).zip(latenesses) {
-        let step = count * delay.since(*lateness).0;
-        if step > left {
-            break;
+/// Returns the smallest delay with which the buffer is empty for at most `budget` microseconds in
+/// total. `waits` must be in descending order of lateness.
+fn smallest_delay(waits: &[Wait], budget: u64) -> Option<Micros> {
+    let (mut short, mut enough) = (0_u32, waits.first()?.lateness);
+    while short < enough {
+        let delay = short.midpoint(enough);
+        let late = waits.iter().take_while(|wait| wait.lateness > delay);
+        let empty = late.map(|wait| u64::from((wait.lateness - delay).min(wait.length)));
+        if empty.sum::<u64>() <= budget {
+            enough = delay;
+        } else {
+            short = delay + 1;
         }
-        left -= step;
-        delay = *lateness;
     }
-    let longer = latenesses.iter().take_while(|lateness| **lateness >= delay);
-    Some(delay - Micros(left / longer.count().max(1) as u64))
+    Some(Micros(enough.into()))
 }
 
 /// Returns the smallest decrease that is reported.
@@ -247,23 +303,33 @@ mod tests {
 
     #[test]
     fn the_smallest_delay_within_the_budget_is_found() {
-        let latenesses = [90, 50, 50, 30, 10].map(Micros);
-        let late = |delay: u64| -> u64 {
-            let late = latenesses
-                .iter()
-                .map(|lateness| lateness.0.saturating_sub(delay));
-            late.sum()
-        };
-        for budget in 0..200 {
-            let Micros(delay) = smallest_delay(&latenesses, budget).unwrap();
-            assert!(late(delay) <= budget, "{delay} for {budget}");
-            let less = delay.saturating_sub(5);
-            assert!(
-                delay == 0 || late(less) > budget || less == 0,
-                "{delay} for {budget}"
-            );
+        let waits = [(90, 20), (50, 50), (50, 5), (10, 10)]
+            .map(|(lateness, length)| Wait { lateness, length });
+        for (budget, delay) in [(0, 90), (19, 71), (20, 50), (30, 45), (40, 35), (85, 0)] {
+            assert_eq!(smallest_delay(&waits, budget), Some(Micros(delay)));
         }
         assert_eq!(smallest_delay(&[], 9), None);
+    }
+
+    #[test]
+    fn a_stall_counts_once_however_many_datagrams_it_holds_up() {
+        let mut delay = PlayoutDelay::new(CONFIG);
+        let mut now = START;
+        // Each frame takes twelve datagrams, and nothing arrives for 100 ms.
+        for frame in 0..120 {
+            let before = START + ms(16 * frame);
+            now = now.max(before + ms(if frame == 40 { 118 } else { 18 }));
+            for _ in 0..12 {
+                now = now + Micros(100);
+                let _ = delay.arrived(now, now - before);
+                assert!(
+                    delay.delay() <= Some(ms(20) + MARGIN),
+                    "{frame}: {:?}",
+                    delay.delay()
+                );
+            }
+        }
+        assert!(delay.delay() >= Some(ms(20)));
     }
 
     #[test]
@@ -280,7 +346,7 @@ mod tests {
         test.run(2_000, ms(10), ms(2));
         assert_eq!(test.recommended(), rough);
         test.run(10_000, ms(10), ms(2));
-        assert_eq!(test.recommended().0 / 1_000, lower_since.0 / 1_000);
+        assert!(test.recommended().0.abs_diff(lower_since.0) <= RISE_MIN.0);
         let fell = test.changes.iter().find(|(at, _)| *at > gone).unwrap();
         assert!(fell.0.since(gone) >= FALL_DELAY);
     }

@@ -3,7 +3,7 @@
 //! ```text
 //! arrivals of a player -> PlayoutDelay -> DelaySlew -> the session time to show for this player
 //! samples -> Trajectory  -> PoseSmoother  -> the controller at that time
-//! values  -> ValueBuffer -> ValueSmoother -> the property at that time (both in a ValueStream)
+//! values  -> ValueBuffer -> StreamLag     -> the property at that time (both in a ValueStream)
 //! ```
 //!
 //! The game shows a session time slightly in the past, so that the samples on both sides of it have
@@ -20,9 +20,10 @@ mod meaning;
 mod pose_smoother;
 
 mod stream_budget;
+mod stream_lag;
 mod trajectory;
 mod value_buffer;
-mod value_smoother;
+
 mod value_stream;
 mod velocity_fit;
 
@@ -45,6 +46,6 @@ pub use pose_smoother::{PoseSmoother, SMOOTHED_M_MAX, SMOOTHING};
 pub use stream_budget::StreamBudget;
 pub use trajectory::{HISTORY, TRAJECTORY_SAMPLES_MAX, Trajectory};
 pub use value_buffer::{INTERPOLATION_SPAN_MAX, ValueBuffer};
-pub use value_smoother::{CATCH_UP, ValueSmoother};
+
 pub use value_stream::ValueStream;
 pub use velocity_fit::{FittedVelocity, fit_velocity};
