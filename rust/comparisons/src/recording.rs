@@ -74,6 +74,7 @@ impl FrameRecording {
         let figures = [
             ("latency p50", "ms", latencies.median()),
             ("latency p99", "ms", latencies.quantile(0.99)),
+            ("position age p50", "ms", self.position_ages_ms().median()),
             ("gap p99", "ms", self.gaps_ms().quantile(0.99)),
             ("error p99", "mm", self.error_p99_mm()),
         ];
@@ -88,6 +89,16 @@ impl FrameRecording {
         let pairs = self.frames.windows(2);
         let updates = pairs.filter(|pair| pair[0].stamp_usec != pair[1].stamp_usec);
         updates.map(|pair| (pair[1].at_usec - pair[1].stamp_usec) / 1e3)
+    }
+
+    /// How long before the end of each frame an object really was at the position that it shows.
+    fn position_ages_ms(&self) -> Distribution {
+        let ages = self.frames.iter().flat_map(|frame| {
+            let shown = self.objects.iter().zip(&frame.positions);
+            shown
+                .map(|(object, position)| motion::age_usec(*object, *position, frame.at_usec) / 1e3)
+        });
+        ages.collect()
     }
 
     /// The intervals between frames in which an object's position changed.
@@ -153,6 +164,7 @@ mod tests {
                 .latencies_ms()
                 .all(|latency| (latency - 30.0).abs() < 0.01)
         );
+        assert!((recording.position_ages_ms().median() - 30.0).abs() < 0.01);
         assert!(recording.error_p99_mm() < 0.01);
         assert!((recording.gaps_ms().quantile(1.0) - 20.0).abs() < 0.01);
     }

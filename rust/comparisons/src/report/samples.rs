@@ -206,7 +206,7 @@ pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
     let mut text = heading(columns.iter().map(|figure| (*figure).to_owned()));
     for settings in distinct(samples.iter().map(|sample| &sample.settings)) {
         let cells = columns.iter().map(|figure| {
-            let ratio = ratio(samples, [ours, theirs], settings, figure);
+            let ratio = ratio(samples, [ours, theirs], settings, figure).median();
             let is_worse = if *figure == UPDATES {
                 ratio < 0.995
             } else {
@@ -231,12 +231,14 @@ pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
 /// The only metric for which a higher value is better.
 pub const UPDATES: &str = "updates";
 
-fn ratio(
+/// The ratio of `ours` to `theirs` for one metric, in each repetition that measured both.
+#[must_use]
+pub fn ratio(
     samples: &[Sample],
     [ours, theirs]: [&str; 2],
     settings: &RunSettings,
     figure: &str,
-) -> f64 {
+) -> Distribution {
     let of = |subject| {
         samples.iter().filter(move |sample| {
             sample.subject == subject && sample.settings == *settings && sample.figure == figure
@@ -246,7 +248,7 @@ fn ratio(
         let their = of(theirs).find(|their| their.repetition == our.repetition)?;
         Some(our.value / their.value)
     });
-    pairs.collect::<Distribution>().median()
+    pairs.collect()
 }
 
 fn heading(columns: impl Iterator<Item = String>) -> String {
