@@ -9,6 +9,15 @@ const SMOOTHING: Micros = Micros::from_millis(80);
 const SPEED_MAX: f32 = 1.08;
 /// A body with a larger error, in meters, is teleported. Moving it there could hit other bodies.
 const TELEPORT_DISTANCE: f32 = 1.0;
+/// The same limit for a body that has been moving locally. Copies of a tumbling body drift apart,
+/// and a fast body falls behind by the playout delay when another player takes it over.
+const DRIFT_DISTANCE_MAX: f32 = 5.0;
+/// The speed at which drift beyond [`TELEPORT_DISTANCE`] is removed, in meters per second.
+const DRIFT_SPEED: f32 = 3.0;
+/// A body that stays beyond [`TELEPORT_DISTANCE`] for this long is blocked, and is teleported.
+const DRIFT_TIME_MAX: Micros = Micros::from_secs(3);
+/// The speed at which a blocked body rotates into its resting pose, in radians per second.
+const GLIDE_ANGULAR_SPEED: f32 = 6.0;
 /// Smaller errors are not corrected until the body's resting pose is confirmed.
 const DISTANCE_MIN: f32 = 0.5e-3;
 const ANGLE_MIN: f32 = 1e-3;
@@ -25,6 +34,8 @@ const UNEXPLAINED_DISTANCE: f32 = 0.025;
 const UNEXPLAINED_ANGLE: f32 = 0.1;
 /// The assumed distance from a body's origin to its center of mass, in meters.
 const LEVER: f32 = 0.5;
+/// The most that physics moves a body in one step to separate it from bodies deep inside it.
+const SEPARATION_DISTANCE: f32 = 0.25;
 
 /// A displacement and a rotation of a body about its origin.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
@@ -39,6 +50,10 @@ pub struct BodyOffset {
 #[derive(Debug, Default)]
 pub struct BodyCorrection {
     left: BodyOffset,
+    /// Whether the body has moved locally since it last rested, so that a large error is drift.
+    has_moved: bool,
+    /// How long the error has been above [`TELEPORT_DISTANCE`].
+    far_for: Micros,
 }
 
 impl BodyOffset {
@@ -66,10 +81,22 @@ impl BodyOffset {
         self.distance.length() < JUMP_DISTANCE && self.angle() < JUMP_ANGLE
     }
 
-    /// Whether the offset is too large to correct smoothly, so that the body must be teleported.
+    /// Whether the offset is too large to correct smoothly, unless it is drift.
     #[must_use]
     pub fn is_far(&self) -> bool {
         self.distance.length() > TELEPORT_DISTANCE
+    }
+
+    /// Returns the pose of `state` moved by this offset, with the same velocities.
+    #[must_use]
+    pub fn applied_to(&self, state: &BodyState) -> BodyState {
+        BodyState {
+            position: (Vec3::from(state.position) + self.distance).into(),
+            rotation: (self.rotation * Quat::from_array(state.rotation))
+                .normalize()
+                .to_array(),
+            ..*state
+        }
     }
 
     /// The rotation angle in radians.
@@ -98,20 +125,60 @@ impl BodyCorrection {
         self.left = BodyOffset::default();
     }
 
+    /// Records that the body moves locally, so that this player may be watching or touching it.
+    pub const fn moved(&mut self) {
+        self.has_moved = true;
+    }
+
+    /// Records that the body's pose no longer results from local motion, because it has come to
+    /// rest or is about to be teleported.
+    pub fn reset(&mut self) {
+        *self = Self::default();
+    }
+
+    /// Returns one tick's step of a body that ignores obstacles on the way to its resting pose, or
+    /// `None` if it must be moved by the whole `offset`.
+    #[must_use]
+    pub fn glide(&self, offset: &BodyOffset, tick: Micros) -> Option<BodyOffset> {
+        let distance = offset.distance.length();
+        let seconds = (distance / speed_max(distance)).max(offset.angle() / GLIDE_ANGULAR_SPEED);
+        let share = tick.as_secs_f64() as f32 / seconds;
+        (self.has_moved && distance <= DRIFT_DISTANCE_MAX && share < 1.0)
+            .then(|| offset.scaled(share))
+    }
+
     /// Returns the offset to apply in a physics tick of this length, or `None` if no error remains.
     pub fn step(&mut self, tick: Micros) -> Option<BodyOffset> {
         if self.left.is_negligible() {
             return None;
         }
-        if self.left.is_far() {
+        let distance = self.left.distance.length();
+        self.far_for = if self.left.is_far() {
+            self.far_for + tick
+        } else {
+            Micros::ZERO
+        };
+        let is_drift =
+            self.has_moved && distance <= DRIFT_DISTANCE_MAX && self.far_for < DRIFT_TIME_MAX;
+        if self.left.is_far() && !is_drift {
+            self.far_for = Micros::ZERO;
             return Some(std::mem::take(&mut self.left));
         }
         let share = 1.0 - (-tick.as_secs_f64() / SMOOTHING.as_secs_f64()).exp() as f32;
-        let step_max = SPEED_MAX * tick.as_secs_f64() as f32;
-        let share = share.min(step_max / self.left.distance.length().max(step_max));
+        let step_max = speed_max(distance) * tick.as_secs_f64() as f32;
+        let share = share.min(step_max / distance.max(step_max));
         let step = self.left.scaled(share);
         self.left = self.left.scaled(1.0 - share);
         Some(step)
+    }
+}
+
+/// The speed at which an error of `distance` meters is removed at most.
+fn speed_max(distance: f32) -> f32 {
+    if distance > TELEPORT_DISTANCE {
+        DRIFT_SPEED
+    } else {
+        SPEED_MAX
     }
 }
 
@@ -129,9 +196,15 @@ pub fn nearly_rests_alike(here: &BodyState, there: &BodyState) -> bool {
 }
 
 /// Whether a body moved further in one physics step than its velocities can explain, which means
-/// that a script moved it.
+/// that a script moved it. `is_touching` tells whether the body had contacts in that step, and is only
+/// called if that matters.
 #[must_use]
-pub fn is_discontinuous(before: &BodyState, after: &BodyState, step: Micros) -> bool {
+pub fn is_discontinuous(
+    before: &BodyState,
+    after: &BodyState,
+    step: Micros,
+    is_touching: impl FnOnce() -> bool,
+) -> bool {
     let seconds = step.as_secs_f64() as f32;
     let [from, to] = [before, after].map(|state| Vec3::from(state.linear_velocity) * seconds);
     let spins = [before, after].map(|state| Vec3::from(state.angular_velocity).length() * seconds);
@@ -139,23 +212,21 @@ pub fn is_discontinuous(before: &BodyState, after: &BodyState, step: Micros) -> 
     let moved = BodyOffset::between(before, after);
     // A collision may change the velocity at any moment of the step.
     let tolerance = UNEXPLAINED_DISTANCE + from.distance(to) / 2.0 + spin * LEVER;
-    moved.distance.distance(from.midpoint(to)) > tolerance
-        || moved.angle() > UNEXPLAINED_ANGLE + spin
+    let excess = moved.distance.distance(from.midpoint(to)) - tolerance;
+    let excess_angle = moved.angle() - UNEXPLAINED_ANGLE - spin;
+    let is_separation = || excess.max(excess_angle * LEVER) < SEPARATION_DISTANCE && is_touching();
+    (excess > 0.0 || excess_angle > 0.0) && !is_separation()
 }
 
 /// Extrapolates a body's state linearly by the duration `after`.
 #[must_use]
 pub fn extrapolated(state: &BodyState, after: Micros) -> BodyState {
     let seconds = after.as_secs_f64() as f32;
-    let position = Vec3::from(state.position) + Vec3::from(state.linear_velocity) * seconds;
-    let spin = Quat::from_scaled_axis(Vec3::from(state.angular_velocity) * seconds);
-    BodyState {
-        position: position.into(),
-        rotation: (spin * Quat::from_array(state.rotation))
-            .normalize()
-            .to_array(),
-        ..*state
-    }
+    let offset = BodyOffset {
+        distance: Vec3::from(state.linear_velocity) * seconds,
+        rotation: Quat::from_scaled_axis(Vec3::from(state.angular_velocity) * seconds),
+    };
+    offset.applied_to(state)
 }
 
 #[cfg(test)]
@@ -201,6 +272,41 @@ mod tests {
     }
 
     #[test]
+    fn drift_is_corrected_in_small_steps_unless_the_body_is_blocked() {
+        let (here, there) = (at(0.0, 0.0), at(2.0, 0.0));
+        let mut correction = BodyCorrection::default();
+        correction.moved();
+        correction.aim(&here, &there);
+        let steps: Vec<_> = std::iter::from_fn(|| correction.step(TICK))
+            .map(|step| step.distance.x)
+            .collect();
+        assert!(steps.iter().all(|step| *step < 0.051), "{steps:?}");
+        assert!((steps.iter().sum::<f32>() - 2.0).abs() < 1e-3);
+
+        let mut blocked = (0..200).map(|_| {
+            correction.aim(&here, &there);
+            correction.step(TICK).unwrap()
+        });
+        assert_eq!(blocked.position(|step| step.is_far()), Some(179));
+    }
+
+    #[test]
+    fn only_a_body_that_has_moved_glides_to_its_resting_pose() {
+        let (mut here, there) = (at(0.0, 0.0), at(1.5, 2.0));
+        let mut correction = BodyCorrection::default();
+        assert_eq!(
+            correction.glide(&BodyOffset::between(&here, &there), TICK),
+            None
+        );
+        correction.moved();
+        while let Some(step) = correction.glide(&BodyOffset::between(&here, &there), TICK) {
+            assert!(step.distance.length() < 0.051 && step.angle() < 0.101);
+            here = step.applied_to(&here);
+        }
+        assert!(BodyOffset::between(&here, &there).distance.length() < 0.02);
+    }
+
+    #[test]
     fn only_movement_that_the_velocities_do_not_explain_is_discontinuous() {
         let moving = |x, speed| BodyState {
             linear_velocity: [speed, 0.0, 0.0],
@@ -214,11 +320,13 @@ mod tests {
             (at(0.0, 0.0), at(0.0, 0.5), true),
         ] {
             assert_eq!(
-                is_discontinuous(&before, &after, TICK),
+                is_discontinuous(&before, &after, TICK, || false),
                 expected,
                 "{after:?}"
             );
         }
+        let touching = |x| is_discontinuous(&at(0.0, 0.0), &at(x, 0.0), TICK, || true);
+        assert!(!touching(0.1) && touching(0.5));
     }
 
     #[test]

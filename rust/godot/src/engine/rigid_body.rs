@@ -276,6 +276,21 @@ impl RigidBody {
         }
     }
 
+    /// Whether anything touched the body in the last tick.
+    pub(crate) fn has_contacts(&self) -> bool {
+        let count = match self {
+            Self::Flat(_, server, rid) => server
+                .clone()
+                .body_get_direct_state(*rid)
+                .map(|state| state.get_contact_count()),
+            Self::Solid(_, server, rid) => server
+                .clone()
+                .body_get_direct_state(*rid)
+                .map(|state| state.get_contact_count()),
+        };
+        count.is_some_and(|count| count > 0)
+    }
+
     /// Appends the colliders that touched the body in the last tick.
     pub(crate) fn contacts(&self, contacts: &mut Vec<InstanceId>) {
         let mut add = |id: u64| {

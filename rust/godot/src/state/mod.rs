@@ -61,7 +61,7 @@ pub(crate) use scene_node::{NodeBinding, SceneNode};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;
-pub(crate) use shared_body::{BodyUpdate, SharedBody, Tick};
+pub(crate) use shared_body::{BodyUpdate, Placement, SharedBody, Tick};
 pub(crate) use synced_property::{PropertyKey, PropertyState, SyncedProperty};
 pub(crate) use threads::NetworkThreads;
 pub(crate) use tick_stamp::FrameTime;

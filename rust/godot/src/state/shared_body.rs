@@ -74,6 +74,8 @@ pub(crate) struct SharedBody {
     mark: TeleportMark,
     /// The offset by which the body must jump after this tick's update.
     jump: Option<BodyOffset>,
+    /// The pose that a gliding body has reached. Physics may push the body away from it.
+    glide: Option<BodyState>,
 }
 
 /// Whether the body is at its confirmed pose.
@@ -88,6 +90,17 @@ enum Resting {
     /// The body is at its confirmed pose. The value is the time it has been awake since then,
     /// during which local physics may have moved it slightly.
     Yes(Micros),
+}
+
+/// What happens to a body that was just moved to its confirmed pose.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Placement {
+    /// It stays there, asleep.
+    Stays,
+    /// It is moved back, and reaches the pose by smooth correction or when it falls asleep.
+    Later,
+    /// It is moved back and then by this offset, asleep, so that it passes what blocks its way.
+    Glides(BodyOffset),
 }
 
 /// The action that a body needs after a tick.
@@ -154,6 +167,7 @@ impl SharedBody {
             last_state: None,
             mark: TeleportMark::default(),
             jump: None,
+            glide: None,
         })
     }
 
@@ -275,7 +289,7 @@ impl SharedBody {
     /// continues.
     pub(crate) fn jump_confirmed(&mut self) {
         self.received.jump_confirmed();
-        self.correction.clear();
+        self.correction.reset();
         self.resting = Resting::Due(ATTEMPTS_MAX);
     }
 
@@ -361,6 +375,9 @@ impl SharedBody {
             // put this body to sleep.
             self.resting = Resting::Due(0);
         }
+        if self.resting != Resting::Due(ATTEMPTS_MAX) {
+            self.glide = None;
+        }
         self.detect_teleport(tick);
         match role {
             BodyRole::Own => {
@@ -391,7 +408,8 @@ impl SharedBody {
         let state = self.body.state();
         let before = self.last_state.replace(state).filter(|_| is_own);
         let Some(before) = before else { return };
-        if is_discontinuous(&before, &state, tick.simulated) {
+        let is_touching = || !self.body.is_sleeping() && self.body.has_contacts();
+        if is_discontinuous(&before, &state, tick.simulated, is_touching) {
             self.mark = self.mark.next();
         }
         // Godot Physics does not wake a body when a script moves it.
@@ -483,6 +501,7 @@ impl SharedBody {
         }
         if !self.rest.is_at_rest(&state, tick.simulated) {
             self.resting = Resting::No;
+            self.correction.moved();
             // Keep sending until the resting pose is confirmed, even if the body sleeps. Other
             // players assume that a silent simulator has disconnected.
             return BodyUpdate::Moves(state);
@@ -513,7 +532,8 @@ impl SharedBody {
     /// Applies another player's stream. Returns whether there was anything to apply.
     fn follow(&mut self, tick: Tick) -> bool {
         let time_scale = tick.simulated.as_secs_f64() / tick.length.as_secs_f64();
-        match self.received.take_until(tick.shown_at, time_scale) {
+        let motion = self.received.take_until(tick.shown_at, time_scale);
+        match motion {
             Some(BodyMotion::Held) => {
                 self.resting = Resting::No;
                 if !self.body.is_frozen() {
@@ -536,12 +556,15 @@ impl SharedBody {
             Some(BodyMotion::Teleported(remote)) => {
                 let local = self.begin_to_follow(&remote, tick);
                 self.jump_to(&remote, BodyOffset::between(&local, &remote));
-                self.last_state = Some(remote);
             }
             None if self.resting != Resting::No && self.received.is_empty() => return false,
             None => {}
         }
         self.correct(tick);
+        // Only now, because the first state may be far from where the body was.
+        if motion.is_some() && self.is_simulated {
+            self.correction.moved();
+        }
         true
     }
 
@@ -550,12 +573,17 @@ impl SharedBody {
         self.correction.clear();
         self.set_in_motion(remote);
         self.jump = self.is_simulated.then_some(offset);
+        self.last_state = Some(*remote);
     }
 
     /// Applies another player's velocities and wakes the body explicitly. Otherwise the node would
     /// count as sleeping until the next tick, and be reset to its confirmed pose.
     fn set_in_motion(&mut self, remote: &BodyState) {
         self.body.set_velocities(remote);
+        if let Some(last) = &mut self.last_state {
+            last.linear_velocity = remote.linear_velocity;
+            last.angular_velocity = remote.angular_velocity;
+        }
         if self.is_simulated && self.body.is_sleeping() {
             self.body.set_sleeping(false);
         }
@@ -583,6 +611,10 @@ impl SharedBody {
             Some(step) if step.is_far() => self.jump = Some(*step),
             Some(step) => self.body.shift(step),
             None => {}
+        }
+        // If this player takes the body over in the next tick, the step must not look like a teleport.
+        if let Some((step, last)) = step.zip(self.last_state) {
+            self.last_state = Some(step.applied_to(&last));
         }
         step.is_none()
     }
@@ -624,6 +656,7 @@ impl SharedBody {
                     }
                     _ => {}
                 }
+                self.correction.moved();
                 BodyUpdate::Abandoned
             }
         }
@@ -633,19 +666,38 @@ impl SharedBody {
         self.body.clone()
     }
 
-    /// Called after the body was moved from the state `before` to its confirmed transform. Returns
-    /// whether the body may stay there. If not, the body is moved back, and reaches the confirmed
-    /// pose later: by smooth correction, or when it falls asleep.
-    pub(crate) fn placed(&mut self, before: &BodyState, confirmed: &BodyState) -> bool {
+    /// Called after the body was moved from the state `before` to its confirmed transform, in a
+    /// physics tick of the length `tick`.
+    pub(crate) fn placed(
+        &mut self,
+        before: &BodyState,
+        confirmed: &BodyState,
+        tick: Micros,
+    ) -> Placement {
         let Resting::Due(attempts) = self.resting else {
-            return true;
+            return Placement::Stays;
         };
         let offset = BodyOffset::between(before, confirmed);
         if !self.is_simulated || attempts >= ATTEMPTS_MAX {
+            let from = self.glide.take().unwrap_or(*before);
+            // The simulator would stream the glide as new motion.
+            if self.is_simulated
+                && self.role != BodyRole::Own
+                && let Some(step) = self
+                    .correction
+                    .glide(&BodyOffset::between(&from, confirmed), tick)
+            {
+                let to = step.applied_to(&from);
+                self.glide = Some(to);
+                self.last_state = Some(to);
+                return Placement::Glides(BodyOffset::between(before, &to));
+            }
+
             self.resting = Resting::Yes(Micros::ZERO);
             self.last_state = Some(*confirmed);
             self.rest.begin_at(confirmed);
-            return true;
+            self.correction.reset();
+            return Placement::Stays;
         }
         if offset.is_unnoticed() {
             self.resting = Resting::Yes(Micros(1));
@@ -654,6 +706,6 @@ impl SharedBody {
             self.resting = Resting::Due(attempts + 1);
             self.correction.aim(before, confirmed);
         }
-        false
+        Placement::Later
     }
 }

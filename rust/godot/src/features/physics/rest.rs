@@ -9,13 +9,13 @@ use synced_protocol::{
 use crate::{
     engine::{
         property::{PropertyTarget, PropertyWrite},
-        raw::EngineValue,
+        raw::{EngineValue, tick_length},
         rigid_body::RigidBody,
         variant,
     },
     scene::confirm,
     state::{
-        OptimisticChange, PropertyKey, Proposal, SceneNode, SessionHandle, SessionState,
+        OptimisticChange, Placement, PropertyKey, Proposal, SceneNode, SessionHandle, SessionState,
         SyncedProperty,
     },
 };
@@ -93,15 +93,24 @@ pub(super) fn place(session: &SessionHandle, id: NodeId) {
         return;
     }
     let confirmed = body.state();
-    let stays = session.with(|state| {
+    let tick = tick_length();
+    let placement = session.with(|state| {
         let node = state.scene_mut().get_mut(id).and_then(SceneNode::body_mut);
-        node.is_some_and(|body| body.placed(&before, &confirmed))
+        node.map_or(Placement::Later, |body| {
+            body.placed(&before, &confirmed, tick)
+        })
     });
-    if !stays {
+    if placement != Placement::Stays {
         set_exactly(
             &mut body,
             writes.iter().map(|(_, write)| write).zip(&previous),
         );
+        if let Placement::Glides(step) = placement {
+            body.jump(&step);
+            if body.is_alive() {
+                body.sleep_here();
+            }
+        }
         return;
     }
     body.sleep_here();
