@@ -8,7 +8,7 @@ use synced_protocol::{time::Micros, value::BodyState};
 /// Physics in Virtual Reality".
 const BYTES_PER_SECOND: f32 = 13_500.0;
 /// The average size of a body in a datagram.
-const BODY_BYTES: f32 = 26.0;
+const BODY_BYTES: f32 = 16.0;
 /// When the budget does not cover all bodies, they are batched until a datagram is full or
 /// `PAUSE_MAX` has passed. After a longer pause, other players would consider this player absent.
 const BATCH_BYTES: f32 = 900.0;

@@ -612,7 +612,7 @@ impl SharedBody {
             Some(step) => self.body.shift(step),
             None => {}
         }
-        // If this player takes the body over in the next tick, the step must not look like a teleport.
+        // The step must not look like a teleport if this player takes the body over next.
         if let Some((step, last)) = step.zip(self.last_state) {
             self.last_state = Some(step.applied_to(&last));
         }
@@ -678,7 +678,8 @@ impl SharedBody {
             return Placement::Stays;
         };
         let offset = BodyOffset::between(before, confirmed);
-        if !self.is_simulated || attempts >= ATTEMPTS_MAX {
+        // A long correction would push other bodies out of their resting poses.
+        if !self.is_simulated || attempts >= ATTEMPTS_MAX || offset.is_far() {
             let from = self.glide.take().unwrap_or(*before);
             // The simulator would stream the glide as new motion.
             if self.is_simulated
@@ -688,6 +689,7 @@ impl SharedBody {
                     .glide(&BodyOffset::between(&from, confirmed), tick)
             {
                 let to = step.applied_to(&from);
+                self.resting = Resting::Due(ATTEMPTS_MAX);
                 self.glide = Some(to);
                 self.last_state = Some(to);
                 return Placement::Glides(BodyOffset::between(before, &to));
