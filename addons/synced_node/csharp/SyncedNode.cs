@@ -57,6 +57,11 @@ public sealed record SyncedNode(Node Native)
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
     public bool DespawnWithOwner { get => Native.Get("despawn_with_owner").As<bool>(); set => Native.Set("despawn_with_owner", value); }
     public bool PlayersCanDespawn { get => Native.Get("players_can_despawn").As<bool>(); set => Native.Set("players_can_despawn", value); }
+    public bool PublicVisibility { get => Native.Get("public_visibility").As<bool>(); set => Native.Set("public_visibility", value); }
+    public long VisibilityTeam { get => Native.Get("visibility_team").As<long>(); set => Native.Set("visibility_team", value); }
+    public string VisibilityRole { get => Native.Get("visibility_role").As<string>(); set => Native.Set("visibility_role", value); }
+    public double VisibilityRadius { get => Native.Get("visibility_radius").As<double>(); set => Native.Set("visibility_radius", value); }
+    public string[] OwnerOnlyProperties { get => Native.Get("owner_only_properties").As<string[]>(); set => Native.Set("owner_only_properties", value); }
     public string Tracker { get => Native.Get("tracker").As<string>(); set => Native.Set("tracker", value); }
     public long TrackerSource { get => Native.Get("tracker_source").As<long>(); set => Native.Set("tracker_source", value); }
     public string TraceFile { get => Native.Get("trace_file").As<string>(); set => Native.Set("trace_file", value); }
@@ -73,8 +78,10 @@ public sealed record SyncedNode(Node Native)
     public long GetShownTimeUsec() => Native.Call("get_shown_time_usec").As<long>();
     public long GetSyncedId() => Native.Call("get_synced_id").As<long>();
     public SyncedTrajectory GetTrajectory(long fromUsec, long toUsec) => Native.Call("get_trajectory", fromUsec, toUsec).As<RefCounted>() is { } native ? new(native) : null;
+    public bool GetVisibilityFor(long peer) => Native.Call("get_visibility_for", peer).As<bool>();
     public long GiveOwnership(long playerId) => Native.Call("give_ownership", playerId).As<long>();
     public bool IsAuthority() => Native.Call("is_authority").As<bool>();
+    public bool IsInView() => Native.Call("is_in_view").As<bool>();
     public bool IsOwner() => Native.Call("is_owner").As<bool>();
     public bool IsPending() => Native.Call("is_pending").As<bool>();
     public bool IsRecording() => Native.Call("is_recording").As<bool>();
@@ -82,6 +89,7 @@ public sealed record SyncedNode(Node Native)
     public long ReparentSynced(Node newParent) => Native.Call("reparent_synced", newParent).As<long>();
     public long RequestOwnership() => Native.Call("request_ownership").As<long>();
     public Dictionary SampleAt(long timeUsec) => Native.Call("sample_at", timeUsec).As<Dictionary>();
+    public void SetVisibilityFor(long peer, bool visible) => Native.Call("set_visibility_for", peer, visible);
     public Error StartRecording(string path) => Native.Call("start_recording", path).As<Error>();
     public void StopRecording() => Native.Call("stop_recording");
     public void Teleport() => Native.Call("teleport");
@@ -92,6 +100,8 @@ public sealed record SyncedNode(Node Native)
     public event System.Action<string, string> RecordingStopped { add => Native.Connect("recording_stopped", Callable.From(value)); remove => Native.Disconnect("recording_stopped", Callable.From(value)); }
     public event System.Action TrackerJumped { add => Native.Connect("tracker_jumped", Callable.From(value)); remove => Native.Disconnect("tracker_jumped", Callable.From(value)); }
     public event System.Action Despawned { add => Native.Connect("despawned", Callable.From(value)); remove => Native.Disconnect("despawned", Callable.From(value)); }
+    public event System.Action EnteredView { add => Native.Connect("entered_view", Callable.From(value)); remove => Native.Disconnect("entered_view", Callable.From(value)); }
+    public event System.Action LeftView { add => Native.Connect("left_view", Callable.From(value)); remove => Native.Disconnect("left_view", Callable.From(value)); }
 }
 
 public sealed record SyncedRoomTransaction(RefCounted Native)
@@ -142,6 +152,7 @@ public static class SyncedSession
     public static long GetPlayerId() => Native.Call("get_player_id").As<long>();
     public static string GetPlayerIdentity(long playerId = 0) => Native.Call("get_player_identity", playerId).As<string>();
     public static string[] GetPlayerRoles(long playerId = 0) => Native.Call("get_player_roles", playerId).As<string[]>();
+    public static long GetPlayerTeam(long playerId = 0) => Native.Call("get_player_team", playerId).As<long>();
     public static Dictionary GetPlayers() => Native.Call("get_players").As<Dictionary>();
     public static long GetRemoteSenderId() => Native.Call("get_remote_sender_id").As<long>();
     public static string GetRoomCode() => Native.Call("get_room_code").As<string>();
@@ -169,6 +180,8 @@ public static class SyncedSession
     public static Error SaveWorld(string path) => Native.Call("save_world", path).As<Error>();
     public static void SetAway(bool away) => Native.Call("set_away", away);
     public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
+    public static void SetObservers(Array nodes) => Native.Call("set_observers", nodes);
+    public static long SetPlayerTeam(long playerId, long team) => Native.Call("set_player_team", playerId, team).As<long>();
     public static void SetToken(string token) => Native.Call("set_token", token);
     public static Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
     public static event System.Action<long> SessionJoined { add => Native.Connect("session_joined", Callable.From(value)); remove => Native.Disconnect("session_joined", Callable.From(value)); }
@@ -184,6 +197,7 @@ public static class SyncedSession
     public static event System.Action<long> PlayerReturned { add => Native.Connect("player_returned", Callable.From(value)); remove => Native.Disconnect("player_returned", Callable.From(value)); }
     public static event System.Action<long> HostChanged { add => Native.Connect("host_changed", Callable.From(value)); remove => Native.Disconnect("host_changed", Callable.From(value)); }
     public static event System.Action<long> PlayerLeft { add => Native.Connect("player_left", Callable.From(value)); remove => Native.Disconnect("player_left", Callable.From(value)); }
+    public static event System.Action<long, long> PlayerTeamChanged { add => Native.Connect("player_team_changed", Callable.From(value)); remove => Native.Disconnect("player_team_changed", Callable.From(value)); }
     public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }
     public static event System.Action<long, string, string> MutationRejected { add => Native.Connect("mutation_rejected", Callable.From(value)); remove => Native.Disconnect("mutation_rejected", Callable.From(value)); }

@@ -14,6 +14,7 @@ use synced_protocol::{
     mutation::Transaction,
     time::Micros,
     value::Value,
+    view::Observers,
 };
 
 use crate::{
@@ -109,6 +110,11 @@ impl SessionChannel {
     /// Reports the global position of a streamed node, in meters.
     pub fn set_position(&mut self, node: NodeId, position: [f32; 3]) {
         self.push(SessionCommand::SetPosition { node, position });
+    }
+
+    /// Reports from where this player looks. The network thread limits the rate of reports.
+    pub fn observe(&mut self, observers: Observers) {
+        self.push(SessionCommand::Observe(observers));
     }
 
     /// Stops sending live values of a node.

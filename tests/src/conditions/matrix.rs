@@ -26,6 +26,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "spawn_poses"),
     ("godot", "transactions"),
     ("godot", "tree_conflicts"),
+    ("godot", "visibility"),
     ("xr_tools", "hands"),
     ("xr_tools", "pickables"),
     ("xr_tools", "snap_zones"),

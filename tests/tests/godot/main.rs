@@ -54,3 +54,5 @@ mod transactions;
 mod tree_conflicts;
 mod values;
 mod vault_guide;
+mod visibility;
+mod visibility_guide;

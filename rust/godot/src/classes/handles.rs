@@ -4,9 +4,11 @@ use std::rc::Rc;
 
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
-    id::{NodeId, PlayerId, SpawnerId},
+    id::{NodeId, PlayerId, PropertyId, SpawnerId},
     mutation::Access,
     time::Micros,
+    value::Value,
+    view::{Audience, VisibilityChange},
 };
 
 use super::{
@@ -77,6 +79,30 @@ impl NodeClass for Gd<SyncedNode> {
 
     fn is_despawned(&self) -> bool {
         self.bind().is_despawned()
+    }
+
+    fn audience(&self) -> Audience {
+        self.bind().audience()
+    }
+
+    fn show_audience(&self, audience: Audience) {
+        self.clone().bind_mut().show_audience(audience);
+    }
+
+    fn take_unsent(&self) -> Vec<VisibilityChange> {
+        self.clone().bind_mut().take_unsent()
+    }
+
+    fn lacks_own_values(&self) -> bool {
+        self.bind().lacks_own_values()
+    }
+
+    fn keep_own_values(&self, values: Vec<(PropertyId, Value)>) {
+        self.clone().bind_mut().keep_own_values(values);
+    }
+
+    fn own_value(&self, property: PropertyId) -> Option<Value> {
+        self.bind().own_value(property)
     }
 }
 

@@ -2,6 +2,7 @@
 //! They do not access the session.
 
 pub(crate) mod cargo;
+pub(crate) mod concealment;
 pub(crate) mod directory;
 pub(crate) mod handle;
 pub(crate) mod hierarchy;
@@ -20,3 +21,4 @@ pub(crate) mod transplant;
 pub(crate) mod typed;
 mod value_check;
 pub(crate) mod variant;
+pub(crate) mod viewpoint;

@@ -104,6 +104,24 @@ impl RigidBody {
         }
     }
 
+    /// Takes the body out of the simulation, or returns it. As in [`Self::set_frozen`], the node's
+    /// properties keep the game's values.
+    pub(crate) fn set_suspended(&mut self, is_suspended: bool) {
+        let bits = |own: u32| if is_suspended { 0 } else { own };
+        match self {
+            Self::Flat(body, server, rid) => {
+                server.body_set_collision_layer(*rid, bits(body.get_collision_layer()));
+                server.body_set_collision_mask(*rid, bits(body.get_collision_mask()));
+            }
+            Self::Solid(body, server, rid) => {
+                server.body_set_collision_layer(*rid, bits(body.get_collision_layer()));
+                server.body_set_collision_mask(*rid, bits(body.get_collision_mask()));
+            }
+        }
+        self.set_velocities(&BodyState::default());
+        self.set_frozen(is_suspended);
+    }
+
     /// Whether the body takes part in physics. It is disabled along with its branch of the scene.
     pub(crate) fn is_enabled(&self) -> bool {
         match self {
@@ -351,7 +369,7 @@ fn set_solid(server: &Gd<PhysicsServer3D>, body: Rid, transform: Transform3D) {
         .body_set_state(body, state, &transform.to_variant());
 }
 
-fn meters(pixels: Vector2) -> [f32; 3] {
+pub(super) fn meters(pixels: Vector2) -> [f32; 3] {
     let meters = pixels * METERS_PER_PIXEL;
     [meters.x, meters.y, 0.0]
 }

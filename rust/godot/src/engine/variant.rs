@@ -202,25 +202,19 @@ pub(crate) fn to_variant(value: &Value, directory: &NodeDirectory) -> Variant {
     }
 }
 
-/// Calls `found` for each node that the value refers to and that is not in the local scene.
-pub(crate) fn missing_nodes(
-    value: &Value,
-    directory: &NodeDirectory,
-    found: &mut impl FnMut(NodeId),
-) {
+/// Calls `found` for each node that a value refers to.
+pub(crate) fn referred_nodes(value: &Value, found: &mut impl FnMut(NodeId)) {
     match value {
-        Value::Node(node) if *node != NodeId::ROOT && directory.root(*node).is_none() => {
-            found(*node)
-        }
+        Value::Node(node) if *node != NodeId::ROOT => found(*node),
         Value::Array(items) => {
             for item in items {
-                missing_nodes(item, directory, found);
+                referred_nodes(item, found);
             }
         }
         Value::Dictionary(pairs) => {
             for (key, value) in pairs {
-                missing_nodes(key, directory, found);
-                missing_nodes(value, directory, found);
+                referred_nodes(key, found);
+                referred_nodes(value, found);
             }
         }
         _ => {}

@@ -4,6 +4,7 @@ pub(crate) mod grab;
 pub(crate) mod inherited;
 pub(crate) mod physics;
 pub(crate) mod tracking;
+pub(crate) mod view;
 pub(crate) mod xr_tools;
 
 use self::{grab::Grabs, xr_tools::XrTools};

@@ -9,11 +9,12 @@ use synced_protocol::{
 };
 
 use super::{
-    nodes::{despawn, reset_live, restore, show_parent},
+    nodes::{despawn, leave, reset_live, restore, show_parent},
     rpc_call,
+    view::withheld,
 };
 use crate::{
-    scene::{confirm, confirmed_write::show_confirmed, ending, report},
+    scene::{audience, confirm, confirmed_write::show_confirmed, ending, report, view},
     state::{
         NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
         SessionState,
@@ -33,6 +34,12 @@ pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
             // applied.
             OptimisticChange::Reparent(node) => show_parent(session, node),
             OptimisticChange::FreedBelow(node) => restore(session, node),
+            OptimisticChange::Spawn(node) | OptimisticChange::Declare(node) => {
+                hide_withheld(session, node)
+            }
+            OptimisticChange::Visibility(node) => {
+                session.with(|state| audience::reconcile(state, node))
+            }
             OptimisticChange::AuthorityCall(node, ref method) => {
                 rpc_call::check_delivered(session, node, method)
             }
@@ -43,6 +50,13 @@ pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
         return;
     }
     session.emit("mutation_confirmed", &[seq.0.cast_signed().to_variant()]);
+}
+
+/// Takes the nodes of a decided spawn or declaration out of the view, unless they have arrived.
+fn hide_withheld(session: &SessionHandle, top: NodeId) {
+    for id in session.with(|state| withheld(state, top)) {
+        leave(session, id);
+    }
 }
 
 /// Shows the value that the local mods predict, which differs from the proposed value.
@@ -165,15 +179,36 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
         match change {
             OptimisticChange::Spawn(_) | OptimisticChange::Declare(_) if is_confirmed => {}
             OptimisticChange::Ownership(_) if is_granted => {}
+            // The node may be missing only from the view, so it is declared again instead of freed.
+            OptimisticChange::Declare(node)
+                if session.with(|state| may_be_outside(state, node)) =>
+            {
+                hide_withheld(session, node);
+                session.with(|state| state.view_mut().doubt(node));
+            }
             change => revert(session, &change, seq),
         }
     }
     session.emit("mutation_rejected", &[seq.0.cast_signed().to_variant(), "unknown".to_variant(), "the result was lost with the connection. Check the current state to see whether the change was applied".to_variant()]);
 }
 
+fn may_be_outside(state: &SessionState, id: NodeId) -> bool {
+    state.view().is_outside(id)
+        || state
+            .scene()
+            .get(id)
+            .is_some_and(|node| node.config().may_be_outside())
+}
+
 fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
     match reason {
-        Rejection::NodeExists(_) => {}
+        Rejection::NodeExists(_) => hide_withheld(session, node),
+        Rejection::NodeMissing(missing) if missing == node => hide_withheld(session, node),
+        // The node is declared again once its parent is in the view.
+        Rejection::NodeMissing(_) if session.with(|state| view::is_covered(state, node)) => {
+            hide_withheld(session, node);
+            session.with(|state| state.view_mut().doubt(node));
+        }
         // A guest declared the node with different settings, and then despawned it before the host
         // had loaded the node's scene.
         Rejection::NodeDespawned(_) if session.with(|state| is_wrongly_despawned(state, node)) => {
@@ -241,7 +276,11 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
             state.waiting_mut().finish_ending(node);
             state.waiting_mut().queue_binding(node);
         }),
-        OptimisticChange::Call(_)
+        OptimisticChange::Visibility(node) => {
+            session.with(|state| audience::reconcile(state, node))
+        }
+        OptimisticChange::Locate
+        | OptimisticChange::Call(_)
         | OptimisticChange::AuthorityCall(..)
         | OptimisticChange::Step(_)
         | OptimisticChange::InRoom(_)

@@ -7,7 +7,7 @@ use synced_transport::clock;
 
 use super::{
     answers, between_rooms, host_role, lifecycle, nodes, reparent_limit::ReparentLimit, rpc_call,
-    script_free,
+    script_free, view,
 };
 use crate::{
     scene::{
@@ -37,6 +37,9 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
             ScriptedEvent::Other(SessionEvent::Despawned { node }) => {
                 let freed = nodes::despawn_in_commit(session, node);
                 pass.charge_freeing(freed);
+            }
+            ScriptedEvent::Other(SessionEvent::Left { node }) => {
+                pass.charge_freeing(nodes::leave(session, node))
             }
             ScriptedEvent::Other(SessionEvent::Reparented { node, parent }) => {
                 if reparents.allows(node) {
@@ -192,15 +195,12 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::PlayerJoined(player) => lifecycle::player_joined(session, player),
         SessionEvent::PlayerReturned(player) => host_role::player_returned(session, player),
         SessionEvent::HostChanged(host) => host_role::changed(session, host),
+        SessionEvent::TeamChanged { player, team } => view::team_changed(session, player, team),
         SessionEvent::PlayerLeft(player) => {
             nodes::despawn_postponed(session);
             lifecycle::player_left(session, player);
         }
         SessionEvent::Spawned(spawned) => nodes::spawn(session, *spawned),
-        SessionEvent::Left { .. }
-        | SessionEvent::AudienceChanged { .. }
-        | SessionEvent::Located { .. }
-        | SessionEvent::TeamChanged { .. } => {}
         SessionEvent::Reshaped(reshaped) => nodes::reshape(session, *reshaped),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => {
             nodes::reset_world(session)
@@ -233,6 +233,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         // Applied by `run` and `script_free`.
         SessionEvent::Despawned { .. }
         | SessionEvent::Reparented { .. }
+        | SessionEvent::Left { .. }
+        | SessionEvent::Located { .. }
+        | SessionEvent::AudienceChanged { .. }
         | SessionEvent::Clock(_)
         | SessionEvent::Room(_)
         | SessionEvent::Servers(_)

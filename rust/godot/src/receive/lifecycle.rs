@@ -16,7 +16,10 @@ use super::{
 };
 use crate::{
     engine::{hierarchy, room},
-    scene::binding::{self, BindingTime},
+    scene::{
+        binding::{self, BindingTime},
+        view,
+    },
     state::{ChangeStage, SessionHandle},
 };
 
@@ -118,6 +121,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
             root.queue_free();
         }
     }
+    view::reveal_all(session);
     for seq in unanswered {
         session.emit(
             "mutation_rejected",

@@ -12,3 +12,4 @@ pub(crate) mod reparent_limit;
 pub(crate) mod room_lists;
 pub(crate) mod rpc_call;
 mod script_free;
+mod view;

@@ -9,10 +9,13 @@ use synced_protocol::{
     mutation::ParentRef,
     value::Value,
 };
+use synced_transport::clock;
 
+use super::view;
 use crate::{
     engine::{hierarchy, property::PropertyWrite},
     scene::{
+        audience,
         binding::{self, BindingTime},
         confirm::{self, ConfirmedProperty, ReadBack},
         confirmed_write::{set_confirmed, show_confirmed},
@@ -23,6 +26,7 @@ use crate::{
 
 pub(super) fn spawn(session: &SessionHandle, spawned: SpawnedNode) {
     let id = spawned.spawn.node;
+    view::make_room(session, id);
     let is_own = |state: &mut SessionState| {
         state.replicated().contains(id) && !host_check::has_overtaken(state, &spawned.spawn)
     };
@@ -92,7 +96,14 @@ pub(super) fn despawn_postponed(session: &SessionHandle) {
 
 /// Despawns a node and its descendants. Returns the number of engine nodes that will be freed.
 pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
-    let nodes = session.with(|state| state.replicated().subtree(top));
+    let nodes = session.with(|state| {
+        let is_outside = state.view().is_outside(top) && !state.replicated().contains(top);
+        if is_outside {
+            vec![top]
+        } else {
+            state.replicated().subtree(top)
+        }
+    });
     for id in &nodes {
         if let Some(home) = session.with(|state| state.scene().get(*id)?.home().map(str::to_owned))
         {
@@ -112,12 +123,21 @@ pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
     free(session, &nodes)
 }
 
+/// Removes a node and its descendants from the view. Returns the number of engine nodes that will
+/// be freed.
+pub(super) fn leave(session: &SessionHandle, top: NodeId) -> usize {
+    free(session, &view::leave(session, top))
+}
+
 /// Frees the nodes that were spawned in an unloaded scene. Nodes from the scene file are removed
 /// from the session so that they can be declared again, and are restored if they were despawned.
 pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
     for &top in nodes {
         let known = session.with(|state| {
             state.waiting_mut().finish_ending(top);
+            if !top.is_part() {
+                state.view_mut().doubt(top);
+            }
             let node = state.replicated().get(top);
             // Skip an unconfirmed node: it is this player's pending replacement.
             let is_known = node.is_some_and(|node| node.is_confirmed());
@@ -278,6 +298,7 @@ pub(super) fn show(session: &SessionHandle, confirmed: &ConfirmedProperty) -> Op
 pub(super) fn change_owner(session: &SessionHandle, id: NodeId, from: PlayerId, to: PlayerId) {
     let shown = session.with(|state| {
         state.replicated_mut().set_owner(id, to);
+        state.expect_movement(id);
         confirm::change_owner(state, id, to)
     });
     if to == PlayerId::SERVER {
@@ -304,11 +325,20 @@ pub(super) fn reset_live(session: &SessionHandle, id: NodeId) {
 /// Handles the confirmation of a node that this player proposed, and applies any differences.
 fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
     let SpawnedNode {
-        spawn, versions, ..
+        spawn,
+        versions,
+        simulator,
+        audience,
+        location,
     } = spawned;
     let id = spawn.node;
     let from = session.with(|state| {
         state.replicated_mut().confirm(id);
+        state.replicated_mut().set_audience(id, audience);
+        state.replicated_mut().set_location(id, location);
+        if simulator.player != PlayerId::SERVER {
+            state.set_simulator(id, simulator, clock::now());
+        }
         let node = state.replicated().get(id);
         node.map_or(PlayerId::SERVER, |node| node.owner())
     });
@@ -320,6 +350,7 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
     if from != spawn.owner {
         change_owner(session, id, from, spawn.owner);
     }
+    session.with(|state| audience::reconcile(state, id));
 }
 
 fn confirm_value(session: &SessionHandle, at: PropertyKey, value: Value, version: LogIndex) {

@@ -4,7 +4,8 @@ use synced_client::{event::SessionEvent, physics::BodyMotion};
 use synced_protocol::{id::NodeId, time::Micros, value::Value};
 
 use crate::{
-    state::{PropertyKey, SceneNode, SessionState},
+    scene::audience,
+    state::{PropertyKey, SessionState},
     tracker::Tracker,
 };
 
@@ -46,16 +47,13 @@ pub(super) fn apply(
             let at = PropertyKey { node, property };
             live_value(state, at, stamp, value, now);
         }
-        SessionEvent::SimulatorChanged { node, to } => {
-            state.replicated_mut().set_simulator(node, to);
-            state.simulators_mut().record_activity(to.player, now);
-            let binding = state
-                .scene_mut()
-                .get_mut(node)
-                .and_then(SceneNode::binding_mut);
-            if let Some(binding) = binding {
-                binding.ownership_mut().set_simulator(to);
-            }
+        SessionEvent::SimulatorChanged { node, to } => state.set_simulator(node, to, now),
+        SessionEvent::Located { node, location } => {
+            state.replicated_mut().set_location(node, location)
+        }
+        SessionEvent::AudienceChanged { node, audience } => {
+            state.replicated_mut().set_audience(node, Some(audience));
+            audience::reconcile(state, node);
         }
         SessionEvent::CommitEnd(end) => {
             state.replicated_mut().set_log_index(end.log_index);

@@ -5,8 +5,8 @@ use synced_protocol::id::{LogIndex, NodeId, PlayerId};
 use synced_transport::clock;
 
 use super::{
-    confirm, confirmed_write::set_confirmed, declaration, host_check, instantiate, report, reshape,
-    scene_export, tree,
+    confirm, confirmed_write::set_confirmed, declaration, host_check, instantiate, owner_only,
+    report, reshape, scene_export, tree, view,
 };
 use crate::{
     engine::{
@@ -35,6 +35,8 @@ enum BindingAction {
     Bind,
     /// Add a node that is part of every player's scene to the session.
     Declare,
+    /// Hide a node that has not arrived, because it is probably outside the view.
+    Conceal,
     Wait,
     /// Free the node: it is part of a spawned scene, and was despawned before this player joined.
     Free,
@@ -61,6 +63,7 @@ pub(crate) fn bind_if_possible(session: &SessionHandle, id: NodeId, time: Bindin
     match session.with(|state| next_action(state, id, time)) {
         BindingAction::Bind => bind(session, id),
         BindingAction::Declare => declare(session, id),
+        BindingAction::Conceal => view::presume_outside(session, id),
         BindingAction::Wait => session.with(|state| state.waiting_mut().queue_binding(id)),
         BindingAction::Free => free_part(session, id),
         BindingAction::Forget => session.with(|state| state.waiting_mut().cancel_binding(id)),
@@ -99,10 +102,16 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
     };
     match node.spawned_with() {
         _ if state.connection().state() != ConnectionState::Joined => BindingAction::Wait,
+        _ if state.view().is_outside(id) => BindingAction::Forget,
         None if state.takes_proposals(id) => BindingAction::Wait,
+        None if view::is_presumed_outside(state, id) => BindingAction::Conceal,
         None => BindingAction::Declare,
         Some(scene) if time == BindingTime::BetweenCommits && is_confirmed(scene) => {
-            BindingAction::Free
+            if node.config().may_be_outside() {
+                BindingAction::Conceal
+            } else {
+                BindingAction::Free
+            }
         }
         Some(_) => BindingAction::Wait,
     }
@@ -155,6 +164,13 @@ fn keep_global_poses(
 }
 
 fn bind(session: &SessionHandle, id: NodeId) {
+    view::reveal(session, id);
+    owner_only::fill(session, id);
+    bind_properties(session, id);
+    view::bound(session, id);
+}
+
+fn bind_properties(session: &SessionHandle, id: NodeId) {
     let is_own_proposal = session.with(|state| {
         state.waiting_mut().stop_waiting(id);
         let node = state.replicated().get(id);

@@ -8,6 +8,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
+use super::owner_only;
 use crate::{
     engine::{
         property::{PropertyTarget, PropertyWrite},
@@ -68,6 +69,7 @@ pub(crate) fn confirm_value(
     value: Value,
     version: LogIndex,
 ) -> Option<PropertyWrite> {
+    let value = owner_only::substitute(state, at, &value, version).unwrap_or(value);
     let parts = state.parts();
     let me = parts.connection.me();
     let is_own_write = parts.proposals.has_write(at);

@@ -2,12 +2,12 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    mutation::{Mutation, Origin, ParentRef, PropertySpec, Spawn},
+    mutation::{Mutation, Origin, ParentRef, PropertySpec, Spawn, Transaction},
     value::Value,
 };
 use synced_world::changed_settings;
 
-use super::{report, tree};
+use super::{audience, report, tree};
 use crate::{
     engine::{
         property::{PathFault, PropertyTarget},
@@ -21,8 +21,16 @@ pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Sp
     let properties = read_properties(session, id)?;
     session.with(|state| {
         let spawn = authored_spawn(state, id, properties)?;
-        let declared = OptimisticChange::Declare(id);
-        let proposal = Proposal::new(Mutation::Spawn(spawn.clone()), declared);
+        let mut steps = vec![Mutation::Spawn(spawn.clone())];
+        let is_authority = state.myself().governs(spawn.policy);
+        audience::add_steps(state, [id].into_iter(), is_authority, &mut steps);
+        let proposal = Proposal {
+            transaction: Transaction {
+                guards: Vec::new(),
+                steps,
+            },
+            changes: vec![OptimisticChange::Declare(id)],
+        };
         state.propose(proposal).map(|_| spawn)
     })
 }
@@ -82,7 +90,10 @@ pub(crate) fn read_properties(session: &SessionHandle, id: NodeId) -> Option<Vec
             .map(|((path, lane), value)| PropertySpec {
                 path: path.clone(),
                 lane: *lane,
-                value: variant::to_value(value, state.directory()).unwrap_or(Value::Nil),
+                value: match state.view().was_visible(id).filter(|_| path == "visible") {
+                    Some(was_visible) => Value::Bool(was_visible),
+                    None => variant::to_value(value, state.directory()).unwrap_or(Value::Nil),
+                },
             });
         Some(specs.collect())
     })

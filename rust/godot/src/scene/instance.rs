@@ -6,6 +6,7 @@ use synced_protocol::{
     value::Value,
 };
 
+use super::owner_only;
 use crate::{
     engine::{spawnable_scene::SceneFault, variant},
     state::{NodeHandle, SceneInstance, SessionHandle, SpawnedPart, SpawnerHandle},
@@ -55,7 +56,11 @@ pub(crate) fn create(
         root.free();
         return Err(SceneFault::NoSyncedRoot(described));
     }
-    Ok(assign(root, parts, id, owner, &file))
+    let instance = assign(root, parts, id, owner, &file);
+    for (_, node) in &instance.nodes {
+        owner_only::remember(session, node);
+    }
+    Ok(instance)
 }
 
 /// Changes the id of a pooled instance of `file` from `former` to `id`. Must be called before its

@@ -19,7 +19,7 @@ use crate::{
         property::{PropertyTarget, PropertyWrite},
         variant::{self, Unsupported},
     },
-    state::{SceneInstance, SessionHandle, SpawnerHandle},
+    state::{PropertyKey, ReplicationConfig, SceneInstance, SessionHandle, SpawnerHandle},
 };
 
 /// Adds a spawned node's scene to the tree, or defers that until its spawner and its parent exist.
@@ -190,9 +190,17 @@ fn set_values<'a>(
     let Some((_, own)) = instance.nodes.first().filter(|_| instance.is_alive()) else {
         return present_pose;
     };
-    let (root, listed) = (&instance.root, own.class().config().properties);
+    let root = &instance.root;
+    let ReplicationConfig {
+        policy,
+        properties: listed,
+        ..
+    } = own.class().config();
     let is_body = listed.iter().any(|(_, lane)| *lane == Lane::Body);
-    for spec in &spawn.properties {
+    for (at, spec) in PropertyKey::all_of(spawn.node).zip(&spawn.properties) {
+        if spec.value == Value::Nil && policy.visibility.is_owner_only(at.property) {
+            continue;
+        }
         let is_pose = pose::is_pose(&spec.path);
         // Match by path, because the node may come from a world that an older game has saved.
         let synced = listed.iter().find(|(path, _)| *path == spec.path);

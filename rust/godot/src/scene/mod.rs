@@ -1,6 +1,7 @@
 //! Keeps the scene tree consistent with the session: binding, instantiation, parents and
 //! removal of nodes.
 
+pub(crate) mod audience;
 pub(crate) mod binding;
 pub(crate) mod carried;
 pub(crate) mod confirm;
@@ -12,6 +13,7 @@ pub(crate) mod ending;
 pub(crate) mod host_check;
 pub(crate) mod instance;
 pub(crate) mod instantiate;
+mod owner_only;
 pub(crate) mod pool;
 mod pool_name;
 pub(crate) mod report;
@@ -21,3 +23,4 @@ pub(crate) mod scene_export;
 pub(crate) mod spawn_pose;
 pub(crate) mod spawn_properties;
 pub(crate) mod tree;
+pub(crate) mod view;

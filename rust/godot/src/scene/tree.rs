@@ -97,7 +97,7 @@ pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
 fn anchor_at(state: &SessionState, node: &Gd<Node>) -> Option<NodeId> {
     let id = state.directory().id_of(node.instance_id())?;
     let is_current = state.replicated().contains(id) && !state.waiting().is_ending(id);
-    let is_known = !id.is_derived() || is_current;
+    let is_known = !id.is_derived() || is_current || state.view().is_outside(id);
     (is_known || node.is_queued_for_deletion()).then_some(id)
 }
 

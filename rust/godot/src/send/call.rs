@@ -160,7 +160,7 @@ fn check(
 
 /// Whether this player is not the node's authority, and has no pending proposal that could change
 /// that.
-fn lacks_authority(state: &SessionState, node: NodeId) -> bool {
+pub(super) fn lacks_authority(state: &SessionState, node: NodeId) -> bool {
     state.replicated().contains(node)
         && !state.is_authority(node, state.connection().me())
         && !state.proposals().may_transfer(node)

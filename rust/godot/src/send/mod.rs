@@ -8,4 +8,5 @@ pub(crate) mod propose;
 pub(crate) mod room_parts;
 pub(crate) mod spawn;
 pub(crate) mod teleport;
+pub(crate) mod visibility;
 pub(crate) mod written;

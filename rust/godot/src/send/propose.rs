@@ -15,7 +15,7 @@ use crate::{
     },
     scene::{
         binding::{self, BindingTime},
-        confirm, declaration, instantiate, report, tree,
+        confirm, declaration, instantiate, report, tree, view,
     },
     state::{NodeHandle, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
@@ -53,7 +53,7 @@ pub(crate) fn propose(
     // Report no error: the script may not know that the node was despawned.
     let is_excused = node.class().is_despawned();
     if sequence.is_none() && !is_excused && !is_known(session, id) {
-        report::error(node, &format!("{method}: {NOT_YET_KNOWN}"));
+        report::error(node, &format!("{method}: {}", absence(session, id)));
     }
     sequence.map_or(0, |sequence| sequence.0.cast_signed())
 }
@@ -145,6 +145,16 @@ fn is_known(session: &SessionHandle, id: Option<NodeId>) -> bool {
     })
 }
 
+/// Explains why a node takes no proposals.
+fn absence(session: &SessionHandle, id: Option<NodeId>) -> &'static str {
+    let is_outside = session.with(|state| id.is_some_and(|id| state.view().is_outside(id)));
+    if is_outside {
+        view::OUTSIDE
+    } else {
+        NOT_YET_KNOWN
+    }
+}
+
 /// Proposes the current values of the live properties of a node that this player holds.
 fn settle(session: &SessionHandle, id: NodeId) {
     let values = read_all(session.with(|state| confirm::held_live_targets(state, id)));
@@ -167,7 +177,9 @@ fn reparent_fault(
     } else if !new_parent.is_inside_tree() {
         Some("the new parent is not in the tree")
     } else if !is_known(session, node.class().id()) {
-        Some(NOT_YET_KNOWN)
+        Some(absence(session, node.class().id()))
+    } else if session.with(|state| view::is_hidden(state, new_parent)) {
+        Some("the new parent is outside this player's view")
     } else {
         None
     }

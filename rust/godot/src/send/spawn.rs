@@ -18,6 +18,7 @@ use crate::{
         variant::{self, Unsupported},
     },
     scene::{
+        audience,
         binding::{self, BindingTime},
         declaration,
         instance::{self, Blueprint, FUNCTION},
@@ -321,6 +322,11 @@ fn propose(
     origin: Origin,
     initial: Vec<PropertySpec>,
 ) -> Option<()> {
+    if let Some(exposed) = session.with(|state| audience::exposed_part(state, instance)) {
+        let message = "the node is public, but is below a private node of the same spawned scene, which cannot hide it. Disable Public Visibility here too, or sync these properties with the private node";
+        report::error_at(session, exposed, message);
+        return None;
+    }
     let mut properties = Vec::with_capacity(instance.nodes.len());
     for (id, _) in &instance.nodes {
         properties.push(declaration::read_properties(session, *id)?);
@@ -375,12 +381,21 @@ fn propose_all(
     change: OptimisticChange,
 ) -> Option<()> {
     let guards = Vec::new();
-    let steps = spawns.iter().cloned().map(Mutation::Spawn).collect();
+    let mut steps = spawns.iter().cloned().map(Mutation::Spawn).collect();
+    audience::add_steps(
+        state,
+        spawns.iter().map(|spawn| spawn.node),
+        true,
+        &mut steps,
+    );
     state.propose(Proposal {
         transaction: Transaction { guards, steps },
         changes: vec![change],
     })?;
     for spawn in spawns {
+        if let Some(node) = state.synced_node(spawn.node) {
+            node.class().take_unsent();
+        }
         state.replicated_mut().add_proposed(spawn);
     }
     Some(())

@@ -12,6 +12,7 @@ use crate::{
         inherited::InheritedPass,
         physics::{BodyList, PhysicsPass},
         tracking::TrackingPass,
+        view::ViewPass,
         xr_tools::XrToolsPass,
     },
     receive::{apply, playout::PlayoutPass, reparent_limit::ReparentLimit, room_lists},
@@ -47,6 +48,7 @@ pub(crate) struct LateFrame {
     positions: PositionPass,
     bodies: BodyList,
     retries: RetryPass,
+    view: ViewPass,
     frames: u64,
 }
 
@@ -123,6 +125,7 @@ impl LateFrame {
         binding::run(session, time);
         self.run_features(session, features);
         self.changes.run(session);
+        self.view.run(session, &features.grabs);
         session.with(|state| {
             self.positions.run(state, clock::now());
             if let Some(channel) = state.connection_mut().channel() {

@@ -164,9 +164,10 @@ fn join(state: &mut SessionState) -> Result<(), StartFault> {
         .room_requests_mut()
         .advance_change(ChangeStage::Failed);
     // A handler of `session_left` may have started another session.
-    let Some(route) = route.filter(|_| state.connection().is_offline()) else {
+    let Some(mut route) = route.filter(|_| state.connection().is_offline()) else {
         return Ok(());
     };
+    route.config.observers = state.view_mut().begin_session();
     let (live, playout) = (route.config.live, route.config.playout);
     state.connection_mut().set_fault(fault::INVALID_OPTION);
     let threads = network::connect(route, state.connection().seen_before())?;

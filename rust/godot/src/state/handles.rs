@@ -2,8 +2,10 @@
 
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
-    id::{NodeId, PlayerId, SpawnerId},
+    id::{NodeId, PlayerId, PropertyId, SpawnerId},
     mutation::Access,
+    value::Value,
+    view::{Audience, VisibilityChange},
 };
 
 use super::replication_config::ReplicationConfig;
@@ -44,6 +46,17 @@ pub(crate) trait NodeClass {
     fn mark_despawned(&self);
     /// Whether the session has despawned the node, which is about to be freed.
     fn is_despawned(&self) -> bool;
+    /// The present values of the visibility settings that can change at run time.
+    fn audience(&self) -> Audience;
+    /// Sets the values of [`Self::audience`] without proposing them.
+    fn show_audience(&self, audience: Audience);
+    /// Takes the changes of visibility that were made while the node was not in the session.
+    fn take_unsent(&self) -> Vec<VisibilityChange>;
+    /// Whether the node has owner-only properties whose values in the scene are not recorded.
+    fn lacks_own_values(&self) -> bool;
+    fn keep_own_values(&self, values: Vec<(PropertyId, Value)>);
+    /// The recorded value of an owner-only property.
+    fn own_value(&self, property: PropertyId) -> Option<Value>;
 }
 
 /// The methods of `SyncedSpawner`.

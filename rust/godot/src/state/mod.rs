@@ -35,6 +35,8 @@ mod synced_property;
 mod threads;
 mod tick_stamp;
 mod transitions;
+mod turns;
+mod view;
 mod waiting;
 mod watch_list;
 mod world_saves;

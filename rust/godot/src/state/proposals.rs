@@ -46,6 +46,10 @@ pub(crate) enum OptimisticChange {
     Step(NodeId),
     /// A part of a transaction between rooms. It changes nothing here, and explains a rejection.
     InRoom(Box<PartLabel>),
+    /// Changes who sees the node. With [`NodeId::ROOT`], assigns a player to a team.
+    Visibility(NodeId),
+    /// Reports the locations of nodes with a radius.
+    Locate,
 }
 
 /// What a script has asked of another room, for messages.
@@ -78,6 +82,7 @@ impl OptimisticChange {
                 | Self::Rest(_)
                 | Self::EndScene(_)
                 | Self::EffectEnd(_)
+                | Self::Locate
         );
         is_automatic && !is_reset
     }
@@ -98,8 +103,11 @@ impl OptimisticChange {
             | Self::EndScene(node)
             | Self::Call(node)
             | Self::AuthorityCall(node, _)
+            | Self::Visibility(node)
             | Self::Step(node) => *node,
             Self::InRoom(_) => NodeId::ROOT,
+            // No node has this id, so none counts as pending while locations are reported.
+            Self::Locate => NodeId(u64::MAX),
         }
     }
 }

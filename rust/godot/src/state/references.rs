@@ -19,18 +19,24 @@ const LAST_NODE: NodeId = NodeId(u64::MAX);
 #[derive(Debug, Default)]
 pub(crate) struct NodeReferences {
     by_missing: BTreeSet<(NodeId, PropertyKey)>,
+    /// References to nodes in the scene, which are missing again once they leave the view.
+    by_present: BTreeSet<(NodeId, PropertyKey)>,
     by_property: BTreeSet<(PropertyKey, NodeId)>,
     resolved: BTreeSet<PropertyKey>,
 }
 
 impl NodeReferences {
-    /// Records the missing nodes that a property's new value refers to, replacing those of its
+    /// Records the nodes that a property's new value refers to, replacing those of its
     /// previous value.
     pub(crate) fn add(&mut self, at: PropertyKey, value: &Value, directory: &NodeDirectory) {
         self.remove(at..=at);
-        variant::missing_nodes(value, directory, &mut |missing| {
-            self.by_missing.insert((missing, at));
-            self.by_property.insert((at, missing));
+        variant::referred_nodes(value, &mut |node| {
+            let index = match directory.root(node) {
+                Some(_) => &mut self.by_present,
+                None => &mut self.by_missing,
+            };
+            index.insert((node, at));
+            self.by_property.insert((at, node));
         });
     }
 
@@ -41,11 +47,16 @@ impl NodeReferences {
 
     /// Marks the references to a node that has entered the scene as resolved.
     pub(crate) fn resolve(&mut self, node: NodeId) {
-        let all = (node, key(NodeId(0), 0))..=(node, key(LAST_NODE, u8::MAX));
-        for (_, at) in self.by_missing.extract_if(all, |_| true) {
-            self.by_property.remove(&(at, node));
+        for (_, at) in self.by_missing.extract_if(all_to(node), |_| true) {
+            self.by_present.insert((node, at));
             self.resolved.insert(at);
         }
+    }
+
+    /// Records that a node is freed because it has left the view.
+    pub(crate) fn left(&mut self, node: NodeId) {
+        self.by_missing
+            .extend(self.by_present.extract_if(all_to(node), |_| true));
     }
 
     /// Takes the properties whose referenced node has entered the scene since the last call.
@@ -55,10 +66,15 @@ impl NodeReferences {
 
     fn remove(&mut self, properties: RangeInclusive<PropertyKey>) {
         let all = (*properties.start(), NodeId(0))..=(*properties.end(), LAST_NODE);
-        for (at, missing) in self.by_property.extract_if(all, |_| true) {
-            self.by_missing.remove(&(missing, at));
+        for (at, node) in self.by_property.extract_if(all, |_| true) {
+            self.by_missing.remove(&(node, at));
+            self.by_present.remove(&(node, at));
         }
     }
+}
+
+const fn all_to(node: NodeId) -> RangeInclusive<(NodeId, PropertyKey)> {
+    (node, key(NodeId(0), 0))..=(node, key(LAST_NODE, u8::MAX))
 }
 
 const fn key(node: NodeId, property: u8) -> PropertyKey {
@@ -85,6 +101,11 @@ mod tests {
         assert!(references.take_resolved().is_empty());
         references.resolve(NodeId(199));
         assert_eq!(references.take_resolved(), [kept].into());
-        assert!(references.by_missing.is_empty() && references.by_property.is_empty());
+        assert!(references.by_missing.is_empty());
+        references.left(NodeId(199));
+        references.resolve(NodeId(199));
+        assert_eq!(references.take_resolved(), [kept].into());
+        references.forget(kept.node);
+        assert!(references.by_present.is_empty() && references.by_property.is_empty());
     }
 }

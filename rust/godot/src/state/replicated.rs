@@ -9,6 +9,7 @@ use synced_protocol::{
     mutation::{Origin, ParentRef, Spawn},
     simulation::Simulator,
     value::Value,
+    view::{Audience, Location, Visibility},
 };
 
 use super::synced_property::PropertyKey;
@@ -36,6 +37,32 @@ impl ReplicatedNode {
 
     pub(crate) const fn is_confirmed(&self) -> bool {
         self.is_confirmed
+    }
+
+    /// The settings that are in effect.
+    pub(crate) fn visibility(&self) -> Visibility {
+        self.spawned
+            .audience
+            .as_ref()
+            .map_or(self.spawn().policy.visibility, |audience| {
+                audience.visibility
+            })
+    }
+
+    pub(crate) fn audience(&self) -> Audience {
+        let listed = self
+            .spawned
+            .audience
+            .as_ref()
+            .map(|audience| audience.players.clone());
+        Audience {
+            visibility: self.visibility(),
+            players: listed.unwrap_or_default(),
+        }
+    }
+
+    pub(crate) const fn location(&self) -> Option<Location> {
+        self.spawned.location
     }
 
     /// The spawner and the scene index, if the node is the root of a spawned scene.
@@ -172,6 +199,28 @@ impl ReplicatedNodes {
         }
     }
 
+    pub(crate) fn set_audience(&mut self, id: NodeId, audience: Option<Box<Audience>>) {
+        if let Some(node) = self.nodes.get_mut(&id) {
+            node.spawned.audience = audience;
+        }
+    }
+
+    pub(crate) fn set_location(&mut self, id: NodeId, location: Option<Location>) {
+        if let Some(node) = self.nodes.get_mut(&id) {
+            node.spawned.location = location;
+        }
+    }
+
+    pub(crate) fn children(&self, id: NodeId) -> impl Iterator<Item = NodeId> {
+        values_of(&self.children, id)
+    }
+
+    /// A node and its ancestors, nearest first.
+    pub(crate) fn ancestry(&self, id: NodeId) -> impl Iterator<Item = &ReplicatedNode> {
+        let anchor = |node: &&ReplicatedNode| self.get(node.spawn().parent.anchor);
+        std::iter::successors(self.get(id), anchor).take(MAX_TREE_DEPTH)
+    }
+
     pub(crate) fn value(&self, at: PropertyKey) -> Option<&Value> {
         let properties = &self.nodes.get(&at.node)?.spawned.spawn.properties;
         let spec = properties.get(usize::from(at.property.0))?;
@@ -210,8 +259,7 @@ impl ReplicatedNodes {
 
     /// The path of a node's root according to the session, escaped for logging.
     pub(crate) fn path(&self, id: NodeId) -> Option<String> {
-        let anchor = |node: &&ReplicatedNode| self.get(node.spawn().parent.anchor);
-        let chain = std::iter::successors(Some(self.get(id)?), anchor).take(MAX_TREE_DEPTH);
+        let chain = self.contains(id).then(|| self.ancestry(id))?;
         let names = chain.flat_map(|node| [&*node.spawn().name, &*node.spawn().parent.path]);
         let mut names: Vec<_> = names.filter(|name| !name.is_empty()).collect();
         names.push("/root");

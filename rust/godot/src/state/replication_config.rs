@@ -127,6 +127,11 @@ impl ReplicationConfig {
         state.map(warning).collect()
     }
 
+    /// Whether the inspector settings can keep the node out of a view that has its parent.
+    pub(crate) const fn may_be_outside(&self) -> bool {
+        !self.policy.visibility.is_public || self.policy.visibility.radius_cm > 0
+    }
+
     /// Whether one of these paths is a live property.
     pub(crate) fn streams_any(&self, paths: &[&str]) -> bool {
         let mut streamed = self.properties.iter().filter(|(_, lane)| lane.is_live());

@@ -7,6 +7,7 @@ use synced_protocol::{
     message::{PlayerEntry, ServerEntry},
     mutation::Policy,
     short_text::Role,
+    view::Team,
 };
 
 /// The session's players and servers.
@@ -113,6 +114,13 @@ impl SessionRoster {
         let others = self.players.keys().copied();
         host.into_iter()
             .chain(others.filter(move |player| Some(*player) != host))
+    }
+
+    /// Returns whether the player's team has changed.
+    pub(crate) fn set_team(&mut self, player: PlayerId, team: Team) -> bool {
+        self.players
+            .get_mut(&player)
+            .is_some_and(|entry| std::mem::replace(&mut entry.team, team) != team)
     }
 
     pub(crate) fn remove_player(&mut self, player: PlayerId) {

@@ -34,6 +34,8 @@ pub(crate) struct SceneNode {
     receives_live: bool,
     /// `None` unless the root is a physics body with a live transform.
     body: Option<SharedBody>,
+    /// Whether `entered_view` was emitted, and `left_view` has not been since.
+    has_entered_view: bool,
 }
 
 /// The state of a node that is bound to the session.
@@ -114,6 +116,7 @@ impl SceneNode {
             tracker,
             binding: None,
             receives_live,
+            has_entered_view: false,
         }
     }
 
@@ -180,6 +183,25 @@ impl SceneNode {
 
     pub(crate) fn unbind(&mut self) {
         self.binding = None;
+    }
+
+    /// Returns whether `entered_view` is due.
+    pub(crate) const fn enter_view(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_entered_view, true)
+    }
+
+    /// Discards what this player knew of the node's motion.
+    pub(crate) fn left_view(&mut self) {
+        self.has_entered_view = false;
+        self.tracker.iter_mut().for_each(Tracker::forget_remote);
+        self.living_body().into_iter().for_each(SharedBody::thaw);
+    }
+
+    /// Starts over with a body that is back in the simulation.
+    pub(crate) fn reset_body(&mut self) {
+        if self.living_body().is_some() {
+            self.body = SharedBody::new(&self.root, &self.config.properties);
+        }
     }
 
     pub(crate) fn ownership(&self) -> Option<&NodeOwnership> {

@@ -13,6 +13,7 @@ use synced_client::{
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, SpawnerId},
     short_text::Role,
+    simulation::Simulator,
     time::Micros,
 };
 use synced_transport::clock as process_clock;
@@ -33,6 +34,7 @@ use super::{
     scene::SceneNodes,
     scene_node::SceneNode,
     simulators::SimulatorActivity,
+    view::LocalView,
     waiting::WaitingNodes,
     watch_list::{WatchList, WatchListSlot},
     world_saves::WorldSave,
@@ -58,6 +60,7 @@ pub(crate) struct SessionState {
     directory: NodeDirectory,
     references: NodeReferences,
     waiting: WaitingNodes,
+    view: LocalView,
     simulators: SimulatorActivity,
     /// This player's pending proposals.
     proposals: PendingProposals,
@@ -171,6 +174,14 @@ impl SessionState {
 
     pub(crate) const fn waiting_mut(&mut self) -> &mut WaitingNodes {
         &mut self.waiting
+    }
+
+    pub(crate) const fn view(&self) -> &LocalView {
+        &self.view
+    }
+
+    pub(crate) const fn view_mut(&mut self) -> &mut LocalView {
+        &mut self.view
     }
 
     pub(crate) const fn simulators_mut(&mut self) -> &mut SimulatorActivity {
@@ -352,6 +363,7 @@ impl SessionState {
         self.end_streams(id);
         let left = self.scene.remove(id);
         self.directory.remove(id);
+        self.view.release(id);
         self.waiting.stop_waiting(id);
         if let Some(channel) = self.connection.channel() {
             channel.forget_live(id);
@@ -447,6 +459,27 @@ impl SessionState {
             && let Some(channel) = self.connection.channel()
         {
             channel.set_interest(id, wanted);
+        }
+    }
+
+    /// Stores the new simulator of a body. `now` is local time.
+    pub(crate) fn set_simulator(&mut self, id: NodeId, to: Simulator, now: Micros) {
+        self.replicated.set_simulator(id, to);
+        self.simulators.record_activity(to.player, now);
+        self.expect_movement(id);
+        if let Some(binding) = self.scene.get_mut(id).and_then(SceneNode::binding_mut) {
+            binding.ownership_mut().set_simulator(to);
+        }
+    }
+
+    /// Has the location of a node with a radius checked with the next report.
+    pub(crate) fn expect_movement(&mut self, id: NodeId) {
+        if self
+            .replicated
+            .get(id)
+            .is_some_and(|node| node.visibility().radius_cm > 0)
+        {
+            self.view.moving_mut().insert(id);
         }
     }
 
@@ -564,6 +597,12 @@ impl SessionState {
             if let Some(tracker) = node.tracker_mut() {
                 tracker.stop();
             }
+            if node.is_alive() {
+                // The ids of the next session belong to other players.
+                let mut audience = node.handle().class().audience();
+                audience.players.clear();
+                node.handle().class().show_audience(audience);
+            }
         }
         self.streams.clear();
         self.scene.all_changed();
@@ -572,6 +611,7 @@ impl SessionState {
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();
         self.inherited.clear();
+        self.view.end_session();
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();
         self.reported = ReportedErrors::default();

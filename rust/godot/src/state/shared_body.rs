@@ -243,6 +243,16 @@ impl SharedBody {
             || (is_forced && self.body.node_velocities().linear.length() > SLOW)
     }
 
+    /// Whether the body has left its confirmed pose without a script's impulse.
+    pub(crate) fn has_slipped(&self, now: Micros) -> bool {
+        matches!(self.resting, Resting::Yes(_)) && !self.pushes.is_recent(now)
+    }
+
+    /// Lets the body be placed at its confirmed pose without smoothing.
+    pub(crate) const fn put_back(&mut self) {
+        self.resting = Resting::Due(ATTEMPTS_MAX);
+    }
+
     /// Starts watching for pushes, before the game's scripts run in this tick.
     pub(crate) fn watch_pushes(&mut self) {
         let is_unowned = matches!(self.role, BodyRole::Free | BodyRole::Simulated(_));

@@ -5,11 +5,11 @@ extends Node
 const SESSION: Array[StringName] = [
 	&"session_joined", &"session_failed", &"session_lost", &"session_resumed", &"session_left", &"server_changed",
 	&"player_joined", &"player_left", &"mutation_confirmed", &"mutation_rejected", &"capture_started", &"capture_lost",
-	&"changes_skipped", &"host_changed", &"player_returned", &"transaction_decided",
+	&"changes_skipped", &"host_changed", &"player_returned", &"transaction_decided", &"player_team_changed",
 ]
 const NODE: Array[StringName] = [
 	&"ownership_changed", &"ownership_denied", &"property_confirmed", &"write_rejected", &"despawned",
-	&"recording_stopped",
+	&"recording_stopped", &"entered_view", &"left_view",
 ]
 const GRAB: Array[StringName] = [&"grabbed", &"grab_confirmed", &"grab_denied", &"released"]
 

@@ -46,6 +46,20 @@ func is_frozen(path: NodePath) -> bool:
 	return PhysicsServer3D.body_get_mode(body.get_rid()) == PhysicsServer3D.BODY_MODE_STATIC
 
 
+func look_from(x: float, y := 0.0) -> void:
+	world.get_node("Camera").position = Vector3(x, y, 0)
+
+
+## Whether a node is in the view, and shown.
+func sees(path: NodePath) -> bool:
+	return synced(path).is_in_view() and thing(path).is_visible_in_tree()
+
+
+## Whether a node is outside the view, and hidden.
+func misses(path: NodePath) -> bool:
+	return not synced(path).is_in_view() and not thing(path).visible
+
+
 ## Lifts a thing as a hand does, a little in each frame.
 func lift(path: NodePath, height: float) -> void:
 	while thing(path).position.y < height:

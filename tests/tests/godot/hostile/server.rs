@@ -190,8 +190,7 @@ impl HostileServer {
         let is_applied = outcome == Ok(ApplyOutcome::Applied);
         if is_applied {
             let mut frames = Vec::new();
-            control::encode_update(update, |frame| frames.push(frame))
-                .map_err(std::io::Error::other)?;
+            control::encode_update(update, |frame| frames.push(frame)).map_err(failure)?;
             frames
                 .into_iter()
                 .try_for_each(|frame| self.send_frame(frame))?;

@@ -113,8 +113,8 @@ impl SyncedNode {
     }
 
     /// Like [method call_synced], but calls the method only for the player with the given id, which
-    /// may be this player. A player who is reconnecting runs it after reconnecting. The call passes
-    /// through the other players' machines, so do not send secrets. Returns the proposal's sequence
+    /// may be this player. A player who is reconnecting runs it after reconnecting. No other player
+    /// receives the call. Returns the proposal's sequence
     /// number, or `0` without a session. If the player is not in the session, prints an error and
     /// returns `0`.
     #[func(gd_self)]

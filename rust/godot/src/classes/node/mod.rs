@@ -5,14 +5,17 @@ mod methods;
 mod recording;
 mod registration;
 mod samples;
+mod visibility;
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
-    id::NodeId,
+    id::{NodeId, PlayerId, PropertyId},
     input::Precision,
-    mutation::{OnOwnerLeft, Policy, Transfer},
+    mutation::{Lane, OnOwnerLeft, Policy, Transfer},
     short_text::Role,
     time::Micros,
+    value::Value,
+    view::{Visibility, VisibilityChange},
 };
 
 use super::{
@@ -20,6 +23,7 @@ use super::{
     enums::class_enums,
 };
 use crate::{
+    send::visibility::{to_centimeters, to_team},
     session::settings,
     state::{ReplicationConfig, SpawnedPart},
     tracker::TrackerSettings,
@@ -111,6 +115,47 @@ pub(crate) struct SyncedNode {
     #[export]
     players_can_despawn: bool,
 
+    /// If `true`, every player sees the node. If `false`, the server sends the node and its
+    /// descendants only to its authority, the [member visibility_team], the [member
+    /// visibility_role], the players named in [method set_visibility_for], and a game that runs the
+    /// server.
+    ///
+    /// At run time, only the node's authority can change it. The change takes effect after the
+    /// script's earlier writes to confirmed properties, and before its later ones.
+    #[export_group(name = "Visibility")]
+    #[export]
+    #[var(set = set_public_visibility)]
+    #[init(val = true)]
+    public_visibility: bool,
+
+    /// A team that sees the node although [member public_visibility] is `false`, or `0` for none.
+    /// At run time, only the node's authority can change it. See [method
+    /// SyncedSession.set_player_team].
+    #[export(range = (0.0, 255.0))]
+    #[var(set = set_visibility_team)]
+    visibility_team: i64,
+
+    /// A role that sees the node although [member public_visibility] is `false`, or empty for none.
+    /// It cannot change at run time. See [method SyncedSession.get_player_roles].
+    #[export]
+    #[var(set = set_visibility_role)]
+    visibility_role: GString,
+
+    /// The distance in meters at which the node and its descendants enter a player's view, or `0`
+    /// for any distance. They leave it at 1.2 times that distance. In 2D, a meter is 100 pixels. A
+    /// radius saves bandwidth, but keeps no secret. At run time, only the node's authority can
+    /// change it. See [method SyncedSession.set_observers].
+    #[export(range = (0.0, 500.0, 0.01, or_greater, suffix = "m"))]
+    #[var(set = set_visibility_radius)]
+    visibility_radius: f64,
+
+    /// The synced properties that the server sends only to the node's authority, and to a game that
+    /// runs the server. For other players, they have the value from the scene file. The list cannot
+    /// change at run time.
+    #[export]
+    #[var(set = set_owner_only_properties)]
+    owner_only_properties: PackedStringArray,
+
     /// The controller to follow: `left_hand`, `right_hand` or `head`. Empty for none.
     #[export]
     #[var(hint = ENUM, hint_string = ",left_hand,right_hand,head")]
@@ -137,6 +182,7 @@ pub(crate) struct SyncedNode {
     #[init(val = PrecisionValue(SyncedNode::PRECISION_FINE))]
     tracker_precision: PrecisionValue,
 
+    visibility: VisibilityState,
     /// Set before the node enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnedPart>,
     /// Whether the session has despawned the node, which is now waiting to be freed.
@@ -152,6 +198,20 @@ pub(crate) struct SyncedNode {
     /// `None` while the node is outside the tree.
     id: Option<NodeId>,
     base: Base<Node>,
+}
+
+/// The state of a node's visibility, apart from its exported properties.
+#[derive(Debug, Default)]
+struct VisibilityState {
+    /// The settings from the inspector. `None` until the node is spawned or enters the tree; from
+    /// then on, setting a property is a change at run time.
+    authored: Option<Visibility>,
+    /// The players named in `set_visibility_for`, in ascending order.
+    players: Vec<PlayerId>,
+    /// The changes made while the node was not in the session.
+    unsent: Vec<VisibilityChange>,
+    /// The scene's own values of the owner-only properties, once they have been read.
+    own_values: Option<Vec<(PropertyId, Value)>>,
 }
 
 #[godot_api]
@@ -188,6 +248,16 @@ impl SyncedNode {
     /// Emitted when the session despawns the node, before its root is freed.
     #[signal]
     pub(crate) fn despawned();
+
+    /// Emitted when the node has entered this player's view, after its properties have been set.
+    /// This includes the first time that it is synchronized.
+    #[signal]
+    pub(crate) fn entered_view();
+
+    /// Emitted when the node has left this player's view, or turns out to be outside it. A spawned
+    /// scene is then freed, and instantiated again when it returns. Any other node is hidden.
+    #[signal]
+    pub(crate) fn left_view();
 
     /// Returns the node whose properties are synchronized.
     #[func]
@@ -228,6 +298,48 @@ impl SyncedNode {
         self.apply_receive_live();
     }
 
+    #[func]
+    fn set_public_visibility(&mut self, visible: bool) {
+        self.change("public_visibility", VisibilityChange::Public(visible));
+    }
+
+    #[func]
+    fn set_visibility_team(&mut self, team: i64) {
+        match to_team(team) {
+            Ok(team) => self.change("visibility_team", VisibilityChange::Team(team)),
+            Err(fault) => self.refuse("visibility_team", &fault),
+        }
+    }
+
+    #[func]
+    fn set_visibility_radius(&mut self, meters: f64) {
+        if meters >= 0.0 {
+            self.change(
+                "visibility_radius",
+                VisibilityChange::Radius(to_centimeters(meters)),
+            );
+        } else {
+            self.refuse(
+                "visibility_radius",
+                &format!("{meters} is not a distance. Use 0 for no limit"),
+            );
+        }
+    }
+
+    #[func]
+    fn set_visibility_role(&mut self, role: GString) {
+        if self.may_author("visibility_role") {
+            self.visibility_role = role;
+        }
+    }
+
+    #[func]
+    fn set_owner_only_properties(&mut self, paths: PackedStringArray) {
+        if self.may_author("owner_only_properties") {
+            self.owner_only_properties = paths;
+        }
+    }
+
     /// Creates a node that streams the given properties of its parent. The first player to request
     /// it becomes its owner.
     pub(crate) fn for_live(properties: &[&str], players_can_despawn: bool) -> Gd<Self> {
@@ -255,6 +367,7 @@ impl SyncedNode {
     /// Assigns the node's identity before it enters the tree as part of a spawned scene.
     pub(crate) fn assign(&mut self, spawned: SpawnedPart) {
         self.spawned = Some(spawned);
+        self.finish_authoring();
     }
 
     pub(crate) const fn assigned(&self) -> Option<&SpawnedPart> {
@@ -275,18 +388,20 @@ impl SyncedNode {
     }
 
     pub(crate) fn config(&self) -> ReplicationConfig {
+        let root = self.get_root();
+        let properties = ReplicationConfig::properties(
+            &self.confirmed_properties,
+            &self.live_properties,
+            root.as_ref(),
+        );
         ReplicationConfig {
-            policy: self.policy(),
-            properties: ReplicationConfig::properties(
-                &self.confirmed_properties,
-                &self.live_properties,
-                self.get_root().as_ref(),
-            ),
+            policy: self.policy(&properties),
+            properties,
             rest_time: Micros((self.rest_time_msec.clamp(0.0, 60_000.0) * 1e3) as u64),
         }
     }
 
-    fn policy(&self) -> Policy {
+    fn policy(&self, properties: &[(String, Lane)]) -> Policy {
         let access = |number| access(number, &self.required_role);
         Policy {
             write: access(self.write_access.0),
@@ -303,7 +418,7 @@ impl SyncedNode {
                 OnOwnerLeft::Release
             },
             players_can_despawn: self.players_can_despawn,
-            visibility: Default::default(),
+            visibility: self.authored_visibility(properties),
         }
     }
 

@@ -100,6 +100,11 @@ impl SyncedNode {
         if let Some(fault) = ReplicationConfig::list_faults(&config.properties).pop() {
             return Err(fault);
         }
+        // A misspelled setting must not publish what it was meant to hide.
+        if let Some(fault) = self.visibility_faults(&root, &config.properties).pop() {
+            return Err(fault);
+        }
+        self.finish_authoring();
         if let Some(fault) = self.role_fault() {
             report::error(&self.to_gd(), &fault);
         }
@@ -202,6 +207,11 @@ impl SyncedNode {
             format!("An AnimationTree resets \"{path}\" before it can be synced. Set it in a method, and call that method with call_synced().")
         }));
         warnings.extend(self.role_fault());
+        warnings.extend(
+            self.visibility_faults(&root, &properties)
+                .into_iter()
+                .map(|fault| fault + "."),
+        );
         let is_idle = properties.is_empty() && self.tracker.is_empty();
         if is_idle && !is_useful_without_properties(&root) {
             let warning = "Nothing is synced yet: add properties, set a tracker, or mark a method of the root's script with @rpc.";

@@ -8,6 +8,7 @@ mod network_conditions;
 mod players;
 mod rooms;
 mod start;
+mod view;
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{id::PlayerId, time::Micros};
@@ -208,6 +209,11 @@ impl SyncedSession {
     /// Emitted when a player has permanently left the session.
     #[signal]
     pub(crate) fn player_left(player_id: i64);
+
+    /// Emitted for every player when the host has changed a player's team. `team` is `0` for none.
+    /// See [method set_player_team].
+    #[signal]
+    pub(crate) fn player_team_changed(player_id: i64, team: i64);
 
     /// Emitted when one of this player's transactions between rooms is certain to be applied in all
     /// of its rooms. [signal mutation_confirmed] follows once its changes are visible in this room.

@@ -158,6 +158,7 @@ impl SyncedSession {
             playout: streams.playout,
             standby_connections: standby_connections(self.standby_connections)?,
             device: device_key::of_profile(options, &identity_dir())?,
+            observers: self.state.with(|state| state.view_mut().begin_session()),
             ..SessionConfig::new(self.game(), name)
         };
         let span = options.integer("reconnect_msec", 0, 0..=86_400_000)?;

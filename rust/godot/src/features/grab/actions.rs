@@ -11,6 +11,7 @@ use super::{
     throw::{self, Throw},
 };
 use crate::{
+    scene::view,
     send::propose,
     state::{NodeHandle, SessionHandle, Shared},
 };
@@ -57,7 +58,16 @@ pub(crate) fn begin(
 
 fn begin_new(session: &SessionHandle, grabs: &Shared<Grabs>, hold: Hold) -> Result<bool, String> {
     match session.with(|state| OwnershipStatus::of(state, hold.synced())) {
-        OwnershipStatus::Unknown => return Err("the node is not in the session yet".to_owned()),
+        OwnershipStatus::Unknown => {
+            let is_hidden =
+                session.with(|state| view::is_hidden(state, &hold.root().clone().upcast()));
+            return Err(if is_hidden {
+                view::OUTSIDE
+            } else {
+                "the node is not in the session yet"
+            }
+            .to_owned());
+        }
         OwnershipStatus::Theirs(owner) if !is_transferable(hold.synced()) => {
             hold.grab()
                 .emit("grab_denied", &[i64::from(owner.0).to_variant()]);

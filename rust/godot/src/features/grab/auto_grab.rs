@@ -5,7 +5,7 @@ use synced_protocol::id::NodeId;
 
 use super::{actions, grabs::Grabs, handle::GrabHandle};
 use crate::{
-    scene::report,
+    scene::{report, view},
     state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
 
@@ -37,7 +37,7 @@ impl AutoGrab {
     pub(super) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
         if grabs.borrow().are_used() {
             session.with(|state| self.read_grips(state));
-            grabs.with(|grabs| self.decide(grabs));
+            session.with(|state| grabs.with(|grabs| self.decide(state, grabs)));
         }
         // Each call may run a script, which may free the remaining nodes.
         let released = self
@@ -85,7 +85,7 @@ impl AutoGrab {
         self.hands.sort_unstable_by_key(|hand| hand.id);
     }
 
-    fn decide(&mut self, grabs: &mut Grabs) {
+    fn decide(&mut self, state: &SessionState, grabs: &mut Grabs) {
         for hand in &self.hands {
             match grabs.hold_of(&hand.node) {
                 Some(hold) => {
@@ -95,7 +95,7 @@ impl AutoGrab {
                     }
                 }
                 None => {
-                    let nearest = hand.nearest(grabs);
+                    let nearest = hand.nearest(state, grabs);
                     self.grabbed
                         .extend(nearest.map(|grab| (grab, hand.node.clone())));
                 }
@@ -106,14 +106,16 @@ impl AutoGrab {
 
 impl GrippingHand {
     /// The nearest node in reach, if the hand has just closed its grip.
-    fn nearest(&self, grabs: &Grabs) -> Option<GrabHandle> {
+    fn nearest(&self, state: &SessionState, grabs: &Grabs) -> Option<GrabHandle> {
         let in_reach = grabs.in_scene().iter().filter_map(|grab| {
             let bound = grab.is_instance_valid().then(|| grab.class())?;
             let reach = bound.reach_of_grip(self.grip_before, self.grip)?;
             let (root, _) = bound.parts().ok()?;
             let distance = root.get_global_position().distance_to(self.position);
-            (distance <= reach && grabs.holder(grab.instance_id()).is_none())
-                .then_some((grab, distance))
+            (distance <= reach
+                && grabs.holder(grab.instance_id()).is_none()
+                && !view::is_hidden(state, &root.upcast()))
+            .then_some((grab, distance))
         });
         let nearest = in_reach.min_by(|(_, a), (_, b)| a.total_cmp(b));
         nearest.map(|(grab, _)| grab.clone())

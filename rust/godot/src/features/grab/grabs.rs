@@ -1,7 +1,10 @@
 //! Tracks the `SyncedGrab`s in the scene and the active holds.
 
 use godot::prelude::*;
-use synced_protocol::{id::PlayerId, time::Micros};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    time::Micros,
+};
 
 use super::{
     handle::GrabHandle,
@@ -56,6 +59,15 @@ impl Grabs {
         let mut holds = self.holds.iter();
         let hold = holds.find(|hold| hold.grab().instance_id_unchecked() == grab);
         hold.map(Hold::hand)
+    }
+
+    /// The id of the hand that holds the root of `synced`.
+    pub(crate) fn hand_holding(&self, synced: &NodeHandle) -> Option<NodeId> {
+        let hold = self
+            .holds
+            .iter()
+            .find(|hold| hold.synced().is_same(synced) && hold.is_alive());
+        hold?.hand().class().id()
     }
 
     /// Moves a held node to the hand of `to`. Returns whether the hand changed, or `None` if the

@@ -4,6 +4,7 @@
 //! `synced_client::physics`.
 
 mod body_list;
+mod edge;
 mod pass;
 mod rest;
 mod touch;

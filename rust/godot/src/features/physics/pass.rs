@@ -10,7 +10,12 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::{body_list::BodyList, rest, touch::TouchDetector};
+use super::{
+    body_list::BodyList,
+    edge::{self, Remedy},
+    rest,
+    touch::TouchDetector,
+};
 use crate::{
     engine::{raw::tick_length, rigid_body::RigidBody},
     scene::report,
@@ -36,6 +41,8 @@ pub(crate) struct PhysicsPass {
     moving: SendQueue<(NodeId, PropertyId)>,
     /// Bodies that this player starts to simulate.
     claims: Vec<(NodeId, SimulationClaim)>,
+    /// Bodies that move although nobody simulates them.
+    abandoned: Vec<NodeId>,
     /// This player's bodies that have come to rest.
     rested: Vec<NodeId>,
     /// Bodies that must be moved to their confirmed pose.
@@ -95,7 +102,7 @@ impl PhysicsPass {
     fn update(&mut self, state: &mut SessionState, now: Micros, length: Micros, simulated: Micros) {
         let parts = state.parts();
         let me = parts.connection.me();
-        let first = parts.roster.simulators().next();
+
         let log_index = parts.replicated.log_index();
         let puts_to_sleep = now >= self.sleep_at;
         if puts_to_sleep {
@@ -141,11 +148,7 @@ impl PhysicsPass {
                     self.misplaced.push(id);
                     self.implausible.push(id);
                 }
-                BodyUpdate::Abandoned if first == Some(me) || body.is_pushed_here(now) => {
-                    let from = PlayerId::SERVER;
-                    self.claims.push((id, SimulationClaim::Takeover { from }));
-                }
-                BodyUpdate::Abandoned => {}
+                BodyUpdate::Abandoned => self.abandoned.push(id),
             }
             if role.sender() != PlayerId::SERVER && body.is_awake() {
                 others += 1;
@@ -179,6 +182,24 @@ impl PhysicsPass {
     /// Claims the bodies that this player touches, and abandoned bodies.
     fn claim(&mut self, state: &mut SessionState, now: Micros) {
         self.touch.claim(state, now, &mut self.claims);
+        for id in self.abandoned.drain(..) {
+            match edge::remedy(state, id, now) {
+                Some(Remedy::Simulate) => self.claims.push((
+                    id,
+                    SimulationClaim::Takeover {
+                        from: PlayerId::SERVER,
+                    },
+                )),
+                Some(Remedy::PutBack) if self.claims.iter().all(|(claimed, _)| *claimed != id) => {
+                    if let Some(body) = state.scene_mut().get_mut(id).and_then(SceneNode::body_mut)
+                    {
+                        body.put_back();
+                    }
+                    self.misplaced.push(id);
+                }
+                Some(Remedy::PutBack) | None => {}
+            }
+        }
         // If a body has several claims, keep the strongest.
         self.claims.sort_unstable();
         self.claims.dedup_by_key(|(id, _)| *id);

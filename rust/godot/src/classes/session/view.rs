@@ -1,0 +1,77 @@
+//! `SyncedSession`: observers and teams.
+
+use godot::{classes::Node, prelude::*};
+use synced_protocol::{id::PlayerId, limits::MAX_OBSERVERS};
+
+use super::SyncedSession;
+use crate::{classes::context, scene::report, send::visibility};
+
+#[godot_api(secondary)]
+impl SyncedSession {
+    /// Sets the nodes from which distance is measured for this player: at most four [Node3D] or
+    /// [Node2D] nodes. Distance determines which nodes with a
+    /// [member SyncedNode.visibility_radius] this player receives, and the level of detail of
+    /// streams. While none of the nodes is in the tree, as by default, the observer is the current
+    /// camera of the main viewport.
+    /// ```gdscript
+    /// SyncedSession.set_observers([$Head, $Drone])
+    /// ```
+    /// It can be called at any time, and also applies to later sessions. If the list is invalid,
+    /// prints an error and keeps the previous observers.
+    #[func]
+    fn set_observers(&self, nodes: AnyArray) {
+        match observers(&nodes) {
+            Ok(nodes) => self
+                .state
+                .with(|state| state.view_mut().set_observer_nodes(nodes)),
+            Err(fault) => godot_error!("SyncedSession.set_observers: {fault}"),
+        }
+    }
+
+    /// Assigns a player to a team from `1` to `255`, or to none with `0`. The members of a team see
+    /// the nodes with that [member SyncedNode.visibility_team]. Only the host can call this.
+    /// Returns the proposal's sequence number, and [signal player_team_changed] is emitted once it
+    /// is confirmed. If the call is invalid, prints an error and returns `0`.
+    #[func(gd_self)]
+    fn set_player_team(_this: Gd<Self>, player_id: i64, team: i64) -> i64 {
+        visibility::set_team(&context::session(), player_id, team).unwrap_or_else(|fault| {
+            godot_error!("SyncedSession.set_player_team: {fault}");
+            0
+        })
+    }
+
+    /// Returns a player's team, or `0` for an unknown player and for a player without a team. A
+    /// `player_id` of `0` means this player.
+    #[func]
+    fn get_player_team(&self, #[opt(default = 0)] player_id: i64) -> i64 {
+        let state = self.state.borrow();
+        let id = match player_id {
+            0 => Some(state.connection().me()),
+            id => u32::try_from(id).ok().map(PlayerId),
+        };
+        let player = id.and_then(|id| state.roster().players().get(&id));
+        player.map_or(0, |player| i64::from(player.team.0))
+    }
+}
+
+fn observers(nodes: &AnyArray) -> Result<Vec<Gd<Node>>, String> {
+    if nodes.len() > MAX_OBSERVERS {
+        return Err(format!(
+            "{} nodes are listed, but a player has at most {MAX_OBSERVERS} observers",
+            nodes.len()
+        ));
+    }
+    let nodes =
+        nodes
+            .iter_shared()
+            .enumerate()
+            .map(|(index, node)| match node.try_to::<Gd<Node>>() {
+                Ok(node) if node.is_class("Node3D") || node.is_class("Node2D") => Ok(node),
+                Ok(node) => Err(format!(
+                    "{} has no position. Use a Node3D or a Node2D",
+                    report::path(&node)
+                )),
+                Err(_) => Err(format!("element {index} is not a node, or was freed")),
+            });
+    nodes.collect()
+}

@@ -1,0 +1,172 @@
+//! Tells the server what it needs for visibility by distance: where this player's observers are,
+//! where the nodes that it moves are, and which nearby scene nodes the session may lack.
+
+use glam::Vec3;
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::Mutation,
+    time::Micros,
+    view::Location,
+};
+use synced_transport::clock;
+
+use super::grab::Grabs;
+use crate::{
+    engine::viewpoint,
+    scene::{declaration, view},
+    state::{BodyRole, OptimisticChange, Proposal, SessionHandle, SessionState, Shared},
+};
+
+/// The number of nodes of each kind that a frame checks.
+const POLLS_PER_FRAME: usize = 64;
+/// How long a node within its radius may take to arrive, in addition to two round trips.
+const ARRIVAL_TIME: Micros = Micros::from_millis(500);
+/// The minimum time between two proposals of locations.
+const REPORT_INTERVAL: Micros = Micros::from_millis(200);
+/// The maximum number of locations in a proposal. It fits into one mutation.
+const LOCATIONS_MAX: usize = 512;
+/// The share of its radius by which a node may differ from its reported location.
+const DRIFT_SHARE: f32 = 0.1;
+
+/// The view pass and its reusable buffer.
+#[derive(Debug, Default)]
+pub(crate) struct ViewPass {
+    batch: Vec<NodeId>,
+    /// The local time at which locations are next reported.
+    report_at: Micros,
+}
+
+/// The state of a node's location in the session.
+enum Tracking {
+    /// The node has no radius, or is not in the view.
+    Off,
+    /// The location is good enough, or is another player's concern.
+    Idle,
+    /// The location is good enough, and this player holds or simulates the node.
+    Watched,
+    Outdated(Location),
+}
+
+impl ViewPass {
+    /// Runs once per frame, after everything has moved.
+    pub(crate) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
+        view::show_released(session);
+        let now = clock::now();
+        session.with(|state| {
+            if let Some(observers) = state.view_mut().update_observers()
+                && let Some(channel) = state.connection_mut().channel()
+            {
+                channel.observe(observers);
+            }
+            self.batch.clear();
+            if state.connection().is_joined() {
+                self.locate(state, &grabs.borrow(), now);
+                state
+                    .view_mut()
+                    .undeclared_mut()
+                    .next(POLLS_PER_FRAME, &mut self.batch);
+                self.batch.retain(|id| is_overdue(state, *id, now));
+            }
+        });
+        for &id in &self.batch {
+            session.with(|state| state.view_mut().undeclared_mut().remove(id));
+            declaration::propose_declared(session, id);
+        }
+    }
+
+    /// Looks for movement among all nodes in turn, and reports the moving nodes at intervals.
+    fn locate(&mut self, state: &mut SessionState, grabs: &Grabs, now: Micros) {
+        state
+            .view_mut()
+            .ranged_mut()
+            .next(POLLS_PER_FRAME, &mut self.batch);
+        for &id in &self.batch {
+            match tracking(state, grabs, id) {
+                Tracking::Off => state.view_mut().ranged_mut().remove(id),
+                Tracking::Idle => {}
+                Tracking::Watched | Tracking::Outdated(_) => {
+                    state.view_mut().moving_mut().insert(id)
+                }
+            }
+        }
+        if now < self.report_at {
+            return;
+        }
+        self.report_at = now + REPORT_INTERVAL;
+        state
+            .view_mut()
+            .moving_mut()
+            .next(LOCATIONS_MAX, &mut self.batch);
+        let mut nodes = Vec::new();
+        for &id in &self.batch {
+            match tracking(state, grabs, id) {
+                Tracking::Off | Tracking::Idle => state.view_mut().moving_mut().remove(id),
+                Tracking::Watched => {}
+                Tracking::Outdated(location) => {
+                    // Stored at once, so that a report which the server skips is not repeated.
+                    state.replicated_mut().set_location(id, Some(location));
+                    nodes.push((id, location));
+                }
+            }
+        }
+        if !nodes.is_empty() {
+            state.propose(Proposal::new(
+                Mutation::Locate { nodes },
+                OptimisticChange::Locate,
+            ));
+        }
+    }
+}
+
+/// Whether a scene node would have arrived by now if the session had it.
+fn is_overdue(state: &mut SessionState, id: NodeId, now: Micros) -> bool {
+    let is_near = state.scene().alive(id).is_some_and(|node| {
+        let radius = node.config().policy.visibility.radius();
+        radius.is_none_or(|radius| {
+            view::is_complete(state) || state.view().is_near(node.root(), radius)
+        })
+    });
+    let is_expected = is_near && !state.takes_proposals(id) && !view::is_covered(state, id);
+    let patience = ARRIVAL_TIME + Micros(2 * state.clock().round_trip().0);
+    state.view_mut().expect(id, is_expected, now) >= patience
+}
+
+fn tracking(state: &SessionState, grabs: &Grabs, id: NodeId) -> Tracking {
+    let found = state.replicated().get(id).zip(state.scene().alive(id));
+    let found = found.and_then(|(known, node)| {
+        Some((known, node, known.visibility().radius()?, node.ownership()?))
+    });
+    let Some((known, node, radius, ownership)) = found else {
+        return Tracking::Off;
+    };
+    let me = state.connection().me();
+    let is_mine = ownership.sender() == me;
+    // The host stands in for a node that nobody moves. Without one, whoever may report it does.
+    let stands_in = || {
+        if state.roster().acting_host() == PlayerId::SERVER {
+            known.location().is_none() || state.may_write(id)
+        } else {
+            state.is_authority(id, me)
+        }
+    };
+    let is_responsible = is_mine || (ownership.body_role(me) == BodyRole::Free && stands_in());
+    if !is_responsible {
+        return Tracking::Idle;
+    }
+    let hand = is_mine.then(|| grabs.hand_holding(node.handle())).flatten();
+    let hand = hand.filter(|hand| state.replicated().contains(*hand));
+    let wanted = hand
+        .map(Location::With)
+        .or_else(|| viewpoint::position(node.root()).map(Location::At));
+    let is_outdated = |wanted: &Location| match (known.location(), *wanted) {
+        (Some(Location::At(from)), Location::At(to)) => {
+            Vec3::from(from).distance(to.into()) > DRIFT_SHARE * radius
+        }
+        (reported, wanted) => reported != Some(wanted),
+    };
+    match wanted.filter(Location::is_valid).filter(is_outdated) {
+        Some(location) => Tracking::Outdated(location),
+        None if is_mine => Tracking::Watched,
+        None => Tracking::Idle,
+    }
+}

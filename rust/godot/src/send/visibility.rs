@@ -1,0 +1,120 @@
+//! Checks and proposes changes of visibility and of teams.
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::Mutation,
+    view::{Team, VisibilityChange},
+};
+
+use super::{call, propose, written};
+use crate::{
+    scene::{report, view},
+    state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
+};
+
+/// What became of a script's change of visibility.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ChangeStatus {
+    Proposed,
+    /// The node is not in the session yet, and has to keep the change until it is.
+    Unsent,
+    Refused,
+}
+
+/// Proposes a change after the script's earlier writes, and before its later ones. `api` names the
+/// property or method in error messages.
+pub(crate) fn change(
+    session: &SessionHandle,
+    node: &NodeHandle,
+    api: &str,
+    change: VisibilityChange,
+) -> ChangeStatus {
+    match session.with(|state| check(state, node, change)) {
+        Ok(ChangeStatus::Proposed) => {
+            propose::propose(session, node, api, |node, _| {
+                Proposal::new(
+                    Mutation::SetVisibility { node, change },
+                    OptimisticChange::Visibility(node),
+                )
+            });
+            ChangeStatus::Proposed
+        }
+        Ok(status) => status,
+        Err(fault) => {
+            report::error_once(session, node, &format!("{api}: {fault}"));
+            ChangeStatus::Refused
+        }
+    }
+}
+
+fn check(
+    state: &SessionState,
+    node: &NodeHandle,
+    change: VisibilityChange,
+) -> Result<ChangeStatus, &'static str> {
+    let hides = matches!(
+        change,
+        VisibilityChange::Public(false) | VisibilityChange::Radius(1..)
+    );
+    let is_part = node
+        .class()
+        .assigned()
+        .is_some_and(|part| part.id != part.scene);
+    if hides && is_part && !node.class().config().may_be_outside() {
+        // A late joiner would take its absence for a despawn, and free it.
+        return Err(
+            "a node inside a spawned scene can be hidden at run time only if its inspector settings can hide it too. Disable Public Visibility there, or set a Visibility Radius",
+        );
+    }
+    let Some(id) = node.class().id() else {
+        return Ok(ChangeStatus::Unsent);
+    };
+    let fault = if state.view().is_outside(id) {
+        view::OUTSIDE
+    } else if !state.connection().is_joined() || !state.replicated().contains(id) {
+        return Ok(ChangeStatus::Unsent);
+    } else if call::lacks_authority(state, id) {
+        "only the node's authority can change who sees it: its owner, or the host while nobody owns it. Check is_authority() first"
+    } else {
+        return Ok(ChangeStatus::Proposed);
+    };
+    // Code that runs for every player, such as `_ready()`, takes effect at the authority.
+    if state.scene().runs_shared_code() {
+        Ok(ChangeStatus::Refused)
+    } else {
+        Err(fault)
+    }
+}
+
+/// Proposes a player's team, and returns the proposal's sequence number.
+///
+/// # Errors
+/// Returns a message if an argument is invalid, or this player is not the host.
+pub(crate) fn set_team(session: &SessionHandle, player_id: i64, team: i64) -> Result<i64, String> {
+    let team = to_team(team)?;
+    written::flush(session, None);
+    session.with(|state| {
+        if !state.roster().acts_as_server(state.connection().me()) {
+            return Err("only the host can assign teams, and a dedicated server must grant it host_rights. Check is_host() first".to_owned());
+        }
+        let player = u32::try_from(player_id).map(PlayerId).ok();
+        let player = player.filter(|player| state.roster().players().contains_key(player));
+        let player = player.ok_or_else(|| format!("player {player_id} is not in the session"))?;
+        let change = OptimisticChange::Visibility(NodeId::ROOT);
+        let sequence = state.propose(Proposal::new(Mutation::SetTeam { player, team }, change));
+        Ok(sequence.map_or(0, |sequence| sequence.0.cast_signed()))
+    })
+}
+
+/// # Errors
+/// Returns a message if the number is out of range.
+pub(crate) fn to_team(number: i64) -> Result<Team, String> {
+    u8::try_from(number)
+        .map(Team)
+        .map_err(|_| format!("{number} is not a team. Use 1 to 255, or 0 for none"))
+}
+
+/// Rounds a radius in meters. A positive radius never becomes 0, which means no limit.
+pub(crate) fn to_centimeters(meters: f64) -> u32 {
+    ((meters * 100.0).round() as u32).max(u32::from(meters > 0.0))
+}
