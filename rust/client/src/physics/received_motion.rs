@@ -12,6 +12,9 @@ const CAPACITY: usize = 120;
 /// A state sent before a confirmed teleport may have a timestamp up to this much later than the
 /// newest known state.
 const STALE: Micros = Micros::from_millis(50);
+/// A late state is extrapolated by at most this time. Extrapolation ignores obstacles, so a falling
+/// body would otherwise be put far below the floor.
+const EXTRAPOLATION_MAX: Micros = Micros::from_millis(100);
 
 /// How another player moves a body.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -72,7 +75,8 @@ impl ReceivedMotion {
         let (BodyMotion::Simulated(state) | BodyMotion::Teleported(state)) = motion else {
             return Some(motion);
         };
-        let passed = Micros(((shown_at - stamp).0 as f64 * time_scale) as u64);
+        let late = (shown_at - stamp).min(EXTRAPOLATION_MAX);
+        let passed = Micros((late.0 as f64 * time_scale) as u64);
         let state = extrapolated(&state, passed);
         let mark = TeleportMark::of(stamp);
         Some(
@@ -168,6 +172,13 @@ mod tests {
                 Some(BodyMotion::Simulated(_))
             ]
         ));
+    }
+
+    #[test]
+    fn a_very_late_state_is_not_extrapolated_far() {
+        let mut received = ReceivedMotion::default();
+        received.push(ms(0), moving(0.0));
+        assert_eq!(received.take_until(ms(900), 1.0), Some(moving(1.0)));
     }
 
     #[test]

@@ -25,6 +25,8 @@ const UNCONFIRMED: Micros = Micros::from_millis(500);
 const PUSHED: Micros = Micros::from_millis(200);
 /// The speed below which a body counts as slow, in meters per second.
 const SLOW: f32 = 0.5;
+/// A larger change of velocity in one tick, in meters per second, is an impact.
+const IMPACT: f32 = 1.0;
 /// The maximum distance, in meters, by which a thrown body may lag behind the thrower's copy after
 /// packet loss. Beyond this distance the body jumps, because a smooth correction would last for the
 /// whole flight.
@@ -76,6 +78,8 @@ pub(crate) struct SharedBody {
     jump: Option<BodyOffset>,
     /// The pose that a gliding body has reached. Physics may push the body away from it.
     glide: Option<BodyState>,
+    /// Whether the last physics step began an impact.
+    is_hit: bool,
 }
 
 /// Whether the body is at its confirmed pose.
@@ -168,6 +172,7 @@ impl SharedBody {
             mark: TeleportMark::default(),
             jump: None,
             glide: None,
+            is_hit: false,
         })
     }
 
@@ -388,7 +393,13 @@ impl SharedBody {
         if self.resting != Resting::Due(ATTEMPTS_MAX) {
             self.glide = None;
         }
+        let velocity = |state: Option<BodyState>| Some(Vec3::from(state?.linear_velocity));
+        let before = velocity(self.last_state);
         self.detect_teleport(tick);
+        let change = before
+            .zip(velocity(self.last_state))
+            .map(|(before, after)| before.distance(after));
+        self.is_hit = !self.is_hit && change.is_some_and(|change| change > IMPACT);
         match role {
             BodyRole::Own => {
                 self.pushes.simulated(tick.now, tick.log_index);
@@ -542,7 +553,12 @@ impl SharedBody {
     /// Applies another player's stream. Returns whether there was anything to apply.
     fn follow(&mut self, tick: Tick) -> bool {
         let time_scale = tick.simulated.as_secs_f64() / tick.length.as_secs_f64();
-        let motion = self.received.take_until(tick.shown_at, time_scale);
+        // An impact may claim the body at the end of this tick, and the stream would undo it first.
+        let motion = if self.is_hit && matches!(self.role, BodyRole::Simulated(_)) {
+            None
+        } else {
+            self.received.take_until(tick.shown_at, time_scale)
+        };
         match motion {
             Some(BodyMotion::Held) => {
                 self.resting = Resting::No;
