@@ -13,7 +13,7 @@ use bytes::Bytes;
 use synced_protocol::{
     control::encode_update,
     error::DecodeError,
-    id::{NodeId, PlayerId, PropertyId},
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
     link::ConnectionId,
     time::Micros,
     update::{Cause, Update, ViewChange},
@@ -50,6 +50,8 @@ pub(super) struct Views {
     viewers: BTreeMap<ConnectionId, Viewer>,
     /// The host that the exposures reflect.
     host: PlayerId,
+    /// The last entry that may have hidden an existing node or property from someone.
+    changed_at: LogIndex,
     /// The time of the next search, if a range may be outdated.
     search_at: Option<Micros>,
     /// Whether each node is shown after its change, until the live lane takes the list.
@@ -113,6 +115,7 @@ impl Views {
     pub(super) fn new(world: &World) -> Self {
         let mut views = Self {
             host: world.host(),
+            changed_at: world.log_index(),
             ..Self::default()
         };
         let restricted = world.nodes().filter(|node| !node.visibility().is_open());
@@ -143,6 +146,12 @@ impl Views {
             exposures: &self.exposures,
             viewer: self.viewers.get(&connection),
         }
+    }
+
+    /// The log index that another server must have applied before its views can protect what
+    /// players write now.
+    pub(super) const fn changed_at(&self) -> LogIndex {
+        self.changed_at
     }
 
     pub(super) const fn deadline(&self) -> Option<Micros> {
@@ -298,6 +307,12 @@ impl Views {
         }
         if !stale.is_empty() {
             self.update_exposures(&mut stale, world);
+            if stale
+                .values()
+                .any(|it| it.before.is_some() && it.after.is_some() && it.before != it.after)
+            {
+                self.changed_at = world.log_index();
+            }
             self.start_units(&stale, update.cause, world, io.gateway);
             self.invalidate(io.now);
         }

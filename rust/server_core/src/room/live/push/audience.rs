@@ -11,6 +11,9 @@ use crate::{
     },
 };
 
+/// A required index stays this close to the end of the log, so that 32 bits identify it.
+const REQUIRED_AGE_MAX: u64 = 1 << 30;
+
 /// What the room knows about all receivers.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::room::live) struct Audience<'a> {
@@ -35,6 +38,20 @@ impl<'a> Audience<'a> {
             view: self.views.of(id),
             observers: gateway.observers(id),
         }
+    }
+
+    /// The low 32 bits of the log index that another server needs for the values from this one.
+    pub(super) fn required_index(self) -> u32 {
+        let oldest = self.world.log_index().0.saturating_sub(REQUIRED_AGE_MAX);
+        self.views.changed_at().0.max(oldest) as u32
+    }
+
+    /// Whether this server has not applied a [required index](Self::required_index) yet.
+    pub(super) const fn lacks(self, index: u32) -> bool {
+        index
+            .wrapping_sub(self.world.log_index().0 as u32)
+            .cast_signed()
+            > 0
     }
 
     pub(super) fn position(self, node: NodeId) -> Option<[f32; 3]> {

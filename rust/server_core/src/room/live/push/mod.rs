@@ -73,6 +73,11 @@ impl ValuePush {
         io: &mut RoomIo<'_>,
         mut admit: impl FnMut(ValueName, Micros, Value) -> bool,
     ) -> Result<(), DecodeError> {
+        // The views of a server that lags could show what the sender has already hidden. The next
+        // change or refresh brings the values again.
+        if sender.is_none() && audience.lacks(datagram.sequence) {
+            return Ok(());
+        }
         let (now, session_time) = (io.now, io.cluster.session_time(io.now));
         let new_link = || Link::new(io.config.push, session_time);
         self.arrivals.clear();
@@ -134,7 +139,7 @@ impl ValuePush {
         if let Some((id, _)) = sender {
             if io.cluster.has_remote_players() {
                 demand = Micros::ZERO;
-                self.relay_to_servers(session_time, io);
+                self.relay_to_servers(session_time, audience.required_index(), io);
             }
             // Rejected values say nothing about what receivers will need.
             if let Some(link) = self
@@ -237,10 +242,10 @@ impl ValuePush {
         }
     }
 
-    fn relay_to_servers(&mut self, session_time: Micros, io: &mut RoomIo<'_>) {
+    fn relay_to_servers(&mut self, session_time: Micros, required_index: u32, io: &mut RoomIo<'_>) {
         let mut arrivals = self.arrivals.iter().peekable();
         loop {
-            self.writer.begin(0, session_time);
+            self.writer.begin(required_index, session_time);
             while arrivals
                 .next_if(|arrival| self.writer.add(arrival.update()))
                 .is_some()
