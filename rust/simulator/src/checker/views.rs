@@ -84,6 +84,12 @@ fn may_receive(history: &History, player: PlayerId, marker: Marker) -> bool {
             call.op == marker.op && (is_receiver || call.caller == player)
         });
     };
+    // No state has a value that was written and despawned by one transaction.
+    let is_fleeting = || {
+        history
+            .calls_after(marker.since)
+            .any(|(_, call, world)| call.op == marker.op && world.node(marker.node).is_none())
+    };
     history.worlds_since(marker.since).any(|world| {
         let Some((node, property)) = world
             .node(marker.node)
@@ -97,8 +103,9 @@ fn may_receive(history: &History, player: PlayerId, marker: Marker) -> bool {
             Sight::Partial
         };
         // The log does not have live values.
-        let has_marker = property.lane().is_live() || *property.value() == marker.value();
-        has_marker && world.player(player).is_some() && world.sight(player, marker.node) >= needed
+        let has_marker =
+            property.lane().is_live() || *property.value() == marker.value() || is_fleeting();
+        has_marker && world.sight(player, marker.node) >= needed
     })
 }
 

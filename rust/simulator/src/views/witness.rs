@@ -103,6 +103,10 @@ impl Witness {
     /// Returns the new evidence, and the replica's index at the previous call. `index` is its
     /// current index.
     pub fn take(&mut self, index: LogIndex) -> (Evidence, LogIndex) {
+        // A datagram can overtake the welcome, which says whose markers these are.
+        if self.evidence.player == PlayerId::SERVER {
+            return (Evidence::default(), self.checked);
+        }
         let next = Evidence {
             player: self.evidence.player,
             ..Evidence::default()

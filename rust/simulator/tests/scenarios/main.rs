@@ -7,6 +7,7 @@ mod congestion;
 mod injected_bugs;
 mod quic;
 mod runs;
+mod views;
 
 use simulator::{
     bug::InjectedBug, plan::FaultPlan, report::RunReport, runner::run_plan,

@@ -40,7 +40,7 @@ const VIEWERS: usize = 8;
 /// The fewest players in a reduced room.
 const PLAYERS_MIN: usize = 3;
 /// The time in which rates, levels of detail and playout delays settle.
-const WARM_UP: Micros = Micros::from_secs(3);
+const WARM_UP: Micros = Micros::from_secs(4);
 const POLL: Micros = Micros::from_millis(2);
 /// The timeout for each player's join.
 const JOIN_TIME_MAX: Micros = Micros::from_secs(60);
