@@ -194,6 +194,20 @@ impl SessionChannel {
         self.commit.pop_front()
     }
 
+    /// Shows `visit` up to `count` of the next events, without removing them. They may belong to a
+    /// commit that has not arrived completely.
+    pub fn peek(&mut self, count: usize, visit: impl FnMut(&SessionEvent)) {
+        if let Ok(chunk) = self.events.read_chunk(self.events.slots()) {
+            let (first, second) = chunk.as_slices();
+            self.commit
+                .iter()
+                .chain(first)
+                .chain(second)
+                .take(count)
+                .for_each(visit);
+        }
+    }
+
     fn see(&mut self, event: &SessionEvent) {
         if let SessionEvent::CommitEnd(CommitEnd { hlc, .. }) | SessionEvent::Decided { hlc, .. } =
             *event

@@ -1,6 +1,7 @@
 //! Wrappers for the engine: Variants, properties, transforms, bodies and raw calls.
 //! They do not access the session.
 
+pub(crate) mod cache;
 pub(crate) mod cargo;
 pub(crate) mod concealment;
 pub(crate) mod directory;

@@ -10,6 +10,7 @@ use godot::{
 use synced_client::playout::Meaning;
 
 use super::{
+    cache::{self, ObjectAddress},
     physics_interpolation, property_meaning,
     property_path::PropertyPath,
     raw::{self, EngineValue, NodeRef},
@@ -101,6 +102,7 @@ pub(crate) struct PropertyTarget(Rc<Resolved>);
 #[derive(Debug)]
 struct Resolved {
     access: PropertyAccess,
+    object: ObjectAddress,
     /// The node, if the property is the `transform` of a `Node3D`. This is the most common
     /// property, so it is set without a lookup by name.
     spatial: Option<InstanceId>,
@@ -226,6 +228,7 @@ impl PropertyTarget {
         }
         Ok(Self(Rc::new(Resolved {
             access,
+            object: ObjectAddress::of(&node),
             spatial,
             is_scripted,
             meaning,
@@ -239,6 +242,7 @@ impl PropertyTarget {
     pub(crate) fn off() -> Self {
         Self(Rc::new(Resolved {
             access: PropertyAccess::Off,
+            object: ObjectAddress::default(),
             spatial: None,
             is_scripted: false,
             meaning: Meaning::Plain,
@@ -251,6 +255,15 @@ impl PropertyTarget {
     /// Whether the property accepts only the type of its value. This is slow, and may run a script.
     pub(crate) fn is_typed(&self) -> bool {
         self.0.check.as_ref().is_some_and(ValueCheck::is_typed)
+    }
+
+    /// Prefetches what a read or a write needs, except for the node.
+    pub(crate) fn prefetch(&self) {
+        cache::prefetch::<Resolved>(&self.0);
+    }
+
+    pub(crate) fn prefetch_node(&self) {
+        self.0.object.prefetch();
     }
 
     /// Whether setting the property may run a script.

@@ -6,8 +6,8 @@ use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
 use super::{
-    answers, between_rooms, host_role, lifecycle, nodes, reparent_limit::ReparentLimit, rpc_call,
-    script_free, view,
+    answers, between_rooms, host_role, lifecycle, nodes, prefetch, reparent_limit::ReparentLimit,
+    rpc_call, script_free, view,
 };
 use crate::{
     scene::{
@@ -73,6 +73,8 @@ struct ApplyPass {
     /// The number of events since the clock was last read.
     since_reading: u32,
     within_commit: bool,
+    /// The number of events after which the next values must be prefetched.
+    prefetched_until: u64,
     /// The cached name of the `property_confirmed` signal.
     signal: StringName,
     /// The value read back from the most recently set property. It is stored before the next event
@@ -96,6 +98,7 @@ impl ApplyPass {
             applied: 0,
             since_reading: 0,
             within_commit: false,
+            prefetched_until: 0,
             signal: StringName::from("property_confirmed"),
             read_back: None,
         }
@@ -122,6 +125,10 @@ impl ApplyPass {
                     value,
                     version,
                 }) => {
+                    if self.applied >= self.prefetched_until {
+                        self.prefetched_until = self.applied + prefetch::EVENTS as u64;
+                        prefetch::upcoming_values(state);
+                    }
                     let at = PropertyKey { node, property };
                     let confirmed = confirm::confirm(state, at, value, version, &self.signal);
                     return Some(ScriptedEvent::Confirmed(confirmed));

@@ -8,6 +8,7 @@ mod host_role;
 pub(crate) mod lifecycle;
 mod nodes;
 pub(crate) mod playout;
+mod prefetch;
 pub(crate) mod reparent_limit;
 pub(crate) mod room_lists;
 pub(crate) mod rpc_call;

@@ -11,6 +11,7 @@ mod frame_stats;
 mod handles;
 mod live_property;
 mod live_streams;
+mod node_map;
 mod outdated;
 mod ownership;
 mod presence;

@@ -1,6 +1,6 @@
 //! The session's nodes with their confirmed state, whether or not they are in the local scene.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
 use synced_client::event::SpawnedNode;
 use synced_protocol::{
@@ -12,7 +12,7 @@ use synced_protocol::{
     view::{Audience, Location, Visibility},
 };
 
-use super::synced_property::PropertyKey;
+use super::{node_map::NodeMap, synced_property::PropertyKey};
 
 /// A node of the session.
 #[derive(Debug)]
@@ -99,7 +99,7 @@ impl ConfirmedValue<'_> {
 /// All nodes of the session.
 #[derive(Debug, Default)]
 pub(crate) struct ReplicatedNodes {
-    nodes: HashMap<NodeId, ReplicatedNode>,
+    nodes: NodeMap<ReplicatedNode>,
     /// `(anchor, node)` pairs, so that walking a subtree does not scan the whole world.
     children: BTreeSet<(NodeId, NodeId)>,
     /// `(spawner, root)` pairs of spawned scenes.

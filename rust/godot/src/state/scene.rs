@@ -13,6 +13,7 @@ use synced_server_core::scene_rules::SpawnAccess;
 use super::{
     handles::SpawnerHandle,
     live_property::LiveProperty,
+    node_map::NodeMap,
     scene_node::SceneNode,
     synced_property::{PropertyKey, SyncedProperty},
 };
@@ -21,7 +22,7 @@ use crate::tracker::Tracker;
 /// Every synced node in the scene, whether or not it is in the session.
 #[derive(Debug, Default)]
 pub(crate) struct SceneNodes {
-    nodes: HashMap<NodeId, SceneNode>,
+    nodes: NodeMap<SceneNode>,
     spawners: HashMap<SpawnerId, SpawnerHandle>,
     /// Shared with this game's embedded server, if any.
     spawn_access: SpawnAccess,
