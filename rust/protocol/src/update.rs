@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
+    edit::Edit,
     entry::{NodeEntry, PlayerEntry},
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
@@ -128,6 +129,17 @@ pub enum ViewChange {
     Host(PlayerId),
     /// A player left permanently.
     PlayerLeft(PlayerId),
+    /// Like [`Set`](Self::Set), with the difference from the value that the client holds.
+    Edit {
+        /// The node.
+        node: NodeId,
+        /// The property.
+        property: PropertyId,
+        /// The version of the edit's base. A client that holds another version has diverged.
+        base: LogIndex,
+        /// The difference.
+        edit: Edit,
+    },
 }
 
 impl Update {
@@ -145,6 +157,7 @@ impl ViewChange {
         match self {
             Self::Enter(entry) | Self::Reshape(entry) => Some(entry.spawn.node),
             Self::Set { node, .. }
+            | Self::Edit { node, .. }
             | Self::Call { node, .. }
             | Self::Reparent { node, .. }
             | Self::Leave(node)
@@ -184,6 +197,7 @@ impl ViewChange {
         let listed = |audience: &Audience| 2 * ITEM + 5 * audience.players.len();
         ITEM + match self {
             Self::Set { value, .. } => value.frame_weight(),
+            Self::Edit { edit, .. } => edit.encoded_len(),
             Self::Call {
                 method, arguments, ..
             } => {

@@ -54,10 +54,12 @@ fn appending_sends_only_the_new_items() {
     );
     let once_and_the_rest = 8_000..8_000 + 50 * 100;
     let counters = [0, 1].map(|player| net.client(player).game.stats.counters);
-    assert!(
-        once_and_the_rest.contains(&counters[0].frame_bytes_sent),
-        "{counters:?}"
-    );
+    let [sent, received] = [
+        counters[0].frame_bytes_sent,
+        counters[1].frame_bytes_received,
+    ];
+    assert!(once_and_the_rest.contains(&sent), "{sent}");
+    assert!(once_and_the_rest.contains(&received), "{received}");
 }
 
 #[test]

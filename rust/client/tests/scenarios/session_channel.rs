@@ -67,6 +67,24 @@ fn dropping_the_game_side_of_the_channel_leaves_the_session() {
 }
 
 #[test]
+fn peeking_shows_the_next_events_and_leaves_them_queued() {
+    let mut net = Network::new(GOOD, 1);
+    let [ann] = net.joined(["ann"]);
+    let node = NodeId::spawned(ann, 1);
+    net.client_mut(0).reads = false;
+    net.client_mut(0)
+        .channel
+        .propose(Mutation::Spawn(cup(node, ann)));
+    net.client_mut(0).channel.propose(paint(node, 1));
+    net.run_for(Micros::from_millis(200));
+    let channel = &mut net.client_mut(0).channel;
+    while !matches!(channel.next_event().unwrap(), SessionEvent::Spawned(_)) {}
+    let mut seen = Vec::new();
+    channel.peek(2, |event| seen.push(event.clone()));
+    assert_eq!(seen, read(channel)[..2]);
+}
+
+#[test]
 fn both_ends_can_be_sent_to_other_threads() {
     fn assert_send<T: Send>(_: &T) {}
     let (channel, session, _) = channel_pair();

@@ -41,6 +41,12 @@ impl Edit {
         Value::from_bytes(&self.expand(&editable_bytes(base).ok_or(NO_BASE)?)?)
     }
 
+    /// The size of the edit, in bytes.
+    #[must_use]
+    pub const fn encoded_len(&self) -> usize {
+        self.0.len()
+    }
+
     fn expand(&self, base: &[u8]) -> Result<Vec<u8>, DecodeError> {
         let mut reader = Reader::new(&self.0);
         let mut bytes = Vec::with_capacity(MAX_VALUE_BYTES.min(base.len() + self.0.len()));

@@ -59,7 +59,7 @@ fn a_proposal_with_every_guard_matches_golden_bytes() {
 }
 
 /// The edit that appends "!" to a text of 100 bytes.
-fn appended() -> Edit {
+pub(crate) fn appended() -> Edit {
     let text = |end: &str| Value::String("a".repeat(100) + end);
     Edit::between(&text(""), &text("!")).unwrap()
 }

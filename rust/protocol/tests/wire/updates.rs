@@ -15,6 +15,7 @@ use synced_protocol::{
 
 use crate::{
     golden::{PROPOSE, assert_frame, assert_no_tag, hex, propose},
+    messages::appended,
     mutations::{CUP, cup},
 };
 
@@ -152,6 +153,15 @@ fn each_view_change_matches_golden_bytes() {
         (ViewChange::Team(PLAYER, Team(2)), &["0d 07 02"]),
         (ViewChange::Host(PLAYER), &["0e 07"]),
         (ViewChange::PlayerLeft(PLAYER), &["0f 07"]),
+        (
+            ViewChange::Edit {
+                node: NODE,
+                property: PropertyId(4),
+                base: LogIndex(2),
+                edit: appended(),
+            },
+            &["10 03 04 02  08 040465 c90102 0221"],
+        ),
     ];
     for (change, golden) in changes {
         let golden = golden.concat();

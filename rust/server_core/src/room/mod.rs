@@ -51,7 +51,7 @@ use self::{
     },
     players::{PlayerEvent, Players},
     proposals::Proposals,
-    replication::{join_snapshot::JoinSnapshots, publisher::Publisher},
+    replication::{edits::CommitEdits, join_snapshot::JoinSnapshots, publisher::Publisher},
     rules::{
         ActiveRules,
         game_rules::RuleSet,
@@ -901,12 +901,13 @@ impl Room {
         proposal: Option<(PlayerId, ClientSeq)>,
         io: &mut RoomIo<'_>,
     ) {
+        let edits = CommitEdits::find(&commit.entry, &self.world);
         match (
             self.world
                 .apply(commit.log_index, &commit.entry, &mut self.effects),
             proposal,
         ) {
-            (Ok(ApplyOutcome::Applied), _) => self.on_applied(commit, io),
+            (Ok(ApplyOutcome::Applied), _) => self.on_applied(commit, edits, io),
             (Ok(ApplyOutcome::Duplicate), _) => self.log.count_duplicate(),
             (Err(reason), Some((PlayerId::SERVER, _))) => {
                 tracing::warn!("a change by the game's rules was rejected: {reason}");
@@ -955,19 +956,21 @@ impl Room {
     }
 
     /// Sends the players the results of the commit that was applied last.
-    fn publish(&mut self, commit: Commit, io: &mut RoomIo<'_>) {
+    fn publish(&mut self, commit: Commit, edits: CommitEdits, io: &mut RoomIo<'_>) {
         self.live
             .on_commit(&commit.entry, &self.effects, &self.world, io.gateway);
-        let update = self.world.results(commit.entry, &self.effects);
+        let mut update = self.world.results(commit.entry, &self.effects);
+        let edited_bytes = edits.shorten(&mut update);
         let results = self.views.select(update, &self.effects, &self.world, io);
         let published = self
             .publisher
             .publish(commit.log_index, results, &mut self.views, io);
+        self.publisher.count_edited(edited_bytes);
         self.on_published(published);
     }
 
     /// Updates all components after a commit has changed the world, and publishes the commit.
-    fn on_applied(&mut self, mut commit: Commit, io: &mut RoomIo<'_>) {
+    fn on_applied(&mut self, mut commit: Commit, edits: CommitEdits, io: &mut RoomIo<'_>) {
         self.log.count_commit();
         let mut joined = None;
         match &mut commit.entry.change {
@@ -1007,7 +1010,7 @@ impl Room {
             } => return self.on_backup_part(*number, std::mem::take(part), *is_last, io),
             Change::FinalValues { .. } | Change::HostChanged { .. } | Change::BetweenRooms(_) => {}
         }
-        self.publish(commit, io);
+        self.publish(commit, edits, io);
         if let Some((player, key_hash)) = joined
             && let Some(event) = self
                 .players
@@ -1075,6 +1078,7 @@ impl Room {
                         log_index,
                         entry: LogEntry { hlc, change },
                     },
+                    CommitEdits::default(),
                     io,
                 );
             }

@@ -13,6 +13,7 @@ mod bad_input;
 mod chaos;
 mod commit_order;
 mod confirmed;
+mod edits;
 mod final_values;
 mod input;
 mod join_snapshot;

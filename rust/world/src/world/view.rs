@@ -87,7 +87,8 @@ impl World {
     /// has the effect [`Effect::Despawned`]. A change to a missing node has no effect.
     ///
     /// # Errors
-    /// Returns a [`Rejection`] and changes nothing if the tree would be invalid or exceed a limit.
+    /// Returns a [`Rejection`] and changes nothing if the tree would be invalid or exceed a
+    /// limit, or if an edit does not fit the property's value.
     pub fn apply_change(
         &mut self,
         change: &ViewChange,
@@ -126,6 +127,25 @@ impl World {
                 self.tree
                     .set_property(node, property, value, self.log_index)?;
                 effects.push(Effect::PropertySet { node, property });
+            }
+            ViewChange::Edit {
+                node,
+                property,
+                base,
+                ref edit,
+            } => {
+                let slot = known.flatten().and_then(|node| node.property(property));
+                let slot = slot.filter(|slot| slot.version() == base);
+                let value = slot.and_then(|slot| edit.apply(slot.value()).ok());
+                let value = value.ok_or(Rejection::PropertyMissing { node, property })?;
+                self.run_change(
+                    &ViewChange::Set {
+                        node,
+                        property,
+                        value,
+                    },
+                    effects,
+                )?;
             }
             ViewChange::Call {
                 node,

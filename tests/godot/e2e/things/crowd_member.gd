@@ -30,6 +30,8 @@ static func number(operation: PackedByteArray) -> int:
 static func operation(bytes: int, usec: int, its_number: int) -> PackedByteArray:
 	var made := PackedByteArray()
 	made.resize(bytes)
+	# Padding that stays the same would not be sent.
+	made.fill(its_number % 256)
 	made.encode_s64(0, usec)
 	made.encode_s64(NUMBER_AT, its_number)
 	return made

@@ -68,6 +68,12 @@ impl Publisher {
         }
     }
 
+    /// Charges the last commit for the values that it sent as edits. A client that resumes expands
+    /// all missed edits at once, so their whole size must fit into the buffer.
+    pub(crate) fn count_edited(&mut self, bytes: usize) {
+        self.buffer.charge_last(bytes);
+    }
+
     /// Sends a rejection to the proposer, if it is connected. Returns the frame.
     pub(crate) fn reject(
         &mut self,
@@ -182,6 +188,8 @@ struct ResumeEntry {
     log_index: LogIndex,
     recipient: Recipient,
     message: ResumeMessage,
+    /// The size that counts against the limit.
+    bytes: usize,
 }
 
 /// The receivers of a frame.
@@ -217,12 +225,21 @@ impl ResumeBuffer {
     }
 
     fn push(&mut self, log_index: LogIndex, recipient: Recipient, message: ResumeMessage) {
-        self.bytes += message.bytes();
+        let bytes = message.bytes();
         self.frames.push_back(ResumeEntry {
             log_index,
             recipient,
             message,
+            bytes: 0,
         });
+        self.charge_last(bytes);
+    }
+
+    fn charge_last(&mut self, bytes: usize) {
+        if let Some(last) = self.frames.back_mut() {
+            last.bytes += bytes;
+            self.bytes += bytes;
+        }
         while self.frames.len() > self.frames_max || self.bytes > self.bytes_max {
             self.drop_oldest();
         }
@@ -262,7 +279,7 @@ impl ResumeBuffer {
 
     fn drop_oldest(&mut self) {
         if let Some(frame) = self.frames.pop_front() {
-            self.bytes -= frame.message.bytes();
+            self.bytes -= frame.bytes;
             // A client whose cursor is at a commit has received that commit. A client whose cursor
             // is at a rejection may still have missed the rejection.
             self.complete_from = match frame.recipient {

@@ -189,7 +189,7 @@ impl Selection {
                     );
                 }
             }
-            (ViewChange::Set { property, .. }, Some(node))
+            (ViewChange::Set { property, .. } | ViewChange::Edit { property, .. }, Some(node))
                 if node.visibility().is_owner_only(*property) =>
             {
                 self.add(change, When::Stays(Sight::Full))
