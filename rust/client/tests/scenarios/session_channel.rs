@@ -80,8 +80,9 @@ fn peeking_shows_the_next_events_and_leaves_them_queued() {
     let channel = &mut net.client_mut(0).channel;
     while !matches!(channel.next_event().unwrap(), SessionEvent::Spawned(_)) {}
     let mut seen = Vec::new();
-    channel.peek(2, |event| seen.push(event.clone()));
-    assert_eq!(seen, read(channel)[..2]);
+    channel.peek(2, |event| seen.push(format!("{event:?}")));
+    let next = [(); 2].map(|()| format!("{:?}", channel.next_event().unwrap()));
+    assert_eq!(seen, next);
 }
 
 #[test]

@@ -40,6 +40,12 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             | Mutation::InRoom(_) => {}
         }
     }
+    add_ancestors(&mut locks, tree);
+    with_effects(locks, effects)
+}
+
+/// Adds the locks for the nodes in `effects`.
+pub(crate) fn with_effects(mut locks: Locks, effects: &[Effect]) -> Locks {
     for effect in effects {
         match *effect {
             Effect::Spawned { node } | Effect::Despawned { node } => {
@@ -53,7 +59,9 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             _ => {}
         }
     }
-    add_ancestors(&mut locks, tree);
+    if !effects.is_empty() {
+        sort(&mut locks);
+    }
     locks
 }
 
@@ -63,6 +71,10 @@ pub(crate) fn add_ancestors(locks: &mut Locks, tree: &Tree) {
         locks.anchors.extend(tree.ancestors(locks.anchors[index]));
     }
     locks.anchors.retain(|node| *node != NodeId::ROOT);
+    sort(locks);
+}
+
+fn sort(locks: &mut Locks) {
     for nodes in [
         &mut locks.read,
         &mut locks.written,

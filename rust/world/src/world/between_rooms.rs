@@ -103,7 +103,7 @@ impl World {
         player: PlayerId,
         transaction: &Transaction,
     ) -> Option<Blocker> {
-        self.blocker_for(now, Author::Present(player), transaction)
+        self.blocker_for(now, Author::Present(player), transaction, &BTreeMap::new())
     }
 
     fn blocker_for(
@@ -111,24 +111,42 @@ impl World {
         now: Micros,
         author: Author<'_>,
         transaction: &Transaction,
+        contested: &BTreeMap<NodeId, TransactionId>,
     ) -> Option<Blocker> {
         if !self.intents.has_locks() {
             return None;
         }
-        let named = self.blocker_of_names(now, transaction);
+        let named = locks::needed(&self.tree, transaction, &[]);
+        self.blocker_of_names(now, &named)
+            .or_else(|| self.blocker_of_effects(now, author, transaction))
+            .or_else(|| {
+                locks::nodes(&named).find_map(|node| {
+                    let holder = contested.get(&node).copied();
+                    holder
+                        .and_then(|holder| self.intents.get(holder))
+                        .map(|_| Blocker { node, holder })
+                })
+            })
+    }
+
+    /// Returns a lock on a node that a transaction spawns, despawns or detaches.
+    fn blocker_of_effects(
+        &mut self,
+        now: Micros,
+        author: Author<'_>,
+        transaction: &Transaction,
+    ) -> Option<Blocker> {
         let is_structural = |step: &Mutation| {
             matches!(
                 step,
                 Mutation::Despawn { .. } | Mutation::EndScene { .. } | Mutation::Spawn(_)
             )
         };
-        if named.is_some() || !transaction.steps.iter().any(is_structural) {
-            return named;
+        if !transaction.steps.iter().any(is_structural) {
+            return None;
         }
-        let available = self
-            .allowance(author.player())
-            .1
-            .available(now, self.shared_touched);
+        let (_, bucket) = self.allowance(author.player());
+        let available = bucket.available(now, self.shared_touched);
         let (wanted, _) = self
             .dry_run(author, transaction, available, |tree, effects| {
                 locks::needed(tree, transaction, effects)
@@ -139,14 +157,13 @@ impl World {
 
     /// A reservation protects a node only from steps that name it. It would otherwise pin any
     /// parent that its player chooses.
-    fn blocker_of_names(&self, now: Micros, transaction: &Transaction) -> Option<Blocker> {
-        let named = locks::needed(&self.tree, transaction, &[]);
+    fn blocker_of_names(&self, now: Micros, named: &Locks) -> Option<Blocker> {
         let reserved = self
             .intents
             .reserved_among(now, [&named.written, &named.moved]);
         reserved
             .map(|node| Blocker { node, holder: None })
-            .or_else(|| self.intents.blocker(&named))
+            .or_else(|| self.intents.blocker(named))
     }
 
     /// Returns a lock that a player's departure has to wait for, because it may change that node.
@@ -186,21 +203,7 @@ impl World {
         contested: &BTreeMap<NodeId, TransactionId>,
     ) -> Option<Blocker> {
         let (rights, transaction) = part;
-        self.blocker_for(now, Author::Deferred(rights), transaction)
-            .or_else(|| {
-                let wanted =
-                    (!contested.is_empty()).then(|| locks::needed(&self.tree, transaction, &[]))?;
-                locks::nodes(&wanted).find_map(|node| {
-                    Some(Blocker {
-                        node,
-                        holder: Some(
-                            *contested
-                                .get(&node)
-                                .filter(|holder| self.intents.get(**holder).is_some())?,
-                        ),
-                    })
-                })
-            })
+        self.blocker_for(now, Author::Deferred(rights), transaction, contested)
     }
 
     /// Applies the record at `log_index`, and appends its effects to `effects`. Returns the steps
@@ -292,10 +295,11 @@ impl World {
         left_before: Amount,
     ) -> Result<(), Rejection> {
         self.intents.expire_reservations(now);
-        if let Some(blocker) = self.blocker_of_names(now, transaction).or_else(|| {
-            self.intents
-                .blocker(&locks::needed(&self.tree, transaction, effects))
-        }) {
+        let named = locks::needed(&self.tree, transaction, &[]);
+        if let Some(blocker) = self
+            .blocker_of_names(now, &named)
+            .or_else(|| self.intents.blocker(&locks::with_effects(named, effects)))
+        {
             return Err(Rejection::Locked(blocker.node));
         }
         self.tree

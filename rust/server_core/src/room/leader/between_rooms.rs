@@ -401,7 +401,7 @@ impl LeaderState {
         }
         if !transaction.is_between_rooms() {
             match blocker(player, transaction, context) {
-                Some(blocker) if may_wait && blocker.holder.is_some() => return Err(Some(blocker)),
+                blocker @ Some(_) if waits_for(blocker, may_wait) => return Err(blocker),
                 Some(blocker) => self.refuse(
                     from,
                     (player, seq),
@@ -417,9 +417,7 @@ impl LeaderState {
                 .and_then(|intent| self.coordinator.begin(intent, context));
         let abort = match begun {
             Ok(()) => None,
-            Err(Obstacle::Wait(blocker))
-                if may_wait && blocker.is_none_or(|it| it.holder.is_some()) =>
-            {
+            Err(Obstacle::Wait(blocker)) if waits_for(blocker, may_wait) => {
                 return Err(blocker);
             }
             Err(Obstacle::Wait(blocker)) => Some(Abort {
@@ -461,30 +459,27 @@ impl LeaderState {
         let reason =
             match participant::prepare(request, has_slot, self.waiting.contested(), context) {
                 Ok(()) => return Ok(()),
-                // A player decides how long its reservation lasts, and must not prolong other locks
-                // with it.
-                Err(Obstacle::Wait(Some(Blocker { node, holder: None }))) => {
-                    Rejection::Locked(node)
-                }
-                Err(Obstacle::Wait(Some(_))) if self.yielding.contains(&id) => {
-                    Rejection::Room(RoomFault::Conflict)
-                }
-                Err(Obstacle::Wait(
-                    blocker @ Some(Blocker {
-                        holder: Some(holder),
-                        ..
-                    }),
-                )) if may_wait => {
-                    participant::ask_to_yield(id, holder, context);
+                Err(Obstacle::Wait(Some(Blocker {
+                    holder: Some(_), ..
+                }))) if self.yielding.contains(&id) => Rejection::Room(RoomFault::Conflict),
+                Err(Obstacle::Wait(blocker)) if waits_for(blocker, may_wait) => {
+                    if let Some(holder) = blocker.and_then(|blocker| blocker.holder) {
+                        participant::ask_to_yield(id, holder, context);
+                    }
                     return Err(blocker);
                 }
-                Err(Obstacle::Wait(None)) if may_wait => return Err(None),
                 Err(Obstacle::Wait(blocker)) => reason_for_timeout(blocker),
                 Err(Obstacle::Refused(reason)) => reason,
             };
         append_record(Record::Prevent { id, reason }, context);
         Ok(())
     }
+}
+
+/// Whether a player's request waits. It never waits for a reservation, because another player
+/// decides how long that lasts and could prolong other locks with it.
+fn waits_for(blocker: Option<Blocker>, may_wait: bool) -> bool {
+    may_wait && blocker.is_none_or(|blocker| blocker.holder.is_some())
 }
 
 fn reason_for_timeout(blocker: Option<Blocker>) -> Rejection {
