@@ -196,8 +196,8 @@ pub fn nearly_rests_alike(here: &BodyState, there: &BodyState) -> bool {
 }
 
 /// Whether a body moved further in one physics step than its velocities can explain, which means
-/// that a script moved it. `is_touching` tells whether the body had contacts in that step, and is only
-/// called if that matters.
+/// that a script moved it. `is_touching` tells whether the body had contacts in that step, and is
+/// only called if that matters.
 #[must_use]
 pub fn is_discontinuous(
     before: &BodyState,
