@@ -103,7 +103,7 @@ impl Benchmark for ReadCommits {
     }
 }
 
-/// A datagram with the hand and a body of another player arrives, and the game reads them.
+/// A datagram with the hand of another player arrives, and the game reads it.
 struct ReceiveHand {
     session: SessionFixture,
     datagrams: Datagrams,
@@ -113,7 +113,7 @@ impl ReceiveHand {
     fn new() -> Self {
         Self {
             session: SessionFixture::new(OTHER, 2),
-            datagrams: Datagrams::new(NodeId::spawned(OTHER, 1), NodeId::spawned(OTHER, 2)),
+            datagrams: Datagrams::new(NodeId::spawned(OTHER, 1)),
         }
     }
 }

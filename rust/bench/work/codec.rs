@@ -4,7 +4,7 @@ use bytes::Bytes;
 use synced_protocol::{
     control,
     id::{NodeId, PlayerId},
-    input::{InputFrame, decode_batch},
+    input::{InputFrame, Precision, decode_batch},
     live::{BlockKind, Datagram, Fit, LiveWriter},
     message::{LogEntry, ServerMessage},
     mutation::Mutation,
@@ -28,7 +28,7 @@ pub(crate) fn visit(visitor: &mut impl BenchmarkVisitor) {
         )
     });
     visitor.visit("codec/datagram/read", || {
-        let bytes = Datagrams::new(HAND, BODY).next_relayed(PLAYER, EPOCH);
+        let bytes = Datagrams::new(HAND).next_relayed(PLAYER, EPOCH);
         Repeated::new(bytes, |bytes| read_datagram(bytes))
     });
     visit_commit(visitor, "set", || entry(PLAYER, 1, set(BODY, transform(1))));
@@ -51,11 +51,11 @@ fn visit_commit(visitor: &mut impl BenchmarkVisitor, what: &str, entry: impl Fn(
 }
 
 fn write_datagram((writer, samples): &mut (LiveWriter, Vec<InputFrame>)) {
-    let fits = samples::write(writer, (1, EPOCH), (HAND, samples), BODY);
-    assert_eq!(fits, [Fit::Written; 2]);
+    writer.begin(1, EPOCH);
+    assert_eq!(writer.input(HAND, samples, Precision::Fine), Fit::Written);
 }
 
-/// Decodes everything, as a client does. Returns the number of samples and values.
+/// Decodes everything, as a client does. Returns the number of samples.
 fn read_datagram(bytes: &[u8]) -> usize {
     let Ok(Datagram::Down { live, .. }) = Datagram::decode(bytes) else {
         return 0;
@@ -67,7 +67,7 @@ fn read_datagram(bytes: &[u8]) -> usize {
                 let read = decode_batch(batch, live.sent_at, |_| found += 1);
                 assert_eq!(read, Ok(()));
             }
-            BlockKind::Value { .. } | BlockKind::Aim { .. } | BlockKind::Joints { .. } => {
+            BlockKind::Aim { .. } | BlockKind::Joints { .. } => {
                 found += 1;
             }
         }

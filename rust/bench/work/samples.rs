@@ -12,7 +12,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::fixtures::{BATCH, EPOCH, POSE, transform};
+use super::fixtures::EPOCH;
 
 /// The samples per batch: the new samples, and those of the two previous batches for redundancy.
 pub(crate) const SAMPLES: usize = 12;
@@ -27,21 +27,19 @@ pub(crate) fn hand(sent_at: Micros) -> Vec<InputFrame> {
     samples
 }
 
-/// The datagrams of one player: a tracked hand and a thrown body.
+/// The datagrams of one tracked hand.
 pub(crate) struct Datagrams {
     writer: LiveWriter,
     sequence: u32,
     hand: NodeId,
-    body: NodeId,
 }
 
 impl Datagrams {
-    pub(crate) fn new(hand: NodeId, body: NodeId) -> Self {
+    pub(crate) fn new(hand: NodeId) -> Self {
         Self {
             writer: LiveWriter::default(),
             sequence: 0,
             hand,
-            body,
         }
     }
 
@@ -49,13 +47,11 @@ impl Datagrams {
     pub(crate) fn next(&mut self, sent_at: Micros) -> Vec<u8> {
         self.sequence += 1;
         let samples = hand(sent_at);
-        let fits = write(
-            &mut self.writer,
-            (self.sequence, sent_at),
-            (self.hand, &samples),
-            self.body,
+        self.writer.begin(self.sequence, sent_at);
+        assert_eq!(
+            self.writer.input(self.hand, &samples, Precision::Fine),
+            Fit::Written
         );
-        assert_eq!(fits, [Fit::Written; 2]);
         self.writer.bytes().to_vec()
     }
 
@@ -65,19 +61,4 @@ impl Datagrams {
         let header = relay_header(player, HlcTimestamp::from_physical(sent_at));
         [&header, &bytes[1..]].concat()
     }
-}
-
-/// Encodes a hand and a body.
-pub(crate) fn write(
-    writer: &mut LiveWriter,
-    (sequence, sent_at): (u32, Micros),
-    (hand, samples): (NodeId, &[InputFrame]),
-    body: NodeId,
-) -> [Fit; 2] {
-    writer.begin(sequence, sent_at);
-    let value = transform(sent_at.0 / BATCH.0);
-    [
-        writer.input(hand, samples, Precision::Fine),
-        writer.value(body, POSE, sent_at, &value),
-    ]
 }

@@ -131,7 +131,7 @@ impl RelayDatagram {
     fn new(receivers: usize) -> Self {
         Self {
             fixture: ServerFixture::new(receivers as u64 + 1),
-            datagrams: Datagrams::new(HAND, BODY),
+            datagrams: Datagrams::new(HAND),
             receivers,
         }
     }

@@ -136,12 +136,10 @@ impl Downstream {
         let mut summary = DatagramSummary::default();
         for block in live.blocks() {
             let block = block?;
-            let only = |ids| world.only_node_in(ids);
-            let node = block.node.resolve(player, only);
-            let node = node.and_then(|node| world.node(node));
-            if let Some(node) = node.filter(|node| may_stream(world, player, node, &block.kind)) {
+            let node = world.node(block.node);
+            if let Some(node) = node.filter(|node| world.may_stream(player, node)) {
                 let block = (node.id(), block.kind);
-                self.receive_block(block, arrival, world, counters, &mut summary, &mut emit)?;
+                self.receive_block(block, arrival, counters, &mut summary, &mut emit)?;
             } else {
                 counters.live_foreign += 1;
             }
@@ -163,8 +161,8 @@ impl Downstream {
 
     /// Emits events for the new values in a datagram.
     ///
-    /// A datagram can overtake the frame that makes its node known or its sender the owner. It is then
-    /// not acknowledged, so the server sends its values again.
+    /// A datagram can overtake the frame that makes its node known or its sender the owner. It is
+    /// then not acknowledged, so the server sends its values again.
     ///
     /// # Errors
     /// Returns a `DecodeError` if an entry is malformed. Earlier values have already been emitted.
@@ -374,7 +372,6 @@ impl Downstream {
         &mut self,
         (node, block): (NodeId, BlockKind<'_>),
         arrival: DatagramArrival,
-        world: &World,
         counters: &mut Counters,
         summary: &mut DatagramSummary,
         emit: &mut impl FnMut(SessionEvent),
@@ -391,24 +388,6 @@ impl Downstream {
                 let received = self.trackers.receive_batch(batch, counters, emit)?;
                 summary.connected = Some(summary.connected.unwrap_or(true) && received.connects);
                 summary.observe_motion(received.newest_before, received.newest, TRACKER_PAUSE, at);
-            }
-            BlockKind::Value {
-                property,
-                stamp,
-                value,
-            } => {
-                let key = (node, property);
-                let before = self.values.get(&key).copied();
-                // A host or server may relay values that it should have rejected.
-                if world.accepts_live(node, property, &value)
-                    && self.heap.admits(key, &value)
-                    && advance(&mut self.values, key, stamp).is_some()
-                {
-                    if is_spatial(&value) {
-                        summary.observe_motion(before, Some(stamp), INTERPOLATION_SPAN_MAX, at);
-                    }
-                    emit(live_value(key, stamp, value));
-                }
             }
             BlockKind::Aim { stamp, aim } => self.trackers.receive_aim(node, stamp, aim, emit),
             BlockKind::Joints { stamp, packed } => {
@@ -512,13 +491,6 @@ fn simulates(world: &World, player: PlayerId, node: NodeId) -> bool {
 fn was_released(effects: &[Effect], node: NodeId, by: PlayerId) -> bool {
     let is_release = |effect: &Effect| matches!(*effect, Effect::OwnerChanged { node: other, from, .. } if (other, from) == (node, by));
     effects.iter().any(is_release)
-}
-
-fn may_stream(world: &World, player: PlayerId, node: &Node, block: &BlockKind<'_>) -> bool {
-    match *block {
-        BlockKind::Value { property, .. } => world.may_stream_value(player, node, property),
-        _ => world.may_stream(player, node),
-    }
 }
 
 const fn live_value((node, property): Key, stamp: Micros, value: Value) -> SessionEvent {

@@ -247,7 +247,7 @@ impl Session {
             SessionCommand::Interest { node, wanted } => self.interests.set(node, wanted),
             // Send proposals first, because relaying live data would delay them on the server.
             SessionCommand::EndFrame if self.proposals.has_unsent() => {}
-            SessionCommand::EndFrame => self.upstream.end_frame(),
+            SessionCommand::EndFrame => self.upstream.end_frame(self.now),
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
             SessionCommand::Observe(observers) => self.observers.set(observers),
             SessionCommand::SetToken(token) => self.config.token = token,

@@ -130,9 +130,10 @@ impl Upstream {
         self.values.superseded(key, at);
     }
 
-    /// Records the end of the game's frame. Only samples can arrive before the next frame.
-    pub(crate) fn end_frame(&mut self) {
-        if self.trackers.is_empty() {
+    /// Records the end of the game's frame. Its values wait only if they can share a packet with
+    /// the next samples.
+    pub(crate) fn end_frame(&mut self, now: Micros) {
+        if self.trackers.is_empty() || self.tick_at > now + self.config.push.local_delta_max_age {
             self.values.end_frame();
         }
     }
@@ -199,8 +200,8 @@ impl Upstream {
         });
     }
 
-    /// Handles a new connection. All values are sent again. After a long interruption, old samples are
-    /// dropped.
+    /// Handles a new connection. All values are sent again. After a long interruption, old samples
+    /// are dropped.
     pub(crate) fn connected(
         &mut self,
         now: Micros,

@@ -13,14 +13,13 @@ use synced_protocol::{
     },
     limits::MAX_VALUE_DEPTH,
     live::{
-        BlockKind, Datagram, DigestItem, LiveDatagram, ValueHeaders, encode_ping, encode_pong,
+        BlockKind, Datagram, DigestItem, LiveDatagram, encode_ping, encode_pong,
         relay_header,
     },
     time::Micros,
     value::Value,
 };
 
-const RELAYED_HEADER_BYTES: usize = 1 + 4 + 8 + 4 + 8;
 
 /// Checks that a decoded frame re-encodes to no more bytes, and then decodes to the same message.
 pub fn frame<M: Message + Debug>(bytes: &[u8]) {
@@ -107,7 +106,7 @@ fn walk(live: &LiveDatagram<'_>) {
             }
             BlockKind::Aim { aim, .. } => assert_sound_pose(&aim),
             BlockKind::Joints { packed, .. } => joints(packed),
-            BlockKind::Value { .. } => {}
+            
         }
     }
 }
@@ -127,33 +126,8 @@ fn relay(bytes: &[u8], live: &LiveDatagram<'_>) {
     assert_eq!((from, hlc), (player, stamp));
     let blocks = [live, &same].map(|live| format!("{:?}", live.blocks().collect::<Vec<_>>()));
     assert_eq!(blocks[0], blocks[1]);
-    reencode(&relayed, &same);
 }
 
-/// Re-encodes a datagram block by block, as a server does. The result must have the same content
-/// and must not be longer.
-fn reencode(datagram: &[u8], live: &LiveDatagram<'_>) {
-    let mut written = datagram[..RELAYED_HEADER_BYTES].to_vec();
-    let (mut heads, mut stamp_block): (_, &[u8]) = (ValueHeaders::default(), &[]);
-    for block in live.blocks().flatten() {
-        if !block.stamp_block.is_empty() && block.stamp_block != stamp_block {
-            stamp_block = block.stamp_block;
-            written.extend_from_slice(stamp_block);
-        }
-        heads.put_block(&block, &mut written);
-    }
-    assert!(written.len() <= datagram.len());
-    let Ok(Datagram::Down { live: again, .. }) = Datagram::decode(&written) else {
-        panic!("the re-encoded datagram failed to decode");
-    };
-    let meant = |live: &LiveDatagram<'_>| -> Vec<_> {
-        let blocks = live.blocks().flatten();
-        blocks
-            .map(|block| format!("{:?} {:?}", block.node, block.kind))
-            .collect()
-    };
-    assert_eq!(meant(live), meant(&again));
-}
 
 /// Decodes an 8-byte send time followed by a batch. The samples must be valid and must re-encode
 /// with the same timestamps.

@@ -82,11 +82,6 @@ impl QuaternionGrid {
         2 * self.steps as u64 + 1
     }
 
-    /// The length of an encoded orientation, in bits.
-    pub(crate) const fn bits(self) -> u32 {
-        LARGEST_BITS + self.ratios_bits()
-    }
-
     const fn ratios_bits(self) -> u32 {
         let values = self.values();
         (values * values * values).ilog2() + 1
@@ -159,7 +154,7 @@ mod tests {
             let mut writer = BitWriter::new(&mut bytes);
             grid.put(&mut writer, point);
             writer.finish();
-            prop_assert_eq!(bytes.len(), grid.bits().div_ceil(8) as usize);
+            prop_assert_eq!(bytes.len(), (LARGEST_BITS + grid.ratios_bits()).div_ceil(8) as usize);
             prop_assert_eq!(grid.take(&mut BitReader::new(&bytes)), Ok(point));
         }
 

@@ -1,24 +1,16 @@
 //! A decoded block of a live datagram.
 
-use super::NodeRef;
-use crate::{id::PropertyId, input::Pose, time::Micros, value::Value};
+use crate::{id::NodeId, input::Pose, time::Micros};
 
 /// The smallest unit of a datagram that a server relays or drops.
 #[derive(Debug)]
 pub struct Block<'a> {
     /// The node.
-    pub node: NodeRef,
+    pub node: NodeId,
     /// The content.
     pub kind: BlockKind<'a>,
-    /// The encoded block, including its tag. A value that follows another value may omit its node
-    /// and property. If the server drops the preceding value, [`ValueHeaders`](super::ValueHeaders)
-    /// restores them.
+    /// The encoded block, including its tag.
     pub raw: &'a [u8],
-    /// The length of a value's header.
-    pub(super) header_bytes: usize,
-    /// The encoded timestamp block for a value. It must precede the value, and applies until the
-    /// next timestamp block.
-    pub stamp_block: &'a [u8],
 }
 
 /// The content of a block.
@@ -28,15 +20,6 @@ pub enum BlockKind<'a> {
     Input {
         /// The encoded batch, for [`decode_batch`](crate::input::decode_batch).
         batch: &'a [u8],
-    },
-    /// A live value.
-    Value {
-        /// The property.
-        property: PropertyId,
-        /// The time at which the sender sampled it, in session time.
-        stamp: Micros,
-        /// The value.
-        value: Value,
     },
     /// The aim pose of a tracked controller.
     Aim {

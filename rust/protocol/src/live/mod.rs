@@ -1,5 +1,5 @@
-//! Datagrams between clients and their servers: live values, controller samples and clock
-//! synchronization.
+//! Datagrams between clients and their servers: controller samples and clock synchronization.
+//! Live values are in [`push`](crate::push).
 //!
 //! [`wire`](crate::wire#datagrams) specifies the format. Datagrams are written block by block into
 //! a reused buffer, and read without copying.
@@ -13,10 +13,10 @@ mod demand;
 mod digest;
 mod loss;
 mod node_ref;
-mod packed;
+
 mod positions;
 mod read;
-mod value_header;
+
 mod write;
 
 pub use block::{Block, BlockKind};
@@ -26,7 +26,7 @@ pub use loss::Loss;
 pub use node_ref::NodeRef;
 pub use positions::Positions;
 pub use read::{Blocks, Datagram, LiveDatagram, Pong};
-pub use value_header::ValueHeaders;
+
 pub use write::{Fit, LiveWriter, encode_ping, encode_pong, relay_header};
 
 use crate::time::Micros;
@@ -48,23 +48,8 @@ const KIND_PONG: u8 = 4;
 const KIND_POSITIONS: u8 = 5;
 const KIND_DIGEST: u8 = 6;
 const KIND_DEMAND: u8 = 7;
-const _: () = assert!(VALUE_NODE_SHIFT + node_ref::FORM_BITS == BLOCK_VALUE.trailing_zeros());
 
 const BLOCK_INPUT: u8 = 1;
-const BLOCK_STAMP: u8 = 2;
+
 const BLOCK_AIM: u8 = 3;
 const BLOCK_JOINTS: u8 = 4;
-/// The first tag for values that belong to the same node as the previous value.
-const BLOCK_VALUE_SAME: u8 = 0x40;
-/// The exclusive end of that tag range.
-const BLOCK_VALUE_SAME_END: u8 = BLOCK_VALUE_SAME + 2 * VALUE_PROPERTY;
-/// The first tag for values that include a node reference. The range ends at 255, and the following
-/// constants define its bits.
-const BLOCK_VALUE: u8 = 0x80;
-/// The position of the bits that select the form of the node reference.
-const VALUE_NODE_SHIFT: u32 = 5;
-/// Set if the property id is explicit. Otherwise the property is 0 for a new node, or the next
-/// property for the same node.
-const VALUE_PROPERTY: u8 = 0x10;
-/// The bits that select the packed format, or 0 if the value is not packed.
-const VALUE_PACKED: u8 = 0x0f;

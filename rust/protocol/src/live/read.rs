@@ -1,22 +1,18 @@
 //! Reads datagrams without copying them.
 
 use super::{
-    BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, BLOCK_STAMP, BLOCK_VALUE, BLOCK_VALUE_SAME,
-    BLOCK_VALUE_SAME_END, Block, BlockKind, Demand, Digest, KIND_DEMAND, KIND_DIGEST, KIND_DOWN,
-    KIND_PING, KIND_PONG, KIND_POSITIONS, KIND_UP, Loss, MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE,
-    NodeRef, Positions, VALUE_PACKED, ValueHeaders, aim,
-    packed::{PackedBody, PackedValue},
+    BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, Block, BlockKind, Demand, Digest, KIND_DEMAND,
+    KIND_DIGEST, KIND_DOWN, KIND_PING, KIND_PONG, KIND_POSITIONS, KIND_UP, Loss,
+    MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE, Positions, aim,
 };
 use crate::{
     bytes_io::Reader,
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
-    limits::{MAX_DATAGRAM_BYTES, MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES},
-    memory::MemoryBudget,
+    limits::MAX_DATAGRAM_BYTES,
     push::{Ack, KIND_ACK, KIND_VALUES, ValuesDatagram},
     time::Micros,
-    value::Value,
 };
 
 /// A datagram.
@@ -150,9 +146,7 @@ impl<'a> LiveDatagram<'a> {
     pub fn blocks(&self) -> Blocks<'a> {
         Blocks {
             sent_at: self.sent_at,
-            stamp: self.sent_at,
-            stamp_block: &[],
-            headers: ValueHeaders::default(),
+
             reader: Reader::new(self.body),
         }
     }
@@ -172,10 +166,6 @@ impl<'a> LiveDatagram<'a> {
 #[derive(Debug, Clone)]
 pub struct Blocks<'a> {
     sent_at: Micros,
-    /// The timestamp of the values that follow.
-    stamp: Micros,
-    stamp_block: &'a [u8],
-    headers: ValueHeaders,
     reader: Reader<'a>,
 }
 
@@ -192,27 +182,12 @@ impl<'a> Iterator for Blocks<'a> {
 }
 
 impl<'a> Blocks<'a> {
-    /// Reads the next block that is not a timestamp.
     fn take(&mut self) -> Result<Option<Block<'a>>, DecodeError> {
-        loop {
-            let start = self.reader.rest();
-            if start.is_empty() {
-                return Ok(None);
-            }
-            let tag = self.reader.u8()?;
-            if tag != BLOCK_STAMP {
-                return self.take_block(tag, start).map(Some);
-            }
-            self.stamp = self.take_stamp("age of values")?;
-            self.stamp_block = self.since(start);
+        let start = self.reader.rest();
+        if start.is_empty() {
+            return Ok(None);
         }
-    }
-
-    fn take_block(&mut self, tag: u8, start: &'a [u8]) -> Result<Block<'a>, DecodeError> {
-        if matches!(tag, BLOCK_VALUE_SAME..BLOCK_VALUE_SAME_END | BLOCK_VALUE..) {
-            return self.take_value(tag, start);
-        }
-        let node = NodeRef::Id(NodeId(self.reader.u64()?));
+        let (tag, node) = (self.reader.u8()?, NodeId(self.reader.u64()?));
         let kind = match tag {
             BLOCK_INPUT => {
                 let count = self.reader.varint("input batch", MAX_DATAGRAM_BYTES)?;
@@ -227,47 +202,8 @@ impl<'a> Blocks<'a> {
             BLOCK_JOINTS => self.take_joints()?,
             tag => return Err(DecodeError::BadTag { what: "block", tag }),
         };
-        Ok(Block {
-            node,
-            kind,
-            raw: self.since(start),
-            header_bytes: 0,
-            stamp_block: &[],
-        })
-    }
-
-    fn take_value(&mut self, tag: u8, start: &'a [u8]) -> Result<Block<'a>, DecodeError> {
-        let (node, property) = self.headers.take(tag, &mut self.reader)?;
-        let header_bytes = self.since(start).len();
-        let value = match tag & VALUE_PACKED {
-            0 => self.take_plain_value()?,
-            PackedBody::CODE => Value::Body(PackedBody::take(&mut self.reader)?.state()),
-            code => PackedValue::take(code, &mut self.reader)?.value(),
-        };
-        Ok(Block {
-            node,
-            kind: BlockKind::Value {
-                property,
-                stamp: self.stamp,
-                value,
-            },
-            raw: self.since(start),
-            header_bytes,
-            stamp_block: self.stamp_block,
-        })
-    }
-
-    fn take_plain_value(&mut self) -> Result<Value, DecodeError> {
-        let start = self.reader.rest();
-        let mut budget = MemoryBudget::new("live value memory", MAX_LIVE_VALUE_MEMORY_BYTES);
-        let value = Value::decode(&mut self.reader, &mut budget)?;
-        if self.since(start).len() > MAX_LIVE_VALUE_BYTES {
-            return Err(DecodeError::TooLong {
-                what: "live value",
-                limit: MAX_LIVE_VALUE_BYTES,
-            });
-        }
-        Ok(value)
+        let raw = self.since(start);
+        Ok(Some(Block { node, kind, raw }))
     }
 
     fn take_joints(&mut self) -> Result<BlockKind<'a>, DecodeError> {

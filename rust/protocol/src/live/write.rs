@@ -1,19 +1,16 @@
 //! Writes datagrams into a reused buffer.
 
 use super::{
-    BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, BLOCK_STAMP, KIND_DOWN, KIND_PING, KIND_PONG, KIND_UP,
-    Loss, MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE, NodeRef, Pong, RELAY_OVERHEAD_BYTES, ValueHeaders,
-    aim,
-    packed::{PackedBody, PackedValue},
+    BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, KIND_DOWN, KIND_PING, KIND_PONG, KIND_UP, Loss,
+    MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE, Pong, RELAY_OVERHEAD_BYTES, aim,
 };
 use crate::{
     bytes_io::put_varint,
     hlc::HlcTimestamp,
-    id::{NodeId, PlayerId, PropertyId},
+    id::{NodeId, PlayerId},
     input::{HandJoints, InputFrame, Pose, Precision, encode_batch, encode_joints},
-    limits::{MAX_DATAGRAM_BYTES, MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES},
+    limits::MAX_DATAGRAM_BYTES,
     time::Micros,
-    value::Value,
 };
 
 const HEADER_BYTES: usize = 1 + 4 + 8;
@@ -24,11 +21,6 @@ pub struct LiveWriter {
     out: Vec<u8>,
     scratch: Vec<u8>,
     sent_at: Micros,
-    /// The precision to which transforms are quantized, if any.
-    precision: Option<Precision>,
-    /// The age of the values that follow.
-    age: usize,
-    headers: ValueHeaders,
 }
 
 /// Whether a block fits the datagram.
@@ -49,29 +41,15 @@ impl Default for LiveWriter {
             out: Vec::with_capacity(MAX_DATAGRAM_BYTES),
             scratch: Vec::with_capacity(MAX_DATAGRAM_BYTES),
             sent_at: Micros::ZERO,
-            precision: None,
-            age: 0,
-            headers: ValueHeaders::default(),
         }
     }
 }
 
 impl LiveWriter {
-    /// Creates a writer that quantizes transforms to this precision. By default, all values are
-    /// exact.
-    #[must_use]
-    pub fn with_precision(precision: Option<Precision>) -> Self {
-        Self {
-            precision,
-            ..Self::default()
-        }
-    }
-
     /// Starts a new datagram.
     pub fn begin(&mut self, sequence: u32, sent_at: Micros) {
         self.sent_at = sent_at;
-        self.age = 0;
-        self.headers = ValueHeaders::default();
+
         self.out.clear();
         self.out.push(KIND_UP);
         self.out.extend_from_slice(&sequence.to_le_bytes());
@@ -90,32 +68,6 @@ impl LiveWriter {
             put_varint(out, batch.len());
             out.extend_from_slice(batch);
         })
-    }
-
-    /// Adds the value that a property had at `stamp`.
-    pub fn value(
-        &mut self,
-        node: impl Into<NodeRef>,
-        property: PropertyId,
-        stamp: Micros,
-        value: &Value,
-    ) -> Fit {
-        self.scratch.clear();
-        let Some(packed) = self.pack(value) else {
-            return Fit::TooLarge;
-        };
-        let (before, age, mut headers) = (self.out.len(), self.age(stamp), self.headers);
-        if age != self.age {
-            self.out.push(BLOCK_STAMP);
-            put_varint(&mut self.out, age);
-        }
-        headers.put(node.into(), property, packed, &mut self.out);
-        self.out.extend_from_slice(&self.scratch);
-        let fit = self.fit(before);
-        if fit == Fit::Written {
-            (self.age, self.headers) = (age, headers);
-        }
-        fit
     }
 
     /// Adds the aim pose that a tracked controller had at `stamp`, relative to its grip pose.
@@ -161,26 +113,6 @@ impl LiveWriter {
         self.out.extend_from_slice(&node.0.to_le_bytes());
         content(&mut self.out, &self.scratch);
         self.fit(before)
-    }
-
-    /// Encodes the value into `scratch` and returns its format code, which is 0 if unpacked.
-    /// Returns `None` if the value is too large for any datagram.
-    fn pack(&mut self, value: &Value) -> Option<u8> {
-        if let Value::Body(body) = value
-            && let Some(packed) = PackedBody::of(body)
-        {
-            packed.put(&mut self.scratch);
-            return Some(PackedBody::CODE);
-        }
-        let packed = |precision| PackedValue::of(value, precision);
-        if let Some(packed) = self.precision.and_then(packed) {
-            packed.put(&mut self.scratch);
-            return Some(packed.code());
-        }
-        value.encode(&mut self.scratch);
-        let fits = self.scratch.len() <= MAX_LIVE_VALUE_BYTES
-            && value.memory_bytes() <= MAX_LIVE_VALUE_MEMORY_BYTES;
-        fits.then_some(0)
     }
 
     /// Truncates the datagram to `before` bytes if it has become too long.

@@ -48,8 +48,8 @@ impl InFlight {
         }
     }
 
-    /// Passes each newly acknowledged alias to `acked`, with its datagram. Sequence numbers that are
-    /// not in flight are ignored.
+    /// Passes each newly acknowledged alias to `acked`, with its datagram. Sequence numbers that
+    /// are not in flight are ignored.
     pub(super) fn on_ack(&mut self, now: Micros, ack: Ack, mut acked: impl FnMut(u32, u16)) {
         let (mut end, mut sample) = (0, None);
         for sent in &mut self.datagrams {

@@ -17,6 +17,8 @@ const ACK_INTERVAL_MIN: Micros = Micros::from_millis(12);
 #[derive(Debug, Default)]
 pub struct ValueReceiver {
     aliases: Vec<Option<Alias>>,
+    /// The number of aliases up to which the table may grow, if it is limited.
+    aliases_max: Option<usize>,
     ack: Ack,
     ack_at: Option<Micros>,
     acked_at: Micros,
@@ -90,6 +92,12 @@ impl ValueReceiver {
         Ok(())
     }
 
+    /// Limits the growth of the table of aliases, so that one entry with a high alias cannot claim
+    /// megabytes. Values beyond the limit are passed on, but not acknowledged.
+    pub const fn limit_aliases(&mut self, count: usize) {
+        self.aliases_max = Some(count);
+    }
+
     /// The time at which the next acknowledgement is due.
     #[must_use]
     pub const fn ack_at(&self) -> Option<Micros> {
@@ -103,7 +111,8 @@ impl ValueReceiver {
         Some(self.ack)
     }
 
-    /// Stores a name and a baseline. Returns `false` if a newer datagram has replaced either.
+    /// Stores a name and a baseline. Returns `false` if there is no space, or if a newer datagram
+    /// has replaced either.
     fn keep(
         &mut self,
         sequence: u32,
@@ -113,6 +122,9 @@ impl ValueReceiver {
     ) -> bool {
         let index = usize::from(header.alias);
         if self.aliases.len() <= index {
+            if self.aliases_max.is_some_and(|max| index >= max) {
+                return false;
+            }
             self.aliases.resize(index + 1, None);
         }
         let new = Alias {

@@ -6,11 +6,15 @@ use synced_protocol::{
     input::decode_batch,
     live::{BlockKind, Datagram},
     message::{ClientMessage, LogEntry, ServerMessage},
+    push::ValueReceiver,
     replica::{self, LiveSnapshot, ReplicaPart},
     value::Value,
 };
 
 fn walk(datagram: &[u8]) {
+    if let Ok(Datagram::Values(values)) = Datagram::decode(&[&[8], datagram].concat()) {
+        let _ = ValueReceiver::default().receive(values.sent_at, &values, |_, _| true);
+    }
     let (Ok(Datagram::Up(live)) | Ok(Datagram::Down { live, .. })) = Datagram::decode(datagram)
     else {
         return;

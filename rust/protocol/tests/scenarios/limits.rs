@@ -6,10 +6,11 @@ use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
-    input::{InputFrame, MAX_BATCH_FRAMES, MAX_FRAME_AGE, Precision, decode_batch, encode_batch},
+    input::{
+        InputFrame, MAX_BATCH_FRAMES, MAX_FRAME_AGE, Pose, Precision, decode_batch, encode_batch,
+    },
     limits::{
-        MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_LIVE_VALUE_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES,
-        MAX_VALUE_DEPTH,
+        MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_LIVE_VALUE_BYTES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH,
     },
     live::{
         Block, BlockKind, Datagram, Fit, LiveWriter, MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE,
@@ -17,6 +18,7 @@ use synced_protocol::{
     },
     message::{ClientMessage, ServerMessage, SnapshotPart},
     mutation::{Mutation, Transaction},
+    push::Packed,
     time::Micros,
     value::Value,
 };
@@ -46,17 +48,6 @@ fn value_of_bytes(bytes: usize) -> Value {
 fn encoded(value: &Value) -> Vec<u8> {
     let mut bytes = Vec::new();
     value.encode(&mut bytes);
-    bytes
-}
-
-/// A player's datagram with one value of this encoded size.
-fn datagram_with(value_bytes: usize, property: u8) -> Vec<u8> {
-    let mut bytes = vec![1];
-    bytes.extend([0; 12]);
-    bytes.push(0xf0);
-    bytes.extend(NODE.0.to_le_bytes());
-    bytes.push(property);
-    value_of_bytes(value_bytes).encode(&mut bytes);
     bytes
 }
 
@@ -166,38 +157,21 @@ fn a_value_round_trips_up_to_the_depth_limit() {
 
 #[test]
 fn a_live_value_round_trips_up_to_the_size_limit() {
-    let mut writer = LiveWriter::default();
-    writer.begin(0, SENT_AT);
-    let mut write = |bytes| writer.value(NODE, PropertyId(0), SENT_AT, &value_of_bytes(bytes));
-    assert_eq!(write(MAX_LIVE_VALUE_BYTES), Fit::Written);
-    assert_eq!(write(MAX_LIVE_VALUE_BYTES + 1), Fit::TooLarge);
-
-    assert!(first_block(&datagram_with(MAX_LIVE_VALUE_BYTES, 0)).is_ok());
-    let refused = first_block(&datagram_with(MAX_LIVE_VALUE_BYTES + 1, 0)).map(|_| ());
-    assert_eq!(refused, too_long("live value", MAX_LIVE_VALUE_BYTES));
+    let pack = |bytes| Packed::new(&value_of_bytes(bytes), None, &mut Vec::new());
+    let largest = pack(MAX_LIVE_VALUE_BYTES).unwrap();
+    assert_eq!(largest.value(), Ok(value_of_bytes(MAX_LIVE_VALUE_BYTES)));
+    assert_eq!(pack(MAX_LIVE_VALUE_BYTES + 1), None);
 }
 
 #[test]
-fn the_property_id_of_a_live_value_is_limited() {
-    let property = |index: usize| {
-        first_block(&datagram_with(8, index as u8))
-            .map(|_| ())
-            .err()
-    };
-    assert_eq!(property(MAX_PROPERTIES - 1), None);
-    let refused = DecodeError::OutOfRange { what: "property" };
-    assert_eq!(property(MAX_PROPERTIES), Some(refused));
-}
-
-#[test]
-fn an_expired_value_is_clamped_on_write_and_refused_on_read() {
+fn an_expired_aim_is_clamped_on_write_and_refused_on_read() {
     let stamp = |age: u64| {
         let mut writer = LiveWriter::default();
         writer.begin(0, SENT_AT);
-        let fit = writer.value(NODE, PropertyId(0), SENT_AT - Micros(age), &Value::Nil);
+        let fit = writer.aim(NODE, SENT_AT - Micros(age), &Pose::default());
         assert_eq!(fit, Fit::Written);
         match first_block(writer.bytes()).unwrap().kind {
-            BlockKind::Value { stamp, .. } => SENT_AT - stamp,
+            BlockKind::Aim { stamp, .. } => SENT_AT - stamp,
             other => panic!("{other:?}"),
         }
     };
@@ -206,26 +180,21 @@ fn an_expired_value_is_clamped_on_write_and_refused_on_read() {
     }
     assert_eq!(stamp(MAX_VALUE_AGE.0 + 1), MAX_VALUE_AGE);
 
-    let mut older = datagram_with(8, 0);
-    older.splice(13..13, [2, 0x80, 0x80, 0x80, 0x01]);
+    let older = [&[1][..], &[0; 12], &[3], &[0; 8], &[0x80, 0x80, 0x80, 0x01]].concat();
     let refused = first_block(&older).map(|_| ());
-    assert_eq!(refused, too_long("age of values", MAX_VALUE_AGE.0 as usize));
+    assert_eq!(refused, too_long("age of an aim", MAX_VALUE_AGE.0 as usize));
 }
 
 #[test]
 fn a_players_datagram_still_fits_when_it_is_relayed() {
     let mut writer = LiveWriter::default();
     writer.begin(0, SENT_AT);
-    let mut nodes = (1..).map(NodeId);
-    let mut write = |bytes| {
-        let node = nodes.next().unwrap();
-        writer.value(node, PropertyId(0), SENT_AT, &value_of_bytes(bytes))
+    let still = InputFrame {
+        sampled_at: SENT_AT,
+        ..InputFrame::default()
     };
-    assert_eq!([write(512), write(512)], [Fit::Written; 2]);
-    // A 13-byte header, two blocks of 9 bytes plus a value, and 9 bytes for the third block.
-    let room = MAX_UP_DATAGRAM_BYTES - 13 - 2 * (9 + 512) - 9;
-    assert_eq!(write(room + 1), Fit::Full);
-    assert_eq!(write(room), Fit::Written);
+    // Blocks of 20 bytes fill the datagram exactly.
+    while writer.input(NODE, &[still], Precision::Fine) == Fit::Written {}
 
     let fullest = writer.bytes();
     assert_eq!(fullest.len(), MAX_UP_DATAGRAM_BYTES);

@@ -5,4 +5,3 @@
 mod any_bytes;
 mod limits;
 mod memory;
-mod omitted_blocks;

@@ -2,16 +2,18 @@
 
 use allocation_counter::measure;
 use synced_protocol::{
+    bits::BitWriter,
     control,
     error::DecodeError,
-    id::{ClientSeq, NodeId, PropertyId},
+    id::{ClientSeq, NodeId},
     limits::{
         MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_MESSAGE_MEMORY_BYTES,
         MAX_MUTATION_MEMORY_BYTES, MAX_VALUE_BYTES, MAX_VALUE_MEMORY_BYTES,
     },
-    live::{Datagram, Fit, LiveWriter},
+    live::Datagram,
     message::ClientMessage,
     mutation::{Mutation, Receivers, Transaction},
+    push::{Packed, ValueReceiver},
     time::Micros,
     value::Value,
 };
@@ -85,23 +87,27 @@ fn an_array_beyond_the_limit_is_refused_before_it_is_allocated() {
 
 #[test]
 fn a_live_value_round_trips_up_to_the_memory_limit() {
-    let sent_at = Micros::from_secs(1_000_000);
     let read = |value: &Value| {
-        let header = [&[1][..], &[0; 12], &[0xf0], &NODE.0.to_le_bytes(), &[0]].concat();
-        let datagram = [header, encoded(value)].concat();
+        let (value, mut datagram) = (encoded(value), [&[8][..], &[0; 12]].concat());
+        let mut bits = BitWriter::new(&mut datagram);
+        // A named entry in full, with the default name, and the length of a long value.
+        bits.put(1 << 5, 15);
+        bits.put(value.len() as u32, 10 + 7);
+        value.into_iter().for_each(|byte| bits.put(byte.into(), 8));
+        bits.put(u32::MAX, 5);
+        bits.finish();
         match Datagram::decode(&datagram) {
-            Ok(Datagram::Up(live)) => live.blocks().next().unwrap().map(drop),
+            Ok(Datagram::Values(values)) => {
+                ValueReceiver::default().receive(Micros::ZERO, &values, |_, _| true)
+            }
             other => panic!("{other:?}"),
         }
     };
     for shape in SHAPES {
         let [largest, larger] = around(MAX_LIVE_VALUE_MEMORY_BYTES, shape);
         assert!(larger.encoded_len() <= MAX_LIVE_VALUE_BYTES);
-        let mut writer = LiveWriter::default();
-        writer.begin(0, sent_at);
-        let mut write = |value| writer.value(NODE, PropertyId(0), sent_at, value);
-        assert_eq!(write(&largest), Fit::Written);
-        assert_eq!(write(&larger), Fit::TooLarge);
+        assert!(Packed::new(&largest, None, &mut Vec::new()).is_some());
+        assert_eq!(Packed::new(&larger, None, &mut Vec::new()), None);
         assert_eq!(read(&largest), Ok(()));
         assert!(exceeds(&read(&larger), MAX_LIVE_VALUE_MEMORY_BYTES));
     }

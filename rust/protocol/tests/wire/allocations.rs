@@ -2,7 +2,7 @@
 
 use allocation_counter::measure;
 use synced_protocol::{
-    id::{NodeId, PropertyId},
+    id::NodeId,
     input::{HandJoints, InputFrame, Pose, Precision, decode_batch, decode_joints},
     live::{BlockKind, Datagram, Fit, LiveWriter},
     time::Micros,
@@ -11,13 +11,13 @@ use synced_protocol::{
 
 const SENT_AT: Micros = Micros::from_secs(1_000_000);
 
-fn write(writer: &mut LiveWriter, samples: &[InputFrame], value: &Value) {
+fn write(writer: &mut LiveWriter, samples: &[InputFrame]) {
     writer.begin(0, SENT_AT);
     let input = writer.input(NodeId(1), samples, Precision::Fine);
-    let value = writer.value(NodeId(2), PropertyId(0), SENT_AT, value);
+
     let aim = writer.aim(NodeId(1), SENT_AT, &Pose::default());
     let joints = writer.joints(NodeId(1), &HandJoints::default());
-    assert_eq!([input, value, aim, joints], [Fit::Written; 4]);
+    assert_eq!([input, aim, joints], [Fit::Written; 3]);
 }
 
 /// Returns the number of samples and of other items.
@@ -31,7 +31,7 @@ fn read(datagram: &[u8]) -> (usize, usize) {
             BlockKind::Input { batch } => {
                 assert_eq!(decode_batch(batch, live.sent_at, |_| samples += 1), Ok(()));
             }
-            BlockKind::Value { .. } | BlockKind::Aim { .. } => others += 1,
+            BlockKind::Aim { .. } => others += 1,
             BlockKind::Joints { stamp, packed } => {
                 assert!(decode_joints(packed, stamp).is_ok());
                 others += 1;
@@ -44,15 +44,14 @@ fn read(datagram: &[u8]) -> (usize, usize) {
 #[test]
 fn a_datagram_is_written_and_read_without_allocation() {
     let samples = [InputFrame::default(); 11];
-    let value = Value::Transform3D([1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0, 0.5, 1.5, 0.7]);
-    let mut writer = LiveWriter::with_precision(Some(Precision::Fine));
-    write(&mut writer, &samples, &value);
+    let mut writer = LiveWriter::default();
+    write(&mut writer, &samples);
 
-    let writing = measure(|| write(&mut writer, &samples, &value));
+    let writing = measure(|| write(&mut writer, &samples));
     assert_eq!(writing.count_total, 0);
     let mut found = (0, 0);
     let reading = measure(|| found = read(writer.bytes()));
-    assert_eq!((reading.count_total, found), (0, (11, 3)));
+    assert_eq!((reading.count_total, found), (0, (11, 2)));
 }
 
 #[test]

@@ -1042,16 +1042,6 @@ impl Gateway<'_> {
         Relayed::Sent
     }
 
-    /// Returns the first joined connection from `from` on that does not belong to `except`.
-    pub(crate) fn next_joined(&self, from: ConnectionId, except: PlayerId) -> Option<ConnectionId> {
-        let mut clients = self.clients.connections.range(from..);
-        clients
-            .find(|(_, client)| {
-                client.state.is_joined() && client.state != ConnectionState::Joined(except)
-            })
-            .map(|(id, _)| *id)
-    }
-
     /// Completes the relaying of a datagram of `bytes` bytes.
     pub(crate) fn end_relay(&mut self, now: Micros, bytes: usize) {
         if self.clients.relay_batch.is_idle(now) {

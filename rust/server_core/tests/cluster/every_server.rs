@@ -157,7 +157,7 @@ fn live_values_reach_the_players_of_all_servers_once() {
     }
     assert_eq!(relayed(&net), [0, 10, 10, 10]);
     let sent = net.server(home).sent.iter();
-    let to_leader = sent.filter(|(to, bytes)| *to == leader && bytes[0] == 2);
+    let to_leader = sent.filter(|(to, bytes)| *to == leader && bytes[0] == 8);
     assert_eq!(to_leader.count(), 0, "the leader has no players");
     net.run(SOON);
     let late = net.join_at("Late", leader);

@@ -152,7 +152,7 @@ fn an_invalid_frame_disconnects_its_sender() {
 
 #[test]
 fn an_invalid_datagram_disconnects_its_sender() {
-    let up = live(0, Micros::ZERO, &[]);
+    let up = samples(0, Micros::ZERO, &[]);
     let mut bad_block = up.clone();
     bad_block.extend_from_slice(&[9; 20]);
     let mut down = relay_header(PlayerId(1), HlcTimestamp::ZERO).to_vec();
@@ -178,12 +178,18 @@ fn an_invalid_datagram_disconnects_its_sender() {
 
 #[test]
 fn a_datagram_with_one_bad_block_is_not_relayed_at_all() {
-    let (mut session, ann, mal) = session();
-    let cup = session.spawn(mal, 1);
-    let mut bytes = live(0, session.session_time(), &[(cup, LIVE, Value::Int(1))]);
-    bytes.push(9);
-    session.send_datagram(mal, bytes);
-    assert_disconnected(session, ann, mal, CloseCode::Malformed);
+    for has_values in [false, true] {
+        let (mut session, ann, mal) = session();
+        let (cup, now) = (session.spawn(mal, 1), session.session_time());
+        let mut bytes = if has_values {
+            live(0, now, &[(cup, LIVE, Value::Int(1))])
+        } else {
+            samples(0, now, &[cup])
+        };
+        bytes.push(9);
+        session.send_datagram(mal, bytes);
+        assert_disconnected(session, ann, mal, CloseCode::Malformed);
+    }
 }
 
 proptest! {

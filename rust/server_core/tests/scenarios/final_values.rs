@@ -173,7 +173,14 @@ fn a_player_who_reconnects_in_time_keeps_moving_nodes() {
     stream(&mut session, back, cup, 8);
     assert!(rested(&session, ann).is_empty());
     assert_eq!(confirmed(&session, cup), Value::Int(0));
-    assert_eq!(session.client(ann).datagrams.len(), 2);
+    assert_eq!(
+        session
+            .client(ann)
+            .values()
+            .last()
+            .map(|entry| &entry.value),
+        Some(&Value::Int(8))
+    );
 }
 
 #[test]

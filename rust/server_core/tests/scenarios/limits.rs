@@ -20,15 +20,7 @@ use synced_server_core::{Limits, RateLimit, ServerConfig};
 fn the_largest_datagram_of_a_player_fits_when_relayed() {
     let (mut session, ann, mal) = session();
     let cup = session.spawn(mal, 1);
-    let block = |bytes: usize| (cup, LIVE, Value::PackedByteArray(vec![1; bytes]));
-    let values = [block(500), block(500)];
-    let short = live(0, session.session_time(), &values).len();
-    let values = [
-        block(500),
-        block(500),
-        block(MAX_UP_DATAGRAM_BYTES - short - 4),
-    ];
-    let datagram = live(0, session.session_time(), &values);
+    let datagram = samples(0, session.session_time(), &[cup; 54]);
     assert_eq!(datagram.len(), MAX_UP_DATAGRAM_BYTES);
     session.send_datagram(mal, datagram);
     assert_eq!(
@@ -45,14 +37,13 @@ fn unsubscribed_nodes_beyond_the_limit_are_relayed() {
     for node in unwanted.chain([last, beyond]) {
         session.send(mal, &interest(node));
     }
-    let values = [last, beyond].map(|node| (node, LIVE, Value::Int(1)));
-    session.send_datagram(ann, live(0, session.session_time(), &values));
+    session.send_datagram(ann, samples(0, session.session_time(), &[last, beyond]));
     let bytes = &session.client(mal).datagrams[0];
     let Datagram::Down { live, .. } = Datagram::decode(bytes).unwrap() else {
         panic!("{bytes:?}");
     };
     let nodes: Vec<_> = live.blocks().map(|block| block.unwrap().node).collect();
-    assert_eq!(nodes, [beyond.into()]);
+    assert_eq!(nodes, [beyond]);
 }
 
 #[test]
@@ -221,9 +212,8 @@ fn datagrams_over_the_rate_are_dropped_and_a_flood_disconnects() {
     let cup = session.spawn(mal, 1);
     let send = |session: &mut TestSession, count| {
         let before = session.client(ann).datagrams.len();
-        for number in 0..count {
-            let value = [(cup, LIVE, Value::Int(number))];
-            let datagram = live(0, session.session_time(), &value);
+        for sequence in 0..count {
+            let datagram = samples(sequence, session.session_time(), &[cup]);
             session.send_datagram(mal, datagram);
         }
         session.client(ann).datagrams.len() - before

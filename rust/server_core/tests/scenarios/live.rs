@@ -7,7 +7,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     input::{InputFrame, Precision},
     link::ConnectionId,
-    live::{BlockKind, Datagram, Fit, LiveDatagram, LiveWriter, Loss, NodeRef, encode_ping},
+    live::{Datagram, Fit, LiveDatagram, LiveWriter, Loss, encode_ping},
     message::ClientMessage,
     mutation::{Access, Mutation, Policy, Spawn},
     time::Micros,
@@ -38,28 +38,29 @@ fn received(
     down.collect()
 }
 
-fn values(live: &LiveDatagram<'_>) -> Vec<(NodeId, Micros, Value)> {
-    let blocks = live.blocks().map(Result::unwrap);
-    let values = blocks.map(|block| match (block.node, block.kind) {
-        (NodeRef::Id(node), BlockKind::Value { stamp, value, .. }) => (node, stamp, value),
-        _ => panic!("nothing but values was sent"),
-    });
-    values.collect()
+fn nodes(live: &LiveDatagram<'_>) -> Vec<NodeId> {
+    live.blocks().map(|block| block.unwrap().node).collect()
+}
+
+/// All values that a client received.
+fn values(session: &TestSession, id: ConnectionId) -> Vec<(NodeId, Value)> {
+    let entries = session.client(id).values().into_iter();
+    entries.map(|entry| (entry.node, entry.value)).collect()
 }
 
 #[test]
-fn a_live_value_is_relayed_at_once_with_the_leaders_timestamp() {
+fn a_sample_is_relayed_at_once_with_the_leaders_timestamp() {
     let (mut session, [ann, bob, cid], cup) = session();
     let sent_at = session.session_time() - Micros(700);
-    session.send_datagram(ann, live(5, sent_at, &[(cup, LIVE, Value::Int(3))]));
-    session.send_datagram(ann, live(6, sent_at, &[(cup, LIVE, Value::Int(4))]));
+    session.send_datagram(ann, samples(5, sent_at, &[cup]));
+    session.send_datagram(ann, samples(6, sent_at, &[cup]));
     for id in [bob, cid] {
         let received = received(&session, id);
         let (player, hlc, live) = &received[0];
         assert_eq!(*player, session.player(ann));
         assert_eq!(hlc.physical(), session.session_time());
         assert_eq!((live.sequence, live.sent_at), (5, sent_at));
-        assert_eq!(values(live), [(cup, sent_at, Value::Int(3))]);
+        assert_eq!(nodes(live), [cup]);
         assert!(received[1].1 > *hlc);
     }
     assert_eq!(session.client(ann).datagrams.len(), 0);
@@ -85,8 +86,7 @@ fn with_many_players_datagrams_are_sent_in_batches() {
     let batch_span = Micros(RELAY_BATCH_TIME_PER_PLAYER.0 * RELAY_BATCH_PLAYERS_MIN as u64);
     let send = |session: &mut TestSession, sequence: u32| {
         let now = session.session_time();
-        let value = Value::Int(sequence.into());
-        session.send_datagram(ann, live(sequence, now, &[(cup, LIVE, value)]));
+        session.send_datagram(ann, samples(sequence, now, &[cup]));
         session.client(bob).datagrams.len()
     };
     assert_eq!(send(&mut session, 1), 1);
@@ -110,11 +110,11 @@ fn with_many_players_datagrams_are_sent_in_batches() {
 fn a_full_batch_is_sent_early() {
     let (mut session, [ann, bob], cup) = crowd();
     let now = session.session_time();
-    let value = Value::PackedByteArray(vec![7; 400]);
+
     let mut sent = 0;
     while session.client(bob).datagrams.len() <= 1 {
         sent += 1;
-        session.send_datagram(ann, live(sent, now, &[(cup, LIVE, value.clone())]));
+        session.send_datagram(ann, samples(sent, now, &[cup; 20]));
     }
     let bytes: usize = session.client(bob).datagrams[1..]
         .iter()
@@ -131,15 +131,16 @@ fn a_full_batch_is_sent_early() {
 fn all_receivers_share_one_copy() {
     let (mut session, [ann, bob, cid], cup) = session();
     let now = session.session_time();
-    session.send_datagram(ann, live(0, now, &[(cup, LIVE, Value::Int(3))]));
+    session.send_datagram(ann, samples(0, now, &[cup]));
     let at = |id| session.client(id).datagrams[0].as_ptr();
     assert_eq!(at(bob), at(cid));
 }
 
 #[test]
-fn blocks_with_another_players_node_a_confirmed_property_or_invalid_numbers_are_rejected() {
+fn values_with_another_players_node_a_confirmed_property_or_invalid_numbers_are_rejected() {
     let (mut session, [ann, bob, cid], cup) = session();
     let bobs = session.spawn(bob, 1);
+    let plate = session.spawn(ann, 2);
     let now = session.session_time();
     let blocks = [
         (cup, LIVE, Value::Int(1)),
@@ -148,12 +149,13 @@ fn blocks_with_another_players_node_a_confirmed_property_or_invalid_numbers_are_
         (cup, synced_protocol::id::PropertyId(9), Value::Int(4)),
         (NodeId(99), LIVE, Value::Int(5)),
         (cup, LIVE, Value::Vector3([f32::NAN, 0.0, 0.0])),
-        (cup, LIVE, Value::Int(6)),
+        (plate, LIVE, Value::Int(6)),
     ];
     session.send_datagram(ann, live(0, now, &blocks));
-    let received_live = &received(&session, cid)[0].2;
-    let expected = [1, 6].map(|number| (cup, now, Value::Int(number)));
-    assert_eq!(values(received_live), expected);
+    assert_eq!(
+        values(&session, cid),
+        [(cup, Value::Int(1)), (plate, Value::Int(6))]
+    );
     let counters = session.stats().counters;
     assert_eq!((counters.blocks_relayed, counters.blocks_refused), (2, 5));
     session.send_datagram(ann, live(1, now, &blocks[1..6]));
@@ -162,87 +164,6 @@ fn blocks_with_another_players_node_a_confirmed_property_or_invalid_numbers_are_
         1,
         "all blocks were removed"
     );
-}
-
-/// Returns the counter, timestamp and value of each entry in a datagram that refers to a node
-/// spawned by the sender.
-fn own_values(live: &LiveDatagram<'_>) -> Vec<(u32, Micros, Value)> {
-    let blocks = live.blocks().map(Result::unwrap);
-    let values = blocks.map(|block| match (block.node, block.kind) {
-        (NodeRef::Own(counter), BlockKind::Value { stamp, value, .. }) => (counter, stamp, value),
-        _ => panic!("nothing but values of own nodes was sent"),
-    });
-    values.collect()
-}
-
-#[test]
-fn a_value_keeps_its_timestamp_when_blocks_before_it_are_removed() {
-    let (mut session, [ann, bob, cid], cup) = session();
-    let second = session.spawn(ann, 2);
-    let third = session.spawn(ann, 3);
-    session.send(bob, &interest(cup, false));
-    session.send(cid, &interest(second, false));
-    let now = session.session_time();
-    let earlier = now - Micros(700);
-    let mut writer = LiveWriter::default();
-    writer.begin(0, now);
-    let values = [
-        (NodeRef::Own(9), now - Micros(900)),
-        (NodeRef::Own(1), earlier),
-        (NodeRef::Own(2), earlier),
-        (NodeRef::Own(3), now),
-    ];
-    for (node, stamp) in values {
-        let fit = writer.value(node, LIVE, stamp, &Value::Nil);
-        assert_eq!(fit, Fit::Written);
-    }
-    session.send_datagram(ann, writer.bytes().to_vec());
-    let values_received_by = |id| own_values(&received(&session, id)[0].2);
-    let nil = Value::Nil;
-    let of_third = (third.counter(), now, nil.clone());
-    assert_eq!(
-        values_received_by(bob),
-        [(2, earlier, nil.clone()), of_third.clone()]
-    );
-    assert_eq!(values_received_by(cid), [(1, earlier, nil), of_third]);
-    assert_eq!(session.stats().counters.blocks_refused, 1);
-}
-
-#[test]
-fn an_ambiguous_or_unknown_node_prefix_is_rejected() {
-    let (mut session, [ann, _, cid], cup) = session();
-    let now = session.session_time();
-    let mut writer = LiveWriter::default();
-    writer.begin(0, now);
-    for node in [NodeRef::Prefix(7), cup.into()] {
-        assert_eq!(writer.value(node, LIVE, now, &Value::Nil), Fit::Written);
-    }
-    session.send_datagram(ann, writer.bytes().to_vec());
-    assert_eq!(
-        values(&received(&session, cid)[0].2),
-        [(cup, now, Value::Nil)]
-    );
-    assert_eq!(session.stats().counters.blocks_refused, 1);
-}
-
-#[test]
-fn late_joiners_get_the_same_quantized_pose_as_the_others() {
-    let (mut session, [ann, bob, _], _) = session();
-    let pose = Value::Transform3D([
-        1.0, 0.0, 0.0, 0.0, 0.0, 1.0, 0.0, -1.0, 0.0, 0.123_456, 1.0, 2.0,
-    ]);
-    let now = session.session_time();
-    let mut writer = LiveWriter::with_precision(Some(Precision::Fine));
-    writer.begin(0, now);
-    let fit = writer.value(NodeRef::Own(1), LIVE, now, &pose);
-    assert_eq!(fit, Fit::Written);
-    assert!(writer.bytes().len() <= 13 + 16);
-    session.send_datagram(ann, writer.bytes().to_vec());
-    let seen = own_values(&received(&session, bob)[0].2)[0].2.clone();
-    assert_ne!(seen, pose);
-    let late = session.join("Dan");
-    let entries = &session.client(late).live;
-    assert_eq!(entries.last().map(|entry| &entry.value), Some(&seen));
 }
 
 #[test]
@@ -270,14 +191,11 @@ fn input_is_relayed_unchanged_and_only_from_the_owner() {
 fn only_the_new_owner_of_a_node_may_stream_it() {
     let (mut session, [ann, bob, cid], cup) = session();
     session.propose(ann, give(cup, session.player(bob)));
-    let datagram = live(0, session.session_time(), &[(cup, LIVE, Value::Int(1))]);
-    session.send_datagram(ann, datagram.clone());
-    session.send_datagram(bob, datagram);
-    let players: Vec<_> = received(&session, cid)
-        .iter()
-        .map(|received| received.0)
-        .collect();
-    assert_eq!(players, [session.player(bob)]);
+    for (id, number) in [(ann, 1), (bob, 2)] {
+        let value = [(cup, LIVE, Value::Int(number))];
+        session.send_datagram(id, live(0, session.session_time(), &value));
+    }
+    assert_eq!(values(&session, cid), [(cup, Value::Int(2))]);
 }
 
 #[test]
@@ -342,17 +260,17 @@ fn unsubscribed_nodes_are_filtered_for_that_player_only() {
     let (mut session, [ann, bob, cid], cup) = session();
     let plate = session.spawn(ann, 2);
     let now = session.session_time();
-    let both = [(cup, LIVE, Value::Int(1)), (plate, LIVE, Value::Int(2))];
+    let both = [cup, plate];
     session.send(bob, &interest(cup, false));
-    session.send_datagram(ann, live(0, now, &both));
-    session.send_datagram(ann, live(1, now, &both[..1]));
-    session.send_datagram(ann, live(2, now, &both[1..]));
+    session.send_datagram(ann, samples(0, now, &both));
+    session.send_datagram(ann, samples(1, now, &both[..1]));
+    session.send_datagram(ann, samples(2, now, &both[1..]));
     session.send(bob, &interest(cup, true));
-    session.send_datagram(ann, live(3, now, &both));
+    session.send_datagram(ann, samples(3, now, &both));
     let entries = |id| -> Vec<_> {
         let received = received(&session, id).into_iter();
         received
-            .map(|(_, hlc, live)| (hlc, live.sequence, values(&live).len()))
+            .map(|(_, hlc, live)| (hlc, live.sequence, nodes(&live).len()))
             .collect()
     };
     let (all, wanted) = (entries(cid), entries(bob));
@@ -361,10 +279,15 @@ fn unsubscribed_nodes_are_filtered_for_that_player_only() {
         [(0, 2), (1, 1), (2, 1), (3, 2)]
     );
     assert_eq!(wanted, [(all[0].0, 0, 1), all[2], all[3]]);
-    assert_eq!(
-        values(&received(&session, bob)[0].2),
-        [(plate, now, Value::Int(2))]
+    assert_eq!(nodes(&received(&session, bob)[0].2), [plate]);
+
+    session.send(bob, &interest(plate, false));
+    session.send_datagram(
+        ann,
+        live(0, now, &both.map(|node| (node, LIVE, Value::Nil))),
     );
+    assert_eq!(values(&session, bob), [(cup, Value::Nil)]);
+    assert_eq!(values(&session, cid).len(), 2);
 }
 
 #[test]
@@ -372,7 +295,7 @@ fn receivers_share_one_copy_unless_it_has_unsubscribed_nodes() {
     let (mut session, [ann, bob, cid], cup) = session();
     session.send(bob, &interest(NodeId(99), false));
     let now = session.session_time();
-    session.send_datagram(ann, live(0, now, &[(cup, LIVE, Value::Int(3))]));
+    session.send_datagram(ann, samples(0, now, &[cup]));
     let at = |id| session.client(id).datagrams[0].as_ptr();
     assert_eq!(at(bob), at(cid));
 }

@@ -5,10 +5,10 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     input::Precision,
     link::ConnectionId,
-    live::{Datagram, NodeRef, Positions},
+    live::{NodeRef, Positions},
     message::ClientMessage,
     mutation::Mutation,
-    push::{Packed, ValueName, ValueReceiver, ValueUpdate, ValueWriter},
+    push::{Packed, ValueName, ValueUpdate, ValueWriter},
     time::Micros,
     value::Value,
     view::{Observers, VisibilityChange},
@@ -75,20 +75,9 @@ impl Scene {
 
     /// Removes and returns the values that a player was sent. It never acknowledges any.
     fn take(&mut self, id: ConnectionId) -> Vec<(NodeId, Value)> {
-        let (mut values, ann) = (Vec::new(), self.session.player(self.ids[0]));
-        for bytes in std::mem::take(&mut self.session.client_mut(id).datagrams) {
-            let Ok(Datagram::Values(datagram)) = Datagram::decode(&bytes) else {
-                continue;
-            };
-            let read =
-                ValueReceiver::default().receive(Micros::ZERO, &datagram, |update, value| {
-                    assert_eq!(update.name.player, ann);
-                    values.push((update.name.node, value));
-                    true
-                });
-            read.unwrap();
-        }
-        values
+        let values = self.session.client(id).values().into_iter();
+        self.session.client_mut(id).datagrams.clear();
+        values.map(|entry| (entry.node, entry.value)).collect()
     }
 
     fn numbers(&mut self, id: ConnectionId) -> Vec<i64> {
@@ -276,4 +265,17 @@ fn a_value_is_repeated_only_while_it_is_current() {
         |it| it.wait(410),
     ];
     assert_eq!(changes.map(repeats_after), [false; 4]);
+}
+
+#[test]
+fn late_joiners_get_the_same_quantized_pose_as_the_others() {
+    let mut scene = Scene::new();
+    let pose = Value::Transform3D([
+        1.0, 0.0, 0.0, 0.0, 0.0, 1.0, 0.0, -1.0, 0.0, 0.123_456, 1.0, 2.0,
+    ]);
+    scene.stream_to(&[scene.cup], FRAME, &pose);
+    let seen = scene.session.client(scene.ids[1]).values();
+    assert_ne!(seen[0].value, pose);
+    let late = scene.session.join("Dan");
+    assert_eq!(scene.session.client(late).live, seen);
 }

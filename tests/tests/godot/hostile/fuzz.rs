@@ -2,14 +2,12 @@
 
 use std::env;
 
-use bytes::Bytes;
 use synced_client::limits::HOSTILE_SERVER_MEMORY_MAX;
 use synced_protocol::{
-    hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
-    live::{LiveWriter, relay_header},
     message::{Change, LiveEntry, ServerMessage, SnapshotPart},
     mutation::Rejection,
+    push::{Packed, ValueName, ValueUpdate, ValueWriter},
     value::Value,
 };
 use synced_tests::{Outcome, print_uncaptured};
@@ -141,7 +139,7 @@ fn send_batch(
     batch: usize,
 ) -> Outcome<usize> {
     let mut commits = 0;
-    let mut writer = LiveWriter::default();
+    let mut writer = ValueWriter::default();
     for message in 0..MESSAGES_PER_BATCH {
         let player = arbitrary.pick(players);
         let transaction = arbitrary.transaction(server, player);
@@ -153,15 +151,24 @@ fn send_batch(
             .node(node)
             .map_or(player, |node| node.owner());
         writer.begin((batch * MESSAGES_PER_BATCH + message) as u32, now());
-        _ = writer.value(
-            node,
-            arbitrary.property_id(),
-            now(),
-            &arbitrary.value(server, 1),
-        );
-        let sender = arbitrary.pick(&[owner, owner, player]);
-        let header = relay_header(sender, HlcTimestamp::from_physical(now()));
-        server.send_datagram(Bytes::from([&header[..], &writer.bytes()[1..]].concat()))?;
+        let (property, value) = (arbitrary.property_id(), arbitrary.value(server, 1));
+        let player = arbitrary.pick(&[owner, owner, player]);
+        if let Some(packed) = &Packed::new(&value, None, &mut Vec::new()) {
+            let name = ValueName {
+                node,
+                property,
+                player,
+            };
+            writer.add(ValueUpdate {
+                name,
+                stamp: now(),
+                is_thinned: false,
+                packed,
+            });
+        }
+        if let Some(datagram) = writer.finish() {
+            server.send_datagram(datagram)?;
+        }
     }
     Ok(commits)
 }

@@ -6,12 +6,12 @@ use synced_protocol::{
     control,
     id::{NodeId, PlayerId, PropertyId, mix},
     limits::MAX_TRANSACTION_STEPS,
-    live::{Fit, LiveWriter},
     message::{ClientMessage, Resume},
     mutation::{Lane, Mutation, Origin, PropertySpec, Spawn},
     time::Micros,
     value::Value,
 };
+use synced_testbed::builders::values_datagram;
 use synced_testbed::builders::{below, property};
 use synced_tests::{Failure, Outcome};
 use tokio::time::{Instant, sleep};
@@ -209,7 +209,7 @@ async fn stream(stranger: &Stranger, ahead_us: u64) -> Outcome {
         talkers.push(talker);
     }
     let (begun, mut sequence) = (Instant::now(), 0);
-    let mut writer = LiveWriter::default();
+
     loop {
         let elapsed = begun.elapsed();
         while f64::from(sequence) < elapsed.as_secs_f64() * f64::from(DATAGRAMS_PER_SECOND) {
@@ -217,13 +217,17 @@ async fn stream(stranger: &Stranger, ahead_us: u64) -> Outcome {
             for talker in &talkers {
                 let now =
                     talker.welcome.session_time + Micros(elapsed.as_micros() as u64 + ahead_us);
-                writer.begin(sequence, now);
+
                 let node = NodeId::spawned(talker.player(), 1);
                 let value = Value::PackedByteArray(vec![sequence as u8; LIVE_BYTES]);
-                assert_eq!(writer.value(node, PropertyId(0), now, &value), Fit::Written);
-                let datagram = writer.bytes().to_vec();
+                let datagram = values_datagram(
+                    talker.player(),
+                    sequence,
+                    now,
+                    &[(node, PropertyId(0), value)],
+                );
                 // Sending fails once the client has been disconnected.
-                let _ = talker.sender.connection.send_datagram(datagram.into());
+                let _ = talker.sender.connection.send_datagram(datagram);
             }
         }
         sleep(Duration::from_millis(1)).await;

@@ -61,7 +61,7 @@ impl UpstreamTest {
     }
 
     fn end_frame(&mut self) {
-        self.upstream.end_frame();
+        self.upstream.end_frame(self.now);
     }
 
     /// Polls at each deadline until `end`.
@@ -126,16 +126,12 @@ fn content(bytes: &[u8]) -> Content {
     };
     for block in live.blocks() {
         let block = block.unwrap();
-        let node = block.node.resolve(PlayerId::SERVER, |_| None).unwrap();
+        let node = block.node;
         match block.kind {
             BlockKind::Input { batch } => {
                 let times = content.samples.entry(node).or_default();
                 decode_batch(batch, live.sent_at, |frame| times.push(frame.sampled_at)).unwrap();
             }
-            BlockKind::Value { value, .. } => match value {
-                Value::Int(value) => content.values.push((node, value)),
-                other => panic!("{other:?}"),
-            },
             BlockKind::Aim { stamp, aim } => content.aims.push((stamp, aim)),
             BlockKind::Joints { stamp, .. } => content.joints.push(stamp),
         }

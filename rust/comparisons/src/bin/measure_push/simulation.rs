@@ -1,7 +1,8 @@
 //! One sender and one receiver of live values on a lossy path, in virtual time.
 //!
 //! Every strategy runs the code that players and servers use. They differ only in the refresh
-//! interval, in whether changes are reported to the sender, and in whether it gets acknowledgements.
+//! interval, in whether changes are reported to the sender, and in whether it gets
+//! acknowledgements.
 
 use std::{
     collections::BTreeMap,

@@ -60,9 +60,10 @@ pub(crate) struct SyncedSession {
     #[init(val = 200.0)]
     playout_delay_max_msec: f64,
 
-    /// How long controller samples are batched into one datagram, in milliseconds, from `1` to `50`.
-    /// The default of `4` sends at most 250 datagrams per second. A longer interval saves bandwidth
-    /// but adds latency. Takes effect at the next [method connect_to_server] or [method host].
+    /// How long controller samples are batched into one datagram, in milliseconds, from `1` to
+    /// `50`. The default of `4` sends at most 250 datagrams per second. A longer interval saves
+    /// bandwidth but adds latency. Takes effect at the next [method connect_to_server] or [method
+    /// host].
     #[var]
     #[init(val = 4.0)]
     batch_interval_msec: f64,
@@ -75,9 +76,9 @@ pub(crate) struct SyncedSession {
     local_delta_max_count: i64,
 
     /// The longest time for which the change of a live property waits for further changes, in
-    /// milliseconds, from `0` to `100`; `4` by default. If the player has no controller, changes are
-    /// sent at the end of their frame, at most once in this time. A longer time saves bandwidth but
-    /// adds latency. Takes effect at the next [method connect_to_server] or [method host].
+    /// milliseconds, from `0` to `100`; `4` by default. If the player has no controller, changes
+    /// are sent at the end of their frame, at most once in this time. A longer time saves bandwidth
+    /// but adds latency. Takes effect at the next [method connect_to_server] or [method host].
     #[var]
     #[init(val = 4.0)]
     local_delta_max_age: f64,
@@ -101,11 +102,12 @@ pub(crate) struct SyncedSession {
     /// The precision of each coordinate of streamed positions and rotations ([Vector3],
     /// [Quaternion], [Basis] and [Transform3D]): [constant SyncedNode.PRECISION_EXACT],
     /// [constant SyncedNode.PRECISION_FINE] (the default) or
-    /// [constant SyncedNode.PRECISION_COARSE]. A moving pose takes about 9 bytes at fine precision, and 35 with
-    /// [constant PRECISION_UNROUNDED]. Values that cannot be quantized are sent unrounded:
-    /// positions beyond 1 km (exact) or 2 km (fine), skewed or mirrored bases, and short vectors.
-    /// The value at which a property comes to rest is confirmed unrounded. All other types are
-    /// always sent unrounded. Takes effect at the next [method connect_to_server] or [method host].
+    /// [constant SyncedNode.PRECISION_COARSE]. A moving pose takes about 9 bytes at fine precision,
+    /// and 35 with [constant PRECISION_UNROUNDED]. Values that cannot be quantized are sent
+    /// unrounded: positions beyond 1 km (exact) or 2 km (fine), skewed or mirrored bases, and short
+    /// vectors. The value at which a property comes to rest is confirmed unrounded. All other types
+    /// are always sent unrounded. Takes effect at the next [method connect_to_server] or [method
+    /// host].
     #[var]
     #[init(val = 1)]
     live_precision: i64,

@@ -240,3 +240,17 @@ fn values_beyond_the_last_alias_replace_settled_ones() {
     path.frame(usize::MAX);
     assert!(path.has_all());
 }
+
+#[test]
+fn a_value_beyond_the_receivers_limit_arrives_but_is_not_acknowledged() {
+    for (limit, repeats) in [(2, 0), (1, 2)] {
+        let mut path = Path::new();
+        path.receiver.limit_aliases(limit);
+        (1..=2).for_each(|node| path.set(node, &Value::Nil, Detail::default()));
+        assert_eq!(path.frame(usize::MAX).1, 2);
+        assert_eq!(
+            (0..20).map(|_| path.frame(usize::MAX).1).sum::<usize>(),
+            repeats
+        );
+    }
+}

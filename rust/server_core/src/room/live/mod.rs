@@ -104,15 +104,12 @@ impl LiveLane {
                 self.rejections.authority += 1;
                 continue;
             };
-            if let Err(violation) = self.validate(node, &block, live.sent_at, world, io)? {
+            if let Err(violation) = self.validate(node, &block, live.sent_at, io)? {
                 self.reject(io.now, player, node, violation);
                 continue;
             }
             self.blocks_relayed += 1;
             self.add_block(io.now, (player, node), &block, world);
-            if let Some(entry) = live_entry(node, block.kind) {
-                self.values.insert(entry);
-            }
         }
         if let Some(datagram) = self.writer.finish() {
             io.cluster.relay(&datagram);
@@ -140,9 +137,6 @@ impl LiveLane {
                     self.trackers.decode(batch, live.sent_at)?;
                 }
                 self.add_block(io.now, (player, node), &block, world);
-                if let Some(entry) = live_entry(node, block.kind) {
-                    self.values.insert_replicated(entry);
-                }
             }
         }
         if let Some(datagram) = self.writer.finish() {
@@ -257,15 +251,13 @@ impl LiveLane {
         world: &World,
     ) {
         self.writer.add(node, block);
-        if !matches!(block.kind, BlockKind::Value { .. }) {
-            self.fanout.add(
-                now,
-                (player, node),
-                &block.kind,
-                self.trackers.decoded(),
-                world,
-            );
-        }
+        self.fanout.add(
+            now,
+            (player, node),
+            &block.kind,
+            self.trackers.decoded(),
+            world,
+        );
     }
 
     fn relay(
@@ -275,20 +267,6 @@ impl LiveLane {
         views: &Views,
         io: &mut RoomIo<'_>,
     ) {
-        if self.writer.has_values() {
-            // Live values have no levels of detail, so everyone gets their datagrams.
-            let mut from = ConnectionId(0);
-            while let Some(id) = io.gateway.next_joined(from, source.0) {
-                let view = views.of(id);
-                io.gateway.relay(io.now, id, false, |unsubscribed| {
-                    self.writer.filter(datagram, |node| {
-                        view.shows(node) && !unsubscribed.contains(node)
-                    })
-                });
-                from = ConnectionId(id.0 + 1);
-            }
-            return io.gateway.end_relay(io.now, datagram.len());
-        }
         let sights = Sights {
             views,
             positions: &self.positions,
@@ -336,7 +314,6 @@ impl LiveLane {
         node: NodeId,
         block: &Block<'_>,
         sent_at: Micros,
-        world: &World,
         io: &RoomIo<'_>,
     ) -> Result<Result<(), InputViolation>, DecodeError> {
         let (now, limits) = (io.now, &io.config.limits.input);
@@ -356,16 +333,6 @@ impl LiveLane {
             }
             BlockKind::Aim { aim, .. } => Ok(check_aim(limits, aim)),
             BlockKind::Joints { packed, .. } => check_joints(limits, packed),
-            BlockKind::Value {
-                value: Value::Body(body),
-                ..
-            } if !body.is_plausible() => Ok(Err(InputViolation::Speed)),
-            BlockKind::Value {
-                property, value, ..
-            } => {
-                let is_valid = world.accepts_live(node, *property, value);
-                Ok(is_valid.then_some(()).ok_or(InputViolation::Area))
-            }
         }
     }
 
@@ -572,29 +539,6 @@ impl LiveLane {
 
 /// Returns a block's node if the player is allowed to stream that node.
 fn authorized_node(player: PlayerId, block: &Block<'_>, world: &World) -> Option<NodeId> {
-    let node = world.node(block.node.resolve(player, |ids| world.only_node_in(ids))?)?;
-    let may_stream = match block.kind {
-        BlockKind::Input { .. } | BlockKind::Aim { .. } | BlockKind::Joints { .. } => {
-            world.may_stream(player, node)
-        }
-        BlockKind::Value { property, .. } => world.may_stream_value(player, node, property),
-    };
-    may_stream.then(|| node.id())
-}
-
-fn live_entry(node: NodeId, kind: BlockKind<'_>) -> Option<LiveEntry> {
-    let BlockKind::Value {
-        property,
-        stamp,
-        value,
-    } = kind
-    else {
-        return None;
-    };
-    Some(LiveEntry {
-        node,
-        property,
-        stamp,
-        value,
-    })
+    let node = world.node(block.node)?;
+    world.may_stream(player, node).then_some(block.node)
 }

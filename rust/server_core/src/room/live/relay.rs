@@ -6,10 +6,7 @@ use bytes::{Bytes, BytesMut};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
-    live::{
-        Block, BlockKind, LiveDatagram, MAX_UP_DATAGRAM_BYTES, RELAY_OVERHEAD_BYTES, ValueHeaders,
-        relay_header,
-    },
+    live::{Block, LiveDatagram, MAX_UP_DATAGRAM_BYTES, RELAY_OVERHEAD_BYTES, relay_header},
 };
 
 /// Datagrams share buffers of this size; a buffer is freed when the last of its datagrams is sent.
@@ -20,13 +17,8 @@ const CHUNK_BYTES: usize = 64 * 1024;
 pub(crate) struct RelayWriter {
     buffer: BytesMut,
     header_bytes: usize,
-    /// The node and byte range of each block. Timestamp blocks have no node, and apply to the
-    /// blocks that follow them.
-    blocks: Vec<(Option<NodeId>, Range<usize>)>,
-    /// The timestamp that was written last.
-    stamp_block: Range<usize>,
-    heads: ValueHeaders,
-    has_values: bool,
+    /// The node and byte range of each block.
+    blocks: Vec<(NodeId, Range<usize>)>,
 }
 
 impl RelayWriter {
@@ -38,27 +30,12 @@ impl RelayWriter {
         self.buffer.extend_from_slice(&live.sequence.to_le_bytes());
         self.buffer.extend_from_slice(&live.sent_at.0.to_le_bytes());
         self.header_bytes = self.buffer.len();
-        self.stamp_block = 0..0;
-        self.has_values = false;
-        self.heads = ValueHeaders::default();
     }
 
     pub(crate) fn add(&mut self, node: NodeId, block: &Block<'_>) {
-        self.has_values |= matches!(block.kind, BlockKind::Value { .. });
-        let needs_stamp = !block.stamp_block.is_empty()
-            && block.stamp_block != &self.buffer[self.stamp_block.clone()];
-        if needs_stamp {
-            let start = self.buffer.len();
-            self.buffer.extend_from_slice(block.stamp_block);
-            self.stamp_block = self.push_block(None, start);
-        }
         let start = self.buffer.len();
-        self.heads.put_block(block, &mut self.buffer);
-        self.push_block(Some(node), start);
-    }
-
-    pub(crate) const fn has_values(&self) -> bool {
-        self.has_values
+        self.buffer.extend_from_slice(block.raw);
+        self.blocks.push((node, start..self.buffer.len()));
     }
 
     /// The datagram, if it has any blocks.
@@ -73,12 +50,11 @@ impl RelayWriter {
         datagram: &Bytes,
         is_shown: impl Fn(NodeId) -> bool,
     ) -> Option<Bytes> {
-        let is_omitted = |(node, _): &(Option<NodeId>, _)| node.is_some_and(|node| !is_shown(node));
+        let is_omitted = |(node, _): &(NodeId, _)| !is_shown(*node);
         if !self.blocks.iter().any(is_omitted) {
             return Some(datagram.clone());
         }
-        let mut nodes = self.blocks.iter().filter(|(node, _)| node.is_some());
-        if nodes.all(is_omitted) {
+        if self.blocks.iter().all(is_omitted) {
             return None;
         }
         self.reserve_buffer();
@@ -88,13 +64,6 @@ impl RelayWriter {
             self.buffer.extend_from_slice(&datagram[range.clone()]);
         }
         Some(self.buffer.split().freeze())
-    }
-
-    /// Records a block that begins at `start`.
-    fn push_block(&mut self, node: Option<NodeId>, start: usize) -> Range<usize> {
-        let range = start..self.buffer.len();
-        self.blocks.push((node, range.clone()));
-        range
     }
 
     fn reserve_buffer(&mut self) {

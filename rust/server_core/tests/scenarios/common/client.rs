@@ -5,11 +5,13 @@ use synced_protocol::{
     control::{self, FirstFrame},
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     link::{CloseCode, ConnectionId},
+    live::Datagram,
     message::{
         ClientMessage, Hello, JoinKey, Leader, LiveEntry, LivePose, Refusal, Resume, ResumeToken,
         ServerMessage, Welcome,
     },
     mutation::{Rejection, Transaction},
+    push::{Ack, ValueName, ValueReceiver},
     update::{Cause, Update},
 };
 use synced_world::{Effect, SnapshotReader, World};
@@ -25,7 +27,7 @@ pub struct Client {
     pub closed: Option<CloseCode>,
     /// All datagrams but acknowledgements.
     pub datagrams: Vec<Bytes>,
-    pub acks: Vec<synced_protocol::push::Ack>,
+    pub acks: Vec<Ack>,
     /// Commits received one by one since the connection was established.
     pub commits: Vec<Update>,
     pub effects: Vec<Effect>,
@@ -52,6 +54,29 @@ impl Client {
 
     pub fn world(&self) -> &World {
         self.world.as_ref().expect("the snapshot is complete")
+    }
+
+    /// The values in all datagrams. They are in full, because this client never acknowledges.
+    pub fn values(&self) -> Vec<LiveEntry> {
+        let mut entries = Vec::new();
+        for bytes in &self.datagrams {
+            let Ok(Datagram::Values(values)) = Datagram::decode(bytes) else {
+                continue;
+            };
+            let read =
+                ValueReceiver::default().receive(values.sent_at, &values, |update, value| {
+                    let (ValueName { node, property, .. }, stamp) = (update.name, update.stamp);
+                    entries.push(LiveEntry {
+                        node,
+                        property,
+                        stamp,
+                        value,
+                    });
+                    true
+                });
+            read.unwrap();
+        }
+        entries
     }
 
     pub fn has_world(&self) -> bool {

@@ -3,6 +3,7 @@
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId, PropertyId},
+    input::{InputFrame, Precision},
     live::{Fit, LiveWriter},
     message::{Hello, JoinKey, SignedToken},
     mutation::{Lane, Spawn},
@@ -12,7 +13,7 @@ use synced_protocol::{
 };
 #[allow(unused_imports, reason = "each test binary uses only some helpers")]
 pub use synced_testbed::builders::{despawn, give, set, steps};
-use synced_testbed::builders::{property, scene_instance};
+use synced_testbed::builders::{property, scene_instance, values_datagram};
 
 /// A property of [`instance`] on the confirmed lane.
 pub const CONFIRMED: PropertyId = PropertyId(0);
@@ -53,12 +54,22 @@ pub fn instance(player: PlayerId, counter: u32) -> Spawn {
     }
 }
 
-/// A live datagram with one value for each property, all with the same timestamp.
+/// A datagram with one value for each property, all with the same timestamp.
 pub fn live(sequence: u32, sent_at: Micros, values: &[(NodeId, PropertyId, Value)]) -> Vec<u8> {
+    values_datagram(PlayerId::SERVER, sequence, sent_at, values).to_vec()
+}
+
+/// A datagram with a block of 20 bytes for each node: the sample of a resting tracker.
+#[allow(dead_code, reason = "each test binary uses only some helpers")]
+pub fn samples(sequence: u32, sent_at: Micros, nodes: &[NodeId]) -> Vec<u8> {
     let mut writer = LiveWriter::default();
     writer.begin(sequence, sent_at);
-    for (node, property, value) in values {
-        assert_eq!(writer.value(*node, *property, sent_at, value), Fit::Written);
+    let frame = InputFrame {
+        sampled_at: sent_at,
+        ..InputFrame::default()
+    };
+    for node in nodes {
+        assert_eq!(writer.input(*node, &[frame], Precision::Fine), Fit::Written);
     }
     writer.bytes().to_vec()
 }

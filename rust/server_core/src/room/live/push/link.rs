@@ -20,6 +20,8 @@ use crate::{gateway::budget::LiveClass, room::io::RoomIo, timers::earliest};
 
 /// When the budget is used up, the link waits for this many bytes, which hold any value.
 const RESUME_BYTES: usize = 640;
+/// The aliases that a player may use even if the room streams nothing that it is allowed to.
+const SPARE_ALIASES: usize = 1_024;
 
 #[derive(Debug)]
 pub(super) struct Link {
@@ -46,12 +48,16 @@ impl Link {
         }
     }
 
+    /// Reads a datagram. `streamed_values` is the number of values that the whole room streams.
     pub(super) fn receive(
         &mut self,
         now: Micros,
         datagram: &ValuesDatagram<'_>,
+        streamed_values: usize,
         accept: impl FnMut(ValueUpdate<'_>, Value) -> bool,
     ) -> Result<(), DecodeError> {
+        self.receiver
+            .limit_aliases(SPARE_ALIASES + 2 * streamed_values);
         self.receiver.receive(now, datagram, accept)
     }
 

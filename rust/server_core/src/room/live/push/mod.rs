@@ -109,7 +109,7 @@ impl ValuePush {
         if let Some((id, _)) = sender {
             let link = self.links.entry(id).or_insert_with(new_link);
             requested_interval = link.requested_interval();
-            link.receive(now, datagram, accept)?;
+            link.receive(now, datagram, self.sources.len(), accept)?;
         } else {
             ValueReceiver::default().receive(now, datagram, accept)?;
         }

@@ -125,6 +125,10 @@ impl Sources {
         self.0.retain(|(node, _), _| is_kept(*node));
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
