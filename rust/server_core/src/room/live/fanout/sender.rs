@@ -282,10 +282,11 @@ impl Sender {
         Level::all().find(|level| self.levels[level.index()].used_until > now)
     }
 
-    /// Returns the finest level that any receiver needs.
+    /// Returns the finest level that any receiver needs. Without receivers, it is one whose
+    /// datagrams are frequent enough for the first that arrives.
     pub(super) fn demand(&self, now: Micros) -> Level {
         Level::all()
             .find(|level| self.levels[level.index()].needed_until > now)
-            .unwrap_or(Level::COARSEST)
+            .unwrap_or(Level::FINEST_REDUCED)
     }
 }
