@@ -32,6 +32,9 @@ const BURST_TIME: f32 = 0.03;
 const CRUISE_SHARE: f32 = 0.9;
 /// The lowest part of the capacity that is used while a queue drains.
 const DRAIN_SHARE_MIN: f32 = 0.5;
+/// While a queue drains, only a rate below this part of the capacity replaces it. Acknowledgements
+/// come in clumps then, and a capacity that is too low would later be passed too quickly.
+const CAPACITY_ERROR: f32 = 0.8;
 /// A queue should drain within this time.
 const DRAIN_TIME: f32 = 0.4;
 /// Each round in which the queue does not shrink lowers the share by this much.
@@ -204,6 +207,9 @@ impl Estimator {
                 }
                 Some((limit, queue)) if round_trip <= queue.round_trip + tolerance => {
                     (limit, queue.unchanged(now))
+                }
+                Some((limit, _)) if measured.capacity > CAPACITY_ERROR * limit.capacity => {
+                    (limit, changed)
                 }
                 // Only a growing queue proves that the arrivals are all that the path can carry.
                 _ => (measured, changed),

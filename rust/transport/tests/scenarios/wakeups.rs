@@ -1,13 +1,14 @@
 //! Wake-ups of a logic.
 
-use std::sync::mpsc;
+use std::{sync::mpsc, time::Duration};
 
 use synced_protocol::{
-    link::{Event, Logic, Output},
+    link::{Event, Logic, Measurement, Output},
     time::Micros,
 };
 use synced_transport::{
-    ClientEndpoint, ClientEndpointConfig, DriverHandle, Waker, clock, limits::WAKE_INTERVAL_MIN,
+    ClientEndpoint, ClientEndpointConfig, DriverHandle, ServerEndpoint, ServerEndpointConfig,
+    ServerIdentity, Waker, clock, limits::WAKE_INTERVAL_MIN,
 };
 
 /// A logic with one deadline that records when it is woken.
@@ -74,4 +75,60 @@ fn a_waker_works_without_a_deadline_and_before_the_driver_starts() {
         assert!(times.try_recv().is_err());
         waker.wake();
     }
+}
+
+/// Blocks its thread until it is told that it is busy, then idles until it is told that.
+struct Worker {
+    is_working: bool,
+    deadline: Micros,
+    done: mpsc::Sender<()>,
+}
+
+impl Logic for Worker {
+    fn handle(&mut self, now: Micros, event: Event) {
+        match event {
+            Event::Measured(Measurement::Load { busy_percent: 90.. }) => self.is_working = false,
+            Event::Measured(Measurement::Load { busy_percent: ..50 }) if !self.is_working => {
+                _ = self.done.send(())
+            }
+            Event::Woken if self.is_working => std::thread::sleep(Duration::from_millis(20)),
+            _ => {}
+        }
+        self.deadline = now + Micros::from_millis(10);
+    }
+
+    fn poll_output(&mut self) -> Option<Output> {
+        None
+    }
+
+    fn poll_deadline(&self) -> Option<Micros> {
+        Some(if self.is_working {
+            Micros::ZERO
+        } else {
+            self.deadline
+        })
+    }
+
+    fn is_finished(&self) -> bool {
+        false
+    }
+}
+
+#[test]
+fn a_server_learns_when_its_thread_is_busy_and_when_it_is_idle() {
+    let config = ServerEndpointConfig::new(
+        ([127, 0, 0, 1], 0).into(),
+        ServerIdentity::self_signed().unwrap(),
+    );
+    let (done, is_done) = mpsc::channel();
+    let worker = Worker {
+        is_working: true,
+        deadline: Micros::ZERO,
+        done,
+    };
+    let _handle = ServerEndpoint::bind(config)
+        .unwrap()
+        .spawn(worker, Waker::new())
+        .unwrap();
+    is_done.recv_timeout(crate::support::TEST_TIMEOUT).unwrap();
 }

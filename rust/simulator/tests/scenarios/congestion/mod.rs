@@ -1,6 +1,7 @@
 //! Congestion control over real QUIC in virtual time. `--nocapture` prints the figures.
 
 mod links;
+mod room;
 
 use std::{
     net::{IpAddr, Ipv4Addr},
