@@ -103,11 +103,11 @@ pub(crate) struct SyncedSession {
     /// [Quaternion], [Basis] and [Transform3D]): [constant SyncedNode.PRECISION_EXACT],
     /// [constant SyncedNode.PRECISION_FINE] (the default) or
     /// [constant SyncedNode.PRECISION_COARSE]. A moving pose takes about 12 bytes at fine
-    /// precision, and 35 with [constant PRECISION_UNROUNDED]. Values that cannot be quantized are
-    /// sent unrounded: positions beyond 1 km (exact) or 2 km (fine), skewed or mirrored bases, and
-    /// short vectors. The value at which a property comes to rest is confirmed unrounded. All other
-    /// types are always sent unrounded. Takes effect at the next [method connect_to_server] or
-    /// [method host].
+    /// precision, and several times as much with [constant PRECISION_UNROUNDED]. Values that cannot
+    /// be quantized are sent unrounded: positions beyond 1 km (exact) or 2 km (fine), skewed or
+    /// mirrored bases, and short vectors. The value at which a property comes to rest is confirmed
+    /// unrounded. All other types are always sent unrounded. Takes effect at the next [method
+    /// connect_to_server] or [method host].
     #[var]
     #[init(val = 1)]
     live_precision: i64,
