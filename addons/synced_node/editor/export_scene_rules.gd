@@ -12,6 +12,10 @@ const DEFAULT_FILE := "res://scene_rules.json"
 const LEVEL_PARENTS := "synced_node/servers/level_parents"
 const SCENE_EXTENSIONS: PackedStringArray = ["tscn", "scn"]
 
+## Godot parses every JSON number as a float, so the values of these keys are kept as strings until
+## the file is written.
+const INTEGER_KEY := '("(?:team|radius_cm|owner_only)":)'
+
 ## The description of each scene, by file path.
 var _scenes := {}
 ## The name of each scene's root.
@@ -73,7 +77,8 @@ func _export(path: String) -> bool:
 	if file == null:
 		printerr("Cannot write %s: %s" % [path, error_string(FileAccess.get_open_error())])
 		return false
-	file.store_string(JSON.stringify(rules, "  ", false) + "\n")
+	var text := JSON.stringify(rules, "  ", false)
+	file.store_string(RegEx.create_from_string(INTEGER_KEY + r' "(\d+)"').sub(text, "$1 $2", true) + "\n")
 	print("Wrote %s with the rules of %d scenes." % [path, _scenes.size()])
 	return true
 
@@ -89,7 +94,8 @@ func _describe(path: String) -> Dictionary:
 		_failed = true
 		return {}
 	_names[path] = String(instance.name)
-	var described: Dictionary = JSON.parse_string(Engine.get_singleton("SyncedSession").call("_describe_scene", instance))
+	var text: String = Engine.get_singleton("SyncedSession").call("_describe_scene", instance)
+	var described: Dictionary = JSON.parse_string(RegEx.create_from_string(INTEGER_KEY + r"(\d+)").sub(text, '$1"$2"', true))
 	instance.free()
 	if not (described["nodes"].is_empty() and described["spawners"].is_empty()):
 		_scenes[path] = described

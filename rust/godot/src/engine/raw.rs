@@ -121,15 +121,15 @@ impl NodeRef {
         }
     }
 
-    /// Calls a method. Returns false, without printing an error, if the node is freed or the
+    /// Calls a method. Returns `None`, without printing an error, if the node is freed or the
     /// arguments do not match. gdext's `try_call` would format the arguments, which aborts the
     /// process on a typed dictionary.
-    pub(crate) fn call(&self, method: &StringName, arguments: &[Variant]) -> bool {
+    pub(crate) fn call(&self, method: &StringName, arguments: &[Variant]) -> Option<Variant> {
         let pointers: Vec<_> = arguments.iter().map(Variant::var_sys).collect();
         let mut error = sys::default_call_error();
         // SAFETY: all values outlive the call, and the engine always writes a result. The Variant
         // itself is not modified, because it holds an object.
-        drop(unsafe {
+        let result = unsafe {
             Variant::new_with_var_uninit(|result| {
                 (interface().variant_call)(
                     sys::SysPtr::force_mut(self.0.var_sys()),
@@ -140,8 +140,8 @@ impl NodeRef {
                     &raw mut error,
                 );
             })
-        });
-        error.error == sys::GDEXTENSION_CALL_OK
+        };
+        (error.error == sys::GDEXTENSION_CALL_OK).then_some(result)
     }
 
     /// Reads a property, if the node is alive and has it. May run a script's getter.

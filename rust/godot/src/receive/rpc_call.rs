@@ -101,7 +101,7 @@ pub(crate) fn invoke(
     };
     typed::convert_arguments(&root, method, &mut arguments);
     // `callv` would print an error for each failed call, which would let a peer flood the log.
-    let has_run = NodeRef::new(&root).call(method, &arguments);
+    let has_run = NodeRef::new(&root).call(method, &arguments).is_some();
     session.with(|state| state.roster_mut().replace_caller(outer));
     if !has_run {
         let message = format!(
