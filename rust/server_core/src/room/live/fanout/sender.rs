@@ -23,8 +23,6 @@ const RECORD_BYTES: f32 = 18.0;
 const GROUP_BYTES: f32 = 3.5;
 /// The weight of a new measurement in a moving average.
 const SMOOTHING: f32 = 0.2;
-/// The share of an unused level's measured size that remains after each datagram.
-const UNUSED_DECAY: f32 = 0.998;
 /// A datagram that is at most this early still ends a level's interval.
 const EARLY_MAX: Micros = Micros::from_millis(15);
 /// A stream counts as paused after this time without a datagram.
@@ -173,21 +171,17 @@ impl Sender {
     /// no delay, and spreads the senders over time.
     pub(super) fn encode(&mut self, now: Micros, encoder: &mut Encoder) {
         encoder.updates.clear();
-        let assumed = self.assumed_bytes();
         let sent_at = self.sent_at + now.since(self.heard_at);
         let time = self
             .tracks
             .iter()
             .map(Track::time)
             .fold(whole_millisecond(self.sent_at), Micros::max);
+        let is_used = |level: &Level| self.levels[level.index()].used_until > now;
+        let (reference, mut trend) = (Level::all().skip(1).find(is_used), 1.0);
         for (level, state) in Level::all().zip(&mut self.levels).skip(1) {
             if state.used_until <= now {
                 state.due_at = None;
-                // A level that was once too expensive must get another chance.
-                state.bytes = state
-                    .bytes
-                    .map(|bytes| bytes * UNUSED_DECAY)
-                    .filter(|bytes| *bytes > assumed);
                 continue;
             }
             let interval = level.interval();
@@ -216,7 +210,20 @@ impl Sender {
                 }
             }
             let average = state.bytes.get_or_insert(size);
-            *average += (size - *average) * SMOOTHING;
+            let before = *average;
+            *average += (size - before) * SMOOTHING;
+            if Some(level) == reference {
+                trend = *average / before;
+            }
+        }
+        // The cost of unused levels follows the motion too. A level that was once too expensive
+        // would otherwise never be chosen again.
+        for state in self
+            .levels
+            .iter_mut()
+            .filter(|state| state.used_until <= now)
+        {
+            state.bytes = state.bytes.map(|bytes| bytes * trend);
         }
         for track in &mut self.tracks {
             track.trim(|level| self.levels[level.index()].used_until > now);
@@ -249,7 +256,7 @@ impl Sender {
     /// Returns the bytes per second of each level.
     pub(super) fn rates(&self) -> [f32; Level::COUNT] {
         let mut rates = [self.exact_rate; Level::COUNT];
-        let assumed = self.assumed_bytes();
+        let assumed = GROUP_BYTES + RECORD_BYTES * self.tracks.len() as f32;
         for (level, state) in Level::all().zip(&self.levels).skip(1) {
             let per_second = 1e6 / level.interval().0 as f32;
             rates[level.index()] = state
@@ -259,11 +266,6 @@ impl Sender {
                 });
         }
         rates
-    }
-
-    /// The size of one interval's records at a level that has not been measured.
-    fn assumed_bytes(&self) -> f32 {
-        GROUP_BYTES + RECORD_BYTES * self.tracks.len() as f32
     }
 
     /// Records that a receiver of this server uses a level.
