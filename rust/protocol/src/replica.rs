@@ -11,7 +11,7 @@ use crate::{
     bounded, control,
     error::DecodeError,
     hlc::HlcTimestamp,
-    id::{ClientSeq, NodeId, PlayerId, Term},
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, Term},
     identity::PlayerIdentity,
     intent::{StoredIntent, TransactionMessage},
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
@@ -87,6 +87,9 @@ pub struct LiveSnapshot {
     /// The latest input batches of tracked nodes.
     #[serde(deserialize_with = "bounded::list")]
     pub poses: Vec<LivePose>,
+    /// The last entry that hid something on the sender. A server must have applied it before it
+    /// passes the values on to players.
+    pub required_index: LogIndex,
 }
 
 /// A request from a server to the leader on behalf of a player. The server resends undecided

@@ -11,7 +11,7 @@ use synced_protocol::{
     },
     simulation::{SimulationClaim, Simulator},
     value::Value,
-    view::{Audience, Location, Sight, VisibilityChange},
+    view::{Audience, Location, Sight, Team, VisibilityChange},
 };
 
 use crate::{
@@ -115,7 +115,11 @@ impl<'a> TransactionExecutor<'a> {
                 property,
                 version,
             } => {
-                let node = self.get(node).ok();
+                let is_withheld = |node: &Node| {
+                    node.visibility().is_owner_only(property)
+                        && self.proposer.sight(node) != Sight::Full
+                };
+                let node = self.get(node).ok().filter(|node| !is_withheld(node));
                 let property = node.and_then(|node| node.property(property));
                 property.is_some_and(|property| property.version() == version)
             }
@@ -133,7 +137,7 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::EndScene { nodes } => self.end_scene(nodes),
             Mutation::Reshape(reshape) => self.reshape(reshape),
             Mutation::SetVisibility { node, change } => self.set_visibility(*node, *change),
-            Mutation::SetTeam { player, .. } => self.check_team(*player),
+            Mutation::SetTeam { player, team } => self.check_team(*player, *team),
             Mutation::Locate { nodes } => self.locate(nodes),
             // The leader removes these steps before a transaction enters the log.
             Mutation::InRoom(_) => Err(Rejection::TooLarge(Limit::Steps)),
@@ -209,15 +213,18 @@ impl<'a> TransactionExecutor<'a> {
             return Err(Rejection::TooLarge(Limit::Properties));
         }
         let is_at_rest = properties.iter().any(is_body_property);
-        let is_refused = |(property, value): &(PropertyId, Value)| {
-            let property = target.property(*property);
-            property.is_some_and(|it| it.lane() == Lane::Body && !it.accepts(value))
-        };
-        if is_at_rest && properties.iter().any(is_refused) {
-            return Err(Rejection::InvalidBodyValue(node));
-        }
         for (property, value) in properties {
             let property = *property;
+            // An earlier value of the same step may have given the property its type.
+            if is_at_rest
+                && self
+                    .tree
+                    .get(node)?
+                    .property(property)
+                    .is_some_and(|it| it.lane() == Lane::Body && !it.accepts(value))
+            {
+                return Err(Rejection::InvalidBodyValue(node));
+            }
             self.tree
                 .set_property(node, property, value, self.version)?;
             self.effects.push(Effect::PropertySet { node, property });
@@ -330,12 +337,12 @@ impl<'a> TransactionExecutor<'a> {
 
     /// The caller changes the team once the transaction has succeeded, because only the tree can be
     /// rolled back.
-    fn check_team(&mut self, player: PlayerId) -> Result<(), Rejection> {
+    fn check_team(&mut self, player: PlayerId, team: Team) -> Result<(), Rejection> {
         if !self.proposer.acts_as_server {
             return Err(Rejection::ServerOnly(NodeId::ROOT));
         }
         self.check_player(player)?;
-        self.tree.visit(self.tree.count_private_nodes())?;
+        self.tree.charge_team(team)?;
         self.effects.push(Effect::TeamChanged { player });
         Ok(())
     }
@@ -412,12 +419,14 @@ pub(crate) fn change_owner(
     let from = tree.set_owner(node, to)?;
     if from != to {
         effects.push(Effect::OwnerChanged { node, from, to });
-        // The node stays where its holder was, until its new authority reports a location.
+        // The node stays where its holder was, until its new authority reports a location. The
+        // location of a private holder is a secret.
         if let Some(Location::With(holder)) = tree.get(node)?.location() {
             let place = tree
                 .lineage(holder)
                 .filter_map(Node::location)
-                .find(|it| matches!(it, Location::At(_)));
+                .find(|it| matches!(it, Location::At(_)))
+                .filter(|_| tree.lineage(holder).all(|it| it.visibility().is_public));
             tree.set_location(node, place)?;
             effects.push(Effect::Located { node });
         }

@@ -16,7 +16,7 @@ use synced_protocol::{
     mutation::{Limit, ParentRef, Rejection, Reshape},
     simulation::Simulator,
     value::Value,
-    view::{Audience, Location},
+    view::{Audience, Location, Team},
 };
 
 use crate::{
@@ -30,6 +30,9 @@ const VISITS_PER_TOUCHED_NODE: usize = 8;
 
 /// Sending this many bytes to the players who gain sight of a node counts as one touched node.
 const BYTES_PER_TOUCHED_NODE: usize = 256;
+
+/// An upper bound on the size of a parent's path and an audience.
+const VIEW_EXCESS_BYTES: usize = 4 * 1024;
 
 const TOMBSTONE: Amount = Amount {
     nodes: 1,
@@ -60,8 +63,10 @@ pub(crate) struct Tree {
     touched: usize,
     touched_max: Option<usize>,
     waives_quotas: bool,
-    /// The number of nodes that are not public.
-    private_nodes: usize,
+    /// The nodes that are not public.
+    private_nodes: BTreeSet<NodeId>,
+    /// Whether this is a client's copy, which may exceed some limits in the middle of an update.
+    is_view: bool,
 }
 
 /// A node with its descendants.
@@ -269,7 +274,7 @@ impl Tree {
             Some(_) => self.subtree(node)?.height,
             None => 1,
         };
-        if depth + height > MAX_TREE_DEPTH + 1 {
+        if depth + height > MAX_TREE_DEPTH * (1 + usize::from(self.is_view)) + 1 {
             return Err(Rejection::TooLarge(Limit::TreeDepth));
         }
         Ok(())
@@ -376,13 +381,34 @@ impl Tree {
         self.touch(bytes.div_ceil(BYTES_PER_TOUCHED_NODE))
     }
 
-    pub(crate) const fn count_private_nodes(&self) -> usize {
-        self.private_nodes
+    /// Charges for sending a team's nodes to a new member.
+    pub(crate) fn charge_team(&mut self, team: Team) -> Result<(), Rejection> {
+        self.visit(self.private_nodes.len())?;
+        let is_shown = |id: &NodeId| {
+            team != Team::NONE
+                && self
+                    .node(*id)
+                    .is_some_and(|node| node.visibility().team == team)
+        };
+        let nodes: Vec<_> = self
+            .private_nodes
+            .iter()
+            .copied()
+            .filter(is_shown)
+            .collect();
+        nodes
+            .into_iter()
+            .try_for_each(|node| self.charge_reveal(node))
+    }
+
+    /// Allows the excess of an update in which nodes move before others are removed or shrink.
+    pub(crate) const fn relax_limits(&mut self) {
+        self.is_view = true;
     }
 
     /// Whether any node is not public.
-    pub(crate) const fn has_private_nodes(&self) -> bool {
-        self.private_nodes > 0
+    pub(crate) fn has_private_nodes(&self) -> bool {
+        !self.private_nodes.is_empty()
     }
 
     /// Returns a copy with the nodes that `select` returns, and without the state of quotas.
@@ -545,7 +571,9 @@ impl Tree {
             return Ok(());
         }
         self.account(creator, before, now);
-        if now.bytes > MAX_NODE_BYTES || now.memory_bytes > MAX_NODE_MEMORY_BYTES {
+        let excess = usize::from(self.is_view) * VIEW_EXCESS_BYTES;
+        if now.bytes > MAX_NODE_BYTES + excess || now.memory_bytes > MAX_NODE_MEMORY_BYTES + excess
+        {
             return Err(Rejection::TooLarge(Limit::NodeBytes));
         }
         let left = Amount {
@@ -619,14 +647,16 @@ impl Tree {
     }
 
     fn put(&mut self, node: Arc<Node>) {
-        self.private_nodes += usize::from(!node.visibility().is_public);
+        if !node.visibility().is_public {
+            self.private_nodes.insert(node.id());
+        }
         self.children.insert((node.parent().anchor, node.id()));
         self.nodes.insert(node.id(), node);
     }
 
     fn take(&mut self, id: NodeId) -> Option<Arc<Node>> {
         let node = self.nodes.remove(&id)?;
-        self.private_nodes -= usize::from(!node.visibility().is_public);
+        self.private_nodes.remove(&id);
         self.children.remove(&(node.parent().anchor, id));
         Some(node)
     }

@@ -109,11 +109,13 @@ fn a_live_snapshot_matches_golden_bytes() {
             sent_at: Micros(1000),
             batch: vec![0xab, 0xcd],
         }],
+        required_index: LogIndex(9),
     };
     assert_replica(
         &standby,
         "02
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
-         01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes",
+         01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes
+         09                           # required index",
     );
 }

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    id::{ClientSeq, PlayerId},
+    id::{ClientSeq, NodeId, PlayerId},
     link::ConnectionId,
     live::{LiveDatagram, Positions},
     message::{Hello, JoinKeyHash, RoomQuery},
@@ -54,6 +54,8 @@ pub(crate) enum ClientEvent {
     Away(PlayerId, bool),
     /// The observers of the player have moved.
     Observed(ConnectionId),
+    /// The player wants the live data of a node again.
+    Subscribed(ConnectionId, NodeId),
     Proposal(Proposal),
 }
 

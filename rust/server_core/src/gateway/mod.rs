@@ -563,8 +563,9 @@ impl Gateway<'_> {
             }
             (Joined(_), ClientMessage::Interest { node, wanted }) => {
                 charge(&mut client.subscriptions, now, 1)?;
+                let is_resumed = wanted && client.unsubscribed.contains(node);
                 client.unsubscribed.set(node, !wanted);
-                Ok(None)
+                Ok(is_resumed.then_some(ClientEvent::Subscribed(id, node)))
             }
             (Watching, ClientMessage::Watch { room }) => {
                 charge(&mut client.leader_queries, now, 1)?;

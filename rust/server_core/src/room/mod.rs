@@ -225,7 +225,7 @@ impl Room {
     /// passed.
     pub(crate) fn tick(&mut self, io: &mut RoomIo<'_>) {
         if self.live.deadline().is_some_and(|at| at <= io.now) {
-            self.live.replicate(io);
+            self.live.replicate(self.views.changed_at(), io);
             announce_presence(io);
         }
 
@@ -289,6 +289,7 @@ impl Room {
                 let request = self.players.set_away(player, is_away);
                 self.ask_leader(request, io);
             }
+            ClientEvent::Subscribed(id, node) => self.live.on_view_changed(id, node, true),
             ClientEvent::Observed(id) => self.views.on_observed(io.now, id),
             ClientEvent::Leave(id) => {
                 self.leave(id, io);
@@ -992,9 +993,13 @@ impl Room {
             }
             | Change::PlayerReturned {
                 player, key_hash, ..
-            } => joined = Some((player.player, *key_hash)),
+            } => {
+                self.publisher.on_joined(player.player, commit.log_index);
+                joined = Some((player.player, *key_hash));
+            }
             Change::PlayerLeft { player } => {
                 self.proposals.close(*player);
+                self.publisher.on_left(*player);
                 // The player may have reconnected just as its grace period ended.
                 if let Some(id) = self.players.on_left(*player) {
                     self.link.redirect_player(id, io);

@@ -3,7 +3,7 @@
 use synced_client::{SessionConfig, command::SessionCommand};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
-    mutation::{Guard, Lane, Mutation, Receivers, Rejection, Reshape, Spawn, Transaction},
+    mutation::{Guard, Lane, Mutation, Origin, Receivers, Rejection, Reshape, Spawn, Transaction},
     time::Micros,
     value::Value,
     view::{Location, Observers, Sight, Team, Visibility, VisibilityChange},
@@ -356,6 +356,96 @@ fn the_host_cannot_reveal_a_players_secrets_by_reshaping_them() {
 }
 
 #[test]
+fn a_forged_cursor_and_a_hidden_holder_reveal_nothing() {
+    let (mut net, [_, ann, ..]) = room();
+    let ann_id = net.client(ann).id();
+    let spy = place(&mut net, ann, 1, 77.0, ann_id);
+    let before = net.client(ann).world().log_index();
+    act(&mut net, ann, [call(spy, "secret", Vec::new())]);
+    act(&mut net, ann, [show(spy, VisibilityChange::Public(false))]);
+    let eve = join(&mut net, "Mal");
+    net.client_mut(eve).false_cursor = Some(before);
+    net.disconnect(eve);
+    net.reconnect(eve);
+    net.run(SOON);
+    assert!(!net.client(eve).welcome().resumed && !has_read(&net, eve, "secret"));
+
+    let (probe, own) = spawn(&net, eve, 1, TEN_METERS);
+    act(
+        &mut net,
+        eve,
+        [
+            Mutation::Spawn(own),
+            Mutation::Locate {
+                nodes: vec![(probe, Location::With(spy))],
+            },
+            give(probe, PlayerId::SERVER),
+        ],
+    );
+    assert_eq!(
+        net.client(eve).world().node(probe).unwrap().location(),
+        None
+    );
+}
+
+#[test]
+fn moves_that_precede_despawns_keep_each_view_valid() {
+    let (mut net, [_, ann, bob, _]) = room();
+    let (hand, hidden) = spawn(&net, ann, 1, PRIVATE);
+    let ann_id = net.client(ann).id();
+    let mut all = vec![Mutation::Spawn(hidden)];
+    // Two chains of 40 nodes, which start with the counters 2 and 42.
+    for counter in 2..82 {
+        let (_, mut link) = spawn(&net, ann, counter, Visibility::OPEN);
+        if counter % 40 != 2 {
+            link.parent = under(net.own(ann, counter - 1));
+        }
+        all.push(Mutation::Spawn(link));
+    }
+    let (card, [tray, leaf, top, child]) = (
+        NodeId::derived(NodeId::ROOT, "Card"),
+        [2, 41, 42, 43].map(|counter| net.own(ann, counter)),
+    );
+    let mv = |node, anchor| Mutation::Reparent {
+        node,
+        parent: under(anchor),
+    };
+    all.extend([
+        Mutation::Spawn(authored_node(card)),
+        give(card, ann_id),
+        mv(card, tray),
+    ]);
+    act(&mut net, ann, all);
+    act(
+        &mut net,
+        ann,
+        [
+            despawn(child),
+            mv(top, leaf),
+            set(hand, CONFIRMED, Value::Nil),
+        ],
+    );
+    act(&mut net, ann, [mv(card, hand), despawn(tray)]);
+    act(&mut net, ann, [mv(card, NodeId::ROOT)]);
+    let part = NodeId::derived(hand, "Part");
+    let declare = || {
+        Mutation::Spawn(Spawn {
+            origin: Origin::Part,
+            parent: under(hand),
+            ..authored_node(part)
+        })
+    };
+    act(&mut net, ann, [declare()]);
+    act(
+        &mut net,
+        ann,
+        [give(part, ann_id), despawn(part), declare()],
+    );
+    assert!(sees(&net, bob, card));
+    assert_views(&net);
+}
+
+#[test]
 fn teams_and_the_host_role_move_the_view() {
     let (mut net, [host, ann, bob, eve]) = room();
     let (map, mut hidden) = spawn(
@@ -444,7 +534,7 @@ fn held_things_spawners_and_the_surroundings_of_own_bodies_come_along() {
         }],
     );
     let (rocket, mut fired) = spawn(&net, ann, 4, TEN_METERS);
-    if let synced_protocol::mutation::Origin::Scene { spawner, .. } = &mut fired.origin {
+    if let Origin::Scene { spawner, .. } = &mut fired.origin {
         spawner.within = gun;
     }
     act(&mut net, ann, [Mutation::Spawn(fired), at(rocket, 1.0)]);

@@ -10,7 +10,7 @@ use synced_protocol::{
     mutation::{Limit, Mutation, Origin, Rejection, Spawn, Transaction},
     room_part::{PartPath, RoomFault, SceneTransfer},
     value::Value,
-    view::VisibilityChange,
+    view::{Sight, VisibilityChange},
 };
 
 use super::paths::PathFinder;
@@ -80,7 +80,21 @@ pub fn export_scenes(
             .map(export)
             .collect()
     };
-    world.try_part(rights, &earlier, usize::MAX, export_all)?.0
+    let (scenes, _): (Result<Vec<ExportedScene>, Rejection>, _) =
+        world.try_part(rights, &earlier, usize::MAX, export_all)?;
+    let scenes = scenes?;
+    // The player could read in another room what this one withholds.
+    let is_withheld = |it: &ExportedNode| {
+        world.node(it.spawn.node).is_some()
+            && world.sight(rights.player, it.spawn.node) != Sight::Full
+    };
+    match (0..)
+        .zip(&scenes)
+        .find(|(_, scene)| scene.nodes.iter().any(is_withheld))
+    {
+        Some((index, _)) => Err(Rejection::Room(RoomFault::NotTransferable(index))),
+        None => Ok(scenes),
+    }
 }
 
 /// Lists each scene followed by its parts. `nodes` has parents before children.

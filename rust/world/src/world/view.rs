@@ -81,6 +81,7 @@ impl World {
     pub const fn begin_update(&mut self, log_index: LogIndex) {
         self.log_index = log_index;
         self.tree.limit_touched(Some(TOUCHED_PER_UPDATE_MAX));
+        self.tree.relax_limits();
     }
 
     /// Applies a change to a client's copy, and appends its effects. A node that leaves the view

@@ -31,7 +31,7 @@ pub(super) fn streamed_by(
     frames
         .map(|live| LiveSnapshot {
             live,
-            poses: Vec::new(),
+            ..LiveSnapshot::default()
         })
         .collect()
 }

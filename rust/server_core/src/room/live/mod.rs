@@ -55,6 +55,8 @@ pub(super) struct LiveLane {
     fanout: Fanout,
     writer: RelayWriter,
     replication: LiveReplication,
+    /// The highest [`LiveSnapshot::required_index`] of the stored values.
+    required_index: LogIndex,
     log_throttle: LogThrottle<PlayerId>,
 
     rejections: BlockRejections,
@@ -72,6 +74,7 @@ impl LiveLane {
             fanout: Fanout::default(),
             writer: RelayWriter::default(),
             replication: LiveReplication::default(),
+            required_index: LogIndex::ZERO,
             log_throttle: LogThrottle::new(MAX_PLAYERS),
 
             rejections: BlockRejections::default(),
@@ -430,8 +433,14 @@ impl LiveLane {
         &self,
         progress: &mut LiveCatchUp,
         bytes_max: usize,
+        applied: LogIndex,
     ) -> Vec<LiveSnapshot> {
-        progress.next_frames(0, bytes_max, &self.values, &self.trackers)
+        let mut frames = progress.next_frames(0, bytes_max, &self.values, &self.trackers);
+        // The views of a server that lags could show what is already hidden.
+        if applied < self.required_index {
+            frames.clear();
+        }
+        frames
     }
 
     /// Returns the latest values of the nodes that a player may stream, split into frames.
@@ -485,13 +494,20 @@ impl LiveLane {
     }
 
     /// Sends the other servers the values that have changed, if an update is due.
-    pub(super) fn replicate(&mut self, io: &mut RoomIo<'_>) {
+    pub(super) fn replicate(&mut self, required_index: LogIndex, io: &mut RoomIo<'_>) {
         let has_clients = io.gateway.connections().len() > 0;
         for (server, frame) in
             self.replication
                 .poll(io.now, has_clients, &mut self.values, &mut self.trackers)
         {
-            io.cluster.replicate_live_values(io.now, server, &frame);
+            io.cluster.replicate_live_values(
+                io.now,
+                server,
+                &LiveSnapshot {
+                    required_index,
+                    ..frame
+                },
+            );
         }
     }
 
@@ -501,6 +517,7 @@ impl LiveLane {
         snapshot: LiveSnapshot,
         io: &RoomIo<'_>,
     ) -> Result<(), DecodeError> {
+        self.required_index = self.required_index.max(snapshot.required_index);
         for entry in snapshot.live {
             if entry.value.encoded_len() <= MAX_LIVE_VALUE_BYTES
                 && entry.value.memory_bytes() <= MAX_LIVE_VALUE_MEMORY_BYTES

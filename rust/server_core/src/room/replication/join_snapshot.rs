@@ -148,7 +148,9 @@ impl JoinSnapshot {
             Some(part) => (part, self.world.room()),
             None => (self.world.empty_part(), SNAPSHOT_PART_BYTES),
         };
-        for frame in live.next_for_snapshot(&mut self.live, bytes_left) {
+        for frame in
+            live.next_for_snapshot(&mut self.live, bytes_left, self.world.world().log_index())
+        {
             part.live.extend(frame.live);
             part.poses.extend(frame.poses);
         }

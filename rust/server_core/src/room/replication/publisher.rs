@@ -1,7 +1,7 @@
 //! Sends commits and rejections to players in log order, and buffers the latest ones, so that a
 //! player who reconnects receives only the missed frames.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -27,6 +27,8 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct Publisher {
     buffer: ResumeBuffer,
+    /// The entry with which each player joined, if the buffer may be older.
+    joined_at: BTreeMap<PlayerId, LogIndex>,
     rejections: u64,
 }
 
@@ -34,6 +36,7 @@ impl Publisher {
     pub(crate) const fn new(limits: &Limits) -> Self {
         Self {
             buffer: ResumeBuffer::new(limits.resume_frames_max, limits.resume_bytes_max),
+            joined_at: BTreeMap::new(),
             rejections: 0,
         }
     }
@@ -72,6 +75,14 @@ impl Publisher {
     /// all missed edits at once, so their whole size must fit into the buffer.
     pub(crate) fn count_edited(&mut self, bytes: usize) {
         self.buffer.charge_last(bytes);
+    }
+
+    pub(crate) fn on_joined(&mut self, player: PlayerId, log_index: LogIndex) {
+        self.joined_at.insert(player, log_index);
+    }
+
+    pub(crate) fn on_left(&mut self, player: PlayerId) {
+        self.joined_at.remove(&player);
     }
 
     /// Sends a rejection to the proposer, if it is connected. Returns the frame.
@@ -123,7 +134,13 @@ impl Publisher {
         world: &World,
     ) -> Option<Vec<Bytes>> {
         let log_index = world.log_index();
-        if cursor > log_index {
+        // An earlier cursor is forged, and could reveal what was hidden before the player joined.
+        if cursor > log_index
+            || self
+                .joined_at
+                .get(&player)
+                .is_some_and(|joined_at| cursor < *joined_at)
+        {
             return None;
         }
         let oldest = world
@@ -154,6 +171,7 @@ impl Publisher {
     /// Empties the buffer. Players with a cursor before `log_index` then need a snapshot.
     pub(crate) fn restart_at(&mut self, log_index: LogIndex) {
         self.buffer.restart_at(log_index);
+        self.joined_at.clear();
     }
 
     pub(crate) const fn add_stats(&self, stats: &mut ServerStats) {

@@ -122,7 +122,8 @@ pub(super) struct Transition {
 #[derive(Debug, Default)]
 pub(super) struct Exposures {
     nodes: BTreeMap<NodeId, Exposure>,
-    /// The nodes in `nodes` that rules hide from someone, in whole or in part.
+    /// The nodes whose own rules withhold something. The sight of any other node follows its
+    /// parent.
     ruled: BTreeSet<NodeId>,
 }
 
@@ -159,6 +160,15 @@ impl Exposures {
             let after = world
                 .node(id)
                 .map(|node| Exposure::of(node, self.get(node.parent().anchor), world));
+            if world
+                .node(id)
+                .map(Node::visibility)
+                .is_some_and(|it| !it.is_public || it.owner_only != 0)
+            {
+                self.ruled.insert(id);
+            } else {
+                self.ruled.remove(&id);
+            }
             let before = self.set(id, after.clone().unwrap_or_default());
             if after.as_ref().is_some_and(|after| *after != before) {
                 queue.extend(world.children(id).map(|child| (depth + 1, child)));
@@ -177,11 +187,6 @@ impl Exposures {
 
     /// Returns the previous exposure.
     fn set(&mut self, node: NodeId, exposure: Exposure) -> Exposure {
-        if exposure.rule.is_some() {
-            self.ruled.insert(node);
-        } else {
-            self.ruled.remove(&node);
-        }
         let before = if exposure == OPEN {
             self.nodes.remove(&node)
         } else {

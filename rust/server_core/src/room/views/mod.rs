@@ -252,11 +252,10 @@ impl Views {
         let former_host = std::mem::replace(&mut self.host, world.host());
         let mut outdated = Vec::new();
         if !self.is_open() {
-            for player in effects
+            let players = effects
                 .iter()
-                .flat_map(|effect| players_with_new_sight(effect, former_host))
-                .flatten()
-            {
+                .flat_map(|effect| players_with_new_sight(effect, former_host));
+            for player in players.flatten().collect::<BTreeSet<_>>() {
                 outdated.extend(self.exposures.outdated_for(player, world));
                 self.invalidate(io.now);
             }
@@ -317,7 +316,7 @@ impl Views {
             self.invalidate(io.now);
         }
         named.append(&mut stale);
-        Results::Selected(Box::new(Selection::new(update, named, world)))
+        Results::Selected(Box::new(Selection::new(update, effects, named, world)))
     }
 
     /// Whether each node that a commit names is open before, during and after it.
@@ -460,7 +459,8 @@ impl Views {
                 self.update_range(id, world, io, &mut work)?;
             }
         }
-        self.search_at = self.next_search(io.now + SEARCH_PAUSE);
+        self.search_at = self
+            .next_search(io.now + Micros(SEARCH_PAUSE.0 * (work / SEARCH_WORK_MAX).max(1) as u64));
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use glam::{IVec3, Vec3};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Origin,
-    view::{Location, Observers},
+    view::{Location, Observers, Sight},
 };
 use synced_world::{Node, World};
 
@@ -24,6 +24,8 @@ const BODY_REACH: f32 = 4.0;
 const LOCATION_ERROR: f32 = 0.2;
 /// The number of a player's bodies whose surroundings are kept in range.
 const BODIES_MAX: usize = 64;
+/// Further bodies are skipped once a search has examined this many units.
+const BODY_WORK_MAX: usize = 20_000;
 /// The binary logarithm of the smallest cell size in meters. A cell covers a body's reach.
 const LEVEL_MIN: u8 = 3;
 
@@ -133,6 +135,7 @@ impl Units {
             .clone()
             .filter_map(|node| world.node(node).filter(|node| node.is_body()))
             .filter_map(Place::of);
+        let work_max = *work + BODY_WORK_MAX;
         let eyes = seeker
             .observers
             .positions()
@@ -140,6 +143,9 @@ impl Units {
             .map(|position| (Vec3::from(*position), false));
         for (from, is_body) in eyes.chain(bodies.take(BODIES_MAX).map(|body| (body.position, true)))
         {
+            if is_body && *work > work_max {
+                break;
+            }
             for (unit, place) in self.around(from) {
                 *work += 1;
                 let reach = if is_body {
@@ -161,7 +167,7 @@ impl Units {
         }
         found.extend(held.filter_map(|node| Some((exposures.get(node).unit?, 0.0))));
         *work += found.len() + self.unplaced.len();
-        self.add_dependents(&mut found, exposures, world);
+        self.add_dependents(seeker.player, &mut found, exposures, world);
         found
     }
 
@@ -169,13 +175,19 @@ impl Units {
     /// A game cannot instantiate a scene without its spawner.
     fn add_dependents(
         &self,
+        player: PlayerId,
         found: &mut BTreeMap<NodeId, f32>,
         exposures: &Exposures,
         world: &World,
     ) {
         for &unit in &self.unplaced {
             let holder = match world.node(unit).and_then(Node::location) {
-                Some(Location::With(holder)) => exposures.get(holder).unit,
+                // The range of a hidden holder would tell where it is.
+                Some(Location::With(holder))
+                    if exposures.get(holder).sight(player) != Sight::Hidden =>
+                {
+                    exposures.get(holder).unit
+                }
                 _ => None,
             };
             let distance = holder

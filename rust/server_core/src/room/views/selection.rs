@@ -8,7 +8,7 @@ use synced_protocol::{
     update::{Cause, Update, ViewChange},
     view::Sight,
 };
-use synced_world::{Node, World};
+use synced_world::{Effect, Node, World};
 
 use super::exposure::{Exposure, Transition};
 
@@ -41,6 +41,8 @@ enum When {
     Stays(Sight),
     /// The sight is the same, and exactly this.
     Remains(Sight),
+    /// The sight is exactly this afterwards.
+    Is(Sight),
     Sees,
 }
 
@@ -53,6 +55,7 @@ impl When {
             Self::Becomes(sight) => before != after && after == sight,
             Self::Stays(sight) => before == after && after >= sight,
             Self::Remains(sight) => before == after && after == sight,
+            Self::Is(sight) => after == sight,
             Self::Sees => after != Sight::Hidden,
         }
     }
@@ -81,10 +84,21 @@ impl Selection {
     /// lacks. Nodes therefore first take their final place, parents before children.
     pub(super) fn new(
         mut update: Update,
+        effects: &[Effect],
         transitions: BTreeMap<NodeId, Transition>,
         world: &World,
     ) -> Self {
-        let results = std::mem::take(&mut update.changes);
+        let mut results = std::mem::take(&mut update.changes);
+        // The audience of a node that is gone is known only from before the commit.
+        if effects.iter().any(|effect| {
+            matches!(
+                effect,
+                Effect::AudienceChanged { .. } | Effect::Reparented { .. }
+            )
+        }) {
+            let may_leak = |change: &ViewChange| matches!(*change, ViewChange::Call { node, .. } if world.node(node).is_none());
+            results.retain(|change| !may_leak(change) || private_receiver(change).is_some());
+        }
         let mut selection = Self {
             header: update,
             subjects: transitions.into_iter().collect(),
@@ -113,8 +127,25 @@ impl Selection {
         for change in first {
             selection.add_result(change, world);
         }
-        for &node in &top_down {
+        // A node that was removed and spawned again can enter only after its removal.
+        let respawned: BTreeSet<NodeId> = effects
+            .iter()
+            .filter_map(|effect| match *effect {
+                Effect::Despawned { node } => world.node(node).map(Node::id),
+                _ => None,
+            })
+            .collect();
+        let is_late = |node: NodeId| {
+            !respawned.is_empty() && world.lineage(node).any(|it| respawned.contains(&it.id()))
+        };
+        for &node in top_down.iter().filter(|node| !is_late(**node)) {
             selection.add_placement(node, moves.get(&node).copied(), world);
+        }
+        // A node must have left before its former parent is despawned with all descendants.
+        for &node in &top_down {
+            if selection.has_changed(node) {
+                selection.add(ViewChange::Leave(node), When::Becomes(Sight::Hidden));
+            }
         }
         selection.add_unseen_despawns(world);
         let (last, rest): (Vec<_>, Vec<_>) = rest
@@ -129,14 +160,31 @@ impl Selection {
             .filter(is_lost)
             .map(|node| ViewChange::Despawn(*node))
             .collect();
+        let (late, rest): (Vec<_>, Vec<_>) = rest.into_iter().partition(|change| {
+            !matches!(change, ViewChange::Despawn(_)) && change.node().is_some_and(is_late)
+        });
         for change in rest.into_iter().chain(lost) {
             selection.add_result(change, world);
         }
-        for node in top_down {
-            if selection.has_changed(node) {
-                selection.add(ViewChange::Leave(node), When::Becomes(Sight::Hidden));
+        for node in top_down
+            .into_iter()
+            .filter(|node| is_late(*node))
+            .filter_map(|node| world.node(node))
+        {
+            for sight in sights_of(node) {
+                selection.add(
+                    ViewChange::Enter(Box::new(node.entry_for(sight))),
+                    When::Is(sight),
+                );
             }
         }
+        for call in late
+            .into_iter()
+            .filter(|change| matches!(change, ViewChange::Call { .. }))
+        {
+            selection.add(call, When::Sees);
+        }
+
         for change in last {
             selection.add_result(change, world);
         }
