@@ -434,7 +434,11 @@ impl Fanout {
         let can_wait = receiver.is_short
             && now.since(receiver.served_at).0 < 3 * DIGEST_INTERVAL.0 / 2
             && receiver.queue.bytes() < MAX_DATAGRAM_BYTES / 2;
-        if !receiver.queue.is_empty() && !can_wait {
+        let is_affordable = || {
+            gateway.live_allowance(now, id, class)
+                >= receiver.queue.bytes().min(MAX_DATAGRAM_BYTES / 2)
+        };
+        if !receiver.queue.is_empty() && !can_wait && is_affordable() {
             receiver.served_at = now;
             let (view, unsubscribed) = (sights.views.of(id), gateway.unsubscribed(id));
             receiver.queue.retain(|node| {

@@ -17,6 +17,8 @@ const STALE: Micros = Micros(2 * DIGEST_INTERVAL.0);
 const STALE_EVENT: Micros = Micros::from_secs(1);
 /// The usual size of a group's header.
 const HEADER_BYTES: usize = 4;
+/// Few records are smaller than this.
+const RECORD_BYTES_MIN: usize = 12;
 
 /// A record of one tracker.
 #[derive(Debug, Clone)]
@@ -60,6 +62,10 @@ impl Update {
 pub(super) struct Queue {
     updates: Vec<Update>,
     notices: Vec<(PlayerId, Level)>,
+    /// The records that a flush tries to send, and the priorities of all; kept to reuse the
+    /// allocations.
+    urgent: Vec<Update>,
+    priorities: Vec<Reverse<u64>>,
 }
 
 impl Queue {
@@ -104,9 +110,11 @@ impl Queue {
         mut send: impl FnMut(&[u8]),
     ) {
         if self.bytes() > allowance {
-            self.prioritize(now);
+            self.take_urgent(now, allowance / RECORD_BYTES_MIN);
+        } else {
+            std::mem::swap(&mut self.updates, &mut self.urgent);
         }
-        let mut updates = self.updates.iter().peekable();
+        let mut updates = self.urgent.iter().peekable();
         let mut notices = self.notices.drain(..).peekable();
         loop {
             let bytes_max = allowance.min(MAX_DATAGRAM_BYTES);
@@ -128,14 +136,17 @@ impl Queue {
             allowance -= digest.len();
             send(digest);
         }
-        let sent = self.updates.len() - updates.len();
-        self.updates.drain(..sent);
+        let sent = self.urgent.len() - updates.len();
+        self.updates.extend(self.urgent.drain(..).skip(sent));
     }
 
-    /// Replaces stale records, and puts the most urgent ones first.
-    fn prioritize(&mut self, now: Micros) {
+    /// Replaces stale records, and takes about `count` of the most urgent ones, in order.
+    ///
+    /// The others stay sorted by node, so that the next call only merges the new ones. Sorting them
+    /// all for each digest would cost most when the server is overloaded.
+    fn take_urgent(&mut self, now: Micros, count: usize) {
         self.updates
-            .sort_unstable_by_key(|update| (update.node, update.group.time));
+            .sort_by_key(|update| (update.node, update.group.time));
         self.updates.dedup_by(|newer, older| {
             let is_replaced = newer.node == older.node && older.stale_at <= now;
             if is_replaced {
@@ -144,7 +155,22 @@ impl Queue {
             }
             is_replaced
         });
-        self.updates.sort_unstable_by_key(|update| {
+        self.priorities.clear();
+        self.priorities.extend(
+            self.updates
+                .iter()
+                .map(|update| Reverse(update.priority(now))),
+        );
+        let Reverse(least) = if count < self.priorities.len() {
+            *self.priorities.select_nth_unstable(count).1
+        } else {
+            Reverse(0)
+        };
+        self.urgent.extend(
+            self.updates
+                .extract_if(.., |update| update.priority(now) >= least),
+        );
+        self.urgent.sort_unstable_by_key(|update| {
             (
                 Reverse(update.priority(now)),
                 update.group.player,
