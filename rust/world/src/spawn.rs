@@ -16,13 +16,21 @@ pub(crate) fn check_spawn(
     spawn: &Spawn,
 ) -> Result<(), Rejection> {
     check_id(spawn)?;
+    // This comes first, because the other checks would reveal whether a hidden node exists.
+    let (node, player) = (spawn.node, proposer.player);
+    if spawn.origin != Origin::Authored
+        && node.spawner() != Some(player)
+        && !node.is_part_spawned_by(player)
+    {
+        return Err(Rejection::ForeignId(node));
+    }
     tree.check_unused(spawn.node)?;
     check_owner(proposer, spawn)?;
     tree.check_parent(spawn.node, spawn.parent.anchor)?;
     match spawn.origin {
         Origin::Authored => Ok(()),
         Origin::Part => check_part(tree, proposer, spawn),
-        Origin::Scene { .. } => use_counter(proposer, last_counter, spawn),
+        Origin::Scene { .. } => use_counter(last_counter, spawn),
     }
 }
 
@@ -49,21 +57,16 @@ fn check_part(tree: &Tree, proposer: &Proposer<'_>, spawn: &Spawn) -> Result<(),
     let player = proposer.player;
     let parent = tree.get(spawn.parent.anchor)?.id();
     let is_in_own_scene = parent.spawner() == Some(player) || parent.is_part_spawned_by(player);
-    if is_in_own_scene && spawn.node.is_part_spawned_by(player) {
+    if is_in_own_scene {
         Ok(())
     } else {
         Err(Rejection::ForeignId(spawn.node))
     }
 }
 
-fn use_counter(
-    proposer: &Proposer<'_>,
-    last_counter: &mut u32,
-    spawn: &Spawn,
-) -> Result<(), Rejection> {
-    let own = spawn.node.spawner() == Some(proposer.player);
+fn use_counter(last_counter: &mut u32, spawn: &Spawn) -> Result<(), Rejection> {
     let counter = spawn.node.counter();
-    if !own || counter <= *last_counter {
+    if counter <= *last_counter {
         return Err(Rejection::ForeignId(spawn.node));
     }
     *last_counter = counter;

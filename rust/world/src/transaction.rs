@@ -157,13 +157,6 @@ impl<'a> TransactionExecutor<'a> {
         // The reason for a rejection must not tell whether a hidden node exists.
         if self.tree.has_private_nodes() {
             self.check_anchor(spawn.parent.anchor)?;
-            let is_own = |node: NodeId| {
-                node.spawner() == Some(self.proposer.player)
-                    || node.is_part_spawned_by(self.proposer.player)
-            };
-            if spawn.origin != Origin::Authored && !is_own(spawn.node) {
-                return Err(Rejection::ForeignId(spawn.node));
-            }
         }
         check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
 

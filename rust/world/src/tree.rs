@@ -412,7 +412,10 @@ impl Tree {
     }
 
     /// Returns a copy with the nodes that `select` returns, and without the state of quotas.
-    pub(crate) fn filtered(&self, mut select: impl FnMut(&Arc<Node>) -> Option<Arc<Node>>) -> Self {
+    pub(crate) fn filtered(
+        &self,
+        mut select: impl FnMut(NodeId, &Arc<Node>) -> Option<Arc<Node>>,
+    ) -> Self {
         let digest = self
             .tombstones
             .keys()
@@ -423,7 +426,7 @@ impl Tree {
             digest,
             ..Self::default()
         };
-        for node in self.nodes.values().filter_map(&mut select) {
+        for node in self.nodes.iter().filter_map(|(id, node)| select(*id, node)) {
             tree.digest = tree.digest.wrapping_add(node.hash());
             tree.bytes += node.bytes();
             tree.memory_bytes += node.memory_bytes();

@@ -278,6 +278,20 @@ impl PlayerPort {
         self.overload.on_load(busy_percent);
     }
 
+    /// Queues live data, and charges it to its receiver's budget and to the server's load.
+    fn send_live(
+        &mut self,
+        now: Micros,
+        (id, budget): (ConnectionId, &mut Budget),
+        class: LiveClass,
+        bytes: Bytes,
+    ) {
+        *budget = budget.with_load_limit(self.overload.ceiling());
+        budget.charge_datagram(now, class, bytes.len());
+        self.overload.on_sent(bytes.len(), budget.live_usage());
+        self.outbox.datagram(id, bytes);
+    }
+
     /// Returns the statistics of the budgets, to which the rooms add their players.
     pub(crate) fn budget_stats(&self) -> BudgetStats {
         let (player_bandwidth, overload_limit) =
@@ -1026,17 +1040,16 @@ impl Gateway<'_> {
         let Some(datagram) = filter(&client.unsubscribed) else {
             return Relayed::Filtered;
         };
-        if datagram.len() > client.budget.allowance(now, LiveClass::Trackers) {
+        let budget = client.budget.with_load_limit(self.port.overload.ceiling());
+        if datagram.len() > budget.allowance(now, LiveClass::Trackers) {
             return Relayed::OverBudget;
         }
         if is_after_gap {
             client.loss_invalid_until = now + LOSS_WINDOW + LOSS_REPORT_AGE_MAX;
         }
         if self.clients.relay_batch.is_idle(now) {
-            client
-                .budget
-                .charge_datagram(now, LiveClass::Trackers, datagram.len());
-            self.port.outbox.datagram(id, datagram);
+            self.port
+                .send_live(now, (id, &mut client.budget), LiveClass::Trackers, datagram);
         } else {
             client.batched.push(datagram);
         }
@@ -1068,10 +1081,8 @@ impl Gateway<'_> {
         }
         for (&id, client) in &mut self.clients.connections {
             for datagram in client.batched.drain(..) {
-                client
-                    .budget
-                    .charge_datagram(now, LiveClass::Trackers, datagram.len());
-                self.port.outbox.datagram(id, datagram);
+                self.port
+                    .send_live(now, (id, &mut client.budget), LiveClass::Trackers, datagram);
             }
         }
         self.clients
@@ -1116,12 +1127,8 @@ impl Gateway<'_> {
         bytes: Bytes,
     ) {
         if let Some(client) = self.clients.connections.get_mut(&id) {
-            client.budget = client.budget.with_load_limit(self.port.overload.ceiling());
-            client.budget.charge_datagram(now, class, bytes.len());
             self.port
-                .overload
-                .on_sent(bytes.len(), client.budget.live_usage());
-            self.port.outbox.datagram(id, bytes);
+                .send_live(now, (id, &mut client.budget), class, bytes);
         }
     }
 

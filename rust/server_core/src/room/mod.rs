@@ -289,7 +289,7 @@ impl Room {
                 let request = self.players.set_away(player, is_away);
                 self.ask_leader(request, io);
             }
-            ClientEvent::Subscribed(id, node) => self.live.on_view_changed(id, node, true),
+            ClientEvent::Subscribed(id, node) => self.live.on_shown(id, node),
             ClientEvent::Observed(id) => self.views.on_observed(io.now, id),
             ClientEvent::Leave(id) => {
                 self.leave(id, io);
@@ -485,11 +485,11 @@ impl Room {
         }
     }
 
-    /// Tells the live lane which nodes have entered or left views. Stops the replica if an update
+    /// Tells the live lane which nodes have entered views. Stops the replica if an update
     /// could not be encoded.
     fn on_published(&mut self, result: Result<(), DecodeError>) {
-        for (connection, node, is_shown) in self.views.take_changes() {
-            self.live.on_view_changed(connection, node, is_shown);
+        for (connection, node) in self.views.take_shown() {
+            self.live.on_shown(connection, node);
         }
         if let Err(error) = result {
             tracing::error!("cannot encode an update: {error}");

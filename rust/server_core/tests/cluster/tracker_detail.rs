@@ -275,6 +275,20 @@ fn a_short_budget_costs_the_nearest_least_and_starves_nobody() {
 }
 
 #[test]
+fn the_nearest_keeps_its_detail_in_a_crowd_that_exceeds_the_budget_at_any_level() {
+    let places: Vec<_> = [1.2]
+        .into_iter()
+        .chain((20..100_u8).map(f32::from))
+        .collect();
+    let mut scene = Scene::new(1, 8_000, &places);
+    scene.play(2_000, 0.0);
+    let (seen, bytes) = scene.play(2_000, 0.0);
+    assert!(bytes < 8_000, "{bytes}");
+    assert!(seen[0].error_m < 0.002, "{:?}", seen[0]);
+    assert!(seen.iter().all(|it| it.samples > 0), "{seen:#?}");
+}
+
+#[test]
 fn presses_and_jumps_survive_lost_digests() {
     let mut scene = Scene::new(1, 2_000_000, &[10.0]);
     scene.play(4_000, 0.0);

@@ -60,7 +60,7 @@ impl World {
     #[must_use]
     pub fn view(&self, mut sight: impl FnMut(NodeId) -> Sight) -> Self {
         let mut scratch = Vec::new();
-        let tree = self.tree.filtered(|node| match sight(node.id()) {
+        let tree = self.tree.filtered(|id, node| match sight(id) {
             Sight::Hidden => None,
             Sight::Partial => Node::from_entry(node.entry_for(Sight::Partial), &mut scratch)
                 .ok()

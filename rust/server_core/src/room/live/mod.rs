@@ -31,9 +31,9 @@ use synced_world::{Effect, Node, World};
 
 use self::{
     catch_up::LiveCatchUp,
-    fanout::{Fanout, Sights},
+    fanout::{Fanout, Surroundings},
     positions::NodePositions,
-    push::{Audience, ValuePush},
+    push::{Recipients, ValuePush},
     relay::RelayWriter,
     replication::LiveReplication,
     trackers::{InputArrival, Trackers},
@@ -207,12 +207,14 @@ impl LiveLane {
             }
             !is_superseded
         };
-        let audience = Audience {
+        let recipients = Recipients {
             world,
             views,
             positions: &self.positions,
         };
-        let result = self.push.on_datagram(sender, datagram, audience, io, admit);
+        let result = self
+            .push
+            .on_datagram(sender, datagram, recipients, io, admit);
         self.datagrams_ahead += u64::from(is_ahead);
         if let Some((player, node, violation)) = invalid {
             self.log_violation(now, player, node, violation);
@@ -237,7 +239,7 @@ impl LiveLane {
     /// Sends the values and acknowledgements that are due.
     pub(super) fn flush_values(&mut self, world: &World, views: &Views, io: &mut RoomIo<'_>) {
         self.push.flush(
-            Audience {
+            Recipients {
                 world,
                 views,
                 positions: &self.positions,
@@ -270,12 +272,12 @@ impl LiveLane {
         views: &Views,
         io: &mut RoomIo<'_>,
     ) {
-        let sights = Sights {
+        let surroundings = Surroundings {
             views,
             positions: &self.positions,
         };
         self.fanout
-            .relay(source, datagram, &mut self.writer, sights, io);
+            .relay(source, datagram, &mut self.writer, surroundings, io);
     }
 
     /// Records the detail at which the players of another server need trackers.
@@ -295,7 +297,7 @@ impl LiveLane {
     /// Sends the reduced trackers that are due.
     pub(super) fn flush_trackers(&mut self, views: &Views, io: &mut RoomIo<'_>) {
         self.fanout.tick(
-            Sights {
+            Surroundings {
                 views,
                 positions: &self.positions,
             },
@@ -410,12 +412,10 @@ impl LiveLane {
         }
     }
 
-    /// Handles a node that has entered or left the view of a connection.
-    pub(super) fn on_view_changed(&mut self, id: ConnectionId, node: NodeId, is_shown: bool) {
-        if is_shown {
-            self.push.on_entered(id, node);
-            self.fanout.on_shown(id, node);
-        }
+    /// Sends the newest values and pose of a node that has entered a view.
+    pub(super) fn on_shown(&mut self, id: ConnectionId, node: NodeId) {
+        self.push.on_entered(id, node);
+        self.fanout.on_shown(id, node);
     }
 
     /// Drops the values and poses of nodes that are not in the world.

@@ -18,14 +18,14 @@ use synced_world::{Node, World};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Exposure {
     /// `None` if the rules hide nothing.
-    rule: Option<Arc<Sights>>,
+    rule: Option<Arc<Rule>>,
     /// The outermost node with a radius that contains the node. It comes into range as a unit.
     pub(super) unit: Option<NodeId>,
 }
 
 /// The sight of each player by the rules.
 #[derive(Debug, PartialEq, Eq)]
-struct Sights {
+struct Rule {
     usual: Sight,
     owner_only: u64,
     /// The players who see more than that, in ascending order.
@@ -57,7 +57,7 @@ impl Exposure {
                     .players()
                     .filter(|(player, _)| parent.sight(*player) != Sight::Hidden);
                 let sights = seers.map(|(player, _)| (player, world.own_sight(player, node)));
-                Arc::new(Sights {
+                Arc::new(Rule {
                     usual,
                     owner_only: visibility.owner_only,
                     exceptions: sights.filter(|(_, sight)| *sight != usual).collect(),

@@ -54,8 +54,8 @@ pub(super) struct Views {
     changed_at: LogIndex,
     /// The time of the next search, if a range may be outdated.
     search_at: Option<Micros>,
-    /// Whether each node is shown after its change, until the live lane takes the list.
-    changes: Vec<(ConnectionId, NodeId, bool)>,
+    /// The nodes of which a player has gained sight, until the live lane takes the list.
+    shown: Vec<(ConnectionId, NodeId)>,
 }
 
 #[derive(Debug)]
@@ -158,10 +158,9 @@ impl Views {
         self.search_at
     }
 
-    /// Returns the nodes that have entered or left a view since the last call, and whether each is
-    /// shown.
-    pub(super) fn take_changes(&mut self) -> Vec<(ConnectionId, NodeId, bool)> {
-        std::mem::take(&mut self.changes)
+    /// Returns the nodes that have entered a view since the last call.
+    pub(super) fn take_shown(&mut self) -> Vec<(ConnectionId, NodeId)> {
+        std::mem::take(&mut self.shown)
     }
 
     /// Opens the view of a player who was welcomed. A player who resumes keeps the units at the
@@ -216,10 +215,10 @@ impl Views {
             .flat_map(|unit| visible_subtree(*unit, viewer.player, &self.exposures, world))
             .map(enter)
             .collect();
-        self.changes.extend(
+        self.shown.extend(
             changes
                 .iter()
-                .filter_map(|change| Some((id, change.node()?, true))),
+                .filter_map(|change| Some((id, change.node()?))),
         );
         Some(Update {
             log_index: world.log_index(),
@@ -389,8 +388,8 @@ impl Views {
             sights.extend(selection.sights(viewer.player, Some(&viewer.range)));
             selection.choose(viewer.player, &sights, &mut chosen);
             for &(node, (before, after)) in &sights {
-                if before != after {
-                    self.changes.push((id, node, after != Sight::Hidden));
+                if before != after && after != Sight::Hidden {
+                    self.shown.push((id, node));
                 }
             }
             for unit in selection.former_units() {
@@ -480,6 +479,11 @@ impl Views {
         if io.gateway.has_backlog(id) {
             return Ok(());
         }
+        // A host has every unit in range, and searching them all would cost as much as the world.
+        if world.acts_as_server(viewer.player) && viewer.range.len() == self.units.len() {
+            viewer.is_outdated = false;
+            return Ok(());
+        }
         let seeker = Seeker {
             player: viewer.player,
             observers: io.gateway.observers(id),
@@ -516,9 +520,9 @@ impl Views {
             }
             let nodes = visible_subtree(unit, viewer.player, &self.exposures, world);
             *work += nodes.len();
-            self.changes
-                .extend(nodes.iter().map(|(node, _)| (id, node.id(), enters)));
             if enters {
+                self.shown
+                    .extend(nodes.iter().map(|(node, _)| (id, node.id())));
                 viewer.range.insert(unit);
             } else {
                 viewer.range.remove(&unit);

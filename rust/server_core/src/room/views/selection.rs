@@ -89,28 +89,12 @@ impl Selection {
         world: &World,
     ) -> Self {
         let mut results = std::mem::take(&mut update.changes);
-        // The audience of a node that is gone is known only from before the commit.
-        if effects.iter().any(|effect| {
-            matches!(
-                effect,
-                Effect::AudienceChanged { .. } | Effect::Reparented { .. }
-            )
-        }) {
-            let may_leak = |change: &ViewChange| matches!(*change, ViewChange::Call { node, .. } if world.node(node).is_none());
-            results.retain(|change| !may_leak(change) || private_receiver(change).is_some());
-        }
+        drop_uncertain_calls(&mut results, effects, world);
         let mut selection = Self {
             header: update,
             subjects: transitions.into_iter().collect(),
             changes: Vec::new(),
         };
-        let mut top_down: Vec<NodeId> = selection
-            .subjects
-            .iter()
-            .filter(|(_, it)| it.after.is_some())
-            .map(|(node, _)| *node)
-            .collect();
-        top_down.sort_by_cached_key(|node| world.lineage(*node).count());
         let moves: BTreeMap<NodeId, bool> = results
             .iter()
             .filter_map(|change| match *change {
@@ -120,86 +104,71 @@ impl Selection {
                 _ => None,
             })
             .collect();
-        // A node that enters may name the player who joins.
-        let (first, rest): (Vec<_>, Vec<_>) = results
-            .into_iter()
-            .partition(|change| matches!(change, ViewChange::Player(_) | ViewChange::Host(_)));
-        for change in first {
-            selection.add_result(change, world);
-        }
-        // A node that was removed and spawned again can enter only after its removal.
-        let respawned: BTreeSet<NodeId> = effects
-            .iter()
-            .filter_map(|effect| match *effect {
-                Effect::Despawned { node } => world.node(node).map(Node::id),
-                _ => None,
-            })
-            .collect();
-        let is_late = |node: NodeId| {
-            !respawned.is_empty() && world.lineage(node).any(|it| respawned.contains(&it.id()))
+        // A node that was moved into a despawned subtree is elsewhere on the clients.
+        let lost = moves
+            .keys()
+            .filter(|node| world.node(**node).is_none())
+            .map(|node| ViewChange::Despawn(*node));
+        let lost: Vec<_> = lost.filter(|despawn| !results.contains(despawn)).collect();
+        let respawned = Respawned::find(effects, world);
+        let mut take = |test: &dyn Fn(&ViewChange) -> bool| -> Vec<_> {
+            results.extract_if(.., |change| test(change)).collect()
         };
-        for &node in top_down.iter().filter(|node| !is_late(**node)) {
+        // A node that enters may name the player who joins.
+        let first = take(&|change| matches!(change, ViewChange::Player(_) | ViewChange::Host(_)));
+        let last = take(&|change| matches!(change, ViewChange::PlayerLeft(_)));
+        let late = take(&|change| {
+            !matches!(change, ViewChange::Despawn(_))
+                && change.node().is_some_and(|node| respawned.contains(node))
+        });
+        let top_down = selection.top_down(world);
+
+        selection.add_results(first, world);
+        for &node in top_down.iter().filter(|node| !respawned.contains(**node)) {
             selection.add_placement(node, moves.get(&node).copied(), world);
         }
-        // A node must have left before its former parent is despawned with all descendants.
-        for &node in &top_down {
-            if selection.has_changed(node) {
-                selection.add(ViewChange::Leave(node), When::Becomes(Sight::Hidden));
-            }
+        selection.add_departures(&top_down, world);
+        selection.add_results(results.into_iter().chain(lost), world);
+        let again = top_down.iter().filter(|node| respawned.contains(**node));
+        for node in again.filter_map(|node| world.node(*node)) {
+            selection.add_entries(node, When::Is);
         }
-        selection.add_unseen_despawns(world);
-        let (last, rest): (Vec<_>, Vec<_>) = rest
-            .into_iter()
-            .partition(|change| matches!(change, ViewChange::PlayerLeft(_)));
-        // A node that was moved into a despawned subtree is elsewhere on the clients.
-        let is_lost = |node: &&NodeId| {
-            world.node(**node).is_none() && !rest.contains(&ViewChange::Despawn(**node))
-        };
-        let lost: Vec<_> = moves
-            .keys()
-            .filter(is_lost)
-            .map(|node| ViewChange::Despawn(*node))
-            .collect();
-        let (late, rest): (Vec<_>, Vec<_>) = rest.into_iter().partition(|change| {
-            !matches!(change, ViewChange::Despawn(_)) && change.node().is_some_and(is_late)
-        });
-        for change in rest.into_iter().chain(lost) {
-            selection.add_result(change, world);
-        }
-        for node in top_down
-            .into_iter()
-            .filter(|node| is_late(*node))
-            .filter_map(|node| world.node(node))
-        {
-            for sight in sights_of(node) {
-                selection.add(
-                    ViewChange::Enter(Box::new(node.entry_for(sight))),
-                    When::Is(sight),
-                );
-            }
-        }
-        for call in late
-            .into_iter()
-            .filter(|change| matches!(change, ViewChange::Call { .. }))
-        {
-            selection.add(call, When::Sees);
-        }
-
-        for change in last {
-            selection.add_result(change, world);
-        }
+        selection.add_results(
+            late.into_iter()
+                .filter(|change| matches!(change, ViewChange::Call { .. })),
+            world,
+        );
+        selection.add_results(last, world);
         selection
+    }
+
+    /// Returns the subjects that exist after the commit, parents before children.
+    fn top_down(&self, world: &World) -> Vec<NodeId> {
+        let existing = self.subjects.iter().filter(|(_, it)| it.after.is_some());
+        let mut nodes: Vec<_> = existing.map(|(node, _)| *node).collect();
+        nodes.sort_by_cached_key(|node| world.lineage(*node).count());
+        nodes
+    }
+
+    fn add_entries(&mut self, node: &Node, when: fn(Sight) -> When) {
+        for sight in sights_of(node) {
+            self.add(
+                ViewChange::Enter(Box::new(node.entry_for(sight))),
+                when(sight),
+            );
+        }
+    }
+
+    fn add_results(&mut self, changes: impl IntoIterator<Item = ViewChange>, world: &World) {
+        changes
+            .into_iter()
+            .for_each(|change| self.add_result(change, world));
     }
 
     fn add_placement(&mut self, id: NodeId, is_detached: Option<bool>, world: &World) {
         let Some(node) = world.node(id) else { return };
         if self.has_changed(id) {
-            for sight in sights_of(node) {
-                self.add(
-                    ViewChange::Enter(Box::new(node.entry_for(sight))),
-                    When::Becomes(sight),
-                );
-            }
+            self.add_entries(node, When::Becomes);
         }
         if let Some(is_detached) = is_detached {
             self.add(
@@ -213,9 +182,15 @@ impl Selection {
         }
     }
 
-    /// Every game has the authored nodes in its scene, and must remove them even if they are not in
-    /// its view.
-    fn add_unseen_despawns(&mut self, world: &World) {
+    fn add_departures(&mut self, top_down: &[NodeId], world: &World) {
+        // A node must have left before its former parent is despawned with all descendants.
+        for &node in top_down {
+            if self.has_changed(node) {
+                self.add(ViewChange::Leave(node), When::Becomes(Sight::Hidden));
+            }
+        }
+        // Every game has the authored nodes in its scene, and must remove them even if they are not
+        // in its view.
         for index in 0..self.subjects.len() {
             let node = self.subjects[index].0;
             if world.is_despawned(node) {
@@ -381,6 +356,48 @@ impl Selection {
             .flat_map(|(_, it)| [&it.before, &it.after])
             .flatten();
         size_of::<Self>() + changes.chain(exposures.map(Exposure::bytes)).sum::<usize>()
+    }
+}
+
+/// The subtrees that a commit has removed and spawned again. They enter only after their removal.
+struct Respawned<'a> {
+    roots: BTreeSet<NodeId>,
+    world: &'a World,
+}
+
+impl<'a> Respawned<'a> {
+    fn find(effects: &[Effect], world: &'a World) -> Self {
+        let roots = effects.iter().filter_map(|effect| match *effect {
+            Effect::Despawned { node } => world.node(node).map(Node::id),
+            _ => None,
+        });
+        Self {
+            roots: roots.collect(),
+            world,
+        }
+    }
+
+    fn contains(&self, node: NodeId) -> bool {
+        !self.roots.is_empty()
+            && self
+                .world
+                .lineage(node)
+                .any(|it| self.roots.contains(&it.id()))
+    }
+}
+
+/// Drops the public calls to nodes that are gone, if the commit may have hidden these nodes first.
+/// Their audience is known only from before the commit.
+fn drop_uncertain_calls(results: &mut Vec<ViewChange>, effects: &[Effect], world: &World) {
+    let may_hide = |effect: &Effect| {
+        matches!(
+            effect,
+            Effect::AudienceChanged { .. } | Effect::Reparented { .. }
+        )
+    };
+    if effects.iter().any(may_hide) {
+        let is_gone = |change: &ViewChange| matches!(*change, ViewChange::Call { node, .. } if world.node(node).is_none());
+        results.retain(|change| !is_gone(change) || private_receiver(change).is_some());
     }
 }
 

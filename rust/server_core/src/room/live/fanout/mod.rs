@@ -91,7 +91,7 @@ struct Receiver {
 
 /// What decides who receives a tracker, and at which level.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Sights<'a> {
+pub(super) struct Surroundings<'a> {
     pub(super) views: &'a Views,
     pub(super) positions: &'a NodePositions,
 }
@@ -138,11 +138,11 @@ impl Fanout {
         (player, sent_at): (PlayerId, Micros),
         datagram: &Bytes,
         writer: &mut RelayWriter,
-        sights: Sights<'_>,
+        surroundings: Surroundings<'_>,
         io: &mut RoomIo<'_>,
     ) {
         let now = io.now;
-        self.update_receivers(now, sights, io.gateway);
+        self.update_receivers(now, surroundings, io.gateway);
         let Some(sender) = self.senders.get_mut(&player) else {
             return;
         };
@@ -154,7 +154,7 @@ impl Fanout {
                 link.set_gap(true);
                 continue;
             }
-            let view = sights.views.of(receiver.connection);
+            let view = surroundings.views.of(receiver.connection);
             let relayed =
                 io.gateway
                     .relay(now, receiver.connection, link.has_gap(), |unsubscribed| {
@@ -235,7 +235,12 @@ impl Fanout {
     }
 
     /// Follows the connections that have joined or left.
-    fn update_receivers(&mut self, now: Micros, sights: Sights<'_>, gateway: &Gateway<'_>) {
+    fn update_receivers(
+        &mut self,
+        now: Micros,
+        surroundings: Surroundings<'_>,
+        gateway: &Gateway<'_>,
+    ) {
         if self.joined_changes.replace(gateway.joined_changes()) == Some(gateway.joined_changes()) {
             return;
         }
@@ -269,7 +274,7 @@ impl Fanout {
                     sender.links_mut().push(Link::default());
                 }
                 let index = self.receivers.len() - 1;
-                self.plan(now, index, sights, gateway);
+                self.plan(now, index, surroundings, gateway);
                 // Spread the later plans of players who arrive together.
                 self.receivers[index].plan_at =
                     now + Micros(DIGEST_INTERVAL.0 * index as u64 % DETAIL_PLAN_INTERVAL.0);
@@ -285,12 +290,12 @@ impl Fanout {
     }
 
     /// Sends the digests and demands of the next turn, if it is due.
-    pub(super) fn tick(&mut self, sights: Sights<'_>, io: &mut RoomIo<'_>) {
+    pub(super) fn tick(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
         let now = io.now;
         let Some(due_at) = self.tick_at.filter(|at| *at <= now) else {
             return;
         };
-        self.update_receivers(now, sights, io.gateway);
+        self.update_receivers(now, surroundings, io.gateway);
         let turns = (self.receivers.len() / RECEIVERS_PER_TURN_MIN).clamp(1, TURNS_MAX);
         self.turn = (self.turn + 1) % turns;
         let step = Micros(DIGEST_INTERVAL.0 / turns as u64);
@@ -301,9 +306,9 @@ impl Fanout {
         });
         for index in (self.turn..self.receivers.len()).step_by(turns) {
             if self.receivers[index].plan_at <= now {
-                self.plan(now, index, sights, io.gateway);
+                self.plan(now, index, surroundings, io.gateway);
             }
-            self.serve(index, sights, io);
+            self.serve(index, surroundings, io);
         }
         if self.turn != 0 {
             return;
@@ -327,11 +332,17 @@ impl Fanout {
     }
 
     /// Chooses the levels of one receiver.
-    fn plan(&mut self, now: Micros, index: usize, sights: Sights<'_>, gateway: &Gateway<'_>) {
+    fn plan(
+        &mut self,
+        now: Micros,
+        index: usize,
+        surroundings: Surroundings<'_>,
+        gateway: &Gateway<'_>,
+    ) {
         let receiver = &mut self.receivers[index];
         let id = receiver.connection;
         let (view, observers, unsubscribed) = (
-            sights.views.of(id),
+            surroundings.views.of(id),
             gateway.observers(id),
             gateway.unsubscribed(id),
         );
@@ -346,7 +357,7 @@ impl Fanout {
                 is_shown = true;
                 if unsubscribed.is_none_or(|it| !it.contains(track.node())) {
                     wanted += 1;
-                    let distance = sights
+                    let distance = surroundings
                         .positions
                         .get(track.node())
                         .and_then(|position| observers.distance_to(position));
@@ -372,7 +383,8 @@ impl Fanout {
         let headers = (PACKET_OVERHEAD_BYTES + DigestWriter::HEADER_BYTES) as f32
             / DIGEST_INTERVAL.as_secs_f64() as f32;
         let budget = (rate - headers).max(rate / 2.0);
-        receiver.is_short = plan::choose(&mut self.candidates, budget * PLANNED_SHARE);
+        let planned = plan::with_reserve(&self.candidates, budget * PLANNED_SHARE);
+        receiver.is_short = plan::choose(&mut self.candidates, planned);
 
         let pending: f32 = self
             .candidates
@@ -381,7 +393,7 @@ impl Fanout {
             .sum();
         let (elapsed, is_urgent) = (
             now.since(receiver.planned_at),
-            pending > budget * URGENT_SHARE,
+            pending > planned + budget * (URGENT_SHARE - PLANNED_SHARE),
         );
         for candidate in &self.candidates {
             let Some(sender) = self.senders.get_mut(&candidate.player) else {
@@ -404,10 +416,10 @@ impl Fanout {
                 .nodes
                 .get(node)
                 .and_then(|player| self.senders.get(player));
-            if let Some(update) =
+            if let Some(record) =
                 sender.and_then(|it| it.encode_paused(now, *node, &mut self.encoder))
             {
-                receiver.queue.push(slice::from_ref(&update), 1.0);
+                receiver.queue.push(slice::from_ref(&record), 1.0);
             }
             *repeats -= 1;
             *repeats > 0
@@ -416,7 +428,7 @@ impl Fanout {
     }
 
     /// Sends one receiver its digests, and the demand for its own trackers.
-    fn serve(&mut self, index: usize, sights: Sights<'_>, io: &mut RoomIo<'_>) {
+    fn serve(&mut self, index: usize, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
         let (now, receiver, gateway) = (io.now, &mut self.receivers[index], &mut *io.gateway);
         let (id, class) = (receiver.connection, LiveClass::Trackers);
         if let Some(sender) = self.senders.get(&receiver.player) {
@@ -440,7 +452,7 @@ impl Fanout {
         };
         if !receiver.queue.is_empty() && !can_wait && is_affordable() {
             receiver.served_at = now;
-            let (view, unsubscribed) = (sights.views.of(id), gateway.unsubscribed(id));
+            let (view, unsubscribed) = (surroundings.views.of(id), gateway.unsubscribed(id));
             receiver.queue.retain(|node| {
                 view.shows(node) && unsubscribed.is_none_or(|it| !it.contains(node))
             });

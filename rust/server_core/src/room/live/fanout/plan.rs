@@ -15,6 +15,8 @@ const PRESSURES: (f32, f32) = (-8.0, 9.0);
 const SEARCH_STEPS: usize = 9;
 /// No reduced sender gets more than an equal share of the budget among this many.
 const SHARES_MAX: usize = 4;
+/// The share of the budget that near senders keep, however many distant ones there are.
+const NEAR_SHARE: f32 = 0.3;
 
 /// A sender that a receiver sees.
 #[derive(Debug, Clone, Copy)]
@@ -51,6 +53,13 @@ impl Candidate {
         let distance = self.nearest_m();
         Level::for_distance(distance * (1.0 + pressure * distance)).max(self.level)
     }
+}
+
+/// Returns the bytes per second to plan with. In a large crowd, the coarsest level alone would use
+/// the whole budget. The plan then exceeds it, and the records of distant senders wait instead.
+pub(super) fn with_reserve(candidates: &[Candidate], budget: f32) -> f32 {
+    let least: f32 = candidates.iter().map(|it| it.rate(Level::COARSEST)).sum();
+    budget.max(least + NEAR_SHARE * budget)
 }
 
 /// Sets the level of each candidate for a budget in bytes per second. Returns whether the budget

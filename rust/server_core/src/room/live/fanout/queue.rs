@@ -19,10 +19,12 @@ const STALE_EVENT: Micros = Micros::from_secs(1);
 const HEADER_BYTES: usize = 4;
 /// Few records are smaller than this.
 const RECORD_BYTES_MIN: usize = 12;
+/// The finer levels were planned within the budget, so they overtake the coarsest one.
+const PLANNED_WEIGHT: f32 = 16.0;
 
 /// A record of one tracker.
 #[derive(Debug, Clone)]
-pub(super) struct Update {
+pub(super) struct QueuedRecord {
     pub(super) group: Group,
     node: NodeId,
     record: Bytes,
@@ -32,7 +34,7 @@ pub(super) struct Update {
     distance_m: f32,
 }
 
-impl Update {
+impl QueuedRecord {
     pub(super) fn new(
         now: Micros,
         group: Group,
@@ -54,17 +56,22 @@ impl Update {
     /// The visible error grows with the wait and falls with the distance, so every record
     /// eventually comes first.
     fn priority(&self, now: Micros) -> u64 {
-        ((now.since(self.since) + DIGEST_INTERVAL).0 as f32 / self.distance_m) as u64
+        let weight = if self.group.level < Level::COARSEST {
+            PLANNED_WEIGHT
+        } else {
+            1.0
+        };
+        ((now.since(self.since) + DIGEST_INTERVAL).0 as f32 * weight / self.distance_m) as u64
     }
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    updates: Vec<Update>,
+    updates: Vec<QueuedRecord>,
     notices: Vec<(PlayerId, Level)>,
     /// The records that a flush tries to send, and the priorities of all; kept to reuse the
     /// allocations.
-    urgent: Vec<Update>,
+    urgent: Vec<QueuedRecord>,
     priorities: Vec<Reverse<u64>>,
 }
 
@@ -82,13 +89,14 @@ impl Queue {
         DigestWriter::HEADER_BYTES + sizes.sum::<usize>()
     }
 
-    pub(super) fn push(&mut self, updates: &[Update], distance_m: f32) {
+    pub(super) fn push(&mut self, updates: &[QueuedRecord], distance_m: f32) {
         // Beyond the range of the coarsest level, a greater distance would starve a tracker.
         let distance_m = distance_m.clamp(0.5, 64.0);
-        self.updates.extend(updates.iter().map(|update| Update {
-            distance_m,
-            ..update.clone()
-        }));
+        self.updates
+            .extend(updates.iter().map(|update| QueuedRecord {
+                distance_m,
+                ..update.clone()
+            }));
     }
 
     /// Announces a coarser level in the next digest.

@@ -11,7 +11,7 @@ use synced_protocol::{
 
 use super::{
     link::Link,
-    queue::Update,
+    queue::QueuedRecord,
     track::{Reducer, Track, whole_millisecond},
 };
 use crate::config::{DETAIL_PLAN_INTERVAL, REDUCED_TRACKERS_MAX};
@@ -61,12 +61,12 @@ pub(super) struct Encoder {
     reducer: Reducer,
     chunk: BytesMut,
     /// The records of one sender, ordered by level.
-    updates: Vec<Update>,
+    updates: Vec<QueuedRecord>,
 }
 
 impl Encoder {
     /// Returns the records that were encoded last for a level.
-    pub(super) fn updates(&self, level: Level) -> &[Update] {
+    pub(super) fn updates(&self, level: Level) -> &[QueuedRecord] {
         let start = self
             .updates
             .partition_point(|update| update.group.level < level);
@@ -204,9 +204,13 @@ impl Sender {
                 if let Some((record, has_event)) = track.encode(group, &mut encoder.reducer) {
                     size += record.len() as f32;
                     let record = share(&mut encoder.chunk, record);
-                    encoder
-                        .updates
-                        .push(Update::new(now, group, track.node(), record, has_event));
+                    encoder.updates.push(QueuedRecord::new(
+                        now,
+                        group,
+                        track.node(),
+                        record,
+                        has_event,
+                    ));
                 }
             }
             let average = state.bytes.get_or_insert(size);
@@ -236,7 +240,7 @@ impl Sender {
         now: Micros,
         node: NodeId,
         encoder: &mut Encoder,
-    ) -> Option<Update> {
+    ) -> Option<QueuedRecord> {
         let track = self
             .tracks
             .iter()
@@ -250,7 +254,7 @@ impl Sender {
             &mut encoder.chunk,
             track.encode_whole(group, &mut encoder.reducer)?,
         );
-        Some(Update::new(now, group, node, record, false))
+        Some(QueuedRecord::new(now, group, node, record, false))
     }
 
     /// Returns the bytes per second of each level.

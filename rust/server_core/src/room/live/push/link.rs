@@ -12,8 +12,8 @@ use synced_protocol::{
 };
 
 use super::{
-    audience::Audience,
     detail::{INTERVAL_MAX, Pressure},
+    recipients::Recipients,
     sources::Sources,
 };
 use crate::{gateway::budget::LiveClass, room::io::RoomIo, timers::earliest};
@@ -99,7 +99,7 @@ impl Link {
         &mut self,
         id: ConnectionId,
         sources: &Sources,
-        audience: Audience<'_>,
+        recipients: Recipients<'_>,
         writer: &mut ValueWriter,
         io: &mut RoomIo<'_>,
     ) -> bool {
@@ -118,10 +118,10 @@ impl Link {
         let times = (now, io.cluster.session_time(now));
         while self.sender.oldest().is_some_and(|due_at| due_at <= now) {
             let allowance = io.gateway.live_allowance(now, id, class);
-            let recipient = audience.recipient(id, io.gateway);
+            let recipient = recipients.recipient(id, io.gateway);
             let newest = |name, level| {
                 sources
-                    .get(name, level, audience.world)
+                    .get(name, level, recipients.world)
                     .filter(|_| recipient.gets(name))
             };
             let datagram = self.sender.write(times, allowance, writer, newest);

@@ -3,9 +3,9 @@
 //! Other servers get every value in full, because one datagram serves all of them, and each has
 //! baselines of its own for its players.
 
-mod audience;
 mod detail;
 mod link;
+mod recipients;
 mod sources;
 
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ use synced_protocol::{
     value::Value,
 };
 
-pub(super) use self::audience::Audience;
+pub(super) use self::recipients::Recipients;
 use self::{detail::INTERVAL_MAX, link::Link, sources::Sources};
 use crate::{
     config::{PUSH_BATCH_PLAYERS_MIN, PUSH_BATCH_TIME_PER_PLAYER},
@@ -69,13 +69,13 @@ impl ValuePush {
         &mut self,
         sender: Option<(ConnectionId, PlayerId)>,
         datagram: &ValuesDatagram<'_>,
-        audience: Audience<'_>,
+        recipients: Recipients<'_>,
         io: &mut RoomIo<'_>,
         mut admit: impl FnMut(ValueName, Micros, Value) -> bool,
     ) -> Result<(), DecodeError> {
         // The views of a server that lags could show what the sender has already hidden. The next
         // change or refresh brings the values again.
-        if sender.is_none() && audience.lacks(datagram.sequence) {
+        if sender.is_none() && recipients.lacks(datagram.sequence) {
             return Ok(());
         }
         let (now, session_time) = (io.now, io.cluster.session_time(io.now));
@@ -92,7 +92,7 @@ impl ValuePush {
             name.player = sender.map_or(name.player, |(_, player)| player);
             let is_body = matches!(value, Value::Body(_));
             if admit(name, stamp, value) {
-                let (position, packed) = (audience.position(name.node), packed.clone());
+                let (position, packed) = (recipients.position(name.node), packed.clone());
                 self.arrivals.push(Arrival {
                     name,
                     stamp,
@@ -123,7 +123,7 @@ impl ValuePush {
                 continue;
             };
             let link = self.links.entry(id).or_insert_with(new_link);
-            let recipient = audience.recipient(id, io.gateway);
+            let recipient = recipients.recipient(id, io.gateway);
             let is_wanted = |it: &&Arrival| it.name.player != player && recipient.gets(it.name);
             for arrival in self.arrivals.iter().filter(is_wanted) {
                 let mut detail =
@@ -139,7 +139,7 @@ impl ValuePush {
         if let Some((id, _)) = sender {
             if io.cluster.has_remote_players() {
                 demand = Micros::ZERO;
-                self.relay_to_servers(session_time, audience.required_index(), io);
+                self.relay_to_servers(session_time, recipients.required_index(), io);
             }
             // Rejected values say nothing about what receivers will need.
             if let Some(link) = self
@@ -151,7 +151,7 @@ impl ValuePush {
             }
         }
         self.due_at = Some(now);
-        self.flush(audience, io);
+        self.flush(recipients, io);
         Ok(())
     }
 
@@ -201,7 +201,7 @@ impl ValuePush {
 
     /// Sends what is due. A packet costs about the same CPU time whatever its size, so a large room
     /// then waits a few milliseconds. Occasional values are never delayed.
-    pub(super) fn flush(&mut self, audience: Audience<'_>, io: &mut RoomIo<'_>) {
+    pub(super) fn flush(&mut self, recipients: Recipients<'_>, io: &mut RoomIo<'_>) {
         if io.now >= self.sweep_at {
             let interval = io
                 .config
@@ -232,7 +232,7 @@ impl ValuePush {
         }
         let (mut due_at, mut has_sent) = (None, false);
         for (&id, link) in &mut self.links {
-            has_sent |= link.flush(id, &self.sources, audience, &mut self.writer, io);
+            has_sent |= link.flush(id, &self.sources, recipients, &mut self.writer, io);
             due_at = earliest([due_at, link.deadline()]);
         }
         (self.due_at, self.flushed_at) = (due_at, io.now);

@@ -16,7 +16,7 @@ const REQUIRED_AGE_MAX: u64 = 1 << 30;
 
 /// What the room knows about all receivers.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::room::live) struct Audience<'a> {
+pub(in crate::room::live) struct Recipients<'a> {
     pub(in crate::room::live) world: &'a World,
     pub(in crate::room::live) views: &'a Views,
     pub(in crate::room::live) positions: &'a NodePositions,
@@ -31,7 +31,7 @@ pub(super) struct Recipient<'a> {
     observers: Observers,
 }
 
-impl<'a> Audience<'a> {
+impl<'a> Recipients<'a> {
     pub(super) fn recipient(self, id: ConnectionId, gateway: &'a Gateway<'_>) -> Recipient<'a> {
         Recipient {
             unsubscribed: gateway.unsubscribed(id),
