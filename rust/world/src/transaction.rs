@@ -82,11 +82,26 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     /// Returns a node that the proposer sees. A hidden node counts as missing, because its id can
-    /// be guessed, and taking ownership of it would reveal it.
+    /// be guessed, and taking ownership of it would reveal it. A player may finish a hidden scene
+    /// that it has just spawned, but declaring an authored node gives no rights.
     fn get(&self, id: NodeId) -> Result<&Node, Rejection> {
-        let is_hidden = |node: &Node| {
-            self.proposer.sight(node) == Sight::Hidden && !self.has_spawned(node.id())
-        };
+        self.get_unless_hidden(id, |node| {
+            node.origin() != Origin::Authored && self.has_spawned(node.id())
+        })
+    }
+
+    /// Like [`Self::get`], but also returns a hidden node that this transaction has declared.
+    fn get_placeable(&self, id: NodeId) -> Result<&Node, Rejection> {
+        self.get_unless_hidden(id, |node| self.has_spawned(node.id()))
+    }
+
+    fn get_unless_hidden(
+        &self,
+        id: NodeId,
+        is_exempt: impl Fn(&Node) -> bool,
+    ) -> Result<&Node, Rejection> {
+        let is_hidden =
+            |node: &Node| self.proposer.sight(node) == Sight::Hidden && !is_exempt(node);
         if self.tree.has_private_nodes() && self.tree.lineage(id).any(is_hidden) {
             return Err(Rejection::NodeMissing(id));
         }
@@ -97,7 +112,7 @@ impl<'a> TransactionExecutor<'a> {
         if anchor == NodeId::ROOT || !self.tree.has_private_nodes() {
             return Ok(());
         }
-        self.get(anchor).map(drop)
+        self.get_placeable(anchor).map(drop)
     }
 
     fn has_spawned(&self, node: NodeId) -> bool {
@@ -265,13 +280,15 @@ impl<'a> TransactionExecutor<'a> {
     fn end_scene(&mut self, nodes: &[NodeId]) -> Result<(), Rejection> {
         self.tree.visit(nodes.len())?;
         for &id in nodes {
+            // This comes first, so that the result does not tell whether a hidden node exists.
+            if !self.proposer.hosts {
+                return Err(Rejection::ServerOnly(id));
+            }
             let is_all = id == NodeId::ROOT;
             if !is_all && self.tree.node(id).is_none() && !self.tree.is_tombstone(id) {
                 continue;
             }
-            if !self.proposer.hosts {
-                return Err(Rejection::ServerOnly(id));
-            }
+
             if !is_all {
                 if !self.tree.clear_tombstone(id) {
                     self.remove(id, Tombstones::Omit)?;
@@ -356,7 +373,7 @@ impl<'a> TransactionExecutor<'a> {
                     || self.proposer.simulates(it)
                     || self.proposer.may_write(it).is_ok()
             };
-            if location.is_valid() && self.get(node).is_ok_and(may_locate) {
+            if location.is_valid() && self.get_placeable(node).is_ok_and(may_locate) {
                 self.tree.set_location(node, Some(location))?;
                 self.effects.push(Effect::Located { node });
             }

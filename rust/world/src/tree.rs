@@ -335,7 +335,12 @@ impl Tree {
         let id = reshape.node;
         let node = self.nodes.get(&id).ok_or(Rejection::NodeMissing(id))?;
         let node = node.reshaped(reshape, version, &mut self.scratch)?;
-        self.touch(1)?;
+        // Each player who sees the node receives all of it again, even if its values are kept.
+        if node.visibility() == self.get(id)?.visibility() {
+            self.touch(node.bytes().div_ceil(BYTES_PER_TOUCHED_NODE))?;
+        } else {
+            self.charge_reveal(id)?;
+        }
         self.remove(id);
         self.insert(node)
     }
