@@ -79,7 +79,7 @@ impl TokenBucket {
     #[must_use]
     pub fn percent(&self, now: Micros) -> u64 {
         let burst = i64::from(self.rate.burst).max(1);
-        (self.level_at(now) / (burst * TOKEN / 100)).unsigned_abs()
+        (self.level_at(now).max(0) / (burst * TOKEN / 100)).unsigned_abs()
     }
 
     /// Takes `tokens` tokens if that many are available, and returns whether it did.
@@ -91,6 +91,12 @@ impl TokenBucket {
             self.level -= wanted;
         }
         enough
+    }
+
+    /// Takes `tokens` tokens for something that has already happened. The bucket may go into debt.
+    pub fn overdraw(&mut self, now: Micros, tokens: usize) {
+        self.fill(now);
+        self.level = self.level.saturating_sub(micro_tokens(tokens));
     }
 
     /// Returns `tokens` to the bucket, up to the burst.

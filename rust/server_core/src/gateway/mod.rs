@@ -775,6 +775,14 @@ impl Gateway<'_> {
         Ok(Some(accepted))
     }
 
+    /// Charges a client's network for the existing nodes that its proposal has sent to others.
+    pub(crate) fn charge_revealed(&mut self, now: Micros, id: ConnectionId, bytes: usize) {
+        if let Some((_, network)) = self.address(id).filter(|_| bytes > 0) {
+            self.clients.change_quotas.overdraw(now, network, bytes);
+            self.port.change_quotas.overdraw(now, network, bytes);
+        }
+    }
+
     /// Retries a hello after [`TOKEN_RETRY`], because its token could not be verified yet.
     pub(crate) fn retry_hello(&mut self, now: Micros, id: ConnectionId, hello: Hello) {
         self.port.admission.defer(id, hello);

@@ -122,6 +122,11 @@ impl NetworkLimits {
         let should_log = self.log_throttle.allows(now);
         QuotaVerdict::Exceeded { should_log }
     }
+
+    /// Charges for `bytes` that were already sent, even if they exceed the quota.
+    pub(crate) fn overdraw(&mut self, now: Micros, network: NetworkHash, bytes: usize) {
+        self.buckets.of(now, network).overdraw(now, bytes);
+    }
 }
 
 #[cfg(test)]

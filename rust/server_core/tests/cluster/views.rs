@@ -3,7 +3,10 @@
 use synced_client::{SessionConfig, command::SessionCommand};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
-    mutation::{Guard, Lane, Mutation, Origin, Receivers, Rejection, Reshape, Spawn, Transaction},
+    mutation::{
+        Guard, Lane, Mutation, Origin, PropertyShape, PropertySpec, Receivers, Rejection, Reshape,
+        Spawn, Transaction,
+    },
     time::Micros,
     value::Value,
     view::{Location, Observers, Sight, Team, Visibility, VisibilityChange},
@@ -299,7 +302,19 @@ fn a_hidden_node_cannot_be_taken_guarded_called_or_joined() {
     let (deck, eve_id) = (NodeId::derived(NodeId::ROOT, "Deck"), net.client(eve).id());
     let mut declared = authored_node(deck);
     declared.policy.visibility = PRIVATE;
-    act(&mut net, eve, [Mutation::Spawn(declared)]);
+    let grab = steps([Mutation::Spawn(declared.clone()), give(deck, eve_id)]);
+    assert_eq!(
+        try_to(&mut net, eve, grab),
+        Some(Rejection::NodeMissing(deck))
+    );
+    act(&mut net, eve, [Mutation::Spawn(declared), at(deck, 1.0)]);
+    for node in [deck, NodeId::derived(NodeId::ROOT, "Nothing")] {
+        let end = Mutation::EndScene { nodes: vec![node] };
+        assert_eq!(
+            try_to(&mut net, eve, end),
+            Some(Rejection::ServerOnly(node))
+        );
+    }
     let own = net.spawn(eve, 1);
     for step in [
         give(deck, eve_id),
@@ -609,22 +624,106 @@ fn a_resume_keeps_the_range_and_the_calls_of_a_player_who_sees_little() {
     assert_views(&net);
 }
 
+/// Spawns a node with 16 kB of values.
+fn spawn_large(net: &Net, player: usize, counter: u32, visibility: Visibility) -> (NodeId, Spawn) {
+    let (node, mut large) = spawn(net, player, counter, visibility);
+    large.properties[0].value = Value::PackedByteArray(vec![7; 16_000]);
+    (node, large)
+}
+
+/// Returns the bytes per second that `victim` receives after the bursts are used up, while each
+/// attacker proposes `step(its large node, whether the round is odd)` every 2 ms.
+fn flood(
+    net: &mut Net,
+    attackers: &[usize],
+    victim: usize,
+    step: impl Fn(NodeId, bool) -> Mutation,
+) -> usize {
+    for &attacker in attackers {
+        let (_, large) = spawn_large(net, attacker, 1, Visibility::OPEN);
+        act(net, attacker, [Mutation::Spawn(large)]);
+    }
+    let mut run = |rounds: usize| {
+        let before = net.received(victim).traffic.len();
+        for round in 0..rounds {
+            for &attacker in attackers {
+                net.propose(attacker, step(net.own(attacker, 1), round % 2 == 1));
+            }
+            net.run(Micros::from_millis(2));
+        }
+        net.received(victim).traffic.len() - before
+    };
+    run(1_200 / attackers.len());
+    run(500)
+}
+
 #[test]
 fn flipping_the_visibility_of_a_large_node_is_rate_limited() {
     let (mut net, [_, _, bob, eve]) = room();
-    let (node, mut large) = spawn(&net, eve, 1, Visibility::OPEN);
-    large.properties[0].value = Value::PackedByteArray(vec![7; 16_000]);
-    act(&mut net, eve, [Mutation::Spawn(large)]);
-    let mut flood = |flips: usize| {
-        let before = net.received(bob).traffic.len();
-        for flip in 0..flips {
-            net.propose(eve, show(node, VisibilityChange::Public(flip % 2 == 1)));
-            net.run(Micros::from_millis(2));
-        }
-        net.received(bob).traffic.len() - before
+    let flip = |node, is_odd| show(node, VisibilityChange::Public(is_odd));
+    assert!(
+        flood(&mut net, &[eve], bob, flip) < 500_000,
+        "a second of flips would cost 4 MB"
+    );
+
+    let mut net = Net::new(1);
+    let bob = join(&mut net, "Bob");
+    net.player_address = Some([192, 0, 2, 1]);
+    let gang = ["One", "Two", "Three"].map(|name| join(&mut net, name));
+    assert!(
+        flood(&mut net, &gang, bob, flip) < 700_000,
+        "one address has one quota"
+    );
+}
+
+#[test]
+fn reshaping_a_large_node_is_rate_limited() {
+    let (mut net, [host, _, bob, _]) = room();
+    let (_, large) = spawn_large(&net, host, 1, Visibility::OPEN);
+    let kept = |spec: &PropertySpec| PropertyShape {
+        path: spec.path.clone(),
+        lane: spec.lane,
+        value: None,
     };
-    flood(1_200);
-    assert!(flood(500) < 500_000, "a second of flips would cost 4 MB");
+    let reshape = |node, _| {
+        Mutation::Reshape(Reshape {
+            node,
+            policy: large.policy,
+            properties: large.properties.iter().map(kept).collect(),
+        })
+    };
+    assert!(
+        flood(&mut net, &[host], bob, reshape) < 700_000,
+        "a second would cost 8 MB"
+    );
+}
+
+#[test]
+fn a_large_unit_enters_for_one_player_at_a_time_however_busy_the_room_is() {
+    let mut net = Net::new(1);
+    let [ann, viewers @ ..] = ["Ann", "One", "Two", "Three"].map(|name| join(&mut net, name));
+    let ann_id = net.client(ann).id();
+    let ship = place(&mut net, ann, 1, 500.0, ann_id);
+    for counter in 2..66 {
+        let (_, mut cargo) = spawn_large(&net, ann, counter, Visibility::OPEN);
+        cargo.parent = under(ship);
+        net.propose(ann, Mutation::Spawn(cargo));
+    }
+    net.run(Micros::from_secs(3));
+    let mut entered_at = [None; 3];
+    for round in 0..200 {
+        net.propose(ann, at(ship, 0.0));
+        net.run(Micros::from_millis(2));
+        for (viewer, at) in viewers.iter().zip(&mut entered_at) {
+            *at = at.or_else(|| sees(&net, *viewer, ship).then_some(round));
+        }
+    }
+    let mut rounds = entered_at.map(Option::unwrap);
+    rounds.sort_unstable();
+    assert!(
+        rounds.windows(2).all(|pair| pair[1] - pair[0] >= 10),
+        "{rounds:?}"
+    );
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::{
 
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
-    view::{Sight, Visibility},
+    view::{Sight, Team, Visibility},
 };
 use synced_world::{Node, World};
 
@@ -125,6 +125,8 @@ pub(super) struct Exposures {
     /// The nodes whose own rules withhold something. The sight of any other node follows its
     /// parent.
     ruled: BTreeSet<NodeId>,
+    /// The private nodes that a team sees.
+    for_teams: BTreeSet<NodeId>,
 }
 
 impl Exposures {
@@ -136,16 +138,28 @@ impl Exposures {
         self.nodes.get(&node).unwrap_or(&OPEN)
     }
 
-    /// Returns the nodes of which a player now sees more or less than the cache says.
+    /// Returns the nodes whose own rules now show a player more or less than the cache says.
+    /// `is_team_change` skips those that cannot depend on the team, which can change at any rate.
     pub(super) fn outdated_for<'a>(
         &'a self,
         player: PlayerId,
+        is_team_change: bool,
         world: &'a World,
     ) -> impl Iterator<Item = NodeId> + 'a {
-        self.ruled
+        let nodes = if is_team_change {
+            &self.for_teams
+        } else {
+            &self.ruled
+        };
+        let is_outdated = move |node: &&Node| {
+            self.get(node.parent().anchor).sight(player) != Sight::Hidden
+                && self.get(node.id()).sight(player) != world.own_sight(player, node)
+        };
+        nodes
             .iter()
-            .copied()
-            .filter(move |node| self.get(*node).sight(player) != world.sight(player, *node))
+            .filter_map(|node| world.node(*node))
+            .filter(is_outdated)
+            .map(Node::id)
     }
 
     /// Recomputes the nodes in `transitions`, and fills in their `after`. Adds each descendant
@@ -160,14 +174,19 @@ impl Exposures {
             let after = world
                 .node(id)
                 .map(|node| Exposure::of(node, self.get(node.parent().anchor), world));
-            if world
-                .node(id)
-                .map(Node::visibility)
-                .is_some_and(|it| !it.is_public || it.owner_only != 0)
-            {
-                self.ruled.insert(id);
-            } else {
-                self.ruled.remove(&id);
+            let rules = world.node(id).map_or(&Visibility::OPEN, Node::visibility);
+            for (nodes, is_member) in [
+                (&mut self.ruled, !rules.is_public || rules.owner_only != 0),
+                (
+                    &mut self.for_teams,
+                    !rules.is_public && rules.team != Team::NONE,
+                ),
+            ] {
+                if is_member {
+                    nodes.insert(id);
+                } else {
+                    nodes.remove(&id);
+                }
             }
             let before = self.set(id, after.clone().unwrap_or_default());
             if after.as_ref().is_some_and(|after| *after != before) {

@@ -37,6 +37,8 @@ const SEARCH_INTERVAL: Micros = Micros::from_millis(100);
 /// The number of units that the searches of one tick may examine, and the pause that follows.
 const SEARCH_WORK_MAX: usize = 20_000;
 const SEARCH_PAUSE: Micros = Micros::from_millis(10);
+/// Encoding this many bytes for a player counts as examining one unit.
+const BYTES_PER_SEARCH_WORK: usize = 16;
 /// The maximum size of the units that enter a range per search, in bytes. One unit always fits.
 const ENTERING_BYTES_MAX: usize = 32 * 1024;
 /// A player receives a blank update after this many commits that did not concern it. Its cursor
@@ -54,6 +56,8 @@ pub(super) struct Views {
     changed_at: LogIndex,
     /// The time of the next search, if a range may be outdated.
     search_at: Option<Micros>,
+    /// The end of the pause after the last searches. No player's activity shortens it.
+    paused_until: Micros,
     /// The nodes of which a player has gained sight, until the live lane takes the list.
     shown: Vec<(ConnectionId, NodeId)>,
 }
@@ -154,8 +158,8 @@ impl Views {
         self.changed_at
     }
 
-    pub(super) const fn deadline(&self) -> Option<Micros> {
-        self.search_at
+    pub(super) fn deadline(&self) -> Option<Micros> {
+        self.search_at.map(|at| at.max(self.paused_until))
     }
 
     /// Returns the nodes that have entered a view since the last call.
@@ -254,8 +258,9 @@ impl Views {
             let players = effects
                 .iter()
                 .flat_map(|effect| players_with_new_sight(effect, former_host));
+            let is_team_change = matches!(update.cause, Cause::Proposal { .. });
             for player in players.flatten().collect::<BTreeSet<_>>() {
-                outdated.extend(self.exposures.outdated_for(player, world));
+                outdated.extend(self.exposures.outdated_for(player, is_team_change, world));
                 self.invalidate(io.now);
             }
         }
@@ -383,6 +388,7 @@ impl Views {
     ) -> Result<(), DecodeError> {
         let mut encoded: BTreeMap<Vec<usize>, Vec<Bytes>> = BTreeMap::new();
         let (mut sights, mut chosen) = (Vec::new(), Vec::new());
+        let (mut proposer, mut revealed_bytes) = (None, 0);
         for (&id, viewer) in &mut self.viewers {
             sights.clear();
             sights.extend(selection.sights(viewer.player, Some(&viewer.range)));
@@ -395,12 +401,23 @@ impl Views {
             for unit in selection.former_units() {
                 viewer.range.remove(&unit);
             }
+            if selection.is_proposal_of(viewer.player) {
+                proposer = Some(id);
+            }
             viewer.skipped_commits += 1;
             if !chosen.is_empty() || selection.is_proposal_of(viewer.player) {
                 if !encoded.contains_key(&chosen) {
                     encoded.insert(chosen.clone(), frames(selection.update(&chosen))?);
                 }
-                io.gateway.send_update(io.now, id, &encoded[&chosen]);
+                let frames = &encoded[&chosen];
+                if selection.reveals(&sights) {
+                    revealed_bytes = frames
+                        .iter()
+                        .map(Bytes::len)
+                        .sum::<usize>()
+                        .max(revealed_bytes);
+                }
+                io.gateway.send_update(io.now, id, frames);
             } else if viewer.skipped_commits >= SKIPPED_COMMITS_MAX {
                 io.gateway
                     .send_update(io.now, id, &frames(selection.blank())?);
@@ -408,6 +425,9 @@ impl Views {
                 continue;
             }
             viewer.skipped_commits = 0;
+        }
+        if let Some(id) = proposer {
+            io.gateway.charge_revealed(io.now, id, revealed_bytes);
         }
         Ok(())
     }
@@ -442,7 +462,7 @@ impl Views {
 
     /// Updates the ranges that are due, those first that have waited longest.
     pub(super) fn search(&mut self, world: &World, io: &mut RoomIo<'_>) -> Result<(), DecodeError> {
-        if self.search_at.is_none_or(|at| at > io.now) {
+        if self.deadline().is_none_or(|at| at > io.now) {
             return Ok(());
         }
         let due = self
@@ -458,8 +478,8 @@ impl Views {
                 self.update_range(id, world, io, &mut work)?;
             }
         }
-        self.search_at = self
-            .next_search(io.now + Micros(SEARCH_PAUSE.0 * (work / SEARCH_WORK_MAX).max(1) as u64));
+        self.paused_until = io.now + Micros(SEARCH_PAUSE.0 * work as u64 / SEARCH_WORK_MAX as u64);
+        self.search_at = self.next_search(io.now + SEARCH_PAUSE);
         Ok(())
     }
 
@@ -545,6 +565,7 @@ impl Views {
             bytes += frames.iter().map(Bytes::len).sum::<usize>();
             io.gateway.send_update(io.now, id, &frames);
         }
+        *work += bytes / BYTES_PER_SEARCH_WORK;
         // A large unit is paid for with a longer rest.
         viewer.rests_until =
             io.now + Micros(SEARCH_INTERVAL.0 * (bytes / bytes_per_search).max(1) as u64);

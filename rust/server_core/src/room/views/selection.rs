@@ -320,6 +320,12 @@ impl Selection {
             .map(|(node, _)| *node)
     }
 
+    /// Whether a player with these `sights` gains sight of a node that existed before the commit.
+    pub(super) fn reveals(&self, sights: &[(NodeId, SightChange)]) -> bool {
+        let mut pairs = self.subjects.iter().zip(sights);
+        pairs.any(|((_, it), (_, (before, after)))| it.before.is_some() && before < after)
+    }
+
     pub(super) fn is_proposal_of(&self, player: PlayerId) -> bool {
         matches!(self.header.cause, Cause::Proposal { player: proposer, .. } if proposer == player)
     }
