@@ -36,7 +36,10 @@ use crate::{
 };
 
 /// The number of players with a screen, in all rooms together.
-const VIEWERS: usize = 8;
+const VIEWERS: usize = 4;
+/// Beyond this many players, trackers are sampled at 250 Hz instead of 1 kHz. The samples would
+/// otherwise take the server's core, and senders omit most of them anyway.
+const FULL_RATE_PLAYERS_MAX: usize = 100;
 /// The fewest players in a reduced room.
 const PLAYERS_MIN: usize = 3;
 /// The time in which rates, levels of detail and playout delays settle.
@@ -310,6 +313,12 @@ impl Scenario {
     fn gather(self, options: &Options, stage: &mut dyn Stage, board: &Arc<Board>) -> BenchResult {
         // An odd step spreads the viewers over the threads and over the places in a room.
         let viewer_step = (self.rooms * self.players / VIEWERS) | 1;
+        let sample_interval =
+            Micros::from_millis(if self.rooms * self.players > FULL_RATE_PLAYERS_MAX {
+                4
+            } else {
+                1
+            });
         for room in 0..self.rooms {
             let people: Arc<[_]> = Person::crowd(
                 self.players,
@@ -348,7 +357,10 @@ impl Scenario {
                     (false, _) if number.is_multiple_of(viewer_step) => Role::Viewer,
                     _ => Role::Counter,
                 };
-                stage.add(VrPlayer::new(config, board, &people, person, role))?;
+                stage.add(
+                    VrPlayer::new(config, board, &people, person, role)
+                        .sampling_every(sample_interval),
+                )?;
                 await_players(stage, board, self.joining_max - 1)?;
             }
         }

@@ -28,7 +28,6 @@ use super::{
     screen::{Screen, node_name},
 };
 
-const SAMPLE_INTERVAL: Micros = Micros::from_millis(1);
 const VIEWER_FRAME: Micros = Micros(11_111);
 /// A player without a screen only has to notice the next phase, and to report its position.
 const COUNTER_FRAME: Micros = Micros::from_millis(100);
@@ -66,6 +65,7 @@ pub(super) struct VrPlayer {
     feeds: Vec<Producer<InputFrame>>,
     /// The session time of the next sample.
     sample_at: Micros,
+    sample_interval: Micros,
     frame_at: Micros,
     started_at: Option<Micros>,
     wire: WireEstimate,
@@ -98,10 +98,18 @@ impl VrPlayer {
             last_seq: ClientSeq(0),
             feeds: Vec::new(),
             sample_at: Micros::ZERO,
+            sample_interval: Micros::from_millis(1),
             frame_at: Micros::ZERO,
             started_at: None,
             wire: WireEstimate::default(),
             record: PlayerRecord::default(),
+        }
+    }
+
+    pub(super) fn sampling_every(self, sample_interval: Micros) -> Self {
+        Self {
+            sample_interval,
+            ..self
         }
     }
 
@@ -130,7 +138,7 @@ impl VrPlayer {
     fn capture(&mut self, now: Micros, session_now: Micros) {
         self.sample_at = self
             .sample_at
-            .max(session_now - Micros(SAMPLE_INTERVAL.0 * TRACKER_BACKLOG_MAX as u64));
+            .max(session_now - Micros(self.sample_interval.0 * TRACKER_BACKLOG_MAX as u64));
         while !self.feeds.is_empty() && self.sample_at <= session_now {
             let states = self.people[self.person].sensed_at(self.sample_at);
             for (feed, state) in self.feeds.iter_mut().zip(states) {
@@ -145,7 +153,7 @@ impl VrPlayer {
                     is_jump: false,
                 });
             }
-            self.sample_at = self.sample_at + SAMPLE_INTERVAL;
+            self.sample_at = self.sample_at + self.sample_interval;
         }
     }
 
