@@ -222,3 +222,31 @@ fn secrets_of_a_spawned_scene_follow_its_owner() -> Outcome {
     ann.until(&format!("{} and not {pocket}.visible", shown(false)))?;
     session.end([ann, ben])
 }
+
+#[test]
+fn a_player_who_takes_a_node_does_not_overwrite_its_secrets() -> Outcome {
+    let session = GameSession::begin_dedicated("view-take-secrets")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
+    ann.run("spawner().spawn(\"res://things/secretive_thing.tscn\", {label = \"spy\", color = Color.RED, scale = Vector3.ONE * 2}).synced.release_ownership()")?;
+    ann.until("is_settled()")?;
+    ben.until("one(\"spy\") != null and one(\"spy\").synced.get_owner_id() == 0")?;
+    ben.run("one(\"spy\").synced.request_ownership(); one(\"spy\").color.a = 0.5")?;
+    let is_intact = "one(\"spy\").color == Color.RED and one(\"spy\").scale == Vector3.ONE * 2";
+    ben.until(&format!("{is_intact} and is_settled()"))?;
+    ben.run("one(\"spy\").synced.give_ownership(1)")?;
+    ann.until(&format!(
+        "one(\"spy\").synced.get_owner_id() == 1 and {is_intact}"
+    ))?;
+    ben.quit_expecting(&["Wait for ownership_changed"])?;
+    session.end([ann])
+}
+
+#[test]
+fn a_missing_observer_and_hiding_a_public_node_from_one_player_are_reported() -> Outcome {
+    let session = begin("view-mistakes")?;
+    let [ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
+    ben.run("thing(\"Camera\").free(); synced(\"Board\").set_visibility_for(1, false)")?;
+    ben.wait_for_log("this player has no observer")?;
+    ben.quit_expecting(&["everyone sees a public node"])?;
+    session.end([ann])
+}

@@ -13,8 +13,10 @@ use synced_transport::clock;
 use super::grab::Grabs;
 use crate::{
     engine::viewpoint,
-    scene::{declaration, view},
-    state::{BodyRole, OptimisticChange, Proposal, SessionHandle, SessionState, Shared},
+    scene::{declaration, report, view},
+    state::{
+        BodyRole, NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState, Shared,
+    },
 };
 
 /// The number of nodes of each kind that a frame checks.
@@ -27,6 +29,8 @@ const REPORT_INTERVAL: Micros = Micros::from_millis(200);
 const LOCATIONS_MAX: usize = 512;
 /// The share of its radius by which a node may differ from its reported location.
 const DRIFT_SHARE: f32 = 0.1;
+/// How long a game may take to set up its camera.
+const OBSERVER_PATIENCE: Micros = Micros::from_secs(5);
 
 /// The view pass and its reusable buffer.
 #[derive(Debug, Default)]
@@ -34,6 +38,9 @@ pub(crate) struct ViewPass {
     batch: Vec<NodeId>,
     /// The local time at which locations are next reported.
     report_at: Micros,
+    /// The local time since which the player has had no observer.
+    unobserved_since: Option<Micros>,
+    has_warned: bool,
 }
 
 /// The state of a node's location in the session.
@@ -52,6 +59,7 @@ impl ViewPass {
     pub(crate) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
         view::show_released(session);
         let now = clock::now();
+        let mut unseen = None;
         session.with(|state| {
             if let Some(observers) = state.view_mut().update_observers()
                 && let Some(channel) = state.connection_mut().channel()
@@ -65,13 +73,33 @@ impl ViewPass {
                     .view_mut()
                     .undeclared_mut()
                     .next(POLLS_PER_FRAME, &mut self.batch);
+                unseen = self.find_unobserved(state, now);
                 self.batch.retain(|id| is_overdue(state, *id, now));
             }
         });
+        if let Some(node) = unseen {
+            report::warning(
+                &node,
+                "the node has a Visibility Radius and stays hidden, because this player has no observer. Add a camera, or call SyncedSession.set_observers()",
+            );
+        }
         for &id in &self.batch {
             session.with(|state| state.view_mut().undeclared_mut().remove(id));
             declaration::propose_declared(session, id);
         }
+    }
+
+    /// Returns a node of the batch that the lack of an observer hides, once per game.
+    fn find_unobserved(&mut self, state: &SessionState, now: Micros) -> Option<NodeHandle> {
+        self.unobserved_since =
+            (!state.view().has_observers()).then(|| self.unobserved_since.unwrap_or(now));
+        if self.has_warned || now.since(self.unobserved_since?) < OBSERVER_PATIENCE {
+            return None;
+        }
+        let mut nodes = self.batch.iter().filter_map(|id| state.scene().alive(*id));
+        let node = nodes.find(|node| node.config().policy.visibility.radius_cm > 0)?;
+        self.has_warned = true;
+        Some(node.handle().clone())
     }
 
     /// Looks for movement among all nodes in turn, and reports the moving nodes at intervals.

@@ -302,9 +302,13 @@ fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner:
                 .node_error(id, NodeError::DeniedRequest)
     };
     if !has_listeners && session.with(is_first) {
-        let message = format!(
-            "request_ownership() was denied: {owner} owns it. To let players take it from each other, set ownership_transfer to Always"
-        );
+        let message = if owner == PlayerId::SERVER {
+            "request_ownership() was denied: the node's write_access or ownership_transfer does not let this player take it".to_owned()
+        } else {
+            format!(
+                "request_ownership() was denied: {owner} owns it. To let players take it from each other, set ownership_transfer to Always"
+            )
+        };
         report::warning(node, &message);
     }
 }

@@ -70,6 +70,7 @@ pub(crate) fn confirm_value(
     version: LogIndex,
 ) -> Option<PropertyWrite> {
     let value = owner_only::substitute(state, at, &value, version).unwrap_or(value);
+    let is_revealed = owner_only::is_withheld(state, at) && version != LogIndex::ZERO;
     let parts = state.parts();
     let me = parts.connection.me();
     let is_own_write = parts.proposals.has_write(at);
@@ -114,6 +115,10 @@ pub(crate) fn confirm_value(
         PropertyState::Confirmed(slot) if is_other => slot.committed_other(shown, version).cloned(),
         // The value is unchanged, but a node that it refers to may have entered the scene.
         PropertyState::Confirmed(slot) => slot.committed(shown, version, None).cloned(),
+        // A new owner has streamed only the scene's own value so far, which must not last.
+        PropertyState::Live(live) if is_revealed && is_held => live
+            .committed(shown, version, false, false)
+            .inspect(|_| live.resend()),
         PropertyState::Live(live) => {
             live.committed(shown, version, is_held, is_own_write || is_older)
         }

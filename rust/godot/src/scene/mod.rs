@@ -13,7 +13,7 @@ pub(crate) mod ending;
 pub(crate) mod host_check;
 pub(crate) mod instance;
 pub(crate) mod instantiate;
-mod owner_only;
+pub(crate) mod owner_only;
 pub(crate) mod pool;
 mod pool_name;
 pub(crate) mod report;

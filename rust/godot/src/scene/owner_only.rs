@@ -60,6 +60,27 @@ pub(super) fn substitute(
         .own_value(at.property)
 }
 
+/// Whether this player has requested a node, and has not received an owner-only value of it yet.
+pub(crate) fn is_awaited(state: &SessionState, at: PropertyKey) -> bool {
+    let is_requested = || {
+        state
+            .scene()
+            .get(at.node)?
+            .ownership()
+            .filter(|it| it.is_requested())
+    };
+    is_withheld(state, at) && is_requested().is_some()
+}
+
+/// Whether the stored value of a property stands in for one that this player has not received.
+pub(super) fn is_withheld(state: &SessionState, at: PropertyKey) -> bool {
+    state.replicated().get(at.node).is_some_and(|known| {
+        known.spawn().policy.visibility.is_owner_only(at.property)
+            && known.is_confirmed()
+            && known.versions().get(usize::from(at.property.0)) == Some(&LogIndex::ZERO)
+    })
+}
+
 /// Replaces the withheld values of a node that is about to be bound. Runs getters.
 pub(super) fn fill(session: &SessionHandle, id: NodeId) {
     let node = session.with(|state| {

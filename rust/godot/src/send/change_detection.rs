@@ -21,7 +21,7 @@ use crate::{
         raw::EngineValue,
         variant::{self, Unsupported},
     },
-    scene::{confirm, report},
+    scene::{confirm, owner_only, report},
     state::{
         FrameTime, LiveChange, LiveProperty, Myself, NodeBinding, OptimisticChange, PropertyKey,
         PropertyState, Proposal, SceneNode, SessionHandle, SessionState, SharedBody,
@@ -395,6 +395,11 @@ pub(crate) fn propose_with_jumps(
     mut written: Vec<(PropertyId, Value)>,
     now: Micros,
 ) {
+    written.retain(|&(property, _)| {
+let at = PropertyKey { node, property };
+let is_awaited = session.with(|state| owner_only::is_awaited(state, at));
+if is_awaited { report_once(session, at, "it is owner-only, and its real value arrives with the ownership. Wait for ownership_changed before you write it"); }
+!is_awaited });
     let above = |id: &NodeId| session.with(|state| jumps::held_ancestor(state, *id));
     for ancestor in std::iter::successors(above(&node), above).take(MAX_TREE_DEPTH) {
         let mut jumped = Vec::new();

@@ -61,6 +61,10 @@ impl LocalView {
         (mem::replace(&mut self.observers, observers) != observers).then_some(observers)
     }
 
+    pub(crate) fn has_observers(&self) -> bool {
+        !self.observers.positions().is_empty()
+    }
+
     /// Whether an observer is within `radius` meters of the node. A node without a position is
     /// near everyone.
     pub(crate) fn is_near(&self, node: &Gd<Node>, radius: f32) -> bool {

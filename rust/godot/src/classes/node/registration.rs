@@ -207,6 +207,7 @@ impl SyncedNode {
             format!("An AnimationTree resets \"{path}\" before it can be synced. Set it in a method, and call that method with call_synced().")
         }));
         warnings.extend(self.role_fault());
+        warnings.extend(self.visibility_warning());
         warnings.extend(
             self.visibility_faults(&root, &properties)
                 .into_iter()

@@ -45,6 +45,14 @@ impl SyncedNode {
                     &format!("at most {MAX_LISTED_PLAYERS} players can be listed. Use a team"),
                 );
             }
+            Ok(_) if !visible && self.public_visibility && !self.get_visibility_for(peer) => {
+                let fault = "everyone sees a public node. Set public_visibility to false, and list the players who may see it";
+                report::error_once(
+                    &context::session(),
+                    &self.to_gd(),
+                    &format!("{api}: {fault}"),
+                );
+            }
             Ok(player) => self.change(api, VisibilityChange::Player(player, visible)),
             Err(_) => self.refuse(api, &format!("{peer} is not a valid player id")),
         }
@@ -157,6 +165,12 @@ impl SyncedNode {
             ));
         }
         faults
+    }
+
+    /// Returns a message if a setting that looks like a restriction restricts nothing.
+    pub(super) fn visibility_warning(&self) -> Option<String> {
+        let names_viewers = self.visibility_team != 0 || !self.visibility_role.is_empty();
+        (names_viewers && self.public_visibility).then(|| "Everyone sees this node, whatever its Visibility Team and Visibility Role. Disable Public Visibility.".to_owned())
     }
 
     fn owner_only_paths(&self) -> impl Iterator<Item = String> {
