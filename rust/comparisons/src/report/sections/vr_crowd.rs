@@ -43,9 +43,10 @@ const FIGURES: [(&str, &str); 16] = [
 ];
 
 const ABOUT: &str = "\
-Each player sends a head and two hands, sampled at 1 kHz. The motion is synthetic: hands mostly \
+Each player sends a head and two hands, sampled at 1 kHz, or at 250 Hz with more than 100 players. \
+The motion is synthetic: hands mostly \
 gesture or rest with sensor noise, and sometimes throw or circle at 2 m/s. One player in five \
-walks. About eight players show the others at 90 fps as the addon does, and compare each pose with \
+walks. About four players show the others at 90 fps as the addon does, and compare each pose with \
 the true motion at the time that is shown. A pixel is 0.7 mm per meter of distance, and at least \
 0.7 mm. The other players only count bytes.
 
