@@ -3,6 +3,7 @@
 //! - Messages: [`message`], [`mutation`], [`update`], [`view`] and [`value`] for the confirmed
 //!   lane, [`live`] and [`input`] for the live lane.
 //! - Encoding: [`wire`] is the protocol specification. [`control`] and [`live`] implement it.
+//! - Anti-entropy: [`sketch`] finds the differences between two replicas.
 //! - Driver interfaces: [`link`] connects the logic to the transport. [`peer`], [`store`] and
 //!   [`replica`] connect a server to the rest of its cluster and to its disk.
 //! - Resource limits: [`limits`]. For any input, every decoder returns a value or a
@@ -62,6 +63,7 @@ pub mod room;
 pub mod room_part;
 pub mod short_text;
 pub mod simulation;
+pub mod sketch;
 pub mod store;
 pub mod time;
 pub mod update;

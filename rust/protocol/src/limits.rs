@@ -105,6 +105,8 @@ pub const MAX_LISTED_PLAYERS: usize = 256;
 pub const MAX_OBSERVERS: usize = 4;
 /// The maximum magnitude of a coordinate of an observer or a location, in meters.
 pub const MAX_COORDINATE_M: f32 = 1e7;
+/// The maximum number of cells of a [sketch](crate::sketch).
+pub const MAX_SKETCH_CELLS: usize = 32_768;
 /// The maximum depth of the tree.
 pub const MAX_TREE_DEPTH: usize = 64;
 /// The maximum number of nodes that a transaction may touch indirectly, such as descendants. This

@@ -10,6 +10,7 @@ use synced_protocol::{
     message::{Game, ResumeToken},
     push::PushConfig,
     rate_limit::RateLimit,
+    sketch::Epsilon,
     time::Micros,
 };
 
@@ -215,6 +216,8 @@ pub struct ServerConfig {
     pub resume_grace: Micros,
     /// When live values are sent to players. Players refresh their own values at least as often.
     pub push: PushConfig,
+    /// The accepted probability that a difference between replicas goes unnoticed in one round.
+    pub epsilon: Epsilon,
     /// How far a datagram's send time may be ahead of session time.
     pub clock_offset_max: Micros,
     /// The limits that an operator may want to change.
@@ -236,6 +239,7 @@ impl ServerConfig {
             handshake_timeout: HANDSHAKE_TIMEOUT,
             resume_grace: RESUME_GRACE,
             push: PushConfig::SERVER,
+            epsilon: Epsilon::DEFAULT,
             clock_offset_max: CLOCK_OFFSET_MAX,
             limits: Limits::DEFAULT,
         }

@@ -10,6 +10,9 @@
 //!
 //! A client holds only its [view](World::view). It receives the [results](World::results) of the
 //! entries, and applies them with [`World::apply_change`].
+//!
+//! A replica that has missed entries finds its differences from another with a [`WorldSketch`], and
+//! applies that replica's [corrections](World::corrections) with a [`PatchReader`].
 
 mod despawn;
 mod digest;
@@ -22,6 +25,7 @@ mod player;
 mod reshape;
 mod room_part;
 mod shares;
+mod sketch;
 mod snapshot_writer;
 mod spawn;
 mod transaction;
@@ -34,5 +38,8 @@ pub use node::{Node, Property};
 pub use player::Player;
 pub use reshape::{SceneProperty, ShapeChange, changed_settings, plan_reshape};
 pub use room_part::{Arrivals, add_operations, export_scenes, import_scenes};
+pub use sketch::WorldSketch;
 pub use snapshot_writer::SnapshotWriter;
-pub use world::{ReplicaMismatch, SnapshotError, SnapshotReader, World, push_differences};
+pub use world::{
+    PatchReader, ReplicaMismatch, SnapshotError, SnapshotReader, World, push_differences,
+};

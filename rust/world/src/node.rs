@@ -14,6 +14,7 @@ use synced_protocol::{
     },
     short_text::Role,
     simulation::Simulator,
+    sketch::{Item, Slot},
     value::Value,
     view::{Audience, Location, Sight, Visibility},
 };
@@ -372,6 +373,49 @@ impl Node {
             bytes: self.bytes,
             memory_bytes: self.memory_bytes,
         }
+    }
+
+    /// The node's part of the [digest](crate::World::digest) of a view with this sight.
+    #[must_use]
+    pub fn digest_for(&self, sight: Sight) -> u64 {
+        let mut withheld = Vec::new();
+        let hash = |(index, property): (u8, &Property)| {
+            if sight == Sight::Full || !self.visibility().is_owner_only(PropertyId(index)) {
+                return property.versioned.hash;
+            }
+            withheld.clear();
+            Value::Nil.encode(&mut withheld);
+            digest::hash_value(self.id, PropertyId(index), LogIndex::ZERO, &withheld)
+        };
+        match sight {
+            Sight::Hidden => 0,
+            _ => (0..)
+                .zip(&self.properties)
+                .map(hash)
+                .fold(self.header_hash, u64::wrapping_add),
+        }
+    }
+
+    /// The items of a sketch, each with its version and the hash of its content.
+    pub(crate) fn items(&self) -> impl Iterator<Item = (Item, [u64; 2])> {
+        let values = (0..).zip(&self.properties).map(|(index, it)| {
+            (
+                Slot::of(PropertyId(index)),
+                [it.version().0, it.versioned.hash],
+            )
+        });
+        [(Slot::HEADER, [0, self.header_hash])]
+            .into_iter()
+            .chain(values)
+            .map(|(slot, content)| {
+                (
+                    Item {
+                        id: self.id.0,
+                        slot,
+                    },
+                    content,
+                )
+            })
     }
 
     /// The sum of the hashes of header and values.

@@ -108,6 +108,16 @@ impl Tree {
         self.nodes.get(&id).map(AsRef::as_ref)
     }
 
+    /// The nodes from this id on. A node that two trees share is the same in both.
+    pub(crate) fn shared_nodes(&self, from: NodeId) -> impl Iterator<Item = (&NodeId, &Arc<Node>)> {
+        self.nodes.range(from..)
+    }
+
+    /// An upper bound on the size of all nodes in a snapshot.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Returns the node whose id is in this range, if there is exactly one such node.
     pub(crate) fn only_node_in(&self, ids: RangeInclusive<NodeId>) -> Option<NodeId> {
         let mut within = self.nodes.range(ids);

@@ -2,6 +2,7 @@
 
 mod between_rooms;
 mod host_role;
+mod patch;
 mod restore;
 mod results;
 mod returning;
@@ -33,6 +34,7 @@ use crate::{
     tree::{Savepoint, Tree},
 };
 
+pub use patch::PatchReader;
 pub use restore::ReplicaMismatch;
 pub use snapshot_reader::{SnapshotError, SnapshotReader};
 pub use view::push_differences;

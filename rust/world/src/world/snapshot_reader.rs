@@ -23,6 +23,18 @@ impl World {
         }
         reader.finish()
     }
+
+    pub(super) fn add_tombstone(&mut self, node: NodeId) -> Result<(), Rejection> {
+        if !node.is_derived() || node.is_part() {
+            return Err(Rejection::ForeignId(node));
+        }
+        let tree = &mut self.tree;
+        tree.check_unused(node)?;
+        tree.check_capacity()?;
+        tree.add_tombstone(node, NetworkHash::UNKNOWN);
+        tree.commit();
+        Ok(())
+    }
 }
 
 /// Builds a world part by part.
@@ -96,20 +108,9 @@ impl SnapshotReader {
     }
 
     fn add_despawned(&mut self, node: NodeId) -> Result<(), SnapshotError> {
-        self.add_tombstone(node)
+        self.world
+            .add_tombstone(node)
             .map_err(|reason| SnapshotError::Node { node, reason })
-    }
-
-    fn add_tombstone(&mut self, node: NodeId) -> Result<(), Rejection> {
-        if !node.is_derived() || node.is_part() {
-            return Err(Rejection::ForeignId(node));
-        }
-        let tree = &mut self.world.tree;
-        tree.check_unused(node)?;
-        tree.check_capacity()?;
-        tree.add_tombstone(node, NetworkHash::UNKNOWN);
-        tree.commit();
-        Ok(())
     }
 }
 

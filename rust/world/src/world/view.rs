@@ -311,7 +311,7 @@ impl World {
         parent.anchor != NodeId::ROOT && self.node(parent.anchor).is_none()
     }
 
-    fn check_player(&self, player: PlayerId) -> Result<(), Rejection> {
+    pub(super) fn check_player(&self, player: PlayerId) -> Result<(), Rejection> {
         let exists = player == PlayerId::SERVER || self.player(player).is_some();
         exists.then_some(()).ok_or(Rejection::PlayerMissing(player))
     }
