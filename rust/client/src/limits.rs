@@ -12,13 +12,13 @@ const MIB: usize = 1024 * 1024;
 
 /// The maximum amount of memory that a hostile server or host can make a game hold, in bytes.
 ///
-/// - 320 MiB (5 × [`MAX_WORLD_MEMORY_BYTES`]): five decoded worlds, which are the replica, an
+/// - 480 MiB (5 × [`MAX_WORLD_MEMORY_BYTES`]): five decoded worlds, which are the replica, an
 ///   arriving snapshot, two diffs as events, and the game's copy. The game also holds up to five
 ///   Variants per value: the confirmed, shown, read-back, script-held and temporary values.
-/// - 64 MiB ([`MAX_WORLD_MEMORY_BYTES`]): the game's index of references to missing nodes.
-/// - 136 MiB ([`QUEUED_EVENTS_MEMORY_MAX`] + [`EVENT_RING_MEMORY_MAX`]): events in the queue and in
+/// - 96 MiB ([`MAX_WORLD_MEMORY_BYTES`]): the game's index of references to missing nodes.
+/// - 200 MiB ([`QUEUED_EVENTS_MEMORY_MAX`] + [`EVENT_RING_MEMORY_MAX`]): events in the queue and in
 ///   the ring buffer.
-/// - 48 MiB ([`SNAPSHOT_LIVE_MEMORY_MAX`]): the live values and poses of a snapshot.
+/// - 49 MiB ([`SNAPSHOT_LIVE_MEMORY_MAX`]): the live values and poses of a snapshot.
 /// - 64 MiB (4 × [`LIVE_HEAP_MEMORY_MAX`]): four copies of the newest live strings and arrays.
 /// - 24 MiB (1.5 × [`PLAYOUT_MEMORY_MAX`]): older values in playout buffers.
 /// - 112 MiB: [`REMOTE_TRACKERS_MAX`] trackers, statistics for [`REMOTE_PLAYERS_MAX`] players, the
@@ -43,7 +43,7 @@ pub const QUEUED_EVENTS_LIVE_MEMORY_MAX: usize = 16 * MIB;
 /// The maximum memory of the events in the ring buffer to the game, in bytes.
 pub const EVENT_RING_MEMORY_MAX: usize = 8 * MIB;
 /// The maximum memory of a snapshot's live values and poses, in bytes.
-pub const SNAPSHOT_LIVE_MEMORY_MAX: usize = 48 * MIB;
+pub const SNAPSHOT_LIVE_MEMORY_MAX: usize = 49 * MIB;
 /// The maximum memory for other players' live strings, arrays and dictionaries, counting the
 /// largest value of each property. Values that exceed it are dropped until their owner confirms
 /// them.
@@ -74,7 +74,7 @@ pub const PROPOSAL_BYTES_PER_SECOND_MAX: u32 = 2 * 1024 * 1024;
 pub const PROPOSAL_BURST_BYTES_MAX: u32 = 1024 * 1024;
 /// The maximum number of events queued for the game. Beyond this, the game is considered
 /// unresponsive and the session ends.
-pub const QUEUED_EVENTS_MAX: usize = 4 * MAX_NODES;
+pub const QUEUED_EVENTS_MAX: usize = 3 * MAX_NODES;
 /// When this many events are queued for the game, further live values and samples are dropped.
 /// Later updates replace them.
 pub const QUEUED_EVENTS_LIVE_MAX: usize = 8_192;
@@ -150,7 +150,7 @@ pub const ROOM_RESTARTS_MAX: u8 = 3;
 /// The delay before a session asks for another room, so that the directory learns of the change.
 pub const ROOM_RESTART_DELAY: Micros = Micros::from_millis(250);
 
-const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 768 * MIB);
+const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 1_025 * MIB);
 const _: () = assert!(STANDBY_CONNECTIONS_MAX + DISCOVERY_CONNECTIONS_MAX < MAX_SERVERS);
 const _: () = assert!(DISCOVERY_BACKOFF_MAX.0 <= FAILOVER_GRACE.0);
 const _: () = assert!(PROPOSALS_IN_FLIGHT_MAX <= PROPOSALS_PENDING_MAX);

@@ -189,7 +189,7 @@ impl NodeId {
     /// [identifies the spawning player](Self::is_part_spawned_by), so that no other player can
     /// occupy it in advance.
     ///
-    /// Among 65,536 authored nodes, the probability of any collision is 4.7e-10. A new part
+    /// Among 102,400 authored nodes, the probability of any collision is 1.1e-9. A new part
     /// collides with one of 1,000 parts of the same player with a probability of 3.6e-9.
     #[must_use]
     pub fn derived(parent: Self, path: &str) -> Self {

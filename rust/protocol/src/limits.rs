@@ -78,7 +78,7 @@ pub const MAX_CALL_ARGUMENTS: usize = 16;
 /// one snapshot frame.
 pub const MAX_NODE_BYTES: usize = 48 * 1024;
 /// The maximum total size of all nodes in a world, in bytes.
-pub const MAX_WORLD_BYTES: usize = 16 * 1024 * 1024;
+pub const MAX_WORLD_BYTES: usize = 24 * 1024 * 1024;
 /// The maximum [memory](crate::memory) cost of a value, in bytes.
 pub const MAX_VALUE_MEMORY_BYTES: usize = 512 * 1024;
 /// The maximum [memory](crate::memory) cost of a live value, in bytes.
@@ -91,11 +91,12 @@ pub const MAX_MESSAGE_MEMORY_BYTES: usize = 2 * 1024 * 1024;
 /// The maximum [memory](crate::memory) cost of a node with all its names and values, in bytes.
 pub const MAX_NODE_MEMORY_BYTES: usize = 1024 * 1024;
 /// The maximum [memory](crate::memory) cost of all nodes in a world, in bytes.
-pub const MAX_WORLD_MEMORY_BYTES: usize = 64 * 1024 * 1024;
+pub const MAX_WORLD_MEMORY_BYTES: usize = 96 * 1024 * 1024;
 /// The maximum number of players in a world.
 pub const MAX_PLAYERS: usize = 10_000;
 /// The maximum number of nodes in a world, including tombstones of despawned authored nodes.
-pub const MAX_NODES: usize = 65_536;
+/// The limits on a world's size leave room for 100,000 nodes with two small properties each.
+pub const MAX_NODES: usize = 102_400;
 /// The maximum number of nodes that a player can unsubscribe from. Live data of any further nodes
 /// is still relayed.
 pub const MAX_UNSUBSCRIBED_NODES: usize = 4_096;

@@ -6,10 +6,12 @@ use synced_protocol::{
     limits::{
         MAX_CALL_ARGUMENTS, MAX_NAME_BYTES, MAX_NODE_BYTES, MAX_NODES, MAX_PROPERTIES,
         MAX_TRANSACTION_STEPS, MAX_TREE_DEPTH, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_WORLD_BYTES,
+        MAX_WORLD_MEMORY_BYTES,
     },
     message::{Change, JoinKeyHash, NetworkHash, PlayerEntry},
     mutation::{
-        Guard, Limit, Mutation, Origin, ParentRef, Receivers, Rejection, Spawn, Transaction,
+        Guard, Limit, Mutation, Origin, ParentRef, PropertySpec, Receivers, Rejection, Spawn,
+        Transaction,
     },
     value::Value,
 };
@@ -211,6 +213,32 @@ fn tombstones_count_towards_the_node_limit() {
     session.must(A, despawn(authored("0")));
     let more = declare(&mut session, MAX_NODES..MAX_NODES + 1);
     assert_eq!(more, too_large(Limit::Nodes));
+}
+
+#[test]
+fn a_world_has_room_for_100_000_nodes_with_two_small_properties() {
+    let mut session = Session::with_players();
+    let property = |path: &str| PropertySpec {
+        path: path.to_owned(),
+        ..property(Value::Vector3([1.5; 3]))
+    };
+    let small = Spawn {
+        name: "Crate100000".to_owned(),
+        parent: ParentRef {
+            anchor: NodeId::ROOT,
+            path: "World/Crates".to_owned(),
+        },
+        properties: vec![property(".:position"), property(".:rotation")],
+        ..instance(A, 1, OPEN)
+    };
+    session.must(A, Mutation::Spawn(small));
+    let node = session.world.nodes().next().unwrap();
+    assert!(
+        MAX_NODES
+            .min(MAX_WORLD_BYTES / node.bytes())
+            .min(MAX_WORLD_MEMORY_BYTES / node.memory_bytes())
+            > 100_000
+    );
 }
 
 #[test]

@@ -56,9 +56,9 @@ fn client(session: &Session) -> World {
 
 #[test]
 fn all_nodes_of_a_full_world_may_be_moved_or_despawned_at_once() {
-    for mutation in [reparent, |top, _| despawn(top)] {
-        let (mut session, top, table) = with_level(MAX_NODES - 1);
-        session.must(B, mutation(top, table));
+    let (mut session, top, table) = with_level(MAX_NODES - 1);
+    for (player, mutation) in [(B, reparent(top, table)), (A, despawn(top))] {
+        session.must(player, mutation);
         assert_eq!(session.world.touched(), MAX_NODES - 2);
     }
 }
