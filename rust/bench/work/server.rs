@@ -83,6 +83,7 @@ impl ServerFixture {
             seen: HlcTimestamp::ZERO,
             room: RoomRequest::Default,
             observers: Default::default(),
+            has_world: false,
         };
         let bytes = control::encode_first(&ClientMessage::Hello(hello)).unwrap();
         self.handle((self.now, Event::Frame { connection, bytes }));

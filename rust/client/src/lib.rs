@@ -33,6 +33,7 @@ pub mod playout;
 mod presence;
 mod proposals;
 pub mod reconcile;
+mod repairs;
 mod replica;
 mod room_browser;
 mod room_choice;
@@ -44,6 +45,7 @@ pub mod teleport;
 mod upstream;
 mod validation;
 mod world_diff;
+mod world_transfer;
 
 pub use config::{LiveConfig, PlayoutConfig, RetryPolicy, SessionConfig};
 pub use feed::TrackerFeed;

@@ -1,16 +1,14 @@
 //! Applies updates to the local copy of the player's view, and emits their events.
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use synced_protocol::{
     control::decode,
-    id::{NodeId, PlayerId},
+    id::PlayerId,
     limits::MAX_WORLD_BYTES,
     message::ServerMessage,
-    update::{Cause, Update, ViewChange},
+    update::{Update, ViewChange},
 };
-use synced_world::{Effect, Node, World};
+use synced_world::{Effect, World};
 
 use crate::{
     event::{MethodCall, SessionEvent},
@@ -64,24 +62,9 @@ pub(crate) fn apply(
 ) -> Result<(), Diverged> {
     effects.clear();
     world.begin_update(update.log_index);
-    let mut refreshed = BTreeSet::new();
+
     for change in earlier.into_changes().chain(update.changes) {
-        if update.cause == Cause::Refresh {
-            refreshed.extend(change.node());
-        }
         apply_change(world, change, me, effects, events)?;
-    }
-    if update.cause == Cause::Refresh {
-        let ranged = world
-            .nodes()
-            .filter(|node| node.visibility().radius().is_some());
-        let stale: Vec<NodeId> = ranged
-            .map(Node::id)
-            .filter(|node| !refreshed.contains(node))
-            .collect();
-        for node in stale {
-            apply_change(world, ViewChange::Leave(node), me, effects, events)?;
-        }
     }
     Ok(())
 }

@@ -14,6 +14,7 @@ use crate::{
     memory,
     mutation::{Rejection, Transaction},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
+    sketch::{Correction, Occasion, SketchCells, SketchRequest},
     time::Micros,
     update::Update,
     value::Value,
@@ -75,6 +76,16 @@ pub enum ClientMessage {
     },
     /// Reports the positions from which the player looks.
     Observe(Observers),
+    /// Answers a [`ServerMessage::SketchRequest`].
+    Sketch(SketchCells),
+    /// Reports that the client's world does not have the last [digest](ServerMessage::Digest). The
+    /// server replaces the world as it does after a welcome, and holds back updates meanwhile.
+    Repair {
+        /// The occasion of that digest.
+        occasion: Occasion,
+        /// Whether a patch is acceptable. It is not once all rounds have failed.
+        has_world: bool,
+    },
 }
 
 /// A request for the list of public rooms.
@@ -112,6 +123,8 @@ pub struct Hello {
     pub seen: HlcTimestamp,
     /// The positions from which the player looks.
     pub observers: Observers,
+    /// Whether the client has a world that a [patch](ServerMessage::Patch) can start from.
+    pub has_world: bool,
 }
 
 /// A secret that a client keeps on its device. The player's identity is derived from it.
@@ -202,6 +215,18 @@ pub enum ServerMessage {
         seq: ClientSeq,
         /// The outcome.
         outcome: Outcome,
+    },
+    /// Asks a client that waits for a snapshot for cells of the sketch of its world.
+    SketchRequest(SketchRequest),
+    /// A part of a patch to the world that the client has sketched. The snapshot that follows has no
+    /// players, nodes or tombstones.
+    Patch(#[serde(deserialize_with = "bounded::list")] Vec<Correction>),
+    /// The digest that the client's world must have after all earlier frames.
+    Digest {
+        /// The digest of the view.
+        digest: u64,
+        /// Why it is sent.
+        occasion: Occasion,
     },
 }
 

@@ -48,9 +48,6 @@ pub enum Cause {
     Entry,
     /// Nodes have come into range or gone out of range. The log index may repeat.
     Range,
-    /// After a resume, all nodes in range enter again. Any other node with a radius leaves. The log
-    /// index may repeat.
-    Refresh,
 }
 
 impl Cause {

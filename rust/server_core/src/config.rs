@@ -122,6 +122,18 @@ pub const SNAPSHOT_PART_BYTES: usize = 32 * 1024;
 /// The time between two parts of a join snapshot. Other events are handled in between, so they wait
 /// for at most one part.
 pub const SNAPSHOT_PART_INTERVAL: Micros = Micros(500);
+/// The number of players per room whose worlds are reconciled at once. Others get a snapshot.
+pub const RECONCILIATIONS_MAX: usize = 16;
+/// How long a client may take to send the cells of one request, before it gets a snapshot.
+pub const SKETCH_TIMEOUT: Micros = Micros::from_secs(3);
+/// How long a room keeps its sketch, and with it a key that players know.
+pub const SKETCH_LIFETIME: Micros = Micros::from_secs(600);
+/// The minimum cost of a frame with cells against a connection's rate limit, in bytes.
+pub const SKETCH_FRAME_BYTES_MIN: usize = 1_024;
+/// The time from a commit until players receive the digests of their views.
+pub const AUDIT_INTERVAL: Micros = Micros::from_secs(10);
+/// The time between two repairs of a player's world, once the rounds of a first one are used up.
+pub const REPAIR_INTERVAL: Micros = Micros::from_secs(5);
 /// How many bytes of a client's backlog are sent per turn, in addition to the bytes queued since
 /// the previous turn. Clients with a backlog take turns.
 pub const BACKLOG_TURN_BYTES: usize = SNAPSHOT_PART_BYTES;

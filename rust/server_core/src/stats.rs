@@ -110,6 +110,10 @@ counters! {
     snapshots_made,
     /// Join snapshots sent.
     snapshots_sent,
+/// Patches that players received instead of a snapshot.
+reconciliations,
+/// Audits after which a player reported a world that differs from its view.
+view_mismatches,
     /// Log entries that changed the world.
     commits,
     /// Rejected proposals.

@@ -193,6 +193,7 @@ pub(crate) fn hello(name: &str, resume: Option<Resume>) -> ClientMessage {
         seen: HlcTimestamp::ZERO,
         room: RoomRequest::Default,
         observers: Default::default(),
+        has_world: false,
     })
 }
 

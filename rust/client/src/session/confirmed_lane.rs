@@ -73,7 +73,7 @@ impl Session {
             return;
         }
         let earlier = std::mem::take(&mut self.update_parts);
-        let is_entry = !matches!(update.cause, Cause::Range | Cause::Refresh);
+        let is_entry = update.cause != Cause::Range;
         if is_entry && update.log_index <= self.replayed_until {
             return;
         }

@@ -179,6 +179,7 @@ impl Session {
             player_name: self.config.player_name.clone(),
             key: self.key,
             observers: self.observers.current(),
+            has_world: self.has_world(),
             resume: self
                 .identity
                 .map(|identity| identity.token)

@@ -6,20 +6,19 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     identity::is_seq_base,
     link::{CloseCode, CloseReason, ConnectionId},
-    memory::PROPERTY_BYTES,
-    message::{Leader, LiveEntry, Refusal, ServerMessage, SnapshotPart, Welcome},
+    message::{Leader, Refusal, ServerMessage, Welcome},
 };
-use synced_world::{SnapshotReader, World};
+use synced_world::World;
 
 use super::{Identity, Joining, Phase, Session};
 use crate::{
     clock::ClockSync,
     cluster_view::LeaderUpdate,
     event::{CommitEnd, EndReason, Joined, SessionEvent},
-    limits::SNAPSHOT_LIVE_MEMORY_MAX,
     replica::UpdateParts,
     server_discovery::Interruption,
     world_diff,
+    world_transfer::{Transferred, WorldTransfer},
 };
 
 impl Session {
@@ -27,7 +26,6 @@ impl Session {
         match self.phase {
             Phase::HelloSent { .. } => self.handle_first_frame(connection, bytes),
             Phase::Joining(_) => match decode(bytes) {
-                Ok(ServerMessage::Snapshot(part)) => self.handle_snapshot_part(connection, part),
                 // The outcome follows the snapshot.
                 Ok(ServerMessage::Decided { .. }) => {}
                 Ok(ServerMessage::Leader(message)) => self.redirected(connection, &message),
@@ -35,7 +33,8 @@ impl Session {
                     self.welcomed(connection, welcome);
                 }
                 Ok(ServerMessage::Refused(refusal)) => self.refused(refusal),
-                _ => self.protocol_error(),
+                Ok(message) => self.handle_transfer(connection, message),
+                Err(_) => self.protocol_error(),
             },
             Phase::Up { .. } => match decode(bytes) {
                 Ok(ServerMessage::Update(update)) => self.handle_update(update, bytes),
@@ -49,6 +48,12 @@ impl Session {
                     self.welcomed_again(connection, welcome);
                 }
                 Ok(ServerMessage::Refused(refusal)) => self.refused(refusal),
+                Ok(ServerMessage::Digest { digest, occasion }) => {
+                    self.check_view(connection, digest, occasion)
+                }
+                Ok(message) if self.repairs.is_requested() => {
+                    self.handle_transfer(connection, message)
+                }
                 _ => self.protocol_error(),
             },
             Phase::Waiting { .. } | Phase::Connecting { .. } | Phase::Ended => {}
@@ -124,6 +129,8 @@ impl Session {
             has_returned,
         });
         self.set_clock(&welcome);
+        self.transfer = WorldTransfer::default();
+        self.repairs.on_welcomed();
         if welcome.resumed {
             self.session_up(connection, &welcome);
         } else {
@@ -131,10 +138,6 @@ impl Session {
                 connection,
                 deadline: self.now + self.config.handshake_timeout,
                 welcome,
-                reader: SnapshotReader::default(),
-                live: Vec::new(),
-                poses: Vec::new(),
-                live_memory_bytes: 0,
             }));
         }
     }
@@ -162,52 +165,40 @@ impl Session {
         }
     }
 
-    fn handle_snapshot_part(&mut self, connection: ConnectionId, mut part: SnapshotPart) {
-        let Phase::Joining(joining) = &mut self.phase else {
-            return;
+    /// Completes a join or a repair.
+    pub(super) fn adopt_world(&mut self, connection: ConnectionId, transferred: Transferred) {
+        let Transferred {
+            world,
+            hlc,
+            live,
+            poses,
+            ..
+        } = transferred;
+        let joining = match std::mem::replace(&mut self.phase, Phase::Up { connection }) {
+            Phase::Joining(joining) => Some(joining),
+            _ => None,
         };
-        joining.deadline = self.now + self.config.handshake_timeout;
-        let values = part
-            .live
-            .iter()
-            .map(|it| size_of::<LiveEntry>() + it.value.memory_bytes());
-        let poses = part.poses.iter().map(|it| PROPERTY_BYTES + it.batch.len());
-        joining.live_memory_bytes += values.chain(poses).sum::<usize>();
-        joining.live.append(&mut part.live);
-        joining.poses.append(&mut part.poses);
-        let hlc = part.hlc;
-        let fits = joining.live_memory_bytes <= SNAPSHOT_LIVE_MEMORY_MAX;
-        match joining.reader.add(part) {
-            Ok(true) if fits => self.finish_join(connection, hlc),
-            Ok(false) if fits => {}
-            _ => self.protocol_error(),
+        if let Some(joining) = &joining {
+            self.emit(SessionEvent::Welcomed(joining.welcome.player));
         }
-    }
-
-    fn finish_join(&mut self, connection: ConnectionId, hlc: HlcTimestamp) {
-        let Phase::Joining(joining) = std::mem::replace(&mut self.phase, Phase::Up { connection })
-        else {
-            return;
-        };
-        let Ok(world) = joining.reader.finish() else {
-            self.protocol_error();
-            return;
-        };
-        self.emit(SessionEvent::Welcomed(joining.welcome.player));
-        let has_skipped = self.has_joined() && world.log_index() > self.log_index();
+        // A repair skips only commits that did not concern this player.
+        let has_skipped =
+            joining.is_some() && self.has_joined() && world.log_index() > self.log_index();
         self.replace_world(world, hlc);
         if has_skipped {
             self.emit(SessionEvent::CommitsSkipped);
         }
-        for entry in joining.live {
+        for entry in live {
             self.emit_live_value(entry);
         }
-        for pose in &joining.poses {
+        for pose in &poses {
             self.emit_pose(pose);
         }
-        self.report_unknown_outcomes(joining.welcome.last_seq);
-        self.is_replica_invalid = false;
-        self.session_up(connection, &joining.welcome);
+        if let Some(joining) = joining {
+            self.report_unknown_outcomes(joining.welcome.last_seq);
+            self.is_replica_invalid = false;
+            self.session_up(connection, &joining.welcome);
+        }
     }
 
     /// Emits the difference between the worlds as one commit.

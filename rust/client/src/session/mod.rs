@@ -16,6 +16,7 @@
 //! other servers, which report when the current server may have failed. If the current server then
 //! fails to respond, the session continues on another server.
 
+mod anti_entropy;
 mod between_rooms;
 mod confirmed_lane;
 mod connection;
@@ -35,10 +36,10 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId, ServerId, Term},
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Measurement, Output},
     live::Loss,
-    message::{JoinKey, LiveEntry, LivePose, ResumeToken, Welcome},
+    message::{JoinKey, ResumeToken, Welcome},
     time::Micros,
 };
-use synced_world::{Effect, SnapshotReader, World};
+use synced_world::{Effect, World};
 
 pub use self::predicted_rules::PredictedRules;
 use self::standby_backoff::StandbyBackoff;
@@ -56,11 +57,13 @@ use crate::{
     observers::ObserverReports,
     presence::Presence,
     proposals::Proposals,
+    repairs::Repairs,
     replica::UpdateParts,
     room_choice::RoomChoice,
     server_discovery::ServerDiscovery,
     stats::{Counters, SessionMeter, WorldStats},
     upstream::Upstream,
+    world_transfer::WorldTransfer,
 };
 
 /// The interval between two [`SessionEvent::Stats`].
@@ -78,9 +81,12 @@ pub struct Session {
     identity: Option<Identity>,
     /// The world that results from all events emitted to the game so far.
     replica: Option<World>,
-    /// Whether the replica cannot be trusted, so that the next connection must request a full
-    /// snapshot.
+    /// Whether the replica cannot be trusted, so that the next connection must not resume from it.
     is_replica_invalid: bool,
+    /// A world from an earlier session, until the first one has arrived.
+    offered: Option<World>,
+    transfer: WorldTransfer,
+    repairs: Repairs,
     backoff: Backoff,
     connections: Connections,
     cluster: ClusterView,
@@ -148,11 +154,6 @@ struct Joining {
     connection: ConnectionId,
     deadline: Micros,
     welcome: Welcome,
-    reader: SnapshotReader,
-    live: Vec<LiveEntry>,
-    poses: Vec<LivePose>,
-    /// The memory of `live` and `poses`.
-    live_memory_bytes: usize,
 }
 
 /// The latest measurements of lost live datagrams.
@@ -196,6 +197,9 @@ impl Session {
             identity: None,
             replica: None,
             is_replica_invalid: false,
+            offered: None,
+            transfer: WorldTransfer::default(),
+            repairs: Repairs::default(),
             connections: Connections::default(),
             cluster: ClusterView::default(),
             discovery: ServerDiscovery::default(),

@@ -114,7 +114,7 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
             ServerMessage::Update(Update {
                 log_index: LogIndex(index),
                 hlc: HlcTimestamp(index),
-                cause: [Cause::Range, Cause::Refresh][cause],
+                cause: [Cause::Range, Cause::Entry][cause],
                 changes: changes[change..].to_vec(),
                 is_last,
             })

@@ -146,6 +146,7 @@ impl Writer {
             seen: HlcTimestamp::ZERO,
             room: RoomRequest::Default,
             observers: Default::default(),
+            has_world: false,
         };
         self.send(control::encode_first(&ClientMessage::Hello(hello)));
     }

@@ -57,6 +57,7 @@ fn every_limit_in_the_specification_matches_the_code() {
         limits::MAX_LISTED_PLAYERS,
         limits::MAX_OBSERVERS,
         limits::MAX_COORDINATE_M,
+        limits::MAX_SKETCH_CELLS,
         limits::MAX_TREE_DEPTH,
         limits::MAX_TOUCHED_NODES,
         limits::GRANTED_TOUCHED_NODES,

@@ -16,7 +16,7 @@ use synced_protocol::{
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
 
-const PREFACE: &str = "53 59 4e 44  08 00 # SYND, version 8\n";
+const PREFACE: &str = "53 59 4e 44  09 00 # SYND, version 9\n";
 const HELLO: &str = "
     00              # Hello
     03 637570       # game name
@@ -27,7 +27,7 @@ const HELLO: &str = "
     02 612e         # signed token
     00              # room: default
     00              # device key: none
-    fb 0103 00      # seen, observers
+    fb 0103 00 00   # seen, observers, has world
 ";
 
 fn game(version: &str) -> Game {
@@ -48,6 +48,7 @@ fn hello(resume: Option<Resume>) -> ClientMessage {
         seen: HlcTimestamp(0x0301),
         room: RoomRequest::Default,
         observers: Default::default(),
+        has_world: false,
     })
 }
 
@@ -97,7 +98,7 @@ fn new_and_resuming_hellos_match_golden_bytes() {
          303132333435363738396162636465666768696a6b6c6d6e # token
          fb 2c01                                 # cursor
          02 612e                                 # signed token
-         00 00 fb 0103 00                        # default room, no device key, seen, observers",
+         00 00 fb 0103 00 00                     # default room, no device key, seen, observers, no world",
     );
 }
 

@@ -78,6 +78,7 @@ fn frames() -> Vec<Vec<u8>> {
         seen: Default::default(),
         room: RoomRequest::Default,
         observers: Default::default(),
+        has_world: false,
     });
     let refused = ServerMessage::Refused(Refusal::Game {
         server: game(),

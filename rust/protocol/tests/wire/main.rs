@@ -22,6 +22,7 @@ mod push;
 mod rejections;
 mod replicas;
 mod rooms;
+mod sketches;
 mod updates;
 mod values;
 mod version;

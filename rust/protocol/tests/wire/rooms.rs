@@ -113,6 +113,7 @@ fn hello(room: RoomRequest) -> ClientMessage {
         device: Some(DeviceKey([0x44; 16])),
         seen: Default::default(),
         observers: Default::default(),
+        has_world: false,
     })
 }
 
@@ -145,7 +146,7 @@ fn each_room_request_matches_golden_bytes() {
         ),
         (quick_match(), ["04", FILTER, OPTIONS].concat()),
     ] {
-        assert_frame(&message, &[HELLO, &request, DEVICE, "00 00"].concat());
+        assert_frame(&message, &[HELLO, &request, DEVICE, "00 00 00"].concat());
     }
     assert_no_tag::<ClientMessage>(&[HELLO, "05"].concat());
 }
@@ -183,8 +184,8 @@ fn a_query_and_its_list_match_golden_bytes() {
         02 6575     # region
         01  01 6b  00 01  # properties";
     assert_frame(&list(), &["06 01", CODE, rest].concat());
-    assert_no_tag::<ClientMessage>("09");
-    assert_no_tag::<ServerMessage>("09");
+    assert_no_tag::<ClientMessage>("0b");
+    assert_no_tag::<ServerMessage>("0c");
 }
 
 #[test]

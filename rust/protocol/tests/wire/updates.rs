@@ -53,7 +53,6 @@ fn each_cause_matches_golden_bytes() {
         (proposal, "00 07 02"),
         (Cause::Entry, "01"),
         (Cause::Range, "02"),
-        (Cause::Refresh, "03"),
     ] {
         assert_frame(
             &ServerMessage::Update(update(cause, Vec::new())),

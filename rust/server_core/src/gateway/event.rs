@@ -9,6 +9,7 @@ use synced_protocol::{
     mutation::Transaction,
     push::{Ack, ValuesDatagram},
     room::RoomCode,
+    sketch::{Occasion, SketchCells},
     time::Micros,
 };
 
@@ -56,6 +57,9 @@ pub(crate) enum ClientEvent {
     Observed(ConnectionId),
     /// The player wants the live data of a node again.
     Subscribed(ConnectionId, NodeId),
+    Sketch(ConnectionId, SketchCells),
+    /// The player's world differs from its view.
+    Repair(ConnectionId, Occasion),
     Proposal(Proposal),
 }
 

@@ -59,8 +59,8 @@ use crate::{
     config::{
         BACKLOG_TURN_INTERVAL, LEADER_QUERIES, LOSS_REPORT_AGE_MAX, LOSS_WINDOW, Limits,
         MEMORY_PER_CHANGE_BYTE, NETWORK_CHANGES, NETWORK_PACE, NETWORK_STREAMS,
-        NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REFUSALS_LOGGED_MAX, STEP_BYTES_MIN, ServerConfig,
-        TOKEN_RETRY,
+        NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REFUSALS_LOGGED_MAX, SKETCH_FRAME_BYTES_MIN,
+        STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
     },
     rate_limit::{RateLimiter, RateVerdict},
     secret::Secret,
@@ -137,6 +137,8 @@ pub(crate) struct Connection {
     datagrams: RateLimiter,
     unsubscribed: UnsubscribedNodes,
     observers: Observers,
+    /// Whether the client can apply a patch instead of its next snapshot.
+    has_world: bool,
     uplink_loss: UplinkLossMeter,
     /// Datagrams of values have sequence numbers of their own.
     values_loss: UplinkLossMeter,
@@ -415,6 +417,14 @@ impl<'a> Gateway<'a> {
         self.clients.joined_changes
     }
 
+    /// Whether a client has a world that a patch can start from.
+    pub(crate) fn has_world(&self, id: ConnectionId) -> bool {
+        self.clients
+            .connections
+            .get(&id)
+            .is_some_and(|client| client.has_world)
+    }
+
     /// Returns the positions from which a client claims to look.
     pub(crate) fn observers(&self, id: ConnectionId) -> Observers {
         self.clients
@@ -539,7 +549,7 @@ impl Gateway<'_> {
         if let (Some(ClientEvent::Hello(_, hello)), Some(client)) =
             (&event, self.clients.connections.get_mut(&id))
         {
-            client.observers = hello.observers;
+            (client.observers, client.has_world) = (hello.observers, hello.has_world);
         }
         event
     }
@@ -581,6 +591,25 @@ impl Gateway<'_> {
                 client.unsubscribed.set(node, !wanted);
                 Ok(is_resumed.then_some(ClientEvent::Subscribed(id, node)))
             }
+            (Joined(_), ClientMessage::Sketch(cells)) => {
+                charge(
+                    &mut client.bytes,
+                    now,
+                    SKETCH_FRAME_BYTES_MIN.saturating_sub(frame.len()),
+                )?;
+                Ok(Some(ClientEvent::Sketch(id, cells)))
+            }
+            (
+                Joined(_),
+                ClientMessage::Repair {
+                    occasion,
+                    has_world,
+                },
+            ) => {
+                charge(&mut client.leader_queries, now, 1)?;
+                client.has_world = has_world;
+                Ok(Some(ClientEvent::Repair(id, occasion)))
+            }
             (Watching, ClientMessage::Watch { room }) => {
                 charge(&mut client.leader_queries, now, 1)?;
                 Ok(Some(ClientEvent::Watch(id, room)))
@@ -593,7 +622,9 @@ impl Gateway<'_> {
                 ClientMessage::Propose { .. }
                 | ClientMessage::Interest { .. }
                 | ClientMessage::Away(_)
-                | ClientMessage::Observe(_),
+                | ClientMessage::Observe(_)
+                | ClientMessage::Sketch(_)
+                | ClientMessage::Repair { .. },
             ) => Ok(None),
             (_, ClientMessage::Leave) => Ok(Some(ClientEvent::Leave(id))),
             (state, ClientMessage::Hello(hello)) if client.has_watched => {
@@ -1178,6 +1209,7 @@ impl Connection {
             datagrams: RateLimiter::new(limits.datagrams, now),
             unsubscribed: UnsubscribedNodes::default(),
             observers: Observers::default(),
+            has_world: false,
             uplink_loss: UplinkLossMeter::new(),
             values_loss: UplinkLossMeter::new(),
             loss_report: None,

@@ -19,7 +19,6 @@ mod views;
 use bytes::Bytes;
 use synced_consensus::RaftEvent;
 use synced_protocol::{
-    control::encode_update,
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
@@ -30,6 +29,7 @@ use synced_protocol::{
     mutation::{Rejection, Transaction},
     push::{Ack, ValuesDatagram},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
+    sketch::Occasion,
     time::Micros,
 };
 use synced_world::{ApplyOutcome, Effect, Player, World};
@@ -51,7 +51,12 @@ use self::{
     },
     players::{PlayerEvent, Players},
     proposals::Proposals,
-    replication::{edits::CommitEdits, join_snapshot::JoinSnapshots, publisher::Publisher},
+    replication::{
+        audit::{Audits, digest_frame},
+        edits::CommitEdits,
+        join_snapshot::JoinSnapshots,
+        publisher::Publisher,
+    },
     rules::{
         ActiveRules,
         game_rules::RuleSet,
@@ -88,6 +93,7 @@ pub(crate) struct Room {
     publisher: Publisher,
     views: Views,
     join_snapshots: JoinSnapshots,
+    audits: Audits,
     live: LiveLane,
     /// Whether this replica has stopped applying the log, because it would diverge if it continued.
     has_failed: bool,
@@ -109,7 +115,8 @@ impl Room {
             is_snapshot_deferred: false,
             publisher: Publisher::new(limits),
             views: Views::default(),
-            join_snapshots: JoinSnapshots::default(),
+            join_snapshots: JoinSnapshots::new(secret),
+            audits: Audits::default(),
             live: LiveLane::new(),
             has_failed: false,
         }
@@ -147,6 +154,7 @@ impl Room {
     pub(crate) fn release_buffers(&mut self) {
         self.publisher.restart_at(self.world.log_index());
         self.live.release_buffers();
+        self.join_snapshots.release_buffers();
     }
 
     pub(crate) const fn scene_rules(&self) -> Option<&SceneRules> {
@@ -193,6 +201,7 @@ impl Room {
             self.rules.deadline().filter(|_| is_ticking),
             self.log.deadline(),
             self.join_snapshots.deadline(),
+            self.audits.deadline(),
             self.views.deadline(),
             self.live.deadline(),
             self.live.values_deadline(),
@@ -232,7 +241,8 @@ impl Room {
         self.live.flush_trackers(&self.views, io);
         self.log.continue_snapshot(io);
         self.join_snapshots
-            .send_next_part(&self.live, &self.views, io);
+            .tick(&self.world, &self.live, &self.views, io);
+        self.audits.tick(&self.world, &self.views, io);
         let searched = self.views.search(&self.world, io);
         self.on_published(searched);
         self.live.flush_values(&self.world, &self.views, io);
@@ -290,6 +300,8 @@ impl Room {
                 self.ask_leader(request, io);
             }
             ClientEvent::Subscribed(id, node) => self.live.on_shown(id, node),
+            ClientEvent::Sketch(id, cells) => self.join_snapshots.on_cells(id, &cells, io),
+            ClientEvent::Repair(id, occasion) => self.join_snapshots.on_repair(id, occasion, io),
             ClientEvent::Observed(id) => self.views.on_observed(io.now, id),
             ClientEvent::Leave(id) => {
                 self.leave(id, io);
@@ -407,6 +419,7 @@ impl Room {
     fn handle_released(&mut self, io: &mut RoomIo<'_>) {
         while let Some((id, state)) = io.gateway.poll_released() {
             self.views.close(id);
+            self.join_snapshots.remove(id);
             self.live.on_released(id);
             if let Some(event) = self.players.release(io.now, id, state) {
                 self.on_player_event(event, io);
@@ -455,10 +468,11 @@ impl Room {
         };
         if self.players.welcome(id, player, true, &self.world, io) {
             self.views.open(id, player, true, &self.world, io);
-            let refresh = self.views.refresh(id, &self.world, io);
-            self.on_published(refresh.map_or(Ok(()), |update| {
-                encode_update(update, |frame| missed.push(frame))
-            }));
+            if self.views.has_ranges()
+                && let Some(digest) = self.views.digest(id, &self.world, &mut 0)
+            {
+                missed.extend(digest_frame(digest, Occasion::Resume));
+            }
             io.gateway.send_paced(io.now, id, missed, false);
             self.send_outcome(player, io);
         }
@@ -967,6 +981,7 @@ impl Room {
             .publisher
             .publish(commit.log_index, results, &mut self.views, io);
         self.publisher.count_edited(edited_bytes);
+        self.audits.on_commit(io.now, io.gateway.player_count() > 0);
         self.on_published(published);
     }
 

@@ -27,6 +27,7 @@ mod lease;
 mod live_values;
 mod load;
 mod members;
+mod reconciliation;
 mod rejections;
 mod requests;
 mod restart;

@@ -18,6 +18,7 @@ use synced_protocol::{
     live::{Datagram, Pong},
     message::{ClientMessage, Leader, LiveEntry, LivePose, ServerMessage, Welcome},
     mutation::{Rejection, Transaction},
+    sketch::SketchRequest,
     time::Micros,
 };
 use synced_testbed::address;
@@ -58,6 +59,7 @@ pub struct Received {
     pub calls: Vec<String>,
     /// The nodes that have left the view, in order.
     pub left: Vec<NodeId>,
+    pub sketch_requests: Vec<SketchRequest>,
 }
 
 pub struct Player {
@@ -76,6 +78,10 @@ pub struct Player {
     pub live_sent: usize,
     /// Whether two of every three digests are lost.
     pub drops_digests: bool,
+    /// Whether the client never sees updates, as if it had a bug.
+    pub ignores_updates: bool,
+    /// Whether the client never sees requests for its sketch.
+    pub ignores_sketch_requests: bool,
     session: Session,
     home: Option<(ServerId, ConnectionId)>,
     is_in_snapshot: bool,
@@ -95,6 +101,8 @@ impl Player {
             false_cursor: None,
             live_sent: 0,
             drops_digests: false,
+            ignores_updates: false,
+            ignores_sketch_requests: false,
             suspended: None,
             session,
             home: None,
@@ -137,6 +145,10 @@ impl Player {
             ..
         } = &self.received;
         self.last_seq.0 as usize - confirmed.len() - rejected.len() - outcomes.len() - unknown
+    }
+
+    pub fn offer_world(&mut self, world: World) {
+        self.session.offer_world(world);
     }
 
     pub fn command(&mut self, now: Micros, command: SessionCommand) {
@@ -201,10 +213,22 @@ impl Player {
                 !self.received.confirmed.contains_key(&seq),
                 "{seq} was confirmed before"
             ),
-            ServerMessage::Update(_)
+            ServerMessage::SketchRequest(request) => self.received.sketch_requests.push(request),
+            ServerMessage::Patch(_)
+            | ServerMessage::Digest { .. }
+            | ServerMessage::Update(_)
             | ServerMessage::Refused(_)
             | ServerMessage::Decided { .. }
             | ServerMessage::Outcome { .. } => {}
+        }
+    }
+
+    fn ignores(&self, frame: &[u8]) -> bool {
+        match (self.ignores_updates || self.ignores_sketch_requests).then(|| control::decode(frame))
+        {
+            Some(Ok(ServerMessage::Update(_))) => self.ignores_updates,
+            Some(Ok(ServerMessage::SketchRequest(_))) => self.ignores_sketch_requests,
+            _ => false,
         }
     }
 
@@ -262,7 +286,12 @@ impl Logic for Player {
             self.received.datagram_bytes += bytes.len() as u64;
         }
         match &event {
-            Event::Frame { connection, bytes } => self.record_frame(*connection, bytes),
+            Event::Frame { connection, bytes } => {
+                self.record_frame(*connection, bytes);
+                if self.ignores(bytes) {
+                    return;
+                }
+            }
             Event::Datagram { bytes, .. } => match Datagram::decode(bytes).unwrap() {
                 Datagram::Pong(pong) => self
                     .received

@@ -653,7 +653,8 @@ fn flood(
         }
         net.received(victim).traffic.len() - before
     };
-    run(1_200 / attackers.len());
+    // The first rounds use up the burst.
+    run(2_000 / attackers.len());
     run(500)
 }
 

@@ -40,6 +40,7 @@ impl Player {
             seen: HlcTimestamp::ZERO,
             room: self.room.clone(),
             observers: Default::default(),
+            has_world: false,
         })
     }
 }

@@ -1,16 +1,24 @@
-//! Sends the whole world to joining players.
+//! Sends a world to the players whose cursor does not reach: a snapshot, or a patch to their own.
 //!
 //! All waiting clients share one snapshot, unless their views differ. It is encoded part by part,
 //! so that other events are not delayed.
+
+use std::{collections::VecDeque, vec};
 
 use synced_protocol::{
     control,
     link::{CloseCode, ConnectionId},
     message::{ServerMessage, SnapshotPart},
+    sketch::{Correction, Occasion, SketchCells},
     time::Micros,
 };
 use synced_world::{SnapshotWriter, World};
 
+use super::{
+    audit::digest_frame,
+    reconciliation::{Finished, Reconciliations, Subject},
+    repairs::Repairs,
+};
 use crate::{
     config::{SNAPSHOT_PART_BYTES, SNAPSHOT_PART_INTERVAL},
     room::{
@@ -18,50 +26,90 @@ use crate::{
         live::{LiveLane, catch_up::LiveCatchUp},
         views::Views,
     },
+    secret::Secret,
     stats::ServerStats,
+    timers::earliest,
 };
 
-/// The snapshot in progress, and the clients that wait for the next one.
-#[derive(Debug, Default)]
+/// The snapshots in progress, and the clients that wait for the next one.
+#[derive(Debug)]
 pub(crate) struct JoinSnapshots {
     waiting: Vec<ConnectionId>,
-    current: Option<JoinSnapshot>,
+    repairs: Repairs,
+    reconciliations: Reconciliations,
+    /// Only the first is being sent.
+    ready: VecDeque<JoinSnapshot>,
     made: u64,
     sent: u64,
+    patched: u64,
+    mismatches: u64,
 }
 
 #[derive(Debug)]
 struct JoinSnapshot {
     receivers: Vec<ConnectionId>,
     world: SnapshotWriter,
+    /// The parts that take the place of the world's.
+    patch: Option<vec::IntoIter<Vec<Correction>>>,
     live: LiveCatchUp,
     next_part_at: Micros,
 }
 
 impl JoinSnapshots {
+    pub(crate) fn new(secret: Secret) -> Self {
+        Self {
+            waiting: Vec::new(),
+            repairs: Repairs::default(),
+            reconciliations: Reconciliations::new(secret),
+            ready: VecDeque::new(),
+            made: 0,
+            sent: 0,
+            patched: 0,
+            mismatches: 0,
+        }
+    }
+
     pub(crate) fn deadline(&self) -> Option<Micros> {
-        self.current.as_ref().map(|snapshot| snapshot.next_part_at)
+        let next = self.ready.front().map_or_else(
+            || self.repairs.deadline(),
+            |snapshot| Some(snapshot.next_part_at),
+        );
+        earliest([next, self.reconciliations.deadline()])
     }
 
     pub(crate) fn add(&mut self, id: ConnectionId) {
         self.waiting.push(id);
     }
 
-    /// Discards the snapshot in progress and the waiting clients.
+    /// Forgets a connection that no longer has a player.
+    pub(crate) fn remove(&mut self, id: ConnectionId) {
+        self.repairs.remove(id);
+        self.reconciliations.remove(id);
+        self.ready.retain_mut(|snapshot| {
+            snapshot.receivers.retain(|other| *other != id);
+            !snapshot.receivers.is_empty()
+        });
+    }
+
+    /// Discards the snapshots in progress and the waiting clients.
     pub(crate) fn cancel(&mut self) {
         self.waiting.clear();
-        self.current = None;
+        self.ready.clear();
+    }
+
+    pub(crate) fn release_buffers(&mut self) {
+        self.reconciliations.release_sketch();
     }
 
     /// Returns the waiting clients for which a snapshot can be started: all of them, or else the
     /// first.
     pub(crate) fn take_waiting(&mut self, is_shared: bool) -> Option<Vec<ConnectionId>> {
         let count = if is_shared { self.waiting.len() } else { 1 };
-        (self.current.is_none() && !self.waiting.is_empty())
+        (self.ready.is_empty() && !self.waiting.is_empty())
             .then(|| self.waiting.drain(..count).collect())
     }
 
-    /// Starts a snapshot for clients that were just welcomed.
+    /// Starts a snapshot or a patch for clients that were just welcomed.
     pub(in crate::room) fn start(
         &mut self,
         receivers: Vec<ConnectionId>,
@@ -70,46 +118,171 @@ impl JoinSnapshots {
         views: &Views,
         io: &mut RoomIo<'_>,
     ) {
-        if receivers.is_empty() {
-            return;
-        }
-        self.made += 1;
-        self.sent += receivers.len() as u64;
-        receivers
-            .iter()
-            .for_each(|id| io.gateway.begin_snapshot(*id));
-        let world = if views.is_open() {
-            world.clone()
-        } else {
-            views.of(receivers[0]).filter(world)
-        };
-        self.current = Some(JoinSnapshot {
-            receivers,
-            world: SnapshotWriter::new(world, io.cluster.stamp(io.now), SNAPSHOT_PART_BYTES),
-            live: LiveCatchUp::default(),
-            next_part_at: io.now,
-        });
+        self.freeze(receivers, None, world, views, io);
+        self.reconciliations.step(io);
         self.send_next_part(live, views, io);
     }
 
-    /// Encodes and sends the next part, if it is due.
-    pub(in crate::room) fn send_next_part(
+    pub(in crate::room) fn on_repair(
         &mut self,
+        id: ConnectionId,
+        occasion: Occasion,
+        io: &RoomIo<'_>,
+    ) {
+        self.repairs.add(io.now, id, occasion, io.config.epsilon);
+    }
+
+    pub(in crate::room) fn on_cells(
+        &mut self,
+        id: ConnectionId,
+        cells: &SketchCells,
+        io: &mut RoomIo<'_>,
+    ) {
+        if let Some(finished) = self.reconciliations.on_cells(id, cells, io) {
+            self.on_reconciled(finished, io);
+        }
+    }
+
+    /// Does the next step of the repairs, the sketch and the snapshots, if one is due.
+    pub(in crate::room) fn tick(
+        &mut self,
+        world: &World,
         live: &LiveLane,
         views: &Views,
         io: &mut RoomIo<'_>,
     ) {
+        // A repair must not overtake the updates in a backlog.
+        if self.ready.is_empty()
+            && let Some((id, occasion)) = self
+                .repairs
+                .pop_due(io.now, |id| io.gateway.has_backlog(id))
+        {
+            self.mismatches += u64::from(occasion == Occasion::Audit);
+            self.freeze(vec![id], Some(occasion), world, views, io);
+        }
+        while let Some(finished) = self.reconciliations.pop_overdue(io.now) {
+            self.on_reconciled(finished, io);
+        }
+        self.reconciliations.step(io);
+        self.send_next_part(live, views, io);
+    }
+
+    /// Copies the view that the clients share, and holds back their updates.
+    fn freeze(
+        &mut self,
+        mut receivers: Vec<ConnectionId>,
+        occasion: Option<Occasion>,
+        world: &World,
+        views: &Views,
+        io: &mut RoomIo<'_>,
+    ) {
+        let Some(&first) = receivers.first() else {
+            return;
+        };
+        let view = if views.is_open() {
+            world.clone()
+        } else {
+            views.of(first).filter(world)
+        };
+        receivers.retain(|&connection| {
+            io.gateway.begin_snapshot(connection);
+            let is_accepted = self
+                .reconciliations
+                .accepts(connection, &view, occasion, io);
+            if is_accepted {
+                self.reconciliations.add(Subject {
+                    connection,
+                    view: view.clone(),
+                    occasion,
+                });
+            }
+            !is_accepted
+        });
+        if !receivers.is_empty() {
+            self.push(receivers, view, None, io);
+        }
+    }
+
+    fn on_reconciled(&mut self, (subject, items): Finished, io: &mut RoomIo<'_>) {
+        let patch = items.map(|items| subject.view.corrections(&items));
+        self.push(vec![subject.connection], subject.view, patch, io);
+    }
+
+    fn push(
+        &mut self,
+        receivers: Vec<ConnectionId>,
+        view: World,
+        patch: Option<Vec<Vec<Correction>>>,
+        io: &mut RoomIo<'_>,
+    ) {
+        if patch.is_some() {
+            self.patched += 1;
+        } else {
+            self.made += 1;
+            self.sent += receivers.len() as u64;
+        }
+        self.ready.push_back(JoinSnapshot {
+            receivers,
+            world: SnapshotWriter::new(view, io.cluster.stamp(io.now), SNAPSHOT_PART_BYTES),
+            patch: patch.map(Vec::into_iter),
+            live: LiveCatchUp::default(),
+            next_part_at: io.now,
+        });
+    }
+
+    /// Encodes and sends the next part, if it is due.
+    fn send_next_part(&mut self, live: &LiveLane, views: &Views, io: &mut RoomIo<'_>) {
         let Some(snapshot) = self
-            .current
-            .as_mut()
+            .ready
+            .front_mut()
             .filter(|snapshot| snapshot.next_part_at <= io.now)
         else {
             return;
         };
         snapshot.next_part_at = io.now + SNAPSHOT_PART_INTERVAL;
-        let mut part = snapshot.next_part(live);
+        let message = snapshot.next_message(live, views);
+        let is_last = matches!(
+            message,
+            ServerMessage::Snapshot(SnapshotPart { last: true, .. })
+        );
+        let frame = control::encode(&message);
+        let digest = (is_last && snapshot.patch.is_some())
+            .then(|| digest_frame(snapshot.world.world().digest(), Occasion::Patch))
+            .flatten();
+        snapshot.receivers.retain(|&id| {
+            match &frame {
+                _ if !io.gateway.awaits_snapshot(id) => {}
+                Ok(frame) => io.gateway.send_paced(
+                    io.now,
+                    id,
+                    [frame.clone()].into_iter().chain(digest.clone()),
+                    is_last,
+                ),
+                Err(_) => io.gateway.close(id, CloseCode::Done),
+            }
+            io.gateway.awaits_snapshot(id)
+        });
+        if snapshot.receivers.is_empty() {
+            self.ready.pop_front();
+        }
+    }
+
+    pub(crate) const fn add_stats(&self, stats: &mut ServerStats) {
+        stats.counters.snapshots_made += self.made;
+        stats.counters.snapshots_sent += self.sent;
+        stats.counters.reconciliations += self.patched;
+        stats.counters.view_mismatches += self.mismatches;
+    }
+}
+
+impl JoinSnapshot {
+    fn next_message(&mut self, live: &LiveLane, views: &Views) -> ServerMessage {
+        if let Some(corrections) = self.patch.as_mut().and_then(Iterator::next) {
+            return ServerMessage::Patch(corrections);
+        }
+        let mut part = self.next_part(live);
         // Live values are newer than the snapshot's world, and may have been hidden since.
-        for view in snapshot
+        for view in self
             .receivers
             .iter()
             .filter(|_| !views.is_open())
@@ -119,31 +292,13 @@ impl JoinSnapshots {
                 .retain(|entry| view.shows_property(entry.node, entry.property));
             part.poses.retain(|pose| view.shows(pose.node));
         }
-        let is_last = part.last;
-        let frame = control::encode(&ServerMessage::Snapshot(part));
-        snapshot.receivers.retain(|&id| {
-            match &frame {
-                _ if !io.gateway.awaits_snapshot(id) => {}
-                Ok(frame) => io.gateway.send_paced(io.now, id, [frame.clone()], is_last),
-                Err(_) => io.gateway.close(id, CloseCode::Done),
-            }
-            io.gateway.awaits_snapshot(id)
-        });
-        if snapshot.receivers.is_empty() {
-            self.current = None;
-        }
+        ServerMessage::Snapshot(part)
     }
 
-    pub(crate) const fn add_stats(&self, stats: &mut ServerStats) {
-        stats.counters.snapshots_made += self.made;
-        stats.counters.snapshots_sent += self.sent;
-    }
-}
-
-impl JoinSnapshot {
     /// Returns the next part: first the world, then the live values and poses of its nodes.
     fn next_part(&mut self, live: &LiveLane) -> SnapshotPart {
-        let (mut part, bytes_left) = match self.world.next() {
+        let (mut part, bytes_left) = match self.patch.is_none().then(|| self.world.next()).flatten()
+        {
             Some(part) if !part.last => return part,
             Some(part) => (part, self.world.room()),
             None => (self.world.empty_part(), SNAPSHOT_PART_BYTES),

@@ -1,5 +1,8 @@
-//! Sends the confirmed state to players: each commit, missed commits, and whole snapshots.
+//! Sends the confirmed state to players: each commit, missed commits, snapshots and patches.
 
+pub(super) mod audit;
 pub(super) mod edits;
 pub(super) mod join_snapshot;
 pub(super) mod publisher;
+mod reconciliation;
+mod repairs;

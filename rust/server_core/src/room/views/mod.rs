@@ -5,6 +5,7 @@
 
 mod exposure;
 mod ranges;
+mod restricted;
 pub(super) mod selection;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,7 @@ use synced_world::{Effect, Node, World};
 use self::{
     exposure::{Exposures, OPEN, Transition},
     ranges::{Seeker, Units, starts_in_range},
+    restricted::RestrictedNodes,
     selection::{Selection, private_receiver},
 };
 use super::io::RoomIo;
@@ -49,6 +51,7 @@ const SKIPPED_COMMITS_MAX: u32 = 128;
 pub(super) struct Views {
     exposures: Exposures,
     units: Units,
+    restricted: RestrictedNodes,
     viewers: BTreeMap<ConnectionId, Viewer>,
     /// The host that the exposures reflect.
     host: PlayerId,
@@ -204,33 +207,27 @@ impl Views {
         self.viewers.remove(&id);
     }
 
-    /// Returns the update that tells a resumed player which units are in its range, if the room has
-    /// any.
-    pub(super) fn refresh(
-        &mut self,
-        id: ConnectionId,
-        world: &World,
-        io: &mut RoomIo<'_>,
-    ) -> Option<Update> {
-        let viewer = self.viewers.get(&id).filter(|_| self.units.len() > 0)?;
-        let changes: Vec<_> = viewer
-            .range
+    /// Whether a player's view depends on its range, which a new connection does not inherit.
+    pub(super) fn has_ranges(&self) -> bool {
+        self.units.len() > 0
+    }
+
+    /// Returns the digest of the world that a player holds. Adds the number of nodes that it has
+    /// visited to `work`.
+    pub(super) fn digest(&self, id: ConnectionId, world: &World, work: &mut usize) -> Option<u64> {
+        let Viewer { player, range, .. } = self.viewers.get(&id)?;
+        let in_range = range
             .iter()
-            .flat_map(|unit| visible_subtree(*unit, viewer.player, &self.exposures, world))
-            .map(enter)
-            .collect();
-        self.shown.extend(
-            changes
-                .iter()
-                .filter_map(|change| Some((id, change.node()?))),
-        );
-        Some(Update {
-            log_index: world.log_index(),
-            hlc: io.cluster.stamp(io.now),
-            cause: Cause::Refresh,
-            changes,
-            is_last: true,
-        })
+            .flat_map(|unit| visible_subtree(*unit, *player, &self.exposures, world));
+        let others = self
+            .restricted
+            .outside_units()
+            .filter_map(|node| Some((world.node(node)?, self.exposures.get(node).sight(*player))));
+        let digests = in_range
+            .chain(others)
+            .map(|(node, sight)| node.digest_for(sight))
+            .inspect(|_| *work += 1);
+        Some(digests.fold(self.restricted.open_digest(world), u64::wrapping_add))
     }
 
     fn update_exposures(&mut self, transitions: &mut BTreeMap<NodeId, Transition>, world: &World) {
@@ -238,6 +235,8 @@ impl Views {
         for &node in transitions.keys() {
             self.units
                 .update(node, self.exposures.get(node).unit, world);
+            self.restricted
+                .update(node, self.exposures.get(node), world);
         }
     }
 }
@@ -318,6 +317,10 @@ impl Views {
             }
             self.start_units(&stale, update.cause, world, io.gateway);
             self.invalidate(io.now);
+        }
+        for &node in named.keys() {
+            self.restricted
+                .update(node, self.exposures.get(node), world);
         }
         named.append(&mut stale);
         Results::Selected(Box::new(Selection::new(update, effects, named, world)))

@@ -174,6 +174,12 @@ impl Client {
                     self.read_snapshot();
                 }
             }
+            ServerMessage::Digest { digest, .. } => {
+                assert_eq!(self.world.as_ref().map(World::digest), Some(digest))
+            }
+            ServerMessage::SketchRequest(_) | ServerMessage::Patch(_) => {
+                panic!("no world was offered")
+            }
             ServerMessage::Update(update) => self.on_update(update),
             ServerMessage::Rejected {
                 seq,
@@ -200,8 +206,8 @@ impl Client {
 
     fn on_update(&mut self, update: Update) {
         let world = self.world.as_mut().expect("updates follow the snapshot");
-        let may_repeat = matches!(update.cause, Cause::Range | Cause::Refresh)
-            || self.commits.last().is_some_and(|last| !last.is_last);
+        let may_repeat =
+            update.cause == Cause::Range || self.commits.last().is_some_and(|last| !last.is_last);
         assert!(
             update.log_index > world.log_index()
                 || may_repeat && update.log_index == world.log_index(),

@@ -31,6 +31,7 @@ pub fn hello(name: &str) -> Hello {
         seen: HlcTimestamp::ZERO,
         room: RoomRequest::Default,
         observers: Default::default(),
+        has_world: false,
     }
 }
 

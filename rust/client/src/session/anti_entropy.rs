@@ -1,0 +1,92 @@
+//! Receives a world after a welcome or as a repair, and compares the replica with the server's view.
+
+use synced_protocol::{
+    control::encode,
+    link::ConnectionId,
+    message::{ClientMessage, ServerMessage},
+    sketch::Occasion,
+};
+use synced_world::World;
+
+use super::{Phase, Session};
+use crate::world_transfer::{InvalidTransfer, Transferred};
+
+impl Session {
+    /// Offers a world from an earlier session in the same room, so that the join transfers only the
+    /// differences. Call this before the session is driven.
+    ///
+    /// The game never sees the offered world. If it is outdated or belongs to another room, the join
+    /// only costs more.
+    pub fn offer_world(&mut self, world: World) {
+        self.offered = Some(world);
+    }
+
+    /// Whether a patch can take the place of the next snapshot.
+    pub(super) const fn has_world(&self) -> bool {
+        (self.replica.is_some() || self.offered.is_some()) && self.repairs.accepts_patch()
+    }
+
+    /// Handles a frame while a world is expected.
+    pub(super) fn handle_transfer(&mut self, connection: ConnectionId, message: ServerMessage) {
+        if let Phase::Joining(joining) = &mut self.phase {
+            joining.deadline = self.now + self.config.handshake_timeout;
+        }
+        let has_sketch = self.transfer.has_sketch();
+        match self.continue_transfer(connection, message) {
+            Ok(None) => {}
+            Ok(Some(transferred)) => {
+                self.offered = None;
+                self.repairs.on_transferred(transferred.epsilon);
+                self.adopt_world(connection, transferred);
+            }
+            Err(InvalidTransfer) => {
+                if has_sketch {
+                    self.repairs.on_failed();
+                }
+                self.protocol_error();
+            }
+        }
+    }
+
+    fn continue_transfer(
+        &mut self,
+        connection: ConnectionId,
+        message: ServerMessage,
+    ) -> Result<Option<Transferred>, InvalidTransfer> {
+        let empty = World::new();
+        let base = self
+            .replica
+            .as_ref()
+            .or(self.offered.as_ref())
+            .unwrap_or(&empty);
+        match message {
+            ServerMessage::Snapshot(part) => return self.transfer.add_part(part),
+            ServerMessage::Patch(corrections) => {
+                self.transfer.add_corrections(corrections, base)?
+            }
+            ServerMessage::SketchRequest(request) => {
+                for cells in self.transfer.answer(request, base)? {
+                    self.send_frame(
+                        connection,
+                        encode(&ClientMessage::Sketch(cells)).map_err(|_| InvalidTransfer)?,
+                    );
+                }
+            }
+            _ => return Err(InvalidTransfer),
+        }
+        Ok(None)
+    }
+
+    pub(super) fn check_view(&mut self, connection: ConnectionId, digest: u64, occasion: Occasion) {
+        let matches = self
+            .replica
+            .as_ref()
+            .is_some_and(|world| world.digest() == digest);
+        if let Some(request) = self.repairs.on_digest(matches, occasion)
+            && let Ok(frame) = encode(&request)
+        {
+            self.meter.counters.divergences += u64::from(occasion == Occasion::Audit);
+            self.send_frame(connection, frame);
+        }
+    }
+}
