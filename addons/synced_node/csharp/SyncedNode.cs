@@ -138,8 +138,10 @@ public static class SyncedSession
     public static long TrackerRedundancy { get => Native.Get("tracker_redundancy").As<long>(); set => Native.Set("tracker_redundancy", value); }
     public static long LivePrecision { get => Native.Get("live_precision").As<long>(); set => Native.Set("live_precision", value); }
     public static long StandbyConnections { get => Native.Get("standby_connections").As<long>(); set => Native.Set("standby_connections", value); }
+    public static long CacheSizeMb { get => Native.Get("cache_size_mb").As<long>(); set => Native.Set("cache_size_mb", value); }
     public static long ApplyBudgetUsec { get => Native.Get("apply_budget_usec").As<long>(); set => Native.Set("apply_budget_usec", value); }
     public static Signal ChangeRoom(string room, Array carriedNodes = null, Dictionary options = null) => Native.Call("change_room", room, carriedNodes ?? new(), options ?? new()).As<Signal>();
+    public static void ClearCache() => Native.Call("clear_cache");
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
     public static Signal CreateRoom(Dictionary options = null) => Native.Call("create_room", options ?? new()).As<Signal>();
     public static long GetClockOffsetUsec() => Native.Call("get_clock_offset_usec").As<long>();

@@ -155,6 +155,7 @@ impl SessionFixture {
 fn welcome() -> Welcome {
     Welcome {
         last_between_rooms: None,
+        has_all_in_range: false,
         player: ME,
         incarnation: 3,
         token: ResumeToken([7; 24]),

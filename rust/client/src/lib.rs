@@ -9,6 +9,7 @@
 //! | [`command`], [`event`] | commands from the game, and events for the game |
 //! | [`mod@session_channel`] | passes commands and events between threads without blocking |
 //! | [`RoomBrowser`] | lists the public rooms of a game |
+//! | [`cache`] | the rooms and areas that the player has visited |
 //! | [`feed`] | samples of a tracked controller |
 //! | [`reconcile`] | client-side prediction of the player's own writes |
 //! | [`playout`] | jitter buffer, interpolation and extrapolation of other players' live data |
@@ -16,6 +17,7 @@
 //! | [`stats`] | counters and measurements |
 
 mod backoff;
+pub mod cache;
 pub mod clock;
 mod cluster_view;
 pub mod command;

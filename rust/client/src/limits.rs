@@ -21,6 +21,7 @@ const MIB: usize = 1024 * 1024;
 /// - 49 MiB ([`SNAPSHOT_LIVE_MEMORY_MAX`]): the live values and poses of a snapshot.
 /// - 64 MiB (4 × [`LIVE_HEAP_MEMORY_MAX`]): four copies of the newest live strings and arrays.
 /// - 24 MiB (1.5 × [`PLAYOUT_MEMORY_MAX`]): older values in playout buffers.
+/// - 32 MiB ([`CACHED_AREAS_MEMORY_MAX`]): the cached units that are out of range.
 /// - 112 MiB: [`REMOTE_TRACKERS_MAX`] trackers, statistics for [`REMOTE_PLAYERS_MAX`] players, the
 ///   player list, timestamps, one message and QUIC's buffers.
 ///
@@ -33,6 +34,7 @@ pub const HOSTILE_SERVER_MEMORY_MAX: usize = 6 * MAX_WORLD_MEMORY_BYTES
     + SNAPSHOT_LIVE_MEMORY_MAX
     + 4 * LIVE_HEAP_MEMORY_MAX
     + 3 * PLAYOUT_MEMORY_MAX / 2
+    + CACHED_AREAS_MEMORY_MAX
     + 112 * MIB;
 /// The maximum [memory](synced_protocol::memory) cost of queued events, in bytes. It allows for a
 /// whole world with its live values, and the commits that follow. The session ends if it is
@@ -150,7 +152,7 @@ pub const ROOM_RESTARTS_MAX: u8 = 3;
 /// The delay before a session asks for another room, so that the directory learns of the change.
 pub const ROOM_RESTART_DELAY: Micros = Micros::from_millis(250);
 
-const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 1_025 * MIB);
+const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 1_057 * MIB);
 const _: () = assert!(STANDBY_CONNECTIONS_MAX + DISCOVERY_CONNECTIONS_MAX < MAX_SERVERS);
 const _: () = assert!(DISCOVERY_BACKOFF_MAX.0 <= FAILOVER_GRACE.0);
 const _: () = assert!(PROPOSALS_IN_FLIGHT_MAX <= PROPOSALS_PENDING_MAX);
@@ -158,3 +160,10 @@ const _: () = assert!(QUEUED_EVENTS_LIVE_MAX < QUEUED_EVENTS_MAX);
 const _: () = assert!(LIVE_BURST_BYTES_MAX as usize > 4 * MAX_DATAGRAM_BYTES);
 const _: () = assert!(PROPOSAL_BURST_BYTES_MAX as usize > 2 * MAX_MUTATION_BYTES);
 const _: () = assert!(1_000_000 / BATCH_INTERVAL_MIN.0 <= LIVE_DATAGRAMS_PER_SECOND_MAX as u64);
+
+/// The maximum memory of the cached units that are out of range, in bytes.
+pub const CACHED_AREAS_MEMORY_MAX: usize = 32 * MIB;
+/// The maximum number of these units. Each report of the observers examines all of them.
+pub const CACHED_AREAS_MAX: usize = 16_384;
+/// A smaller room is not stored, because its snapshot arrives sooner than a patch. In bytes.
+pub const CACHE_FILE_BYTES_MIN: usize = 8 * 1024;

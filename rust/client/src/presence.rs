@@ -23,6 +23,10 @@ impl Presence {
         }
     }
 
+    pub(crate) fn is_away(&self) -> bool {
+        self.is_away == Some(true)
+    }
+
     /// Handles a new connection. The last report may have been lost with the previous one.
     pub(crate) const fn connected(&mut self) {
         self.sent = None;

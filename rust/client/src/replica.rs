@@ -6,11 +6,12 @@ use synced_protocol::{
     id::PlayerId,
     limits::MAX_WORLD_BYTES,
     message::ServerMessage,
-    update::{Update, ViewChange},
+    update::{Cause, Update, ViewChange},
 };
 use synced_world::{Effect, World};
 
 use crate::{
+    cache::Areas,
     event::{MethodCall, SessionEvent},
     event_queue::EventQueue,
     world_diff::event_of,
@@ -57,6 +58,7 @@ pub(crate) fn apply(
     world: &mut World,
     (earlier, update): (UpdateParts, Update),
     me: PlayerId,
+    areas: &mut Areas,
     effects: &mut Vec<Effect>,
     events: &mut EventQueue,
 ) -> Result<(), Diverged> {
@@ -64,8 +66,33 @@ pub(crate) fn apply(
     world.begin_update(update.log_index);
 
     for change in earlier.into_changes().chain(update.changes) {
-        apply_change(world, change, me, effects, events)?;
+        match (change, update.cause) {
+            (ViewChange::Recall { copy, first, count }, Cause::Range) => {
+                for node in areas
+                    .recall(copy, first as usize, count as usize)
+                    .ok_or(Diverged)?
+                {
+                    apply_change(
+                        world,
+                        ViewChange::Enter(Box::new(node.entry())),
+                        me,
+                        effects,
+                        events,
+                    )?;
+                }
+            }
+            (change, cause) => {
+                if let (ViewChange::Leave(unit), Cause::Range) = (&change, cause) {
+                    areas.keep(world, *unit);
+                }
+                apply_change(world, change, me, effects, events)?;
+            }
+        }
     }
+    if let (Some(Effect::Spawned { node }), Cause::Range) = (effects.first(), update.cause) {
+        areas.entered(*node);
+    }
+    areas.end_update();
     Ok(())
 }
 

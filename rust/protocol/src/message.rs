@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
+    cache::Claim,
     edit::Edit,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
@@ -76,7 +77,7 @@ pub enum ClientMessage {
     },
     /// Reports the positions from which the player looks.
     Observe(Observers),
-    /// Answers a [`ServerMessage::SketchRequest`].
+    /// Answers a [`ServerMessage::SketchRequest`]. Without cells, it asks for a snapshot instead.
     Sketch(SketchCells),
     /// Reports that the client's world does not have the last [digest](ServerMessage::Digest). The
     /// server replaces the world as it does after a welcome, and holds back updates meanwhile.
@@ -85,6 +86,15 @@ pub enum ClientMessage {
         occasion: Occasion,
         /// Whether a patch is acceptable. It is not once all rounds have failed.
         has_world: bool,
+    },
+    /// Tells which units out of range the client has in its cache. Claims last until their unit
+    /// enters or leaves the range, or the connection ends.
+    Cached {
+        /// The key of the checksums.
+        key: u64,
+        /// The claims.
+        #[serde(deserialize_with = "bounded::list")]
+        claims: Vec<Claim>,
     },
 }
 
@@ -218,8 +228,8 @@ pub enum ServerMessage {
     },
     /// Asks a client that waits for a snapshot for cells of the sketch of its world.
     SketchRequest(SketchRequest),
-    /// A part of a patch to the world that the client has sketched. The snapshot that follows has no
-    /// players, nodes or tombstones.
+    /// A part of a patch to the world that the client has sketched. The snapshot that follows has
+    /// no players, nodes or tombstones.
     Patch(#[serde(deserialize_with = "bounded::list")] Vec<Correction>),
     /// The digest that the client's world must have after all earlier frames.
     Digest {
@@ -311,6 +321,8 @@ pub struct Welcome {
     /// The player's last transaction between rooms that reached the log. Its
     /// [outcome](ServerMessage::Outcome) will be sent, although `last_seq` includes it.
     pub last_between_rooms: Option<ClientSeq>,
+    /// Whether the player has every unit in range, regardless of its observers.
+    pub has_all_in_range: bool,
 }
 
 /// A part of a world snapshot. Parents come before their children.

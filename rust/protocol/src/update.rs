@@ -137,6 +137,16 @@ pub enum ViewChange {
         /// The difference.
         edit: Edit,
     },
+    /// Like [`Enter`](Self::Enter) for consecutive nodes of a [claim](crate::cache::Claim), which
+    /// have not changed. The client takes them from its cache.
+    Recall {
+        /// The claim's copy.
+        copy: u32,
+        /// The index of the first node in the claim.
+        first: u32,
+        /// The number of nodes.
+        count: u32,
+    },
 }
 
 impl Update {
@@ -148,7 +158,7 @@ impl Update {
 }
 
 impl ViewChange {
-    /// The node that changes, or `None` if the change concerns the room.
+    /// The node that changes, or `None` if the change concerns the room or names no node.
     #[must_use]
     pub fn node(&self) -> Option<NodeId> {
         match self {
@@ -167,7 +177,8 @@ impl ViewChange {
             | Self::Player(_)
             | Self::Team(..)
             | Self::Host(_)
-            | Self::PlayerLeft(_) => None,
+            | Self::PlayerLeft(_)
+            | Self::Recall { .. } => None,
         }
     }
 
@@ -227,7 +238,8 @@ impl ViewChange {
             | Self::Locate(..)
             | Self::Team(..)
             | Self::Host(_)
-            | Self::PlayerLeft(_) => 0,
+            | Self::PlayerLeft(_)
+            | Self::Recall { .. } => 0,
         }
     }
 }

@@ -130,6 +130,10 @@ pub const SKETCH_TIMEOUT: Micros = Micros::from_secs(3);
 pub const SKETCH_LIFETIME: Micros = Micros::from_secs(600);
 /// The minimum cost of a frame with cells against a connection's rate limit, in bytes.
 pub const SKETCH_FRAME_BYTES_MIN: usize = 1_024;
+/// What a frame with claims costs against a connection's rate limit beyond its size, in bytes.
+pub const CLAIM_FRAME_BYTES: usize = 1_024;
+/// The corresponding cost of each claim, which can be as short as three bytes.
+pub const CLAIM_BYTES: usize = 64;
 /// The time from a commit until players receive the digests of their views.
 pub const AUDIT_INTERVAL: Micros = Micros::from_secs(10);
 /// The time between two repairs of a player's world, once the rounds of a first one are used up.

@@ -7,6 +7,7 @@
 mod apply;
 mod between_rooms;
 mod bodies;
+mod cache;
 mod calls;
 mod carrying;
 mod csharp;

@@ -72,6 +72,41 @@ fn nodes_enter_and_leave_by_distance_with_hysteresis() -> Outcome {
 }
 
 #[test]
+fn an_area_returns_from_the_cache_with_its_changes() -> Outcome {
+    let session = begin("view-cache")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
+    let spawn = SPAWN_RANGED.replace("\"cart\"", "str(index), value = \"old\".repeat(100)");
+    ann.run(&format!("for index in 40:\n\t{spawn}"))?;
+    catch_up(&mut ann, &mut ben)?;
+    let client = "SyncedSession.get_stats().client";
+    let count = |expected: u32| {
+        format!("range(40).filter(func(it): return one(str(it)) != null).size() == {expected}")
+    };
+    let walk = |ben: &mut Player, x: u32, expected: u32| -> Outcome<u64> {
+        ben.run(&format!("look_from({x})"))?;
+        ben.until(&count(expected))?;
+        ben.until(&format!("SyncedSession.get_stats().has(\"client\") and ({client}.world.nodes > 40) == ({expected} > 0)"))?;
+        ben.get(&format!("{client}.counters.frame_bytes_received"))
+    };
+    let before = walk(&mut ben, 0, 0)?;
+    let first = walk(&mut ben, 95, 40)? - before;
+    let before = walk(&mut ben, 0, 0)?;
+    ann.run("one(\"7\").value = \"new\"")?;
+    catch_up(&mut ann, &mut ben)?;
+    ben.run(
+        "spawner().spawned.connect(func(node): world.set_meta(\"at_\" + node.label, node.value))",
+    )?;
+    let second = walk(&mut ben, 95, 40)? - before;
+    println!("first entry: {first} bytes, return: {second} bytes");
+    assert!(second < first / 5, "{first}, {second}");
+    assert_eq!(
+        ben.get::<[String; 2]>("[world.get_meta(\"at_7\"), world.get_meta(\"at_8\")]")?,
+        ["new".to_owned(), "old".repeat(100)]
+    );
+    session.end([ann, ben])
+}
+
+#[test]
 fn a_late_joiner_declares_a_distant_node_only_when_it_is_near() -> Outcome {
     let session = begin("view-late")?;
     let mut ann = session.join("ann", "views")?;

@@ -1,10 +1,11 @@
-//! Receives a world after a welcome or as a repair, and compares the replica with the server's view.
+//! Receives a world after a welcome or as a repair, and compares the replica with the server's
+//! view.
 
 use synced_protocol::{
     control::encode,
     link::ConnectionId,
     message::{ClientMessage, ServerMessage},
-    sketch::Occasion,
+    sketch::{Occasion, SketchCells},
 };
 use synced_world::World;
 
@@ -15,15 +16,18 @@ impl Session {
     /// Offers a world from an earlier session in the same room, so that the join transfers only the
     /// differences. Call this before the session is driven.
     ///
-    /// The game never sees the offered world. If it is outdated or belongs to another room, the join
-    /// only costs more.
+    /// The game never sees the offered world. If it is outdated or belongs to another room, the
+    /// join only costs more.
     pub fn offer_world(&mut self, world: World) {
         self.offered = Some(world);
     }
 
-    /// Whether a patch can take the place of the next snapshot.
-    pub(super) const fn has_world(&self) -> bool {
-        (self.replica.is_some() || self.offered.is_some()) && self.repairs.accepts_patch()
+    /// Whether a patch may take the place of the next snapshot.
+    pub(super) fn has_world(&mut self) -> bool {
+        self.repairs.accepts_patch()
+            && (self.replica.is_some()
+                || self.offered.is_some()
+                || self.device.may_have(&self.room.request()))
     }
 
     /// Handles a frame while a world is expected.
@@ -37,7 +41,14 @@ impl Session {
             Ok(Some(transferred)) => {
                 self.offered = None;
                 self.repairs.on_transferred(transferred.epsilon);
-                self.adopt_world(connection, transferred);
+                match &mut self.phase {
+                    Phase::Joining(joining)
+                        if self.replica.is_none() && transferred.epsilon.is_some() =>
+                    {
+                        joining.unverified = Some(transferred)
+                    }
+                    _ => self.adopt_world(connection, transferred),
+                }
             }
             Err(InvalidTransfer) => {
                 if has_sketch {
@@ -64,6 +75,16 @@ impl Session {
             ServerMessage::Patch(corrections) => {
                 self.transfer.add_corrections(corrections, base)?
             }
+            ServerMessage::SketchRequest(_) if self.replica.is_none() && self.offered.is_none() => {
+                let nothing = SketchCells {
+                    cells: Vec::new(),
+                    counts: Vec::new(),
+                };
+                self.send_frame(
+                    connection,
+                    encode(&ClientMessage::Sketch(nothing)).map_err(|_| InvalidTransfer)?,
+                );
+            }
             ServerMessage::SketchRequest(request) => {
                 for cells in self.transfer.answer(request, base)? {
                     self.send_frame(
@@ -75,6 +96,38 @@ impl Session {
             _ => return Err(InvalidTransfer),
         }
         Ok(None)
+    }
+
+    /// Completes a join from a cached world if its digest is right, and otherwise asks for another
+    /// round that starts from the patched world.
+    pub(super) fn verify_cached_join(
+        &mut self,
+        connection: ConnectionId,
+        digest: u64,
+        occasion: Occasion,
+    ) {
+        let Phase::Joining(joining) = &mut self.phase else {
+            return;
+        };
+        let Some(transferred) = joining.unverified.take() else {
+            // An audit may have been sent before the request for the next round arrived.
+            if !self.repairs.is_requested() {
+                self.protocol_error();
+            }
+            return;
+        };
+        match self
+            .repairs
+            .on_digest(transferred.world.digest() == digest, occasion)
+        {
+            None => self.adopt_world(connection, transferred),
+            Some(request) => {
+                self.offered = Some(transferred.world);
+                if let Ok(frame) = encode(&request) {
+                    self.send_frame(connection, frame);
+                }
+            }
+        }
     }
 
     pub(super) fn check_view(&mut self, connection: ConnectionId, digest: u64, occasion: Occasion) {

@@ -122,7 +122,16 @@ impl Session {
         let Some(world) = &mut self.replica else {
             return false;
         };
-        if replica::apply(world, update, me, &mut self.effects, &mut self.events).is_err() {
+        if replica::apply(
+            world,
+            update,
+            me,
+            &mut self.areas,
+            &mut self.effects,
+            &mut self.events,
+        )
+        .is_err()
+        {
             return false;
         }
         self.after_commit(&end);

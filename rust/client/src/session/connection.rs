@@ -131,6 +131,7 @@ impl Session {
             return;
         }
         self.phase = Phase::Ended;
+        self.save_room();
         self.send_world_copy();
         self.close_all_but(None);
         self.emit_stats();
@@ -171,7 +172,8 @@ impl Session {
         }
     }
 
-    fn hello(&self) -> Hello {
+    fn hello(&mut self) -> Hello {
+        let has_world = self.has_world();
         let trusted = self.replica.as_ref().filter(|_| !self.is_replica_invalid);
         let cursor = trusted.map_or(NO_CURSOR, World::log_index);
         Hello {
@@ -179,7 +181,7 @@ impl Session {
             player_name: self.config.player_name.clone(),
             key: self.key,
             observers: self.observers.current(),
-            has_world: self.has_world(),
+            has_world,
             resume: self
                 .identity
                 .map(|identity| identity.token)
@@ -229,7 +231,8 @@ impl Session {
         let allowed = if self.has_joined() {
             policy.reconnect
         } else {
-            policy.first_connect
+            // A cached world that no patch fits must not make the join fail.
+            policy.first_connect || (!self.repairs.accepts_patch() && self.offered.take().is_some())
         };
         let next = allowed
             .then(|| self.backoff.next_attempt(self.now))

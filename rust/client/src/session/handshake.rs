@@ -28,6 +28,15 @@ impl Session {
             Phase::Joining(_) => match decode(bytes) {
                 // The outcome follows the snapshot.
                 Ok(ServerMessage::Decided { .. }) => {}
+                // The world that has been asked for includes their results.
+                Ok(
+                    ServerMessage::Update(_)
+                    | ServerMessage::Rejected { .. }
+                    | ServerMessage::Outcome { .. },
+                ) if self.repairs.is_requested() => {}
+                Ok(ServerMessage::Digest { digest, occasion }) => {
+                    self.verify_cached_join(connection, digest, occasion)
+                }
                 Ok(ServerMessage::Leader(message)) => self.redirected(connection, &message),
                 Ok(ServerMessage::Welcome(welcome)) if self.connections.welcomed(connection) => {
                     self.welcomed(connection, welcome);
@@ -134,7 +143,9 @@ impl Session {
         if welcome.resumed {
             self.session_up(connection, &welcome);
         } else {
+            self.load_room(&welcome);
             self.phase = Phase::Joining(Box::new(Joining {
+                unverified: None,
                 connection,
                 deadline: self.now + self.config.handshake_timeout,
                 welcome,
@@ -229,6 +240,7 @@ impl Session {
         self.interests.connected();
         self.presence.connected();
         self.observers.connected();
+        self.areas.connected();
         self.update_parts = UpdateParts::default();
         self.backoff.connected(self.now);
         if self.replica.as_ref().is_some_and(is_hosted) {

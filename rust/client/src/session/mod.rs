@@ -18,6 +18,7 @@
 
 mod anti_entropy;
 mod between_rooms;
+mod cache;
 mod confirmed_lane;
 mod connection;
 mod discovery;
@@ -45,6 +46,7 @@ pub use self::predicted_rules::PredictedRules;
 use self::standby_backoff::StandbyBackoff;
 use crate::{
     backoff::Backoff,
+    cache::{Areas, DeviceCache},
     clock::ClockSync,
     cluster_view::ClusterView,
     command::SessionCommand,
@@ -63,7 +65,7 @@ use crate::{
     server_discovery::ServerDiscovery,
     stats::{Counters, SessionMeter, WorldStats},
     upstream::Upstream,
-    world_transfer::WorldTransfer,
+    world_transfer::{Transferred, WorldTransfer},
 };
 
 /// The interval between two [`SessionEvent::Stats`].
@@ -85,6 +87,8 @@ pub struct Session {
     is_replica_invalid: bool,
     /// A world from an earlier session, until the first one has arrived.
     offered: Option<World>,
+    device: DeviceCache,
+    areas: Areas,
     transfer: WorldTransfer,
     repairs: Repairs,
     backoff: Backoff,
@@ -154,6 +158,8 @@ struct Joining {
     connection: ConnectionId,
     deadline: Micros,
     welcome: Welcome,
+    /// A cached world after its patch, until the digest shows that no stale state is left in it.
+    unverified: Option<Transferred>,
 }
 
 /// The latest measurements of lost live datagrams.
@@ -179,7 +185,7 @@ struct Identity {
 
 impl Session {
     /// Creates a session that connects as soon as it is driven. `key` must be random and unique to
-    /// this session. `seed` seeds the backoff jitter.
+    /// this session. `seed` seeds the backoff jitter and the checksums of cached units.
     #[must_use]
     pub fn new(config: SessionConfig, key: JoinKey, seed: u64) -> Self {
         Self {
@@ -188,6 +194,7 @@ impl Session {
             downstream: Downstream::new(config.playout),
             room: RoomChoice::new(config.room.clone()),
             observers: ObserverReports::new(config.observers),
+            areas: Areas::new(config.cache_bytes, seed),
             config,
             key,
             phase: Phase::Waiting {
@@ -198,6 +205,7 @@ impl Session {
             replica: None,
             is_replica_invalid: false,
             offered: None,
+            device: DeviceCache::default(),
             transfer: WorldTransfer::default(),
             repairs: Repairs::default(),
             connections: Connections::default(),
@@ -296,6 +304,7 @@ impl Session {
     }
 
     fn emit_stats(&mut self) {
+        self.meter.counters.nodes_recalled = self.areas.recalled_nodes();
         let mut stats = self.meter.stats();
         stats.live = self.live_stats();
         if let Some(world) = &self.replica {
@@ -340,8 +349,9 @@ impl Session {
                 if let Some(frame) = self.presence.poll_frame(self.now) {
                     self.send_frame(connection, frame);
                 }
-                if let Some(frame) = self.observers.poll_frame(self.now) {
-                    self.send_frame(connection, frame);
+                self.send_observers(connection);
+                if self.device.is_due(self.now, self.presence.is_away()) {
+                    self.save_room();
                 }
                 self.send_live(connection);
             }

@@ -10,6 +10,7 @@ pub(crate) mod network;
 pub(crate) mod network_conditions;
 pub(crate) mod options;
 mod retry;
+pub(crate) mod room_cache;
 pub(crate) mod room_change;
 pub(crate) mod room_options;
 pub(crate) mod saved_world;

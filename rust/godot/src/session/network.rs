@@ -25,8 +25,8 @@ use synced_transport::{
 };
 use synced_world::World;
 
-use super::{device_key, mods::GameMods, saved_world, server_log};
-use crate::state::{HostedWorld, NetworkThreads, Route, SeenTimes};
+use super::{device_key, mods::GameMods, room_cache::RoomFiles, saved_world, server_log};
+use crate::state::{HostedWorld, NetworkThreads, Route, SeenTimes, server_name};
 
 /// Why a session could not start.
 #[derive(Debug)]
@@ -89,6 +89,19 @@ pub(crate) fn connect(route: Route, seen: &SeenTimes) -> Result<NetworkThreads, 
     if let Some(rules) = predicted {
         session.predict_by(rules);
     }
+    if let Some(folder) = route
+        .cache_dir
+        .clone()
+        .filter(|_| route.config.cache_bytes > 0)
+    {
+        let server = server_name(&route.address, &route.trust);
+        session.cache_in(Box::new(RoomFiles::new(
+            folder,
+            route.config.cache_bytes,
+            route.config.game.clone(),
+            server,
+        )));
+    }
     let (channel, logic) = session_channel(session, move || wake.wake());
     let client = endpoint.spawn(logic, waker)?;
     Ok(NetworkThreads::new(channel, client, route))
@@ -134,6 +147,8 @@ pub(crate) fn host(
     config.push.local_delta_max_count = session.live.push.local_delta_max_count;
     config.push.global_data_update_interval = session.live.push.global_data_update_interval;
     session.host_token = Some(host_token);
+    // A host loses nothing by receiving nodes from its own process.
+    session.cache_bytes = 0;
     server_log::collect();
     let mut server = start_server(config, saved)?;
     server.set_rules(&session.game, options.mods);
@@ -180,6 +195,7 @@ fn near_route(
         conditioner,
         config,
         mods: Vec::new(),
+        cache_dir: None,
     }
 }
 

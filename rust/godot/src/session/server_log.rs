@@ -1,4 +1,5 @@
-//! Forwards the embedded server's warnings, errors, mod output and world updates to Godot's output.
+//! Forwards the embedded server's warnings, errors, mod output and world updates to Godot's output,
+//! and the warnings of other threads.
 
 use std::{
     fmt::{self, Write as _},
@@ -45,10 +46,26 @@ pub(crate) fn print_new() {
     let lines = std::mem::take(&mut *LINES.lock().unwrap_or_else(PoisonError::into_inner));
     for Line { is_warning, text } in lines {
         if is_warning {
-            godot_warn!("SyncedSession: hosted server: {text}");
+            godot_warn!("SyncedSession: {text}");
         } else {
             godot_print!("{text}");
         }
+    }
+}
+
+/// Queues a warning from any thread.
+pub(crate) fn warn(text: String) {
+    push(Line {
+        is_warning: true,
+        text,
+    });
+}
+
+fn push(line: Line) {
+    let mut lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
+    if lines.len() < LINES_MAX {
+        lines.push(line);
+        HAS_LINES.store(true, Ordering::Release);
     }
 }
 
@@ -74,14 +91,14 @@ impl Subscriber for Collector {
     fn event(&self, event: &Event<'_>) {
         let mut text = LineText::default();
         event.record(&mut text);
-        let line = Line {
-            is_warning: *event.metadata().level() <= Level::WARN,
-            text: text.message + &text.fields,
-        };
-        let mut lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
-        if lines.len() < LINES_MAX {
-            lines.push(line);
-            HAS_LINES.store(true, Ordering::Release);
+        let text = text.message + &text.fields;
+        if *event.metadata().level() <= Level::WARN {
+            warn(format!("hosted server: {text}"));
+        } else {
+            push(Line {
+                is_warning: false,
+                text,
+            });
         }
     }
 

@@ -1,6 +1,6 @@
 //! How a client reaches its server, and what it has seen there.
 
-use std::{collections::HashMap, time::Duration};
+use std::{collections::HashMap, path::PathBuf, time::Duration};
 
 use synced_client::config::SessionConfig;
 use synced_protocol::hlc::HlcTimestamp;
@@ -17,6 +17,8 @@ pub(crate) struct Route {
     pub config: SessionConfig,
     /// The paths of the mods that predict the server's decisions.
     pub mods: Vec<String>,
+    /// The folder of the stored rooms, or `None` for a server that a game on this machine hosts.
+    pub cache_dir: Option<PathBuf>,
 }
 
 /// Describes a server by the fingerprints that the client insists on, or else by all host names of

@@ -117,6 +117,7 @@ fn a_welcome_matches_golden_bytes() {
         leader: Leader::standalone(),
         room: None,
         last_between_rooms: Some(ClientSeq(9)),
+        has_all_in_range: true,
     };
     assert_frame(
         &ServerMessage::Welcome(welcome),
@@ -132,7 +133,8 @@ fn a_welcome_matches_golden_bytes() {
          fc 40420f00                             # global data update interval
          00 00  01 00  01  00  00  00            # leader: standalone
          00                                      # room: default
-         01 09                                   # last between rooms",
+         01 09                                   # last between rooms
+         01                                      # has all in range",
     );
 }
 

@@ -1,6 +1,7 @@
 //! Golden bytes of updates, and of the messages that shape a view.
 
 use synced_protocol::{
+    cache::Claim,
     control,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
@@ -161,6 +162,14 @@ fn each_view_change_matches_golden_bytes() {
             },
             &["10 03 04 02  08 040465 c90102 0221"],
         ),
+        (
+            ViewChange::Recall {
+                copy: 9,
+                first: 2,
+                count: 40,
+            },
+            &["11 09 02 28"],
+        ),
     ];
     for (change, golden) in changes {
         let golden = golden.concat();
@@ -264,5 +273,18 @@ fn observers_are_limited_in_number_and_range() {
     assert_eq!(
         control::decode(&hex(&hostile)),
         Ok(ClientMessage::Observe(Observers::new([[0.0; 3]; 4])))
+    );
+}
+
+#[test]
+fn a_claim_lists_its_checksums() {
+    let claims = vec![Claim {
+        unit: NODE,
+        copy: 9,
+        nodes: vec![synced_protocol::cache::checksum(0, b"")],
+    }];
+    assert_frame(
+        &ClientMessage::Cached { key: 5, claims },
+        "0b 05 01  03 09 01 2c530c1562a7fbd1",
     );
 }

@@ -57,10 +57,10 @@ use self::{
 };
 use crate::{
     config::{
-        BACKLOG_TURN_INTERVAL, LEADER_QUERIES, LOSS_REPORT_AGE_MAX, LOSS_WINDOW, Limits,
-        MEMORY_PER_CHANGE_BYTE, NETWORK_CHANGES, NETWORK_PACE, NETWORK_STREAMS,
-        NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REFUSALS_LOGGED_MAX, SKETCH_FRAME_BYTES_MIN,
-        STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
+        BACKLOG_TURN_INTERVAL, CLAIM_BYTES, CLAIM_FRAME_BYTES, LEADER_QUERIES, LOSS_REPORT_AGE_MAX,
+        LOSS_WINDOW, Limits, MEMORY_PER_CHANGE_BYTE, NETWORK_CHANGES, NETWORK_PACE,
+        NETWORK_STREAMS, NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REFUSALS_LOGGED_MAX,
+        SKETCH_FRAME_BYTES_MIN, STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
     },
     rate_limit::{RateLimiter, RateVerdict},
     secret::Secret,
@@ -591,6 +591,14 @@ impl Gateway<'_> {
                 client.unsubscribed.set(node, !wanted);
                 Ok(is_resumed.then_some(ClientEvent::Subscribed(id, node)))
             }
+            (Joined(_), ClientMessage::Cached { key, claims }) => {
+                charge(
+                    &mut client.bytes,
+                    now,
+                    CLAIM_FRAME_BYTES + CLAIM_BYTES * claims.len(),
+                )?;
+                Ok(Some(ClientEvent::Cached(id, key, claims)))
+            }
             (Joined(_), ClientMessage::Sketch(cells)) => {
                 charge(
                     &mut client.bytes,
@@ -623,6 +631,7 @@ impl Gateway<'_> {
                 | ClientMessage::Interest { .. }
                 | ClientMessage::Away(_)
                 | ClientMessage::Observe(_)
+                | ClientMessage::Cached { .. }
                 | ClientMessage::Sketch(_)
                 | ClientMessage::Repair { .. },
             ) => Ok(None),

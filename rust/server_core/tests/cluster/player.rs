@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use bytes::Bytes;
 use synced_client::{
     Session,
+    cache::RoomStore,
     command::SessionCommand,
     event::{EndReason, SessionEvent},
 };
@@ -76,6 +77,7 @@ pub struct Player {
     pub suspended: Option<Vec<Event>>,
     /// The number of live datagrams that the client has sent.
     pub live_sent: usize,
+    pub frame_bytes_sent: usize,
     /// Whether two of every three digests are lost.
     pub drops_digests: bool,
     /// Whether the client never sees updates, as if it had a bug.
@@ -100,6 +102,7 @@ impl Player {
             only_reaches: None,
             false_cursor: None,
             live_sent: 0,
+            frame_bytes_sent: 0,
             drops_digests: false,
             ignores_updates: false,
             ignores_sketch_requests: false,
@@ -145,6 +148,10 @@ impl Player {
             ..
         } = &self.received;
         self.last_seq.0 as usize - confirmed.len() - rejected.len() - outcomes.len() - unknown
+    }
+
+    pub fn cache_in(&mut self, store: Box<dyn RoomStore>) {
+        self.session.cache_in(store);
     }
 
     pub fn offer_world(&mut self, world: World) {
@@ -348,6 +355,7 @@ impl Logic for Player {
                 self.forget(*connection);
             }
             Output::Frame { bytes, .. } => {
+                self.frame_bytes_sent += bytes.len();
                 if let Some(cursor) = self.false_cursor {
                     replace_cursor(bytes, cursor);
                 }

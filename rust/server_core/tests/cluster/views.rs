@@ -22,16 +22,16 @@ use crate::{
     net::{Net, client_config},
 };
 
-const SOON: Micros = Micros::from_millis(300);
-const PRIVATE: Visibility = Visibility {
+pub const SOON: Micros = Micros::from_millis(300);
+pub const PRIVATE: Visibility = Visibility {
     is_public: false,
     ..Visibility::OPEN
 };
-const TEN_METERS: Visibility = Visibility {
+pub const TEN_METERS: Visibility = Visibility {
     radius_cm: 1_000,
     ..Visibility::OPEN
 };
-const OWNER_ONLY: Visibility = Visibility {
+pub const OWNER_ONLY: Visibility = Visibility {
     owner_only: 0b11,
     ..Visibility::OPEN
 };
@@ -48,6 +48,7 @@ fn room() -> (Net, [usize; 4]) {
 
 fn join(net: &mut Net, name: &str) -> usize {
     let config = SessionConfig {
+        cache_bytes: 1 << 20,
         observers: Observers::new([[0.0; 3]]),
         ..client_config(name)
     };
@@ -58,13 +59,13 @@ fn join(net: &mut Net, name: &str) -> usize {
     player
 }
 
-fn spawn(net: &Net, player: usize, counter: u32, visibility: Visibility) -> (NodeId, Spawn) {
+pub fn spawn(net: &Net, player: usize, counter: u32, visibility: Visibility) -> (NodeId, Spawn) {
     let mut spawn = instance(net.client(player).id(), counter);
     spawn.policy.visibility = visibility;
     (spawn.node, spawn)
 }
 
-fn at(node: NodeId, x: f32) -> Mutation {
+pub fn at(node: NodeId, x: f32) -> Mutation {
     Mutation::Locate {
         nodes: vec![(node, Location::At([x, 0.0, 0.0]))],
     }
@@ -82,7 +83,7 @@ fn place(net: &mut Net, player: usize, counter: u32, x: f32, owner: PlayerId) ->
 }
 
 #[track_caller]
-fn act(net: &mut Net, player: usize, all: impl IntoIterator<Item = Mutation>) {
+pub fn act(net: &mut Net, player: usize, all: impl IntoIterator<Item = Mutation>) {
     assert_eq!(try_to(net, player, steps(all)), None);
 }
 
@@ -93,11 +94,11 @@ fn try_to(net: &mut Net, player: usize, transaction: impl Into<Transaction>) -> 
     net.received(player).rejected.get(&seq).copied()
 }
 
-fn command(net: &mut Net, player: usize, command: SessionCommand) {
+pub fn command(net: &mut Net, player: usize, command: SessionCommand) {
     net.act_as_client(player, |player, now| player.command(now, command));
 }
 
-fn walk(net: &mut Net, player: usize, x: f32) {
+pub fn walk(net: &mut Net, player: usize, x: f32) {
     command(
         net,
         player,
@@ -106,22 +107,22 @@ fn walk(net: &mut Net, player: usize, x: f32) {
     net.run(SOON);
 }
 
-fn sees(net: &Net, player: usize, node: NodeId) -> bool {
+pub fn sees(net: &Net, player: usize, node: NodeId) -> bool {
     net.client(player).world().node(node).is_some()
 }
 
-fn has_read(net: &Net, player: usize, text: &str) -> bool {
+pub fn has_read(net: &Net, player: usize, text: &str) -> bool {
     net.received(player)
         .traffic
         .windows(text.len())
         .any(|bytes| bytes == text.as_bytes())
 }
 
-fn text(text: &str) -> Value {
+pub fn text(text: &str) -> Value {
     Value::String(text.to_owned())
 }
 
-const fn show(node: NodeId, change: VisibilityChange) -> Mutation {
+pub const fn show(node: NodeId, change: VisibilityChange) -> Mutation {
     Mutation::SetVisibility { node, change }
 }
 
@@ -137,7 +138,7 @@ fn whisper(node: NodeId, method: &str, to: PlayerId) -> Mutation {
 /// Asserts that each active player holds exactly the server's state of the nodes that it has, and
 /// lacks only what is hidden or has a radius.
 #[track_caller]
-fn assert_views(net: &Net) {
+pub fn assert_views(net: &Net) {
     let world = net.core(net.alive()[0]).world();
     for player in net.clients().filter(|player| player.suspended.is_none()) {
         let has_radius = |node| {

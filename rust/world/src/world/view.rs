@@ -77,6 +77,29 @@ impl World {
         }
     }
 
+    /// Returns a world of cached nodes and tombstones, as the base of a
+    /// [patch](crate::PatchReader). It lacks the players that its nodes name. Parents must come
+    /// before their children, and whatever does not fit into a valid tree is left out.
+    #[must_use]
+    pub fn of_cached(nodes: impl IntoIterator<Item = Node>, despawned: &[NodeId]) -> Self {
+        let mut world = Self::default();
+        for &node in despawned {
+            _ = world.add_tombstone(node);
+        }
+        for node in nodes {
+            let (tree, id) = (&mut world.tree, node.id());
+            let savepoint = tree.savepoint();
+            let fits = tree
+                .check_unused(id)
+                .and_then(|()| tree.check_parent(id, node.parent().anchor));
+            match fits.and_then(|()| tree.insert(node)) {
+                Ok(()) => tree.commit(),
+                Err(_) => tree.roll_back(savepoint),
+            }
+        }
+        world
+    }
+
     /// Prepares a client's copy for the changes of an update.
     pub const fn begin_update(&mut self, log_index: LogIndex) {
         self.log_index = log_index;
@@ -198,6 +221,8 @@ impl World {
                     .set_location(node, location.filter(|it| it.is_valid()))?;
                 effects.push(Effect::Located { node });
             }
+            // Only the client's cache can turn this into nodes.
+            ViewChange::Recall { .. } => return Err(Rejection::NodeMissing(NodeId::ROOT)),
             ViewChange::Player(ref entry) => self.put_player(entry, effects)?,
             ViewChange::Team(player, team) => {
                 self.player(player)

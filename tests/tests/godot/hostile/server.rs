@@ -87,6 +87,7 @@ impl HostileServer {
         _ = self.apply(joined(VICTIM, false));
         let welcome = ServerMessage::Welcome(Welcome {
             last_between_rooms: None,
+            has_all_in_range: false,
             player: VICTIM,
             incarnation: 1,
             token: ResumeToken([0; 24]),

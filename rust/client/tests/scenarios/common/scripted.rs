@@ -214,6 +214,7 @@ pub fn welcome(player: PlayerId, log_index: u64) -> Welcome {
         leader: Leader::standalone(),
         room: None,
         last_between_rooms: None,
+        has_all_in_range: false,
     }
 }
 

@@ -22,7 +22,7 @@ use crate::{
         monitors,
         network::{self, HostOptions},
         options::Options,
-        saved_world,
+        room_cache, saved_world,
     },
     state::{ChangeStage, SessionState},
     tracker,
@@ -236,6 +236,7 @@ impl SyncedSession {
         tracker::shut_down();
         connection.finish();
         room_requests.finish();
+        room_cache::finish();
     }
 }
 

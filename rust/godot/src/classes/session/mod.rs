@@ -119,6 +119,15 @@ pub(crate) struct SyncedSession {
     #[init(val = 2)]
     standby_connections: i64,
 
+    /// The size limit of the cache on this device, in MiB, from `0` to `1024`; `64` by default. The
+    /// cache holds the rooms and areas that this player has visited, so that a return downloads
+    /// only what has changed. The least recently used rooms are deleted first. With `0`, the cache
+    /// is neither read nor written. Takes effect at the next [method connect_to_server] or [method
+    /// join_room]. See also [method clear_cache].
+    #[var]
+    #[init(val = 64)]
+    cache_size_mb: i64,
+
     /// The time that each frame may spend applying the session's events, in microseconds; `2000` by
     /// default. The remaining events are applied in the next frame. A transaction is never split
     /// across frames. The nodes of a player who leaves are removed over several frames if

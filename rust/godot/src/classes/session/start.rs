@@ -18,6 +18,7 @@ use crate::{
         device_key, monitors,
         network::{self, StartFault},
         options::Options,
+        room_cache,
         settings::{StreamProperties, StreamSettings, standby_connections},
     },
     state::{NetworkThreads, Route},
@@ -126,6 +127,7 @@ impl SyncedSession {
             mods: options.texts("mods")?,
             conditioner: Some(self.emulated_network.begin_session()?),
             trust: trust(options)?,
+            cache_dir: Some(cache_dir()),
         };
         network::connect(route, self.state.borrow().connection().seen_before())
     }
@@ -157,6 +159,7 @@ impl SyncedSession {
             live: streams.live,
             playout: streams.playout,
             standby_connections: standby_connections(self.standby_connections)?,
+            cache_bytes: room_cache::size_bytes(self.cache_size_mb)?,
             device: device_key::of_profile(options, &identity_dir())?,
             observers: self.state.with(|state| state.view_mut().begin_session()),
             ..SessionConfig::new(self.game(), name)
@@ -204,6 +207,11 @@ pub(super) fn trust(options: &Options) -> Result<Trust, String> {
 /// The directory for the device key, and for the certificate of a hosting game.
 pub(super) fn identity_dir() -> PathBuf {
     absolute_path("user://synced_node")
+}
+
+/// The directory for the stored rooms.
+pub(super) fn cache_dir() -> PathBuf {
+    identity_dir().join("cache")
 }
 
 fn absolute_path(path: &str) -> PathBuf {

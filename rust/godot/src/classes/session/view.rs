@@ -1,10 +1,10 @@
-//! `SyncedSession`: observers and teams.
+//! `SyncedSession`: observers, teams and the cache.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{id::PlayerId, limits::MAX_OBSERVERS};
 
-use super::SyncedSession;
-use crate::{classes::context, scene::report, send::visibility};
+use super::{SyncedSession, start::cache_dir};
+use crate::{classes::context, scene::report, send::visibility, session::room_cache};
 
 #[godot_api(secondary)]
 impl SyncedSession {
@@ -51,6 +51,13 @@ impl SyncedSession {
         };
         let player = id.and_then(|id| state.roster().players().get(&id));
         player.map_or(0, |player| i64::from(player.team.0))
+    }
+
+    /// Deletes all rooms from the cache on this device, in the background. A running session stores
+    /// its room again, so call this after [signal session_left]. See [member cache_size_mb].
+    #[func]
+    fn clear_cache(&self) {
+        room_cache::clear(cache_dir());
     }
 }
 

@@ -469,6 +469,7 @@ impl Players {
             resumed,
             last_seq: known.last_seq(),
             last_between_rooms: world.intents().last_of(player).map(|(seq, _)| seq),
+            has_all_in_range: world.acts_as_server(player),
             last_spawn_counter: known.last_spawn_counter(),
             global_data_update_interval: io.config.push.global_data_update_interval,
             leader: Leader {

@@ -172,6 +172,10 @@ impl Reconciliations {
         io: &mut RoomIo<'_>,
     ) -> Option<Finished> {
         let mut exchange = self.exchanges.remove(&id)?;
+        // The client has learned from its welcome that its cache lacks this room.
+        if cells.cells.is_empty() {
+            return Some(finish(exchange.subject, None));
+        }
         match exchange.decoder.add(cells) {
             Ok(Progress::Waiting) => _ = self.exchanges.insert(id, exchange),
             Ok(Progress::NeedsMore) => self.ask(exchange.subject, exchange.decoder, io),

@@ -1,0 +1,260 @@
+//! The format in which a room is stored on the device.
+//!
+//! A file has a header, frames with their lengths, and a checksum of all that. Each frame is a
+//! snapshot part. The parts up to one that is marked as the last form a group. The first group is
+//! the world without the units that have a position, and each further group is one such unit.
+
+use std::collections::BTreeSet;
+
+use synced_protocol::{
+    cache::{Checksum, checksum},
+    control::{PROTOCOL_VERSION, decode, encode},
+    id::NodeId,
+    limits::MAX_FRAME_BYTES,
+    memory::frame_weight,
+    message::{Game, ServerMessage, SnapshotPart},
+    room::RoomCode,
+    view::{Observers, Sight},
+};
+use synced_world::{Node, World};
+
+use super::areas::{Area, Areas, place_of, subtree};
+use crate::limits::CACHE_FILE_BYTES_MIN;
+
+const MAGIC: [u8; 4] = *b"SYNC";
+const FORMAT_VERSION: u16 = 1;
+/// The number of tombstones in a frame. Each takes at most nine bytes.
+const TOMBSTONES_PER_FRAME: usize = MAX_FRAME_BYTES / 16;
+
+/// Whose state a file holds.
+#[derive(Debug, Clone)]
+pub struct CacheLabel {
+    /// The game.
+    pub game: Game,
+    /// Any text that identifies the server or cluster.
+    pub server: String,
+    /// The room, or `None` for the default room.
+    pub room: Option<RoomCode>,
+}
+
+impl CacheLabel {
+    /// A hash of the game's name and the server.
+    #[must_use]
+    pub fn origin(&self) -> u64 {
+        u64::from_le_bytes(checksum(
+            0,
+            format!("{:?}", (&self.game.name, &self.server)).as_bytes(),
+        ))
+    }
+
+    fn owner(&self) -> Checksum {
+        checksum(
+            self.origin(),
+            &self.room.map_or(u32::MAX, u32::from).to_le_bytes(),
+        )
+    }
+
+    fn versions(&self) -> Vec<u8> {
+        let game = checksum(0, self.game.version.as_bytes());
+        [
+            &FORMAT_VERSION.to_le_bytes()[..],
+            &PROTOCOL_VERSION.to_le_bytes(),
+            &game,
+        ]
+        .concat()
+    }
+}
+
+/// Why a file cannot be used.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CacheFault {
+    /// It is incomplete, has been changed, or is no cache file.
+    Damaged,
+    /// Another version of the game or the addon has written it.
+    Outdated,
+    /// It belongs to another game, server or room.
+    Foreign,
+}
+
+/// What a player knows of a room at one moment. It shares its nodes with the session.
+#[derive(Debug)]
+pub struct RoomCopy {
+    world: World,
+    areas: Vec<Area>,
+}
+
+impl RoomCopy {
+    pub(super) fn new(world: &World, areas: &Areas) -> Self {
+        Self {
+            world: world.clone(),
+            areas: areas.newest_first(),
+        }
+    }
+
+    /// Returns a file of at most `bytes_max` bytes. It has no players, private nodes or owner-only
+    /// values, and lacks the oldest units if they do not fit.
+    ///
+    /// Returns `None` if the rest does not fit, or is too small to be worth a round trip.
+    #[must_use]
+    pub fn encode(&self, label: &CacheLabel, bytes_max: usize) -> Option<Vec<u8>> {
+        let world = &self.world;
+        let bytes_max = bytes_max.saturating_sub(size_of::<Checksum>());
+        let mut file = [&MAGIC[..], &label.versions(), &label.owner()].concat();
+        for despawned in world
+            .despawned()
+            .collect::<Vec<_>>()
+            .chunks(TOMBSTONES_PER_FRAME)
+        {
+            write_part(
+                &mut file,
+                SnapshotPart {
+                    despawned: despawned.to_vec(),
+                    ..SnapshotPart::default()
+                },
+            )?;
+        }
+        let (base, units) = self.split();
+        write_group(&mut file, base).filter(|()| file.len() <= bytes_max)?;
+        let in_range = units
+            .into_iter()
+            .map(|unit| subtree(world, unit).collect::<Vec<_>>());
+        let others = self
+            .areas
+            .iter()
+            .filter(|area| world.node(area.unit()).is_none());
+        for nodes in in_range
+            .chain(others.map(|area| area.public_nodes().collect()))
+            .filter(|it| !it.is_empty())
+        {
+            let start = file.len();
+            write_group(&mut file, nodes)?;
+            if file.len() > bytes_max {
+                file.truncate(start);
+                break;
+            }
+        }
+        file.extend(checksum(0, &file));
+        (file.len() >= CACHE_FILE_BYTES_MIN).then_some(file)
+    }
+
+    /// Returns the nodes that are in range everywhere, and the public units with a position.
+    fn split(&self) -> (Vec<&Node>, Vec<NodeId>) {
+        let (mut base, mut units) = (Vec::new(), Vec::new());
+        let mut stack: Vec<_> = self.world.children(NodeId::ROOT).collect();
+        while let Some(id) = stack.pop() {
+            match self
+                .world
+                .node(id)
+                .filter(|node| node.visibility().is_public)
+            {
+                Some(node) if place_of(node).is_some() => units.push(id),
+                Some(node) if node.visibility().radius().is_some() => {
+                    base.extend(subtree(&self.world, id))
+                }
+                Some(node) => {
+                    base.push(node);
+                    stack.extend(self.world.children(id));
+                }
+                None => {}
+            }
+        }
+        (base, units)
+    }
+}
+
+/// Appends what every player may see of some nodes, whose parents come before their children.
+fn write_group(file: &mut Vec<u8>, nodes: Vec<&Node>) -> Option<()> {
+    let (mut part, mut part_bytes, mut private) = (SnapshotPart::default(), 0, BTreeSet::new());
+    for node in nodes {
+        if !node.visibility().is_public || private.contains(&node.parent().anchor) {
+            private.insert(node.id());
+            continue;
+        }
+        let bytes = frame_weight(node.bytes(), node.memory_bytes());
+        if part_bytes + bytes > MAX_FRAME_BYTES / 2 {
+            write_part(file, std::mem::take(&mut part))?;
+            part_bytes = 0;
+        }
+        part_bytes += bytes;
+        part.nodes.push(node.entry_for(Sight::Partial));
+    }
+    write_part(file, SnapshotPart { last: true, ..part })
+}
+
+fn write_part(file: &mut Vec<u8>, part: SnapshotPart) -> Option<()> {
+    let frame = encode(&ServerMessage::Snapshot(part)).ok()?;
+    file.extend((frame.len() as u32).to_le_bytes());
+    file.extend_from_slice(&frame);
+    Some(())
+}
+
+/// The content of a file.
+#[derive(Debug)]
+pub struct CachedRoom {
+    nodes: Vec<Node>,
+    despawned: Vec<NodeId>,
+    /// The newest first.
+    areas: Vec<Area>,
+}
+
+impl CachedRoom {
+    /// Reads a file that [`RoomCopy::encode`] has written with the same label.
+    ///
+    /// # Errors
+    /// Returns a [`CacheFault`] for any other bytes.
+    pub fn decode(file: &[u8], label: &CacheLabel) -> Result<Self, CacheFault> {
+        let (content, _) = file
+            .split_last_chunk()
+            .filter(|(content, sum)| checksum(0, content) == **sum)
+            .ok_or(CacheFault::Damaged)?;
+        let rest = content.strip_prefix(&MAGIC).ok_or(CacheFault::Damaged)?;
+        let rest = rest
+            .strip_prefix(&label.versions()[..])
+            .ok_or(CacheFault::Outdated)?;
+        let frames = rest
+            .strip_prefix(&label.owner())
+            .ok_or(CacheFault::Foreign)?;
+        Self::read(frames).ok_or(CacheFault::Damaged)
+    }
+
+    fn read(mut frames: &[u8]) -> Option<Self> {
+        let (mut groups, mut nodes, mut despawned, mut scratch) =
+            (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        while !frames.is_empty() {
+            let (length, rest) = frames.split_first_chunk()?;
+            let (frame, rest) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
+            frames = rest;
+            let Ok(ServerMessage::Snapshot(part)) = decode(frame) else {
+                return None;
+            };
+            despawned.extend(part.despawned);
+            for entry in part.nodes {
+                nodes.push(Node::from_entry(entry, &mut scratch).ok()?);
+            }
+            groups.extend(part.last.then(|| std::mem::take(&mut nodes)));
+        }
+        let mut groups = groups.into_iter();
+        Some(Self {
+            nodes: groups.next()?,
+            despawned,
+            areas: groups
+                .map(|nodes| Area::new(nodes, true))
+                .collect::<Option<_>>()?,
+        })
+    }
+
+    /// Returns the world that a player probably has in view, and adds the other units to `areas`.
+    /// `observers` is `None` if every unit is in range.
+    pub(super) fn into_world(self, observers: Option<Observers>, areas: &mut Areas) -> World {
+        let is_near =
+            |area: &Area| observers.is_none_or(|observers| area.distance(&observers) <= 1.0);
+        let (near, far): (Vec<_>, Vec<_>) = self.areas.into_iter().partition(is_near);
+        far.into_iter().rev().for_each(|area| areas.add(area));
+        World::of_cached(
+            self.nodes
+                .into_iter()
+                .chain(near.into_iter().flat_map(Area::into_nodes)),
+            &self.despawned,
+        )
+    }
+}
