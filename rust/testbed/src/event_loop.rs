@@ -29,6 +29,8 @@ use crate::{
 const CLIENT_TIMERS: usize = 16;
 const CLIENT: usize = 0;
 const SERVER: usize = 1;
+/// The interval at which a client repeats a handshake that a partition has swallowed.
+const HANDSHAKE_RETRY: Micros = Micros::from_millis(250);
 
 /// Runs servers of type `S` and clients of type `C` on a simulated network.
 ///
@@ -50,6 +52,8 @@ pub struct EventLoop<S, C = NoClient> {
     last_request: u64,
     /// Spreads connections to the configured address over the servers.
     rotation: usize,
+    /// The servers that are cut off from the other servers.
+    separated: Vec<ServerId>,
     invariant: fn(&Self),
 }
 
@@ -93,6 +97,8 @@ struct ClientHost<C> {
     clock: VirtualClock,
     address: IpAddr,
     connections: BTreeMap<ConnectionId, usize>,
+    /// The servers that the client cannot reach.
+    blocked: Vec<ServerId>,
 }
 
 struct Connection {
@@ -159,6 +165,7 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
             responses: BTreeMap::new(),
             last_request: 0,
             rotation: 0,
+            separated: Vec::new(),
             invariant: |_| {},
         }
     }
@@ -181,6 +188,11 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
     /// Returns the conditions of the links between clients and servers.
     pub const fn client_conditions_mut(&mut self) -> &mut NetworkConditions {
         self.client_links.conditions_mut()
+    }
+
+    /// Makes packet loss delay the frames between clients and servers by `timeout` per loss.
+    pub const fn set_client_retransmission(&mut self, timeout: Micros) {
+        self.client_links.set_retransmission(timeout);
     }
 
     /// Advances virtual time by `span`.
@@ -371,6 +383,7 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
             clock: VirtualClock::new(Micros::ZERO, ahead, 0),
             address: address.into(),
             connections: BTreeMap::new(),
+            blocked: Vec::new(),
         });
         let client = self.clients.len() - 1;
         self.act_as_client(client, |client, now| client.handle(now, Event::Woken));
@@ -428,10 +441,55 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
     /// Breaks all connections of a client. Both ends notice after `timeout`.
     pub fn break_connections_after(&mut self, client: usize, timeout: Micros) {
         for index in self.clients[client].connections.clone().into_values() {
-            if !mem::replace(&mut self.connections[index].is_broken, true) {
-                self.close_after(timeout, index, CLIENT, CloseReason::TimedOut);
-                self.close_after(timeout, index, SERVER, CloseReason::TimedOut);
+            self.break_connection(index, timeout);
+        }
+    }
+
+    /// Cuts a client off from these servers until [`Self::end_partitions`], which must not come
+    /// before the idle timeout.
+    pub fn separate_client(&mut self, client: usize, servers: &[ServerId]) {
+        self.clients[client].blocked = servers.to_vec();
+        for index in self.clients[client].connections.clone().into_values() {
+            if self.is_separated(index) {
+                self.break_connection(index, self.timeouts.idle);
             }
+        }
+    }
+
+    /// Cuts these servers off from the other servers until [`Self::end_partitions`]. Both sides
+    /// notice after `timeout`, and the partition must last at least that long.
+    pub fn separate_servers(&mut self, servers: &[ServerId], timeout: Micros) {
+        self.separated = servers.to_vec();
+        for id in self.server_ids() {
+            for server in self.server_ids() {
+                if servers.contains(&id) != servers.contains(&server)
+                    && self.host_mut(id).connected_peers.remove(&server)
+                {
+                    self.schedule(self.now + timeout, id, PeerEvent::Down { server });
+                }
+            }
+        }
+    }
+
+    /// Ends the separation of all clients and servers. Servers reconnect at once.
+    pub fn end_partitions(&mut self) {
+        self.clients
+            .iter_mut()
+            .for_each(|host| host.blocked.clear());
+        for id in mem::take(&mut self.separated) {
+            self.connect_peers(id, self.host(id).requested_peers.clone());
+        }
+    }
+
+    fn is_separated(&self, index: usize) -> bool {
+        let Connection { client, server, .. } = self.connections[index];
+        server.is_some_and(|id| self.clients[client].blocked.contains(&id))
+    }
+
+    fn break_connection(&mut self, index: usize, timeout: Micros) {
+        if !mem::replace(&mut self.connections[index].is_broken, true) {
+            self.close_after(timeout, index, CLIENT, CloseReason::TimedOut);
+            self.close_after(timeout, index, SERVER, CloseReason::TimedOut);
         }
     }
 
@@ -526,6 +584,7 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
             .filter(|peer| *peer != id && peers.contains(peer))
         {
             if self.host(peer).requested_peers.contains(&id)
+                && self.separated.contains(&id) == self.separated.contains(&peer)
                 && self.host_mut(id).connected_peers.insert(peer)
             {
                 self.host_mut(peer).connected_peers.insert(id);
@@ -690,6 +749,15 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
             (_, EndState::Closed) => return,
             (Packet::Closed(_), EndState::Opening) if end == SERVER => return,
             (Packet::Closed(reason), _) => (EndState::Closed, Event::Closed { connection, reason }),
+            (Packet::Handshake, _) if self.is_separated(index) => {
+                if !is_closed_by_client {
+                    self.queue.schedule(
+                        self.now + HANDSHAKE_RETRY,
+                        Delivery::Packet(index, end, Packet::Handshake),
+                    );
+                }
+                return;
+            }
             (Packet::Handshake, _)
                 if end == SERVER && !server.is_some_and(|id| self.accepts_clients(id)) =>
             {

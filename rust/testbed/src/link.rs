@@ -53,6 +53,8 @@ impl ConnectionLane {
 pub struct Links<K> {
     conditions: NetworkConditions,
     links: BTreeMap<K, Link>,
+    /// The delay of a frame for each time that it is lost.
+    retransmission: Option<Micros>,
     random: Random,
 }
 
@@ -72,11 +74,17 @@ impl<K: Ord> Links<K> {
         Self {
             conditions,
             links: BTreeMap::new(),
+            retransmission: None,
             random: Random::new(seed, Purpose::Network),
         }
     }
 
-    /// Returns the conditions of all links. Packet loss does not affect frames.
+    /// Makes packet loss affect frames: each loss delays a frame, and those behind it, by `timeout`.
+    pub const fn set_retransmission(&mut self, timeout: Micros) {
+        self.retransmission = Some(timeout);
+    }
+
+    /// Returns the conditions of all links. By default, packet loss does not affect frames.
     pub const fn conditions_mut(&mut self) -> &mut NetworkConditions {
         &mut self.conditions
     }
@@ -95,7 +103,13 @@ impl<K: Ord> Links<K> {
         if link.path.is_blocked() {
             return [None, None];
         }
-        *clear_at = link.path.arrival(now, conditions, random).max(*clear_at);
+        let mut sent = now;
+        while let Some(timeout) = self.retransmission
+            && random.chance(f64::from(conditions.loss_ppm) / 1e6)
+        {
+            sent = sent + timeout;
+        }
+        *clear_at = link.path.arrival(sent, conditions, random).max(*clear_at);
         [Some(*clear_at), None]
     }
 

@@ -3,6 +3,7 @@
 use std::{io, ops::Range};
 
 use plotters::{
+    coord::ranged1d::{AsRangedCoord, ValueFormatter},
     drawing::DrawingAreaErrorKind,
     prelude::{
         ChartBuilder, Circle, IntoDrawingArea as _, IntoLogRange as _, PathElement, SVGBackend,
@@ -26,9 +27,14 @@ pub struct Chart {
 }
 
 /// A line's name in the legend, and its points.
-type NamedLine = (String, Vec<(f64, f64)>);
+pub type NamedLine = (String, Vec<(f64, f64)>);
+
+/// An SVG document.
+type Drawing = Result<String, DrawingAreaErrorKind<io::Error>>;
 
 const SIZE: (u32, u32) = (860, 460);
+/// A line with more points is drawn without dots.
+const DOTS_MAX: usize = 32;
 /// The family and size of all text but titles.
 pub const FONT: (&str, u32) = ("sans-serif", 17);
 /// A palette that is safe for color-blind readers (Okabe and Ito, 2008).
@@ -64,23 +70,51 @@ impl Chart {
             (name, medians(samples, subject, figure, x))
         });
         let lines: Vec<NamedLine> = lines.collect();
-        let all: Vec<_> = lines.iter().flat_map(|(_, points)| points).collect();
-        let left = all.iter().map(|(x, _)| *x).fold(f64::INFINITY, f64::min);
-        let right = all.iter().map(|(x, _)| *x).fold(0.0, f64::max);
-        let top = all.iter().map(|(_, y)| *y).fold(0.0, f64::max);
-        if left >= right {
+        let [x_range, y_range] = ranges(&lines);
+        if x_range.is_empty() {
             return Ok(None);
         }
-        let mut svg = String::new();
-        draw(
-            &mut svg,
+        let svg = draw(
             [title, x, y],
-            [left..right, 0.0..1.1 * top],
+            (x_range.log_scale(), y_range),
             lines,
-        )
-        .map_err(|error| Failure::new(format!("cannot render {file}: {error}")))?;
-        Ok(Some(Self { file, title, svg }))
+            SeriesLabelPosition::UpperLeft,
+        );
+        Self::rendered(file, title, svg).map(Some)
     }
+
+    /// Plots lines on linear scales, with the legend at the upper right and space below it.
+    ///
+    /// # Errors
+    /// Fails if rendering fails.
+    pub fn linear(
+        (file, title): (&'static str, &'static str),
+        (x, y): (&str, &str),
+        lines: Vec<NamedLine>,
+    ) -> Outcome<Self> {
+        let [x_range, y_range] = ranges(&lines);
+        let svg = draw(
+            [title, x, y],
+            (x_range, 0.0..1.3 * y_range.end),
+            lines,
+            SeriesLabelPosition::UpperRight,
+        );
+        Self::rendered(file, title, svg)
+    }
+
+    fn rendered(file: &'static str, title: &'static str, svg: Drawing) -> Outcome<Self> {
+        let svg = svg.map_err(|error| Failure::new(format!("cannot render {file}: {error}")))?;
+        Ok(Self { file, title, svg })
+    }
+}
+
+/// Returns the ranges of the x and y axes.
+fn ranges(lines: &[NamedLine]) -> [Range<f64>; 2] {
+    let all = || lines.iter().flat_map(|(_, points)| points);
+    let left = all().map(|(x, _)| *x).fold(f64::INFINITY, f64::min);
+    let right = all().map(|(x, _)| *x).fold(0.0, f64::max);
+    let top = all().map(|(_, y)| *y).fold(0.0, f64::max);
+    [left..right, 0.0..1.1 * top]
 }
 
 fn medians(samples: &[Sample], subject: &str, figure: &str, x: &str) -> Vec<(f64, f64)> {
@@ -94,13 +128,18 @@ fn medians(samples: &[Sample], subject: &str, figure: &str, x: &str) -> Vec<(f64
     points
 }
 
-fn draw(
-    svg: &mut String,
+fn draw<X>(
     [title, x_name, y_name]: [&str; 3],
-    [x, y]: [Range<f64>; 2],
+    (x, y): (X, Range<f64>),
     lines: Vec<NamedLine>,
-) -> Result<(), DrawingAreaErrorKind<io::Error>> {
-    let area = SVGBackend::with_string(svg, SIZE).into_drawing_area();
+    legend: SeriesLabelPosition,
+) -> Drawing
+where
+    X: AsRangedCoord<Value = f64>,
+    X::CoordDescType: ValueFormatter<f64>,
+{
+    let mut svg = String::new();
+    let area = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();
     area.fill(&WHITE)?;
     let mut chart = ChartBuilder::on(&area)
         .caption(title, (FONT.0, 22))
@@ -108,7 +147,7 @@ fn draw(
         .margin_right(30)
         .x_label_area_size(50)
         .y_label_area_size(75)
-        .build_cartesian_2d(x.log_scale(), y)?;
+        .build_cartesian_2d(x, y)?;
     let mut mesh = chart.configure_mesh();
     mesh.light_line_style(WHITE)
         .x_desc(x_name)
@@ -117,9 +156,9 @@ fn draw(
         .draw()?;
     for ((name, points), color) in lines.into_iter().zip(COLORS.into_iter().cycle()) {
         let dots = points
-            .clone()
-            .into_iter()
-            .map(|point| Circle::new(point, 3, color.filled()));
+            .iter()
+            .filter(|_| points.len() <= DOTS_MAX)
+            .map(|point| Circle::new(*point, 3, color.filled()));
         chart.draw_series(dots)?;
         chart
             .draw_series([PathElement::new(points, color.stroke_width(2))])?
@@ -128,12 +167,15 @@ fn draw(
     }
     chart
         .configure_series_labels()
-        .position(SeriesLabelPosition::UpperLeft)
+        .position(legend)
         .background_style(WHITE.mix(0.8))
         .border_style(BLACK)
         .label_font(FONT)
         .draw()?;
-    area.present()
+    area.present()?;
+    drop(chart);
+    drop(area);
+    Ok(svg)
 }
 
 #[cfg(test)]
