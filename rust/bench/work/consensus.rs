@@ -184,7 +184,9 @@ impl RaftServer {
                 let parts = vec![Bytes::from_static(b"all of it")];
                 self.consensus.snapshot(GROUP, self.last, parts);
             }
-            RaftEvent::Restored { .. } | RaftEvent::MembersChanged(_) => {}
+            RaftEvent::Restored { .. }
+            | RaftEvent::SnapshotOffered { .. }
+            | RaftEvent::MembersChanged(_) => {}
         }
     }
 }

@@ -44,4 +44,15 @@ pub enum RaftEvent {
     /// Call [`Consensus::snapshot`](crate::Consensus::snapshot) with the state as of this event or
     /// later.
     SnapshotWanted,
+    /// The leader offers a snapshot, whose download waits for
+    /// [`Consensus::answer_offer`](crate::Consensus::answer_offer). A later offer replaces this
+    /// one. Only reported after [`Consensus::report_offers`](crate::Consensus::report_offers).
+    SnapshotOffered {
+        /// The leader.
+        from: ServerId,
+        /// The last entry that the snapshot covers.
+        index: LogIndex,
+        /// The size of its parts, in bytes.
+        bytes: u64,
+    },
 }

@@ -19,6 +19,7 @@
 //!   groups, at the fastest [`Pace`] among them.
 //! - **Proposals** are sent at once if nothing is in flight, otherwise together as a batch.
 //! - **Snapshots** are sent in chunks alongside other messages, and resume after a lost connection.
+//!   A state machine may [build an offered snapshot](Consensus::report_offers) by itself.
 //! - **Membership**: new servers join as learners first. A server that has lost its store is
 //!   replaced by its new incarnation automatically. Any leader completes a joint consensus, and a
 //!   leader that is removed transfers its leadership.

@@ -17,6 +17,7 @@ use crate::{
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     mutation::{Rejection, Transaction},
     short_text::Role,
+    sketch::{Correction, SketchCells, SketchRequest},
     time::Micros,
 };
 
@@ -219,6 +220,62 @@ pub enum LeaderReply {
     },
 }
 
+/// A message by which the replicas of a room compare and align their states.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum AgreementMessage {
+    /// The sender's state after an entry.
+    Digest {
+        /// The entry.
+        index: LogIndex,
+        /// The digest of the whole replica.
+        digest: u64,
+        /// Whether the receiver should answer with its own digest at that index.
+        asks: bool,
+    },
+    /// A step of the exchange with this number, which the fetching replica has chosen.
+    Exchange(u32, ExchangeStep),
+}
+
+/// A step of an exchange, in which one replica fetches the state of another, the *source*.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum ExchangeStep {
+    /// To the source: begins the exchange, and ends the sender's previous one.
+    Fetch(WantedState),
+    /// To the source: the requested cells.
+    Cells(SketchCells),
+    /// To the source: one `Corrections`, `Patched` or `Part` has arrived, so another may be sent.
+    Next,
+    /// The source cannot or will not continue.
+    Refused,
+    /// The source asks for cells.
+    Request(SketchRequest),
+    /// Corrections to the world that was sketched.
+    Corrections(#[serde(deserialize_with = "bounded::list")] Vec<Correction>),
+    /// The corrections are complete. The parts with the server-only state follow.
+    Patched {
+        /// The last entry that the world includes.
+        log_index: LogIndex,
+        /// The time at which the state was taken.
+        hlc: HlcTimestamp,
+        /// The host.
+        host: PlayerId,
+    },
+    /// A part of the state. [`ReplicaPart::End`] ends the exchange.
+    Part(ReplicaPart),
+}
+
+/// The state that an exchange fetches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WantedState {
+    /// The snapshot that the leader has offered at this index, as a patch.
+    Snapshot(LogIndex),
+    /// The current state, as a patch if that is cheaper.
+    Current,
+    /// The current state, in full.
+    Whole,
+}
+
+impl control::Message for AgreementMessage {}
 impl control::Message for LeaderRequest {}
 impl control::Message for LeaderReply {}
 impl control::Message for ReplicaPart {}

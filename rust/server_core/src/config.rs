@@ -149,6 +149,8 @@ pub const BACKLOG_TURN_INTERVAL: Micros = Micros(100);
 pub const LIVE_CATCH_UP_FRAME_BYTES: usize = 32 * 1024;
 /// The maximum number of values and poses that one call scans for changes.
 pub const LIVE_CATCH_UP_SCAN_MAX: usize = 8_192;
+/// A smaller log snapshot costs little more than the first cells of a sketch, and fewer round trips.
+pub const RECONCILED_BYTES_MIN: u64 = 4 * 1024;
 /// The number of creator records per part of a log snapshot.
 pub const CREATORS_PART_NODES: usize = 1_024;
 /// The number of transaction records per part of a log snapshot. Each lists at most 128 nodes.
@@ -234,6 +236,8 @@ pub struct ServerConfig {
     pub push: PushConfig,
     /// The accepted probability that a difference between replicas goes unnoticed in one round.
     pub epsilon: Epsilon,
+    /// The size from which a follower reconciles with a snapshot instead of downloading it, in bytes.
+    pub reconciled_bytes_min: u64,
     /// How far a datagram's send time may be ahead of session time.
     pub clock_offset_max: Micros,
     /// The limits that an operator may want to change.
@@ -256,6 +260,7 @@ impl ServerConfig {
             resume_grace: RESUME_GRACE,
             push: PushConfig::SERVER,
             epsilon: Epsilon::DEFAULT,
+            reconciled_bytes_min: RECONCILED_BYTES_MIN,
             clock_offset_max: CLOCK_OFFSET_MAX,
             limits: Limits::DEFAULT,
         }

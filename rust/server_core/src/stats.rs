@@ -110,18 +110,24 @@ counters! {
     snapshots_made,
     /// Join snapshots sent.
     snapshots_sent,
-/// Patches that players received instead of a snapshot.
-reconciliations,
-/// Audits after which a player reported a world that differs from its view.
-view_mismatches,
+    /// Patches that players received instead of a snapshot.
+    reconciliations,
+    /// Audits after which a player reported a world that differs from its view.
+    view_mismatches,
+    /// Snapshots of a leader that this server built from its own world and a patch.
+    snapshots_reconciled,
+    /// Times that another server's replica of a room began to differ from this server's.
+    replica_mismatches,
+    /// Replicas that disagreed with the majority, and returned to service after a repair.
+    replica_repairs,
     /// Log entries that changed the world.
     commits,
     /// Rejected proposals.
     rejections,
-/// Transactions between rooms that were committed while this server led their home.
-transactions_committed,
-/// Transactions between rooms that were aborted while this server led their home.
-transactions_aborted,
+    /// Transactions between rooms that were committed while this server led their home.
+    transactions_committed,
+    /// Transactions between rooms that were aborted while this server led their home.
+    transactions_aborted,
     /// Proposals that were rejected by a rate limit.
     proposals_throttled,
     /// Repeated proposals that were ignored.

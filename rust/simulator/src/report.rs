@@ -16,6 +16,10 @@ pub const ABORTED: &str = "aborted with ";
 pub const KILLED: &str = "processes killed";
 /// The name under which the servers that lead a room of the bank at the end are counted.
 pub const ROOM_LEADERS: &str = "servers that lead a room at the end";
+/// The name under which snapshots are counted that a follower built from a patch.
+pub const RECONCILED: &str = "snapshots reconciled";
+/// The name under which the servers' own findings of differing replicas are counted.
+pub const MISMATCHES: &str = "replica mismatches";
 
 /// The report of one run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -8,6 +8,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod backup;
+mod catching_up;
 mod disk;
 mod failover;
 mod linearizable;

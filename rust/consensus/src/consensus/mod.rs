@@ -5,6 +5,7 @@ mod dispatch;
 mod groups;
 mod lifecycle;
 mod pairs;
+mod repair;
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},

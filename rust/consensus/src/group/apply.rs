@@ -3,7 +3,7 @@
 use raft::eraftpb::{Entry, EntryType};
 use synced_protocol::id::{LogIndex, Term};
 
-use super::{Group, GroupIo};
+use super::{Group, GroupIo, Leadership};
 use crate::{
     codec::MembershipChange,
     engine::{conf_change, members_from},
@@ -42,14 +42,16 @@ impl Group {
     /// Starts serving once an entry from the leader's own term is committed, which implies that all
     /// earlier entries are committed (Raft, section 8).
     fn start_serving(&mut self, io: &mut GroupIo<'_>, term: u64) {
-        let Some(leadership) = self
+        let is_due = self
             .leadership
-            .as_mut()
-            .filter(|l| l.term == term && !l.serving)
-        else {
+            .is_some_and(|l| l.term == term && !l.serving);
+        if !is_due || self.resign_if_suspect(io) {
             return;
-        };
-        leadership.serving = true;
+        }
+        self.leadership = Some(Leadership {
+            term,
+            serving: true,
+        });
         self.reported_leader = None;
         self.emit(io, RaftEvent::Leading { term: Term(term) });
     }

@@ -36,7 +36,7 @@ use self::{
     election_timer::ElectionTimer,
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
-    snapshots::{IncomingSnapshot, OutgoingSnapshot},
+    snapshots::{IncomingSnapshot, OutgoingSnapshot, Trust},
     stall_detector::StallDetector,
 };
 use crate::{
@@ -88,6 +88,9 @@ pub(crate) struct Group {
     peers_changed: bool,
     outgoing_snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
     incoming_snapshot: Option<IncomingSnapshot>,
+    /// Whether the state machine is asked before a snapshot is downloaded.
+    reports_offers: bool,
+    trust: Trust,
     /// A complete snapshot from the leader, until raft-rs has accepted it.
     restoring_snapshot: Option<Arc<LogSnapshot>>,
     /// The last applied index at the time of the pending snapshot request, if any.

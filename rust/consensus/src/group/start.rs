@@ -15,6 +15,7 @@ use super::{
     election_timer::{ElectionTimer, TIMEOUT_DOUBLINGS_MAX},
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
+    snapshots::Trust,
     stall_detector::StallDetector,
 };
 use crate::{
@@ -90,6 +91,8 @@ impl Group {
             peers_changed: true,
             outgoing_snapshots: BTreeMap::new(),
             incoming_snapshot: None,
+            reports_offers: false,
+            trust: Trust::Trusted,
             restoring_snapshot: None,
             snapshot_requested_at: None,
             written_bytes_before: *io.written_bytes,

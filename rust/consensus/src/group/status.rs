@@ -64,6 +64,10 @@ impl Group {
             && self.engine.store().term_of(index.0) == Some(term.0)
     }
 
+    pub(crate) fn has_entries_after(&self, index: LogIndex) -> bool {
+        self.engine.store().term_of(index.0).is_some()
+    }
+
     pub(crate) fn entries_after(&self, after: LogIndex) -> impl Iterator<Item = (LogIndex, &[u8])> {
         let indexes = self.engine.raft.raft_log.last_index() + 1..;
         let entries = self

@@ -184,7 +184,7 @@ impl TestServer {
                 self.roles
                     .insert(group, ReportedRole::Following(term, leader));
             }
-            RaftEvent::MembersChanged(_) => {}
+            RaftEvent::MembersChanged(_) | RaftEvent::SnapshotOffered { .. } => {}
             RaftEvent::SnapshotWanted => {
                 let parts = if shared.has_oversized_snapshots {
                     vec![Bytes::new(); 5_000]

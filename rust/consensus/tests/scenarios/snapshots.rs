@@ -167,6 +167,61 @@ fn a_new_leader_restarts_an_interrupted_snapshot_transfer() {
 }
 
 #[test]
+fn a_held_offer_is_installed_from_given_parts_unless_its_leader_was_replaced() {
+    for is_replaced in [false, true] {
+        let (mut cluster, late) = (compacting(68), server(5));
+        let leader = cluster.elect();
+        cluster.kill(late);
+        load(&mut cluster, 200);
+        cluster.start(late);
+        cluster.act(late, |c, _| c.report_offers(GROUP));
+        cluster.run_ms(250);
+        let offered = cluster
+            .act(leader, |c, _| c.offered_snapshot(GROUP, late).cloned())
+            .unwrap();
+        if is_replaced {
+            cluster.kill(leader);
+            cluster.run_ms(100);
+        }
+        cluster.act(late, |c, _| {
+            c.answer_offer(GROUP, (leader, offered.index), Some(offered.parts.clone()))
+        });
+        let status = cluster.status(late);
+        assert_eq!(status.snapshot == offered.index, !is_replaced);
+        assert_eq!(status.counters.snapshots_received, 0);
+    }
+}
+
+#[test]
+fn a_distrusted_state_is_neither_led_with_nor_sent_until_its_snapshot_is_replaced() {
+    let (mut cluster, late) = (compacting(69), server(5));
+    let wrong = cluster.elect();
+    cluster.kill(late);
+    load(&mut cluster, 200);
+    cluster.act(wrong, |c, _| c.distrust_state(GROUP));
+    cluster.run_ms(50);
+    let leader = cluster.leader().unwrap();
+    assert_ne!(leader, wrong);
+
+    // The new snapshot is refused, so the old one stays.
+    cluster.shared().has_oversized_snapshots = true;
+    cluster.act(wrong, |c, _| c.trust_state(GROUP));
+    cluster
+        .act(leader, |c, _| c.transfer(GROUP, Some(wrong)))
+        .unwrap();
+    cluster.run_ms(50);
+    cluster.start(late);
+    cluster.run_ms(100);
+    assert_eq!(cluster.leader(), Some(wrong));
+    assert_eq!(cluster.status(late).counters.snapshots_received, 0);
+
+    cluster.shared().has_oversized_snapshots = false;
+    cluster.act(wrong, |c, _| c.trust_state(GROUP));
+    cluster.converge(Micros::from_millis(500));
+    assert_eq!(cluster.status(late).counters.snapshots_received, 1);
+}
+
+#[test]
 fn snapshots_that_are_too_large_are_rejected_and_counted() {
     let mut cluster = TestCluster::new(1, 66);
     let leader = cluster.elect();

@@ -11,7 +11,11 @@ use synced_protocol::{
         AccountHash, Admission, Change, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash,
         SnapshotPart,
     },
-    replica::{self, LiveSnapshot, PlayerRecord, ReplicaError, ReplicaPart},
+    replica::{
+        self, AgreementMessage, ExchangeStep, LiveSnapshot, PlayerRecord, ReplicaError,
+        ReplicaPart, WantedState,
+    },
+    sketch::{Correction, Epsilon, SketchCells, SketchKey, SketchRequest},
     time::Micros,
     value::Value,
 };
@@ -48,6 +52,67 @@ fn a_log_entry_matches_golden_bytes() {
         },
     };
     assert_replica(&entry, "02 06 02 07 # version, hlc, left: player");
+}
+
+#[test]
+fn each_agreement_message_matches_golden_bytes() {
+    let digest = AgreementMessage::Digest {
+        index: LogIndex(5),
+        digest: 6,
+        asks: true,
+    };
+    assert_replica(&digest, "02 00 05 06 01");
+    let key = SketchKey {
+        seed: [7; 16],
+        epsilon: Epsilon::DEFAULT,
+    };
+    for (step, golden) in [
+        (
+            ExchangeStep::Fetch(WantedState::Snapshot(LogIndex(5))),
+            "00 00 05",
+        ),
+        (ExchangeStep::Fetch(WantedState::Current), "00 01"),
+        (ExchangeStep::Fetch(WantedState::Whole), "00 02"),
+        (
+            ExchangeStep::Cells(SketchCells {
+                cells: vec![8],
+                counts: vec![9],
+            }),
+            "01 01 08 01 09",
+        ),
+        (ExchangeStep::Next, "02"),
+        (ExchangeStep::Refused, "03"),
+        (
+            ExchangeStep::Request(SketchRequest {
+                key,
+                capacity: 100,
+                start: 0,
+                end: 64,
+            }),
+            "04 07070707070707070707070707070707 1e 64 00 40",
+        ),
+        (
+            ExchangeStep::Corrections(vec![Correction::Tombstone(NodeId(5))]),
+            "05 01 04 05",
+        ),
+        (
+            ExchangeStep::Patched {
+                log_index: LogIndex(5),
+                hlc: HlcTimestamp(6),
+                host: PlayerId(7),
+            },
+            "06 05 06 07",
+        ),
+        (
+            ExchangeStep::Part(ReplicaPart::Intents(Vec::new())),
+            "07 04 00",
+        ),
+    ] {
+        assert_replica(
+            &AgreementMessage::Exchange(9, step),
+            &format!("02 01 09 {golden}"),
+        );
+    }
 }
 
 #[test]

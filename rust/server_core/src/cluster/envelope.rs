@@ -35,6 +35,8 @@ pub(crate) enum EnvelopeKind {
     Opened = 10,
     /// A [`TransactionMessage`](synced_protocol::intent::TransactionMessage) for a room.
     Transaction = 11,
+    /// An [`AgreementMessage`](synced_protocol::replica::AgreementMessage).
+    Agreement = 12,
 }
 
 /// A received message.
@@ -88,6 +90,7 @@ impl EnvelopeKind {
             9 => Ok(Self::Unload),
             10 => Ok(Self::Opened),
             11 => Ok(Self::Transaction),
+            12 => Ok(Self::Agreement),
             _ => Err(DecodeError::BadTag {
                 what: "peer envelope",
                 tag,

@@ -43,6 +43,7 @@ impl Membership {
             RaftEvent::MembersChanged(ref members) => self.members.clone_from(members),
             RaftEvent::Committed { .. }
             | RaftEvent::Restored { .. }
+            | RaftEvent::SnapshotOffered { .. }
             | RaftEvent::SnapshotWanted => return false,
         }
         true

@@ -14,6 +14,7 @@
 //! | 8 | a change to the directory |
 //! | 9, 10 | the sender has unloaded or opened a room |
 //! | 11 | a step of a transaction between rooms |
+//! | 12 | the digest of a room, or a step of an exchange that aligns two replicas |
 //!
 //! The content of a message that concerns one room starts with `[group u32 LE]`.
 //!
@@ -49,7 +50,7 @@ use synced_protocol::{
     message::{LogEntry, ServerEntry},
     peer::{PeerOutput, RequestId},
     push::ValuesDatagram,
-    replica::{self, LeaderReply, LeaderRequest, LiveSnapshot, ReplicaError},
+    replica::{self, AgreementMessage, LeaderReply, LeaderRequest, LiveSnapshot, ReplicaError},
     store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup},
     time::Micros,
 };
@@ -101,6 +102,8 @@ pub(crate) enum RoomMessage<'a> {
     Values(ValuesDatagram<'a>),
     /// The detail at which the players of another server need trackers.
     Demand(Demand<'a>),
+    /// A message with its encoded size, in bytes.
+    Agreement(Box<AgreementMessage>, usize),
     Presence(Presence),
     Unload,
     Opened,
@@ -623,6 +626,14 @@ impl Cluster {
                     Presence::decode(rest)
                         .map(RoomMessage::Presence)
                         .map_err(ReplicaError::Broken)
+                });
+            }
+            EnvelopeKind::Agreement => {
+                return read_for_room(&body, |rest| {
+                    Ok(RoomMessage::Agreement(
+                        Box::new(replica::decode(rest)?),
+                        rest.len(),
+                    ))
                 });
             }
             EnvelopeKind::Unload => return read_for_room(&body, |_| Ok(RoomMessage::Unload)),

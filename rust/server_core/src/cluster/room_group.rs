@@ -15,7 +15,7 @@ use synced_protocol::{
     live::Loss,
     message::Leader,
     peer::PeerOutput,
-    replica::{self, LeaderReply, LeaderRequest, LiveSnapshot},
+    replica::{self, AgreementMessage, LeaderReply, LeaderRequest, LiveSnapshot},
     room::RoomCode,
     time::Micros,
 };
@@ -41,6 +41,10 @@ pub(crate) struct RoomGroup {
     announced: (Presence, Micros),
     /// Whether the room moves to other servers, some of which can already take its players.
     is_leaving: bool,
+    /// Whether this replica disagrees with the majority, and has not been repaired yet.
+    is_diverged: bool,
+    /// The servers whose state differed from this one's when they were last compared.
+    dissenters: BTreeSet<ServerId>,
     /// Whether the content of a leader update may have changed.
     has_changed: bool,
 }
@@ -55,6 +59,8 @@ impl RoomGroup {
             presence: BTreeMap::new(),
             announced: Default::default(),
             is_leaving: false,
+            is_diverged: false,
+            dissenters: BTreeSet::new(),
             has_changed: false,
         }
     }
@@ -70,9 +76,20 @@ impl RoomGroup {
             && cluster.consensus.holds_lease(self.id, now)
     }
 
+    pub(crate) const fn is_diverged(&self) -> bool {
+        self.is_diverged
+    }
+
+    /// Whether a server may be under repair, so that it should get neither players nor leadership.
+    pub(crate) fn dissents(&self, server: ServerId) -> bool {
+        self.dissenters.contains(&server)
+    }
+
     /// Whether this server sends the room's players to its other replicas.
     pub(crate) fn is_vacating(&self, cluster: &Cluster) -> bool {
-        self.is_leaving || cluster.is_drained && self.membership.voters().nth(1).is_some()
+        self.is_leaving
+            || self.is_diverged
+            || cluster.is_drained && self.membership.voters().nth(1).is_some()
     }
 }
 
@@ -170,6 +187,24 @@ impl<'a> RoomCluster<'a> {
     pub(crate) fn set_leaving(&mut self, is_leaving: bool) {
         self.group.has_changed |=
             mem::replace(&mut self.group.is_leaving, is_leaving) != is_leaving;
+    }
+
+    /// Takes this replica out of service, or returns it to service and replaces its snapshot.
+    pub(crate) fn set_diverged(&mut self, is_diverged: bool) {
+        (self.group.is_diverged, self.group.has_changed) = (is_diverged, true);
+        if is_diverged {
+            self.cluster.consensus.distrust_state(self.group.id);
+        } else {
+            self.cluster.consensus.trust_state(self.group.id);
+        }
+    }
+
+    /// Records the result of a comparison with a server. Returns whether it is a new mismatch.
+    pub(crate) fn set_dissent(&mut self, server: ServerId, dissents: bool) -> bool {
+        if !dissents {
+            self.group.dissenters.remove(&server);
+        }
+        dissents && self.group.dissenters.insert(server)
     }
 
     /// Returns whether the leader or the members changed since the last call.
@@ -280,6 +315,7 @@ impl RoomCluster<'_> {
             |players: usize, fewest: usize| players > fewest + PLAYERS_MORE_MAX + fewest / 4;
         let is_near = |server: &ServerId| {
             self.accepts_players(now, *server)
+                && !self.group.dissents(*server)
                 && self
                     .peers
                     .load(*server)
@@ -307,6 +343,15 @@ impl RoomCluster<'_> {
 
     pub(crate) fn send_reply(&mut self, now: Micros, to: ServerId, reply: LeaderReply) {
         self.send_encoded(now, to, PeerLane::Frame, EnvelopeKind::Reply, &reply);
+    }
+
+    /// Sends a digest, or a step of an exchange at a low priority.
+    pub(crate) fn send_agreement(&mut self, now: Micros, to: ServerId, message: &AgreementMessage) {
+        let lane = match message {
+            AgreementMessage::Digest { .. } => PeerLane::Frame,
+            AgreementMessage::Exchange(..) => PeerLane::Bulk,
+        };
+        self.send_encoded(now, to, lane, EnvelopeKind::Agreement, message);
     }
 
     /// Asks the leader to repeat its announcement.

@@ -202,6 +202,7 @@ impl Directory {
                 self.plan_soon(now);
                 Ok(())
             }
+            RaftEvent::SnapshotOffered { .. } => Ok(()),
             RaftEvent::SnapshotWanted => {
                 let parts = Box::new(self.state.parts());
                 self.snapshot = Some(PendingSnapshot {

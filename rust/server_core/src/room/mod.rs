@@ -3,6 +3,7 @@
 //! [`Room`] only connects its components. Each component has private state, takes the other
 //! components that it needs as arguments, and returns events.
 
+mod agreement;
 mod context;
 pub(crate) mod io;
 mod leader;
@@ -39,6 +40,7 @@ pub(crate) use self::players::{
     resume_tokens::{hash_join_key, is_resume_token},
 };
 use self::{
+    agreement::Agreement,
     context::LeaderContext,
     io::RoomIo,
     leader::LeaderState,
@@ -87,6 +89,7 @@ pub(crate) struct Room {
     leader: Option<LeaderState>,
     rules: ActiveRules,
     log: RoomLog,
+    agreement: Agreement,
     backup: BackupParts,
     /// Whether a snapshot was requested while a backup was being restored.
     is_snapshot_deferred: bool,
@@ -111,6 +114,7 @@ impl Room {
             leader: None,
             rules: ActiveRules::default(),
             log: RoomLog::default(),
+            agreement: Agreement::new(secret),
             backup: BackupParts::default(),
             is_snapshot_deferred: false,
             publisher: Publisher::new(limits),
@@ -184,6 +188,7 @@ impl Room {
         self.players.add_stats(stats);
         self.proposals.add_stats(stats);
         self.log.add_stats(stats);
+        self.agreement.add_stats(stats);
         self.publisher.add_stats(stats);
         self.join_snapshots.add_stats(stats);
         self.live.add_stats(stats);
@@ -200,6 +205,7 @@ impl Room {
             self.leader.as_ref().and_then(LeaderState::deadline),
             self.rules.deadline().filter(|_| is_ticking),
             self.log.deadline(),
+            self.agreement.deadline(),
             self.join_snapshots.deadline(),
             self.audits.deadline(),
             self.views.deadline(),
@@ -240,6 +246,10 @@ impl Room {
 
         self.live.flush_trackers(&self.views, io);
         self.log.continue_snapshot(io);
+        if let Some(repaired) = self.agreement.tick(&self.world, io) {
+            self.send_players_to(None, io);
+            self.replace_world(repaired);
+        }
         self.join_snapshots
             .tick(&self.world, &self.live, &self.views, io);
         self.audits.tick(&self.world, &self.views, io);
@@ -251,6 +261,9 @@ impl Room {
     /// Continues the work that was waiting for the log. Runs after the log is polled.
     pub(crate) fn resume_waiting_work(&mut self, io: &mut RoomIo<'_>) {
         self.handle_released(io);
+        if io.cluster.group().is_diverged() && io.gateway.player_count() > 0 {
+            self.send_players_to(None, io);
+        }
         self.log.flush_queue(&self.world, io);
         if self.is_snapshot_deferred && !self.backup.is_incomplete() {
             self.is_snapshot_deferred = false;
@@ -469,7 +482,8 @@ impl Room {
         };
         if self.players.welcome(id, player, true, &self.world, io) {
             self.views.open(id, player, true, &self.world, io);
-            if self.views.has_ranges()
+            // The player may come from a replica that gave it a wrong world.
+            if (self.views.has_ranges() || self.agreement.has_seen_mismatch())
                 && let Some(digest) = self.views.digest(id, &self.world, &mut 0)
             {
                 missed.extend(digest_frame(digest, Occasion::Resume));
@@ -553,11 +567,13 @@ impl Room {
         if io.cluster.membership().contains(server) {
             self.live.add_peer(server);
             self.greet(server, io);
+            self.agreement.on_peer_up(server, &self.world, io);
         }
     }
 
     pub(crate) fn on_peer_down(&mut self, server: ServerId, io: &mut RoomIo<'_>) {
         self.live.remove_peer(server);
+        self.agreement.on_peer_down(server, io);
         io.cluster.set_presence(server, Presence::default());
         self.link.on_peer_down(server);
         self.update_link(io);
@@ -583,6 +599,11 @@ impl Room {
                 return self.greet(from, io);
             }
             RoomMessage::Unload => return,
+            RoomMessage::Agreement(message, bytes) => {
+                return self
+                    .agreement
+                    .on_message(from, *message, bytes, &self.world, io);
+            }
             RoomMessage::Demand(demand) => self.live.on_demand(io.now, &demand),
             RoomMessage::Positions(report) => self.live.on_positions(&report, &self.world),
             RoomMessage::Values(values) => {
@@ -780,10 +801,16 @@ impl Room {
             }
             RaftEvent::MembersChanged(_) => self.on_members_changed(io),
             RaftEvent::Restored { parts, .. } => self.restore(&parts, io),
-            RaftEvent::SnapshotWanted if self.backup.is_incomplete() => {
-                self.is_snapshot_deferred = true
+            RaftEvent::SnapshotOffered { from, index, bytes } => {
+                self.agreement.on_offer(from, index, bytes, &self.world, io)
             }
-            RaftEvent::SnapshotWanted => self.log.start_snapshot(&self.world, io),
+            RaftEvent::SnapshotWanted => {
+                self.log.abandon_snapshot();
+                self.is_snapshot_deferred = self.backup.is_incomplete();
+                if !self.is_snapshot_deferred {
+                    self.log.start_snapshot(&self.world, io);
+                }
+            }
         }
         self.handle_released(io);
     }
@@ -826,6 +853,7 @@ impl Room {
             }
         };
         io.cluster.adopt_stamp(hlc);
+        self.agreement.on_restored(io);
         self.backup.abandon();
         self.send_players_to(None, io);
         self.replace_world(world);
@@ -889,6 +917,7 @@ impl Room {
     fn on_committed(&mut self, commit: Commit, io: &mut RoomIo<'_>) {
         let hlc = commit.entry.hlc;
         io.cluster.adopt_stamp(hlc);
+        self.agreement.before_commit(hlc, &self.world, io);
         let proposal = match commit.entry.change {
             Change::Transaction { player, seq, .. } => Some((player, seq)),
             Change::BetweenRooms(ref record) => record.proposal(),

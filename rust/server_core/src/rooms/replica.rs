@@ -76,6 +76,7 @@ impl Replica {
             },
             span: code.map_or_else(Span::none, |code| tracing::error_span!("room", %code)),
         };
+        io.cluster.consensus_mut().report_offers(record.id);
         replica.apply_game(latencies, io);
         replica
     }

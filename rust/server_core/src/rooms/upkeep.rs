@@ -407,11 +407,11 @@ fn vacate_if_leaving(room: &mut Room, record: &RoomRecord, io: &mut RoomIo<'_>) 
 /// Returns whether a transfer is still outstanding.
 fn hand_over(record: &RoomRecord, players: usize, io: &mut RoomIo<'_>) -> bool {
     let own_id = io.cluster.membership().own_id();
-    let mut fit = record
-        .target
-        .iter()
-        .copied()
-        .filter(|server| io.cluster.is_up(*server) && !io.cluster.is_drained(*server));
+    let mut fit = record.target.iter().copied().filter(|server| {
+        io.cluster.is_up(*server)
+            && !io.cluster.is_drained(*server)
+            && !io.cluster.group().dissents(*server)
+    });
     let is_drained = io.cluster.is_drained(own_id);
     let preferred = fit.next().filter(|server| {
         is_drained || players > 0 && record.settings.is_some() && record.target[0] == *server

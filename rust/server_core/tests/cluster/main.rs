@@ -17,6 +17,7 @@ mod net;
 mod player;
 mod server;
 
+mod agreement;
 mod cache;
 mod concurrent;
 mod every_server;

@@ -57,8 +57,8 @@ pub struct Net {
     pub are_players_local: bool,
     /// The address of all further players, if they share one.
     pub player_address: Option<[u8; 4]>,
+    pub digests: Option<Digests>,
     incarnations: BTreeMap<ServerId, u32>,
-    digests: Digests,
 }
 
 impl Deref for Net {
@@ -139,7 +139,7 @@ impl Net {
             are_players_local: false,
             player_address: None,
             incarnations: BTreeMap::new(),
-            digests: Digests::default(),
+            digests: Some(Digests::default()),
         }
     }
 
@@ -165,6 +165,7 @@ impl Net {
         self.start_with(id, |groups, local| TestServer {
             core: Server::clustered(config, cluster, groups, [9; 32], local).unwrap(),
             sent: Vec::new(),
+            lost_kind: None,
             digests,
         });
     }

@@ -18,7 +18,10 @@ pub struct TestServer {
     pub core: Server,
     /// All messages sent to peers since the start, with their receivers.
     pub sent: Vec<(ServerId, Bytes)>,
-    pub digests: Digests,
+    /// `None` if the test makes worlds differ.
+    pub digests: Option<Digests>,
+    /// The messages of this kind are lost.
+    pub lost_kind: Option<u8>,
 }
 
 impl Logic for TestServer {
@@ -27,9 +30,11 @@ impl Logic for TestServer {
     }
 
     fn poll_output(&mut self) -> Option<Output> {
-        let (index, digest) = (self.core.world().log_index(), self.core.world().digest());
-        let expected = *self.digests.borrow_mut().entry(index).or_insert(digest);
-        assert_eq!(digest, expected, "the worlds differ at {index}");
+        if let Some(digests) = &self.digests {
+            let (index, digest) = (self.core.world().log_index(), self.core.world().digest());
+            let expected = *digests.borrow_mut().entry(index).or_insert(digest);
+            assert_eq!(digest, expected, "the worlds differ at {index}");
+        }
         self.core.poll_output()
     }
 
@@ -53,6 +58,9 @@ impl PeerLogic for TestServer {
         | PeerOutput::Bulk { server, bytes }
         | PeerOutput::Datagram { server, bytes } = &output
         {
+            if bytes.get(1).copied() == self.lost_kind {
+                return self.poll_peer_output();
+            }
             self.sent.push((*server, bytes.clone()));
         }
         Some(output)

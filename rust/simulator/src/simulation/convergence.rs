@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     checker::{Invariant, Violation, unfinished_view},
-    report::ROOM_LEADERS,
+    report::{MISMATCHES, ROOM_LEADERS},
     system::{GROUP, Oracle, Player, SystemUnderTest},
     trace::{replica_name, replica_names},
 };
@@ -141,7 +141,18 @@ pub(super) fn check_final<S: SystemUnderTest>(
         .filter_map(|(group, _)| cluster.room_leader(group))
         .collect();
     leaders.iter().for_each(|_| env.report.count(ROOM_LEADERS));
-    env.observations.check_final(&env.log)
+    env.observations.check_final(&env.log)?;
+    for server in cluster.servers() {
+        server.report_counters(&mut env.report);
+    }
+    // No fault changes the state of a replica, so a repair would only hide a bug.
+    if env.report.counts.contains_key(MISMATCHES) {
+        return Err(Violation::new(
+            Invariant::SameState,
+            "the servers have found replicas that differ".to_owned(),
+        ));
+    }
+    Ok(())
 }
 
 fn initial_servers<'a, S: SystemUnderTest>(

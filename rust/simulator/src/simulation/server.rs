@@ -26,6 +26,7 @@ use super::{
 use crate::{
     bug::InjectedBug,
     checker::{Invariant, Violation},
+    report::{MISMATCHES, RECONCILED, RunReport},
     system::{GROUP, ServerBoot, SystemUnderTest},
 };
 
@@ -220,8 +221,16 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         Ok(())
     }
 
+    /// Adds the counters of the process to the report. Each process must be counted once.
+    pub(super) fn report_counters(&self, report: &mut RunReport) {
+        let counters = self.logic().map(S::counters).unwrap_or_default();
+        (0..counters.snapshots_reconciled).for_each(|_| report.count(RECONCILED));
+        (0..counters.replica_mismatches).for_each(|_| report.count(MISMATCHES));
+    }
+
     /// Ends the process and its connections. The disk is not affected.
     pub(super) fn kill(&mut self, env: &mut Environment<S>) {
+        self.report_counters(&mut env.report);
         // A process that has finished its graceful stop is restarted by the next maintenance step.
         self.is_stopping &= self.logic.take().is_some_and(|logic| logic.is_finished());
         self.is_syncing = false;

@@ -15,6 +15,7 @@ use synced_protocol::{
     time::Micros,
 };
 
+use synced_server_core::ServerCounters;
 use synced_testbed::Random;
 use synced_world::World;
 
@@ -58,6 +59,10 @@ pub trait SystemUnderTest {
     /// Returns the group of a room that a server knows, and the room's world if it is loaded.
     fn room(_server: &Self::Server, _code: RoomCode) -> Option<(GroupId, Option<&World>)> {
         None
+    }
+    /// Returns the counters of a server's process, if the system has them.
+    fn counters(_server: &Self::Server) -> ServerCounters {
+        ServerCounters::default()
     }
     /// Returns whether a server reports that a membership change is in progress.
     fn is_changing_members(_server: &Self::Server) -> bool {

@@ -2,7 +2,10 @@
 
 use std::{fs, process::Command};
 
-use simulator::{plan::FaultPlan, report::RunReport};
+use simulator::{
+    plan::FaultPlan,
+    report::{RECONCILED, RunReport},
+};
 
 use crate::run_with;
 
@@ -52,6 +55,7 @@ fn no_invariant_is_violated_when_the_leader_crashes_at_any_step_of_a_commit() {
         "crashes with an entry sent",
         "crashes with an entry committed",
         "crashes with an entry announced",
+        RECONCILED,
     ];
     let has_all_happened = (1..=30).any(|seed| {
         let report = run("commit-crashes", seed, 3);

@@ -163,9 +163,11 @@ impl GroupImage {
     /// Entries after the snapshot are kept only if the log contains the snapshot's last entry
     /// (figure 13 of the Raft paper).
     fn replace_snapshot(&mut self, snapshot: &Arc<LogSnapshot>) {
-        let has_last_entry = self
-            .entry(snapshot.index)
-            .is_some_and(|entry| entry.term == snapshot.term);
+        let has_last_entry = (snapshot.index, snapshot.term)
+            == (self.snapshot.index, self.snapshot.term)
+            || self
+                .entry(snapshot.index)
+                .is_some_and(|entry| entry.term == snapshot.term);
         let count = snapshot.index.0.saturating_sub(self.snapshot.index.0);
         let count = usize::try_from(count).unwrap_or(usize::MAX);
         let compacted = self.entries.drain(..count.min(self.entries.len()));

@@ -73,6 +73,12 @@ impl World {
         self.tree.digest().wrapping_add(self.players_digest)
     }
 
+    /// An upper bound on the encoded size of all nodes, in bytes.
+    #[must_use]
+    pub const fn bytes(&self) -> usize {
+        self.tree.bytes()
+    }
+
     /// Returns the node with this id, if it exists.
     #[must_use]
     pub fn node(&self, id: NodeId) -> Option<&Node> {

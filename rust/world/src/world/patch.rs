@@ -91,6 +91,41 @@ impl World {
         found.or(Some((Correction::Remove(item), ITEM_BYTES)))
     }
 
+    /// Returns the items that `other` lacks or has with another content.
+    #[must_use]
+    pub fn items_missing_from(&self, other: &Self) -> Vec<Item> {
+        let mut items = Vec::new();
+        for node in self.nodes() {
+            match other.node(node.id()) {
+                Some(theirs) if theirs.hash() == node.hash() => {}
+                Some(theirs) => items.extend(
+                    node.items()
+                        .filter(|own| theirs.items().all(|it| it != *own))
+                        .map(|(item, _)| item),
+                ),
+                None => items.push(Item {
+                    id: node.id().0,
+                    slot: Slot::HEADER,
+                }),
+            }
+        }
+        let tombstones = self.despawned().filter(|id| !other.is_despawned(*id));
+        items.extend(tombstones.map(|id| Item {
+            id: id.0,
+            slot: Slot::TOMBSTONE,
+        }));
+        let players = self.players().filter(|(id, own)| {
+            other
+                .player(*id)
+                .is_none_or(|it| it.hash(*id) != own.hash(*id))
+        });
+        items.extend(players.map(|(id, _)| Item {
+            id: id.0.into(),
+            slot: Slot::PLAYER,
+        }));
+        items
+    }
+
     /// Describes an item for a log: the path of its node, and the name of its property.
     #[must_use]
     pub fn describe(&self, item: Item) -> String {
@@ -133,6 +168,8 @@ impl PatchReader {
     pub fn new(base: &World) -> Self {
         let mut world = base.clone();
         world.tree.limit_touched(None);
+        // A value may exceed its creator's quota as of now, although it did not when it was set.
+        world.tree.waive_quotas(true);
         Self { world }
     }
 
@@ -203,6 +240,7 @@ impl PatchReader {
     /// missing player.
     pub fn finish(self, log_index: LogIndex, host: PlayerId) -> Result<World, SnapshotError> {
         let mut world = self.world;
+        world.tree.waive_quotas(false);
         world
             .check_player(host)
             .map_err(|_| SnapshotError::Host(host))?;

@@ -10,7 +10,7 @@ use synced_protocol::{
     store::LogSnapshot,
 };
 
-use super::size;
+use super::{Trust, size};
 use crate::{
     codec::{MAX_SNAPSHOT_BYTES, MAX_SNAPSHOT_CHUNKS},
     event::RaftEvent,
@@ -21,7 +21,7 @@ use crate::{
 /// size to almost twice that size.
 const LOG_LENGTHS: usize = 8;
 
-fn is_small_enough(parts: &[Bytes]) -> bool {
+pub(super) fn is_small_enough(parts: &[Bytes]) -> bool {
     parts.len() <= MAX_SNAPSHOT_CHUNKS
         && size(parts) <= MAX_SNAPSHOT_BYTES
         && parts.iter().all(|part| part.len() <= MAX_FRAME_BYTES)
@@ -44,7 +44,7 @@ impl Group {
         }
     }
 
-    fn want_snapshot(&mut self, io: &mut GroupIo<'_>) {
+    pub(super) fn want_snapshot(&mut self, io: &mut GroupIo<'_>) {
         if self.snapshot_requested_at.is_none() && self.failure.is_none() {
             self.snapshot_requested_at = Some(self.applied);
             self.written_bytes_before = *io.written_bytes;
@@ -75,6 +75,7 @@ impl Group {
     pub(crate) fn is_compacted(&self) -> bool {
         self.engine.store().snapshot().index.0 == self.engine.raft.raft_log.last_index()
             && self.proposals.queued() == 0
+            && self.trust == Trust::Trusted
             && !self.has_unstored_vote()
             && !self.has_unstored_snapshot()
     }
@@ -96,8 +97,14 @@ impl Group {
             requested_at
         };
         let index = self.engine.store().skip_without_data(index.0, last);
-        let newer = index > self.engine.store().snapshot().index.0 && index <= self.applied;
-        let Some(term) = self.engine.store().term_of(index).filter(|_| newer) else {
+        let is_needed =
+            index > self.engine.store().snapshot().index.0 || self.trust == Trust::Replacing;
+        let Some(term) = self
+            .engine
+            .store()
+            .term_of(index)
+            .filter(|_| is_needed && index <= self.applied)
+        else {
             return;
         };
         if !is_small_enough(&parts) {
@@ -123,6 +130,7 @@ impl Group {
         if is_compacting {
             self.engine.mut_store().drop_covered();
         }
+        self.on_snapshot_replaced();
         self.write(io, |write| write.snapshot = Some(snapshot));
     }
 

@@ -16,6 +16,8 @@ pub(in crate::group) struct IncomingSnapshot {
     offer: SnapshotOffer,
     parts: Vec<Bytes>,
     bytes: u64,
+    /// Whether the download waits for the state machine, which may build the parts by itself.
+    is_held: bool,
 }
 
 /// The result of receiving a chunk.
@@ -28,17 +30,28 @@ pub(super) enum ChunkResult {
 }
 
 impl IncomingSnapshot {
-    /// Starts receiving `offer`. Keeps the chunks of `previous` if it is the same transfer.
-    pub(super) fn resume(previous: Option<Self>, from: ReplicaId, offer: SnapshotOffer) -> Self {
-        // Another leader's snapshot at the same index has the same state, but its bytes may differ.
-        let resumed = previous.filter(|previous| previous.matches(from, offer.position));
-        let (parts, bytes) = resumed.map_or_else(Default::default, |r| (r.parts, r.bytes));
+    /// Starts receiving `offer`, or waits with that if `is_held`.
+    pub(super) const fn new(from: ReplicaId, offer: SnapshotOffer, is_held: bool) -> Self {
         Self {
             from,
             offer,
-            parts,
-            bytes,
+            parts: Vec::new(),
+            bytes: 0,
+            is_held,
         }
+    }
+
+    /// Continues the transfer after the same snapshot was offered again.
+    pub(super) fn resume(&mut self, offer: SnapshotOffer) {
+        self.offer = offer;
+    }
+
+    pub(super) const fn is_held(&self) -> bool {
+        self.is_held
+    }
+
+    pub(super) const fn release(&mut self) {
+        self.is_held = false;
     }
 
     pub(super) fn matches(&self, from: ReplicaId, position: SnapshotPosition) -> bool {
@@ -58,8 +71,9 @@ impl IncomingSnapshot {
         count(&self.parts)
     }
 
-    pub(super) fn finish(self) -> LogSnapshot {
-        assemble_snapshot(&self.offer, self.parts)
+    /// Returns the snapshot with these parts, or else with the received ones.
+    pub(super) fn finish(self, parts: Option<Vec<Bytes>>) -> LogSnapshot {
+        assemble_snapshot(&self.offer, parts.unwrap_or(self.parts))
     }
 
     pub(super) fn append(&mut self, chunk: &SnapshotChunk) -> ChunkResult {

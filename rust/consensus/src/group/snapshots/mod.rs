@@ -5,11 +5,12 @@ mod incoming;
 mod outgoing;
 mod receive;
 mod send;
+mod trust;
 
 use bytes::Bytes;
 use synced_protocol::store::LogSnapshot;
 
-pub(super) use self::{incoming::IncomingSnapshot, outgoing::OutgoingSnapshot};
+pub(super) use self::{incoming::IncomingSnapshot, outgoing::OutgoingSnapshot, trust::Trust};
 use crate::codec::SnapshotPosition;
 
 fn position(snapshot: &LogSnapshot) -> SnapshotPosition {

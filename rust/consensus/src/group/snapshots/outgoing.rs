@@ -30,6 +30,10 @@ impl OutgoingSnapshot {
         }
     }
 
+    pub(super) const fn snapshot(&self) -> &Arc<LogSnapshot> {
+        &self.snapshot
+    }
+
     pub(super) fn offer(&self, term: u64) -> SnapshotOffer {
         let snapshot = &self.snapshot;
         SnapshotOffer {

@@ -2,13 +2,20 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use raft::{
     Ready,
     eraftpb::{Message as EngineMessage, MessageType},
 };
-use synced_protocol::{id::ReplicaId, store::LogSnapshot};
+use synced_protocol::{
+    id::{LogIndex, ReplicaId, ServerId},
+    store::LogSnapshot,
+};
 
-use super::incoming::{ChunkResult, IncomingSnapshot, assemble_snapshot};
+use super::{
+    compaction::is_small_enough,
+    incoming::{ChunkResult, IncomingSnapshot, assemble_snapshot},
+};
 use crate::{
     codec::{
         GroupMessage, Message, SnapshotChunk, SnapshotOffer, SnapshotPosition, SnapshotResponse,
@@ -46,9 +53,44 @@ impl Group {
             ));
             return;
         }
-        let previous = self.incoming_snapshot.take();
-        self.incoming_snapshot = Some(IncomingSnapshot::resume(previous, from, offer));
+        // Another leader's snapshot at the same index has the same state, but its bytes may differ.
+        match &mut self.incoming_snapshot {
+            Some(incoming) if incoming.matches(from, offer.position) => incoming.resume(offer),
+            _ => {
+                let is_held = self.reports_offers && offer.chunks > 0;
+                if is_held {
+                    let (from, index, bytes) = (from.server(), LogIndex(index), offer.bytes);
+                    self.emit(io, RaftEvent::SnapshotOffered { from, index, bytes });
+                }
+                self.incoming_snapshot = Some(IncomingSnapshot::new(from, offer, is_held));
+            }
+        }
         self.advance_incoming_snapshot(io);
+    }
+
+    pub(crate) const fn report_offers(&mut self) {
+        self.reports_offers = true;
+    }
+
+    /// Installs a held offer with these parts, or else downloads it. raft-rs checks the offer's term
+    /// and index only now, as it does after a download.
+    pub(crate) fn answer_offer(
+        &mut self,
+        io: &mut GroupIo<'_>,
+        offer: (ServerId, LogIndex),
+        parts: Option<Vec<Bytes>>,
+    ) {
+        let is_meant = |it: &&mut IncomingSnapshot| {
+            it.is_held() && (it.sender().server(), LogIndex(it.offer().position.index)) == offer
+        };
+        let Some(incoming) = self.incoming_snapshot.as_mut().filter(is_meant) else {
+            return;
+        };
+        incoming.release();
+        match parts.filter(|parts| is_small_enough(parts)) {
+            None => self.advance_incoming_snapshot(io),
+            parts => self.install_snapshot(io, parts),
+        }
     }
 
     pub(in crate::group) fn receive_snapshot_chunk(
@@ -79,7 +121,7 @@ impl Group {
 
     /// Acknowledges the received chunks, and installs the snapshot once it is complete.
     fn advance_incoming_snapshot(&mut self, io: &mut GroupIo<'_>) {
-        let Some(incoming) = self.incoming_snapshot.as_ref() else {
+        let Some(incoming) = self.incoming_snapshot.as_ref().filter(|it| !it.is_held()) else {
             return;
         };
         let (from, position, received) = (
@@ -88,12 +130,16 @@ impl Group {
             incoming.received(),
         );
         self.send_snapshot_response(io, from, position, received);
-        if received == incoming.offer().chunks
-            && let Some(incoming) = self.incoming_snapshot.take()
-        {
+        if received == incoming.offer().chunks {
             self.counters.snapshots_received += 1;
-            let term = incoming.offer().term;
-            let snapshot = Arc::new(incoming.finish());
+            self.install_snapshot(io, None);
+        }
+    }
+
+    fn install_snapshot(&mut self, io: &mut GroupIo<'_>, parts: Option<Vec<Bytes>>) {
+        if let Some(incoming) = self.incoming_snapshot.take() {
+            let (from, term) = (incoming.sender(), incoming.offer().term);
+            let snapshot = Arc::new(incoming.finish(parts));
             let message = snapshot_message(from, term, &snapshot);
             self.restoring_snapshot = Some(snapshot);
             self.step(message);
@@ -131,6 +177,7 @@ impl Group {
         self.history = vec![(index, self.members.clone())];
         self.applied = index;
         self.snapshot_requested_at = None;
+        self.on_snapshot_replaced();
         self.report_restored(io, &snapshot);
         self.emit(io, RaftEvent::MembersChanged(self.members.clone()));
         Some(index)

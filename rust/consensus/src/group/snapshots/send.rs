@@ -3,9 +3,12 @@
 use std::sync::Arc;
 
 use raft::{ProgressState, SnapshotStatus, eraftpb::Message as EngineMessage};
-use synced_protocol::id::ReplicaId;
+use synced_protocol::{
+    id::{ReplicaId, ServerId},
+    store::LogSnapshot,
+};
 
-use super::outgoing::OutgoingSnapshot;
+use super::{Trust, outgoing::OutgoingSnapshot};
 use crate::{
     codec::{GroupMessage, Message, SnapshotResponse},
     group::{Group, GroupIo},
@@ -23,6 +26,7 @@ impl Group {
         let snapshot = Arc::clone(self.engine.store().snapshot());
         if snapshot.index.0 != message.get_snapshot().get_metadata().index
             || !io.peers.is_connected(to.server())
+            || self.trust != Trust::Trusted
         {
             self.engine.report_snapshot(to.0, SnapshotStatus::Failure);
             return;
@@ -30,6 +34,12 @@ impl Group {
         self.outgoing_snapshots
             .insert(to, OutgoingSnapshot::new(snapshot));
         self.offer_snapshot(io, to);
+    }
+
+    pub(crate) fn offered_snapshot(&self, to: ServerId) -> Option<&Arc<LogSnapshot>> {
+        let mut all = self.outgoing_snapshots.iter();
+        all.rfind(|(replica, _)| replica.server() == to)
+            .map(|(_, it)| it.snapshot())
     }
 
     fn offer_snapshot(&self, io: &mut GroupIo<'_>, to: ReplicaId) {

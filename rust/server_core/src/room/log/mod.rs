@@ -231,6 +231,11 @@ impl RoomLog {
         self.applied = log_index;
     }
 
+    /// Drops a snapshot whose request Raft has withdrawn, because its world was replaced.
+    pub(super) fn abandon_snapshot(&mut self) {
+        self.snapshot = None;
+    }
+
     /// Starts a snapshot for log compaction, unless one is being encoded.
     pub(super) fn start_snapshot(&mut self, world: &World, io: &mut RoomIo<'_>) {
         if io.cluster.is_in_memory() {

@@ -71,8 +71,7 @@ pub(crate) fn decode_snapshot(parts: &[Bytes]) -> Result<(World, HlcTimestamp), 
     for part in parts {
         content.take(replica::decode(part)?)?;
     }
-    let world = content.world.filter(|_| content.is_whole);
-    Ok((world.ok_or(RestoreError::Incomplete)?, content.hlc))
+    content.finish()
 }
 
 /// The content of a stored log: a snapshot, and the later commits in order.
@@ -108,8 +107,9 @@ impl StoredSession {
     }
 }
 
+/// A snapshot that is being read.
 #[derive(Debug, Default)]
-struct SnapshotContent {
+pub(crate) struct SnapshotContent {
     reader: SnapshotReader,
     world: Option<World>,
     /// When the snapshot was taken.
@@ -118,7 +118,23 @@ struct SnapshotContent {
 }
 
 impl SnapshotContent {
-    fn take(&mut self, part: ReplicaPart) -> Result<(), RestoreError> {
+    /// Begins after the world's parts, with a patched world whose server-only state is outdated.
+    pub(crate) fn patched(mut world: World, hlc: HlcTimestamp) -> Self {
+        world.abandon_intents();
+        Self {
+            world: Some(world),
+            hlc,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the verified world, and the timestamp at which the snapshot was taken.
+    pub(crate) fn finish(self) -> Result<(World, HlcTimestamp), RestoreError> {
+        let world = self.world.filter(|_| self.is_whole);
+        Ok((world.ok_or(RestoreError::Incomplete)?, self.hlc))
+    }
+
+    pub(crate) fn take(&mut self, part: ReplicaPart) -> Result<(), RestoreError> {
         match part {
             ReplicaPart::World(part) => {
                 self.hlc = part.hlc;

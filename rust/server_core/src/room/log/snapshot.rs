@@ -83,7 +83,7 @@ impl Iterator for ReplicaParts {
 }
 
 /// Returns the player records, the intents and the final part.
-fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
+pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let ledger: Vec<PlayerRecord> = world.player_records().collect();
     let ledgers = ledger.chunks(LEDGER_PART_PLAYERS).map(|players| {
         let players = players.to_vec();

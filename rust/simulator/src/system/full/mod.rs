@@ -12,7 +12,9 @@ use synced_protocol::{
     room::RoomCode,
     time::Micros,
 };
-use synced_server_core::{ClusterConfig, CommitProtocol, RoomsConfig, ServerConfig};
+use synced_server_core::{
+    ClusterConfig, CommitProtocol, RoomsConfig, ServerConfig, ServerCounters,
+};
 use synced_world::World;
 
 use crate::{bug::InjectedBug, views::Witness};
@@ -51,6 +53,8 @@ impl SystemUnderTest for FullSystem {
         let config = ServerConfig {
             epoch_offset: boot.wall_offset,
             resume_grace: RESUME_GRACE,
+            // The simulated worlds are small, and would otherwise always be downloaded.
+            reconciled_bytes_min: 0,
             // Only a host with rights assigns teams.
             host_rights: self.views,
             // The fault plans choose the members of the default room, up to all servers.
@@ -113,6 +117,10 @@ impl SystemUnderTest for FullSystem {
 
     fn room(server: &Self::Server, code: RoomCode) -> Option<(GroupId, Option<&World>)> {
         Some((server.room_group(code)?, server.room_world(code)))
+    }
+
+    fn counters(server: &Self::Server) -> ServerCounters {
+        server.stats().counters
     }
 
     fn is_changing_members(server: &Self::Server) -> bool {

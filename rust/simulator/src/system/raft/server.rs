@@ -129,7 +129,7 @@ impl RaftServer {
                         self.redirect(connection);
                     }
                 }
-                RaftEvent::MembersChanged(_) => {}
+                RaftEvent::MembersChanged(_) | RaftEvent::SnapshotOffered { .. } => {}
                 RaftEvent::SnapshotWanted => {
                     let parts = vec![self.state.encode()];
                     self.consensus.snapshot(GROUP, self.applied, parts);
