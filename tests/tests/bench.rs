@@ -298,12 +298,10 @@ fn transactions_between_rooms_add_up_although_a_leader_is_killed() {
     let output = run(&mut command);
     assert!(output.status.success(), "{}", error_text(&output));
     let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let count = |subject: &str| {
-        let mut all = figures["figures"].as_array().unwrap().iter();
-        let found = all.find(|it| it["subject"] == subject && it["figure"] == "count");
-        found.unwrap()["value"].as_f64().unwrap()
-    };
-    assert!(count("committed") >= 100.0, "{figures}");
+    assert!(
+        value_of(&figures, "committed", "count") >= 100.0,
+        "{figures}"
+    );
 }
 
 #[test]
@@ -320,12 +318,44 @@ fn a_small_vr_room_shows_every_tracker_near_its_true_pose() {
     let output = run(&mut command);
     assert!(output.status.success(), "{}", error_text(&output));
     let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let value = |figure: &str| {
-        let mut all = figures["figures"].as_array().unwrap().iter();
-        let found = all.find(|it| it["subject"] == "room" && it["figure"] == figure);
-        found.unwrap()["value"].as_f64().unwrap()
-    };
+    let value = |figure| value_of(&figures, "room", figure);
     assert_eq!(value("not shown"), 0.0);
     assert!((0.01..2.0).contains(&value("visible p99")), "{figures}");
     assert!((1.0..80.0).contains(&value("received max")), "{figures}");
+}
+
+#[test]
+fn a_return_costs_the_difference_and_misses_as_often_as_epsilon_says() {
+    let mut command = Command::new(bench_program().unwrap());
+    command
+        .args(["anti-entropy", "--json", "--nodes=2000", "--keys=1"])
+        .env("TMPDIR", folder("anti-entropy"));
+    let output = run(&mut command);
+    assert!(output.status.success(), "{}", error_text(&output));
+    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let value = |subject, figure| value_of(&figures, subject, figure);
+    assert!(
+        (0.5..2.0).contains(&value("10 changed of 2000", "sketch")),
+        "{figures}"
+    );
+    assert_eq!(value("10 changed of 2000", "round trips"), 2.0);
+    assert!(
+        (30.0..60.0).contains(&value("1000 changed of 2000", "sketch")),
+        "{figures}"
+    );
+    assert!(
+        (45.0..55.0).contains(&value("epsilon 1/2", "missed")),
+        "{figures}"
+    );
+    assert!(
+        (1.0..25.0).contains(&value("sockets: 20 changed of 2000", "share")),
+        "{figures}"
+    );
+}
+
+/// Returns a figure from the output of a subcommand.
+fn value_of(figures: &Value, subject: &str, figure: &str) -> f64 {
+    let mut all = figures["figures"].as_array().unwrap().iter();
+    let found = all.find(|it| it["subject"] == subject && it["figure"] == figure);
+    found.unwrap()["value"].as_f64().unwrap()
 }

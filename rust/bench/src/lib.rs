@@ -16,8 +16,8 @@ mod slope;
 mod spawn;
 mod split;
 mod static_world;
+mod targets;
 mod traffic;
-mod vr_targets;
 
 pub use client::HeadlessClient;
 pub use error::{BenchError, BenchResult};
@@ -26,8 +26,8 @@ pub use slope::slope;
 pub use spawn::spawn_own;
 pub use split::split_evenly;
 pub use static_world::{BuiltWorld, StaticWorld};
+pub use targets::{ANTI_ENTROPY_TARGETS, VR_CROWD_TARGETS};
 pub use traffic::{IP_UDP_HEADER_BYTES, Traffic, TrafficRates};
-pub use vr_targets::VR_CROWD_TARGETS;
 
 /// A latency histogram with a precision of 0.1 %.
 pub type LatencyHistogram = synced_protocol::latency::LatencyHistogram<3>;

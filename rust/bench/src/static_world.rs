@@ -62,16 +62,29 @@ impl StaticWorld {
     pub fn build(self, server: &ServerAddress, game: &Game) -> BenchResult<BuiltWorld> {
         let mut builder = Builder::join(server, game)?;
         let me = builder.id;
-        let nodes: Vec<_> = (1..=self.nodes as u32)
-            .map(|counter| self.node(me, counter))
-            .collect();
-        for steps in nodes.chunks(self.nodes_per_transaction()) {
-            builder.propose(steps.to_vec())?;
+        for steps in self.spawns(me) {
+            builder.propose(steps)?;
         }
         builder.finish()?;
         Ok(BuiltWorld {
             parent: parent_of(me),
         })
+    }
+
+    /// Returns the steps of the transactions with which a player builds the world.
+    #[must_use]
+    pub fn spawns(self, builder: PlayerId) -> Vec<Vec<Mutation>> {
+        let counters: Vec<_> = (1..=self.nodes as u32).collect();
+        let steps = |counters: &[u32]| {
+            counters
+                .iter()
+                .map(|counter| self.node(builder, *counter))
+                .collect()
+        };
+        counters
+            .chunks(self.nodes_per_transaction())
+            .map(steps)
+            .collect()
     }
 
     fn nodes_per_transaction(self) -> usize {

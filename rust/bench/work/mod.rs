@@ -10,6 +10,7 @@ mod fixtures;
 mod samples;
 mod server;
 mod session;
+mod sketch;
 mod world;
 
 pub(crate) use benchmark::{Benchmark, BenchmarkVisitor};
@@ -29,5 +30,6 @@ pub(crate) fn visit_all(visitor: &mut impl BenchmarkVisitor) {
     codec::visit(visitor);
     consensus::visit(visitor);
     server::visit(visitor);
+    sketch::visit(visitor);
     world::visit(visitor);
 }

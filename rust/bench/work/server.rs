@@ -13,6 +13,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_server_core::{Server, ServerConfig};
+use synced_world::World;
 
 use super::{
     benchmark::{Benchmark, BenchmarkVisitor},
@@ -21,7 +22,7 @@ use super::{
 };
 
 /// The sending player, who joins first.
-const SENDER: PlayerId = PlayerId(1);
+pub(super) const SENDER: PlayerId = PlayerId(1);
 const SENDER_CONNECTION: ConnectionId = ConnectionId(1);
 const HAND: NodeId = NodeId::spawned(SENDER, 1);
 const BODY: NodeId = NodeId::spawned(SENDER, 2);
@@ -41,7 +42,7 @@ pub(crate) fn visit(visitor: &mut impl BenchmarkVisitor) {
 }
 
 /// A server with players who send only the measured messages.
-struct ServerFixture {
+pub(super) struct ServerFixture {
     server: Server,
     now: Micros,
     last_seq: ClientSeq,
@@ -49,7 +50,7 @@ struct ServerFixture {
 
 impl ServerFixture {
     /// The sender owns a hand and a body.
-    fn new(players: u64) -> Self {
+    pub(super) fn new(players: u64) -> Self {
         let config = ServerConfig {
             epoch_offset: EPOCH,
             ..ServerConfig::new(game())
@@ -93,7 +94,7 @@ impl ServerFixture {
     }
 
     /// Returns the sender's next proposal and its arrival time.
-    fn propose(&mut self, transaction: impl Into<Transaction>) -> (Micros, Event) {
+    pub(super) fn propose(&mut self, transaction: impl Into<Transaction>) -> (Micros, Event) {
         self.last_seq = self.last_seq.next();
         let message = ClientMessage::Propose {
             seq: self.last_seq,
@@ -104,13 +105,17 @@ impl ServerFixture {
         (self.advance(), Event::Frame { connection, bytes })
     }
 
+    pub(super) fn world(&self) -> &World {
+        self.server.world()
+    }
+
     fn advance(&mut self) -> Micros {
         self.now = self.now + BATCH;
         self.now
     }
 
     /// Returns the number of outputs.
-    fn handle(&mut self, (now, event): (Micros, Event)) -> usize {
+    pub(super) fn handle(&mut self, (now, event): (Micros, Event)) -> usize {
         self.server.handle(now, event);
         let mut outputs = 0;
         while let Some(output) = self.server.poll_output() {

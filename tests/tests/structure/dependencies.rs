@@ -31,6 +31,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "synced-consensus",
             "synced-transport",
             "synced-testbed",
+            "synced-world",
             "synced-protocol",
         ],
     ),

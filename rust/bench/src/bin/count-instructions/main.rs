@@ -66,7 +66,7 @@ fn check(path: &PathBuf, now: &Baseline) -> Result<bool, String> {
     let before = read(path)?;
     let comparable = Comparable::between(&before, now);
     let rows = compare(&before, now, comparable);
-    print!("{}", report::table(&rows));
+    print!("{}{}", report::table(&rows), report::sketch_costs(now));
     eprint!("{}", report::verdict(&rows, comparable, &before, now));
     Ok(!rows.iter().any(|row| row.is_failure()))
 }
@@ -78,7 +78,7 @@ fn accept(path: &PathBuf, now: &Baseline) -> Result<bool, String> {
         Baseline::default()
     };
     let rows = compare(&before, now, Comparable::between(&before, now));
-    print!("{}", report::table(&rows));
+    print!("{}{}", report::table(&rows), report::sketch_costs(now));
     fs::write(path, now.to_string()).map_err(|error| format!("{}: {error}", path.display()))?;
     eprintln!("accepted: {}", path.display());
     Ok(true)

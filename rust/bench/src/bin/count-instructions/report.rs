@@ -7,6 +7,9 @@ use crate::{
     comparison::{Comparable, ComparedBenchmark, CountChange, GROWTH_PERCENT_MAX},
 };
 
+/// The target for the instructions that a sketch adds to a commit.
+const SKETCH_PERCENT_MAX: f64 = 10.0;
+
 /// A table with a line for each benchmark.
 pub(crate) fn table(rows: &[ComparedBenchmark]) -> String {
     let mut table = format!(
@@ -26,6 +29,44 @@ pub(crate) fn table(rows: &[ComparedBenchmark]) -> String {
         );
     }
     table
+}
+
+/// Compares the commits with a sketch to those without. Empty if no instructions were counted.
+pub(crate) fn sketch_costs(now: &Baseline) -> String {
+    let count = |upkeep, nodes| {
+        Some(
+            now.counts
+                .get(&format!("sketch/{upkeep}/{nodes}"))?
+                .instructions? as f64,
+        )
+    };
+    let line = |(nodes, case)| {
+        let added = |upkeep| Some(100.0 * (count(upkeep, nodes)? / count("none", nodes)? - 1.0));
+        let [copy, all] = [added("copy")?, added("copy-and-hash")?].map(|percent| {
+            let result = if percent <= SKETCH_PERCENT_MAX {
+                "met"
+            } else {
+                "MISSED"
+            };
+            format!("{percent:+.1} % ({result})")
+        });
+        Some(format!(
+            "  {case}: {copy} in the commit, {all} with the next reconciliation\n"
+        ))
+    };
+    let lines: String = [
+        (1, "16 writes per node"),
+        (16, "1 write per node, the worst case"),
+    ]
+    .into_iter()
+    .filter_map(line)
+    .collect();
+    if lines.is_empty() {
+        return lines;
+    }
+    format!(
+        "\nWhat a sketch adds to a commit (target: at most {SKETCH_PERCENT_MAX} %), by the writes between two reconciliations:\n{lines}"
+    )
 }
 
 /// The errors and notes below the table.
@@ -131,6 +172,23 @@ mod tests {
         assert!(table.ends_with("  GREW\n"), "{table}");
         assert!(verdict_on(&before, &now).contains("--accept"));
         assert_eq!(verdict_on(&before, &before), "");
+    }
+
+    #[test]
+    fn the_cost_of_a_sketch_is_compared_with_its_target() {
+        let mut now = Baseline::default();
+        assert_eq!(sketch_costs(&now), "");
+        for (upkeep, instructions) in [("none", 1_000), ("copy", 1_050), ("copy-and-hash", 1_200)] {
+            now.counts.insert(
+                format!("sketch/{upkeep}/16"),
+                baseline("x", instructions).counts["a/1"],
+            );
+        }
+        let text = sketch_costs(&now);
+        assert!(
+            text.contains("worst case: +5.0 % (met) in the commit, +20.0 % (MISSED) with"),
+            "{text}"
+        );
     }
 
     #[test]

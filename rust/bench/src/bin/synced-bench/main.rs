@@ -1,5 +1,6 @@
 //! `synced-bench`: measures latency and load with many headless players.
 
+mod anti_entropy;
 mod crowd;
 mod figure_list;
 mod figures;
@@ -47,6 +48,7 @@ fn run(options: &Options) -> BenchResult<ExitCode> {
             Command::Rooms(rooms) => rooms::measure(options, rooms),
             Command::Transactions(run) => rooms::transactions::measure(options, run),
             Command::VrCrowd(run) => vr_crowd::measure(options, run),
+            Command::AntiEntropy(run) => anti_entropy::measure(options, run),
         };
         let text = figures?.format(options.json)?;
         writeln!(io::stdout(), "{text}").map_err(BenchError::new)?;

@@ -108,6 +108,32 @@ pub(crate) enum Command {
     /// Prints bandwidth, CPU time and the error of the shown poses, with their targets. Fails if a
     /// player cannot join or is disconnected, but not if a target is missed.
     VrCrowd(VrCrowdOptions),
+    /// Measure the cost of returning to a room that has changed, and how many differences a round
+    /// misses.
+    ///
+    /// Prints bytes, round trips and CPU time, with their targets. Fails if a player's world is
+    /// wrong after its return, but not if a target is missed.
+    AntiEntropy(AntiEntropyOptions),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct AntiEntropyOptions {
+    /// The sizes of the worlds, in nodes
+    #[arg(
+        long,
+        value_name = "NUMBERS",
+        value_delimiter = ',',
+        default_value = "1000,10000,100000"
+    )]
+    #[arg(value_parser = value_parser!(u32).range(1_000..=100_000))]
+    pub(crate) nodes: Vec<u32>,
+    /// The number of times that each measurement is repeated with another key
+    #[arg(long, value_name = "NUMBER", default_value_t = 9)]
+    #[arg(value_parser = value_parser!(u32).range(1..=500))]
+    pub(crate) keys: u32,
+    /// Omit the return to a real server, and run only in virtual time
+    #[arg(long)]
+    pub(crate) virtual_time: bool,
 }
 
 #[derive(Debug, Args)]

@@ -1,5 +1,6 @@
 //! The sections of the report, in the order in which they are measured and shown.
 
+mod anti_entropy;
 mod apply;
 mod bench_output;
 mod crowd;
@@ -16,7 +17,7 @@ mod vr_crowd;
 pub use section::{Chapter, Section};
 
 /// All sections.
-pub const ALL: [Section; 10] = [
+pub const ALL: [Section; 11] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
@@ -26,6 +27,7 @@ pub const ALL: [Section; 10] = [
     rooms::SECTION,
     transactions::SECTION,
     vr_crowd::SECTION,
+    anti_entropy::SECTION,
     soak::SECTION,
 ];
 /// The name of the 30-minute section, which runs only on request.

@@ -1,6 +1,6 @@
-//! The targets of `synced-bench vr-crowd`, which the benchmark report also shows.
+//! The targets of the subcommands of `synced-bench`, which the benchmark report also shows.
 
-/// The subject, figure, unit and upper limit of each target.
+/// The subject, figure, unit and upper limit of each target of `vr-crowd`.
 pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 15] = [
     ("room", "received max", "IP kB/s", 80.0),
     ("room", "visible p99", "pixels", 1.0),
@@ -17,4 +17,16 @@ pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 15] = [
     ("world / seen nodes", "join bytes ratio", "", 1.5),
     ("world / seen nodes", "join time ratio", "", 1.5),
     ("slow link", "confirmation p95", "ms", 100.0),
+];
+
+/// The same for `anti-entropy`.
+pub const ANTI_ENTROPY_TARGETS: [(&str, &str, &str, f64); 8] = [
+    ("10 changed of 100000", "sketch max", "kB", 2.0),
+    ("10 changed of 100000", "round trips max", "", 2.0),
+    ("1000 changed of 100000", "sketch max", "kB", 60.0),
+    ("1000 changed of 100000", "share max", "%", 5.0),
+    ("sockets: 1000 changed of 100000", "share", "%", 5.0),
+    ("epsilon 1/2", "deviation", "sigma", 3.0),
+    ("epsilon 1/8", "deviation", "sigma", 3.0),
+    ("epsilon 1/32", "deviation", "sigma", 3.0),
 ];
