@@ -18,8 +18,8 @@ pub(crate) struct InvalidTransfer;
 
 #[derive(Debug, Default)]
 pub(crate) struct WorldTransfer {
-    /// The sketch of the base, and the next cell that the server may ask for. A server can thus make
-    /// the client hash its world only once.
+    /// The sketch of the base, and the next cell that the server may ask for. A server can thus
+    /// make the client hash its world only once.
     sketch: Option<(Sketch, u32)>,
     patch: Option<PatchReader>,
     reader: SnapshotReader,

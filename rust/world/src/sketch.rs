@@ -17,9 +17,9 @@ const WORK_PER_STEP: usize = 100_000;
 
 /// A [`Sketch`] of the nodes, values, tombstones and players of a world.
 ///
-/// Nodes are copy-on-write, so a comparison of pointers finds those that have changed since the last
-/// update. A commit therefore does no work for the sketch, and a value that is written many times is
-/// hashed once.
+/// Nodes are copy-on-write, so a comparison of pointers finds those that have changed since the
+/// last update. A commit therefore does no work for the sketch, and a value that is written many
+/// times is hashed once.
 #[derive(Debug)]
 pub struct WorldSketch {
     sketch: Sketch,

@@ -1,8 +1,9 @@
 //! Set reconciliation by a rateless invertible Bloom lookup table.
 //!
 //! Two replicas find the items in which they differ, at a cost of about 1.35 cells per differing
-//! symbol, whatever the size of their sets. An item whose content has changed counts as two symbols.
-//! The source is Yang, Gilad and Alizadeh, "Practical Rateless Set Reconciliation", SIGCOMM 2024.
+//! symbol, whatever the size of their sets. An item whose content has changed counts as two
+//! symbols. The source is Yang, Gilad and Alizadeh, "Practical Rateless Set Reconciliation",
+//! SIGCOMM 2024.
 //!
 //! The replica with the right state runs a [`Decoder`], and asks the other one for cells until it
 //! knows the difference:
