@@ -13,6 +13,7 @@ use synced_protocol::{
         JoinKey, Leader, LogEntry, NodeEntry, PlayerEntry, ResumeToken, ServerMessage,
         SnapshotPart, Welcome,
     },
+    sketch::Epsilon,
     time::Micros,
 };
 
@@ -165,6 +166,7 @@ fn welcome() -> Welcome {
         last_seq: ClientSeq(0),
         last_spawn_counter: 0,
         global_data_update_interval: Micros::from_secs(1),
+        epsilon: Epsilon::DEFAULT,
         leader: Leader::standalone(),
         room: None,
     }

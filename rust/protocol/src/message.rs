@@ -15,7 +15,7 @@ use crate::{
     memory,
     mutation::{Rejection, Transaction},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
-    sketch::{Correction, Occasion, SketchCells, SketchRequest},
+    sketch::{Correction, Epsilon, Occasion, SketchCells, SketchRequest},
     time::Micros,
     update::Update,
     value::Value,
@@ -312,7 +312,7 @@ pub struct Welcome {
     pub last_seq: ClientSeq,
     /// The counter of the last node that this player spawned.
     pub last_spawn_counter: u32,
-    /// The maximum interval between two transmissions of a live value.
+    /// The maximum interval between two refreshes of the client's live values.
     pub global_data_update_interval: Micros,
     /// The cluster status. The sender serves the player from now on, even if it is not the leader.
     pub leader: Leader,
@@ -323,6 +323,8 @@ pub struct Welcome {
     pub last_between_rooms: Option<ClientSeq>,
     /// Whether the player has every unit in range, regardless of its observers.
     pub has_all_in_range: bool,
+    /// The accepted probability that a refresh of live values misses a difference.
+    pub epsilon: Epsilon,
 }
 
 /// A part of a world snapshot. Parents come before their children.

@@ -12,6 +12,7 @@ mod value_link;
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
+use bytes::Bytes;
 use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
@@ -19,7 +20,7 @@ use synced_protocol::{
     limits::MAX_PROPERTIES,
     live::{BlockKind, LiveDatagram, Loss},
     message::{LiveEntry, LivePose},
-    push::{Ack, ValueName, ValueUpdate, ValuesDatagram},
+    push::{Ack, ValueCheck, ValueName, ValueUpdate, ValuesDatagram},
     time::Micros,
     value::Value,
 };
@@ -159,7 +160,7 @@ impl Downstream {
         Ok(())
     }
 
-    /// Emits events for the new values in a datagram.
+    /// Emits events for the new values in a datagram. `emit` returns `false` if it drops the event.
     ///
     /// A datagram can overtake the frame that makes its node known or its sender the owner. It is
     /// then not acknowledged, so the server sends its values again.
@@ -171,7 +172,7 @@ impl Downstream {
         received: ReceivedValues<'_>,
         world: &World,
         meter: &mut SessionMeter,
-        mut emit: impl FnMut(SessionEvent),
+        mut emit: impl FnMut(SessionEvent) -> bool,
     ) -> Result<(), DecodeError> {
         let ReceivedValues {
             datagram,
@@ -217,7 +218,10 @@ impl Downstream {
                     }
                 }
                 newest = newest.max((!is_thinned).then_some(stamp));
-                emit(live_value(key, stamp, value));
+                if !emit(live_value(key, stamp, value)) {
+                    // The next refresh then finds the value missing.
+                    self.values.insert(key, before);
+                }
             }
             true
         };
@@ -234,6 +238,20 @@ impl Downstream {
             }
         }
         result
+    }
+
+    /// Answers the server's refresh at the local time `now`.
+    pub(crate) fn on_check(
+        &mut self,
+        now: Micros,
+        check: &ValueCheck<'_>,
+        send: impl FnMut(Bytes),
+    ) {
+        // A later timestamp is that of a commit. The server has then withdrawn the value, or must
+        // send it again.
+        let holds =
+            |name: ValueName, stamp| self.values.get(&(name.node, name.property)) == Some(&stamp);
+        self.link.on_check(now, check, holds, send);
     }
 
     /// The local time at which the next acknowledgement of values is due.

@@ -133,7 +133,10 @@ impl DownstreamTest {
         };
         let (mut events, mut meter) = (Vec::new(), SessionMeter::default());
         meter.counters = self.counters;
-        let emit = |event| events.push(event);
+        let emit = |event| {
+            events.push(event);
+            true
+        };
         self.downstream
             .receive_values(received, &self.world, &mut meter, emit)
             .unwrap();

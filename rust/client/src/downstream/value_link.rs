@@ -1,6 +1,11 @@
 //! The end of the connection at which live values arrive.
 
-use synced_protocol::{live::Loss, push::ValueReceiver, time::Micros};
+use bytes::Bytes;
+use synced_protocol::{
+    live::Loss,
+    push::{ValueCheck, ValueName, ValueReceiver, ValueWriter},
+    time::Micros,
+};
 
 use super::{loss_meter::LossMeter, sequence_window::SequenceWindow};
 use crate::stats::Counters;
@@ -9,6 +14,7 @@ use crate::stats::Counters;
 #[derive(Debug, Default)]
 pub(super) struct ValueLink {
     receiver: ValueReceiver,
+    writer: ValueWriter,
     /// `None` before the connection's first datagram.
     window: Option<SequenceWindow>,
     loss: LossMeter,
@@ -22,6 +28,17 @@ impl ValueLink {
         let outcome = window.count(sequence, counters);
         self.loss.record(at, outcome.decided, outcome.lost);
         is_first
+    }
+
+    pub(super) fn on_check(
+        &mut self,
+        now: Micros,
+        check: &ValueCheck<'_>,
+        holds: impl FnMut(ValueName, Micros) -> bool,
+        send: impl FnMut(Bytes),
+    ) {
+        self.receiver
+            .on_check(now, check, &mut self.writer, holds, send);
     }
 
     pub(super) fn loss(&mut self, at: Micros) -> Option<Loss> {

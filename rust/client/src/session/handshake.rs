@@ -257,9 +257,9 @@ impl Session {
             Interruption::Long
         };
         self.downstream.connected(after);
-        let interval = welcome.global_data_update_interval;
+        let refresh = (welcome.global_data_update_interval, welcome.epsilon);
         self.upstream
-            .connected(self.now, welcome.session_time, interval, after);
+            .connected(self.now, welcome.session_time, refresh, after);
         if let Some(search) = quiet {
             self.meter.counters.failovers += 1;
             self.meter

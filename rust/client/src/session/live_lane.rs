@@ -7,7 +7,7 @@ use synced_protocol::{
     link::{ConnectionId, Output},
     live::{Datagram, Digest, Pong, encode_ping},
     message::{LiveEntry, LivePose},
-    push::ValuesDatagram,
+    push::{ValueCheck, ValuesDatagram},
     time::Micros,
     value::Value,
 };
@@ -113,13 +113,10 @@ impl Session {
         let Some(world) = &self.replica else {
             return;
         };
-        let Some(event) = self.downstream.receive_entry(entry, world) else {
-            return;
-        };
-        if self.events.takes_snapshot_live() {
-            self.events.push_back(event);
-        } else {
+        if !self.events.takes_snapshot_live() {
             self.meter.counters.live_unread += 1;
+        } else if let Some(event) = self.downstream.receive_entry(entry, world) {
+            self.events.push_back(event);
         }
     }
 
@@ -202,6 +199,23 @@ impl Session {
         result
     }
 
+    fn handle_check(&mut self, check: &ValueCheck<'_>) {
+        let Phase::Up { connection } = self.phase else {
+            return;
+        };
+        let send = |bytes: Bytes| {
+            self.meter.counters.datagrams_sent += 1;
+            self.meter.counters.datagram_bytes_sent += bytes.len() as u64;
+            self.outputs
+                .push_back(Output::Datagram { connection, bytes });
+        };
+        if check.is_answer() {
+            self.upstream.on_answer(self.now, check, send);
+        } else {
+            self.downstream.on_check(self.now, check, send);
+        }
+    }
+
     fn handle_digest(&mut self, digest: &Digest<'_>) -> Result<(), DecodeError> {
         let (Phase::Up { .. }, Some(world), Some(clock)) =
             (&self.phase, &self.replica, &self.clock)
@@ -210,7 +224,7 @@ impl Session {
         };
         let at = clock.session_time(self.now);
         let (events, counters, mut unread) = (&mut self.events, &mut self.meter.counters, 0);
-        let emit = |event| emit_live_event(events, &mut unread, event);
+        let emit = |event| _ = emit_live_event(events, &mut unread, event);
         let result = self
             .downstream
             .receive_digest(digest, at, world, counters, emit);
@@ -236,7 +250,7 @@ impl Session {
                     .record(hlc.physical().since(live.sent_at));
                 self.meter.relay.record(received_at.since(hlc.physical()));
                 let (events, mut unread) = (&mut self.events, 0);
-                let emit = |event| emit_live_event(events, &mut unread, event);
+                let emit = |event| _ = emit_live_event(events, &mut unread, event);
                 let received = ReceivedDatagram {
                     player,
                     live,
@@ -251,6 +265,10 @@ impl Session {
             Datagram::Values(datagram) => self.handle_values(&datagram),
             Datagram::Ack(ack) => {
                 self.upstream.on_ack(self.now, ack);
+                Ok(())
+            }
+            Datagram::Check(check) => {
+                self.handle_check(&check);
                 Ok(())
             }
             Datagram::Digest(digest) => self.handle_digest(&digest),
@@ -270,13 +288,14 @@ impl Session {
     }
 }
 
-/// Queues a live event, or drops it if the game is too far behind. Playout delay events are always
-/// queued, because they are not repeated.
-fn emit_live_event(events: &mut EventQueue, unread: &mut u64, event: SessionEvent) {
-    let is_delay = matches!(event, SessionEvent::PlayoutDelay { .. });
-    if is_delay || events.takes_live() {
+/// Queues a live event, or drops it and returns `false` if the game is too far behind. Playout
+/// delay events are always queued, because they are not repeated.
+fn emit_live_event(events: &mut EventQueue, unread: &mut u64, event: SessionEvent) -> bool {
+    let is_taken = matches!(event, SessionEvent::PlayoutDelay { .. }) || events.takes_live();
+    if is_taken {
         events.push_back(event);
     } else {
         *unread += 1;
     }
+    is_taken
 }

@@ -23,8 +23,9 @@ use synced_protocol::{
     input::Level,
     limits::MAX_DATAGRAM_BYTES,
     live::{Fit, LiveWriter, Loss, MAX_UP_DATAGRAM_BYTES},
-    push::Ack,
+    push::{Ack, ValueCheck},
     rate_limit::{RateLimit, TokenBucket},
+    sketch::Epsilon,
     time::Micros,
     value::Value,
 };
@@ -143,6 +144,16 @@ impl Upstream {
         self.values.on_ack(now, ack);
     }
 
+    /// Handles the server's answer to a refresh, and passes any replies to `send`.
+    pub(crate) fn on_answer(
+        &mut self,
+        now: Micros,
+        answer: &ValueCheck<'_>,
+        send: impl FnMut(Bytes),
+    ) {
+        self.values.on_answer(now, answer, send);
+    }
+
     /// Encodes an acknowledgement of other players' values, and counts it against the rate limit.
     pub(crate) fn write_ack(&mut self, now: Micros, ack: Ack) -> Bytes {
         self.datagrams.take(now, 1);
@@ -206,10 +217,10 @@ impl Upstream {
         &mut self,
         now: Micros,
         session_time: Micros,
-        refresh_interval: Micros,
+        refresh: (Micros, Epsilon),
         after: Interruption,
     ) {
-        self.values.connected(now, session_time, refresh_interval);
+        self.values.connected(now, session_time, refresh);
         for tracker in &mut self.trackers {
             tracker.connected(now, after);
         }
@@ -269,7 +280,10 @@ impl Upstream {
         mut send: impl FnMut(Bytes),
     ) {
         self.positions.poll(now, names, &mut send);
-        self.values.run_timers(now);
+        if let Some(check) = self.values.run_timers(now, clock.session_time(now)) {
+            self.datagrams.take(now, 1);
+            send(check);
+        }
         let tick = !self.trackers.is_empty() && now >= self.tick_at;
         if tick {
             self.read_trackers(now, clock, meter);

@@ -8,9 +8,10 @@ use synced_protocol::{
     input::Precision,
     live::MAX_VALUE_AGE,
     push::{
-        Ack, Detail, MAX_VALUES_DATAGRAM_BYTES, Packed, PushConfig, ValueName, ValueSender,
-        ValueUpdate, ValueWriter,
+        Ack, Detail, MAX_VALUES_DATAGRAM_BYTES, Packed, PushConfig, ValueCheck, ValueName,
+        ValueSender, ValueUpdate, ValueWriter,
     },
+    sketch::Epsilon,
     time::Micros,
     value::Value,
 };
@@ -23,6 +24,7 @@ type Key = (NodeId, PropertyId);
 #[derive(Debug)]
 pub(super) struct OwnValues {
     config: PushConfig,
+    epsilon: Epsilon,
     precision: Option<Precision>,
     values: BTreeMap<Key, OwnValue>,
     sender: ValueSender,
@@ -45,6 +47,7 @@ impl OwnValues {
     pub(super) fn new(config: &LiveConfig) -> Self {
         Self {
             config: config.push,
+            epsilon: Epsilon::DEFAULT,
             precision: config.precision,
             values: BTreeMap::new(),
             sender: ValueSender::new(config.push, Micros::ZERO),
@@ -115,7 +118,7 @@ impl OwnValues {
         &mut self,
         now: Micros,
         session_time: Micros,
-        refresh_interval: Micros,
+        (refresh_interval, epsilon): (Micros, Epsilon),
     ) {
         let global_data_update_interval =
             refresh_interval.min(self.config.global_data_update_interval);
@@ -126,7 +129,7 @@ impl OwnValues {
             },
             session_time,
         );
-        self.interval = Micros::ZERO;
+        (self.interval, self.epsilon) = (Micros::ZERO, epsilon);
         for key in self.values.keys() {
             self.sender.changed(now, name(*key), Detail::default());
         }
@@ -141,10 +144,26 @@ impl OwnValues {
         self.sender.on_ack(now, ack);
     }
 
-    /// Schedules the values that were lost or are due for a refresh.
-    pub(super) fn run_timers(&mut self, now: Micros) {
+    pub(super) fn on_answer(
+        &mut self,
+        now: Micros,
+        answer: &ValueCheck<'_>,
+        send: impl FnMut(Bytes),
+    ) {
+        self.sender.on_answer(now, answer, &mut self.writer, send);
+    }
+
+    /// Schedules the values that were lost. Returns the datagram that opens a refresh, if one is
+    /// due.
+    pub(super) fn run_timers(&mut self, now: Micros, session_time: Micros) -> Option<Bytes> {
         self.sender.repeat_lost(now);
-        self.sender.refresh(now);
+        let is_current = |name: ValueName| self.values.contains_key(&(name.node, name.property));
+        self.sender.refresh(
+            (now, session_time),
+            self.epsilon,
+            &mut self.writer,
+            is_current,
+        )
     }
 
     /// Returns the time of the next [`Self::run_timers`].
@@ -264,7 +283,7 @@ mod tests {
         let all = sent(&mut values);
         values.resend(NOW, BALL.0);
         assert_eq!(sent(&mut values), [(BALL, Value::Int(2))]);
-        values.connected(NOW, NOW, Micros::from_secs(1));
+        values.connected(NOW, NOW, (Micros::from_secs(1), Epsilon::DEFAULT));
         assert_eq!(sent(&mut values), all);
     }
 

@@ -7,12 +7,13 @@ use std::sync::{
 
 use crate::common::{
     POSE, authored_cup, cup, give, is_live, ms,
-    network::{BAD, GOOD, Network, server_config},
+    network::{BAD, Filter, GOOD, Network, server_config},
 };
 use synced_protocol::{
     id::{NodeId, PlayerId},
     live::Datagram,
     mutation::{Mutation, Transfer},
+    sketch::Epsilon,
     time::Micros,
     value::Value,
 };
@@ -216,7 +217,25 @@ fn values_set_during_a_pending_grab_are_resent_on_confirmation() {
 }
 
 #[test]
-fn the_values_of_a_held_cup_are_refreshed_until_it_rests_or_is_despawned() {
+fn a_value_that_is_older_than_its_senders_ownership_wins_by_a_refresh() {
+    let (mut net, node, [_, bob]) = with_cup(GOOD, 9);
+    let cleo = net.join("cleo");
+    net.run_for(ms(300));
+    move_cup(&mut net, ANN, node, 1.0);
+    move_cup(&mut net, BOB, node, 2.0);
+    net.run_for(ms(100));
+    net.client_mut(ANN).channel.propose(give(node, bob));
+    net.run_for(ms(500));
+    assert_eq!(seen(&net, cleo, node), None);
+    net.run_for(Micros::from_secs(4));
+    assert_eq!(
+        seen(&net, cleo, node),
+        Some(&Value::Vector3([2.0, 0.0, 0.0]))
+    );
+}
+
+#[test]
+fn the_values_of_a_held_cup_are_compared_until_it_rests_or_is_despawned() {
     let (mut net, node, _) = with_cup(GOOD, 11);
     move_cup(&mut net, ANN, node, 1.0);
     assert!((3..=12).contains(&live_sent(&mut net, ANN)));
@@ -235,6 +254,35 @@ fn the_values_of_a_held_cup_are_refreshed_until_it_rests_or_is_despawned() {
         .propose(Mutation::Despawn { node });
     net.run_for(ms(50));
     assert_eq!(live_sent(&mut net, ANN), 0, "the cup was despawned");
+}
+
+#[test]
+fn both_directions_are_refreshed_with_the_epsilon_of_the_server() {
+    let (mut config, epsilon) = (server_config(), Epsilon::new(0.01).unwrap());
+    config.epsilon = epsilon;
+    let mut net = Network::with_server(GOOD, 15, config);
+    let [ann, _] = net.joined(["ann", "bob"]);
+    let node = NodeId::spawned(ann, 1);
+    net.client_mut(ANN)
+        .channel
+        .propose(Mutation::Spawn(cup(node, ann)));
+    net.run_for(ms(50));
+    move_cup(&mut net, ANN, node, 1.0);
+    let checks = Arc::new(Mutex::new(Vec::new()));
+    let record = || -> Filter {
+        let kept = checks.clone();
+        Box::new(move |player, datagram| {
+            if let Datagram::Check(check) = datagram {
+                kept.lock().unwrap().push((player, check.epsilon()));
+            }
+            true
+        })
+    };
+    net.set_filter(record());
+    net.set_filter_down(record());
+    net.run_for(ms(1_200));
+    checks.lock().unwrap().sort_by_key(|(player, _)| *player);
+    assert_eq!(*checks.lock().unwrap(), [(ANN, epsilon), (BOB, epsilon)]);
 }
 
 #[test]

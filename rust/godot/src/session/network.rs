@@ -13,6 +13,7 @@ use synced_protocol::{
     id::LogIndex,
     link::CloseCode,
     message::{Game, JoinKey, ResumeToken, RoomQuery},
+    sketch::Epsilon,
     time::Micros,
 };
 use synced_server_core::{
@@ -62,6 +63,8 @@ pub(crate) struct HostOptions {
     pub resume_grace: Micros,
     /// The most that one player receives, in bytes per second.
     pub player_bandwidth: u32,
+    /// The accepted probability that one comparison of two replicas misses a difference.
+    pub epsilon: Epsilon,
     /// The game's rules.
     pub mods: RuleFactory,
     /// The access rule of each spawner, taken from the host's scenes.
@@ -217,6 +220,7 @@ fn server_config(game: &Game, options: &HostOptions) -> ServerConfig {
     config.players_max = options.players_max;
     config.resume_grace = options.resume_grace;
     config.limits.player_bandwidth = options.player_bandwidth;
+    config.epsilon = options.epsilon;
     config.rooms.is_enabled = false;
     config
 }

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use godot::prelude::*;
+use synced_protocol::sketch::Epsilon;
 
 /// A dictionary of options with a fixed set of keys. Error messages name the key.
 #[derive(Debug)]
@@ -120,6 +121,13 @@ impl<'a> Options<'a> {
                     range.end()
                 )
             })
+    }
+
+    pub(crate) fn epsilon(&self, key: &str) -> Result<Epsilon, String> {
+        self.value(key).map_or(Ok(Epsilon::DEFAULT), |value| {
+            let epsilon = value.try_to().ok().and_then(Epsilon::configured);
+            epsilon.ok_or_else(|| format!("option \"{key}\" must be {}", Epsilon::ALLOWED))
+        })
     }
 
     pub(crate) fn value(&self, key: &str) -> Option<Variant> {

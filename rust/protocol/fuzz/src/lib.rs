@@ -66,6 +66,10 @@ pub fn datagram(bytes: &[u8]) {
         }
         Ok(Datagram::Pong(pong)) => assert_eq!(encode_pong(&pong), bytes),
         Ok(Datagram::Down { live, .. }) => walk(&live),
+Ok(Datagram::Check(check)) => {
+let (mut receiver, mut writer) = (synced_protocol::push::ValueReceiver::default(), Default::default());
+receiver.on_check(Default::default(), &check, &mut writer, |_, _| true, |answer| assert!(Datagram::decode(&answer).is_ok()));
+}
 Ok(Datagram::Ack(ack)) => assert_eq!(ack.encode(), bytes),
 Ok(Datagram::Values(values)) => {
 // The second pass finds the baselines of the first.

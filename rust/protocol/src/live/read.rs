@@ -11,7 +11,7 @@ use crate::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
     limits::MAX_DATAGRAM_BYTES,
-    push::{Ack, KIND_ACK, KIND_VALUES, ValuesDatagram},
+    push::{Ack, KIND_ACK, KIND_CHECK, KIND_VALUES, ValueCheck, ValuesDatagram},
     time::Micros,
 };
 
@@ -48,6 +48,8 @@ pub enum Datagram<'a> {
     Digest(Digest<'a>),
     /// The detail that receivers need, from a server to a client or another server.
     Demand(Demand<'a>),
+    /// Checksums of live values, between a client and its server.
+    Check(ValueCheck<'a>),
 }
 
 /// A server's response to a ping.
@@ -128,6 +130,7 @@ impl<'a> Datagram<'a> {
             }),
             KIND_VALUES => Self::Values(ValuesDatagram::take(&mut reader)?),
             KIND_ACK => Self::Ack(Ack::take(&mut reader)?),
+            KIND_CHECK => Self::Check(ValueCheck::take(&mut reader)?),
             tag => {
                 return Err(DecodeError::BadTag {
                     what: "datagram",

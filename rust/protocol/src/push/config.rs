@@ -9,7 +9,8 @@ pub struct PushConfig {
     pub local_delta_max_count: usize,
     /// The longest time for which a change waits for further changes.
     pub local_delta_max_age: Micros,
-    /// The interval at which every value is sent in full, even if it has not changed.
+    /// The interval at which all values are compared with the receiver's, and resent if they
+    /// differ.
     pub global_data_update_interval: Micros,
 }
 
@@ -29,4 +30,10 @@ impl PushConfig {
     pub const AGE_MAX: Micros = Micros::from_millis(100);
     /// Shorter refresh intervals are raised to this, so that a server cannot keep a player busy.
     pub const INTERVAL_MIN: Micros = Micros::from_millis(100);
+
+    /// The time between two refreshes.
+    #[must_use]
+    pub fn refresh_interval(&self) -> Micros {
+        self.global_data_update_interval.max(Self::INTERVAL_MIN)
+    }
 }

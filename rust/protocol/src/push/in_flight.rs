@@ -89,6 +89,11 @@ impl InFlight {
         }
     }
 
+    /// The sequence number of the oldest datagram.
+    pub(super) fn oldest(&self) -> Option<u32> {
+        self.datagrams.front().map(|sent| sent.sequence)
+    }
+
     /// The time at which the oldest datagram counts as lost.
     pub(super) fn deadline(&self) -> Option<Micros> {
         let sent = self.datagrams.front()?;

@@ -1,10 +1,15 @@
 //! Reads datagrams of live values, keeps the baselines and acknowledges.
 
+use bytes::Bytes;
+
 use super::{
     ack::{ACK_DELAY_MAX, Ack, is_after},
+    check::{Comparison, Round, Step, ValueCheck, Values},
+    config::PushConfig,
     entry::{Context, EntryHeader, ValueName, ValueUpdate, ValuesDatagram},
     numbers::Numbers,
     packed::Packed,
+    writer::ValueWriter,
 };
 use crate::{bits::BitReader, error::DecodeError, time::Micros, value::Value};
 
@@ -13,7 +18,10 @@ const ACK_AT_ONCE_BYTES: usize = 512;
 /// The shortest time between two acknowledgements, which count against the rate of datagrams.
 const ACK_INTERVAL_MIN: Micros = Micros::from_millis(12);
 
-/// The receiving end of one direction of a connection. It holds about 150 bytes per alias.
+/// Rounds that begin sooner after another one are ignored, because each visits all values.
+const ROUND_INTERVAL_MIN: Micros = Micros(PushConfig::INTERVAL_MIN.0 / 2);
+
+/// The receiving end of one direction of a connection. It holds about 170 bytes per alias.
 #[derive(Debug, Default)]
 pub struct ValueReceiver {
     aliases: Vec<Option<Alias>>,
@@ -23,6 +31,9 @@ pub struct ValueReceiver {
     ack_at: Option<Micros>,
     acked_at: Micros,
     unacked_bytes: usize,
+    /// The sender's current round of the refresh, and the earliest time for the next one.
+    comparison: Option<Comparison>,
+    next_round_at: Micros,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -32,6 +43,16 @@ struct Alias {
     named_in: (u32, u32),
     /// The acknowledged baseline and its successor, each with the datagram that brought it.
     banks: [(u32, Option<Numbers>); 2],
+    /// The last datagram with a value, and its timestamp unless the value differs from the
+    /// sender's.
+    newest: (u32, Option<Micros>),
+}
+
+/// The values that were sent before a round began, and that are still in use.
+struct HeldValues<'a, F> {
+    round: Round,
+    aliases: &'a mut [Option<Alias>],
+    holds: F,
 }
 
 impl ValueReceiver {
@@ -76,6 +97,12 @@ impl ValueReceiver {
             let EntryHeader {
                 stamp, is_thinned, ..
             } = header;
+            if let Some(Some(alias)) = self.aliases.get_mut(usize::from(header.alias))
+                && alias.name == name
+                && !is_after(alias.newest.0, sequence)
+            {
+                alias.newest = (sequence, Some(stamp));
+            }
             is_complete &= accept(
                 ValueUpdate {
                     name,
@@ -90,6 +117,36 @@ impl ValueReceiver {
             self.acknowledge(now, datagram);
         }
         Ok(())
+    }
+
+    /// Compares the sender's checksums with the values that have arrived, and passes any answers to
+    /// `send`. `holds` returns whether a value with this timestamp was used and is still current.
+    /// Each round calls it for every value that the sender has neither withdrawn nor just sent.
+    pub fn on_check(
+        &mut self,
+        now: Micros,
+        check: &ValueCheck<'_>,
+        writer: &mut ValueWriter,
+        holds: impl FnMut(ValueName, Micros) -> bool,
+        send: impl FnMut(Bytes),
+    ) {
+        let (round, aliases) = (check.round, &mut self.aliases);
+        let mut values = HeldValues {
+            round,
+            aliases,
+            holds,
+        };
+        if check.step == Step::Opening {
+            if now < self.next_round_at {
+                return;
+            }
+            self.next_round_at = now + ROUND_INTERVAL_MIN;
+            self.comparison = Some(Comparison::new(round, check.end()));
+            (check.end()..values.end()).for_each(|alias| values.repair(alias));
+        }
+        if let Some(comparison) = &mut self.comparison {
+            comparison.compare(check, &mut values, writer, send);
+        }
     }
 
     /// Limits the growth of the table of aliases, so that one entry with a high alias cannot claim
@@ -131,6 +188,7 @@ impl ValueReceiver {
             name,
             named_in: (sequence, sequence),
             banks: [(sequence, None); 2],
+            newest: (sequence, None),
         };
         let alias = self.aliases[index].get_or_insert(new);
         if header.name.is_some() {
@@ -159,5 +217,30 @@ impl ValueReceiver {
             now + ACK_DELAY_MAX
         };
         self.ack_at = Some(self.ack_at.map_or(at, |earlier| earlier.min(at)));
+    }
+}
+
+impl<F: FnMut(ValueName, Micros) -> bool> Values for HeldValues<'_, F> {
+    fn end(&self) -> usize {
+        self.aliases.len()
+    }
+
+    fn get(&mut self, alias: usize) -> Option<(ValueName, Micros)> {
+        let &Alias {
+            name,
+            newest: (sequence, stamp),
+            ..
+        } = self.aliases[alias].as_ref()?;
+        let stamp = stamp.filter(|_| self.round.includes(sequence))?;
+        (self.holds)(name, stamp).then_some((name, stamp))
+    }
+
+    /// The sender has either withdrawn the value, or will send it again.
+    fn repair(&mut self, alias: usize) {
+        if let Some(alias) = &mut self.aliases[alias]
+            && self.round.includes(alias.newest.0)
+        {
+            alias.newest.1 = None;
+        }
     }
 }

@@ -13,18 +13,15 @@ use bytes::Bytes;
 
 use super::{
     ack::Ack,
+    check::{Comparison, Round, ValueCheck, Values},
     config::PushConfig,
     entry::{EntryHeader, MAX_ALIASES, ValueName, ValueUpdate},
     in_flight::InFlight,
     numbers::Numbers,
     writer::ValueWriter,
 };
-use crate::time::Micros;
+use crate::{id::mix, sketch::Epsilon, time::Micros};
 
-/// A refresh is spread over up to this many steps, so that it causes no burst.
-const REFRESH_STEPS_MAX: usize = 16;
-/// The aliases of one step, unless there are too many.
-const REFRESH_STEP_ALIASES: usize = 64;
 /// A value that has waited for bandwidth for this long counts as thinned.
 const THINNED_AFTER: Micros = Micros::from_millis(50);
 
@@ -53,8 +50,10 @@ pub struct ValueSender {
     sequence: u32,
     in_flight: InFlight,
     refresh_at: Micros,
-    /// The next alias to refresh.
-    refresh_cursor: usize,
+    /// How much earlier than one interval after the first value the first refresh is due.
+    refresh_lead: Micros,
+    /// The current round of the refresh.
+    comparison: Option<Comparison>,
     /// The last alias that was considered for reuse.
     reuse_cursor: usize,
 }
@@ -67,8 +66,12 @@ struct Slot {
     /// Whether the value has changed since it was last sent.
     has_changed: bool,
     needs_refresh: bool,
+    /// Whether a loss is the latest news about the value.
+    is_lost: bool,
     /// The time and the datagram of the last entry.
     sent: Option<(Micros, u32)>,
+    /// The timestamp of the last entry.
+    stamp: Micros,
     /// `None` until the receiver has acknowledged the name.
     baseline: Option<Baseline>,
     /// The next baseline. Only one is in flight, so both ends store two values per alias whatever
@@ -84,6 +87,14 @@ struct Baseline {
     is_refresh: bool,
     /// `None` for a value that is always sent in full.
     numbers: Option<Numbers>,
+}
+
+/// The values that were sent before a round began.
+struct SentValues<'a> {
+    now: Micros,
+    round: Round,
+    slots: &'a mut [Option<Slot>],
+    queue: &'a mut BinaryHeap<Reverse<(Micros, u16)>>,
 }
 
 impl ValueSender {
@@ -102,15 +113,33 @@ impl ValueSender {
             sequence: (session_time.0 >> 8) as u32,
             in_flight: InFlight::default(),
             refresh_at: Micros::ZERO,
-            refresh_cursor: 0,
+            refresh_lead: Micros::ZERO,
+            comparison: None,
             reuse_cursor: 0,
         }
     }
 
-    /// Whether the property has an alias, and is therefore refreshed.
+    /// Moves the refreshes forward by up to half an interval, so that senders with different seeds
+    /// do not all work at the same time.
     #[must_use]
-    pub fn contains(&self, name: ValueName) -> bool {
-        self.aliases.contains_key(&name)
+    pub fn staggered(self, seed: u64) -> Self {
+        let refresh_lead = Micros(mix(seed) % (self.config.refresh_interval().0 / 2));
+        Self {
+            refresh_lead,
+            ..self
+        }
+    }
+
+    /// Whether the receiver would gain from an unchanged value. It does if the property has no
+    /// alias, or if the value is more precise than before and has a timestamp that the receiver
+    /// accepts.
+    #[must_use]
+    pub fn is_missing(&self, name: ValueName, stamp: Micros, level: u8) -> bool {
+        let slot = self
+            .aliases
+            .get(&name)
+            .and_then(|alias| self.slots[usize::from(*alias)].as_ref());
+        slot.is_none_or(|slot| level < slot.detail.level && stamp > slot.stamp)
     }
 
     /// Schedules the newest value of a property. Does nothing if the property is new and
@@ -144,9 +173,11 @@ impl ValueSender {
     /// until the next refresh.
     pub fn on_ack(&mut self, now: Micros, ack: Ack) {
         self.in_flight.on_ack(now, ack, |sequence, alias| {
-            if let Some(slot) = &mut self.slots[usize::from(alias)]
-                && let Some(candidate) = slot.candidate.take_if(|it| it.sequence == sequence)
-            {
+            let Some(slot) = &mut self.slots[usize::from(alias)] else {
+                return;
+            };
+            slot.is_lost = false;
+            if let Some(candidate) = slot.candidate.take_if(|it| it.sequence == sequence) {
                 (slot.baseline, slot.bank) = (Some(candidate), !slot.bank);
             }
         });
@@ -158,6 +189,7 @@ impl ValueSender {
             let Some(slot) = &mut self.slots[usize::from(alias)] else {
                 return;
             };
+            slot.is_lost = true;
             let lost = slot.candidate.take_if(|it| it.sequence == sequence);
             if lost.is_some_and(|lost| lost.is_refresh) {
                 // The receiver may be unable to read other entries, so start over.
@@ -169,23 +201,79 @@ impl ValueSender {
         });
     }
 
-    /// Schedules the values that are due for a refresh.
-    pub fn refresh(&mut self, now: Micros) {
+    /// Returns the datagram that opens a round of the refresh, if one is due. It misses a
+    /// difference with a probability of at most `epsilon`. `is_current` returns whether the
+    /// receiver may still get a property; the others are forgotten.
+    pub fn refresh(
+        &mut self,
+        (now, session_time): (Micros, Micros),
+        epsilon: Epsilon,
+        writer: &mut ValueWriter,
+        mut is_current: impl FnMut(ValueName) -> bool,
+    ) -> Option<Bytes> {
         if now < self.refresh_at || self.aliases.is_empty() {
-            return;
+            return None;
         }
-        let count = self.slots.len();
-        let steps = count.div_ceil(REFRESH_STEP_ALIASES).min(REFRESH_STEPS_MAX);
-        let start = self.refresh_cursor % count;
-        self.refresh_cursor = count.min(start + count.div_ceil(steps));
-        for alias in start..self.refresh_cursor {
-            if let Some(slot) = &mut self.slots[alias] {
+        self.refresh_at = now + self.config.refresh_interval();
+        for alias in 0..self.slots.len() as u16 {
+            let Some(slot) = &mut self.slots[usize::from(alias)] else {
+                continue;
+            };
+            if !slot.is_queued && !is_current(slot.name) {
+                self.remove(alias);
+            } else if slot.is_lost && slot.baseline.is_some() {
+                // A receiver that lacks the baseline would keep the value in flight forever.
                 slot.needs_refresh = true;
-                slot.enqueue(now, alias as u16, &mut self.queue);
+                slot.enqueue(now, alias, &mut self.queue);
             }
         }
-        self.refresh_cursor %= count;
-        self.refresh_at = now + Micros(self.refresh_interval().0 / steps as u64);
+        if self.aliases.is_empty() {
+            return None;
+        }
+        let round = Round {
+            salt: session_time.0 as u32,
+            in_flight_from: self.in_flight.oldest().unwrap_or(self.sequence),
+            epsilon,
+        };
+        let comparison = self
+            .comparison
+            .insert(Comparison::new(round, self.slots.len()));
+        let (slots, queue) = (&mut self.slots, &mut self.queue);
+        Some(comparison.open(
+            &mut SentValues {
+                now,
+                round,
+                slots,
+                queue,
+            },
+            writer,
+        ))
+    }
+
+    /// Schedules the values that differ according to an [answer](ValueCheck::is_answer), and passes
+    /// any replies to `send`. Whatever the receiver claims, it gets each value at most once per
+    /// round.
+    pub fn on_answer(
+        &mut self,
+        now: Micros,
+        answer: &ValueCheck<'_>,
+        writer: &mut ValueWriter,
+        send: impl FnMut(Bytes),
+    ) {
+        if let Some(comparison) = &mut self.comparison {
+            let (round, slots, queue) = (answer.round, &mut self.slots, &mut self.queue);
+            comparison.compare(
+                answer,
+                &mut SentValues {
+                    now,
+                    round,
+                    slots,
+                    queue,
+                },
+                writer,
+                send,
+            );
+        }
     }
 
     /// The next time at which to call [`Self::repeat_lost`] and [`Self::refresh`].
@@ -259,15 +347,9 @@ impl ValueSender {
         datagram
     }
 
-    fn refresh_interval(&self) -> Micros {
-        self.config
-            .global_data_update_interval
-            .max(PushConfig::INTERVAL_MIN)
-    }
-
     fn insert(&mut self, now: Micros, name: ValueName) -> Option<u16> {
         if self.aliases.is_empty() {
-            self.refresh_at = now + self.refresh_interval();
+            self.refresh_at = now + self.config.refresh_interval() - self.refresh_lead;
         }
         if self.aliases.len() == MAX_ALIASES {
             self.reuse_cursor = (self.reuse_cursor + 1) % MAX_ALIASES;
@@ -286,6 +368,8 @@ impl ValueSender {
             is_queued: false,
             has_changed: false,
             needs_refresh: false,
+            is_lost: false,
+            stamp: Micros::ZERO,
             sent: None,
             baseline: None,
             candidate: None,
@@ -299,6 +383,28 @@ impl ValueSender {
         if let Some(slot) = self.slots[usize::from(alias)].take() {
             self.aliases.remove(&slot.name);
             self.free.push(Reverse(alias));
+        }
+    }
+}
+
+impl Values for SentValues<'_> {
+    fn end(&self) -> usize {
+        self.slots.len()
+    }
+
+    fn get(&mut self, alias: usize) -> Option<(ValueName, Micros)> {
+        let slot = self.slots[alias].as_ref()?;
+        self.round
+            .includes(slot.sent?.1)
+            .then_some((slot.name, slot.stamp))
+    }
+
+    fn repair(&mut self, alias: usize) {
+        if self.get(alias).is_some()
+            && let Some(slot) = &mut self.slots[alias]
+        {
+            slot.needs_refresh = true;
+            slot.enqueue(self.now, alias as u16, self.queue);
         }
     }
 }
@@ -351,7 +457,7 @@ impl Slot {
             });
         }
         (self.is_queued, self.has_changed, self.needs_refresh) = (false, false, false);
-        self.sent = Some((now, sequence));
+        (self.sent, self.stamp) = (Some((now, sequence)), update.stamp);
         true
     }
 }

@@ -73,9 +73,32 @@ impl ValueWriter {
 
     /// Returns the datagram of an acknowledgement, without allocating. Discards unfinished values.
     pub fn ack(&mut self, ack: Ack) -> Bytes {
-        self.out.clear();
+        self.clear();
         self.out.extend_from_slice(&ack.encode());
+        self.share()
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.out.clear();
         self.pending = (0, 0);
+    }
+
+    /// The bytes of the current datagram, without the last few.
+    pub(super) const fn len(&self) -> usize {
+        self.out.len()
+    }
+
+    pub(super) fn put(&mut self, put: impl FnOnce(&mut BitWriter<'_>)) {
+        let mut bits = BitWriter::resume(&mut self.out, self.pending);
+        put(&mut bits);
+        self.pending = bits.pause();
+    }
+
+    /// Ends a datagram of checksums.
+    pub(super) fn finish_check(&mut self) -> Bytes {
+        let mut bits = BitWriter::resume(&mut self.out, std::mem::take(&mut self.pending));
+        bits.put(0, 1);
+        bits.finish();
         self.share()
     }
 

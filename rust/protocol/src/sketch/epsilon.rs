@@ -1,5 +1,7 @@
 //! The accepted probability of overlooking a difference, and what follows from it.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
 use crate::error::DecodeError;
@@ -18,12 +20,22 @@ impl Epsilon {
     /// One in a billion: checksums of 30 bits, and three rounds.
     pub const DEFAULT: Self = Self { bits: 30 };
 
+    /// The probabilities that can be configured, for error messages.
+    pub const ALLOWED: &str = "a probability from 1e-18 to 0.5, such as 1e-9";
+
     /// Returns `None` unless the probability is from 2^-64 to 0.5.
     #[must_use]
     pub fn new(probability: f64) -> Option<Self> {
         let mut all = (1..=64).map(|bits| Self { bits });
         all.find(|it| it.probability() <= probability)
             .filter(|_| probability <= 0.5)
+    }
+
+    /// Like [`Self::new`], for a setting, which must be [allowed](Self::ALLOWED). The bound leaves
+    /// room for the two further bits that the refresh of live values needs.
+    #[must_use]
+    pub fn configured(probability: f64) -> Option<Self> {
+        Self::new(probability).filter(|_| probability >= 1e-18)
     }
 
     /// The probability after rounding.
@@ -55,6 +67,17 @@ impl Epsilon {
     #[must_use]
     pub const fn truncate(self, hash: u64) -> u64 {
         hash >> (64 - self.bits)
+    }
+}
+
+/// Describes what follows from the setting.
+impl fmt::Display for Epsilon {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (probability, bits, rounds) = (self.probability(), self.bits, self.rounds());
+        write!(
+            f,
+            "epsilon is {probability:.1e}: checksums of {bits} bits, and up to {rounds} rounds"
+        )
     }
 }
 

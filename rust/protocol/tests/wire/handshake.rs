@@ -11,6 +11,7 @@ use synced_protocol::{
     },
     room::RoomRequest,
     short_text::Reason,
+    sketch::Epsilon,
     time::Micros,
 };
 
@@ -114,6 +115,7 @@ fn a_welcome_matches_golden_bytes() {
         last_seq: ClientSeq(65_536),
         last_spawn_counter: 250,
         global_data_update_interval: Micros::from_secs(1),
+        epsilon: Epsilon::DEFAULT,
         leader: Leader::standalone(),
         room: None,
         last_between_rooms: Some(ClientSeq(9)),
@@ -134,7 +136,8 @@ fn a_welcome_matches_golden_bytes() {
          00 00  01 00  01  00  00  00            # leader: standalone
          00                                      # room: default
          01 09                                   # last between rooms
-         01                                      # has all in range",
+         01                                      # has all in range
+         1e                                      # epsilon",
     );
 }
 

@@ -11,6 +11,7 @@ use synced_protocol::{
         ACK_DELAY_MAX, Ack, Detail, Packed, PushConfig, ValueName, ValueReceiver, ValueSender,
         ValueUpdate, ValueWriter,
     },
+    sketch::Epsilon,
     time::Micros,
     value::Value,
 };
@@ -156,6 +157,52 @@ fn an_acknowledgement_matches_golden_bytes() {
     );
     assert_eq!(dump(&ack.encode()), dump(&golden));
     assert!(matches!(Datagram::decode(&golden), Ok(Datagram::Ack(read)) if read == ack));
+}
+
+#[test]
+fn a_refresh_matches_golden_bytes_and_does_not_allocate() {
+    let mut ends = Ends::new();
+    ends.exchange(&Value::Int(5), &mut Vec::new());
+    let now = SENT_AT + Micros::from_secs(1);
+    let (mut opening, mut answer) = (None, None);
+    let allocations = measure(|| {
+        opening = ends
+            .sender
+            .refresh((now, now), Epsilon::DEFAULT, &mut ends.writer, |_| true);
+        let Ok(Datagram::Check(check)) = Datagram::decode(opening.as_ref().unwrap()) else {
+            panic!("{opening:?}")
+        };
+        ends.receiver.on_check(
+            now,
+            &check,
+            &mut ends.writer,
+            |_, _| false,
+            |bytes| answer = Some(bytes),
+        );
+    });
+    assert_eq!(allocations.count_total, 0);
+    let golden = |step: &str, group: &str| {
+        [
+            hex(&format!("0a {step} 40822d18 411e1824 1e")),
+            bits(&format!("1:1 {group} 0:1")),
+        ]
+        .concat()
+    };
+    assert_eq!(
+        dump(&opening.unwrap()),
+        dump(&golden("00", "0:14 0:4 0:5 1:1 2909370143:32"))
+    );
+    assert_eq!(
+        dump(&answer.unwrap()),
+        dump(&golden("02", "0:14 0:4 0:5 0:1"))
+    );
+    for invalid in [
+        golden("03", "0:14 0:4 0:5 0:1"),
+        golden("01", "1:14 14:4 0:5 0:1"),
+        golden("01", "0:14 0:4 0:5 1:1"),
+    ] {
+        assert!(Datagram::decode(&invalid).is_err());
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use serde::Serialize;
 use synced_protocol::limits::MAX_GAME_BYTES;
 
 use crate::config::values::{
-    BoundedInt, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat, Text,
+    BoundedInt, EpsilonSetting, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat, Text,
 };
 
 #[derive(Debug, Args)]
@@ -71,6 +71,9 @@ pub(crate) struct SettingFlags {
     /// The most that one player receives, in bytes per second
     #[arg(long, value_name = "BYTES")]
     player_bandwidth: Option<BoundedInt<8_000, 1_000_000_000>>,
+    /// The accepted probability that one comparison of two replicas misses a difference
+    #[arg(long, value_name = "PROBABILITY")]
+    epsilon: Option<EpsilonSetting>,
     /// The log filter: error, warn, info, debug, trace, or a list such as
     /// info,synced_server_core=debug
     #[arg(long, value_name = "FILTER")]

@@ -206,6 +206,7 @@ fn from_environment(
 fn typed(text: String, documented: &Value) -> Value {
     let value = match documented {
         Value::Integer(_) => text.parse().ok().map(Value::Integer),
+        Value::Float(_) => text.parse().ok().map(Value::Float),
         Value::Boolean(_) => text.parse().ok().map(Value::Boolean),
         Value::Array(_) => Some(Value::Array(text.split(',').map(Value::from).collect())),
         _ => None,

@@ -15,8 +15,8 @@ use super::{
     rooms::{GameSettings, RoomSettings},
     server_list::{ClusterName, HostPort, ServerList},
     values::{
-        BoundedInt, DurabilitySetting, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat,
-        Millis, Text,
+        BoundedInt, DurabilitySetting, EpsilonSetting, FilePath, KeyLocation, ListenAddress,
+        LogFilter, LogFormat, Millis, Text,
     },
 };
 use crate::exit::Failure;
@@ -54,6 +54,7 @@ pub(crate) struct Settings {
     local_delta_max_count: BoundedInt<1, 16_384>,
     local_delta_max_age: Millis<0, 100>,
     global_data_update_interval: Millis<100, HOUR_MS>,
+    epsilon: EpsilonSetting,
     proposals_per_second_max: BoundedInt<1, 1_000_000>,
     proposals_burst_max: BoundedInt<1, 1_000_000>,
     datagrams_per_second_max: BoundedInt<1, 1_000_000>,
@@ -156,6 +157,7 @@ impl Settings {
                 local_delta_max_age: self.local_delta_max_age.0,
                 global_data_update_interval: self.global_data_update_interval.0,
             },
+            epsilon: self.epsilon.epsilon,
             limits,
             rooms: self.rooms.config(),
             other_games: self.games()?[1..].iter().map(GameSettings::game).collect(),
@@ -306,6 +308,9 @@ mod tests {
                 "must be between 0 and 3600000, got -1",
             ),
             ("game = 3", "expected a string"),
+            ("epsilon = 0.6", "from 1e-18 to 0.5, such as 1e-9, got 0.6"),
+            ("epsilon = 0", "from 1e-18 to 0.5, such as 1e-9, got 0"),
+            ("epsilon = nan", "from 1e-18 to 0.5"),
             ("log_format = \"xml\"", "`text` or `json`"),
             ("listen = \"here\"", "must be an IP address and a port"),
             ("segmentation_offload = 1", "expected a boolean"),
@@ -365,6 +370,8 @@ mod tests {
         assert_eq!(version, Text("1".to_owned()));
         let offload = of_variable("SYNCED_SEGMENTATION_OFFLOAD", "false").unwrap();
         assert!(!offload.segmentation_offload);
+        let epsilon = of_variable("SYNCED_EPSILON", "1e-3").unwrap().epsilon;
+        assert_eq!(epsilon.epsilon.bits(), 10);
         let server = of_variable("SYNCED_CLUSTER_SERVER", "3")
             .unwrap()
             .cluster

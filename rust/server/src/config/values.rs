@@ -4,7 +4,7 @@ use std::{fmt, net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
 
 use clap::ValueEnum;
 use serde::{Deserialize, Deserializer, Serialize, de};
-use synced_protocol::{store::Durability, time::Micros};
+use synced_protocol::{sketch::Epsilon, store::Durability, time::Micros};
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
 /// An error that names the allowed values and the actual value.
@@ -66,6 +66,42 @@ impl<'de, const MIN: u32, const MAX: u32> Deserialize<'de> for BoundedInt<MIN, M
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let value = toml::Value::deserialize(deserializer)?;
         Self::new(value.as_integer(), format_args!("{value}")).map_err(de::Error::custom)
+    }
+}
+
+/// A probability, and the [`Epsilon`] that follows from it.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+#[serde(transparent)]
+pub(crate) struct EpsilonSetting {
+    probability: f64,
+    #[serde(skip)]
+    pub(crate) epsilon: Epsilon,
+}
+
+impl EpsilonSetting {
+    fn new(number: Option<f64>, got: impl fmt::Debug) -> Result<Self, InvalidValue> {
+        let (probability, epsilon) = number
+            .zip(number.and_then(Epsilon::configured))
+            .ok_or_else(|| InvalidValue::new(got, Epsilon::ALLOWED))?;
+        Ok(Self {
+            probability,
+            epsilon,
+        })
+    }
+}
+
+impl FromStr for EpsilonSetting {
+    type Err = InvalidValue;
+
+    fn from_str(text: &str) -> Result<Self, InvalidValue> {
+        Self::new(text.parse().ok(), format_args!("{text}"))
+    }
+}
+
+impl<'de> Deserialize<'de> for EpsilonSetting {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let value = toml::Value::deserialize(deserializer)?;
+        Self::new(value.as_float(), format_args!("{value}")).map_err(de::Error::custom)
     }
 }
 

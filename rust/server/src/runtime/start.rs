@@ -49,6 +49,7 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
     );
     let invitation = deployment.invitation(players)?;
 
+    tracing::info!("{}", config.server.epsilon);
     let OpenedServer {
         mut server,
         disk,

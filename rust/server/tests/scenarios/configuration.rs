@@ -97,6 +97,11 @@ fn an_invalid_flag_reports_the_allowed_values() {
         wrong.contains("--players-max") && wrong.contains("must be between 1 and 10000, got 0"),
         "{wrong}"
     );
+    let wrong = fails(&folder, &basic_and(&["--epsilon", "1"]), 2);
+    assert!(
+        wrong.contains("--epsilon") && wrong.contains("from 1e-18 to 0.5"),
+        "{wrong}"
+    );
     let unknown = fails(&folder, &basic_and(&["--colour", "red"]), 2);
     assert!(unknown.contains("--colour"), "{unknown}");
 }

@@ -8,7 +8,7 @@ use synced_protocol::{
     live::{LiveDatagram, Positions},
     message::{Hello, JoinKeyHash, RoomQuery},
     mutation::Transaction,
-    push::{Ack, ValuesDatagram},
+    push::{Ack, ValueCheck, ValuesDatagram},
     room::RoomCode,
     sketch::{Occasion, SketchCells},
     time::Micros,
@@ -89,4 +89,5 @@ pub(crate) enum ClientDatagram<'a> {
     Positions(Positions<'a>),
     Values(PlayerId, ValuesDatagram<'a>),
     Ack(Ack),
+    Check(PlayerId, ValueCheck<'a>),
 }

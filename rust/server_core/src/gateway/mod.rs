@@ -776,6 +776,7 @@ impl Gateway<'_> {
             datagram @ (Datagram::Up(_)
             | Datagram::Positions(_)
             | Datagram::Values(_)
+            | Datagram::Check(_)
             | Datagram::Ack(_)) => datagram,
             _ => return Err(CloseCode::Malformed),
         };
@@ -791,8 +792,13 @@ impl Gateway<'_> {
                 client.values_loss.on_arrival(now, values.sequence);
                 ClientDatagram::Values(player, values)
             }
-            // Acknowledgements are caused by the values of others, so they use no quota.
+            // Acknowledgements and answers are caused by the values of others, so they use no
+            // quota.
+            Datagram::Check(check) if check.is_answer() => {
+                return Ok(Some(ClientDatagram::Check(player, check)));
+            }
             Datagram::Ack(ack) => return Ok(Some(ClientDatagram::Ack(ack))),
+            Datagram::Check(check) => ClientDatagram::Check(player, check),
             Datagram::Positions(report) if report.player == player => {
                 ClientDatagram::Positions(report)
             }

@@ -28,7 +28,7 @@ use synced_protocol::{
     live::{LiveDatagram, Positions},
     message::{Change, Commit, Leader, LogEntry, Refusal, ServerMessage},
     mutation::{Rejection, Transaction},
-    push::{Ack, ValuesDatagram},
+    push::{Ack, ValueCheck, ValuesDatagram},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
     sketch::Occasion,
     time::Micros,
@@ -354,6 +354,15 @@ impl Room {
         {
             io.gateway.close(id, CloseCode::Malformed);
         }
+    }
+
+    pub(crate) fn on_check(
+        &mut self,
+        from: (ConnectionId, PlayerId),
+        check: &ValueCheck<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
+        self.live.on_check(from, check, io);
     }
 
     pub(crate) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {

@@ -265,6 +265,9 @@ impl Rooms {
                 Some(ClientDatagram::Values(player, values)) => {
                     room.on_values(connection, player, &values, io)
                 }
+                Some(ClientDatagram::Check(player, check)) => {
+                    room.on_check((connection, player), &check, io)
+                }
                 Some(ClientDatagram::Ack(ack)) => room.on_ack(io.now, connection, ack),
                 Some(ClientDatagram::Ping { sent_at }) => {
                     let (session_time, loss) =

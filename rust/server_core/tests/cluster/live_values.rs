@@ -1,5 +1,6 @@
 //! Live values are replicated, so that the next leader has them.
 
+use synced_client::command::SessionCommand;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     input::{InputFrame, Precision},
@@ -155,4 +156,52 @@ fn players_lost_with_the_leader_lose_their_nodes_after_the_grace_period() {
     assert_eq!(owner(&net), net.client(ann).id());
     net.run(net.config.resume_grace);
     assert_eq!(owner(&net), PlayerId::SERVER);
+}
+
+#[test]
+fn values_that_agree_are_sent_once_and_a_server_that_missed_one_catches_up() {
+    let mut net = Net::new(3);
+    let leader = net.wait_for_leader();
+    let other = server(leader.0 % 3 + 1);
+    let [ann, bob, cid] =
+        [("Ann", leader), ("Bob", leader), ("Cid", other)].map(|(name, at)| net.join_at(name, at));
+    let cup = net.spawn(ann, 1);
+    net.run(Micros::from_secs(1));
+    let value = |number| Value::PackedByteArray(vec![number; 400]);
+    let hold = |net: &mut Net, number| {
+        net.act_as_client(ann, |it, at| {
+            it.command(
+                at,
+                SessionCommand::SetLive {
+                    node: cup,
+                    property: LIVE,
+                    at,
+                    mark: Default::default(),
+                    value: value(number),
+                },
+            )
+        });
+    };
+    for number in 0..3 {
+        hold(&mut net, number);
+        net.run(Micros::from_secs(1));
+    }
+    // This is longer than a server keeps a value that nobody renews.
+    net.run(Micros::from_secs(5));
+    assert_eq!(
+        [bob, cid].map(|player| net.received(player).relayed),
+        [3, 3]
+    );
+    let dan = net.join_at("Dan", other);
+    net.run(Micros::from_secs(2));
+    assert_eq!(net.received(dan).relayed, 1, "the value is still alive");
+
+    net.partition(&[other]);
+    hold(&mut net, 3);
+    net.run(Micros::from_millis(10));
+    net.heal();
+    assert_eq!(net.received(cid).values.last(), Some(&value(2)));
+    net.run(Micros::from_millis(1_500));
+    assert_eq!(net.received(cid).values, [0, 1, 2, 3].map(value));
+    assert_eq!(net.received(cid).welcomes.len(), 1);
 }

@@ -21,6 +21,7 @@ use synced_protocol::{
     mutation::{Rejection, Transaction},
     sketch::SketchRequest,
     time::Micros,
+    value::Value,
 };
 use synced_testbed::address;
 use synced_world::World;
@@ -43,6 +44,8 @@ pub struct Received {
     pub poses: Vec<LivePose>,
     /// The number of relayed live datagrams.
     pub relayed: usize,
+    /// The live values that the session has passed on.
+    pub values: Vec<Value>,
     pub datagram_bytes: u64,
     /// The samples and playout delays of other players.
     pub streams: Vec<SessionEvent>,
@@ -262,6 +265,7 @@ impl Player {
                 );
                 received.outcomes.insert(seq, (now, *outcome));
             }
+            SessionEvent::LiveValue { value, .. } => received.values.push(value),
             SessionEvent::Called(call) => received.calls.push(call.method),
             SessionEvent::Left { node } => received.left.push(node),
             SessionEvent::OutcomeUnknown { .. } => received.unknown += 1,
@@ -305,7 +309,7 @@ impl Logic for Player {
                     .pongs
                     .extend(self.home().map(|home| (now, home, pong))),
                 Datagram::Down { .. } | Datagram::Values(_) => self.received.relayed += 1,
-                Datagram::Ack(_) => {}
+                Datagram::Ack(_) | Datagram::Check(_) => {}
 
                 Datagram::Digest(_) => {
                     self.received.digests += 1;

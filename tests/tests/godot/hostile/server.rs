@@ -18,6 +18,7 @@ use synced_protocol::{
         ResumeToken, ServerMessage, SnapshotPart, Welcome,
     },
     mutation::{Rejection, Transaction},
+    sketch::Epsilon,
     time::Micros,
 };
 use synced_tests::{Failure, Outcome};
@@ -97,6 +98,7 @@ impl HostileServer {
             last_seq: ClientSeq(0),
             last_spawn_counter: 0,
             global_data_update_interval: Micros::from_secs(1),
+            epsilon: Epsilon::DEFAULT,
             leader: Leader::standalone(),
             room: None,
         });

@@ -11,6 +11,7 @@ use synced_protocol::{
     input::{HandJoints, InputFrame, Pose, decode_batch},
     live::{BlockKind, Datagram},
     push::ValueReceiver,
+    sketch::Epsilon,
 };
 
 use super::*;
@@ -38,7 +39,12 @@ fn all_samples() -> LiveConfig {
 impl UpstreamTest {
     fn new(config: LiveConfig) -> Self {
         let mut upstream = Upstream::new(config);
-        upstream.connected(START, START, Micros::from_secs(1), Interruption::Long);
+        upstream.connected(
+            START,
+            START,
+            (Micros::from_secs(1), Epsilon::DEFAULT),
+            Interruption::Long,
+        );
         Self {
             upstream,
             clock: ClockSync::new(START, START + Micros::from_secs(1_000)),
@@ -118,6 +124,7 @@ fn content(bytes: &[u8]) -> Content {
             });
             return read.map(|()| content).unwrap();
         }
+        Datagram::Check(_) => return Content::default(),
         other => panic!("{other:?}"),
     };
     let mut content = Content {

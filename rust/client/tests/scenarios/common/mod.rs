@@ -37,7 +37,7 @@ pub fn connected(connection: ConnectionId) -> Event {
 pub const fn is_live(datagram: &Datagram<'_>) -> bool {
     matches!(
         datagram,
-        Datagram::Up(_) | Datagram::Down { .. } | Datagram::Values(_)
+        Datagram::Up(_) | Datagram::Down { .. } | Datagram::Values(_) | Datagram::Check(_)
     )
 }
 

@@ -12,6 +12,7 @@ use synced_protocol::{
         ServerMessage, SnapshotPart, Welcome,
     },
     mutation::{Mutation, Transaction},
+    sketch::Epsilon,
     time::Micros,
 };
 
@@ -211,6 +212,7 @@ pub fn welcome(player: PlayerId, log_index: u64) -> Welcome {
         last_seq: ClientSeq(0),
         last_spawn_counter: 0,
         global_data_update_interval: Micros::from_secs(1),
+        epsilon: Epsilon::DEFAULT,
         leader: Leader::standalone(),
         room: None,
         last_between_rooms: None,

@@ -1,8 +1,8 @@
 //! One sender and one receiver of live values on a lossy path, in virtual time.
 //!
-//! Every strategy runs the code that players and servers use. They differ only in the refresh
-//! interval, in whether changes are reported to the sender, and in whether it gets
-//! acknowledgements.
+//! Every strategy runs the code that players and servers use. They differ in whether changes are
+//! reported to the sender, and in whether the receiver replies. Without replies, a refresh must
+//! send every value.
 
 use std::{
     collections::BTreeMap,
@@ -19,6 +19,7 @@ use synced_protocol::{
     push::{
         Detail, Packed, PushConfig, ValueName, ValueReceiver, ValueSender, ValueUpdate, ValueWriter,
     },
+    sketch::Epsilon,
     time::Micros,
     value::Value,
 };
@@ -40,7 +41,7 @@ pub(crate) const STRATEGIES: [Strategy; 4] = [
     },
     Strategy {
         name: "Deltas only",
-        refresh_ms: u64::MAX / 2_000,
+        refresh_ms: 1_000_000,
         sends_changes: true,
         is_acknowledged: false,
     },
@@ -60,6 +61,8 @@ pub(crate) const STRATEGIES: [Strategy; 4] = [
 
 const OBJECTS: u32 = 200;
 const SECONDS: u64 = 60;
+/// A refresh without replies is spread over this many steps.
+const REFRESH_STEPS: u32 = 4;
 /// The time before the measurement, in which every object is sent for the first time.
 const WARM_UP: Micros = Micros::from_secs(2);
 const FRAME_MS: u64 = 16;
@@ -117,6 +120,7 @@ impl Strategy {
         };
         let (mut staleness, mut cpu) = (Vec::new(), Duration::ZERO);
         let (mut changes, mut arrivals, mut scratch) = (Vec::new(), Vec::new(), Vec::new());
+        let step_ms = self.refresh_ms / u64::from(REFRESH_STEPS);
         let end = WARM_UP + Micros::from_secs(SECONDS);
         for ms in 0..end.0 / 1_000 {
             let now = Micros::from_millis(ms);
@@ -134,18 +138,20 @@ impl Strategy {
                 let packed = Packed::new(&value, Some(Precision::Fine), &mut scratch);
                 objects[number as usize].newest = packed.map(|packed| (now, packed));
                 if self.sends_changes || ms == 0 {
-                    let (player, property) = (PlayerId(1), PropertyId(0));
-                    let name = ValueName {
-                        node: NodeId::spawned(player, number),
-                        property,
-                        player,
-                    };
-                    sender.changed(now, name, Detail::default());
+                    sender.changed(now, name_of(number), Detail::default());
                 }
             }
             while let Some(bytes) = path.receive(now) {
                 match Datagram::decode(&bytes) {
                     Ok(Datagram::Ack(ack)) => sender.on_ack(now, ack),
+                    Ok(Datagram::Check(check)) => {
+                        let send = |bytes| path.send(now, bytes);
+                        if check.is_answer() {
+                            sender.on_answer(now, &check, &mut writer, send);
+                        } else {
+                            receiver.on_check(now, &check, &mut writer, |_, _| true, send);
+                        }
+                    }
                     Ok(Datagram::Values(values)) => {
                         let read = receiver.receive(now, &values, |update, _| {
                             arrivals.push((update.name.node.counter(), update.stamp));
@@ -161,8 +167,20 @@ impl Strategy {
                 if let Some(ack) = receiver.poll_ack(now) {
                     path.send(now, writer.ack(ack));
                 }
+                if let Some(check) =
+                    sender.refresh((now, now), Epsilon::DEFAULT, &mut writer, |_| true)
+                {
+                    path.send(now, check);
+                }
+            } else if ms % step_ms == 0 {
+                let (step, count) = (
+                    (ms / step_ms) as u32 % REFRESH_STEPS,
+                    OBJECTS / REFRESH_STEPS,
+                );
+                for number in step * count..(step + 1) * count {
+                    sender.changed(now, name_of(number), Detail::default());
+                }
             }
-            sender.refresh(now);
             let newest = |name: ValueName, _| {
                 let (stamp, packed) = objects[name.node.counter() as usize].newest.as_ref()?;
                 Some(ValueUpdate {
@@ -238,5 +256,14 @@ impl Path {
             .first_entry()
             .filter(|first| first.key().0 <= now)
             .map(|first| first.remove())
+    }
+}
+
+const fn name_of(number: u32) -> ValueName {
+    let (player, property) = (PlayerId(1), PropertyId(0));
+    ValueName {
+        node: NodeId::spawned(player, number),
+        property,
+        player,
     }
 }

@@ -28,7 +28,7 @@ use crate::{
     tracker,
 };
 
-const HOST_OPTIONS: [&str; 9] = [
+const HOST_OPTIONS: [&str; 10] = [
     "identity",
     "player_name",
     "port",
@@ -38,6 +38,7 @@ const HOST_OPTIONS: [&str; 9] = [
     "reconnect_msec",
     "mods",
     "world_file",
+    "epsilon",
 ];
 /// How long a hosting game keeps a disconnected player in the session.
 const RECONNECT_MSEC: u64 = 10_000;
@@ -93,6 +94,10 @@ impl SyncedSession {
     ///
     /// The option `player_bandwidth` (`2000000`) is the most that one player receives, in bytes per
     /// second. Live data loses detail to stay within it.
+    ///
+    /// The option `epsilon` (`1e-9`) is the accepted probability that one comparison of a player's
+    /// state with the host's misses a difference, from `1e-18` to `0.5`. Smaller values make
+    /// checksums longer. Guests use the host's value.
     ///
     /// The option `identity` is the same as for [method connect_to_server].
     ///
@@ -263,6 +268,7 @@ fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, 
             synced_server_core::config::PLAYER_BANDWIDTH.into(),
             8_000..=1_000_000_000,
         )? as u32,
+        epsilon: options.epsilon("epsilon")?,
         mods: GameMods::load(&options.texts("mods")?)?.into_rules(),
         spawn_access: state.scene().spawn_access().clone(),
         world_file: options

@@ -83,10 +83,10 @@ pub(crate) struct SyncedSession {
     #[init(val = 4.0)]
     local_delta_max_age: f64,
 
-    /// The interval at which every live value is sent in full, in milliseconds, from `100` to
-    /// `3600000`; `1000` by default. In between, only differences are sent. If the server's setting
-    /// of the same name is shorter, it applies instead. Takes effect at the next
-    /// [method connect_to_server] or [method host].
+    /// The interval at which live values are compared with the server's by checksums, and resent if
+    /// they differ, in milliseconds, from `100` to `3600000`; `1000` by default. If the server's
+    /// setting of the same name is shorter, it applies instead. Takes effect at the next [method
+    /// connect_to_server] or [method host].
     #[var]
     #[init(val = 1000.0)]
     global_data_update_interval: f64,

@@ -7,9 +7,10 @@ use proptest::prelude::*;
 
 use super::super::*;
 use crate::{
-    id::{NodeId, PlayerId, PropertyId},
+    id::{NodeId, PlayerId, PropertyId, mix},
     input::Precision,
     live::Datagram,
+    sketch::Epsilon,
     time::Micros,
     value::Value,
 };
@@ -26,6 +27,10 @@ struct Path {
     /// Everything that was ever set, and the newest stamp that has arrived.
     history: BTreeMap<(NodeId, Micros), Value>,
     arrived: BTreeMap<NodeId, Micros>,
+    epsilon: Epsilon,
+    /// The share of the datagrams of refreshes that are lost, and the bytes of all.
+    check_loss_percent: u64,
+    check_bytes: usize,
 }
 
 impl Path {
@@ -38,6 +43,9 @@ impl Path {
             newest: BTreeMap::new(),
             history: BTreeMap::new(),
             arrived: BTreeMap::new(),
+            epsilon: Epsilon::DEFAULT,
+            check_loss_percent: 0,
+            check_bytes: 0,
         }
     }
 
@@ -60,7 +68,7 @@ impl Path {
         let now = self.now;
         self.now = now + FRAME;
         self.sender.repeat_lost(now);
-        self.sender.refresh(now);
+        self.refresh(now);
         self.sender
             .write((now, now), bytes_max, &mut self.writer, |name, _| {
                 let (stamp, packed) = self.newest.get(&name.node)?;
@@ -71,6 +79,72 @@ impl Path {
                     packed,
                 })
             })
+    }
+
+    fn open(&mut self, now: Micros) -> Option<Bytes> {
+        let is_current = |name: ValueName| self.newest.contains_key(&name.node);
+        self.sender
+            .refresh((now, now), self.epsilon, &mut self.writer, is_current)
+    }
+
+    /// Runs a whole round of the refresh, if one is due.
+    fn refresh(&mut self, now: Micros) {
+        let mut queue = Vec::from_iter(self.open(now));
+        while let Some(bytes) = queue.pop() {
+            self.check_bytes += bytes.len();
+            if mix(self.check_bytes as u64) % 100 >= self.check_loss_percent {
+                queue.extend(self.check(now, &bytes));
+            }
+        }
+    }
+
+    /// Passes checksums to their end of the path, and returns the replies.
+    fn check(&mut self, now: Micros, bytes: &[u8]) -> Vec<Bytes> {
+        let Ok(Datagram::Check(check)) = Datagram::decode(bytes) else {
+            panic!("{bytes:?}")
+        };
+        assert!(bytes.len() <= MAX_VALUES_DATAGRAM_BYTES);
+        let mut replies = Vec::new();
+        let send = |bytes| replies.push(bytes);
+        if check.is_answer() {
+            self.sender.on_answer(now, &check, &mut self.writer, send);
+        } else {
+            let holds = |name: ValueName, stamp| self.arrived.get(&name.node) == Some(&stamp);
+            self.receiver
+                .on_check(now, &check, &mut self.writer, holds, send);
+        }
+        replies
+    }
+
+    /// Creates a path on which the values of the nodes from 1 to `count` have arrived.
+    fn at_rest(count: u64) -> Self {
+        let mut path = Self::new();
+        (1..=count).for_each(|node| path.set(node, &Value::Bool(true), Detail::default()));
+        path.drain();
+        path
+    }
+
+    /// Delivers and acknowledges all values that are due, and returns their number.
+    fn drain(&mut self) -> usize {
+        let (now, mut values) = (self.now, 0);
+        while let Some(bytes) = self.send(usize::MAX) {
+            values += self.deliver(&bytes);
+            let ack = self
+                .receiver
+                .poll_ack(self.receiver.ack_at().unwrap())
+                .unwrap();
+            self.sender.on_ack(now, ack);
+            self.now = now;
+        }
+        values
+    }
+
+    /// Runs the next round. Returns the bytes of its checksums, and the number of resent values.
+    fn round(&mut self) -> (usize, usize) {
+        let before = self.check_bytes;
+        self.now = self.now + Micros::from_secs(1);
+        let values = self.drain();
+        (self.check_bytes - before, values)
     }
 
     /// Returns the number of values, and checks that each is exactly what was set.
@@ -157,12 +231,12 @@ fn a_moving_vector_takes_less_than_five_bytes_with_refreshes() {
 }
 
 #[test]
-fn a_lost_last_value_is_repeated_long_before_the_refresh_and_then_only_refreshed() {
+fn a_lost_last_value_is_repeated_long_before_the_refresh_and_then_never_again() {
     let mut path = Path::new();
     path.set(1, &moving(1, 0), Detail::default());
     path.send(usize::MAX);
     let frames: Vec<_> = (1..190).filter(|_| path.frame(usize::MAX).1 > 0).collect();
-    assert_eq!(frames, [14, 63, 126, 189]);
+    assert_eq!(frames, [14]);
 }
 
 #[test]
@@ -253,4 +327,92 @@ fn a_value_beyond_the_receivers_limit_arrives_but_is_not_acknowledged() {
             repeats
         );
     }
+}
+
+#[test]
+fn a_refresh_costs_what_differs_and_not_what_agrees() {
+    for (count, bytes_max) in [(1, 40), (100, 200), (MAX_ALIASES as u64, 450)] {
+        let mut path = Path::at_rest(count);
+        assert_eq!(path.round(), (19, 0));
+        path.arrived.remove(&NodeId(count));
+        let (bytes, values) = path.round();
+        assert!(
+            bytes <= bytes_max && values == 1,
+            "{count}: {bytes}, {values}"
+        );
+        assert_eq!(path.round(), (19, 0));
+    }
+}
+
+#[test]
+fn withdrawn_and_dropped_values_are_settled_in_spite_of_loss() {
+    let mut path = Path::at_rest(2_000);
+    path.check_loss_percent = 20;
+    path.newest
+        .retain(|node, _| node.0 % 7 != 0 && node.0 < 1_000);
+    path.arrived.retain(|node, _| node.0 % 70 != 1);
+    assert_eq!((0..20).map(|_| path.round().1).sum::<usize>(), 15);
+    assert!(path.has_all());
+    path.check_loss_percent = 0;
+    assert_eq!(path.round(), (19, 0));
+}
+
+#[test]
+fn values_in_flight_are_no_difference() {
+    let mut path = Path::at_rest(100);
+    let mut delayed = None;
+    for frame in 0..200 {
+        (1..=50).for_each(|node| path.set(node, &moving(node, frame), Detail::default()));
+        if let Some(bytes) = std::mem::replace(&mut delayed, path.send(usize::MAX)) {
+            assert_eq!(path.deliver(&bytes), 50);
+        }
+        path.acknowledge();
+    }
+    assert_eq!(path.check_bytes, 3 * 19);
+}
+
+#[test]
+fn the_rate_of_missed_differences_agrees_with_a_large_epsilon() {
+    const ROUNDS: usize = 1_000;
+    let mut path = Path::at_rest(33);
+    path.epsilon = Epsilon::new(0.25).unwrap();
+    let (mut missed, mut run, mut run_max) = (0, 0, 0);
+    for _ in 0..ROUNDS {
+        path.arrived.remove(&NodeId(1));
+        path.round();
+        run = if path.has_all() { 0 } else { run + 1 };
+        (missed, run_max) = (missed + run.min(1), run_max.max(run));
+    }
+    // Two comparisons of checksums can miss this difference, each with a quarter of epsilon. That
+    // makes 121 misses, with a deviation of 10.
+    assert!((90..=150).contains(&missed), "{missed}");
+    assert!(
+        run_max <= 6,
+        "each round has a new key, but {run_max} in a row missed"
+    );
+}
+
+#[test]
+fn forged_checksums_earn_each_value_once_per_round() {
+    let mut path = Path::at_rest(100);
+    path.now = path.now + Micros::from_secs(1);
+    let now = path.now;
+    let opening = path.open(now).unwrap();
+    path.arrived.remove(&NodeId(1));
+    let wrong = path.check(now, &opening).remove(0);
+    assert!(
+        path.check(now, &opening).is_empty(),
+        "rounds are rate-limited"
+    );
+    // The answer that none of the 128 aliases has a value.
+    let nothing = [&wrong[..11], &[0x01, 0x80, 0x03, 0x00]].concat();
+    let (mut values, mut replies) = (0, 0);
+    for _ in 0..20 {
+        replies += path.check(now, &nothing).len() + path.check(now, &wrong).len();
+        values += path.drain();
+    }
+    assert!(values == 100 && replies <= 2, "{values}, {replies}");
+    path.round();
+    path.check(now, &nothing);
+    assert_eq!(path.drain(), 0, "the round is over");
 }

@@ -22,7 +22,7 @@ use synced_protocol::{
     live::{Block, BlockKind, Demand, LiveDatagram, Positions},
     log_throttle::LogThrottle,
     message::{Change, FinalValue, LiveEntry, LogEntry},
-    push::{Ack, ValueName, ValuesDatagram},
+    push::{Ack, ValueCheck, ValueName, ValuesDatagram},
     replica::LiveSnapshot,
     time::Micros,
     value::Value,
@@ -220,6 +220,15 @@ impl LiveLane {
             self.log_violation(now, player, node, violation);
         }
         result
+    }
+
+    pub(super) fn on_check(
+        &mut self,
+        from: (ConnectionId, PlayerId),
+        check: &ValueCheck<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
+        self.push.on_check(from, check, io);
     }
 
     pub(super) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {

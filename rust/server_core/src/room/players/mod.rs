@@ -472,6 +472,7 @@ impl Players {
             has_all_in_range: world.acts_as_server(player),
             last_spawn_counter: known.last_spawn_counter(),
             global_data_update_interval: io.config.push.global_data_update_interval,
+            epsilon: io.config.epsilon,
             leader: Leader {
                 serves: true,
                 ..io.cluster.leader_update()

@@ -1,11 +1,13 @@
 //! The live values on one player's connection, in both directions.
 
+use bytes::Bytes;
 use synced_protocol::{
     error::DecodeError,
+    id::PlayerId,
     link::ConnectionId,
     push::{
-        Ack, Detail, MAX_VALUES_DATAGRAM_BYTES, PushConfig, ValueName, ValueReceiver, ValueSender,
-        ValueUpdate, ValueWriter, ValuesDatagram,
+        Ack, Detail, MAX_VALUES_DATAGRAM_BYTES, PushConfig, ValueCheck, ValueName, ValueReceiver,
+        ValueSender, ValueUpdate, ValueWriter, ValuesDatagram,
     },
     time::Micros,
     value::Value,
@@ -37,9 +39,9 @@ pub(super) struct Link {
 }
 
 impl Link {
-    pub(super) fn new(config: PushConfig, session_time: Micros) -> Self {
+    pub(super) fn new(id: ConnectionId, config: PushConfig, session_time: Micros) -> Self {
         Self {
-            sender: ValueSender::new(config, session_time),
+            sender: ValueSender::new(config, session_time).staggered(id.0),
             receiver: ValueReceiver::default(),
             pressure: Pressure::default(),
             blocked_until: Micros::ZERO,
@@ -65,6 +67,32 @@ impl Link {
         self.sender.on_ack(now, ack);
     }
 
+    /// Continues a refresh in either direction. The player's refresh keeps its sources alive.
+    pub(super) fn on_check(
+        &mut self,
+        (id, player): (ConnectionId, PlayerId),
+        check: &ValueCheck<'_>,
+        sources: &mut Sources,
+        writer: &mut ValueWriter,
+        io: &mut RoomIo<'_>,
+    ) {
+        let (now, class) = (io.now, LiveClass::Values);
+        let times = (now, io.cluster.session_time(now));
+        let send = |datagram: Bytes| {
+            // What the budget drops, the next round finds again.
+            if io.gateway.live_allowance(now, id, class) > 0 {
+                io.gateway.send_live(now, id, class, datagram);
+            }
+        };
+        if check.is_answer() {
+            self.sender.on_answer(now, check, writer, send);
+        } else {
+            let holds =
+                |name, stamp| sources.renew(times, ValueName { player, ..name }, stamp, true);
+            self.receiver.on_check(now, check, writer, holds, send);
+        }
+    }
+
     /// The interval at which the player has been asked to send.
     pub(super) const fn requested_interval(&self) -> Micros {
         self.requested_interval
@@ -79,10 +107,18 @@ impl Link {
         self.pressure.detail(distance, is_body)
     }
 
-    /// Schedules a value that is new, or that this player has never been sent.
-    pub(super) fn offer(&mut self, now: Micros, name: ValueName, detail: Detail, is_new: bool) {
-        if is_new || !self.sender.contains(name) {
-            self.sender.changed(now, name, detail);
+    /// Schedules a value that has changed.
+    pub(super) fn push(&mut self, now: Micros, name: ValueName, detail: Detail) {
+        self.sender.changed(now, name, detail);
+    }
+
+    /// Schedules a value that this player has never been sent, or only less precisely.
+    pub(super) fn offer(&mut self, now: Micros, update: ValueUpdate<'_>, detail: Detail) {
+        if self
+            .sender
+            .is_missing(update.name, update.stamp, detail.level)
+        {
+            self.push(now, update.name, detail);
         }
     }
 
@@ -111,11 +147,20 @@ impl Link {
                 .send_live(now, id, class, writer.ack(Ack { interval_ms, ..ack }));
         }
         self.sender.repeat_lost(now);
-        self.sender.refresh(now);
+        let times = (now, io.cluster.session_time(now));
+        let is_current = |name| {
+            sources.get(name, 0, recipients.world).is_some()
+                && recipients.recipient(id, io.gateway).gets(name)
+        };
+        if let Some(check) = self
+            .sender
+            .refresh(times, io.config.epsilon, writer, is_current)
+        {
+            io.gateway.send_live(now, id, class, check);
+        }
         if self.flush_at().is_none_or(|at| now < at) {
             return false;
         }
-        let times = (now, io.cluster.session_time(now));
         while self.sender.oldest().is_some_and(|due_at| due_at <= now) {
             let allowance = io.gateway.live_allowance(now, id, class);
             let recipient = recipients.recipient(id, io.gateway);

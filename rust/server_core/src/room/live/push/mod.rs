@@ -1,7 +1,7 @@
 //! Sends each player the live values in its view, by [hybrid push](synced_protocol::push).
 //!
 //! Other servers get every value in full, because one datagram serves all of them, and each has
-//! baselines of its own for its players.
+//! baselines of its own for its players. For the same reason, their refresh repeats the values.
 
 mod detail;
 mod link;
@@ -15,7 +15,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     link::ConnectionId,
     push::{
-        Ack, Detail, Packed, PushConfig, ValueName, ValueReceiver, ValueUpdate, ValueWriter,
+        Ack, Detail, Packed, ValueCheck, ValueName, ValueReceiver, ValueUpdate, ValueWriter,
         ValuesDatagram,
     },
     time::Micros,
@@ -23,7 +23,11 @@ use synced_protocol::{
 };
 
 pub(super) use self::recipients::Recipients;
-use self::{detail::INTERVAL_MAX, link::Link, sources::Sources};
+use self::{
+    detail::INTERVAL_MAX,
+    link::Link,
+    sources::{Key, Sources},
+};
 use crate::{
     config::{PUSH_BATCH_PLAYERS_MIN, PUSH_BATCH_TIME_PER_PLAYER},
     gateway::event::ConnectionState,
@@ -31,8 +35,12 @@ use crate::{
     timers::earliest,
 };
 
-/// A value is dropped once its sender has skipped between this many refreshes and twice as many.
-const REFRESHES_MISSED_MIN: u64 = 2;
+/// A value is dropped once its sender has skipped between this many refreshes and one more.
+const REFRESHES_MISSED_MIN: u64 = 3;
+/// A sweep is spread over up to this many steps, so that it causes no burst.
+const SWEEP_STEPS_MAX: usize = 16;
+/// The values of one step, unless there are too many.
+const SWEEP_STEP_VALUES: usize = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct ValuePush {
@@ -49,6 +57,8 @@ pub(super) struct ValuePush {
     batch_until: Micros,
     flushed_at: Micros,
     sweep_at: Micros,
+    /// The property at which the current sweep continues.
+    sweep_from: Option<Key>,
 }
 
 #[derive(Debug)]
@@ -79,7 +89,7 @@ impl ValuePush {
             return Ok(());
         }
         let (now, session_time) = (io.now, io.cluster.session_time(io.now));
-        let new_link = || Link::new(io.config.push, session_time);
+        let new_link = |id| Link::new(id, io.config.push, session_time);
         self.arrivals.clear();
         // Rejected values are acknowledged too, because sending them again would not help.
         let accept = |ValueUpdate {
@@ -107,14 +117,19 @@ impl ValuePush {
         };
         let mut requested_interval = Micros::ZERO;
         if let Some((id, _)) = sender {
-            let link = self.links.entry(id).or_insert_with(new_link);
+            let link = self.links.entry(id).or_insert_with(|| new_link(id));
             requested_interval = link.requested_interval();
             link.receive(now, datagram, self.sources.len(), accept)?;
         } else {
             ValueReceiver::default().receive(now, datagram, accept)?;
         }
+        if self.sources.is_empty() {
+            self.sweep_at = now + io.config.push.refresh_interval();
+        }
         for arrival in &mut self.arrivals {
-            arrival.is_new = self.sources.store(arrival.update());
+            arrival.is_new =
+                self.sources
+                    .store((now, session_time), arrival.update(), sender.is_some());
         }
 
         let mut demand = INTERVAL_MAX;
@@ -122,7 +137,7 @@ impl ValuePush {
             let ConnectionState::Joined(player) = state else {
                 continue;
             };
-            let link = self.links.entry(id).or_insert_with(new_link);
+            let link = self.links.entry(id).or_insert_with(|| new_link(id));
             let recipient = recipients.recipient(id, io.gateway);
             let is_wanted = |it: &&Arrival| it.name.player != player && recipient.gets(it.name);
             for arrival in self.arrivals.iter().filter(is_wanted) {
@@ -133,13 +148,18 @@ impl ValuePush {
                 if arrival.is_thinned && detail.interval <= requested_interval {
                     detail.interval = Micros::ZERO;
                 }
-                link.offer(now, arrival.name, detail, arrival.is_new);
+                if arrival.is_new {
+                    link.push(now, arrival.name, detail);
+                } else {
+                    link.offer(now, arrival.update(), detail);
+                }
             }
         }
         if let Some((id, _)) = sender {
             if io.cluster.has_remote_players() {
                 demand = Micros::ZERO;
-                self.relay_to_servers(session_time, recipients.required_index(), io);
+                let updates = self.arrivals.iter().map(Arrival::update);
+                relay_to_servers(updates, recipients, &mut self.writer, io);
             }
             // Rejected values say nothing about what receivers will need.
             if let Some(link) = self
@@ -158,6 +178,19 @@ impl ValuePush {
     pub(super) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
         if let Some(link) = self.links.get_mut(&id) {
             link.on_ack(now, ack);
+            self.due_at = earliest([self.due_at, link.deadline()]);
+        }
+    }
+
+    pub(super) fn on_check(
+        &mut self,
+        from: (ConnectionId, PlayerId),
+        check: &ValueCheck<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
+        // Without a link, the player's values have not arrived, and are still being repeated.
+        if let Some(link) = self.links.get_mut(&from.0) {
+            link.on_check(from, check, &mut self.sources, &mut self.writer, io);
             self.due_at = earliest([self.due_at, link.deadline()]);
         }
     }
@@ -202,14 +235,8 @@ impl ValuePush {
     /// Sends what is due. A packet costs about the same CPU time whatever its size, so a large room
     /// then waits a few milliseconds. Occasional values are never delayed.
     pub(super) fn flush(&mut self, recipients: Recipients<'_>, io: &mut RoomIo<'_>) {
-        if io.now >= self.sweep_at {
-            let interval = io
-                .config
-                .push
-                .global_data_update_interval
-                .max(PushConfig::INTERVAL_MIN);
-            self.sweep_at = io.now + Micros(REFRESHES_MISSED_MIN * interval.0);
-            self.sources.sweep();
+        if io.now >= self.sweep_at && !self.sources.is_empty() {
+            self.sweep(recipients, io);
         }
         if self
             .due_at
@@ -226,7 +253,7 @@ impl ValuePush {
                     .names_of(node)
                     .filter(|name| name.player != player)
                 {
-                    link.offer(io.now, name, Detail::default(), true);
+                    link.push(io.now, name, Detail::default());
                 }
             }
         }
@@ -242,18 +269,58 @@ impl ValuePush {
         }
     }
 
-    fn relay_to_servers(&mut self, session_time: Micros, required_index: u32, io: &mut RoomIo<'_>) {
-        let mut arrivals = self.arrivals.iter().peekable();
-        loop {
-            self.writer.begin(required_index, session_time);
-            while arrivals
-                .next_if(|arrival| self.writer.add(arrival.update()))
-                .is_some()
-            {}
-            let Some(datagram) = self.writer.finish() else {
-                return;
+    /// Takes the next step of a pass over all values, which is repeated at the refresh interval. It
+    /// drops dead values, and passes the others to whoever may lack them: players who have joined
+    /// or come closer, and other servers, which do not acknowledge values.
+    fn sweep(&mut self, recipients: Recipients<'_>, io: &mut RoomIo<'_>) {
+        let (now, interval) = (io.now, io.config.push.refresh_interval());
+        let from = self.sweep_from.unwrap_or_else(|| {
+            self.sources
+                .sweep(now - Micros(REFRESHES_MISSED_MIN * interval.0));
+            (NodeId(0), PropertyId(0))
+        });
+        let steps = self
+            .sources
+            .len()
+            .div_ceil(SWEEP_STEP_VALUES)
+            .clamp(1, SWEEP_STEPS_MAX);
+        let count = self.sources.len().div_ceil(steps);
+        // The margin allows for the jitter of a player's refreshes.
+        let rest = || {
+            self.sources
+                .starting_at(from, now - Micros(interval.0 * 3 / 2))
+        };
+        self.sweep_from = rest()
+            .nth(count)
+            .map(|(name, _)| (name.node, name.property));
+        self.sweep_at = now + Micros(interval.0 / steps as u64);
+        let get = |name| self.sources.get(name, 0, recipients.world);
+        for (id, state) in io.gateway.connections() {
+            let ConnectionState::Joined(player) = state else {
+                continue;
             };
-            io.cluster.relay(&datagram);
+            let new_link = || Link::new(id, io.config.push, io.cluster.session_time(now));
+            let link = self.links.entry(id).or_insert_with(new_link);
+            let recipient = recipients.recipient(id, io.gateway);
+            let names = rest().take(count).map(|(name, _)| name);
+            for update in names
+                .filter(|name| name.player != player && recipient.gets(*name))
+                .filter_map(get)
+            {
+                let distance = recipient.distance_to(recipients.position(update.name.node));
+                link.offer(now, update, link.detail(distance, false));
+            }
+            self.due_at = earliest([self.due_at, link.deadline()]);
+        }
+        if io.cluster.has_remote_players() {
+            let updates = rest().take(count).filter_map(|(name, stamp)| {
+                Some(ValueUpdate {
+                    stamp: stamp?,
+                    is_thinned: true,
+                    ..get(name)?
+                })
+            });
+            relay_to_servers(updates, recipients, &mut self.writer, io);
         }
     }
 }
@@ -272,5 +339,22 @@ impl Arrival {
             is_thinned,
             packed: &self.packed,
         }
+    }
+}
+
+fn relay_to_servers<'a>(
+    updates: impl Iterator<Item = ValueUpdate<'a>>,
+    recipients: Recipients<'_>,
+    writer: &mut ValueWriter,
+    io: &mut RoomIo<'_>,
+) {
+    let (mut updates, session_time) = (updates.peekable(), io.cluster.session_time(io.now));
+    loop {
+        writer.begin(recipients.required_index(), session_time);
+        while updates.next_if(|update| writer.add(*update)).is_some() {}
+        let Some(datagram) = writer.finish() else {
+            return;
+        };
+        io.cluster.relay(&datagram);
     }
 }

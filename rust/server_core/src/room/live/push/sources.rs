@@ -7,6 +7,7 @@ use std::{
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
+    live::MAX_VALUE_AGE,
     push::{LEVEL_MAX, Packed, ValueName, ValueUpdate},
     time::Micros,
 };
@@ -14,7 +15,10 @@ use synced_world::World;
 
 use crate::config::STREAMED_VALUES_MAX;
 
-type Key = (NodeId, PropertyId);
+pub(super) type Key = (NodeId, PropertyId);
+
+/// The bits of a timestamp that mark teleports.
+const TELEPORT_MARK: u64 = 3;
 
 #[derive(Debug, Default)]
 pub(super) struct Sources(BTreeMap<Key, Source>);
@@ -29,41 +33,69 @@ struct Source {
     coarser: [OnceCell<Option<Packed>>; LEVEL_MAX as usize],
     /// The last log index at which the player was known to have the authority.
     checked_at: Cell<Option<LogIndex>>,
-    /// Whether the player has sent or refreshed the value since the last sweep.
-    is_alive: bool,
+    /// The last local time at which the value was known to be current.
+    alive_at: Micros,
+    /// The last such time at which its player said so to this server.
+    renewed_at: Option<Micros>,
+    /// The timestamp for players. It follows `alive_at`, so that a value that is still streamed
+    /// wins over whatever has made a receiver drop it, such as a change of owner just after
+    /// `stamp`.
+    renewed_stamp: Micros,
 }
 
 impl Sources {
     /// Stores a value, and returns whether it is new. A new sender's clock may be behind.
-    pub(super) fn store(&mut self, update: ValueUpdate<'_>) -> bool {
+    /// `is_local` is false for a value from another server.
+    pub(super) fn store(
+        &mut self,
+        times: (Micros, Micros),
+        update: ValueUpdate<'_>,
+        is_local: bool,
+    ) -> bool {
         let ValueUpdate {
             name,
             stamp,
             is_thinned,
             packed,
         } = update;
-        let (key, is_full) = (
-            (name.node, name.property),
-            self.0.len() >= STREAMED_VALUES_MAX,
-        );
-        let source = || Source {
+        let (now, key) = (times.0, (name.node, name.property));
+        if self.renew(times, name, stamp, is_local)
+            || self.0.len() >= STREAMED_VALUES_MAX && !self.0.contains_key(&key)
+        {
+            return false;
+        }
+        let source = Source {
             player: name.player,
             stamp,
             is_thinned,
             packed: packed.clone(),
             coarser: Default::default(),
             checked_at: Cell::new(None),
-            is_alive: true,
+            alive_at: now,
+            renewed_at: is_local.then_some(now),
+            renewed_stamp: stamp,
         };
-        match self.0.get_mut(&key) {
-            Some(old) if old.player == name.player && old.stamp >= stamp => {
-                old.is_alive = true;
-                return false;
-            }
-            Some(old) => *old = source(),
-            None if is_full => return false,
-            None => drop(self.0.insert(key, source())),
-        }
+        self.0.insert(key, source);
+        true
+    }
+
+    /// Records that a value is still current. Returns `false` if neither it nor a newer one is
+    /// stored.
+    pub(super) fn renew(
+        &mut self,
+        (now, session_time): (Micros, Micros),
+        name: ValueName,
+        stamp: Micros,
+        is_local: bool,
+    ) -> bool {
+        let source = self.0.get_mut(&(name.node, name.property));
+        let Some(source) = source.filter(|it| it.player == name.player && it.stamp >= stamp) else {
+            return false;
+        };
+        let behind = (session_time - MAX_VALUE_AGE).since(source.renewed_stamp);
+        source.renewed_stamp = source.renewed_stamp + Micros(behind.0 & !TELEPORT_MARK);
+        source.alive_at = now;
+        source.renewed_at = source.renewed_at.max(is_local.then_some(now));
         true
     }
 
@@ -84,15 +116,34 @@ impl Sources {
             .and_then(|index| source.coarser.get(usize::from(index)));
         let coarser =
             cell.and_then(|cell| cell.get_or_init(|| source.packed.coarser(level)).as_ref());
-        let Source {
-            stamp, is_thinned, ..
-        } = *source;
         Some(ValueUpdate {
             name,
-            stamp,
-            is_thinned,
+            stamp: source.renewed_stamp,
+            is_thinned: source.is_thinned || source.renewed_stamp != source.stamp,
             packed: coarser.unwrap_or(&source.packed),
         })
+    }
+
+    /// Iterates over the values from a property on. Each comes with its original timestamp if its
+    /// player has renewed it on this server since a local time.
+    pub(super) fn starting_at(
+        &self,
+        from: Key,
+        since: Micros,
+    ) -> impl Iterator<Item = (ValueName, Option<Micros>)> {
+        self.0
+            .range(from..)
+            .map(move |(&(node, property), source)| {
+                let name = ValueName {
+                    node,
+                    property,
+                    player: source.player,
+                };
+                (
+                    name,
+                    (source.renewed_at >= Some(since)).then_some(source.stamp),
+                )
+            })
     }
 
     pub(super) fn names_of(&self, node: NodeId) -> impl Iterator<Item = ValueName> {
@@ -115,10 +166,9 @@ impl Sources {
         self.0.extract_if(keys_of(node), |_, _| true).for_each(drop);
     }
 
-    /// Drops the values that their senders have stopped refreshing.
-    pub(super) fn sweep(&mut self) {
-        self.0
-            .retain(|_, source| std::mem::take(&mut source.is_alive));
+    /// Drops the values that have not been renewed since a local time.
+    pub(super) fn sweep(&mut self, since: Micros) {
+        self.0.retain(|_, source| source.alive_at >= since);
     }
 
     pub(super) fn retain(&mut self, is_kept: impl Fn(NodeId) -> bool) {
