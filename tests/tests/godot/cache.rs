@@ -75,11 +75,14 @@ fn a_return_downloads_only_changes_and_unusable_files_are_discarded() -> Outcome
         ben.run(LEAVE)?;
         ben.until(&format!("FileAccess.file_exists({path:?})"))?;
     }
-    assert_eq!(ben.count_in_log("was discarded"), 2);
+    assert_eq!(
+        ["is damaged", "belongs to another game", "was discarded"]
+            .map(|text| ben.count_in_log(text)),
+        [1, 1, 2]
+    );
     assert!(visit(&mut ben, &join("hall"), "new")?[1] > 100);
     ben.run(LEAVE)?;
     ben.run("SyncedSession.cache_size_mb = 0")?;
     assert_eq!(visit(&mut ben, &join("hall"), "new")?[1], 0);
-    ben.quit_expecting(&["is damaged", "belongs to another game, server or room"])?;
-    session.end([ann])
+    session.end([ann, ben])
 }
