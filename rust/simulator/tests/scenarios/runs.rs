@@ -55,7 +55,6 @@ fn no_invariant_is_violated_when_the_leader_crashes_at_any_step_of_a_commit() {
         "crashes with an entry sent",
         "crashes with an entry committed",
         "crashes with an entry announced",
-        RECONCILED,
     ];
     let has_all_happened = (1..=30).any(|seed| {
         let report = run("commit-crashes", seed, 3);
@@ -64,6 +63,17 @@ fn no_invariant_is_violated_when_the_leader_crashes_at_any_step_of_a_commit() {
         missing.is_empty()
     });
     assert!(has_all_happened, "{missing:?}");
+}
+
+#[test]
+fn no_invariant_is_violated_when_followers_reconcile_with_snapshots() {
+    let report = run("catching-up", 2, 4);
+    assert_eq!(report.violation, None);
+    assert!(
+        report.counts.contains_key(RECONCILED),
+        "{:?}",
+        report.counts
+    );
 }
 
 #[test]
