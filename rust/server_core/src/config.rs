@@ -149,7 +149,7 @@ pub const BACKLOG_TURN_INTERVAL: Micros = Micros(100);
 pub const LIVE_CATCH_UP_FRAME_BYTES: usize = 32 * 1024;
 /// The maximum number of values and poses that one call scans for changes.
 pub const LIVE_CATCH_UP_SCAN_MAX: usize = 8_192;
-/// A smaller log snapshot costs little more than the first cells of a sketch, and fewer round trips.
+/// A smaller log snapshot costs little more than a sketch, and needs fewer round trips.
 pub const RECONCILED_BYTES_MIN: u64 = 4 * 1024;
 /// The number of creator records per part of a log snapshot.
 pub const CREATORS_PART_NODES: usize = 1_024;
@@ -236,7 +236,7 @@ pub struct ServerConfig {
     pub push: PushConfig,
     /// The accepted probability that a difference between replicas goes unnoticed in one round.
     pub epsilon: Epsilon,
-    /// The size from which a follower reconciles with a snapshot instead of downloading it, in bytes.
+    /// The size from which a follower reconciles with a snapshot, in bytes.
     pub reconciled_bytes_min: u64,
     /// How far a datagram's send time may be ahead of session time.
     pub clock_offset_max: Micros,

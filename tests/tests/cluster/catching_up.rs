@@ -100,6 +100,7 @@ fn a_server_behind_the_compacted_log_reconciles_instead_of_downloading() -> Outc
         cluster.stats(late)?["node"]["counters"]["snapshots_reconciled"],
         0
     );
+    player.leave()?;
     cluster.run(late)?;
     assert_same_worlds(cluster)
 }

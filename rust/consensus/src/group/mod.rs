@@ -36,7 +36,7 @@ use self::{
     election_timer::ElectionTimer,
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
-    snapshots::{IncomingSnapshot, OutgoingSnapshot, Trust},
+    snapshots::{IncomingSnapshot, OutgoingSnapshot},
     stall_detector::StallDetector,
 };
 use crate::{
@@ -145,6 +145,16 @@ struct LostLeader {
 struct Leadership {
     term: u64,
     serving: bool,
+}
+
+/// What the state machine has said about its state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Trust {
+    Trusted,
+    /// The state and the snapshot are wrong.
+    Suspect,
+    /// The state is right again, but the snapshot has not been replaced yet.
+    Replacing,
 }
 
 /// A leader transfer in progress.

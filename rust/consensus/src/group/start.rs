@@ -11,11 +11,10 @@ use synced_protocol::{
 };
 
 use super::{
-    Fortification, Group, GroupIo,
+    Fortification, Group, GroupIo, Trust,
     election_timer::{ElectionTimer, TIMEOUT_DOUBLINGS_MAX},
     leader_lease::LeaderLease,
     proposal_queue::ProposalQueue,
-    snapshots::Trust,
     stall_detector::StallDetector,
 };
 use crate::{

@@ -10,11 +10,11 @@ use synced_protocol::{
     store::LogSnapshot,
 };
 
-use super::{Trust, size};
+use super::size;
 use crate::{
     codec::{MAX_SNAPSHOT_BYTES, MAX_SNAPSHOT_CHUNKS},
     event::RaftEvent,
-    group::{Group, GroupIo},
+    group::{Group, GroupIo, Trust},
 };
 
 /// The number of different compaction thresholds across servers. They range from the configured log

@@ -10,7 +10,7 @@ mod trust;
 use bytes::Bytes;
 use synced_protocol::store::LogSnapshot;
 
-pub(super) use self::{incoming::IncomingSnapshot, outgoing::OutgoingSnapshot, trust::Trust};
+pub(super) use self::{incoming::IncomingSnapshot, outgoing::OutgoingSnapshot};
 use crate::codec::SnapshotPosition;
 
 fn position(snapshot: &LogSnapshot) -> SnapshotPosition {

@@ -72,8 +72,8 @@ impl Group {
         self.reports_offers = true;
     }
 
-    /// Installs a held offer with these parts, or else downloads it. raft-rs checks the offer's term
-    /// and index only now, as it does after a download.
+    /// Installs a held offer with these parts, or else downloads it. raft-rs checks the offer's
+    /// term and index only now, as it does after a download.
     pub(crate) fn answer_offer(
         &mut self,
         io: &mut GroupIo<'_>,

@@ -8,10 +8,10 @@ use synced_protocol::{
     store::LogSnapshot,
 };
 
-use super::{Trust, outgoing::OutgoingSnapshot};
+use super::outgoing::OutgoingSnapshot;
 use crate::{
     codec::{GroupMessage, Message, SnapshotResponse},
-    group::{Group, GroupIo},
+    group::{Group, GroupIo, Trust},
     output::PeerLane,
 };
 

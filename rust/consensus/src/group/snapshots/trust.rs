@@ -1,17 +1,7 @@
 //! Keeps a replica with a wrong state from leading and from passing on its snapshot. Its log is
 //! still right, so it continues to vote and to store entries.
 
-use crate::group::{Group, GroupIo};
-
-/// What the state machine has said about its state.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::group) enum Trust {
-    Trusted,
-    /// The state and the snapshot are wrong.
-    Suspect,
-    /// The state is right again, but the snapshot has not been replaced yet.
-    Replacing,
-}
+use crate::group::{Group, GroupIo, Trust};
 
 impl Group {
     pub(crate) fn distrust_state(&mut self, io: &mut GroupIo<'_>) {

@@ -104,8 +104,8 @@ impl Audit {
         verdict
     }
 
-    /// Sends all replicas the digest of `world`. A quiet room `asks` for theirs, which they may have
-    /// sent before this replica was loaded.
+    /// Sends all replicas the digest of `world`. A quiet room `asks` for theirs, which they may
+    /// have sent before this replica was loaded.
     pub(super) fn report(
         &mut self,
         world: &World,

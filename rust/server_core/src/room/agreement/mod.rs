@@ -1,8 +1,8 @@
 //! Keeps a room's replicas equal where the log alone does not.
 //!
-//! One [exchange] fetches another replica's state, for three purposes: to catch up with the leader's
-//! snapshot, to repair a replica that the [audit] has found to differ from the majority, and to name
-//! the differences if there is no majority.
+//! One [exchange] fetches another replica's state, for three purposes: to catch up with the
+//! leader's snapshot, to repair a replica that the [audit] has found to differ from the majority,
+//! and to name the differences if there is no majority.
 
 mod audit;
 mod exchange;
@@ -407,8 +407,8 @@ impl Task {
     }
 }
 
-/// Applies the next committed entries up to `applied`, and returns whether `world` is at that index.
-/// A world that is ahead has to wait for this replica.
+/// Applies the next committed entries up to `applied`, and returns whether `world` is at that
+/// index. A world that is ahead has to wait for this replica.
 fn align(world: &mut World, applied: LogIndex, io: &RoomIo<'_>) -> Result<bool, FetchError> {
     let (consensus, group, index) = (io.cluster.consensus(), io.cluster.id(), world.log_index());
     if index < applied {
