@@ -46,8 +46,8 @@ impl WorldSketch {
     #[must_use]
     pub fn cells_worth(world: &World, key: &SketchKey) -> usize {
         // The size of the nodes is an upper bound, about twice that of a typical snapshot. The
-        // corrections cost about as much as the cells.
-        (world.tree().bytes() / 4 / key.cell_bytes()).min(MAX_SKETCH_CELLS)
+        // corrections need space too, and the cells of an abandoned exchange are wasted.
+        (world.tree().bytes() / 6 / key.cell_bytes()).min(MAX_SKETCH_CELLS)
     }
 
     /// Returns the complete sketch of a world in one call.

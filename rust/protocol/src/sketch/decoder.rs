@@ -8,9 +8,11 @@ use super::{
 };
 use crate::error::DecodeError;
 
-/// The cells per estimated symbol that the second request asks for. Decoding needs about 1.35, but
-/// the estimate errs by about 20%, and a further request is cheaper than an excess.
-const CELLS_PER_SYMBOL: f64 = 1.1;
+/// The cells that decoding needs per symbol of a large difference.
+const CELLS_PER_SYMBOL: f64 = 1.4;
+/// The share of the expected cells that the second request asks for. The estimate errs by about
+/// 20%, and a further request is cheaper than an excess.
+const SECOND_REQUEST_SHARE: f64 = 0.78;
 /// Each later request adds this part of the cells so far, and at least [`FIRST_CELLS`].
 const GROWTH_DIVISOR: usize = 8;
 
@@ -99,12 +101,13 @@ impl Decoder {
         if let Some(items) = peel(&self.key, self.cells[..self.received].to_vec()) {
             return Ok(Progress::Decoded(items));
         }
-        let expected = (self.estimate * CELLS_PER_SYMBOL) as usize;
-        if self.received.max(expected) >= self.cells.len() {
+        let expected = self.estimate * CELLS_PER_SYMBOL;
+        if self.received.max(expected as usize) >= self.cells.len() {
             return Ok(Progress::TooLarge);
         }
         let grown = self.received + FIRST_CELLS.max(self.received / GROWTH_DIVISOR);
-        self.requested = self.received..grown.max(expected).min(self.cells.len());
+        let end = grown.max((expected * SECOND_REQUEST_SHARE) as usize);
+        self.requested = self.received..end.min(self.cells.len());
         Ok(Progress::NeedsMore)
     }
 }
