@@ -36,10 +36,15 @@ fn a_guest_joins_a_hosting_game_and_has_fewer_rights_than_the_host() -> Outcome 
 }
 
 #[test]
-fn hosting_on_a_used_port_fails_and_joining_still_works() -> Outcome {
+fn hosting_on_a_used_port_or_with_a_bad_epsilon_fails_and_joining_still_works() -> Outcome {
     let folder = folder::fresh("port-taken")?;
     let mut players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "things")?;
-    let port = host(&mut players[0])?;
+    assert!(
+        players[0].get::<bool>(
+            "SyncedSession.host({port = 0, epsilon = 0.6}) == ERR_INVALID_PARAMETER"
+        )?
+    );
+    let port = host_with(&mut players[0], "epsilon = 1e-12")?;
     assert!(players[1].get::<bool>(&format!(
         "SyncedSession.host({{port = {port}}}) == ERR_ALREADY_IN_USE"
     ))?);
@@ -49,7 +54,10 @@ fn hosting_on_a_used_port_fails_and_joining_still_works() -> Outcome {
     players[1].until("SyncedSession.is_joined()")?;
     wait_for_same_tree(&mut players)?;
     // Quit the guest first. A later test covers the opposite order.
-    players.into_iter().rev().try_for_each(Player::quit)
+    players.remove(1).quit()?;
+    players
+        .remove(0)
+        .quit_expecting(&["option \"epsilon\" must be a probability from 1e-18 to 0.5"])
 }
 
 #[test]

@@ -12,14 +12,10 @@ use synced_protocol::{
         decode_joints, encode_batch, encode_joints,
     },
     limits::MAX_VALUE_DEPTH,
-    live::{
-        BlockKind, Datagram, DigestItem, LiveDatagram, encode_ping, encode_pong,
-        relay_header,
-    },
+    live::{BlockKind, Datagram, DigestItem, LiveDatagram, encode_ping, encode_pong, relay_header},
     time::Micros,
     value::Value,
 };
-
 
 /// Checks that a decoded frame re-encodes to no more bytes, and then decodes to the same message.
 pub fn frame<M: Message + Debug>(bytes: &[u8]) {
@@ -66,22 +62,34 @@ pub fn datagram(bytes: &[u8]) {
         }
         Ok(Datagram::Pong(pong)) => assert_eq!(encode_pong(&pong), bytes),
         Ok(Datagram::Down { live, .. }) => walk(&live),
-Ok(Datagram::Check(check)) => {
-let (mut receiver, mut writer) = (synced_protocol::push::ValueReceiver::default(), Default::default());
-receiver.on_check(Default::default(), &check, &mut writer, |_, _| true, |answer| assert!(Datagram::decode(&answer).is_ok()));
-}
-Ok(Datagram::Ack(ack)) => assert_eq!(ack.encode(), bytes),
-Ok(Datagram::Values(values)) => {
-// The second pass finds the baselines of the first.
-let mut receiver = synced_protocol::push::ValueReceiver::default();
-let mut next = values;
-next.sequence = next.sequence.wrapping_add(1);
-for values in [values, next] {
-let _ = receiver.receive(values.sent_at, &values, |update, _| {
-update.packed.coarser(1).is_none_or(|coarser| coarser.value().is_ok())
-});
-}
-}
+        Ok(Datagram::Check(check)) => {
+            let (mut receiver, mut writer) = (
+                synced_protocol::push::ValueReceiver::default(),
+                Default::default(),
+            );
+            receiver.on_check(
+                Default::default(),
+                &check,
+                &mut writer,
+                |_, _| true,
+                |answer| assert!(Datagram::decode(&answer).is_ok()),
+            );
+        }
+        Ok(Datagram::Ack(ack)) => assert_eq!(ack.encode(), bytes),
+        Ok(Datagram::Values(values)) => {
+            // The second pass finds the baselines of the first.
+            let mut receiver = synced_protocol::push::ValueReceiver::default();
+            let mut next = values;
+            next.sequence = next.sequence.wrapping_add(1);
+            for values in [values, next] {
+                let _ = receiver.receive(values.sent_at, &values, |update, _| {
+                    update
+                        .packed
+                        .coarser(1)
+                        .is_none_or(|coarser| coarser.value().is_ok())
+                });
+            }
+        }
         Ok(Datagram::Positions(report)) => {
             let mut entries = report.entries().flatten();
             assert!(entries.all(|(_, position)| position.iter().all(|number| number.is_finite())));
@@ -110,7 +118,6 @@ fn walk(live: &LiveDatagram<'_>) {
             }
             BlockKind::Aim { aim, .. } => assert_sound_pose(&aim),
             BlockKind::Joints { packed, .. } => joints(packed),
-            
         }
     }
 }
@@ -131,7 +138,6 @@ fn relay(bytes: &[u8], live: &LiveDatagram<'_>) {
     let blocks = [live, &same].map(|live| format!("{:?}", live.blocks().collect::<Vec<_>>()));
     assert_eq!(blocks[0], blocks[1]);
 }
-
 
 /// Decodes an 8-byte send time followed by a batch. The samples must be valid and must re-encode
 /// with the same timestamps.

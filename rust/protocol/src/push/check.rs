@@ -36,7 +36,7 @@ const PASSES_MAX: usize = 3;
 /// The largest group, with the bits that may precede and follow it.
 const GROUP_BYTES_MAX: usize = 8 + (65 << SPLIT_BITS) / 8;
 
-const _: () = assert!(1 + ALIAS_BITS.div_ceil(SPLIT_BITS) <= 1 << SPARE_BITS);
+const _: () = assert!(ALIAS_BITS.div_ceil(SPLIT_BITS) < 1 << SPARE_BITS);
 
 /// The place of a datagram in its round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

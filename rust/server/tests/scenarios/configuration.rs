@@ -47,6 +47,19 @@ fn flags_override_variables_which_override_the_file() {
 }
 
 #[test]
+fn the_log_says_what_follows_from_epsilon() {
+    let folder = folder("the_log_says");
+    let mut command = synced(&folder, &basic_and(&["--epsilon", "1e-6"]));
+    command.stderr(fs::File::create(folder.join("log")).unwrap());
+    Server::listening(command).stop();
+    let log = fs::read_to_string(folder.join("log")).unwrap();
+    assert!(
+        log.contains("checksums of 20 bits, and up to 4 rounds"),
+        "{log}"
+    );
+}
+
+#[test]
 fn the_default_file_is_printed_and_can_be_used() {
     let folder = folder("the_default_file");
     let printed = run(&mut synced(&folder, &["serve", "--print-default"]));
