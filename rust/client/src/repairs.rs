@@ -24,8 +24,14 @@ impl Repairs {
         !self.needs_snapshot
     }
 
-    pub(crate) const fn on_welcomed(&mut self) {
-        self.is_requested = false;
+    /// Returns the request for a repair if the session resumes from a replica that is known to be
+    /// wrong, or whose last patch has not been verified.
+    pub(crate) fn on_welcomed(&mut self, is_resumed: bool) -> Option<ClientMessage> {
+        let is_doubtful = std::mem::take(&mut self.is_requested) || self.rounds > 0;
+        if is_resumed && is_doubtful {
+            return self.on_digest(false, Occasion::Resume);
+        }
+        None
     }
 
     /// Records a patch with this setting, or a snapshot.

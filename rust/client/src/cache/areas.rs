@@ -37,6 +37,8 @@ pub(super) struct Area {
     radius: f32,
     /// Whether no ancestor of the unit is private.
     is_public: bool,
+    /// Stays set after a withdrawal, because a recall may be under way.
+    was_claimed: bool,
     /// In the order in which a server sends them, so that unchanged nodes form long runs.
     nodes: Arc<Vec<Node>>,
 }
@@ -52,6 +54,7 @@ impl Area {
             position,
             radius,
             is_public,
+            was_claimed: false,
             nodes: Arc::new(nodes),
         })
     }
@@ -100,9 +103,10 @@ pub(super) fn place_of(node: &Node) -> Option<([f32; 3], f32)> {
 pub(super) fn subtree(world: &World, top: NodeId) -> impl Iterator<Item = &Node> {
     let mut stack = vec![top];
     std::iter::from_fn(move || {
-        let id = stack.pop()?;
-        stack.extend(world.children(id));
-        world.node(id)
+        // The root is no node, and listing its children would cost as much as the world.
+        let node = world.node(stack.pop()?)?;
+        stack.extend(world.children(node.id()));
+        Some(node)
     })
 }
 
@@ -206,13 +210,10 @@ impl Areas {
         }
     }
 
-    /// Returns nodes of a claimed copy. An update can take no more nodes than one copy has, so a
-    /// server cannot cause much work with a few bytes.
+    /// Returns nodes of a copy that was claimed. An update can take no more nodes than one copy
+    /// has, so a server cannot cause much work with a few bytes.
     pub(crate) fn recall(&mut self, copy: u32, first: usize, count: usize) -> Option<&[Node]> {
-        let area = self
-            .copies
-            .get(&copy)
-            .filter(|_| self.claimed.contains_key(&copy))?;
+        let area = self.copies.get(&copy).filter(|area| area.was_claimed)?;
         let (current, left) = self.recalling.get_or_insert((copy, area.nodes.len()));
         *left = left.checked_sub(count).filter(|_| *current == copy)?;
         self.recalled_nodes += count as u64;
@@ -262,7 +263,7 @@ impl Areas {
         });
         let near = self
             .copies
-            .iter()
+            .iter_mut()
             .map(|(copy, area)| (area.distance(observers), *copy, area));
         let mut near: Vec<_> = near
             .filter(|(distance, copy, area)| {
@@ -280,6 +281,7 @@ impl Areas {
                 break;
             }
             self.claimed.insert(copy, area.cost());
+            area.was_claimed = true;
             let nodes = area
                 .claimed_nodes()
                 .iter()

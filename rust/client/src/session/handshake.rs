@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{FirstFrame, PROTOCOL_VERSION, decode},
+    control::{FirstFrame, PROTOCOL_VERSION, decode, encode},
     hlc::HlcTimestamp,
     identity::is_seq_base,
     link::{CloseCode, CloseReason, ConnectionId},
@@ -139,7 +139,11 @@ impl Session {
         });
         self.set_clock(&welcome);
         self.transfer = WorldTransfer::default();
-        self.repairs.on_welcomed();
+        if let Some(request) = self.repairs.on_welcomed(welcome.resumed)
+            && let Ok(frame) = encode(&request)
+        {
+            self.send_frame(connection, frame);
+        }
         if welcome.resumed {
             self.session_up(connection, &welcome);
         } else {

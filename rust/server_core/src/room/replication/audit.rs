@@ -62,7 +62,8 @@ impl Audits {
                 io.gateway.send(id, frame);
             }
         }
-        self.step_at = io.now + PAUSE;
+        // One view can exceed the limit many times over, which a longer pause pays for.
+        self.step_at = io.now + Micros(PAUSE.0 * (work / WORK_MAX).max(1) as u64);
     }
 }
 

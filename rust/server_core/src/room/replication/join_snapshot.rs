@@ -129,7 +129,11 @@ impl JoinSnapshots {
         occasion: Occasion,
         io: &RoomIo<'_>,
     ) {
-        self.repairs.add(io.now, id, occasion, io.config.epsilon);
+        // A request can cross a second welcome. The world that is under way then answers it, and
+        // the client would not expect another.
+        if !io.gateway.awaits_snapshot(id) {
+            self.repairs.add(io.now, id, occasion, io.config.epsilon);
+        }
     }
 
     pub(in crate::room) fn on_cells(
