@@ -638,6 +638,7 @@ fn flood(
     net: &mut Net,
     attackers: &[usize],
     victim: usize,
+    burst_rounds: usize,
     step: impl Fn(NodeId, bool) -> Mutation,
 ) -> usize {
     for &attacker in attackers {
@@ -655,7 +656,7 @@ fn flood(
         net.received(victim).traffic.len() - before
     };
     // The first rounds use up the burst.
-    run(2_000 / attackers.len());
+    run(burst_rounds);
     run(500)
 }
 
@@ -663,8 +664,9 @@ fn flood(
 fn flipping_the_visibility_of_a_large_node_is_rate_limited() {
     let (mut net, [_, _, bob, eve]) = room();
     let flip = |node, is_odd| show(node, VisibilityChange::Public(is_odd));
+    // The quota of the address slows the flips down long before the touched nodes are used up.
     assert!(
-        flood(&mut net, &[eve], bob, flip) < 500_000,
+        flood(&mut net, &[eve], bob, 11_000, flip) < 500_000,
         "a second of flips would cost 4 MB"
     );
 
@@ -673,7 +675,7 @@ fn flipping_the_visibility_of_a_large_node_is_rate_limited() {
     net.player_address = Some([192, 0, 2, 1]);
     let gang = ["One", "Two", "Three"].map(|name| join(&mut net, name));
     assert!(
-        flood(&mut net, &gang, bob, flip) < 700_000,
+        flood(&mut net, &gang, bob, 666, flip) < 700_000,
         "one address has one quota"
     );
 }
@@ -695,7 +697,7 @@ fn reshaping_a_large_node_is_rate_limited() {
         })
     };
     assert!(
-        flood(&mut net, &[host], bob, reshape) < 700_000,
+        flood(&mut net, &[host], bob, 2_000, reshape) < 700_000,
         "a second would cost 8 MB"
     );
 }
