@@ -844,6 +844,7 @@ impl Room {
     fn on_members_changed(&mut self, io: &mut RoomIo<'_>) {
         let peers = io.cluster.peer_ids();
         self.live.set_peers(&peers);
+        self.agreement.on_members_changed(io);
         for server in peers {
             self.greet(server, io);
         }

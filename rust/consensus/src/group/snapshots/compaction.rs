@@ -45,7 +45,11 @@ impl Group {
     }
 
     pub(super) fn want_snapshot(&mut self, io: &mut GroupIo<'_>) {
-        if self.snapshot_requested_at.is_none() && self.failure.is_none() {
+        // A wrong state must not replace the log, because a restart would trust it.
+        if self.snapshot_requested_at.is_none()
+            && self.failure.is_none()
+            && self.trust != Trust::Suspect
+        {
             self.snapshot_requested_at = Some(self.applied);
             self.written_bytes_before = *io.written_bytes;
             self.emit(io, RaftEvent::SnapshotWanted);
@@ -103,7 +107,7 @@ impl Group {
             .engine
             .store()
             .term_of(index)
-            .filter(|_| is_needed && index <= self.applied)
+            .filter(|_| is_needed && index <= self.applied && self.trust != Trust::Suspect)
         else {
             return;
         };

@@ -14,6 +14,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{LogIndex, ServerId},
     log_throttle::LogThrottle,
+    message::{Change, LogEntry},
     replica::{self, AgreementMessage, ExchangeStep, ReplicaError, WantedState},
     time::Micros,
 };
@@ -129,6 +130,18 @@ impl Agreement {
     pub(super) fn on_restored(&mut self, io: &RoomIo<'_>) {
         (self.task, self.planned) = (None, None);
         self.audit.restart(io);
+    }
+
+    /// Gives up a repair if no other voter remains, because nothing could confirm it.
+    pub(super) fn on_members_changed(&mut self, io: &mut RoomIo<'_>) {
+        let membership = io.cluster.membership();
+        if io.cluster.group().is_diverged() && membership.voters().eq([membership.own_id()]) {
+            tracing::error!(
+                "this server's replica is the room's last one, and is used although it differed from the others. Restore a backup if the room is damaged"
+            );
+            (self.task, self.planned) = (None, None);
+            io.cluster.set_diverged(false);
+        }
     }
 
     /// Decides whether to reconcile with a snapshot of `bytes` bytes, or to download it.
@@ -418,8 +431,14 @@ fn align(world: &mut World, applied: LogIndex, io: &RoomIo<'_>) -> Result<bool, 
         let entries = consensus.entries_after(group, index).take(ENTRIES_PER_STEP);
         for (index, data) in entries.take_while(|(index, _)| *index <= applied) {
             // Every replica skips or rejects the same entries.
-            if let Ok(entry) = replica::decode(data) {
-                _ = world.apply(index, &entry, &mut Vec::new());
+            match replica::decode(data) {
+                // Only the room collects the parts of a backup.
+                Ok(LogEntry {
+                    change: Change::Restore { .. },
+                    ..
+                }) => return Err(FetchError::Outdated),
+                Ok(entry) => _ = world.apply(index, &entry, &mut Vec::new()),
+                Err(_) => {}
             }
         }
     }
