@@ -79,7 +79,8 @@ impl<K: Ord> Links<K> {
         }
     }
 
-    /// Makes packet loss affect frames: each loss delays a frame, and those behind it, by `timeout`.
+    /// Makes packet loss affect frames: each loss delays a frame, and those behind it, by
+    /// `timeout`.
     pub const fn set_retransmission(&mut self, timeout: Micros) {
         self.retransmission = Some(timeout);
     }
