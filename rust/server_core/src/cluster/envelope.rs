@@ -130,7 +130,7 @@ mod tests {
             let cut = decode(&whole.slice(..length));
             assert_eq!(cut, Err(DecodeError::Truncated));
         }
-        for (offset, byte) in [(0, 0), (0, 2), (1, 12), (1, 255)] {
+        for (offset, byte) in [(0, 0), (0, 2), (1, 13), (1, 255)] {
             let mut other = whole.to_vec();
             other[offset] = byte;
             let opened = decode(&other.into());

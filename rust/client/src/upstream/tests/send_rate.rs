@@ -113,6 +113,9 @@ fn frames_shorter_than_the_maximum_age_share_datagrams() {
         test.end_frame();
     }
     test.run_for(pace);
+    // The refresh has a schedule of its own.
+    test.sent
+        .retain(|(_, bytes)| !matches!(Datagram::decode(bytes), Ok(Datagram::Check(_))));
     let gaps = test.sent.windows(2).map(|pair| pair[1].0 - pair[0].0);
     assert!(gaps.min() >= Some(pace), "{:?}", test.sent.len());
     assert!(

@@ -360,13 +360,12 @@ fn withdrawn_and_dropped_values_are_settled_in_spite_of_loss() {
 #[test]
 fn values_in_flight_are_no_difference() {
     let mut path = Path::at_rest(100);
-    let mut delayed = None;
     for frame in 0..200 {
         (1..=50).for_each(|node| path.set(node, &moving(node, frame), Detail::default()));
-        if let Some(bytes) = std::mem::replace(&mut delayed, path.send(usize::MAX)) {
-            assert_eq!(path.deliver(&bytes), 50);
-        }
+        // A round begins after the last datagram has arrived, and before it is acknowledged.
+        let sent = path.send(usize::MAX).unwrap();
         path.acknowledge();
+        assert_eq!(path.deliver(&sent), 50);
     }
     assert_eq!(path.check_bytes, 3 * 19);
 }
