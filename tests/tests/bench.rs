@@ -328,19 +328,19 @@ fn a_small_vr_room_shows_every_tracker_near_its_true_pose() {
 fn a_return_costs_the_difference_and_misses_as_often_as_epsilon_says() {
     let mut command = Command::new(bench_program().unwrap());
     command
-        .args(["anti-entropy", "--json", "--nodes=2000", "--keys=1"])
+        .args(["anti-entropy", "--json", "--nodes=6000", "--keys=1"])
         .env("TMPDIR", folder("anti-entropy"));
     let output = run(&mut command);
     assert!(output.status.success(), "{}", error_text(&output));
     let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
     let value = |subject, figure| value_of(&figures, subject, figure);
     assert!(
-        (0.5..2.0).contains(&value("10 changed of 2000", "sketch")),
+        (0.5..2.0).contains(&value("10 changed of 6000", "sketch")),
         "{figures}"
     );
-    assert_eq!(value("10 changed of 2000", "round trips"), 2.0);
+    assert_eq!(value("10 changed of 6000", "round trips"), 2.0);
     assert!(
-        (30.0..60.0).contains(&value("1000 changed of 2000", "sketch")),
+        (30.0..60.0).contains(&value("1000 changed of 6000", "sketch")),
         "{figures}"
     );
     assert!(
@@ -348,7 +348,7 @@ fn a_return_costs_the_difference_and_misses_as_often_as_epsilon_says() {
         "{figures}"
     );
     assert!(
-        (1.0..25.0).contains(&value("sockets: 20 changed of 2000", "share")),
+        (1.0..25.0).contains(&value("sockets: 60 changed of 6000", "share")),
         "{figures}"
     );
 }
