@@ -48,8 +48,7 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
         emit(SessionEvent::HostChanged(new.host()));
     }
     let returned = returned(old, new);
-    let is_hosted = old.players().any(|(_, player)| player.hosts());
-    if is_hosted && !returned.is_empty() {
+    if old.is_hosted() && !returned.is_empty() {
         // The host has reset the world.
         let nodes = vec![NodeId::ROOT];
         emit(SessionEvent::SceneEnded { nodes });

@@ -7,7 +7,10 @@ use chacha20::{
     rand_core::{Rng as _, SeedableRng as _},
 };
 use ring::hmac;
-use synced_protocol::id::GroupId;
+use synced_protocol::{
+    id::GroupId,
+    sketch::{Epsilon, SketchKey},
+};
 
 /// A 256-bit key. All servers of a cluster have the same one.
 #[derive(Clone, Copy)]
@@ -41,6 +44,15 @@ impl Secret {
         let mut hash = [0; 32];
         hash.copy_from_slice(context.sign().as_ref());
         hash
+    }
+
+    /// Returns the key of a sketch, which nobody without the secret can predict from the nonce.
+    pub(crate) fn sketch_key(self, purpose: &str, nonce: &[u8], epsilon: Epsilon) -> SketchKey {
+        let hash = self.hash(purpose, nonce);
+        SketchKey {
+            seed: std::array::from_fn(|index| hash[index]),
+            epsilon,
+        }
     }
 
     /// Returns the first 16 bytes of the ChaCha20 keystream for a nonce.

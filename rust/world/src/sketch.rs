@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use synced_protocol::{
     id::NodeId,
     limits::MAX_SKETCH_CELLS,
-    sketch::{Item, Sketch, SketchKey, Slot},
+    sketch::{Epsilon, Item, Sketch, SketchKey, Slot},
 };
 
 use crate::{node::Node, world::World};
@@ -44,10 +44,10 @@ impl WorldSketch {
 
     /// Returns the number of cells beyond which a snapshot of the world is cheaper.
     #[must_use]
-    pub fn cells_worth(world: &World, key: &SketchKey) -> usize {
+    pub fn cells_worth(world: &World, epsilon: Epsilon) -> usize {
         // The size of the nodes is an upper bound, about twice that of a typical snapshot. The
         // corrections need space too, and the cells of an abandoned exchange are wasted.
-        (world.tree().bytes() / 6 / key.cell_bytes()).min(MAX_SKETCH_CELLS)
+        (world.bytes() / 6 / SketchKey::cell_bytes_for(epsilon)).min(MAX_SKETCH_CELLS)
     }
 
     /// Returns the complete sketch of a world in one call.

@@ -109,7 +109,7 @@ impl DeviceCache {
         let state = Some((world.digest(), areas.version()));
         if let Some(store) = &mut self.store
             && std::mem::replace(&mut self.saved, state) != state
-            && !world.players().any(|(_, player)| player.hosts())
+            && !world.is_hosted()
         {
             store.save(room, RoomCopy::new(world, areas));
         }

@@ -2,7 +2,6 @@
 //! view.
 
 use synced_protocol::{
-    control::encode,
     link::ConnectionId,
     message::{ClientMessage, ServerMessage},
     sketch::{Occasion, SketchCells},
@@ -80,17 +79,11 @@ impl Session {
                     cells: Vec::new(),
                     counts: Vec::new(),
                 };
-                self.send_frame(
-                    connection,
-                    encode(&ClientMessage::Sketch(nothing)).map_err(|_| InvalidTransfer)?,
-                );
+                self.send_message(connection, &ClientMessage::Sketch(nothing));
             }
             ServerMessage::SketchRequest(request) => {
                 for cells in self.transfer.answer(request, base)? {
-                    self.send_frame(
-                        connection,
-                        encode(&ClientMessage::Sketch(cells)).map_err(|_| InvalidTransfer)?,
-                    );
+                    self.send_message(connection, &ClientMessage::Sketch(cells));
                 }
             }
             _ => return Err(InvalidTransfer),
@@ -123,9 +116,7 @@ impl Session {
             None => self.adopt_world(connection, transferred),
             Some(request) => {
                 self.offered = Some(transferred.world);
-                if let Ok(frame) = encode(&request) {
-                    self.send_frame(connection, frame);
-                }
+                self.send_message(connection, &request);
             }
         }
     }
@@ -135,11 +126,9 @@ impl Session {
             .replica
             .as_ref()
             .is_some_and(|world| world.digest() == digest);
-        if let Some(request) = self.repairs.on_digest(matches, occasion)
-            && let Ok(frame) = encode(&request)
-        {
+        if let Some(request) = self.repairs.on_digest(matches, occasion) {
             self.meter.counters.divergences += u64::from(occasion == Occasion::Audit);
-            self.send_frame(connection, frame);
+            self.send_message(connection, &request);
         }
     }
 }

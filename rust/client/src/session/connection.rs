@@ -85,7 +85,7 @@ impl Session {
         if let Some(connection) = self.connection()
             && !matches!(self.phase, Phase::Connecting { .. })
         {
-            self.send_leave(connection);
+            self.send_message(connection, &ClientMessage::Leave);
         }
         self.close_and_end(code, reason);
     }
@@ -257,8 +257,9 @@ impl Session {
         matches!(self.phase, Phase::Ended)
     }
 
-    fn send_leave(&mut self, connection: ConnectionId) {
-        if let Ok(frame) = encode(&ClientMessage::Leave) {
+    /// Sends a message that always fits into a frame.
+    pub(super) fn send_message(&mut self, connection: ConnectionId, message: &ClientMessage) {
+        if let Ok(frame) = encode(message) {
             self.send_frame(connection, frame);
         }
     }

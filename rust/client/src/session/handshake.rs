@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{FirstFrame, PROTOCOL_VERSION, decode, encode},
+    control::{FirstFrame, PROTOCOL_VERSION, decode},
     hlc::HlcTimestamp,
     identity::is_seq_base,
     link::{CloseCode, CloseReason, ConnectionId},
@@ -139,10 +139,8 @@ impl Session {
         });
         self.set_clock(&welcome);
         self.transfer = WorldTransfer::default();
-        if let Some(request) = self.repairs.on_welcomed(welcome.resumed)
-            && let Ok(frame) = encode(&request)
-        {
-            self.send_frame(connection, frame);
+        if let Some(request) = self.repairs.on_welcomed(welcome.resumed) {
+            self.send_message(connection, &request);
         }
         if welcome.resumed {
             self.session_up(connection, &welcome);
@@ -247,7 +245,7 @@ impl Session {
         self.areas.connected();
         self.update_parts = UpdateParts::default();
         self.backoff.connected(self.now);
-        if self.replica.as_ref().is_some_and(is_hosted) {
+        if self.replica.as_ref().is_some_and(World::is_hosted) {
             self.backoff
                 .give_up_after(self.config.retry.give_up_host_after);
         }
@@ -283,9 +281,4 @@ impl Session {
             log_index: self.log_index(),
         }));
     }
-}
-
-/// Whether a player hosts the server.
-fn is_hosted(world: &World) -> bool {
-    world.players().any(|(_, player)| player.hosts())
 }

@@ -70,7 +70,13 @@ impl SketchKey {
     /// The size of a cell on the wire, in bytes.
     #[must_use]
     pub const fn cell_bytes(&self) -> usize {
-        FIXED_BYTES + self.epsilon.bytes()
+        Self::cell_bytes_for(self.epsilon)
+    }
+
+    /// The size of a cell with any key that has this epsilon, in bytes.
+    #[must_use]
+    pub const fn cell_bytes_for(epsilon: Epsilon) -> usize {
+        FIXED_BYTES + epsilon.bytes()
     }
 
     /// Returns the cell that holds only this item, and the seed of its indexes.

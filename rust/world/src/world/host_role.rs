@@ -17,6 +17,12 @@ impl World {
         self.host
     }
 
+    /// Whether a player's game runs the server.
+    #[must_use]
+    pub fn is_hosted(&self) -> bool {
+        self.players().any(|(_, player)| player.hosts())
+    }
+
     /// Whether the player has [`Access::Server`](synced_protocol::mutation::Access::Server): its
     /// game runs the server, or it is the host and has host rights.
     #[must_use]

@@ -6,7 +6,6 @@ use synced_protocol::{
     id::ServerId,
     rate_limit::{RateLimit, TokenBucket},
     replica::ExchangeStep,
-    sketch::SketchKey,
     time::Micros,
 };
 use synced_world::World;
@@ -66,13 +65,10 @@ impl Sources {
             if !self.admits(from, io) {
                 return channel.send(ExchangeStep::Refused, io);
             }
-            let mut key = SketchKey {
-                seed: [0; 16],
-                epsilon: io.config.epsilon,
-            };
             let stamp = io.cluster.stamp(io.now).0.to_le_bytes();
-            key.seed
-                .copy_from_slice(&self.secret.hash("replica sketch", &stamp)[..16]);
+            let key = self
+                .secret
+                .sketch_key("replica sketch", &stamp, io.config.epsilon);
             let source = Source::start(wanted, key, world, &channel, io);
             self.keep(channel, source);
         } else if self

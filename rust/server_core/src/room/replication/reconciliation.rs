@@ -9,7 +9,7 @@ use synced_protocol::{
     control,
     link::{CloseCode, ConnectionId},
     message::ServerMessage,
-    sketch::{Decoder, FIRST_CELLS, Item, Occasion, Progress, SketchCells, SketchKey},
+    sketch::{Decoder, FIRST_CELLS, Item, Occasion, Progress, SketchCells},
     time::Micros,
 };
 use synced_world::{World, WorldSketch};
@@ -141,11 +141,9 @@ impl Reconciliations {
         let shared = self.sketch.get_or_insert_with(|| {
             self.keys_made += 1;
             let nonce = [io.cluster.session_time(io.now).0, self.keys_made].map(u64::to_le_bytes);
-            let hash = self.secret.hash("sketch", nonce.as_flattened());
-            let key = SketchKey {
-                seed: std::array::from_fn(|index| hash[index]),
-                epsilon: io.config.epsilon,
-            };
+            let key = self
+                .secret
+                .sketch_key("sketch", nonce.as_flattened(), io.config.epsilon);
             SharedSketch {
                 sketch: WorldSketch::new(key, cells_max.next_power_of_two()),
                 expires_at: io.now + SKETCH_LIFETIME,
@@ -206,13 +204,7 @@ impl Reconciliations {
 }
 
 fn cells_max(view: &World, occasion: Option<Occasion>, io: &RoomIo<'_>) -> usize {
-    let worth = WorldSketch::cells_worth(
-        view,
-        &SketchKey {
-            seed: [0; 16],
-            epsilon: io.config.epsilon,
-        },
-    );
+    let worth = WorldSketch::cells_worth(view, io.config.epsilon);
     if occasion == Some(Occasion::Audit) {
         worth.max(AUDIT_CELLS_MIN)
     } else {

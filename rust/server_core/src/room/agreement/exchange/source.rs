@@ -162,7 +162,7 @@ fn read_part(
 }
 
 fn sketching(world: World, hlc: HlcTimestamp, key: SketchKey) -> State {
-    let sketch = WorldSketch::new(key, WorldSketch::cells_worth(&world, &key));
+    let sketch = WorldSketch::new(key, WorldSketch::cells_worth(&world, key.epsilon));
     State::Sketching(world, hlc, sketch)
 }
 
