@@ -181,6 +181,7 @@ fn player(player: PlayerId, name: &str) -> PlayerEntry {
         host_rights: false,
         identity: None,
         team: Default::default(),
+        returns: 0,
     }
 }
 

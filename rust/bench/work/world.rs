@@ -114,6 +114,7 @@ fn join(player: PlayerId) -> LogEntry {
         host_rights: false,
         identity: None,
         team: Default::default(),
+        returns: 0,
     };
     LogEntry {
         hlc: HlcTimestamp::ZERO,

@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use crate::{feed::TrackerFeed, teleport::TeleportMark};
+use crate::{feed::TrackerFeed, messages::OutgoingMessage, teleport::TeleportMark};
 
 /// A command from the game to the session.
 #[derive(Debug)]
@@ -77,6 +77,8 @@ pub enum SessionCommand {
         /// Whether to receive the node's live data.
         wanted: bool,
     },
+    /// Send a message to other players.
+    Send(OutgoingMessage),
     /// Report whether the player is away from the game. An away player hands over the host role.
     SetAway(bool),
     /// Set the positions from which the player looks. This may be sent every frame.

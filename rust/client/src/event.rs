@@ -241,11 +241,25 @@ pub enum SessionEvent {
         /// The delay.
         delay: Micros,
     },
+    /// A reliable message to or from this player was dropped, because a memory limit was exceeded.
+    /// Later messages are delivered.
+    MessagesDropped(PlayerId),
     /// Statistics of the session, about once a second.
     Stats(Box<ClientStats>),
 }
 
 impl SessionEvent {
+    /// Whether the event changes who is in the room or who its host is.
+    pub(crate) const fn changes_players(&self) -> bool {
+        matches!(
+            self,
+            Self::Joined(_)
+                | Self::PlayerJoined(_)
+                | Self::PlayerReturned(_)
+                | Self::HostChanged(_)
+        )
+    }
+
     /// Whether the event belongs to a commit, which ends with [`SessionEvent::CommitEnd`].
     #[must_use]
     pub const fn is_part_of_commit(&self) -> bool {

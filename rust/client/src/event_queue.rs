@@ -21,11 +21,13 @@ use crate::{
 pub(crate) struct EventQueue {
     events: VecDeque<SessionEvent>,
     memory_bytes: usize,
+    player_changes: u64,
 }
 
 impl EventQueue {
     pub(crate) fn push_back(&mut self, event: SessionEvent) {
         self.memory_bytes += memory_bytes(&event);
+        self.player_changes += u64::from(event.changes_players());
         self.events.push_back(event);
     }
 
@@ -33,6 +35,11 @@ impl EventQueue {
         let event = self.events.pop_front()?;
         self.memory_bytes -= memory_bytes(&event);
         Some(event)
+    }
+
+    /// The number of [events about players](SessionEvent::changes_players) that were ever queued.
+    pub(crate) const fn player_changes(&self) -> u64 {
+        self.player_changes
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -10,6 +10,7 @@
 //! | [`mod@session_channel`] | passes commands and events between threads without blocking |
 //! | [`RoomBrowser`] | lists the public rooms of a game |
 //! | [`cache`] | the rooms and areas that the player has visited |
+//! | [`messages`] | bytes to and from other players, outside the log |
 //! | [`feed`] | samples of a tracked controller |
 //! | [`reconcile`] | client-side prediction of the player's own writes |
 //! | [`playout`] | jitter buffer, interpolation and extrapolation of other players' live data |
@@ -29,6 +30,7 @@ mod event_queue;
 pub mod feed;
 mod interests;
 pub mod limits;
+pub mod messages;
 mod observers;
 pub mod physics;
 pub mod playout;
@@ -51,6 +53,7 @@ mod world_transfer;
 
 pub use config::{LiveConfig, PlayoutConfig, RetryPolicy, SessionConfig};
 pub use feed::TrackerFeed;
+pub use messages::{OutgoingMessage, ReceivedMessage};
 pub use room_browser::RoomBrowser;
 pub use session::Session;
 pub use session_channel::{NetworkSession, SessionChannel, session_channel};

@@ -5,6 +5,7 @@ use synced_protocol::{
         MAX_DATAGRAM_BYTES, MAX_MUTATION_BYTES, MAX_NODES, MAX_SERVERS, MAX_UNSUBSCRIBED_NODES,
         MAX_WORLD_MEMORY_BYTES,
     },
+    rate_limit::RateLimit,
     time::Micros,
 };
 
@@ -22,6 +23,8 @@ const MIB: usize = 1024 * 1024;
 /// - 64 MiB (4 × [`LIVE_HEAP_MEMORY_MAX`]): four copies of the newest live strings and arrays.
 /// - 24 MiB (1.5 × [`PLAYOUT_MEMORY_MAX`]): older values in playout buffers.
 /// - 32 MiB ([`CACHED_AREAS_MEMORY_MAX`]): the cached units that are out of range.
+/// - 88 MiB ([`MESSAGES_INCOMPLETE_BYTES_MAX`] + [`MESSAGES_UNREAD_BYTES_MAX`] +
+///   [`EVENT_RING_MEMORY_MAX`]): the messages of other players.
 /// - 112 MiB: [`REMOTE_TRACKERS_MAX`] trackers, statistics for [`REMOTE_PLAYERS_MAX`] players, the
 ///   player list, timestamps, one message and QUIC's buffers.
 ///
@@ -35,6 +38,9 @@ pub const HOSTILE_SERVER_MEMORY_MAX: usize = 6 * MAX_WORLD_MEMORY_BYTES
     + 4 * LIVE_HEAP_MEMORY_MAX
     + 3 * PLAYOUT_MEMORY_MAX / 2
     + CACHED_AREAS_MEMORY_MAX
+    + MESSAGES_INCOMPLETE_BYTES_MAX
+    + MESSAGES_UNREAD_BYTES_MAX
+    + EVENT_RING_MEMORY_MAX
     + 112 * MIB;
 /// The maximum [memory](synced_protocol::memory) cost of queued events, in bytes. It allows for a
 /// whole world with its live values, and the commits that follow. The session ends if it is
@@ -152,7 +158,7 @@ pub const ROOM_RESTARTS_MAX: u8 = 3;
 /// The delay before a session asks for another room, so that the directory learns of the change.
 pub const ROOM_RESTART_DELAY: Micros = Micros::from_millis(250);
 
-const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 1_057 * MIB);
+const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 1_145 * MIB);
 const _: () = assert!(STANDBY_CONNECTIONS_MAX + DISCOVERY_CONNECTIONS_MAX < MAX_SERVERS);
 const _: () = assert!(DISCOVERY_BACKOFF_MAX.0 <= FAILOVER_GRACE.0);
 const _: () = assert!(PROPOSALS_IN_FLIGHT_MAX <= PROPOSALS_PENDING_MAX);
@@ -167,3 +173,26 @@ pub const CACHED_AREAS_MEMORY_MAX: usize = 32 * MIB;
 pub const CACHED_AREAS_MAX: usize = 16_384;
 /// A smaller room is not stored, because its snapshot arrives sooner than a patch. In bytes.
 pub const CACHE_FILE_BYTES_MIN: usize = 8 * 1024;
+
+/// The maximum size of the reliable messages that wait to be sent to one player, in bytes. Beyond
+/// it, they are dropped and the game is told.
+pub const MESSAGES_UNSENT_BYTES_MAX: usize = 16 * MIB;
+/// The maximum size of the unreliable messages that wait to be sent, in bytes.
+pub const UNRELIABLE_UNSENT_BYTES_MAX: usize = MIB;
+/// An unreliable message is dropped if the rate limits delay it for longer than this.
+pub const UNRELIABLE_WAIT_MAX: Micros = Micros::from_millis(250);
+/// The maximum memory of the incomplete messages from all players, in bytes. Beyond it, those of
+/// the player who uses the most are dropped and the game is told.
+pub const MESSAGES_INCOMPLETE_BYTES_MAX: usize = 64 * MIB;
+/// When the messages that wait for the game take this many bytes, no further ones are accepted.
+/// Senders repeat the reliable ones.
+pub const MESSAGES_UNREAD_BYTES_MAX: usize = 16 * MIB;
+/// The rate limit for the chunks that are accepted from one player.
+pub const MESSAGE_CHUNKS: RateLimit = RateLimit::new(8_000, 2_048);
+/// The rate limit for sending messages, in bytes. Together with that of live data, the burst fits
+/// into the transport's send buffer.
+pub const MESSAGE_UPLINK: RateLimit = RateLimit::new(8 << 20, 40 << 10);
+/// How long an acknowledgement waits for a packet to the same player. It is longer than a frame.
+pub const MESSAGE_ACK_DELAY: Micros = Micros::from_millis(25);
+/// How long a leaving player waits until its reliable messages are acknowledged.
+pub const MESSAGES_LINGER_MAX: Micros = Micros::from_millis(300);

@@ -23,6 +23,7 @@ use crate::{
     event_queue::memory_bytes,
     feed::TrackerFeed,
     limits::{COMMAND_RING, EVENT_RETRY, EVENT_RING, EVENT_RING_MEMORY_MAX},
+    messages::{OutgoingMessage, ReceivedMessage},
     session::Session,
     teleport::TeleportMark,
 };
@@ -35,7 +36,10 @@ pub fn session_channel(
 ) -> (SessionChannel, NetworkSession) {
     let (commands_in, commands) = RingBuffer::new(COMMAND_RING);
     let (events, events_out) = RingBuffer::new(EVENT_RING);
+    let (messages, messages_out) = RingBuffer::new(EVENT_RING);
     let channel = SessionChannel {
+        messages: messages_out,
+        player_changes: 0,
         commands: commands_in,
         queued: VecDeque::new(),
         events: events_out,
@@ -49,9 +53,8 @@ pub fn session_channel(
     let network = NetworkSession {
         session,
         commands,
-        events,
-        in_ring: RingMemory::default(),
-        overflow: None,
+        events: BoundedRing::new(events),
+        messages: BoundedRing::new(messages),
         now: Micros::ZERO,
     };
     (channel, network)
@@ -63,6 +66,10 @@ pub struct SessionChannel {
     /// Commands that did not fit into the ring buffer, and all later commands, in order.
     queued: VecDeque<SessionCommand>,
     events: Consumer<SessionEvent>,
+    /// Each message with the number of events about players that precede it.
+    messages: Consumer<(u64, ReceivedMessage)>,
+    /// The number of such events that were returned.
+    player_changes: u64,
     /// The remaining events of the commit that is being returned.
     commit: VecDeque<SessionEvent>,
     /// Whether the end of the commit has not arrived yet.
@@ -137,6 +144,28 @@ impl SessionChannel {
         self.push(SessionCommand::Interest { node, wanted });
     }
 
+    /// Sends a message to other players. It leaves with the next [`flush`](Self::flush) or
+    /// [`send_now`](Self::send_now).
+    pub fn send_message(&mut self, message: OutgoingMessage) {
+        self.push(SessionCommand::Send(message));
+    }
+
+    /// Wakes the network thread without ending the frame.
+    pub fn send_now(&self) {
+        (self.wake)();
+    }
+
+    /// Returns the next message from another player. A message is withheld until
+    /// [`next_event`](Self::next_event) has returned the joins, returns and changes of host that
+    /// preceded it, but not for any other event. Its sender may have left since.
+    pub fn next_message(&mut self) -> Option<ReceivedMessage> {
+        let (player_changes, _) = self.messages.peek().ok()?;
+        if *player_changes > self.player_changes {
+            return None;
+        }
+        self.messages.pop().ok().map(|(_, message)| message)
+    }
+
     /// Reports whether the player is away from the game. An away player hands over the host role.
     pub fn set_away(&mut self, is_away: bool) {
         self.push(SessionCommand::SetAway(is_away));
@@ -177,6 +206,12 @@ impl SessionChannel {
     /// Returns the next event. A commit's events are withheld until all of them have arrived, so
     /// the game never has to wait in the middle of a commit.
     pub fn next_event(&mut self) -> Option<SessionEvent> {
+        let event = self.pop_event()?;
+        self.player_changes += u64::from(event.changes_players());
+        Some(event)
+    }
+
+    fn pop_event(&mut self) -> Option<SessionEvent> {
         if self.commit.is_empty() {
             let event = self.events.pop().ok()?;
             if !event.is_part_of_commit() {
@@ -277,34 +312,51 @@ impl fmt::Debug for SessionChannel {
 pub struct NetworkSession {
     session: Session,
     commands: Consumer<SessionCommand>,
-    events: Producer<SessionEvent>,
-    in_ring: RingMemory,
-    /// An event that did not fit into the ring buffer.
-    overflow: Option<SessionEvent>,
+    events: BoundedRing<SessionEvent>,
+    messages: BoundedRing<(u64, ReceivedMessage)>,
     now: Micros,
 }
 
-/// Tracks the memory cost of the events in the ring buffer.
+/// The sending end of a ring buffer to the game, with a limit on the memory of its items.
 #[derive(Debug)]
-struct RingMemory {
+struct BoundedRing<T> {
+    ring: Producer<T>,
+    /// The memory cost of each item that may be unread, and their sum.
     each: VecDeque<usize>,
     total: usize,
+    /// An item that did not fit.
+    overflow: Option<T>,
 }
 
-impl Default for RingMemory {
-    fn default() -> Self {
+impl<T> BoundedRing<T> {
+    fn new(ring: Producer<T>) -> Self {
         Self {
+            ring,
             each: VecDeque::with_capacity(EVENT_RING),
             total: 0,
+            overflow: None,
         }
     }
-}
 
-impl RingMemory {
-    /// Reserves memory for the next event. Returns `false` if the ring buffer is full.
-    fn reserve(&mut self, ring: &Producer<SessionEvent>, bytes: usize) -> bool {
+    /// Pushes the items from `next` until it has no more or the ring buffer is full.
+    fn fill(&mut self, mut next: impl FnMut() -> Option<T>, memory_bytes: impl Fn(&T) -> usize) {
+        while let Some(item) = self.overflow.take().or_else(&mut next) {
+            let pushed = if self.reserve(memory_bytes(&item)) {
+                self.ring.push(item)
+            } else {
+                Err(PushError::Full(item))
+            };
+            if let Err(PushError::Full(item)) = pushed {
+                self.overflow = Some(item);
+                return;
+            }
+        }
+    }
+
+    /// Reserves memory for the next item. Returns `false` if the ring buffer is full.
+    fn reserve(&mut self, bytes: usize) -> bool {
         if !self.has_room(bytes) {
-            let unread = EVENT_RING - ring.slots();
+            let unread = EVENT_RING - self.ring.slots();
             let read = self.each.len().saturating_sub(unread);
             self.total -= self.each.drain(..read).sum::<usize>();
         }
@@ -340,17 +392,11 @@ impl NetworkSession {
     }
 
     fn push_events(&mut self) {
-        while let Some(event) = self.overflow.take().or_else(|| self.session.poll_event()) {
-            let pushed = if self.in_ring.reserve(&self.events, memory_bytes(&event)) {
-                self.events.push(event)
-            } else {
-                Err(PushError::Full(event))
-            };
-            if let Err(PushError::Full(event)) = pushed {
-                self.overflow = Some(event);
-                return;
-            }
-        }
+        let (player_changes, session) = (self.session.player_changes(), &mut self.session);
+        let next = || Some((player_changes, session.poll_message()?));
+        self.messages
+            .fill(next, |(_, message)| message.memory_bytes());
+        self.events.fill(|| session.poll_event(), memory_bytes);
     }
 }
 
@@ -369,14 +415,16 @@ impl Logic for NetworkSession {
     /// Events that did not fit into the ring buffer are retried soon, because the game does not
     /// signal when it has made room.
     fn poll_deadline(&self) -> Option<Micros> {
-        let retry = self.overflow.as_ref().map(|_| self.now + EVENT_RETRY);
+        let has_overflow = self.events.overflow.is_some() || self.messages.overflow.is_some();
+        let retry = has_overflow.then(|| self.now + EVENT_RETRY);
         self.session.poll_deadline().into_iter().chain(retry).min()
     }
 
     /// The driver keeps running until the last event is in the ring buffer, unless the game's end
     /// was dropped.
     fn is_finished(&self) -> bool {
-        self.session.is_finished() && (self.overflow.is_none() || self.events.is_abandoned())
+        self.session.is_finished()
+            && (self.events.overflow.is_none() || self.events.ring.is_abandoned())
     }
 }
 
@@ -399,7 +447,7 @@ mod tests {
         };
         let session = Session::new(SessionConfig::new(game, "ann"), JoinKey([1; 16]), 1);
         let (mut channel, mut network) = session_channel(session, || {});
-        let mut send = |event| network.events.push(event).unwrap();
+        let mut send = |event| network.events.ring.push(event).unwrap();
         send(SessionEvent::Welcomed(PlayerId(1)));
         send(SessionEvent::PlayerLeft(PlayerId(2)));
         assert!(matches!(

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// A player in the world.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlayerEntry {
     /// The player.
     pub player: PlayerId,
@@ -33,6 +33,8 @@ pub struct PlayerEntry {
     pub roles: Vec<Role>,
     /// The team.
     pub team: Team,
+    /// How often a new client has taken the place of this player. It wraps around.
+    pub returns: u8,
 }
 
 /// The current state of a node.

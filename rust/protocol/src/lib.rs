@@ -2,6 +2,7 @@
 //!
 //! - Messages: [`message`], [`mutation`], [`update`], [`view`] and [`value`] for the confirmed
 //!   lane, [`live`] and [`input`] for the live lane.
+//! - [`messaging`] carries opaque bytes between players, outside the log.
 //! - Encoding: [`wire`] is the protocol specification. [`control`] and [`live`] implement it.
 //! - Anti-entropy: [`sketch`] finds the differences between two replicas.
 //! - Driver interfaces: [`link`] connects the logic to the transport. [`peer`], [`store`] and
@@ -53,6 +54,7 @@ pub mod live;
 pub mod log_throttle;
 pub mod memory;
 pub mod message;
+pub mod messaging;
 pub mod mutation;
 pub mod network;
 pub mod peer;

@@ -72,6 +72,10 @@ pub const LOCK_WAIT_MAX: Micros = Micros::from_secs(4);
 pub const RESERVATION_TIME: Micros = Micros::from_secs(10);
 /// The maximum number of undecided proposals per client. The client resends them after resuming.
 pub const MAX_PROPOSALS_IN_FLIGHT: usize = 256;
+/// The maximum size of a reliable [message](crate::messaging), in bytes.
+pub const MAX_MESSAGE_BYTES: usize = 4 * 1024 * 1024;
+/// The maximum size of an unreliable message, in bytes.
+pub const MAX_UNRELIABLE_MESSAGE_BYTES: usize = 256 * 1024;
 /// The maximum number of arguments in a call.
 pub const MAX_CALL_ARGUMENTS: usize = 16;
 /// The maximum encoded size of a node with all its names and values, in bytes. A node must fit in

@@ -51,6 +51,14 @@ pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
 /// The quota for the live data of all players of one network, in bytes. It suffices for 16 players
 /// with tracked hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
+/// The quota for the messages of all players of one network, in bytes for each receiver.
+pub const NETWORK_MESSAGES: RateLimit = RateLimit::new(4 << 20, 1 << 20);
+/// The largest part of a player's budget that messages may take.
+pub const MESSAGE_SHARE_MAX: f32 = 0.75;
+/// How long messages can save up their part of a budget.
+pub const MESSAGE_BURST_TIME: Micros = Micros::from_millis(100);
+/// What messages can save up on the slowest link, in bytes.
+pub const MESSAGE_BURST_BYTES_MIN: usize = 8 * 1024;
 /// The number of rooms in which one network can use its whole quotas at the same time, per server.
 pub const NETWORK_BUSY_ROOMS_MAX: u32 = 4;
 /// The minimum cost of a datagram against [`NETWORK_STREAMS`], in bytes. Shorter datagrams are no

@@ -91,6 +91,7 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
         entry.hosts.into(),
         entry.host_rights.into(),
         entry.team.0.into(),
+        entry.returns.into(),
     ]);
     hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
     for role in &entry.roles {

@@ -19,6 +19,7 @@ pub struct Player {
     pub(crate) identity: Option<PlayerIdentity>,
     pub(crate) roles: Vec<Role>,
     pub(crate) team: Team,
+    pub(crate) returns: u8,
     pub(crate) key_hash: JoinKeyHash,
     pub(crate) admission: Option<Admission>,
     pub(crate) token_used: u32,
@@ -41,6 +42,7 @@ impl Player {
             identity: entry.identity,
             roles: entry.roles.clone(),
             team: entry.team,
+            returns: entry.returns,
             key_hash,
             admission,
             token_used: 0,
@@ -66,6 +68,7 @@ impl Player {
             identity: self.identity,
             roles: self.roles.clone(),
             team: self.team,
+            returns: self.returns,
         }
     }
 
@@ -97,6 +100,12 @@ impl Player {
     #[must_use]
     pub const fn team(&self) -> Team {
         self.team
+    }
+
+    /// How often a new client has taken the place of this player. It wraps around.
+    #[must_use]
+    pub const fn returns(&self) -> u8 {
+        self.returns
     }
 
     /// Identifies the client when it retries its hello. Only servers know this value.

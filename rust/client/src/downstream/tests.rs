@@ -50,6 +50,7 @@ impl DownstreamTest {
                 host_rights: false,
                 identity: None,
                 team: Default::default(),
+                returns: 0,
             };
             test.commit(
                 NOW,

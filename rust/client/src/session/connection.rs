@@ -47,6 +47,7 @@ impl Session {
         }
         self.replayed_until = LogIndex::ZERO;
         self.upstream.limit_rate(self.now, None);
+        self.messenger.limit_rate(self.now, None);
         let deadline = self.now + self.answer_timeout();
         self.phase = Phase::HelloSent {
             connection,
@@ -111,10 +112,14 @@ impl Session {
         self.close_and_end(CloseCode::Done, reason);
     }
 
-    /// Sends pending proposals, then leaves the session.
+    /// Sends pending proposals and messages, then leaves the session.
     pub(super) fn leave(&mut self) {
         if let Phase::Up { connection } = self.phase {
             self.send_proposals(connection);
+            self.send_chunks(connection);
+            if self.messenger.linger(self.now) {
+                return;
+            }
         }
         self.give_up(CloseCode::Done, EndReason::Left);
     }

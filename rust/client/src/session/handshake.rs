@@ -233,6 +233,7 @@ impl Session {
             received_at: self.now,
         }));
         self.replica = Some(world);
+        self.update_message_links();
     }
 
     fn session_up(&mut self, connection: ConnectionId, welcome: &Welcome) {
@@ -240,6 +241,7 @@ impl Session {
         self.abort_if_skipped(welcome);
         self.proposals.resume(welcome.last_seq);
         self.interests.connected();
+        self.messenger.on_connected(self.now);
         self.presence.connected();
         self.observers.connected();
         self.areas.connected();

@@ -102,6 +102,7 @@ impl Session {
             proposal,
             self.downstream.ack_at(),
             interest,
+            self.messenger.poll_deadline(),
             self.presence.poll_deadline(),
             self.observers.poll_deadline(),
         ];
@@ -281,9 +282,11 @@ impl Session {
                 }
                 Ok(())
             }
-            Datagram::Up(_) | Datagram::Ping { .. } | Datagram::Positions(_) => {
-                Err(DecodeError::BadMessage)
-            }
+            Datagram::Forwarded { sender, chunks } => self.handle_chunks(sender, chunks),
+            Datagram::Messages(_)
+            | Datagram::Up(_)
+            | Datagram::Ping { .. }
+            | Datagram::Positions(_) => Err(DecodeError::BadMessage),
         }
     }
 }

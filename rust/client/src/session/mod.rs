@@ -24,6 +24,7 @@ mod connection;
 mod discovery;
 mod handshake;
 mod live_lane;
+mod messages;
 mod predicted_rules;
 mod prediction;
 mod room;
@@ -56,6 +57,7 @@ use crate::{
     event::{EndReason, SessionEvent},
     event_queue::EventQueue,
     interests::Interests,
+    messages::Messenger,
     observers::ObserverReports,
     presence::Presence,
     proposals::Proposals,
@@ -113,6 +115,7 @@ pub struct Session {
     rules: Option<Box<dyn PredictedRules>>,
     upstream: Upstream,
     downstream: Downstream,
+    messenger: Messenger,
     interests: Interests,
     presence: Presence,
     observers: ObserverReports,
@@ -222,6 +225,7 @@ impl Session {
             proposals: Proposals::default(),
             wanted_copy: None,
             rules: None,
+            messenger: Messenger::default(),
             interests: Interests::default(),
             presence: Presence::default(),
             losses: LossReport::default(),
@@ -260,6 +264,7 @@ impl Session {
             // Send proposals first, because relaying live data would delay them on the server.
             SessionCommand::EndFrame if self.proposals.has_unsent() => {}
             SessionCommand::EndFrame => self.upstream.end_frame(self.now),
+            SessionCommand::Send(message) => self.queue_message(message),
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
             SessionCommand::Observe(observers) => self.observers.set(observers),
             SessionCommand::SetToken(token) => self.config.token = token,
@@ -326,6 +331,9 @@ impl Session {
                 EndReason::Closed(CloseReason::ByUs(CloseCode::TooSlow)),
             );
         }
+        if self.messenger.is_lingering() {
+            self.leave();
+        }
         self.send_world_copy();
         self.report_loss();
         if self.suspected_until.is_some_and(|until| until <= self.now) {
@@ -353,6 +361,7 @@ impl Session {
                 if self.device.is_due(self.now, self.presence.is_away()) {
                     self.save_room();
                 }
+                self.send_chunks(connection);
                 self.send_live(connection);
             }
             _ => {}
@@ -391,7 +400,8 @@ impl Logic for Session {
             Event::Measured(Measurement::Bandwidth { connection, limit })
                 if self.is_current(connection) =>
             {
-                self.upstream.limit_rate(self.now, limit)
+                self.upstream.limit_rate(self.now, limit);
+                self.messenger.limit_rate(self.now, limit);
             }
             Event::Frame { .. } | Event::Datagram { .. } | Event::Woken | Event::Measured(_) => {}
         }

@@ -207,6 +207,7 @@ fn thousands_of_streaming_players_take_no_more_memory_than_a_thousand() {
             host_rights: false,
             identity: None,
             team: Default::default(),
+            returns: 0,
         }));
     script.send(&ServerMessage::Snapshot(part));
     let mut held_by = |players: &[PlayerId]| {

@@ -106,6 +106,7 @@ impl RandomWorld {
             host_rights: false,
             identity: None,
             team: Default::default(),
+            returns: 0,
         };
         self.apply(Change::PlayerJoined {
             player,

@@ -235,6 +235,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason, |_| None),
         SessionEvent::Decided { seq, .. } => between_rooms::decided(session, seq),
         SessionEvent::Outcome { seq, outcome } => between_rooms::ended(session, seq, *outcome),
+        SessionEvent::MessagesDropped(player) => {
+            tracing::warn!(player = player.0, "reliable messages were dropped")
+        }
         SessionEvent::CommitsSkipped => lifecycle::changes_skipped(session),
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         // Applied by `run` and `script_free`.

@@ -28,6 +28,7 @@ pub(crate) fn world() -> World {
         host_rights: false,
         identity: None,
         team: Default::default(),
+        returns: 0,
     };
     let key_hash = JoinKeyHash([1; 16]);
     let spawn = Spawn {

@@ -11,6 +11,7 @@ use crate::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
     limits::MAX_DATAGRAM_BYTES,
+    messaging::{KIND_FORWARDED, KIND_MESSAGES, Packets},
     push::{Ack, KIND_ACK, KIND_CHECK, KIND_VALUES, ValueCheck, ValuesDatagram},
     time::Micros,
 };
@@ -50,6 +51,15 @@ pub enum Datagram<'a> {
     Demand(Demand<'a>),
     /// Checksums of live values, between a client and its server.
     Check(ValueCheck<'a>),
+    /// Parts of messages with their receivers, from a client to its server or between servers.
+    Messages(Packets<'a>),
+    /// Parts of messages, from a server to their receiver.
+    Forwarded {
+        /// The sender, which the server has verified.
+        sender: PlayerId,
+        /// The encoded [chunks](crate::messaging::Chunk).
+        chunks: &'a [u8],
+    },
 }
 
 /// A server's response to a ping.
@@ -86,7 +96,7 @@ impl<'a> Datagram<'a> {
     pub fn decode(bytes: &'a [u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let kind = reader.u8()?;
-        let limit = if matches!(kind, KIND_UP | KIND_POSITIONS) {
+        let limit = if matches!(kind, KIND_UP | KIND_POSITIONS | KIND_MESSAGES) {
             MAX_UP_DATAGRAM_BYTES
         } else {
             MAX_DATAGRAM_BYTES
@@ -117,6 +127,14 @@ impl<'a> Datagram<'a> {
                 }));
             }
             KIND_DEMAND => return Ok(Self::Demand(Demand(reader.rest()))),
+            KIND_MESSAGES => Self::Messages(Packets::take(bytes, &mut reader)?),
+            KIND_FORWARDED => {
+                let sender = PlayerId(reader.varint_u32("player")?);
+                return Ok(Self::Forwarded {
+                    sender,
+                    chunks: reader.rest(),
+                });
+            }
             KIND_PING => Self::Ping {
                 sent_at: Micros(reader.u64()?),
                 down_loss: Loss(reader.u16()?),

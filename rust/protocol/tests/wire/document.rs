@@ -43,6 +43,8 @@ fn every_limit_in_the_specification_matches_the_code() {
         limits::MAX_TRANSACTION_LOCKS,
         limits::MAX_PROPOSALS_IN_FLIGHT,
         limits::MAX_CALL_ARGUMENTS,
+        limits::MAX_MESSAGE_BYTES,
+        limits::MAX_UNRELIABLE_MESSAGE_BYTES,
         limits::MAX_NODE_BYTES,
         limits::MAX_WORLD_BYTES,
         limits::MAX_VALUE_MEMORY_BYTES,

@@ -145,6 +145,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             host_rights: false,
             identity: None,
             team: Default::default(),
+            returns: 0,
         }],
         nodes: vec![NodeEntry {
             moved_from: None,

@@ -17,6 +17,7 @@ mod hostile;
 mod ids;
 mod joints;
 mod messages;
+mod messaging;
 mod mutations;
 mod push;
 mod rejections;

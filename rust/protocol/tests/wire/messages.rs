@@ -126,6 +126,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             host_rights: true,
             identity: Some(PlayerIdentity([0x1d; 16])),
             team: Default::default(),
+            returns: 0,
         }],
         nodes: vec![NodeEntry {
             spawn,
@@ -160,7 +161,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          fd efcdab8967452301       # hlc
          01                        # host
          01  01  03 416e6e  01  01 # players: player, name, hosts, host rights
-         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d  01 03 766970  00 # identity, roles, team
+         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d  01 03 766970  00 00 # identity, roles, team, returns
          01                        # nodes
          {without_property}
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
@@ -201,6 +202,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
             host_rights: false,
             identity: None,
             team: Default::default(),
+            returns: 0,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,
@@ -208,7 +210,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(joined),
-        "06  01  fb 2c01  02 426f  00 00 00  00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
+        "06  01  fb 2c01  02 426f  00 00 00  00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
     );
     let left = Change::PlayerLeft {
         player: PlayerId(7),
@@ -248,6 +250,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
             identity: None,
             roles: Vec::new(),
             team: Default::default(),
+            returns: 0,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,
@@ -256,7 +259,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(returned),
-        "06  05  07  02 426f  00 01 00  00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
+        "06  05  07  02 426f  00 01 00  00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
          fc 00000100  fc 00000001 # token used, last seq",
     );
     assert_frame(

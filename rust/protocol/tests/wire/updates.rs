@@ -91,6 +91,7 @@ fn each_view_change_matches_golden_bytes() {
         identity: None,
         roles: Vec::new(),
         team: Team(2),
+        returns: 0,
     };
     let changes: [(_, &[&str]); _] = [
         (
@@ -148,7 +149,7 @@ fn each_view_change_matches_golden_bytes() {
         ),
         (
             ViewChange::Player(Box::new(player)),
-            &["0c 07 02426f 00 01 00 00 02"],
+            &["0c 07 02426f 00 01 00 00 02 00"],
         ),
         (ViewChange::Team(PLAYER, Team(2)), &["0d 07 02"]),
         (ViewChange::Host(PLAYER), &["0e 07"]),

@@ -38,6 +38,7 @@ use synced_consensus::{
     ChangeError, Consensus, ConsensusError, Pace, PeerLane, ProposeError, RaftConfig, RaftEvent,
     RaftOutput, RaftRole, RecreatedLog, TargetMembers,
 };
+use synced_protocol::messaging::Packets;
 use synced_protocol::{
     bytes_io::Reader,
     control,
@@ -102,6 +103,8 @@ pub(crate) enum RoomMessage<'a> {
     Values(ValuesDatagram<'a>),
     /// The detail at which the players of another server need trackers.
     Demand(Demand<'a>),
+    /// Parts of messages, for which their sender's server has charged.
+    Messages(Packets<'a>),
     /// A message with its encoded size, in bytes.
     Agreement(Box<AgreementMessage>, usize),
     Presence(Presence),
@@ -592,6 +595,7 @@ impl Cluster {
                 Datagram::Down { player, hlc, live } => self
                     .observe(now, from, hlc)
                     .then_some(RoomMessage::Relayed { player, hlc, live }),
+                Datagram::Messages(packets) => Some(RoomMessage::Messages(packets)),
                 Datagram::Demand(demand) => Some(RoomMessage::Demand(demand)),
                 Datagram::Positions(report) => Some(RoomMessage::Positions(report)),
                 Datagram::Values(values) => self

@@ -1,6 +1,6 @@
 //! Shares the bytes that one player may receive between frames, trackers and live values.
 //!
-//! Frames are never held back here. Live data gets what they leave, and each [`LiveClass`] is
+//! Frames and messages are not held back here. Live data gets what they leave, and each [`LiveClass`] is
 //! guaranteed half of that.
 
 use synced_protocol::{
@@ -9,7 +9,10 @@ use synced_protocol::{
 };
 
 use crate::{
-    config::{BUDGET_AVERAGE_TIME, BUDGET_BURST_BYTES_MAX, BUDGET_BURST_TIME, LIVE_SHARE_MIN},
+    config::{
+        BUDGET_AVERAGE_TIME, BUDGET_BURST_BYTES_MAX, BUDGET_BURST_TIME, LIVE_SHARE_MIN,
+        MESSAGE_SHARE_MAX,
+    },
     stats::BudgetStats,
 };
 
@@ -41,6 +44,7 @@ pub(crate) struct Budget {
     /// The recent rate of each class, in bytes per second.
     live_rates: [f32; 2],
     frame_rate: f32,
+    message_rate: f32,
     /// The bytes of the frames since `updated_at`.
     frame_bytes: usize,
     /// The free space in the packet that was begun at `updated_at`.
@@ -57,6 +61,7 @@ impl Budget {
             credit: [0.0; 2],
             live_rates: [0.0; 2],
             frame_rate: 0.0,
+            message_rate: 0.0,
             frame_bytes: 0,
             packet_space: 0,
         };
@@ -116,6 +121,21 @@ impl Budget {
         self.live_rates[class as usize] += bytes as f32 / seconds(BUDGET_AVERAGE_TIME);
     }
 
+    /// Returns the bytes per second that messages may take.
+    pub(crate) fn rate_for_messages(&self) -> f32 {
+        MESSAGE_SHARE_MAX
+            * self
+                .link_limit
+                .map_or(self.rate, |limit| self.rate.min(limit as f32))
+    }
+
+    /// Charges a datagram with messages, which takes precedence over live data.
+    pub(crate) fn charge_message(&mut self, now: Micros, payload: usize) {
+        self.advance(now);
+        self.message_rate +=
+            (payload + PACKET_OVERHEAD_BYTES) as f32 / seconds(BUDGET_AVERAGE_TIME);
+    }
+
     /// Charges a frame, which takes precedence over live data.
     pub(crate) const fn charge_frame(&mut self, payload: usize) {
         self.frame_bytes += payload + FRAME_OVERHEAD_BYTES;
@@ -131,6 +151,7 @@ impl Budget {
         );
         let kept = (1.0 - elapsed / span).max(0.0);
         self.live_rates = self.live_rates.map(|rate| rate * kept);
+        self.message_rate *= kept;
         let packets = self.frame_bytes.div_ceil(MAX_DATAGRAM_BYTES);
         let frame_bytes = self.frame_bytes + packets * PACKET_OVERHEAD_BYTES;
         self.frame_rate = self.frame_rate * kept + frame_bytes as f32 / span.max(elapsed);
@@ -144,8 +165,9 @@ impl Budget {
 
     fn rate_for_live(&self) -> f32 {
         let left = (self.rate - self.frame_rate).max(self.rate * LIVE_SHARE_MIN);
-        let limits = [self.link_limit, self.load_limit].into_iter().flatten();
-        limits.fold(left, |rate, limit| rate.min(limit as f32))
+        let left = self.link_limit.map_or(left, |limit| left.min(limit as f32));
+        let left = (left - self.message_rate).max(left * (1.0 - MESSAGE_SHARE_MAX));
+        self.load_limit.map_or(left, |limit| left.min(limit as f32))
     }
 
     /// Even the lowest rate must allow the largest datagram eventually.

@@ -7,6 +7,7 @@ use synced_protocol::{
     link::ConnectionId,
     live::{LiveDatagram, Positions},
     message::{Hello, JoinKeyHash, RoomQuery},
+    messaging::Packets,
     mutation::Transaction,
     push::{Ack, ValueCheck, ValuesDatagram},
     room::RoomCode,
@@ -90,4 +91,6 @@ pub(crate) enum ClientDatagram<'a> {
     Values(PlayerId, ValuesDatagram<'a>),
     Ack(Ack),
     Check(PlayerId, ValueCheck<'a>),
+    /// Its sender is verified, but it has not been charged yet.
+    Messages(Packets<'a>),
 }

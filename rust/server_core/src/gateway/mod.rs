@@ -12,6 +12,7 @@ mod backlog;
 pub(crate) mod bans;
 pub(crate) mod budget;
 pub(crate) mod event;
+mod messages;
 mod network_limits;
 mod overload;
 mod pacing;
@@ -34,6 +35,7 @@ use synced_protocol::{
     live::{Datagram, Loss, Pong, encode_pong},
     log_throttle::LogThrottle,
     message::{ClientMessage, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, ServerMessage},
+    messaging::{self, Packets},
     mutation::Transaction,
     rate_limit::TokenBucket,
     room::RoomCode,
@@ -48,6 +50,7 @@ use self::{
     bans::BanList,
     budget::{Budget, LiveClass},
     event::{ClientDatagram, ClientEvent, ConnectionState, Proposal},
+    messages::MessageCredit,
     network_limits::{NetworkLimits, QuotaVerdict},
     overload::Overload,
     pacing::{Paced, ProposalPacer, WaitingProposal},
@@ -58,8 +61,8 @@ use self::{
 use crate::{
     config::{
         BACKLOG_TURN_INTERVAL, CLAIM_BYTES, CLAIM_FRAME_BYTES, LEADER_QUERIES, LOSS_REPORT_AGE_MAX,
-        LOSS_WINDOW, Limits, MEMORY_PER_CHANGE_BYTE, NETWORK_CHANGES, NETWORK_PACE,
-        NETWORK_STREAMS, NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REFUSALS_LOGGED_MAX,
+        LOSS_WINDOW, Limits, MEMORY_PER_CHANGE_BYTE, NETWORK_CHANGES, NETWORK_MESSAGES,
+        NETWORK_PACE, NETWORK_STREAMS, NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REFUSALS_LOGGED_MAX,
         SKETCH_FRAME_BYTES_MIN, STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
     },
     rate_limit::{RateLimiter, RateVerdict},
@@ -83,6 +86,7 @@ pub(crate) struct PlayerPort {
     /// The quotas of each network in all rooms together.
     change_quotas: NetworkLimits,
     stream_quotas: NetworkLimits,
+    message_quotas: NetworkLimits,
     bans: BanList,
     refusal_log: LogThrottle<(IpAddr, Refusal)>,
     counters: Counters,
@@ -102,6 +106,7 @@ pub(crate) struct Clients {
     timers: Timers<Timer>,
     change_quotas: NetworkLimits,
     stream_quotas: NetworkLimits,
+    message_quotas: NetworkLimits,
     pacer: ProposalPacer,
     relay_batch: RelayBatch,
     /// Whether watching clients need a leader update.
@@ -135,6 +140,8 @@ pub(crate) struct Connection {
     subscriptions: TokenBucket,
     leader_queries: TokenBucket,
     datagrams: RateLimiter,
+    messages: TokenBucket,
+    message_credit: MessageCredit,
     unsubscribed: UnsubscribedNodes,
     observers: Observers,
     /// Whether the client can apply a patch instead of its next snapshot.
@@ -207,6 +214,7 @@ impl PlayerPort {
             attempts: Attempts::default(),
             change_quotas: NetworkLimits::for_all_rooms(NETWORK_CHANGES),
             stream_quotas: NetworkLimits::for_all_rooms(NETWORK_STREAMS),
+            message_quotas: NetworkLimits::for_all_rooms(NETWORK_MESSAGES),
             bans: BanList::default(),
             refusal_log: LogThrottle::new(REFUSALS_LOGGED_MAX),
             counters: Counters::default(),
@@ -331,6 +339,7 @@ impl Clients {
             timers: Timers::new(),
             change_quotas: NetworkLimits::new(NETWORK_CHANGES),
             stream_quotas: NetworkLimits::new(NETWORK_STREAMS),
+            message_quotas: NetworkLimits::new(NETWORK_MESSAGES),
             pacer: ProposalPacer::new(),
             relay_batch: RelayBatch::default(),
             has_leader_update: false,
@@ -759,6 +768,18 @@ impl Gateway<'_> {
         };
         self.port.counters.datagrams += 1;
         self.port.counters.datagram_bytes += bytes.len() as u64;
+        let datagram = Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)?;
+        if let (Datagram::Messages(packets), ConnectionState::Joined(player)) =
+            (&datagram, client.state)
+        {
+            if packets.sender != player {
+                return Err(CloseCode::Malformed);
+            }
+            // Messages beyond their own quota count against the other limits, which end a flood.
+            if client.messages.has(now, 1) {
+                return Ok(Some(ClientDatagram::Messages(*packets)));
+            }
+        }
         charge(&mut client.bytes, now, bytes.len())?;
         match client.datagrams.check(now) {
             RateVerdict::Allowed => {}
@@ -768,10 +789,14 @@ impl Gateway<'_> {
                 return Ok(None);
             }
         }
-        let datagram = match Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)? {
+        let datagram = match datagram {
             Datagram::Ping { sent_at, down_loss } => {
                 client.loss_report = Some((down_loss, now));
                 return Ok(Some(ClientDatagram::Ping { sent_at }));
+            }
+            Datagram::Messages(_) => {
+                self.port.counters.datagrams_throttled += 1;
+                return Ok(None);
             }
             datagram @ (Datagram::Up(_)
             | Datagram::Positions(_)
@@ -1158,6 +1183,66 @@ impl Gateway<'_> {
     }
 }
 
+// Messages.
+impl Gateway<'_> {
+    /// Charges a client for its packets in a room with `players` players. Returns `false` if they
+    /// exceed the quota of its network.
+    pub(crate) fn admit_packets(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        packets: &Packets<'_>,
+        players: usize,
+        is_host: bool,
+    ) -> bool {
+        let Some(client) = self.clients.connections.get_mut(&id) else {
+            return false;
+        };
+        let cost = |is_host| -> usize {
+            packets
+                .iter()
+                .map(|it| messaging::cost(it.chunks.len(), it.to.receivers(players), is_host))
+                .sum()
+        };
+        client.messages.overdraw(now, cost(is_host));
+        let bytes = cost(false).min(NETWORK_MESSAGES.burst as usize);
+        let verdict = self.clients.message_quotas.take_with(
+            &mut self.port.message_quotas,
+            now,
+            client.network,
+            bytes,
+        );
+        if verdict == (QuotaVerdict::Exceeded { should_log: true }) {
+            let (player, address) = (packets.sender.0, client.remote.ip());
+            tracing::warn!(player, %address, "this address exceeds its quota of messages; further ones are delayed or dropped");
+        }
+        self.port.counters.datagrams_throttled += u64::from(verdict != QuotaVerdict::Taken);
+        verdict == QuotaVerdict::Taken
+    }
+
+    /// Sends a joined client a packet from another player, unless that exceeds its budget.
+    pub(crate) fn forward(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        (sender, is_host): (PlayerId, bool),
+        datagram: &Bytes,
+    ) {
+        if let Some(client) = self.clients.connections.get_mut(&id)
+            && client.state.is_joined()
+            && client.message_credit.take(
+                now,
+                client.budget.rate_for_messages(),
+                (sender, is_host),
+                datagram.len(),
+            )
+        {
+            client.budget.charge_message(now, datagram.len());
+            self.port.outbox.datagram(id, datagram.clone());
+        }
+    }
+}
+
 // The budget for live data.
 impl Gateway<'_> {
     /// Returns the bytes per second, with all headers, that a class of live data can plan with.
@@ -1222,6 +1307,8 @@ impl Connection {
             subscriptions: TokenBucket::new(limits.interests, now),
             leader_queries: TokenBucket::new(LEADER_QUERIES, now),
             datagrams: RateLimiter::new(limits.datagrams, now),
+            messages: TokenBucket::new(messaging::QUOTA.multiplied_by(2), now),
+            message_credit: MessageCredit::default(),
             unsubscribed: UnsubscribedNodes::default(),
             observers: Observers::default(),
             has_world: false,

@@ -10,6 +10,7 @@ mod leader;
 mod leader_link;
 mod live;
 pub(crate) mod log;
+mod messages;
 mod players;
 mod proposals;
 mod replication;
@@ -27,6 +28,7 @@ use synced_protocol::{
     link::{CloseCode, ConnectionId},
     live::{LiveDatagram, Positions},
     message::{Change, Commit, Leader, LogEntry, Refusal, ServerMessage},
+    messaging::Packets,
     mutation::{Rejection, Transaction},
     push::{Ack, ValueCheck, ValuesDatagram},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
@@ -51,6 +53,7 @@ use self::{
         backup_parts::{BackupParts, RestoreProgress},
         restore,
     },
+    messages::MessageRelay,
     players::{PlayerEvent, Players},
     proposals::Proposals,
     replication::{
@@ -98,6 +101,7 @@ pub(crate) struct Room {
     join_snapshots: JoinSnapshots,
     audits: Audits,
     live: LiveLane,
+    messages: MessageRelay,
     /// Whether this replica has stopped applying the log, because it would diverge if it continued.
     has_failed: bool,
 }
@@ -122,6 +126,7 @@ impl Room {
             join_snapshots: JoinSnapshots::new(secret),
             audits: Audits::default(),
             live: LiveLane::new(),
+            messages: MessageRelay::default(),
             has_failed: false,
         }
     }
@@ -158,6 +163,7 @@ impl Room {
     pub(crate) fn release_buffers(&mut self) {
         self.publisher.restart_at(self.world.log_index());
         self.live.release_buffers();
+        self.messages = MessageRelay::default();
         self.join_snapshots.release_buffers();
     }
 
@@ -363,6 +369,16 @@ impl Room {
         io: &mut RoomIo<'_>,
     ) {
         self.live.on_check(from, check, io);
+    }
+
+    pub(crate) fn on_packets(
+        &mut self,
+        from: Option<ConnectionId>,
+        packets: &Packets<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
+        self.messages
+            .forward(from, packets, (&self.world, &self.players), io);
     }
 
     pub(crate) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
@@ -608,6 +624,7 @@ impl Room {
                 return self.greet(from, io);
             }
             RoomMessage::Unload => return,
+            RoomMessage::Messages(packets) => return self.on_packets(None, &packets, io),
             RoomMessage::Agreement(message, bytes) => {
                 return self
                     .agreement

@@ -268,6 +268,9 @@ impl Rooms {
                 Some(ClientDatagram::Check(player, check)) => {
                     room.on_check((connection, player), &check, io)
                 }
+                Some(ClientDatagram::Messages(packets)) => {
+                    room.on_packets(Some(connection), &packets, io)
+                }
                 Some(ClientDatagram::Ack(ack)) => room.on_ack(io.now, connection, ack),
                 Some(ClientDatagram::Ping { sent_at }) => {
                     let (session_time, loss) =

@@ -29,6 +29,7 @@ mod lease;
 mod live_values;
 mod load;
 mod members;
+mod messaging;
 mod reconciliation;
 mod rejections;
 mod requests;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use synced_client::{
-    Session,
+    ReceivedMessage, Session,
     cache::RoomStore,
     command::SessionCommand,
     event::{EndReason, SessionEvent},
@@ -47,6 +47,8 @@ pub struct Received {
     /// The live values that the session has passed on.
     pub values: Vec<Value>,
     pub datagram_bytes: u64,
+    /// The messages of other players, with their time of arrival.
+    pub messages: Vec<(Micros, ReceivedMessage)>,
     /// The samples and playout delays of other players.
     pub streams: Vec<SessionEvent>,
     pub digests: usize,
@@ -317,7 +319,7 @@ impl Logic for Player {
                         return;
                     }
                 }
-                Datagram::Demand(_) => {}
+                Datagram::Demand(_) | Datagram::Forwarded { .. } => {}
                 _ => panic!("servers do not send this datagram"),
             },
             Event::Closed {
@@ -327,6 +329,9 @@ impl Logic for Player {
             _ => {}
         }
         self.session.handle(now, event);
+        while let Some(message) = self.session.poll_message() {
+            self.received.messages.push((now, message));
+        }
         while let Some(event) = self.session.poll_event() {
             self.record_event(now, event);
         }

@@ -84,6 +84,7 @@ impl World {
             identity: None,
             roles: rights.roles.clone(),
             team: Team::NONE,
+            returns: 0,
         };
         let visitor = Player {
             network: rights.network,

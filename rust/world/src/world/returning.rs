@@ -35,6 +35,7 @@ impl World {
         *known = Player {
             hosts: known.hosts,
             team: known.team,
+            returns: known.returns.wrapping_add(1),
             token_used: numbering.token_used,
             last_seq: numbering.last_seq,
             last_spawn_counter: known.last_spawn_counter,

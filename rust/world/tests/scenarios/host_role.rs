@@ -25,6 +25,7 @@ fn with_host_rights() -> Session {
             identity: None,
             roles: Vec::new(),
             team: Default::default(),
+            returns: 0,
         };
         let joined = Change::PlayerJoined {
             player,

@@ -276,6 +276,7 @@ fn a_players_name_is_limited() {
             host_rights: false,
             identity: None,
             team: Default::default(),
+            returns: 0,
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,

@@ -55,6 +55,7 @@ fn player(player: PlayerId) -> PlayerEntry {
         host_rights: false,
         identity: None,
         team: Default::default(),
+        returns: 0,
     }
 }
 

@@ -267,6 +267,7 @@ fn entry(player: PlayerId, hosts: bool) -> PlayerEntry {
         host_rights: false,
         identity: None,
         team: Default::default(),
+        returns: 0,
     }
 }
 

@@ -237,6 +237,7 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
         host_rights: false,
         identity: None,
         team: Default::default(),
+        returns: 0,
     };
     SnapshotPart {
         log_index: LogIndex(log_index),

@@ -532,6 +532,7 @@ impl Applicant {
             identity: self.client.identity,
             roles: self.roles,
             team: Default::default(),
+            returns: 0,
         }
     }
 }

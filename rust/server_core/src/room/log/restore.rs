@@ -216,6 +216,7 @@ mod tests {
                 host_rights: false,
                 identity: None,
                 team: Default::default(),
+                returns: 0,
             };
             let entry = LogEntry {
                 hlc: HlcTimestamp::default(),

@@ -43,6 +43,7 @@ fn joins(id: u32) -> Change {
         host_rights: false,
         identity: None,
         team: Default::default(),
+        returns: 0,
     };
     Change::PlayerJoined {
         player,
@@ -163,6 +164,7 @@ fn change() -> impl Strategy<Value = Change> {
             host_rights: false,
             identity: None,
             team: Default::default(),
+            returns: 0,
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,

@@ -89,6 +89,7 @@ impl Session {
             host_rights: false,
             identity: None,
             team: Default::default(),
+            returns: 0,
         };
         self.add(player, network)
     }
@@ -106,6 +107,7 @@ impl Session {
             host_rights: false,
             identity: None,
             team: Default::default(),
+            returns: 0,
         };
         self.add(player, NetworkHash::UNKNOWN)
     }

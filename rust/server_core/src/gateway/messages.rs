@@ -1,0 +1,74 @@
+//! Limits the messages that one player receives, and shares that limit among their senders.
+
+use synced_protocol::{id::PlayerId, limits::PACKET_OVERHEAD_BYTES, time::Micros};
+
+use crate::config::{MESSAGE_BURST_BYTES_MIN, MESSAGE_BURST_TIME};
+
+/// The bytes of messages that may be sent to one player.
+///
+/// Half of the credit is kept for the host and for players who have sent little, so a player who
+/// floods cannot displace their messages.
+#[derive(Debug, Default)]
+pub(super) struct MessageCredit {
+    /// The bytes that were sent beyond the rate.
+    used: f32,
+    updated_at: Micros,
+    /// The bytes from each sender since `counted_from`, ordered by sender.
+    senders: Vec<(PlayerId, f32)>,
+    counted_from: Micros,
+}
+
+impl MessageCredit {
+    /// Charges a datagram if the limit of `rate` bytes per second allows it, and returns whether it
+    /// does.
+    pub(super) fn take(
+        &mut self,
+        now: Micros,
+        rate: f32,
+        (sender, is_host): (PlayerId, bool),
+        payload: usize,
+    ) -> bool {
+        let bytes_in = |time: Micros| rate * time.0 as f32 * 1e-6;
+        self.used = (self.used - bytes_in(now.since(self.updated_at))).max(0.0);
+        self.updated_at = now;
+        if now.since(self.counted_from) >= MESSAGE_BURST_TIME {
+            self.senders.clear();
+            self.counted_from = now;
+        }
+        let index = self.senders.binary_search_by_key(&sender, |(id, _)| *id);
+        let sent = index.map_or(0.0, |index| self.senders[index].1);
+        let burst = bytes_in(MESSAGE_BURST_TIME).max(MESSAGE_BURST_BYTES_MIN as f32);
+        let is_preferred = is_host || sent < bytes_in(MESSAGE_BURST_TIME) / 8.0;
+        let bytes = (payload + PACKET_OVERHEAD_BYTES) as f32;
+        if self.used + bytes > if is_preferred { burst } else { burst / 2.0 } {
+            return false;
+        }
+        self.used += bytes;
+        match index {
+            Ok(index) => self.senders[index].1 += bytes,
+            Err(index) => self.senders.insert(index, (sender, bytes)),
+        }
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_is_cut_to_the_rate_and_displaces_no_other_sender() {
+        let (mut credit, mut flooded) = (MessageCredit::default(), 0);
+        for millisecond in 0..10_000 {
+            let mut take = |sender, is_host, bytes| {
+                let now = Micros::from_millis(millisecond);
+                credit.take(now, 100_000.0, (PlayerId(sender), is_host), bytes)
+            };
+            flooded += 1_000 * usize::from(take(3, false, 1_000));
+            if millisecond % 20 == 0 {
+                assert!(take(1, true, 500) && take(2, false, 50), "{millisecond} ms");
+            }
+        }
+        assert!((500_000..720_000).contains(&flooded), "{flooded}");
+    }
+}

@@ -1,0 +1,63 @@
+//! Forwards the packets of messages between the players of a room.
+//!
+//! Nothing is kept: the clients repeat what is lost, also in a failover.
+
+use bytes::BytesMut;
+use synced_protocol::{
+    limits::MAX_DATAGRAM_BYTES,
+    link::ConnectionId,
+    messaging::{Packets, forwarded_header},
+};
+use synced_world::World;
+
+use super::{io::RoomIo, players::Players};
+
+/// Datagrams share buffers of this size.
+const BUFFER_BYTES: usize = 16 * 1024;
+
+#[derive(Debug, Default)]
+pub(super) struct MessageRelay {
+    buffer: BytesMut,
+}
+
+impl MessageRelay {
+    /// Forwards packets to their receivers on this server. `from` is their connection, or `None` if
+    /// another server has charged and relayed them.
+    pub(super) fn forward(
+        &mut self,
+        from: Option<ConnectionId>,
+        packets: &Packets<'_>,
+        (world, players): (&World, &Players),
+        io: &mut RoomIo<'_>,
+    ) {
+        let (sender, is_host) = (packets.sender, packets.sender == world.host());
+        let count = world.players().len();
+        if from.is_some_and(|id| {
+            !io.gateway
+                .admit_packets(io.now, id, packets, count, is_host)
+        }) {
+            return;
+        }
+        let mut has_remote_receiver = false;
+        for packet in packets.iter() {
+            if self.buffer.capacity() < MAX_DATAGRAM_BYTES {
+                self.buffer.reserve(BUFFER_BYTES);
+            }
+            forwarded_header(&mut self.buffer, sender);
+            self.buffer.extend_from_slice(packet.chunks);
+            let datagram = self.buffer.split().freeze();
+            let send = |receiver| match players.connection_of(receiver) {
+                _ if receiver == sender => {}
+                Some(id) => io.gateway.forward(io.now, id, (sender, is_host), &datagram),
+                None => has_remote_receiver |= world.player(receiver).is_some(),
+            };
+            match packet.to.listed() {
+                Some(listed) => listed.iter().copied().for_each(send),
+                None => world.players().map(|(id, _)| id).for_each(send),
+            }
+        }
+        if from.is_some() && has_remote_receiver {
+            io.cluster.relay_copy(packets.raw);
+        }
+    }
+}
