@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 use glam::{Quat, Vec3};
 use rtrb::{Producer, RingBuffer};
 use synced_client::{
-    Session, SessionConfig, TrackerFeed, command::SessionCommand, event::SessionEvent,
+    OutgoingMessage, Session, SessionConfig, TrackerFeed, command::SessionCommand,
+    event::SessionEvent,
 };
 use synced_protocol::{
     id::{ClientSeq, NodeId},
@@ -13,6 +14,7 @@ use synced_protocol::{
     link::{ConnectionId, Event, Output},
     live::Datagram,
     message::{Game, JoinKey},
+    messaging::{Channel, Delivery, Recipients, Service},
     mutation::{Mutation, Spawn},
 };
 use synced_server_core::{Server, ServerConfig, ServerStats};
@@ -48,6 +50,9 @@ struct Player {
     proposed_at: Vec<Micros>,
     confirmations_ms: Series,
     received: Series,
+    /// Whether the player queues more reliable messages than the link can carry.
+    uploads: bool,
+    messages: Series,
 }
 
 impl Player {
@@ -62,6 +67,8 @@ impl Player {
             proposed_at: Vec::new(),
             confirmations_ms: Series::default(),
             received: Series::default(),
+            uploads: false,
+            messages: Series::default(),
         }
     }
 
@@ -75,6 +82,26 @@ impl Player {
 
     fn run_frame(&mut self, now: Micros) {
         self.frame_at = now + FRAME;
+        if self.uploads && now.0 >= 1_000_000 {
+            self.uploads = false;
+            let (channel, delivery) = (
+                Channel {
+                    service: Service::Script,
+                    number: 0,
+                },
+                Delivery::Reliable,
+            );
+            let message = OutgoingMessage {
+                to: Recipients::Others,
+                channel,
+                delivery,
+                bytes: vec![0; 10_000].into(),
+            };
+            (0..200).for_each(|_| {
+                self.session
+                    .command(now, SessionCommand::Send(message.clone()))
+            });
+        }
         for (index, (_, feed)) in self.feeds.iter_mut().enumerate() {
             for older in (0..FRAME.0 / SAMPLE_INTERVAL.0).rev() {
                 let sampled_at = now - Micros(older * SAMPLE_INTERVAL.0);
@@ -150,6 +177,9 @@ impl Logic for Player {
         while let Some(event) = self.session.poll_event() {
             self.apply(now, event);
         }
+        while let Some(message) = self.session.poll_message() {
+            self.messages.0.push((now, message.bytes.len() as u64));
+        }
     }
 
     fn poll_output(&mut self) -> Option<Output> {
@@ -188,7 +218,10 @@ impl Room {
                     connection: to,
                     bytes,
                 } if to.0 >= LOCAL_IDS => {
-                    if !matches!(Datagram::decode(&bytes), Ok(Datagram::Pong(_))) {
+                    if !matches!(
+                        Datagram::decode(&bytes),
+                        Ok(Datagram::Pong(_) | Datagram::Forwarded { .. })
+                    ) {
                         continue;
                     }
                     (to, Event::Datagram { connection, bytes })
@@ -294,4 +327,39 @@ fn a_link_that_drops_to_one_megabit_confirms_within_two_round_trips_after_two_se
     let budget = room.stats.unwrap().budget;
     println!("{budget:?}");
     assert!(budget.players_congested == 1 && u64::from(budget.lowest) < MEGABIT / 4);
+}
+
+#[test]
+fn messages_use_a_slow_link_in_either_direction_without_delaying_confirmations() {
+    for is_upload in [false, true] {
+        let room = Room {
+            server: Server::new(ServerConfig::new(game()), [1; 32]).unwrap(),
+            locals: vec![Player {
+                uploads: !is_upload,
+                ..Player::new(1)
+            }],
+            outputs: VecDeque::new(),
+            stats: None,
+        };
+        let player = Player {
+            uploads: is_upload,
+            ..Player::new(0)
+        };
+        let (room, player) = run((room, player), SECONDS, |second, network| {
+            if second == 0 {
+                network.limit(
+                    if is_upload { SERVER } else { CLIENT },
+                    Bottleneck::new(MEGABIT, Micros::from_millis(250)),
+                );
+            }
+        });
+        let messages = if is_upload {
+            &room.locals[0].messages
+        } else {
+            &player.messages
+        };
+        print("messages", SECONDS, messages, &player.confirmations_ms);
+        assert!(messages.per_second(4..SECONDS) > MEGABIT / 8 / 3);
+        assert!(player.confirmations_ms.max(4..SECONDS) <= 3 * ROUND_TRIP_MS);
+    }
 }
