@@ -4,12 +4,19 @@
 # still fresh.
 
 TARGET=${CARGO_TARGET_DIR:-$REPOSITORY/target}
-COMPILED=$CACHE/compiled-$(rustc --version | tr -c '[:alnum:].\n' -)
+GODOT_API=$(sha256sum <"$REPOSITORY/rust/godot/extension_api.json" | cut -c 1-12)
+COMPILED=$CACHE/compiled-$(rustc --version | tr -c '[:alnum:].\n' -)-$GODOT_API
 
 compiled_restore() {
-  if [ -e "$TARGET" ] || [ ! -d "$COMPILED" ]; then return; fi
-  mkdir -p "$(dirname "$TARGET")"
-  cp -a --reflink=auto "$COMPILED" "$TARGET"
+  if [ ! -e "$TARGET" ] && [ -d "$COMPILED" ]; then
+    mkdir -p "$(dirname "$TARGET")"
+    cp -a --reflink=auto "$COMPILED" "$TARGET"
+  elif [ "$(cat "$TARGET/godot-api" 2>/dev/null)" != "$GODOT_API" ]; then
+    # Cargo does not notice that the description of Godot's API has changed.
+    rm -rf "$TARGET"/{*,*/*}/{build,.fingerprint}/godot-*
+  fi
+  mkdir -p "$TARGET"
+  echo "$GODOT_API" >"$TARGET/godot-api"
 }
 
 # compiled_keep PROFILE: copies this clone's compiled dependencies (debug or demo) to the cache,
@@ -32,7 +39,7 @@ compiled_copy() {
   find "$from/deps" -type f -name 'lib*' ! -name 'libsynced_*' ! -name 'libsimulator-*' \
     -exec cp -a --reflink=auto -t "$work/deps" {} +
   rm -rf "$work"/{.fingerprint,build}/{synced-*,simulator-*}
-  # Removes the artifacts of other compiler versions.
+  # Removes the artifacts of other compilers and other descriptions of the API.
   find "$CACHE" -maxdepth 1 -name 'compiled-*' ! -path "$COMPILED" -exec rm -rf {} +
   mkdir -p "$COMPILED"
   rm -rf "${COMPILED:?}/$1"
