@@ -51,8 +51,9 @@ pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
 /// The quota for the live data of all players of one network, in bytes. It suffices for 16 players
 /// with tracked hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
-/// The quota for the messages of all players of one network, in bytes for each receiver.
-pub const NETWORK_MESSAGES: RateLimit = RateLimit::new(4 << 20, 1 << 20);
+/// The quota for the messages of all players of one network, in bytes for each receiver. It exceeds
+/// what a host may send.
+pub const NETWORK_MESSAGES: RateLimit = RateLimit::new(5 << 20, 2 << 20);
 /// The largest part of a player's budget that messages may take.
 pub const MESSAGE_SHARE_MAX: f32 = 0.75;
 /// How long messages can save up their part of a budget.

@@ -41,7 +41,7 @@ impl Inbox {
         content: Content<'_>,
     ) {
         let bytes = match content {
-            Content::Owned(bytes) => bytes.into(),
+            Content::Owned(bytes) => bytes.into_boxed_slice().into(),
             // A slice of the datagram would keep the transport's much larger buffer alive.
             Content::Borrowed(bytes) => {
                 if self.buffer.capacity() < bytes.len() {

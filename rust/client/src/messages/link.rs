@@ -120,34 +120,32 @@ impl Link {
         }
     }
 
-    pub(super) fn run_timers(&mut self, now: Micros, roster: Roster<'_>, outbox: &mut Outbox) {
+    pub(super) fn run_timers(&mut self, now: Micros) {
         self.sender.detect_losses(now);
         self.unreliable.expire(now);
-        if self.receiver.ack_at().is_some_and(|at| at <= now) {
-            self.write_ack(now, roster, outbox);
-        }
     }
 
-    /// Writes one reliable chunk if the limits allow it, and returns whether it did.
+    /// Writes one reliable chunk or a due acknowledgement if the limits allow it, and returns whether
+    /// it did. Acknowledgements wait their turn too, because the other player can cause any number.
     pub(super) fn write_chunk(
         &mut self,
         now: Micros,
         roster: Roster<'_>,
         outbox: &mut Outbox,
     ) -> bool {
-        let Some(chunk) = outbox
-            .is_ready(now)
-            .then(|| self.sender.next_chunk(now, self.epoch))
-            .flatten()
-        else {
+        if !outbox.is_ready(now) {
             return false;
-        };
-        outbox.write(
-            now,
-            roster,
-            Address::new(&[self.player]),
-            &Chunk::Reliable(chunk),
-        );
+        }
+        if let Some(chunk) = self.sender.next_chunk(now, self.epoch) {
+            outbox.write(
+                now,
+                roster,
+                Address::new(&[self.player]),
+                &Chunk::Reliable(chunk),
+            );
+        } else if self.receiver.ack_at().is_none_or(|at| now < at) {
+            return false;
+        }
         self.write_ack(now, roster, outbox);
         true
     }
@@ -163,8 +161,13 @@ impl Link {
     }
 
     pub(super) fn deadline(&self, outbox: &Outbox) -> Option<Micros> {
-        let paced = self.sender.can_send().then(|| outbox.ready_at());
-        [paced, self.sender.deadline(), self.receiver.ack_at()]
+        let wanted = self
+            .sender
+            .can_send()
+            .then_some(Micros::ZERO)
+            .or(self.receiver.ack_at());
+        let paced = wanted.map(|at| at.max(outbox.ready_at()));
+        [paced, self.sender.deadline(), self.unreliable.deadline()]
             .into_iter()
             .flatten()
             .min()

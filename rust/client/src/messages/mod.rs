@@ -124,12 +124,14 @@ impl Messenger {
         sender: PlayerId,
         chunks: &[u8],
     ) -> Result<(), DecodeError> {
+        let share = MESSAGES_INCOMPLETE_BYTES_MAX / 4 / roster.world.players().len().max(1);
         let Some(link) = link_to(&mut self.links, now, sender, roster) else {
             return Ok(());
         };
         let (mut reader, mut result) = (Reader::new(chunks), Ok(()));
-        // The other half is kept for messages that arrive in order.
-        let may_wait = self.memory_bytes < MESSAGES_INCOMPLETE_BYTES_MAX / 2;
+        // A player who fills the shared half does not take the share of the others.
+        let may_wait =
+            self.memory_bytes < MESSAGES_INCOMPLETE_BYTES_MAX / 2 || link.memory_bytes() < share;
         self.memory_bytes -= link.memory_bytes();
         while result.is_ok() && !reader.rest().is_empty() {
             result = Chunk::take(&mut reader)
@@ -180,7 +182,7 @@ impl Messenger {
         }
         self.memory_bytes = 0;
         for link in self.links.values_mut() {
-            link.run_timers(now, roster, &mut self.outbox);
+            link.run_timers(now);
             self.memory_bytes += link.memory_bytes();
         }
         // Unreliable messages and the players take turns, so that none of them starves.

@@ -79,7 +79,7 @@ impl Outbox {
     }
 
     pub(super) fn is_ready(&self, now: Micros) -> bool {
-        self.quota.has(now, 1) && self.uplink.has(now, 1)
+        self.quota.has(now, CHUNK_BYTES) && self.uplink.has(now, CHUNK_BYTES)
     }
 
     /// Returns when a whole chunk can be sent.

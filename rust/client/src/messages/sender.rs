@@ -184,6 +184,7 @@ impl ReliableSender {
         if let Some(sample) = round_trip {
             self.window.on_round_trip(sample);
         }
+        self.window.adjust(now, false);
         // The search is left to the timer, so a packet full of acknowledgements causes only one.
         self.loss_at = (self.bytes_in_flight > 0).then_some(now);
     }
@@ -215,9 +216,9 @@ impl ReliableSender {
         self.window.adjust(now, has_timed_out);
     }
 
-    /// Ends the backoff, because the silence was that of a connection which has been replaced.
+    /// Forgets what was learned about the previous path.
     pub(super) fn on_reconnected(&mut self, now: Micros) {
-        self.window.restart();
+        self.window = SendWindow::default();
         self.loss_at = self.loss_at.map(|_| now);
     }
 }

@@ -161,6 +161,27 @@ fn the_messages_for_a_silent_player_are_dropped_at_the_limit() {
     }
 }
 
+#[test]
+fn acknowledgements_keep_to_the_rate_of_a_slow_uplink() {
+    let (mut flood, mut bytes) = (Flood::new(), 0);
+    flood.messenger.limit_rate(Micros::ZERO, Some(4_000));
+    while flood.sent < 10_000 {
+        // The first chunk is missing, so each acknowledgement is urgent and long.
+        flood.sent += u64::from(flood.sent == 0);
+        flood.send(0, false);
+        let roster = Roster {
+            own: OWN,
+            world: &flood.world,
+        };
+        flood
+            .messenger
+            .poll(Micros::from_millis(flood.sent), roster, |datagram| {
+                bytes += datagram.len()
+            });
+    }
+    assert!((30_000..90_000).contains(&bytes), "{bytes}");
+}
+
 proptest! {
     /// Small bytes make valid chunks, numbers within the window and the right epoch likely.
     #[test]

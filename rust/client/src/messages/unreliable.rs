@@ -37,6 +37,10 @@ impl UnreliableReceiver {
         self.incomplete.iter().map(|it| it.memory_bytes).sum()
     }
 
+    pub(super) fn deadline(&self) -> Option<Micros> {
+        Some(self.incomplete.front()?.begun_at + INCOMPLETE_TIME)
+    }
+
     pub(super) fn expire(&mut self, now: Micros) {
         self.incomplete
             .retain(|it| now.since(it.begun_at) < INCOMPLETE_TIME);

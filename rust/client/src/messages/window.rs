@@ -11,8 +11,8 @@ const BYTES_MIN: usize = 4 * 1024;
 const BYTES_INITIAL: usize = 64 * 1024;
 const BYTES_MAX: usize = 256 * 1024;
 const TIMEOUT_MAX: Micros = Micros::from_secs(2);
-/// A timeout doubles at most this often, so that the messages flow soon after a failover.
-const BACKOFF_MAX: u32 = 3;
+/// The shortest timeout reaches [`TIMEOUT_MAX`] after doubling this often.
+const BACKOFF_MAX: u32 = 7;
 
 #[derive(Debug)]
 pub(super) struct SendWindow {
@@ -94,9 +94,5 @@ impl SendWindow {
         };
         self.bytes = bytes.clamp(BYTES_MIN, BYTES_MAX);
         (self.arrived, self.lost, self.adjusted_at) = (0, 0, now);
-    }
-
-    pub(super) const fn restart(&mut self) {
-        self.backoff = 0;
     }
 }

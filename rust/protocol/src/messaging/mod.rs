@@ -28,13 +28,13 @@ pub const MAX_PACKET_RECEIVERS: usize = 8;
 /// much.
 pub const QUOTA: RateLimit = RateLimit::new(1 << 20, 128 << 10);
 
-/// Returns what a packet costs against [`QUOTA`], in bytes. The host pays an eighth, because it
+/// Returns what a packet costs against [`QUOTA`], in bytes. The host pays a quarter, because it
 /// sends the game's state to everyone.
 #[must_use]
 pub const fn cost(packet_bytes: usize, receivers: usize, is_host: bool) -> usize {
     let receivers = if receivers == 0 { 1 } else { receivers };
     // A short packet is hardly cheaper to forward than a long one.
-    (packet_bytes + 128) * receivers / if is_host { 8 } else { 1 }
+    (packet_bytes + 128) * receivers / if is_host { 4 } else { 1 }
 }
 
 /// What a receiver can expect of a message.

@@ -6,8 +6,8 @@ use crate::config::{MESSAGE_BURST_BYTES_MIN, MESSAGE_BURST_TIME};
 
 /// The bytes of messages that may be sent to one player.
 ///
-/// Half of the credit is kept for the host and for players who have sent little, so a player who
-/// floods cannot displace their messages.
+/// The last quarter of the credit is kept for the host, and the quarter before for players who have
+/// sent little. Players who flood therefore cannot displace their messages.
 #[derive(Debug, Default)]
 pub(super) struct MessageCredit {
     /// The bytes that were sent beyond the rate.
@@ -38,11 +38,20 @@ impl MessageCredit {
         let index = self.senders.binary_search_by_key(&sender, |(id, _)| *id);
         let sent = index.map_or(0.0, |index| self.senders[index].1);
         let burst = bytes_in(MESSAGE_BURST_TIME).max(MESSAGE_BURST_BYTES_MIN as f32);
-        let is_preferred = is_host || sent < bytes_in(MESSAGE_BURST_TIME) / 8.0;
-        let bytes = (payload + PACKET_OVERHEAD_BYTES) as f32;
-        if self.used + bytes > if is_preferred { burst } else { burst / 2.0 } {
+        let share = if is_host {
+            0.5
+        } else {
+            0.25 / self.senders.len().max(2) as f32
+        };
+        let ceiling = match (sent < share * bytes_in(MESSAGE_BURST_TIME), is_host) {
+            (true, true) => 1.0,
+            (true, false) => 0.75,
+            (false, _) => 0.5,
+        };
+        if self.used >= ceiling * burst {
             return false;
         }
+        let bytes = (payload + PACKET_OVERHEAD_BYTES) as f32;
         self.used += bytes;
         match index {
             Ok(index) => self.senders[index].1 += bytes,
@@ -64,11 +73,14 @@ mod tests {
                 let now = Micros::from_millis(millisecond);
                 credit.take(now, 100_000.0, (PlayerId(sender), is_host), bytes)
             };
-            flooded += 1_000 * usize::from(take(3, false, 1_000));
+            flooded += (3..19).filter(|sender| take(*sender, false, 53)).count() * 100;
             if millisecond % 20 == 0 {
-                assert!(take(1, true, 500) && take(2, false, 50), "{millisecond} ms");
+                assert!(
+                    take(1, true, 500) && (millisecond % 100 > 0 || take(2, false, 50)),
+                    "{millisecond} ms"
+                );
             }
         }
-        assert!((500_000..720_000).contains(&flooded), "{flooded}");
+        assert!((500_000..740_000).contains(&flooded), "{flooded}");
     }
 }

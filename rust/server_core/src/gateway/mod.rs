@@ -35,7 +35,7 @@ use synced_protocol::{
     live::{Datagram, Loss, Pong, encode_pong},
     log_throttle::LogThrottle,
     message::{ClientMessage, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, ServerMessage},
-    messaging::{self, Packets},
+    messaging::{self, Packet},
     mutation::Transaction,
     rate_limit::TokenBucket,
     room::RoomCode,
@@ -1185,25 +1185,26 @@ impl Gateway<'_> {
 
 // Messages.
 impl Gateway<'_> {
-    /// Charges a client for its packets in a room with `players` players. Returns `false` if they
-    /// exceed the quota of its network.
-    pub(crate) fn admit_packets(
+    /// Charges a client for a packet in a room with `players` players. Returns `false` if the client or
+    /// its network has no quota left.
+    pub(crate) fn admit_packet(
         &mut self,
         now: Micros,
         id: ConnectionId,
-        packets: &Packets<'_>,
+        packet: &Packet<'_>,
         players: usize,
         is_host: bool,
     ) -> bool {
-        let Some(client) = self.clients.connections.get_mut(&id) else {
+        let Some(client) = self
+            .clients
+            .connections
+            .get_mut(&id)
+            .filter(|client| client.messages.has(now, 1))
+        else {
             return false;
         };
-        let cost = |is_host| -> usize {
-            packets
-                .iter()
-                .map(|it| messaging::cost(it.chunks.len(), it.to.receivers(players), is_host))
-                .sum()
-        };
+        let cost =
+            |is_host| messaging::cost(packet.chunks.len(), packet.to.receivers(players), is_host);
         client.messages.overdraw(now, cost(is_host));
         let bytes = cost(false).min(NETWORK_MESSAGES.burst as usize);
         let verdict = self.clients.message_quotas.take_with(
@@ -1213,8 +1214,7 @@ impl Gateway<'_> {
             bytes,
         );
         if verdict == (QuotaVerdict::Exceeded { should_log: true }) {
-            let (player, address) = (packets.sender.0, client.remote.ip());
-            tracing::warn!(player, %address, "this address exceeds its quota of messages; further ones are delayed or dropped");
+            tracing::warn!(address = %client.remote.ip(), "this address exceeds its quota of messages; further ones are delayed or dropped");
         }
         self.port.counters.datagrams_throttled += u64::from(verdict != QuotaVerdict::Taken);
         verdict == QuotaVerdict::Taken

@@ -32,14 +32,12 @@ impl MessageRelay {
     ) {
         let (sender, is_host) = (packets.sender, packets.sender == world.host());
         let count = world.players().len();
-        if from.is_some_and(|id| {
-            !io.gateway
-                .admit_packets(io.now, id, packets, count, is_host)
-        }) {
-            return;
-        }
         let mut has_remote_receiver = false;
         for packet in packets.iter() {
+            if from.is_some_and(|id| !io.gateway.admit_packet(io.now, id, &packet, count, is_host))
+            {
+                return;
+            }
             if self.buffer.capacity() < MAX_DATAGRAM_BYTES {
                 self.buffer.reserve(BUFFER_BYTES);
             }
