@@ -64,6 +64,7 @@ pub mod refusal;
 pub mod replica;
 pub mod room;
 pub mod room_part;
+pub mod services;
 pub mod short_text;
 pub mod simulation;
 pub mod sketch;

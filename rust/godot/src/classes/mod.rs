@@ -13,6 +13,7 @@ mod grab;
 mod handles;
 pub(crate) mod node;
 mod optional;
+mod peer;
 mod samples;
 pub(crate) mod session;
 mod snap_zone;

@@ -1,6 +1,9 @@
 //! The methods that the local project allows other players to call.
 
 use godot::{classes::Node, prelude::*};
+use synced_protocol::messaging::Delivery;
+
+use super::transfer;
 
 /// `MultiplayerAPI.RPC_MODE_ANY_PEER`.
 const ANY_PEER: i64 = 1;
@@ -17,6 +20,9 @@ pub(crate) struct RpcMethod {
     pub is_any_peer: bool,
     /// Whether the method also runs in the caller's game.
     pub is_call_local: bool,
+    /// Reliable unless the method asks for another transfer mode, as in Godot.
+    pub delivery: Delivery,
+    pub channel: u8,
 }
 
 impl RpcMethod {
@@ -25,11 +31,14 @@ impl RpcMethod {
         let of_script = node.get_script().map(|script| script.get_rpc_config());
         let in_script = of_script.and_then(|config| entry(&config, method));
         let (name, options) = in_script.or_else(|| entry(&node.get_node_rpc_config(), method))?;
-        let mode = options.get("rpc_mode").and_then(|mode| mode.try_to().ok());
-        let mode = mode.unwrap_or(AUTHORITY);
+        let number = |key: &str| options.get(key).and_then(|it| it.try_to::<i64>().ok());
+        let mode = number("rpc_mode").unwrap_or(AUTHORITY);
+        let delivery = number("transfer_mode").and_then(transfer::delivery);
         [ANY_PEER, AUTHORITY].contains(&mode).then(|| Self {
             name,
             is_any_peer: mode == ANY_PEER,
+            delivery: delivery.unwrap_or(Delivery::Reliable),
+            channel: number("channel").map_or(0, |it| it.clamp(0, 255) as u8),
             is_call_local: options.get("call_local").is_some_and(|it| it.booleanize()),
         })
     }

@@ -6,8 +6,8 @@ use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
 use super::{
-    answers, between_rooms, host_role, lifecycle, nodes, prefetch, reparent_limit::ReparentLimit,
-    rpc_call, script_free, view,
+    answers, between_rooms, host_role, lifecycle, messages, nodes, prefetch,
+    reparent_limit::ReparentLimit, rpc_call, script_free, view,
 };
 use crate::{
     scene::{
@@ -235,9 +235,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason, |_| None),
         SessionEvent::Decided { seq, .. } => between_rooms::decided(session, seq),
         SessionEvent::Outcome { seq, outcome } => between_rooms::ended(session, seq, *outcome),
-        SessionEvent::MessagesDropped(player) => {
-            tracing::warn!(player = player.0, "reliable messages were dropped")
-        }
+        SessionEvent::MessagesDropped(player) => messages::dropped(session, player),
         SessionEvent::CommitsSkipped => lifecycle::changes_skipped(session),
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         // Applied by `run` and `script_free`.

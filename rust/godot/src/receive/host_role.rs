@@ -20,6 +20,11 @@ pub(super) fn changed(session: &SessionHandle, host: PlayerId) {
 /// Handles a player whose game has restarted. Its roles and rights may differ from before.
 pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
     let id = player.player;
+    session.with(|state| {
+        let mut peer = state.peer();
+        peer.forget(id);
+        peer.greet(id);
+    });
     let update = |state: &mut SessionState| _ = state.roster_mut().add_player(player);
     if session.with(|state| state.roster().host() == id) {
         hand_over(session, update);

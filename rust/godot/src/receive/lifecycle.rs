@@ -12,7 +12,7 @@ use synced_transport::clock;
 
 use super::{
     fault::{close_code, describe, end_code},
-    host_role,
+    host_role, messages,
 };
 use crate::{
     engine::{hierarchy, room},
@@ -153,6 +153,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
 
 pub(super) fn player_joined(session: &SessionHandle, player: PlayerEntry) {
     let (id, name) = (player.player, GString::from(&player.name));
+    session.with(|state| state.peer().greet(id));
     if session.with(|state| state.roster_mut().add_player(player)) {
         session.emit(
             "player_joined",
@@ -162,7 +163,10 @@ pub(super) fn player_joined(session: &SessionHandle, player: PlayerEntry) {
 }
 
 pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
+    // The player's last messages precede `player_left`.
+    messages::run(session, None);
     session.with(|state| {
+        state.peer().forget(player);
         state.roster_mut().remove_player(player);
         state.clock_mut().remove_player(player);
         state.simulators_mut().remove(player);

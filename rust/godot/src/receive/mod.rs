@@ -6,6 +6,7 @@ mod between_rooms;
 pub(crate) mod fault;
 mod host_role;
 pub(crate) mod lifecycle;
+pub(crate) mod messages;
 mod nodes;
 pub(crate) mod playout;
 mod prefetch;

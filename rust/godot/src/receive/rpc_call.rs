@@ -8,7 +8,10 @@ use std::fmt;
 use godot::prelude::*;
 use synced_client::event::MethodCall;
 use synced_protocol::{
+    control,
     id::{NodeId, PlayerId},
+    messaging::Delivery,
+    services::UnreliableCall,
     value::Value,
 };
 
@@ -70,6 +73,48 @@ pub(crate) fn run(session: &SessionHandle, called: &MethodCall) {
         }
     } else if rpc.is_call_local || !is_own {
         invoke(session, *node, &rpc.name, arguments, *caller);
+    }
+}
+
+/// Runs a call from a message. No server has checked it.
+///
+/// A refusal is silent where the caller's world may just differ from this one.
+pub(super) fn run_unreliable(session: &SessionHandle, caller: PlayerId, bytes: &[u8]) {
+    let call = control::decode(bytes).ok();
+    let Some(UnreliableCall {
+        node,
+        method,
+        arguments,
+    }) = call.filter(UnreliableCall::is_within_limits)
+    else {
+        return;
+    };
+    let root = session.with(|state| {
+        state
+            .directory()
+            .root(node)
+            .filter(|_| state.admits_call(node, caller))
+    });
+    let Some(root) = root else {
+        return;
+    };
+    // Otherwise a player could avoid the log, and thereby the mods, for any method.
+    if RpcMethod::find(&root, &method).is_some_and(|rpc| rpc.delivery == Delivery::Reliable) {
+        let message = format!(
+            "an unreliable call of \"{}\" by {caller} was ignored, because the method's @rpc is reliable. Check that all players run the same version of the game",
+            method.escape_debug()
+        );
+        report::remote_error(session, node, &message);
+    } else {
+        run(
+            session,
+            &MethodCall {
+                node,
+                method,
+                arguments,
+                caller,
+            },
+        );
     }
 }
 

@@ -1,9 +1,13 @@
 //! Checks and proposes the RPCs of this client.
 
 use godot::prelude::*;
+use synced_client::OutgoingMessage;
 use synced_protocol::{
+    control,
     id::{NodeId, PlayerId},
+    messaging::{Channel, Delivery, Recipients, Service},
     mutation::{Mutation, Receivers},
+    services::UnreliableCall,
     value::Value,
 };
 
@@ -12,8 +16,11 @@ use crate::{
     engine::{rpc::RpcMethod, variant},
     receive::rpc_call::{self, CallRefusal},
     scene::report,
-    state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::{NodeHandle, OptimisticChange, Proposal, ReplicatedNode, SessionHandle, SessionState},
 };
+
+/// Takes the place of a sequence number for a call that was sent as a message.
+const SENT_UNRELIABLY: i64 = -1;
 
 /// Calls a method for every player. With `immediate`, it runs locally at once, even without a
 /// session. Returns the proposal's sequence number, or 0.
@@ -111,7 +118,53 @@ impl OutgoingCall {
         })
     }
 
+    /// Sends the call as a message, if the method is unreliable and no server needs to see the
+    /// call.
+    fn send_unreliably(&self, state: &mut SessionState, node: NodeId) -> Option<()> {
+        let me = state.connection().me();
+        // Only the server knows who has a node that is private or has a radius.
+        let is_everywhere = |node: &ReplicatedNode| {
+            node.is_confirmed()
+                && node.visibility().radius_cm == 0
+                && !state.proposals().may_change_access(node.spawn().node)
+        };
+        let is_direct = self.rpc.delivery != Delivery::Reliable
+            && state.admits_call(node, me)
+            && state.replicated().ancestry(node).all(is_everywhere);
+        let call = is_direct.then(|| UnreliableCall {
+            node,
+            method: self.rpc.name.to_string(),
+            arguments: self.arguments.clone(),
+        });
+        let bytes = control::encode(&call.filter(UnreliableCall::is_within_limits)?).ok()?;
+        state.connection_mut().send_message(OutgoingMessage {
+            to: match self.receivers {
+                Receivers::Everyone | Receivers::Others => Recipients::Others,
+                Receivers::Player(player) => Recipients::One(player),
+            },
+            channel: Channel {
+                service: Service::Call,
+                number: self.rpc.channel,
+            },
+            delivery: self.rpc.delivery,
+            bytes,
+        });
+        Some(())
+    }
+
     fn propose(self, session: &SessionHandle, node: &NodeHandle, api: &str) -> i64 {
+        let id = node.class().id();
+        if let Some(id) = id.filter(|id| {
+            session
+                .with(|state| self.send_unreliably(state, *id))
+                .is_some()
+        }) {
+            let me = session.with(|state| state.connection().me());
+            if self.rpc.is_call_local && self.receivers.include(me, me) {
+                rpc_call::invoke(session, id, &self.rpc.name, &self.arguments, me);
+            }
+            return SENT_UNRELIABLY;
+        }
         propose::propose(session, node, api, |node, state| {
             let method = self.rpc.name.to_string();
             let me = state.connection().me();

@@ -15,7 +15,7 @@ use crate::{
         view::ViewPass,
         xr_tools::XrToolsPass,
     },
-    receive::{apply, playout::PlayoutPass, reparent_limit::ReparentLimit, room_lists},
+    receive::{apply, messages, playout::PlayoutPass, reparent_limit::ReparentLimit, room_lists},
     scene::{
         binding::{self, BindingTime},
         carried, departure, reshape, returning,
@@ -71,6 +71,7 @@ impl EarlyFrame {
 
         let updates = session.as_shared_code(|| apply::run(session, budget, &mut self.reparents));
         carried::run(session);
+        session.as_shared_code(|| messages::run(session, Some(budget)));
         session.with(SessionState::begin_frame);
         self.playout.run(session);
         session.with(|state| state.frame_stats_mut().early_done(meter.cost(updates)));

@@ -2,6 +2,7 @@
 
 use godot::obj::InstanceId;
 use synced_client::{
+    OutgoingMessage,
     event::{EndReason, Joined},
     session_channel::SessionChannel,
 };
@@ -43,6 +44,8 @@ pub(crate) struct SessionConnection {
     room: Option<Box<RoomInfo>>,
     has_returned: bool,
     presence: Presence,
+    /// Whether this game is peer 1 of Godot's multiplayer, which cannot be handed over.
+    keeps_host_role: bool,
     /// The current scene when `session_joined` was last emitted.
     notified_scene: Option<Option<InstanceId>>,
     /// Why the connection was last lost or refused. Empty if there was no error.
@@ -144,8 +147,24 @@ impl SessionConnection {
         }
     }
 
+    /// While this is set, being away does not hand over the host role.
+    pub(super) fn keep_host_role(&mut self, keeps: bool) {
+        self.keeps_host_role = keeps;
+        if self.is_away() {
+            self.report_presence();
+        }
+    }
+
+    /// Sends a message at once, without waiting for the end of the frame.
+    pub(crate) fn send_message(&mut self, message: OutgoingMessage) {
+        if let Some(channel) = self.channel() {
+            channel.send_message(message);
+            channel.send_now();
+        }
+    }
+
     fn report_presence(&mut self) {
-        let is_away = self.is_away();
+        let is_away = self.is_away() && !self.keeps_host_role;
         if let Some(channel) = self.channel() {
             channel.set_away(is_away);
             channel.flush();

@@ -14,6 +14,7 @@ mod live_streams;
 mod node_map;
 mod outdated;
 mod ownership;
+mod peer;
 mod presence;
 mod proposals;
 mod push_watch;
@@ -51,6 +52,7 @@ pub(crate) use handles::{
 pub(crate) use live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use outdated::UpdateStage;
 pub(crate) use ownership::{BodyRole, Myself, NodeOwnership};
+pub(crate) use peer::Peer;
 pub(crate) use presence::AwayReason;
 pub(crate) use proposals::{OperationLabel, OptimisticChange, PartLabel, Proposal};
 pub(crate) use replicated::ReplicatedNode;

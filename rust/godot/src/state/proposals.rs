@@ -190,6 +190,15 @@ impl PendingProposals {
         })
     }
 
+    /// Whether a pending proposal may change who has the node, who sees it, or who may call it.
+    pub(crate) fn may_change_access(&self, id: NodeId) -> bool {
+        use OptimisticChange::{AuthorityCall, Call, EffectEnd, Property, Rest, Settle, Simulate};
+        self.any(id, |change| {
+            let is_write = matches!(change, Property(_) | Settle(_) | EffectEnd(_) | Rest(_));
+            !is_write && !matches!(change, Simulate(..) | Call(_) | AuthorityCall(..))
+        })
+    }
+
     /// Whether a pending proposal writes the property.
     pub(crate) fn has_write(&self, at: PropertyKey) -> bool {
         self.any(at.node, |change| match change {

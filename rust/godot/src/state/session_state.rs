@@ -1,17 +1,20 @@
 //! The parts of the session state, and the operations that involve several parts.
 
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
 
 use godot::{
     classes::{Engine, Node},
     prelude::*,
 };
 use synced_client::{
+    ReceivedMessage,
     event::{ClockEstimate, Joined},
     stats::ClientStats,
 };
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, SpawnerId},
+    messaging::Service,
+    mutation::Access,
     short_text::Role,
     simulation::Simulator,
     time::Micros,
@@ -25,6 +28,7 @@ use super::{
     handles::{NodeHandle, SpawnerHandle},
     live_streams::LiveStreams,
     ownership::Myself,
+    peer::{Peer, PeerState},
     proposals::{OptimisticChange, PendingProposals, Proposal},
     references::NodeReferences,
     replicated::{ReplicatedNode, ReplicatedNodes},
@@ -42,6 +46,9 @@ use super::{
 };
 use crate::engine::{directory::NodeDirectory, raw::tick_length};
 
+/// Further messages wait in the client's queue, which has a limit on its memory.
+const INBOX_MAX: usize = 4_096;
+
 /// The main thread's view of the session. The fields are in the order in which a frame uses them.
 #[derive(Debug, Default)]
 pub(crate) struct SessionState {
@@ -49,6 +56,9 @@ pub(crate) struct SessionState {
     room_requests: RoomRequests,
     roster: SessionRoster,
     clock: SessionClock,
+    peer: PeerState,
+    /// Messages for scripts and calls that the peer's poll has come across.
+    inbox: VecDeque<ReceivedMessage>,
     /// The session's nodes, whether or not they are in the local scene.
     replicated: ReplicatedNodes,
     /// The local scene's nodes, whether or not they are in the session.
@@ -122,6 +132,27 @@ impl SessionState {
 
     pub(crate) const fn roster_mut(&mut self) -> &mut SessionRoster {
         &mut self.roster
+    }
+
+    pub(crate) fn peer(&mut self) -> Peer<'_> {
+        Peer::new(&mut self.peer, &mut self.connection, &self.roster)
+    }
+
+    /// Passes the messages that have arrived to the peer, or keeps them for
+    /// [`next_message`](Self::next_message).
+    pub(crate) fn collect_messages(&mut self) {
+        while self.inbox.len() < INBOX_MAX
+            && let Some(message) = self.connection.channel().and_then(|it| it.next_message())
+        {
+            match message.channel.service {
+                Service::Peer => self.peer().receive(message),
+                Service::Script | Service::Call => self.inbox.push_back(message),
+            }
+        }
+    }
+
+    pub(crate) fn next_message(&mut self) -> Option<ReceivedMessage> {
+        self.inbox.pop_front()
     }
 
     pub(crate) const fn clock(&self) -> &SessionClock {
@@ -295,6 +326,27 @@ impl SessionState {
                     && self.roster.governs(player, node.spawn().policy))
         };
         player == PlayerId::SERVER || self.replicated.get(node).is_some_and(is_authority)
+    }
+
+    /// Whether a player may call a node outside the log. These are the checks that the server makes
+    /// for a call in the log, except that the node must be public.
+    pub(crate) fn admits_call(&self, id: NodeId, caller: PlayerId) -> bool {
+        let (Some(node), Some(entry)) =
+            (self.replicated.get(id), self.roster.players().get(&caller))
+        else {
+            return false;
+        };
+        let has_access = match node.spawn().policy.call {
+            Access::Anyone => true,
+            Access::Owner => self.is_authority(id, caller),
+            Access::Server => self.roster.acts_as_server(caller),
+            Access::Role(role) => entry.hosts || entry.roles.contains(&role),
+        };
+        has_access
+            && self
+                .replicated
+                .ancestry(id)
+                .all(|node| node.visibility().is_public)
     }
 
     /// The spawner's scenes that this player owns and has not despawned.
@@ -607,6 +659,8 @@ impl SessionState {
         self.streams.clear();
         self.scene.all_changed();
         self.simulators = SimulatorActivity::default();
+        self.peer().end_session();
+        self.inbox.clear();
         self.connection.end();
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();

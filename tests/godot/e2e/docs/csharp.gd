@@ -14,7 +14,7 @@ const INTERNAL: Array[String] = ["SyncedDriver", "SyncedOpenXrExtension", "Synce
 const TYPES := {
 	TYPE_NIL: "Variant", TYPE_BOOL: "bool", TYPE_INT: "long", TYPE_FLOAT: "double", TYPE_STRING: "string",
 	TYPE_PACKED_STRING_ARRAY: "string[]", TYPE_PACKED_INT64_ARRAY: "long[]", TYPE_PACKED_VECTOR3_ARRAY: "Vector3[]",
-	TYPE_PACKED_VECTOR4_ARRAY: "Vector4[]",
+	TYPE_PACKED_VECTOR4_ARRAY: "Vector4[]", TYPE_PACKED_BYTE_ARRAY: "byte[]",
 }
 
 

@@ -84,9 +84,13 @@ impl SyncedNode {
     /// The method must be marked with `@rpc` (`[Rpc]` in C#). With `"authority"`, the default, only
     /// the node's owner may call it, or the host if the node has no owner. With `"any_peer"`, every
     /// player may call it, and [method SyncedSession.get_remote_sender_id] returns the caller. With
-    /// `"call_local"`, the method also runs in the caller's game. The call is always reliable,
-    /// regardless of the transfer mode. Confirmed properties written before the call arrive before
-    /// it.
+    /// `"call_local"`, the method also runs in the caller's game. Confirmed properties written
+    /// before the call arrive before it.
+    ///
+    /// If the method's `@rpc` is `"unreliable"` or `"unreliable_ordered"`, the call is sent at once
+    /// as a message, and the result is `-1`. It may then be lost or overtake other changes, and
+    /// mods do not see it. It still goes through the log if the node is private or has a radius, or
+    /// while its spawn, owner, parent or visibility is pending.
     ///
     /// If `immediate` is `true`, the caller's game runs the method at once, even without a session
     /// or `"call_local"`. Use it for effects that must not wait, such as the sound of a shot:

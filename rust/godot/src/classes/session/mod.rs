@@ -3,6 +3,7 @@
 mod enums;
 mod export;
 mod getters;
+mod messages;
 mod methods;
 mod network_conditions;
 mod players;
@@ -220,6 +221,18 @@ impl SyncedSession {
     /// Emitted when a player has permanently left the session.
     #[signal]
     pub(crate) fn player_left(player_id: i64);
+
+    /// Emitted when another player's [method send_message] or [method send_message_to] arrives,
+    /// always between that player's [signal player_joined] and [signal player_left]. The server
+    /// vouches for `player_id`, but the bytes can be anything.
+    #[signal]
+    fn message_received(player_id: i64, bytes: PackedByteArray, channel: i64);
+
+    /// Emitted when a reliable message to or from a player was dropped, because too many were
+    /// waiting. Later messages are delivered. A [SyncedMultiplayerPeer] ends its connection to that
+    /// player.
+    #[signal]
+    fn messages_dropped(player_id: i64);
 
     /// Emitted for every player when the host has changed a player's team. `team` is `0` for none.
     /// See [method set_player_team].

@@ -1,0 +1,82 @@
+//! `SyncedSession`: messages, and the peer for Godot's own multiplayer.
+
+use godot::{global::Error, prelude::*};
+
+use super::SyncedSession;
+use crate::{
+    classes::{context, peer::SyncedMultiplayerPeer},
+    send::message,
+};
+
+#[godot_api(secondary)]
+impl SyncedSession {
+    /// Sends bytes to all other players, who receive them through [signal message_received]. The
+    /// message leaves at once and is not stored, so it has no order relative to confirmed changes,
+    /// and a late joiner does not get it.
+    ///
+    /// `transfer_mode` is an [enum MultiplayerPeer.TransferMode], and reliable by default. A
+    /// reliable message has at most 4 MiB, and any other at most 256 KiB. Order holds for each
+    /// sender and `channel`, from `0` to `255`.
+    ///
+    /// Returns [constant OK], also without a session. If an argument is invalid or the session is
+    /// still connecting, prints an error and returns [constant ERR_INVALID_PARAMETER].
+    #[func(gd_self)]
+    fn send_message(
+        _this: Gd<Self>,
+        bytes: PackedByteArray,
+        #[opt(default = 2)] transfer_mode: i64,
+        #[opt(default = 0)] channel: i64,
+    ) -> Error {
+        send("send_message", None, &bytes, transfer_mode, channel)
+    }
+
+    /// Like [method send_message], but only to the listed players. This player receives nothing,
+    /// even if it is listed. It is an error if a player is not in the session.
+    #[func(gd_self)]
+    fn send_message_to(
+        _this: Gd<Self>,
+        player_ids: PackedInt64Array,
+        bytes: PackedByteArray,
+        #[opt(default = 2)] transfer_mode: i64,
+        #[opt(default = 0)] channel: i64,
+    ) -> Error {
+        send(
+            "send_message_to",
+            Some(player_ids.as_slice()),
+            &bytes,
+            transfer_mode,
+            channel,
+        )
+    }
+
+    /// Returns a peer that runs Godot's own multiplayer over this session.
+    /// ```gdscript
+    /// SyncedSession.quick_start()
+    /// multiplayer.multiplayer_peer = SyncedSession.get_multiplayer_peer()
+    /// ```
+    /// Returns the same peer until that one is disconnected, and then a new one.
+    #[func(gd_self)]
+    fn get_multiplayer_peer(this: Gd<Self>) -> Gd<SyncedMultiplayerPeer> {
+        let state = this.bind().state.clone();
+        SyncedMultiplayerPeer::current(&state)
+    }
+}
+
+fn send(
+    method: &str,
+    players: Option<&[i64]>,
+    bytes: &PackedByteArray,
+    transfer_mode: i64,
+    channel: i64,
+) -> Error {
+    let bytes = bytes.as_slice();
+    match context::session()
+        .with(|state| message::send(state, players, bytes, transfer_mode, channel))
+    {
+        Ok(()) => Error::OK,
+        Err(fault) => {
+            godot_error!("SyncedSession.{method}: {fault}");
+            Error::ERR_INVALID_PARAMETER
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Delivers the messages of other players to scripts.
+
+use godot::prelude::*;
+use synced_protocol::{id::PlayerId, messaging::Service, time::Micros};
+use synced_transport::clock;
+
+use super::rpc_call;
+use crate::state::{SessionHandle, SessionState};
+
+/// Delivers the messages that have arrived, until a budget of time is used up.
+pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
+    let deadline = budget.map(|budget| clock::now() + budget);
+    session.with(|state| {
+        state.peer().close_if_freed();
+        state.collect_messages();
+    });
+    while let Some(message) = session.with(SessionState::next_message) {
+        if !session.with(|state| state.roster().players().contains_key(&message.from)) {
+            continue;
+        }
+        if message.channel.service == Service::Call {
+            rpc_call::run_unreliable(session, message.from, &message.bytes);
+        } else {
+            let bytes = PackedByteArray::from(&message.bytes[..]);
+            let (from, channel) = (i64::from(message.from.0), i64::from(message.channel.number));
+            session.emit("message_received", vslice![from, bytes, channel]);
+        }
+        if deadline.is_some_and(|deadline| clock::now() > deadline) {
+            break;
+        }
+    }
+}
+
+/// Handles the loss of a reliable message. Godot's multiplayer cannot continue after a gap.
+pub(super) fn dropped(session: &SessionHandle, player: PlayerId) {
+    let is_new = session.with(|state| {
+        state.peer().end_link(player);
+        state
+            .reported_mut()
+            .remote_error(("dropped", player))
+            .is_some()
+    });
+    if is_new && !session.has_listeners("messages_dropped") {
+        godot_warn!(
+            "SyncedSession: reliable messages to or from {player} were dropped, because too many were waiting. Send less, or connect messages_dropped to handle this"
+        );
+    }
+    session.emit("messages_dropped", vslice![i64::from(player.0)]);
+}

@@ -1,0 +1,72 @@
+//! What the addon's own services put into messages between players. Servers do not read it.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    bounded,
+    control::{self, Message},
+    id::{NodeId, PlayerId},
+    limits::{MAX_CALL_ARGUMENTS, MAX_MUTATION_MEMORY_BYTES, MAX_NAME_BYTES},
+    value::Value,
+};
+
+/// A call of a method whose `@rpc` is unreliable.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct UnreliableCall {
+    /// The node.
+    pub node: NodeId,
+    /// The method's name.
+    #[serde(deserialize_with = "bounded::text")]
+    pub method: String,
+    /// The arguments.
+    #[serde(deserialize_with = "bounded::list")]
+    pub arguments: Vec<Value>,
+}
+
+impl Message for UnreliableCall {}
+
+impl UnreliableCall {
+    /// Whether the call keeps the limits of a call in the log, beyond those that decoding checks.
+    #[must_use]
+    pub fn is_within_limits(&self) -> bool {
+        let memory_bytes: usize = self.arguments.iter().map(Value::memory_bytes).sum();
+        self.method.len() <= MAX_NAME_BYTES
+            && self.arguments.len() <= MAX_CALL_ARGUMENTS
+            && memory_bytes <= MAX_MUTATION_MEMORY_BYTES
+            && self.arguments.iter().all(Value::has_sound_numbers)
+    }
+}
+
+/// Sets up and ends the links of Godot's multiplayer, each between a guest and peer 1.
+///
+/// The guest numbers its links from 1 to 255. Each of Godot's packets follows the number of its
+/// link, so that a late packet cannot reach the next link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PeerControl {
+    /// From the host: this player is peer 1.
+    Server(PlayerId),
+    /// The sender is no longer peer 1.
+    Closed,
+    /// From a guest: opens the link with this number.
+    Hello(u8),
+    /// From peer 1: the link is open.
+    Welcome(u8),
+    /// From either end: the link is closed.
+    Bye(u8),
+}
+
+impl Message for PeerControl {}
+
+impl PeerControl {
+    /// Takes the place of a link's number in a control message.
+    pub const MARK: u8 = 0;
+
+    /// Encodes the message, after [`MARK`](Self::MARK).
+    #[must_use]
+    pub fn to_bytes(self) -> Bytes {
+        // Encoding fails only for a message that is too long.
+        let bytes = control::encode_behind(vec![Self::MARK], &self);
+        bytes.unwrap_or_default().into()
+    }
+}
