@@ -169,6 +169,7 @@ public static class SyncedSession
     public static Error Host(Dictionary options = null) => Native.Call("host", options ?? new()).As<Error>();
     public static bool IsAway() => Native.Call("is_away").As<bool>();
     public static bool IsChangingRoom() => Native.Call("is_changing_room").As<bool>();
+    public static bool IsGameServer() => Native.Call("is_game_server").As<bool>();
     public static bool IsHost() => Native.Call("is_host").As<bool>();
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();

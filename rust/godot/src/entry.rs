@@ -10,6 +10,7 @@ use godot::{
 
 use crate::{
     classes::{node::SyncedNode, session::SyncedSession},
+    engine::game_server,
     session::{network_conditions, room_options},
     tracker::openxr,
 };
@@ -36,6 +37,10 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
             room_options::add_setting();
             SyncedNode::register_enums();
             SyncedSession::register_enums();
+            game_server::watch_supervisor();
+        }
+        if stage == InitStage::MainLoop {
+            SyncedSession::start_up(SyncedSession::singleton());
         }
     }
 

@@ -20,8 +20,8 @@ pub struct PlayerEntry {
     /// The display name.
     #[serde(deserialize_with = "bounded::text")]
     pub name: String,
-    /// Whether the player's game runs the server. Such a player is always the host, and has all
-    /// permissions.
+    /// Whether the player's game runs the server, or is a game server. Such a player is always the
+    /// host, and has all permissions.
     pub hosts: bool,
     /// Whether the player has [`Access::Server`](crate::mutation::Access::Server) while it is the
     /// host.
@@ -35,6 +35,14 @@ pub struct PlayerEntry {
     pub team: Team,
     /// How often a new client has taken the place of this player. It wraps around.
     pub returns: u8,
+}
+
+impl PlayerEntry {
+    /// Whether this is the room's [game server](crate::game_server), which is shown as no player.
+    #[must_use]
+    pub fn is_game_server(&self) -> bool {
+        self.identity == Some(PlayerIdentity::GAME_SERVER)
+    }
 }
 
 /// The current state of a node.

@@ -15,6 +15,12 @@ pub const PROPOSAL_NUMBER_STEP: u64 = 1 << 24;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PlayerIdentity(pub [u8; 16]);
 
+impl PlayerIdentity {
+    /// The identity of every [game server](crate::game_server). No account or key is known to have
+    /// this hash.
+    pub const GAME_SERVER: Self = Self([0xff; 16]);
+}
+
 /// Writes 32 hexadecimal digits.
 impl fmt::Display for PlayerIdentity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -41,6 +41,7 @@ pub mod curve;
 pub mod edit;
 mod entry;
 pub mod error;
+pub mod game_server;
 pub mod hexadecimal;
 pub mod hlc;
 pub mod id;

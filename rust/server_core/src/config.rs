@@ -112,6 +112,9 @@ pub const RECENT_REDIRECTS_MAX: usize = 256;
 pub const CATCH_UP_MAX: Micros = Micros::from_millis(50);
 /// How long a join waits for what its player has seen in other rooms.
 pub const JOIN_WAIT_MAX: Micros = Micros::from_secs(1);
+/// How long the first players of a room wait for its game server. It is shorter than a client's
+/// timeout for the handshake.
+pub const GAME_SERVER_WAIT_MAX: Micros = Micros::from_secs(3);
 /// The retry delay for a client whose cursor is ahead of this server's log.
 pub const RETRY_WHEN_BEHIND: Micros = Micros::from_millis(100);
 /// When a player resumes, this many of its latest proposals are checked for rejections by another
@@ -235,6 +238,8 @@ pub struct ServerConfig {
     /// [`Access::Server`](synced_protocol::mutation::Access::Server), and is the authority of
     /// unowned nodes. It applies to players who join from now on.
     pub host_rights: bool,
+    /// The games whose rooms have a game server as their host.
+    pub game_servers: Vec<(Game, GameServerMode)>,
     /// The Unix time at which the driver's clock was zero.
     pub epoch_offset: Micros,
     /// How long a client may take from connecting to its first frame.
@@ -264,6 +269,7 @@ impl ServerConfig {
             players_max: PLAYERS_MAX,
             host_token: None,
             host_rights: false,
+            game_servers: Vec::new(),
             epoch_offset: Micros::ZERO,
             handshake_timeout: HANDSHAKE_TIMEOUT,
             resume_grace: RESUME_GRACE,
@@ -275,10 +281,26 @@ impl ServerConfig {
         }
     }
 
+    /// Returns `None` if the rooms of a game have no game server.
+    #[must_use]
+    pub fn game_server_mode(&self, game: &Game) -> Option<GameServerMode> {
+        let mut modes = self.game_servers.iter();
+        modes.find_map(|(other, mode)| (other == game).then_some(*mode))
+    }
+
     /// Returns all games that the server carries, that of the default room first.
     pub fn games(&self) -> impl Iterator<Item = &Game> {
         std::iter::once(&self.game).chain(&self.other_games)
     }
+}
+
+/// Who starts the game servers of a game.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum GameServerMode {
+    /// The driver, as [`Server::game_server_demands`](crate::Server::game_server_demands) says.
+    Supervised,
+    /// An operator or an orchestrator.
+    External,
 }
 
 /// The settings for rooms. All servers of a cluster should have the same.

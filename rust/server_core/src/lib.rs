@@ -31,6 +31,7 @@ mod backup_file;
 pub mod cluster;
 pub mod config;
 mod directory;
+mod game_server;
 mod gateway;
 mod lobby;
 mod rate_limit;
@@ -43,8 +44,9 @@ mod timers;
 
 pub use backup_file::BackupFile;
 pub use cluster::{ClusterConfig, ClusterStats};
-pub use config::{CommitProtocol, InputLimits, Limits, RoomsConfig, ServerConfig};
+pub use config::{CommitProtocol, GameServerMode, InputLimits, Limits, RoomsConfig, ServerConfig};
 pub use directory::stored::{StoredRoom, stored_rooms};
+pub use game_server::{GameServerDemand, GameServerStatus};
 pub use gateway::{
     admission::{Grant, TokenVerdict, TokenVerifier},
     bans::Ban,

@@ -22,6 +22,7 @@ use crate::{
     },
     config::ServerConfig,
     directory::{self, Directory, DirectoryEvent},
+    game_server::{GameServerDemand, GameServerStatus},
     gateway::{PlayerPort, admission::TokenVerifier, bans::Ban},
     lobby::Lobby,
     room::{
@@ -200,6 +201,18 @@ impl Server {
     #[must_use]
     pub fn serves(&self, now: Micros) -> bool {
         self.rooms.serves(GroupId::DEFAULT_ROOM, now, &self.cluster)
+    }
+
+    /// Returns the loaded rooms that have or await a
+    /// [supervised](crate::GameServerMode::Supervised) game server.
+    pub fn game_server_demands(&mut self, now: Micros) -> Vec<GameServerDemand> {
+        let (rooms, _, io) = self.split(now);
+        rooms.game_server_demands(&io)
+    }
+
+    /// Sets the game servers that this server's status lists.
+    pub fn report_game_servers(&mut self, statuses: Vec<GameServerStatus>) {
+        self.admin.set_game_servers(statuses);
     }
 
     /// Requires a valid signed token from every new player.

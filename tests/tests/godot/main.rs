@@ -19,6 +19,7 @@ mod first_guide;
 mod frame_allocations;
 mod freeing;
 mod freeing_by_scripts;
+mod game_servers;
 mod grabbing;
 mod guests;
 mod harness;

@@ -5,6 +5,7 @@ pub(crate) mod cache;
 pub(crate) mod cargo;
 pub(crate) mod concealment;
 pub(crate) mod directory;
+pub(crate) mod game_server;
 pub(crate) mod handle;
 pub(crate) mod hierarchy;
 pub(crate) mod math;

@@ -93,7 +93,10 @@ impl ViewPass {
     fn find_unobserved(&mut self, state: &SessionState, now: Micros) -> Option<NodeHandle> {
         self.unobserved_since =
             (!state.view().has_observers()).then(|| self.unobserved_since.unwrap_or(now));
-        if self.has_warned || now.since(self.unobserved_since?) < OBSERVER_PATIENCE {
+        if self.has_warned
+            || state.roster().is_game_server(state.connection().me())
+            || now.since(self.unobserved_since?) < OBSERVER_PATIENCE
+        {
             return None;
         }
         let mut nodes = self.batch.iter().filter_map(|id| state.scene().alive(*id));

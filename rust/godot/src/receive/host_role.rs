@@ -19,7 +19,7 @@ pub(super) fn changed(session: &SessionHandle, host: PlayerId) {
 
 /// Handles a player whose game has restarted. Its roles and rights may differ from before.
 pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
-    let id = player.player;
+    let (id, is_listed) = (player.player, !player.is_game_server());
     session.with(|state| {
         let mut peer = state.peer();
         peer.forget(id);
@@ -31,7 +31,9 @@ pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
     } else {
         session.with(update);
     }
-    session.emit("player_returned", &[i64::from(id.0).to_variant()]);
+    if is_listed {
+        session.emit("player_returned", &[i64::from(id.0).to_variant()]);
+    }
 }
 
 /// Emits `host_changed` for a new host. The first host is announced after `session_joined`.

@@ -3,6 +3,7 @@
 use godot::prelude::*;
 use synced_client::event::{EndReason, Joined};
 use synced_protocol::{
+    game_server::EXIT_DISMISSED,
     id::{PlayerId, ServerId},
     link::CloseReason,
     message::PlayerEntry,
@@ -15,7 +16,7 @@ use super::{
     host_role, messages,
 };
 use crate::{
-    engine::{hierarchy, room},
+    engine::{game_server, hierarchy, room},
     scene::{
         binding::{self, BindingTime},
         view,
@@ -133,11 +134,15 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         );
     }
     session.with(|state| state.connection_mut().set_fault(end_code(reason)));
+    let is_game_server = game_server::has_started();
+    if is_game_server {
+        end_game_server(reason);
+    }
     match reason {
         EndReason::Left => session.emit("session_left", &[]),
         reason => {
             let reason = describe(reason);
-            if !session.has_listeners("session_failed") {
+            if !session.has_listeners("session_failed") && !is_game_server {
                 godot_warn!(
                     "SyncedSession: the session failed: {reason}. Connect session_failed to notify the player"
                 );
@@ -151,10 +156,27 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
     }
 }
 
+/// Quits with an exit code that tells the supervisor whether this game server has failed.
+fn end_game_server(reason: &EndReason) {
+    let (exit_code, why) = match end_code(reason) {
+        "" => (0, "it has left the room".to_owned()),
+        "superseded" => (EXIT_DISMISSED, "another one has replaced it".to_owned()),
+        "room_closed" => (EXIT_DISMISSED, "the room has ended".to_owned()),
+        "token_invalid" => (
+            1,
+            "its ticket was refused. Get a new one with `synced rooms ticket`".to_owned(),
+        ),
+        _ => (1, describe(reason)),
+    };
+    godot_print!("SyncedSession: the game server quits: {why}");
+    game_server::quit(exit_code);
+}
+
 pub(super) fn player_joined(session: &SessionHandle, player: PlayerEntry) {
     let (id, name) = (player.player, GString::from(&player.name));
     session.with(|state| state.peer().greet(id));
-    if session.with(|state| state.roster_mut().add_player(player)) {
+    let is_listed = !player.is_game_server();
+    if session.with(|state| state.roster_mut().add_player(player)) && is_listed {
         session.emit(
             "player_joined",
             &[i64::from(id.0).to_variant(), name.to_variant()],
@@ -171,5 +193,7 @@ pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
         state.clock_mut().remove_player(player);
         state.simulators_mut().remove(player);
     });
-    session.emit("player_left", &[i64::from(player.0).to_variant()]);
+    if !session.with(|state| state.roster().is_game_server(player)) {
+        session.emit("player_left", &[i64::from(player.0).to_variant()]);
+    }
 }

@@ -6,6 +6,7 @@ use synced_transport::clock;
 
 use super::{alloc_count::allocations, retry::RetryPass, room_change, saved_world, server_log};
 use crate::{
+    engine::game_server::Heartbeats,
     features::{
         Features,
         grab::GrabPass,
@@ -32,6 +33,7 @@ const DECLARE_FRAMES: u64 = 120;
 /// The passes before the game's scripts.
 #[derive(Debug, Default)]
 pub(crate) struct EarlyFrame {
+    heartbeats: Heartbeats,
     reparents: ReparentLimit,
     playout: PlayoutPass,
     physics: PhysicsPass,
@@ -56,6 +58,10 @@ impl EarlyFrame {
     /// Applies received events and updates the scene.
     pub(crate) fn run(&mut self, session: &SessionHandle, budget: Micros) {
         server_log::print_new();
+        self.heartbeats.run(
+            clock::now(),
+            session.with(|state| state.connection().is_joined()),
+        );
         room_lists::run(session);
         session.with(|state| {
             state

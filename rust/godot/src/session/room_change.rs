@@ -94,6 +94,9 @@ fn check_player(state: &SessionState) -> Result<(), &'static str> {
     if state.room_requests().change().is_some() {
         return Err("the player is already changing rooms. Check is_changing_room() first");
     }
+    if state.roster().is_game_server(state.connection().me()) {
+        return Err("a game server cannot leave its room. Check is_game_server() first");
+    }
     let me = state.roster().players().get(&state.connection().me());
     match me.ok_or(NO_SESSION)?.identity {
         Some(_) => Ok(()),

@@ -16,6 +16,7 @@ use synced_protocol::{
 };
 
 use super::{connection::SessionConnection, roster::SessionRoster};
+use crate::engine::game_server;
 
 const SERVER_ID: i32 = 1;
 /// The peer id of player 1 as a guest. No player has this id.
@@ -106,7 +107,9 @@ impl<'a> Peer<'a> {
                 self.state.server = Some(server);
             }
         }
-        let may_serve = self.connection.is_hosting() || (is_host && self.state.server.is_none());
+        let may_serve = self.connection.is_hosting()
+            || game_server::has_started()
+            || (is_host && self.state.server.is_none());
         if self.state.role == Role::Undecided && may_serve {
             self.state.role = Role::Server;
             self.connection.keep_host_role(true);

@@ -20,6 +20,8 @@ pub(crate) struct SessionRoster {
     announced_host: PlayerId,
     /// Whether the server runs in a player's game.
     is_hosted: bool,
+    /// The game server, which is among `players`, but is not shown to scripts as one.
+    game_server: Option<PlayerId>,
     /// The player whose remote call is running; [`PlayerId::SERVER`] outside of a call.
     caller: PlayerId,
     /// The server that this player is connected to. Zero for a standalone server or without a
@@ -34,9 +36,24 @@ impl SessionRoster {
         &self.players
     }
 
+    /// The players without the game server.
+    pub(crate) fn listed_players(&self) -> impl Iterator<Item = (&PlayerId, &PlayerEntry)> {
+        self.players
+            .iter()
+            .filter(|(_, player)| !player.is_game_server())
+    }
+
+    pub(crate) fn is_game_server(&self, player: PlayerId) -> bool {
+        self.game_server == Some(player)
+    }
+
     /// Returns whether the player is new.
     pub(crate) fn add_player(&mut self, player: PlayerEntry) -> bool {
-        self.is_hosted |= player.hosts;
+        if player.is_game_server() {
+            self.game_server = Some(player.player);
+        } else {
+            self.is_hosted |= player.hosts;
+        }
         self.players.insert(player.player, player).is_none()
     }
 

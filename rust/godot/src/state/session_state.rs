@@ -573,7 +573,7 @@ impl SessionState {
         let (id, is_hosting) = (self.connection.me(), self.connection.is_hosting());
         Myself {
             id,
-            is_hosting,
+            is_hosting: is_hosting || self.roster.is_game_server(id),
             acts_as_server: is_hosting || self.roster.acts_as_server(id),
             roles,
         }

@@ -6,7 +6,7 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::{id::NodeId, time::Micros, view::Observers};
 
 use super::turns::Turns;
-use crate::engine::{concealment::Concealment, viewpoint};
+use crate::engine::{concealment::Concealment, game_server, viewpoint};
 
 /// The main thread's part of this player's view. The nodes inside it are the replicated ones.
 #[derive(Debug, Default)]
@@ -42,7 +42,8 @@ impl LocalView {
     /// The present positions of the named observers, or of the camera if none is in the tree.
     fn locate_observers(&self) -> Observers {
         let named = Observers::new(self.observer_nodes.iter().filter_map(viewpoint::position));
-        if named.positions().is_empty() {
+        // A game server's camera shows nothing, and would lower the detail of distant trackers.
+        if named.positions().is_empty() && !game_server::has_started() {
             Observers::new(viewpoint::camera())
         } else {
             named

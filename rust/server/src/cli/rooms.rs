@@ -54,6 +54,12 @@ pub(crate) enum RoomsCommand {
     ///
     /// If the room no longer exists, it is created with its old code and settings.
     Restore(RestoreRoom),
+    /// Print the secret ticket with which you can start a room's game server yourself.
+    Ticket {
+        /// The room's code; the default room if omitted
+        #[arg(value_name = "CODE")]
+        room: Option<RoomCode>,
+    },
 }
 
 #[derive(Debug, Args)]

@@ -6,8 +6,12 @@ use clap::Args;
 use serde::Serialize;
 use synced_protocol::limits::MAX_GAME_BYTES;
 
-use crate::config::values::{
-    BoundedInt, EpsilonSetting, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat, Text,
+use crate::config::{
+    game_server::GameServerCommand,
+    values::{
+        BoundedInt, EpsilonSetting, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat,
+        Text,
+    },
 };
 
 #[derive(Debug, Args)]
@@ -57,6 +61,9 @@ pub(crate) struct SettingFlags {
     /// The scene rules that the addon exported for the game's synced nodes
     #[arg(long = "scene-rules", value_name = "FILE")]
     scene_rules_file: Option<FilePath>,
+    /// The command that starts a headless game as the host of each room, or "external"
+    #[arg(long, value_name = "COMMAND")]
+    game_server: Option<GameServerCommand>,
     /// Accept only players whose token is signed by a key in this file or at this HTTPS URL
     #[arg(long, value_name = "FILE-OR-URL")]
     tokens: Option<KeyLocation>,

@@ -58,6 +58,13 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         RoomsCommand::Move(options) => move_room(client, &options),
         RoomsCommand::Backup { room, file } => backup::write(client, Some(room), &file),
         RoomsCommand::Restore(options) => restore(client, &options),
+        RoomsCommand::Ticket { room } => {
+            let answer = client.ask_leader(&in_room(json!({"do": "ticket"}), room))?;
+            output::print(&format!(
+                "{}\n",
+                answer["ticket"].as_str().unwrap_or_default()
+            ))
+        }
     }
 }
 

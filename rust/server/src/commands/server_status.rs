@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{id::ServerId, peer::PeerAddress, store::MemberAddress};
-use synced_server_core::{ClusterStats, ServerStats};
+use synced_server_core::{ClusterStats, GameServerStatus, ServerStats};
 
 /// An active ban.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -27,6 +27,9 @@ pub(crate) struct ServerStatus {
     /// The server's durability setting.
     #[serde(default)]
     pub(crate) durability: String,
+    /// The game servers that this server supervises.
+    #[serde(default)]
+    pub(crate) game_servers: Vec<GameServerStatus>,
 }
 
 impl ServerStatus {

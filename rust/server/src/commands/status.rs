@@ -91,17 +91,33 @@ fn standalone(status: &ServerStatus) -> String {
     )
 }
 
-/// Summarizes the rooms besides the default room, or returns an empty string if there are none.
+/// Summarizes the rooms besides the default room, and the game servers, if there are any.
 fn rooms_line<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> String {
-    let (mut total, mut led) = (0, 0);
-    for rooms in answers.map(|answer| &answer.server.rooms) {
-        total = rooms.total.max(total);
-        led += rooms.led;
+    let (mut total, mut led, mut game_servers) = (0, 0, Vec::new());
+    for answer in answers {
+        total = answer.server.rooms.total.max(total);
+        led += answer.server.rooms.led;
+        game_servers.extend(&answer.game_servers);
     }
-    if total == 0 {
-        return String::new();
+    let mut text = String::new();
+    if total > 0 {
+        text += &format!("rooms: {total}, of which {led} are running\n");
     }
-    format!("rooms: {total}, of which {led} are running\n")
+    if !game_servers.is_empty() {
+        let count = game_servers.len();
+        game_servers.retain(|it| it.state != "running");
+        text += &format!(
+            "game servers: {} of {count} running\n",
+            count - game_servers.len()
+        );
+    }
+    for it in game_servers {
+        text += &format!(
+            "  room {}: {}; failures: {}\n",
+            it.room, it.state, it.failures
+        );
+    }
+    text
 }
 
 fn check_standalone(status: &ServerStatus) -> Result<(), Failure> {

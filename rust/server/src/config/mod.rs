@@ -2,6 +2,7 @@
 
 pub(crate) mod checks;
 pub(crate) mod cluster;
+pub(crate) mod game_server;
 pub(crate) mod layers;
 pub(crate) mod rooms;
 pub(crate) mod server_list;

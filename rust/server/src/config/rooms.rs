@@ -4,7 +4,10 @@ use serde::Deserialize;
 use synced_protocol::{limits::MAX_GAME_BYTES, message::Game};
 use synced_server_core::RoomsConfig;
 
-use super::values::{BoundedInt, FilePath, Millis, Replicas, Text};
+use super::{
+    game_server::GameServerCommand,
+    values::{BoundedInt, FilePath, Millis, Replicas, Text},
+};
 
 const WEEK_MS: u32 = 7 * 24 * 3_600_000;
 
@@ -45,6 +48,7 @@ pub(crate) struct GameSettings {
     #[serde(default)]
     pub(crate) mods: Vec<FilePath>,
     pub(crate) scene_rules_file: Option<FilePath>,
+    pub(crate) game_server: Option<GameServerCommand>,
 }
 
 impl GameSettings {

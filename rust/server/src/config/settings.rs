@@ -11,6 +11,7 @@ use synced_server_core::{
 use synced_transport::clock;
 
 use super::{
+    game_server::GameServerCommand,
     layers::{self, Layer, variable_of},
     rooms::{GameSettings, RoomSettings},
     server_list::{ClusterName, HostPort, ServerList},
@@ -39,6 +40,9 @@ pub(crate) struct Settings {
     mods: Vec<FilePath>,
     pub(crate) mod_key_file: Option<FilePath>,
     pub(crate) scene_rules_file: Option<FilePath>,
+    game_server: Option<GameServerCommand>,
+    pub(crate) game_servers_max: BoundedInt<1, 10_000>,
+    pub(crate) game_server_timeout_ms: Millis<1_000, HOUR_MS>,
     tokens: Option<KeyLocation>,
     token_audience: Option<Text<255>>,
     token_resume_s_max: BoundedInt<0, YEAR_S>,
@@ -151,6 +155,11 @@ impl Settings {
             epoch_offset: clock::unix_now() - clock::now(),
             resume_grace: self.resume_grace_ms.0,
             host_rights: self.host_rights,
+            game_servers: self
+                .games()?
+                .iter()
+                .filter_map(|game| Some((game.game(), game.game_server.as_ref()?.mode())))
+                .collect(),
             handshake_timeout: self.handshake_timeout_ms.0,
             push: PushConfig {
                 local_delta_max_count: self.local_delta_max_count.0 as usize,
@@ -175,6 +184,7 @@ impl Settings {
             version: Some(self.game_version.clone()),
             mods: self.mods.clone(),
             scene_rules_file: self.scene_rules_file.clone(),
+            game_server: self.game_server.clone(),
         }];
         for other in &self.games {
             let game = other.game();

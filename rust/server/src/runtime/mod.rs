@@ -7,6 +7,7 @@ mod cluster_member;
 pub(crate) mod cluster_store;
 mod deployment;
 mod disk;
+mod game_servers;
 mod leaderless;
 pub(crate) mod logging;
 mod mod_files;

@@ -16,11 +16,15 @@ use synced_protocol::{
     peer::{PeerEvent, PeerLogic, PeerOutput},
     time::Micros,
 };
-use synced_server_core::{Ban, RuleFactory, Server, ServerStats};
+use synced_server_core::{
+    Ban, GameServerDemand, GameServerStatus, RuleFactory, Server, ServerStats,
+};
 use synced_transport::clock;
 
 /// How often the report is updated and the wall clock checked.
 const REPORT_INTERVAL: Micros = Micros::from_secs(1);
+/// How often the demands for game servers are updated, if any game has game servers.
+const GAME_SERVERS_INTERVAL: Micros = Micros::from_millis(50);
 /// Two clock readings within this time count as simultaneous.
 const CLOCK_READ_TIME_MAX: Micros = Micros::from_millis(1);
 
@@ -43,6 +47,7 @@ pub(crate) struct ServerControl {
     stop_requested: Arc<AtomicBool>,
     new_rules: Arc<Mutex<Vec<(Game, RuleFactory)>>>,
     has_new_rules: Arc<AtomicBool>,
+    game_servers: Arc<Mutex<(Vec<GameServerDemand>, Vec<GameServerStatus>)>>,
 }
 
 impl fmt::Debug for ServerControl {
@@ -70,6 +75,19 @@ impl ServerControl {
         self.has_new_rules.store(true, Ordering::Release);
     }
 
+    /// Publishes the state of the game servers, and returns the rooms that need one.
+    pub(crate) fn exchange_game_servers(
+        &self,
+        statuses: Vec<GameServerStatus>,
+    ) -> Vec<GameServerDemand> {
+        let mut shared = self
+            .game_servers
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        shared.1 = statuses;
+        shared.0.clone()
+    }
+
     fn new_rules(&self) -> MutexGuard<'_, Vec<(Game, RuleFactory)>> {
         self.new_rules
             .lock()
@@ -86,6 +104,7 @@ pub(crate) struct MonitoredServer {
     server: Server,
     control: ServerControl,
     reports_at: Micros,
+    game_servers_at: Option<Micros>,
     leader: LatencyHistogram,
     batch: Option<Batch>,
 }
@@ -98,11 +117,12 @@ struct Batch {
 }
 
 impl MonitoredServer {
-    pub(crate) fn new(server: Server, control: ServerControl) -> Self {
+    pub(crate) fn new(server: Server, control: ServerControl, has_game_servers: bool) -> Self {
         Self {
             server,
             control,
             reports_at: Micros::ZERO,
+            game_servers_at: has_game_servers.then_some(Micros::ZERO),
             leader: LatencyHistogram::default(),
             batch: None,
         }
@@ -154,6 +174,17 @@ impl Logic for MonitoredServer {
         if self.control.stop_requested.swap(false, Ordering::Acquire) {
             self.server.begin_stop(now);
         }
+        if self.game_servers_at.is_some_and(|at| at <= now) {
+            self.game_servers_at = Some(now + GAME_SERVERS_INTERVAL);
+            let demands = self.server.game_server_demands(now);
+            let mut shared = self
+                .control
+                .game_servers
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
+            shared.0 = demands;
+            self.server.report_game_servers(shared.1.clone());
+        }
         if now >= self.reports_at {
             self.reports_at = now + REPORT_INTERVAL;
             self.check_wall_clock();
@@ -172,8 +203,12 @@ impl Logic for MonitoredServer {
     }
 
     fn poll_deadline(&self) -> Option<Micros> {
-        let reports_at = Some(self.reports_at);
-        self.server.poll_deadline().min(reports_at).or(reports_at)
+        let deadlines = [
+            self.server.poll_deadline(),
+            Some(self.reports_at),
+            self.game_servers_at,
+        ];
+        deadlines.into_iter().flatten().min()
     }
 
     fn is_finished(&self) -> bool {

@@ -1,6 +1,10 @@
 //! Starts a server, standalone or in a cluster, and runs it until it is asked to stop.
 
-use synced_transport::{ClusterEndpoint, PeerEndpointConfig, ServerIdentity, Waker};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use synced_transport::{
+    ClusterEndpoint, PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, Waker,
+};
 use tokio::runtime;
 
 use super::{
@@ -8,6 +12,7 @@ use super::{
     certificate_files::CertificateFiles,
     cluster_member::ClusterMember,
     deployment::{Deployment, OpenedServer},
+    game_servers::GameServers,
     mod_files::ModFiles,
     monitored_server::{MonitoredServer, ServerControl},
     scene_rules,
@@ -48,6 +53,8 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
         players.fingerprint(),
     );
     let invitation = deployment.invitation(players)?;
+    let url = game_server_url(&config, players, &invitation);
+    let has_game_servers = !config.server.game_servers.is_empty();
 
     tracing::info!("{}", config.server.epsilon);
     let OpenedServer {
@@ -56,7 +63,7 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
         secret,
     } = deployment.open(config.server)?;
     let is_guarded = settings.token_rules().is_some() || settings.scene_rules_file.is_some();
-    if settings.host_rights && is_guarded {
+    if settings.host_rights && is_guarded && !has_game_servers {
         tracing::info!(
             "the player with the host role may do what is reserved for the server; if \
              players are not trusted, set host_rights = false"
@@ -82,7 +89,7 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
     };
 
     let (control, waker) = (ServerControl::default(), Waker::new());
-    let server = MonitoredServer::new(server, control.clone());
+    let server = MonitoredServer::new(server, control.clone(), has_game_servers);
     if let Some(stats) = &files.stats {
         stats.write(&server.report())?;
     }
@@ -91,7 +98,33 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
     output::print(&format!(
         "listening on {local} fingerprint sha256={fingerprint}\ninvite {invitation}\n"
     ))?;
-    Ok(Supervisor::new(handle, control, waker, files))
+    let game_servers = GameServers::start(settings, url, control.clone())?;
+    Ok(Supervisor::new(handle, control, waker, files, game_servers))
+}
+
+/// Returns the URL at which a game server on this machine reaches its room.
+fn game_server_url(
+    config: &Config,
+    players: &ServerEndpoint,
+    invitation: &ServerAddress,
+) -> String {
+    let mut near = players.local_addr();
+    match near.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => near.set_ip(Ipv4Addr::LOCALHOST.into()),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => near.set_ip(Ipv6Addr::LOCALHOST.into()),
+        _ => {}
+    }
+    // A given certificate is renewed while the server runs, so it cannot be pinned.
+    let is_pinned = config.certificate == Certificate::Own;
+    let mut url = if config.cluster.is_none() && (is_pinned || near.ip().is_loopback()) {
+        format!("synced://{near}#sha256={}", players.fingerprint())
+    } else {
+        invitation.to_string()
+    };
+    if let Some(pin) = url.find('#').filter(|_| !is_pinned) {
+        url.truncate(pin);
+    }
+    url
 }
 
 fn bind(config: &Config, deployment: &dyn Deployment) -> Result<ClusterEndpoint, Failure> {

@@ -9,6 +9,7 @@ use tokio::{runtime::Runtime, time};
 use super::{
     ban_file::BanFile,
     certificate_files::CertificateFiles,
+    game_servers::GameServers,
     leaderless::LeaderlessWarning,
     logging,
     mod_files::ModFiles,
@@ -38,6 +39,7 @@ pub(super) struct Supervisor {
     control: ServerControl,
     waker: Waker,
     files: ServerFiles,
+    game_servers: Option<GameServers>,
 }
 
 impl Supervisor {
@@ -46,12 +48,14 @@ impl Supervisor {
         control: ServerControl,
         waker: Waker,
         files: ServerFiles,
+        game_servers: GameServers,
     ) -> Self {
         Self {
             handle,
             control,
             waker,
             files,
+            game_servers: Some(game_servers),
         }
     }
 
@@ -66,6 +70,8 @@ impl Supervisor {
     ) -> Result<(), Failure> {
         runtime.block_on(async {
             self.supervise(stops).await;
+            // They leave their rooms first, so that other servers replace them at once.
+            self.game_servers = None;
             self.control.request_stop();
             self.waker.wake();
             let finished = async {

@@ -93,6 +93,13 @@ pub(super) fn restore(
         RestoreProgress::Done { parts } if is_last && number > 0 && number + 1 == parts => {
             return Ok(json!({}));
         }
+        _ if room.world().game_server().is_some() && room.world().player_count() == 0 => {
+            let id = room.world().host().0;
+            return Err(format!(
+                "the room still has its game server: wait until it has stopped, or kick player {id}"
+            )
+            .into());
+        }
         _ if room.world().players().len() > 0 => {
             return Err(
                 "the room has players: wait until they have left, or kick them"

@@ -28,13 +28,14 @@ use self::{
 use crate::{
     cluster::Cluster,
     directory::state::Opened,
+    game_server::GameServerStatus,
     lobby::Lobby,
     room::{Room, io::RoomIo},
     rooms::{Availability, Rooms, io::ServerIo, referral::referral},
 };
 
 const REQUESTS: &str = "ask for status, players, kick, bans, ban, unban, respawn, despawn, backup, \
-    restore, rooms, create_room, close_room, move_room, transfer, drain, add or remove";
+    restore, rooms, create_room, close_room, move_room, ticket, transfer, drain, add or remove";
 const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too slowly: \
     reduce their load, or raise election_ticks above the round-trip time between them";
 const NO_OTHER_SERVER: &str =
@@ -45,6 +46,7 @@ pub(crate) struct Admin {
     backups: Backups,
     /// The key of the last request for a room that the directory has refused.
     refused: Option<JoinKeyHash>,
+    game_servers: Vec<GameServerStatus>,
 }
 
 impl Admin {
@@ -65,6 +67,10 @@ impl Admin {
         response.to_string().into()
     }
 
+    pub(crate) fn set_game_servers(&mut self, statuses: Vec<GameServerStatus>) {
+        self.game_servers = statuses;
+    }
+
     pub(crate) fn on_decided(&mut self, key: JoinKeyHash, opened: Opened) {
         if opened == Opened::Nothing {
             self.refused = Some(key);
@@ -79,7 +85,8 @@ impl Admin {
         io: &mut ServerIo<'_>,
     ) -> Result<Value, RequestError> {
         match request {
-            Request::Status => Ok(status::status(held, lobby, io)),
+            Request::Status => Ok(status::status(held, lobby, &self.game_servers, io)),
+            Request::Ticket { room } => Ok(rooms::ticket(room.as_deref(), io)?),
             Request::Players { room } => {
                 let ids = selected(room.as_deref(), true, held, io)?;
                 Ok(ids

@@ -19,7 +19,7 @@ use crate::{
 /// Lists the players of a room who are connected to this server.
 pub(super) fn list(room: &Room, io: &RoomIo<'_>) -> Vec<Value> {
     let code = io.info().map(|info| info.code.to_string());
-    let players = io.gateway.connections().filter_map(|(id, state)| { let ConnectionState::Joined(player) = state else { return None; }; let known = room.world().player(player)?; let roles: Vec<_> = known.roles().iter().map(Role::as_str).collect(); let address = io.gateway.address(id)?.0.ip().to_canonical(); Some(json!({"player": player.0, "name": known.name(), "address": address, "roles": roles, "room": code})) });
+    let players = io.gateway.connections().filter_map(|(id, state)| { let ConnectionState::Joined(player) = state else { return None; }; let known = room.world().player(player).filter(|_| room.world().game_server() != Some(player))?; let roles: Vec<_> = known.roles().iter().map(Role::as_str).collect(); let address = io.gateway.address(id)?.0.ip().to_canonical(); Some(json!({"player": player.0, "name": known.name(), "address": address, "roles": roles, "room": code})) });
     players.collect()
 }
 

@@ -81,6 +81,10 @@ pub(super) enum Request {
         room: String,
         to: Vec<u16>,
     },
+    /// Returns the ticket of a room's game server.
+    Ticket {
+        room: Option<String>,
+    },
     Add {
         servers: Vec<NewServer>,
     },

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 use synced_protocol::{
+    game_server::Ticket,
     hexadecimal,
     id::{GroupId, ServerId},
     message::{Game, JoinKeyHash},
@@ -20,6 +21,7 @@ use crate::{
         record::RoomRecord,
     },
     lobby::open_request::open_request,
+    room::game_server_key,
     rooms::io::ServerIo,
 };
 
@@ -46,6 +48,25 @@ pub(super) fn find<'a>(code: Option<&str>, io: &ServerIo<'a>) -> Result<&'a Room
             format!("no room has the code {code}: see `synced rooms`")
         }
     })
+}
+
+pub(super) fn ticket(code: Option<&str>, io: &ServerIo<'_>) -> Result<Value, String> {
+    let room = find(code, io)?;
+    let game = room
+        .settings
+        .as_ref()
+        .map_or(&io.config.game, |settings| &settings.game);
+    if io.config.game_server_mode(game).is_none() {
+        return Err(
+            "this room's game has no game servers: start the server with --game-server external"
+                .to_owned(),
+        );
+    }
+    let ticket = Ticket {
+        room: room.info().map(|info| info.code),
+        key: game_server_key(io.secret.for_room(room.id)),
+    };
+    Ok(json!({"ticket": ticket.to_string()}))
 }
 
 fn parse_code(text: &str) -> Result<RoomCode, String> {

@@ -6,6 +6,7 @@ use synced_protocol::store::Durability;
 use crate::{
     cluster::{Cluster, stats::ClusterStats},
     directory::Directory,
+    game_server::GameServerStatus,
     gateway::PlayerPort,
     lobby::Lobby,
     rooms::{Rooms, io::ServerIo},
@@ -30,7 +31,12 @@ pub(crate) fn collect(
     stats
 }
 
-pub(super) fn status(rooms: &Rooms, lobby: &Lobby, io: &ServerIo<'_>) -> Value {
+pub(super) fn status(
+    rooms: &Rooms,
+    lobby: &Lobby,
+    game_servers: &[GameServerStatus],
+    io: &ServerIo<'_>,
+) -> Value {
     let now = io.cluster.session_time(io.now);
     let bans = io.port.bans().active(now);
     let bans = bans.map(
@@ -45,6 +51,7 @@ pub(super) fn status(rooms: &Rooms, lobby: &Lobby, io: &ServerIo<'_>) -> Value {
         "connections": io.port.connection_count() + lobby.connection_count(),
         "version": env!("CARGO_PKG_VERSION"),
         "durability": durability,
+        "game_servers": game_servers,
         "bans": bans.collect::<Value>(),
     })
 }

@@ -4,7 +4,7 @@ use synced_protocol::{latency::LatencyHistogram, message::Game, room::RoomInfo, 
 
 use crate::{
     cluster::room_group::RoomCluster,
-    config::ServerConfig,
+    config::{GameServerMode, ServerConfig},
     directory::{Directory, record::RoomSettings},
     gateway::Gateway,
 };
@@ -40,6 +40,11 @@ impl<'a> RoomIo<'a> {
 
     pub(crate) fn info(&self) -> Option<&'a RoomInfo> {
         self.settings.map(|settings| &settings.info)
+    }
+
+    /// Returns `None` if the room has no game server.
+    pub(crate) fn game_server_mode(&self) -> Option<GameServerMode> {
+        self.config.game_server_mode(self.game())
     }
 
     pub(crate) fn players_max(&self) -> u32 {

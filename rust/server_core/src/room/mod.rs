@@ -39,7 +39,7 @@ use synced_world::{ApplyOutcome, Effect, Player, World};
 
 pub(crate) use self::players::{
     access::check_access,
-    resume_tokens::{hash_join_key, is_resume_token},
+    resume_tokens::{game_server_key, hash_join_key, is_resume_token},
 };
 use self::{
     agreement::Agreement,
@@ -133,6 +133,18 @@ impl Room {
 
     pub(crate) const fn world(&self) -> &World {
         &self.world
+    }
+
+    /// Whether the game server is connected to this server.
+    pub(crate) fn serves_game_server(&self) -> bool {
+        self.players.serves_game_server()
+    }
+
+    /// Whether this server leads the room, and a game server must be started for it.
+    pub(crate) fn misses_game_server(&self, now: Micros) -> bool {
+        self.leader
+            .as_ref()
+            .is_some_and(|leader| leader.misses_game_server(now))
     }
 
     pub(crate) const fn has_failed(&self) -> bool {
@@ -1073,7 +1085,7 @@ impl Room {
                 self.proposals.close(*player);
                 self.publisher.on_left(*player);
                 // The player may have reconnected just as its grace period ended.
-                if let Some(id) = self.players.on_left(*player) {
+                if let Some(id) = self.players.on_left(*player, io) {
                     self.link.redirect_player(id, io);
                 }
             }

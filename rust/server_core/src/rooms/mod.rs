@@ -30,6 +30,7 @@ use self::{
 use crate::{
     cluster::{Cluster, RoomMessage},
     directory::{self, change::DirectoryChange, record::RoomRecord},
+    game_server::GameServerDemand,
     gateway::{
         Connection,
         event::{ClientDatagram, ClientEvent},
@@ -116,6 +117,13 @@ impl Rooms {
         self.loaded.get(&id)?.replica.group().membership().leader()
     }
 
+    pub(crate) fn game_server_demands(&self, io: &ServerIo<'_>) -> Vec<GameServerDemand> {
+        let rooms = self.loaded.iter();
+        rooms
+            .filter_map(|(id, slot)| slot.replica.game_server_demand(*id, io))
+            .collect()
+    }
+
     pub(crate) fn loaded_ids(&self) -> Vec<GroupId> {
         self.loaded.keys().copied().collect()
     }
@@ -148,7 +156,7 @@ impl Rooms {
         ServerStats {
             propagation: self.latencies.propagation.summary(),
             replication: self.latencies.replication.summary(),
-            players: world.players().len(),
+            players: world.player_count(),
             nodes: world.nodes().len(),
             despawned: world.count_despawned(),
             log_index: world.log_index().0,
@@ -165,7 +173,7 @@ impl Rooms {
                     .filter(|replica| replica.group().membership().is_leader())
                     .count(),
                 players: others()
-                    .map(|replica| replica.room().world().players().len())
+                    .map(|replica| replica.room().world().player_count())
                     .sum(),
             },
             ..stats

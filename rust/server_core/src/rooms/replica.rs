@@ -4,6 +4,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use synced_consensus::RaftEvent;
 use synced_protocol::{
+    game_server::Ticket,
     id::{GroupId, ServerId},
     link::{CloseCode, ConnectionId},
     message::{Hello, Refusal},
@@ -22,10 +23,12 @@ use crate::{
         Cluster, RoomMessage,
         room_group::{RoomCluster, RoomGroup},
     },
+    config::GameServerMode,
     directory::record::{RoomRecord, RoomSettings},
+    game_server::GameServerDemand,
     gateway::{Clients, Gateway, event::ClientEvent},
     room::{
-        Room,
+        Room, game_server_key,
         io::{Latencies, RoomIo},
     },
     stats::ServerStats,
@@ -106,9 +109,34 @@ impl Replica {
         self.room.serves(now, &self.group, cluster)
     }
 
+    /// Returns `None` unless the room has or awaits a game server that the servers start.
+    pub(super) fn game_server_demand(
+        &self,
+        id: GroupId,
+        io: &ServerIo<'_>,
+    ) -> Option<GameServerDemand> {
+        self.room.world().game_server()?;
+        let settings = self.settings.as_deref();
+        let game = settings.map_or(&io.config.game, |settings| &settings.game);
+        (io.config.game_server_mode(game)? == GameServerMode::Supervised).then(|| {
+            GameServerDemand {
+                ticket: Ticket {
+                    room: settings.map(|settings| settings.info.code),
+                    key: game_server_key(io.secret.for_room(id)),
+                },
+                game: game.clone(),
+                leads: self.group.membership().is_leader(),
+                is_missing: self.room.misses_game_server(io.now),
+            }
+        })
+    }
+
     pub(super) fn add_stats(&self, now: Micros, stats: &mut ServerStats) {
         self.room.add_stats(stats);
-        stats.served += self.clients.player_count();
+        stats.served += self
+            .clients
+            .player_count()
+            .saturating_sub(self.room.serves_game_server().into());
         self.clients.add_budget_stats(now, &mut stats.budget);
     }
 

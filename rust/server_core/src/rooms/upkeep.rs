@@ -49,6 +49,7 @@ struct Occupancy {
     /// The players in the world.
     players: usize,
     has_local_players: bool,
+    has_game_server: bool,
     has_connections: bool,
     /// Whether the room has open transactions with other rooms, or had one a moment ago.
     has_transactions: bool,
@@ -64,6 +65,8 @@ pub(super) struct Upkeep {
     /// The end of the current window, while the room is in play.
     active_until: Option<Micros>,
     empty_since: Option<Micros>,
+    /// Since when the game server is alone in the room.
+    abandoned_since: Option<Micros>,
     was_visited: bool,
     /// When this follower considers sending its players to the leader.
     gather_at: Option<Micros>,
@@ -82,6 +85,7 @@ impl Upkeep {
             activity: 0,
             active_until: None,
             empty_since: None,
+            abandoned_since: None,
             was_visited: false,
             gather_at: None,
             unload_at: None,
@@ -124,8 +128,9 @@ impl Upkeep {
     /// Returns whether a check is due. This runs after each event of the room.
     pub(super) fn is_due(&mut self, room: &Room, io: &RoomIo<'_>) -> bool {
         let occupancy = Occupancy {
-            players: room.world().players().len(),
-            has_local_players: io.gateway.player_count() > 0,
+            players: room.world().player_count(),
+            has_local_players: io.gateway.player_count() > usize::from(room.serves_game_server()),
+            has_game_server: room.world().game_server().is_some(),
             has_connections: io.gateway.connections().len() > 0,
             has_transactions: has_transactions(room, io),
         };
@@ -156,6 +161,7 @@ impl Upkeep {
             || room.is_restoring(io.now)
         {
             (self.empty_since, self.unload_at, self.was_visited) = (None, None, true);
+            self.abandoned_since = None;
             if room.is_restoring(io.now) || self.occupancy.has_transactions {
                 self.retry(io);
             }
@@ -164,9 +170,15 @@ impl Upkeep {
         if record.id == GroupId::DEFAULT_ROOM {
             return Residence::Loaded;
         }
+        if self.occupancy.has_game_server {
+            // The leader removes it when the room is due to be closed or unloaded.
+            self.abandoned_since.get_or_insert(io.now);
+            (self.empty_since, self.unload_at) = (None, None);
+            return Residence::Loaded;
+        }
         let empty_since = *self.empty_since.get_or_insert_with(|| {
             room.release_buffers();
-            io.now
+            self.abandoned_since.unwrap_or(io.now)
         });
         if record.is_persistent() {
             return self.unload(empty_since, is_settled, io);
@@ -223,6 +235,7 @@ impl Upkeep {
             self.check_by(until);
         }
         let is_used = self.occupancy.players > 0
+            || self.occupancy.has_game_server
             || self.occupancy.has_connections
             || self.occupancy.has_transactions;
         let pace = if is_used && self.is_active() {

@@ -1,6 +1,6 @@
 //! The host role, which exactly one player has while there are players.
 
-use synced_protocol::{id::PlayerId, mutation::Rejection};
+use synced_protocol::{id::PlayerId, identity::PlayerIdentity, mutation::Rejection};
 
 use crate::{
     digest,
@@ -20,7 +20,20 @@ impl World {
     /// Whether a player's game runs the server.
     #[must_use]
     pub fn is_hosted(&self) -> bool {
-        self.players().any(|(_, player)| player.hosts())
+        self.game_server().is_none() && self.players().any(|(_, player)| player.hosts())
+    }
+
+    /// The game server, which is listed among the players and is always the host.
+    #[must_use]
+    pub fn game_server(&self) -> Option<PlayerId> {
+        let identity = self.player(self.host)?.identity;
+        (identity == Some(PlayerIdentity::GAME_SERVER)).then_some(self.host)
+    }
+
+    /// The number of players, without the game server.
+    #[must_use]
+    pub fn player_count(&self) -> usize {
+        self.players().len() - usize::from(self.game_server().is_some())
     }
 
     /// Whether the player has [`Access::Server`](synced_protocol::mutation::Access::Server): its

@@ -85,11 +85,11 @@ impl SyncedSession {
         i64::from(state.roster().caller().0)
     }
 
-    /// Returns the names of the players in the session, by player id.
+    /// Returns the names of the players in the session, by player id. A game server is not among them.
     #[func]
     fn get_players(&self) -> VarDictionary {
         let state = self.state.borrow();
-        let players = state.roster().players().iter();
+        let players = state.roster().listed_players();
         players
             .map(|(id, player)| {
                 let name = GString::from(&player.name);

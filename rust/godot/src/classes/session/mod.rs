@@ -2,6 +2,7 @@
 
 mod enums;
 mod export;
+mod game_server;
 mod getters;
 mod messages;
 mod methods;

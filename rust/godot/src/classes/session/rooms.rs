@@ -287,7 +287,7 @@ impl SyncedSession {
         let Some(mut info) = state.connection().room().cloned() else {
             return VarDictionary::new();
         };
-        info.players = state.roster().players().len() as u32;
+        info.players = state.roster().listed_players().count() as u32;
         room::dictionary(&info)
     }
 

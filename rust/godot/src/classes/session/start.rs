@@ -14,6 +14,7 @@ use synced_transport::{Fingerprint, ServerAddress, Trust};
 use super::SyncedSession;
 use crate::{
     classes::{context, driver},
+    engine::game_server,
     session::{
         device_key, monitors,
         network::{self, StartFault},
@@ -45,10 +46,11 @@ impl SyncedSession {
         method: &str,
         start: impl FnOnce(&Self, StreamSettings) -> Result<NetworkThreads, StartFault>,
     ) -> Error {
-        let is_quick = method == "quick_start";
+        let ticket = game_server::ticket();
+        let is_quick = method == "quick_start" && ticket.is_none();
         let (is_offline, is_reopened) = context::session()
             .with(|state| (state.connection().is_offline(), state.is_scene_reopened()));
-        if !is_offline && (is_reopened || is_quick) {
+        if !is_offline && (is_reopened || is_quick || ticket.is_some()) {
             this.call_deferred("_show_joined", &[]);
             return Error::OK;
         }
@@ -58,7 +60,13 @@ impl SyncedSession {
             );
             return Error::ERR_ALREADY_EXISTS;
         }
-        let started = this.bind().start(start);
+        let started = this.bind().start(|session, streams| match &ticket {
+            Some(ticket) => session.connect_game_server(ticket, streams),
+            None => start(session, streams),
+        });
+        if started.is_err() && ticket.is_some() {
+            game_server::quit(1);
+        }
         match started {
             Ok((threads, streams)) => {
                 if is_quick && threads.is_hosting() {
@@ -115,12 +123,23 @@ impl SyncedSession {
         streams: StreamSettings,
         room: RoomRequest,
     ) -> Result<NetworkThreads, StartFault> {
+        let route = self.route(url, options, streams, room)?;
+        network::connect(route, self.state.borrow().connection().seen_before())
+    }
+
+    pub(super) fn route(
+        &self,
+        url: &str,
+        options: &Options,
+        streams: StreamSettings,
+        room: RoomRequest,
+    ) -> Result<Route, StartFault> {
         let (address, timeout) = (address(url)?, timeout(options)?);
         let mut config = self.config(options, streams)?;
         config.retry.first_connect = options.boolean("retry", false)?;
         config.token = token(options)?;
         config.room = room;
-        let route = Route {
+        Ok(Route {
             address,
             timeout,
             config,
@@ -128,8 +147,7 @@ impl SyncedSession {
             conditioner: Some(self.emulated_network.begin_session()?),
             trust: trust(options)?,
             cache_dir: Some(cache_dir()),
-        };
-        network::connect(route, self.state.borrow().connection().seen_before())
+        })
     }
 
     pub(super) fn game(&self) -> Game {

@@ -79,8 +79,9 @@ fn update<R>(
 fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
     let (is_joined, me) =
         session.with(|state| (state.connection().is_joined(), state.connection().me()));
+    let is_game_server = session.with(|state| state.roster().is_game_server(me));
     let node = tools.with(|tools| {
-        let is_shown = is_joined && tools.hands().has_hand();
+        let is_shown = is_joined && tools.hands().has_hand() && !is_game_server;
         tools.nodes().first().filter(|_| is_shown).cloned()
     });
     let Some(node) = node.filter(|node| node.is_instance_valid()) else {

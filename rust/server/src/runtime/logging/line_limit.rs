@@ -15,6 +15,9 @@ const LINE_BURST: u64 = 1_000;
 /// After its burst, a call site may log one line per interval.
 const LINE_INTERVAL: Micros = Micros::from_secs(1);
 
+/// The log target for the output of game servers, which is throttled per process instead.
+pub(crate) const GAME_OUTPUT: &str = "game_server";
+
 static SUPPRESSED: AtomicU64 = AtomicU64::new(0);
 static REPORTS: Mutex<LogThrottle> = Mutex::new(LogThrottle::new(1));
 
@@ -40,8 +43,9 @@ impl LineLimit {
 impl<S: Subscriber> Layer<S> for LineLimit {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let metadata = event.metadata();
-        let is_allowed =
-            *metadata.level() > Level::INFO || self.allows(clock::now(), metadata.callsite());
+        let is_allowed = *metadata.level() > Level::INFO
+            || metadata.target() == GAME_OUTPUT
+            || self.allows(clock::now(), metadata.callsite());
         if !is_allowed {
             SUPPRESSED.fetch_add(1, Ordering::Relaxed);
         }

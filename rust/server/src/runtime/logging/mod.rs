@@ -11,7 +11,7 @@ use crate::config::values::{LogFilter, LogFormat};
 use line_limit::LineLimit;
 use one_line::OneLine;
 
-pub(crate) use line_limit::report_suppressed_lines;
+pub(crate) use line_limit::{GAME_OUTPUT, report_suppressed_lines};
 
 /// The JIT compiler logs all generated code at the `info` level.
 const SILENCED: &str = "cranelift=warn";

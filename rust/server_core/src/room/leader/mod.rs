@@ -1,6 +1,7 @@
 //! The leader's decisions: which players are in the room, and which proposals enter the log.
 
 mod between_rooms;
+mod game_server;
 mod host_role;
 mod registry;
 mod waiting;
@@ -23,6 +24,7 @@ use synced_protocol::{
 use synced_world::{Node, World};
 
 use self::{
+    game_server::GameServerSeat,
     host_role::HostRole,
     registry::{Client, PlayerRegistry},
     waiting::{Request, WaitList},
@@ -46,6 +48,7 @@ const REPORT_TIME_MAX: Micros = Micros::from_secs(1);
 pub(super) struct LeaderState {
     registry: PlayerRegistry,
     host_role: HostRole,
+    seat: GameServerSeat,
     sequences: BTreeMap<PlayerId, ProposalSequence>,
     /// Requests for players whose join was applied on another server, but not yet here.
     deferred: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
@@ -75,6 +78,7 @@ impl LeaderState {
         Self {
             registry: PlayerRegistry::from_world(world, leaves_at),
             host_role: HostRole::new(world, now),
+            seat: GameServerSeat::new(world, now),
             sequences,
             deferred: BTreeMap::new(),
             grace_timers,
@@ -91,6 +95,7 @@ impl LeaderState {
         earliest([
             self.grace_timers.deadline(),
             self.host_role.deadline(),
+            self.seat.deadline(),
             self.review_at,
         ])
     }
@@ -199,17 +204,16 @@ impl LeaderState {
                         network,
                         hosts,
                     };
-                    self.join(
-                        from,
-                        Applicant {
-                            client,
-                            name,
-                            roles,
-                            admission,
-                        },
-                        context,
-                    );
-                    self.claim_reservations(context);
+                    let applicant = Applicant {
+                        client,
+                        name,
+                        roles,
+                        admission,
+                    };
+                    if let Some(applicant) = self.wait_for_game_server(from, applicant, context) {
+                        self.join(from, applicant, context);
+                        self.claim_reservations(context);
+                    }
                 }
             },
             LeaderRequest::Leave { player, token_used }
@@ -253,7 +257,9 @@ impl LeaderState {
         {
             // The server runs inside that game, so a second game with its identity is another
             // player.
-            Some((_, before)) if before.hosts || client.hosts => applicant.client.identity = None,
+            Some((_, before)) if (before.hosts || client.hosts) && !client.is_game_server() => {
+                applicant.client.identity = None
+            }
             Some((player, before)) => {
                 let seats_left = self.seats_left(client.identity, context);
                 if before.network != client.network
@@ -266,7 +272,11 @@ impl LeaderState {
                     self.registry.token_used(player),
                     received.unwrap_or_default(),
                 ) {
-                    Some(numbering) => {
+                    Some(mut numbering) => {
+                        if game_server::is_reserved(&before) {
+                            // This client has no predecessor, so it does not count as returning.
+                            numbering.last_seq = ClientSeq::default();
+                        }
                         return self.return_player(from, player, applicant, numbering, context);
                     }
                     None => self.remove(player, context),
@@ -275,8 +285,9 @@ impl LeaderState {
             None => {}
         }
         let seats_left = self.seats_left(client.identity, context).checked_sub(1);
-        let has_seat = seats_left
-            .is_some_and(|left| self.is_fair(client.network, client.identity, left, context));
+        let has_seat = client.is_game_server()
+            || seats_left
+                .is_some_and(|left| self.is_fair(client.network, client.identity, left, context));
         let added = has_seat.then(|| self.registry.add(applicant.client, from));
         let Some(player) = added.flatten() else {
             return self.reply(from, full(seats_left.is_some()), context.io);
@@ -321,6 +332,7 @@ impl LeaderState {
     }
 
     fn review_host(&mut self, context: &mut LeaderContext<'_, '_>) {
+        self.review_game_server(context);
         if let Some((from, player)) = self.host_role.review(context.io.now, &self.registry) {
             tracing::info!(player = player.0, before = from.0, "host changed");
             // The previous host continues to send the values of its own nodes.
@@ -430,7 +442,7 @@ impl LeaderState {
         context: &LeaderContext<'_, '_>,
     ) -> usize {
         let taken = self.registry.count() + expected_networks(identity, context).count();
-        MAX_PLAYERS
+        (MAX_PLAYERS - usize::from(context.io.game_server_mode().is_some()))
             .min(context.io.players_max() as usize)
             .saturating_sub(taken)
     }
@@ -472,6 +484,9 @@ impl LeaderState {
 
     /// Removes a player permanently, after committing the last live values of its nodes.
     fn remove(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
+        if self.keeps_game_server(player, context) {
+            return self.registry.schedule_departure(player, Micros(u64::MAX));
+        }
         if self.check_departure(player, context).is_err() {
             return self.defer_departure(player, context);
         }

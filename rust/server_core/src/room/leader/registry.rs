@@ -31,6 +31,12 @@ pub(crate) struct Client {
     pub(crate) hosts: bool,
 }
 
+impl Client {
+    pub(crate) fn is_game_server(&self) -> bool {
+        self.identity == Some(PlayerIdentity::GAME_SERVER)
+    }
+}
+
 #[derive(Debug)]
 struct RegisteredPlayer {
     client: Client,
@@ -75,8 +81,13 @@ impl PlayerRegistry {
         }
     }
 
+    /// The number of players, without the game server.
     pub(crate) fn count(&self) -> usize {
-        self.players.len()
+        self.players.len() - usize::from(self.game_server().is_some())
+    }
+
+    pub(crate) fn game_server(&self) -> Option<(PlayerId, Client)> {
+        self.find_identity(PlayerIdentity::GAME_SERVER)
     }
 
     pub(crate) fn find(&self, key_hash: JoinKeyHash) -> Option<PlayerId> {

@@ -9,13 +9,17 @@ mod sessions;
 use std::collections::VecDeque;
 
 use synced_protocol::{
+    game_server,
     id::{LogIndex, PlayerId, ServerId},
-    identity::{is_seq_base, token_base},
+    identity::{PlayerIdentity, is_seq_base, token_base},
     limits::{MAX_GAME_BYTES, MAX_NAME_BYTES},
     link::{CloseCode, ConnectionId},
-    message::{Game, Hello, JoinKeyHash, Leader, Refusal, Resume, ServerMessage, Welcome},
+    message::{
+        Game, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, Resume, ResumeToken, ServerMessage,
+        TokenFault, Welcome,
+    },
     replica::LeaderRequest,
-    room::RoomInfo,
+    room::{RoomInfo, RoomRefusal},
     time::Micros,
 };
 use synced_world::{Player, World};
@@ -85,6 +89,8 @@ pub(super) struct Players {
     redirects: RecentRedirects,
     /// The players who joined most recently, including those who have left.
     recent: VecDeque<(PlayerId, Player)>,
+    /// The game server, which the world no longer knows when its departure is handled.
+    game_server: Option<PlayerId>,
     joined: u64,
     resumed: u64,
     left: u64,
@@ -98,6 +104,7 @@ impl Players {
             waiting: VecDeque::new(),
             redirects: RecentRedirects::default(),
             recent: VecDeque::new(),
+            game_server: None,
             joined: 0,
             resumed: 0,
             left: 0,
@@ -198,6 +205,18 @@ impl Players {
         world: &World,
         io: &mut RoomIo<'_>,
     ) -> Option<Grant> {
+        if let Some(key) = game_server_key_of(hello) {
+            let detail = if self.sessions.read_token(key).is_none() {
+                "the game server's ticket is not for this room, or is from before a restart"
+            } else if io.game_server_mode().is_none() {
+                "a game server tried to join, but the setting game_server is not set"
+            } else {
+                return Some(Grant::default());
+            };
+            io.gateway
+                .refuse(io.now, id, Refusal::Token(TokenFault::Invalid), detail);
+            return None;
+        }
         let session_time = io.cluster.session_time(io.now);
         let admission = known.and_then(Player::admission);
         let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
@@ -301,8 +320,20 @@ impl Players {
     ) -> Option<PlayerEvent> {
         let (key_hash, players_max) = (hash_join_key(hello.key), io.players_max());
         let token = hello.resume.map(|resume| resume.token);
-        let hosts = token.is_some() && token == io.config.host_token;
-        let identity = identity::of_client(&hello, &grant, hosts);
+        let is_game_server = game_server_key_of(&hello).is_some();
+        let hosts = is_game_server || token.is_some() && token == io.config.host_token;
+        let (identity, network) = if is_game_server {
+            (Some(PlayerIdentity::GAME_SERVER), NetworkHash::UNKNOWN)
+        } else {
+            (
+                identity::of_client(&hello, &grant, hosts),
+                io.gateway.address(id)?.1,
+            )
+        };
+        let taken = self
+            .sessions
+            .count()
+            .saturating_sub(world.game_server().is_some().into());
         let has_slot = || {
             identity.is_some()
                 && world
@@ -313,7 +344,7 @@ impl Players {
             if let Some(previous) = previous.connection.filter(|previous| *previous != id) {
                 io.gateway.close(previous, CloseCode::Superseded);
             }
-        } else if self.sessions.count() >= players_max as usize && !has_slot() {
+        } else if taken >= players_max as usize && !is_game_server && !has_slot() {
             io.gateway
                 .refuse(io.now, id, Refusal::Full { players_max }, "");
             return None;
@@ -325,7 +356,7 @@ impl Players {
             roles: grant.roles,
             admission: grant.admission,
             key_hash,
-            network: io.gateway.address(id)?.1,
+            network,
             seen: hello.seen,
         };
         io.gateway
@@ -479,7 +510,7 @@ impl Players {
             },
             room: io.info().map(|info| {
                 Box::new(RoomInfo {
-                    players: world.players().len() as u32,
+                    players: world.player_count() as u32,
                     ..info.clone()
                 })
             }),
@@ -575,8 +606,9 @@ impl Players {
         gateway: &mut Gateway,
     ) -> Option<PlayerEvent> {
         let token_used = world.player(player)?.token_used();
+        self.game_server = world.game_server();
         if token_used == 0 {
-            self.joined += 1;
+            self.joined += u64::from(self.game_server != Some(player));
         } else {
             self.resumed += 1;
             self.recent.retain(|(id, _)| *id != player);
@@ -628,9 +660,26 @@ impl Players {
     }
 
     /// Handles a committed departure. Returns the player's connection if it still has one.
-    pub(super) fn on_left(&mut self, player: PlayerId) -> Option<ConnectionId> {
-        self.left += 1;
-        self.sessions.close(player)
+    pub(super) fn on_left(
+        &mut self,
+        player: PlayerId,
+        io: &mut RoomIo<'_>,
+    ) -> Option<ConnectionId> {
+        let connection = self.sessions.close(player);
+        if self.game_server != Some(player) {
+            self.left += 1;
+            return connection;
+        }
+        // After a redirection, the game server would come back as a player.
+        io.gateway
+            .refuse(io.now, connection?, Refusal::Room(RoomRefusal::Closed), "");
+        None
+    }
+
+    /// Whether the game server is connected to this server.
+    pub(super) fn serves_game_server(&self) -> bool {
+        self.game_server
+            .is_some_and(|player| self.connection_of(player).is_some())
     }
 
     pub(super) fn on_token_used(&mut self, player: PlayerId, number: u32) {
@@ -640,6 +689,7 @@ impl Players {
     /// Rebuilds the sessions from a restored world.
     pub(super) fn reset(&mut self, world: &World) {
         self.sessions.reset(world);
+        self.game_server = world.game_server();
     }
 
     /// Returns the current players, and the players who left recently.
@@ -661,6 +711,14 @@ impl Players {
         stats.counters.players_resumed += self.resumed;
         stats.counters.players_left += self.left;
     }
+}
+
+/// Returns the key with which a client claims to be the game server. [`Players::admit`] checks it.
+fn game_server_key_of(hello: &Hello) -> Option<ResumeToken> {
+    hello
+        .resume
+        .map(|resume| resume.token)
+        .filter(|token| game_server::is_key(*token))
 }
 
 /// All players need the same version of the same game.

@@ -71,6 +71,14 @@ pub(crate) fn is_resume_token(secret: Secret, token: ResumeToken) -> bool {
     TokenGenerator::new(secret).read(token).is_some()
 }
 
+/// Returns the key of the game server of the room with this secret: a token that no player gets.
+pub(crate) fn game_server_key(secret: Secret) -> ResumeToken {
+    TokenGenerator::new(secret).token(TokenNumber {
+        player: PlayerId::SERVER,
+        number: u32::MAX,
+    })
+}
+
 /// Hashes a join key, because the log must not contain the key itself. The hash is a ChaCha20
 /// keystream, keyed with two copies of the join key.
 pub(crate) fn hash_join_key(JoinKey(key): JoinKey) -> JoinKeyHash {

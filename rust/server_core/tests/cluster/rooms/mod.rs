@@ -1,6 +1,7 @@
 //! Many rooms in one cluster.
 
 mod faults;
+mod game_servers;
 mod joining;
 mod lifecycle;
 mod placement;

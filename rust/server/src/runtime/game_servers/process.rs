@@ -1,0 +1,125 @@
+//! A game server as a child process, and its output.
+
+use std::{
+    io::{self, BufRead, BufReader, Read as _},
+    process::{Child, Command, ExitStatus, Stdio},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    thread,
+};
+
+use synced_protocol::{
+    game_server::{HEARTBEAT, SUPERVISED_VARIABLE, TICKET_VARIABLE, Ticket, URL_VARIABLE},
+    rate_limit::{RateLimit, TokenBucket},
+};
+use synced_transport::clock;
+
+use crate::{config::game_server::GameServerCommand, runtime::logging::GAME_OUTPUT};
+
+/// Longer lines of output are split.
+const LINE_BYTES_MAX: usize = 4_096;
+/// The lines that one process may log. Players can make a game print.
+const LINES: RateLimit = RateLimit::new(100, 1_000);
+
+/// A running game server. It is killed when dropped.
+#[derive(Debug)]
+pub(super) struct Process {
+    child: Child,
+    has_heartbeat: Arc<AtomicBool>,
+}
+
+impl Process {
+    /// Starts the command as it was configured. The environment gets only values that a server has
+    /// chosen, because other users of the machine can read a command line.
+    pub(super) fn start(
+        configured: &GameServerCommand,
+        ticket: Ticket,
+        url: &str,
+    ) -> io::Result<Self> {
+        let (reader, writer) = io::pipe()?;
+        let mut command = Command::new(&configured.program);
+        command
+            .args(&configured.arguments)
+            .env(TICKET_VARIABLE, ticket.to_string())
+            .env(URL_VARIABLE, url)
+            .env(SUPERVISED_VARIABLE, "1")
+            // The input also closes if this process is killed, so no game server is left behind.
+            .stdin(Stdio::piped())
+            .stdout(writer.try_clone()?)
+            .stderr(writer);
+        // Keeps a Ctrl-C in the terminal from looking like a crash.
+        #[cfg(unix)]
+        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        let process = Self {
+            child: command.spawn()?,
+            has_heartbeat: Arc::default(),
+        };
+        let has_heartbeat = process.has_heartbeat.clone();
+        let log = move || log_output(BufReader::new(reader), &ticket.room_name(), &has_heartbeat);
+        thread::Builder::new()
+            .name("synced-output".to_owned())
+            .spawn(log)?;
+        Ok(process)
+    }
+
+    pub(super) fn id(&self) -> u32 {
+        self.child.id()
+    }
+
+    /// Whether a heartbeat has arrived since the last call.
+    pub(super) fn take_heartbeat(&self) -> bool {
+        self.has_heartbeat.swap(false, Ordering::Relaxed)
+    }
+
+    pub(super) fn exit_status(&mut self) -> Option<ExitStatus> {
+        self.child.try_wait().ok().flatten()
+    }
+
+    pub(super) fn ask_to_stop(&mut self) {
+        drop(self.child.stdin.take());
+    }
+
+    pub(super) fn kill(&mut self) {
+        // Fails if the process has already exited.
+        let _ = self.child.kill();
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.kill();
+        let _ = self.child.wait();
+    }
+}
+
+fn log_output(mut output: impl BufRead, room: &str, has_heartbeat: &AtomicBool) {
+    let (mut line, mut lines, mut dropped) =
+        (Vec::new(), TokenBucket::new(LINES, clock::now()), 0_u64);
+    loop {
+        let space = (LINE_BYTES_MAX - line.len()) as u64;
+        let is_open = matches!(
+            output.by_ref().take(space).read_until(b'\n', &mut line),
+            Ok(1..)
+        );
+        // Standard output is buffered, so a heartbeat can interrupt one of its lines.
+        if line.ends_with(HEARTBEAT.as_bytes()) {
+            line.truncate(line.len() - HEARTBEAT.len());
+            has_heartbeat.store(true, Ordering::Relaxed);
+            continue;
+        }
+        match String::from_utf8_lossy(&line).trim_end() {
+            "" => {}
+            _ if !lines.take(clock::now(), 1) => dropped += 1,
+            text => {
+                let dropped_before = Some(std::mem::take(&mut dropped)).filter(|lines| *lines > 0);
+                tracing::info!(target: GAME_OUTPUT, dropped_before, "room {room}: {text}");
+            }
+        }
+        line.clear();
+        if !is_open {
+            return;
+        }
+    }
+}
