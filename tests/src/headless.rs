@@ -6,7 +6,7 @@ use std::{
 };
 
 use synced_bench::{BenchError, HeadlessClient};
-use synced_client::{NetworkSession, SessionConfig, event::SessionEvent};
+use synced_client::{NetworkSession, OutgoingMessage, SessionConfig, event::SessionEvent};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     message::Game,
@@ -109,6 +109,11 @@ impl HeadlessPlayer {
     /// Passes all changes to the network thread, as at the end of a frame.
     pub fn flush(&mut self) {
         self.network.flush();
+    }
+
+    /// Sends a message to other players at once.
+    pub fn send_message(&mut self, message: OutgoingMessage) {
+        self.network.send_message(message);
     }
 
     /// The next event of the session.

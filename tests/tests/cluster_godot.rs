@@ -15,7 +15,7 @@ use synced_tests::{
     folder,
     game_session::{GAME_NAME, GAME_VERSION, open_players, wait_for_same_tree},
     godot::Godot,
-    player::Player,
+    player::{Player, all_run},
     print_uncaptured,
     stalls::{self, Stalls},
 };
@@ -52,6 +52,7 @@ fn games_continue_without_loss_or_jumps_when_servers_are_killed() -> Outcome {
     }
     spawn_hand(&mut players)?;
     start_playing(&mut players)?;
+    start_counting(&mut players)?;
 
     let watch = Stalls::watch(STALL_MIN);
     let began = Instant::now();
@@ -68,6 +69,7 @@ fn games_continue_without_loss_or_jumps_when_servers_are_killed() -> Outcome {
         player.until_within(PLAY_TIME_MAX, "act(\"Churn\").is_done")?;
     }
     let stall = stalls::longest_between(&watch.end(), began, Instant::now());
+    assert_nothing_was_miscounted(&mut players)?;
     let digest = wait_for_same_tree(&mut players)?;
     let mut losses = 0;
     for player in &mut players {
@@ -125,6 +127,36 @@ fn spawn_hand(players: &mut [Player]) -> Outcome {
 fn start_playing(players: &mut [Player]) -> Outcome {
     for (seed, player) in (1..).zip(players) {
         player.run(&format!("Churn.begin(player, world, {seed}, {PLAY_SEC})"))?;
+    }
+    Ok(())
+}
+
+/// Both players send numbers to each other in each frame, as reliable RPCs of Godot's multiplayer.
+fn start_counting(players: &mut [Player]) -> Outcome {
+    all_run(
+        players,
+        "var game := PeerGame.new(); game.name = \"Game\"; player.add_child(game); game.use_session()",
+    )?;
+    for player in players {
+        player.until("act(\"Game\").has(\"peer_connected\")")?;
+        player.run(
+            "var game := act(\"Game\"); game.take(); game.repeated = game.count_on.bind(0, 1)",
+        )?;
+    }
+    Ok(())
+}
+
+fn assert_nothing_was_miscounted(players: &mut [Player]) -> Outcome {
+    all_run(players, "act(\"Game\").repeated = Callable()")?;
+    for (from, to) in [(0, 1), (1, 0)] {
+        let [id, sent]: [u32; 2] =
+            players[from].get("[act(\"Game\").api.get_unique_id(), act(\"Game\").sent]")?;
+        assert!(sent > 0);
+        players[to].until(&format!("act(\"Game\").has_counted({id}, {sent})"))?;
+        assert_eq!(
+            players[to].get::<Vec<String>>("act(\"Game\").take()")?,
+            [""; 0]
+        );
     }
     Ok(())
 }

@@ -26,6 +26,12 @@ public sealed record SyncedGrab(Node Native)
     public event System.Action<Vector3, Vector3> Released { add => Native.Connect("released", Callable.From(value)); remove => Native.Disconnect("released", Callable.From(value)); }
 }
 
+public sealed record SyncedMultiplayerPeer(MultiplayerPeerExtension Native)
+{
+    public long GetPeerId(long playerId) => Native.Call("get_peer_id", playerId).As<long>();
+    public long GetPlayerId(long peerId) => Native.Call("get_player_id", peerId).As<long>();
+}
+
 public sealed record SyncedNode(Node Native)
 {
     public const long AccessOwner = 0;
@@ -149,6 +155,7 @@ public static class SyncedSession
     public static string GetFault() => Native.Call("get_fault").As<string>();
     public static long GetHostId() => Native.Call("get_host_id").As<long>();
     public static string GetInviteUrl() => Native.Call("get_invite_url").As<string>();
+    public static SyncedMultiplayerPeer GetMultiplayerPeer() => Native.Call("get_multiplayer_peer").As<MultiplayerPeerExtension>() is { } native ? new(native) : null;
     public static Dictionary GetNetworkConditions() => Native.Call("get_network_conditions").As<Dictionary>();
     public static Node GetNodeById(long id) => Native.Call("get_node_by_id", id).As<Node>();
     public static long GetPlayerId() => Native.Call("get_player_id").As<long>();
@@ -181,6 +188,8 @@ public static class SyncedSession
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
     public static long ResetWorld() => Native.Call("reset_world").As<long>();
     public static Error SaveWorld(string path) => Native.Call("save_world", path).As<Error>();
+    public static Error SendMessage(byte[] bytes, long transferMode = 2, long channel = 0) => Native.Call("send_message", bytes, transferMode, channel).As<Error>();
+    public static Error SendMessageTo(long[] playerIds, byte[] bytes, long transferMode = 2, long channel = 0) => Native.Call("send_message_to", playerIds, bytes, transferMode, channel).As<Error>();
     public static void SetAway(bool away) => Native.Call("set_away", away);
     public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
     public static void SetObservers(Array nodes) => Native.Call("set_observers", nodes);
@@ -200,6 +209,8 @@ public static class SyncedSession
     public static event System.Action<long> PlayerReturned { add => Native.Connect("player_returned", Callable.From(value)); remove => Native.Disconnect("player_returned", Callable.From(value)); }
     public static event System.Action<long> HostChanged { add => Native.Connect("host_changed", Callable.From(value)); remove => Native.Disconnect("host_changed", Callable.From(value)); }
     public static event System.Action<long> PlayerLeft { add => Native.Connect("player_left", Callable.From(value)); remove => Native.Disconnect("player_left", Callable.From(value)); }
+    public static event System.Action<long, byte[], long> MessageReceived { add => Native.Connect("message_received", Callable.From(value)); remove => Native.Disconnect("message_received", Callable.From(value)); }
+    public static event System.Action<long> MessagesDropped { add => Native.Connect("messages_dropped", Callable.From(value)); remove => Native.Disconnect("messages_dropped", Callable.From(value)); }
     public static event System.Action<long, long> PlayerTeamChanged { add => Native.Connect("player_team_changed", Callable.From(value)); remove => Native.Disconnect("player_team_changed", Callable.From(value)); }
     public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }

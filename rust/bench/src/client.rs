@@ -8,7 +8,7 @@ use std::{
 };
 
 use synced_client::{
-    NetworkSession, Session, SessionChannel, SessionConfig,
+    NetworkSession, OutgoingMessage, Session, SessionChannel, SessionConfig,
     event::{EndReason, SessionEvent},
     session_channel,
 };
@@ -151,6 +151,12 @@ impl HeadlessClient {
     /// Ends a frame and sends its writes.
     pub fn flush(&mut self) {
         self.channel.flush();
+    }
+
+    /// Sends a message to other players at once.
+    pub fn send_message(&mut self, message: OutgoingMessage) {
+        self.channel.send_message(message);
+        self.channel.send_now();
     }
 
     /// Returns the traffic counters of the client's socket.

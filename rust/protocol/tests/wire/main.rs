@@ -23,6 +23,7 @@ mod push;
 mod rejections;
 mod replicas;
 mod rooms;
+mod services;
 mod sketches;
 mod updates;
 mod values;

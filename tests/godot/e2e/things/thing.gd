@@ -19,3 +19,8 @@ func ring(argument: Variant = null) -> void:
 @rpc("any_peer", "call_local", "reliable")
 func ring_with(first: Variant, second: Variant, third: Variant) -> void:
 	rung.append([first, second, third])
+
+
+@rpc("any_peer", "call_local", "unreliable")
+func tap(argument: Variant) -> void:
+	rung.append([argument, SyncedSession.get_remote_sender_id()])

@@ -7,6 +7,7 @@ mod crowd;
 mod godots;
 mod headless;
 mod rooms;
+mod rpc;
 mod section;
 mod single;
 mod soak;
@@ -17,11 +18,12 @@ mod vr_crowd;
 pub use section::{Chapter, Section};
 
 /// All sections.
-pub const ALL: [Section; 11] = [
+pub const ALL: [Section; 12] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
     synchronizer::SECTION,
+    rpc::SECTION,
     headless::SECTION,
     apply::SECTION,
     rooms::SECTION,

@@ -1,0 +1,33 @@
+//! The content of the messages of the addon's own services.
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    services::{PeerControl, UnreliableCall},
+    value::Value,
+};
+
+use crate::golden::{assert_frame, assert_no_tag, hex};
+
+#[test]
+fn an_unreliable_call_keeps_the_limits_of_a_call_in_the_log() {
+    let mut call = UnreliableCall {
+        node: NodeId(7),
+        method: "go".to_owned(),
+        arguments: vec![Value::Nil],
+    };
+    assert_frame(&call, "07 02 676f 01 01 00");
+    call.arguments = vec![Value::Nil; 16];
+    assert!(call.is_within_limits());
+    call.arguments.push(Value::Nil);
+    assert!(!call.is_within_limits());
+}
+
+#[test]
+fn control_messages_of_the_peer_follow_a_zero() {
+    assert_frame(&PeerControl::Server(PlayerId(5)), "00 05");
+    assert_frame(&PeerControl::Closed, "01");
+    assert_frame(&PeerControl::Hello(255), "02 ff");
+    assert_frame(&PeerControl::Welcome(1), "03 01");
+    assert_no_tag::<PeerControl>("05");
+    assert_eq!(PeerControl::Bye(9).to_bytes(), hex("00 04 09"));
+}
