@@ -178,7 +178,7 @@ pub struct Spawn {
     pub name: String,
     /// The permissions.
     pub policy: Policy,
-    /// The initial owner: the proposing player or [`PlayerId::SERVER`].
+    /// The initial owner: the proposing player or [`PlayerId::SERVER`]. The server may name anyone.
     pub owner: PlayerId,
     /// The properties, indexed by [`PropertyId`].
     #[serde(deserialize_with = "bounded::list")]
@@ -399,6 +399,13 @@ pub enum Lane {
 }
 
 impl Lane {
+    /// Whether a property on this lane can be stored with this value. A body's value is either
+    /// missing or [valid](Value::is_valid_for_body).
+    #[must_use]
+    pub fn can_hold(self, value: &Value) -> bool {
+        self != Self::Body || *value == Value::Nil || value.is_valid_for_body()
+    }
+
     /// Whether the property's changes are sent by datagram.
     #[must_use]
     pub const fn is_live(self) -> bool {

@@ -522,7 +522,7 @@ impl Node {
         scratch: &mut Vec<u8>,
     ) -> Result<(), Rejection> {
         check_name(&spec.path)?;
-        if spec.lane == Lane::Body && spec.value != Value::Nil && !spec.value.is_valid_for_body() {
+        if !spec.lane.can_hold(&spec.value) {
             return Err(Rejection::InvalidBodyValue(self.id));
         }
         let versioned = VersionedValue::build((self.id, id), spec.value, version, scratch)?;

@@ -30,7 +30,7 @@ impl SceneProperty<'_> {
     #[must_use]
     pub fn accepts(&self, stored: &Value) -> bool {
         use Value as V;
-        if self.lane == Lane::Body && *stored != V::Nil && !stored.is_valid_for_body() {
+        if !self.lane.can_hold(stored) {
             return false;
         }
         let name = self.path.rsplit(':').next().unwrap_or_default();

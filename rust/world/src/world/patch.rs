@@ -5,9 +5,8 @@ use synced_protocol::{
     limits::{MAX_FRAME_BYTES, MAX_TREE_DEPTH},
     memory::frame_weight,
     message::JoinKeyHash,
-    mutation::{Lane, Rejection},
+    mutation::Rejection,
     sketch::{Correction, Item, Slot},
-    value::Value,
 };
 
 use crate::{
@@ -215,9 +214,7 @@ impl PatchReader {
                 value,
             } => {
                 let stored = world.node(node).and_then(|it| it.property(property));
-                let is_invalid = stored.is_some_and(|it| {
-                    it.lane() == Lane::Body && value != Value::Nil && !value.is_valid_for_body()
-                });
+                let is_invalid = stored.is_some_and(|it| !it.lane().can_hold(&value));
                 (
                     node,
                     if is_invalid {
