@@ -54,12 +54,17 @@ arm64_set() {
   local set qemu
   # shellcheck disable=SC2034
   DEBIAN_INSTEAD="continue without the arm64 checks"
-  qemu=$(debian_set qemu 1 200 qemu_finish_set qemu-user libc6) || exit "$EXIT_UNAVAILABLE"
+  qemu=$(qemu_set) || exit "$EXIT_UNAVAILABLE"
   # shellcheck disable=SC2034
   DEBIAN_ARCHITECTURE=arm64
   export SYNCED_NODE_QEMU=$qemu/tree/usr/bin/qemu-aarch64
   set=$(debian_set godot "$ARM64_GODOT_RECIPE" "$ARM64_GODOT_MEGABYTES" arm64_finish_set godot) || exit "$EXIT_UNAVAILABLE"
   printf '%s\n' "$set"
+}
+
+# Prints the directory of QEMU's set. Exits with EXIT_UNAVAILABLE if it cannot be installed.
+qemu_set() {
+  (debian_set qemu 1 200 qemu_finish_set qemu-user libc6) || exit "$EXIT_UNAVAILABLE"
 }
 
 # qemu is statically linked.

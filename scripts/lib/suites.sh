@@ -67,6 +67,7 @@ suites_run_fast() {
   suites_need "Python and Linux 6.3 (PR_SET_MDWE)" \
     "package(synced-server) and test(/^mods::a_signed_mod_is_interpreted_with_a_warning/)" \
     available python3 -c 'import ctypes; assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0'
+  suites_need "QEMU (scripts/setup-qemu)" "package(synced-mods) and test(/^reference::.*qemu/)" scripts/setup-qemu
   suites_run "not $END_TO_END"
 }
 
@@ -80,7 +81,7 @@ suites_find_end_to_end() {
   suites_need "a compiler for mods (scripts/setup-mods)" \
     "$godot and test(/^(mods|vault_guide)::/)" scripts/setup-mods
   suites_need "the Rust target riscv64imac-unknown-none-elf" \
-    "$godot and test(=mods::the_same_rules_hold_in_rust)" available has_rust_for_mods
+    "$godot and test(/^mods::.*_in_rust$/)" available has_rust_for_mods
   suites_need "network namespaces (scripts/setup-network)" \
     "$END_TO_END and test(/^(partition::|lan::tests::)/)" scripts/setup-network
   suites_need "the right to capture packets (CAP_NET_RAW)" \

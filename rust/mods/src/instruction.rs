@@ -256,7 +256,7 @@ const fn decode_word(word: u32) -> Instruction {
             second,
             0,
         ),
-        0x2f if function == 2 || function == 3 => {
+        0x2f if (function == 2 || function == 3) && is_atomic(word >> 27, second) => {
             let operation = if function == 2 { Atomic32 } else { Atomic64 };
             Instruction::new(
                 operation,
@@ -272,6 +272,14 @@ const fn decode_word(word: u32) -> Instruction {
         // `rdtime` returns zero, because a mod has no clock.
         0x73 if word & !0xf80 == 0xc010_2073 => Instruction::new(Add, destination, 0, 0, 0),
         _ => INVALID,
+    }
+}
+
+const fn is_atomic(function: u32, second: u8) -> bool {
+    match function.cast_signed() {
+        atomic::LOAD_RESERVED => second == 0,
+        atomic::SWAP | atomic::STORE_CONDITIONAL => true,
+        _ => function.is_multiple_of(4),
     }
 }
 

@@ -22,6 +22,9 @@ mod machine;
 mod memory;
 mod message;
 mod program;
+#[cfg(test)]
+#[cfg(all(feature = "jit", target_os = "linux"))]
+mod reference;
 mod server_calls;
 mod variant;
 
