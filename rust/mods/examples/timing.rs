@@ -18,7 +18,7 @@ use guests::{
     A0, A1, A2, A3, A7, ECALL, NAME, NINE, RA, RET, T0, T1, TEXT, VARIABLES, ZERO, addi, elf, jal,
     jalr, ld, li, sd, slli,
 };
-use synced_mods::Mod;
+use synced_mods::{Mod, Rehearsal};
 use synced_protocol::{
     id::PropertyId,
     mutation::{Mutation, Transaction},
@@ -112,7 +112,7 @@ fn time(game_mod: &mut Mod) -> Duration {
     let mut decide = |rounds: u32| {
         let began = Instant::now();
         for _ in 0..rounds {
-            black_box(game_mod.decide(&world, session::ANN, &mut transaction));
+            black_box(game_mod.decide(&world, session::ANN, &mut transaction, &mut Rehearsal(0)));
         }
         began.elapsed() / rounds
     };

@@ -2,9 +2,8 @@
  *
  * A mod checks every change that a player proposes on the confirmed lane, before other players see
  * it. It can also change the world itself. Define any of on_propose, on_event and tick. The
- * compiler's freestanding headers are available, but there is no C library, file system, clock or
- * random number generator. Global variables are reset before each call, so store persistent state
- * in node properties.
+ * compiler's freestanding headers are available, but there is no C library, file system or clock.
+ * Global variables are reset before each call, so store persistent state in node properties.
  */
 #ifndef SYNCED_MOD_H
 #define SYNCED_MOD_H
@@ -168,10 +167,58 @@ static inline void give_ownership(NodeID node, PlayerID player) { synced_mod_cal
 /* Despawns a node and its descendants. */
 static inline void despawn(NodeID node) { synced_mod_call(507, node, 0, 0, 0); }
 
+/* Spawns one of a SyncedSpawner's scenes, such as spawn("Main/Spawner", "res://coin.tscn", NULL, 0, 0).
+ * `properties` replace the scene's values. With an `owner` of 0, the scene is unowned. Returns the
+ * root's ID. If the scene cannot be spawned, logs the reason and returns 0. */
+static inline NodeID spawn(const char *spawner, const char *scene, const Property *properties, uint32_t size, PlayerID owner) {
+	return synced_mod_call(510, (uint64_t)spawner, (uint64_t)scene, (uint64_t)properties, size | (uint64_t)owner << 32);
+}
+
+/* Sets whether a player sees a node that is not public, as SyncedNode.set_visibility_for() does. */
+static inline void set_visibility_for(NodeID node, PlayerID player, bool visible) { synced_mod_call(511, node, player, visible, 0); }
+
+/* Sets whether every player sees a node. */
+static inline void set_public_visibility(NodeID node, bool visible) { synced_mod_call(512, node, visible, 0, 0); }
+
+/* Stores up to `capacity` players of the room, in the order of their IDs. Returns their number. */
+static inline uint32_t get_players(PlayerID *players, uint32_t capacity) {
+	return (uint32_t)synced_mod_call(513, (uint64_t)players, capacity, 0, 0);
+}
+
+/* Stores up to `capacity` nodes whose nearest synced ancestor is `node`. Returns their number. */
+static inline uint32_t get_children(NodeID node, NodeID *children, uint32_t capacity) {
+	return (uint32_t)synced_mod_call(514, node, (uint64_t)children, capacity, 0);
+}
+
+/* Returns a random integer from `from` to `to`, inclusive. All are equally likely, and players
+ * cannot predict them. */
+static inline int64_t randi_range(int64_t from, int64_t to) {
+	uint64_t low = from < to ? from : to, high = from < to ? to : from;
+	return (int64_t)(low + synced_mod_call(509, high - low + 1, 0, 0, 0));
+}
+
+/* Returns a random number that is at least 0 and less than 1. */
+static inline double randf(void) { return (double)synced_mod_call(509, 1ull << 53, 0, 0, 0) * 0x1p-53; }
+
+/* Shuffles `count` items of `item_size` bytes each. All orders are equally likely. */
+static inline void shuffle(void *items, size_t count, size_t item_size) {
+	for (; count > 1; count--) {
+		char *last = (char *)items + (count - 1) * item_size;
+		char *other = (char *)items + randi_range(0, count - 1) * item_size;
+		for (size_t i = 0; i < item_size; i++) {
+			char kept = last[i];
+			last[i] = other[i];
+			other[i] = kept;
+		}
+	}
+}
+
 static inline Variant variant_bool(bool value) { return (Variant) { .type = TYPE_BOOL, .bool_value = value }; }
 static inline Variant variant_int(int64_t value) { return (Variant) { .type = TYPE_INT, .int_value = value }; }
 static inline Variant variant_float(double value) { return (Variant) { .type = TYPE_FLOAT, .float_value = value }; }
 static inline Variant variant_vector3(float x, float y, float z) { return (Variant) { .type = TYPE_VECTOR3, .floats = { x, y, z } }; }
+static inline Variant variant_node(NodeID node) { return (Variant) { .type = TYPE_OBJECT, .node = node }; }
+static inline Variant variant_int32_array(const int32_t *items, uint32_t size) { return (Variant) { .type = TYPE_PACKED_INT32_ARRAY, .size = size, .data = items }; }
 static inline Variant variant_string(const char *value) {
 	uint32_t size = 0;
 	while (value[size]) size++;

@@ -2,8 +2,8 @@
 //!
 //! A mod reviews every change that a player proposes on the confirmed lane, before any other player
 //! sees it. It can also change the world itself: see [`export!`]. A mod can use `core`, but has no
-//! files, clock or random numbers. Statics are reset before each call, so store persistent state in
-//! node properties.
+//! files or clock. Statics are reset before each call, so store persistent state in node
+//! properties.
 
 #![allow(dead_code, reason = "a mod uses only part of the API")]
 
@@ -11,6 +11,7 @@ use core::{
     arch::asm,
     ffi::{CStr, c_char},
     fmt::{self, Write as _},
+    marker::PhantomData,
     panic::PanicInfo,
     slice,
 };
@@ -91,6 +92,7 @@ union Content {
     node: NodeId,
     text: *const u8,
     items: *const Variant,
+    int32s: *const i32,
 }
 
 impl Variant {
@@ -162,6 +164,17 @@ impl Variant {
         (self.kind == 24).then(|| unsafe { self.content.node })
     }
 
+    /// Refers to a synced node.
+    pub const fn from_node(node: NodeId) -> Self {
+        Self::new(24, 0, Content { node })
+    }
+
+    /// The items of a `PackedInt32Array`.
+    pub fn as_int32s(&self) -> Option<&[i32]> {
+        // SAFETY: for this type, `int32s` points to `size` numbers.
+        (self.kind == 30).then(|| unsafe { slice::from_raw_parts(self.content.int32s, self.size as usize) })
+    }
+
     /// The items of an array, or the alternating keys and values of a dictionary.
     pub fn as_items(&self) -> Option<&[Self]> {
         let count = match self.kind {
@@ -206,6 +219,24 @@ impl From<[f32; 3]> for Variant {
         let mut floats = [0.0; 12];
         floats[..3].copy_from_slice(&[x, y, z]);
         Self::new(9, 0, Content { floats })
+    }
+}
+
+/// A value for the server to copy: anything that converts to a [`Variant`], or a borrowed `&[i32]`,
+/// which becomes a `PackedInt32Array`.
+#[repr(transparent)]
+pub struct Argument<'a>(Variant, PhantomData<&'a ()>);
+
+impl<T: Into<Variant>> From<T> for Argument<'_> {
+    fn from(value: T) -> Self {
+        Self(value.into(), PhantomData)
+    }
+}
+
+impl<'a> From<&'a [i32]> for Argument<'a> {
+    fn from(items: &'a [i32]) -> Self {
+        let int32s = items.as_ptr();
+        Self(Variant::new(30, items.len() as u32, Content { int32s }), PhantomData)
     }
 }
 
@@ -323,7 +354,7 @@ pub fn has_role(player: PlayerId, role: &CStr) -> bool {
 }
 
 /// Sets a property. Returns false if the node has no such property.
-pub fn set_property(node: NodeId, name: &CStr, value: impl Into<Variant>) -> bool {
+pub fn set_property<'a>(node: NodeId, name: &CStr, value: impl Into<Argument<'a>>) -> bool {
     let value = value.into();
     call(504, [node, name.as_ptr() as u64, &raw const value as u64, 0]) != 0
 }
@@ -342,6 +373,58 @@ pub fn give_ownership(node: NodeId, player: PlayerId) {
 /// Removes a node and its descendants.
 pub fn despawn(node: NodeId) {
     call(507, [node, 0, 0, 0]);
+}
+
+/// Spawns one of a `SyncedSpawner`'s scenes, and returns its root. `spawner` is a path such as
+/// `Main/Spawner`, and `properties` replace the scene's values. With an `owner` of 0, the scene is
+/// unowned. If it cannot be spawned, logs the reason and returns `None`.
+pub fn spawn<const N: usize>(spawner: &CStr, scene: &CStr, properties: [(&CStr, Argument<'_>); N], owner: PlayerId) -> Option<NodeId> {
+    let properties = properties.map(|(name, Argument(value, _))| Property { name: name.as_ptr(), value });
+    let (spawner, scene) = (spawner.as_ptr() as u64, scene.as_ptr() as u64);
+    let count_and_owner = N as u64 | u64::from(owner) << 32;
+    let node = call(510, [spawner, scene, properties.as_ptr() as u64, count_and_owner]);
+    (node != 0).then_some(node)
+}
+
+/// Sets whether a player sees a node that is not public, like `SyncedNode.set_visibility_for()`.
+pub fn set_visibility_for(node: NodeId, player: PlayerId, visible: bool) {
+    call(511, [node, player.into(), visible.into(), 0]);
+}
+
+/// Sets whether every player sees a node.
+pub fn set_public_visibility(node: NodeId, visible: bool) {
+    call(512, [node, visible.into(), 0, 0]);
+}
+
+/// Returns as many of the room's players as fit into `buffer`, in the order of their ids.
+pub fn get_players(buffer: &mut [PlayerId]) -> &[PlayerId] {
+    let count = call(513, [buffer.as_mut_ptr() as u64, buffer.len() as u64, 0, 0]);
+    &buffer[..count as usize]
+}
+
+/// Returns as many of the nodes whose nearest synced ancestor is `node` as fit into `buffer`.
+pub fn get_children(node: NodeId, buffer: &mut [NodeId]) -> &[NodeId] {
+    let count = call(514, [node, buffer.as_mut_ptr() as u64, buffer.len() as u64, 0]);
+    &buffer[..count as usize]
+}
+
+/// Returns a random integer from `from` to `to`, inclusive. All are equally likely, and players
+/// cannot predict them.
+pub fn randi_range(from: i64, to: i64) -> i64 {
+    let offset = call(509, [from.abs_diff(to).wrapping_add(1), 0, 0, 0]);
+    from.min(to).wrapping_add_unsigned(offset)
+}
+
+/// Returns a random number that is at least 0 and less than 1.
+pub fn randf() -> f64 {
+    call(509, [1 << 53, 0, 0, 0]) as f64 / (1_u64 << 53) as f64
+}
+
+/// Shuffles `items`. All orders are equally likely.
+pub fn shuffle<T>(items: &mut [T]) {
+    for last in (1..items.len()).rev() {
+        items.swap(last, randi_range(0, last as i64) as usize);
+    }
 }
 
 fn call(number: u64, [first, second, third, fourth]: [u64; 4]) -> u64 {

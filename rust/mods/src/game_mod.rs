@@ -5,7 +5,7 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES},
     message::ClientMessage,
-    mutation::{Mutation, Rejection, Transaction},
+    mutation::{Rejection, Transaction},
     short_text::Reason,
     time::Micros,
 };
@@ -18,7 +18,8 @@ use crate::{
     machine::Machine,
     message::{self, Message},
     program::{LoadError, Program},
-    server_calls::{BYTES_PER_INSTRUCTION, ServerCalls, Used, readable},
+    server_calls::{BYTES_PER_INSTRUCTION, Run, ServerCalls, Used, readable},
+    services::Services,
 };
 
 /// A loaded mod.
@@ -74,11 +75,6 @@ pub struct Reaction {
     pub used: Used,
 }
 
-enum Answer {
-    Changed,
-    Rejected(String),
-}
-
 impl Mod {
     /// Loads an ELF file.
     ///
@@ -114,9 +110,12 @@ impl Mod {
         world: &World,
         player: PlayerId,
         transaction: &mut Transaction,
+        services: &mut dyn Services,
     ) -> Decision {
-        let mut used = Used::default();
-        let verdict = match self.ask_about_all(world, player, transaction, &mut used) {
+        let mut run = Run::new(world, services, false);
+        let answer = self.ask_about_all(&mut run, world, player, transaction);
+        let (mut used, _) = run.finish();
+        let verdict = match answer {
             Ok(None) => Verdict::Allowed,
             Ok(Some(reason)) => Verdict::Rejected(reason),
             Err(fault) => {
@@ -134,23 +133,19 @@ impl Mod {
         world: &World,
         player: PlayerId,
         transaction: &Transaction,
+        services: &mut dyn Services,
     ) -> Option<Reaction> {
         let function = self.on_event?;
-        Some(self.act(|it, used, changes| {
+        Some(self.act(world, services, |it, run| {
             let steps = &transaction.steps;
             for (index, mutation) in steps.iter().enumerate() {
                 if message::is_passed_to_mods(mutation) {
-                    let calls = Calls {
-                        world,
-                        used,
-                        changes: Some(changes),
-                    };
                     let write = |writer: &mut GuestWriter<'_>| {
                         let message =
                             Message::write(writer, world, player, &steps[..index], mutation)?;
                         Some((message.address, ()))
                     };
-                    it.call(function, calls, write)?;
+                    it.call(function, run, None, write)?;
                 }
             }
             Ok(())
@@ -164,25 +159,28 @@ impl Mod {
     }
 
     /// Calls the mod's `tick` function with a session time. Returns `None` if it has none.
-    pub fn tick(&mut self, world: &World, session_time: Micros) -> Option<Reaction> {
+    pub fn tick(
+        &mut self,
+        world: &World,
+        session_time: Micros,
+        services: &mut dyn Services,
+    ) -> Option<Reaction> {
         let function = self.tick?;
-        Some(self.act(|it, used, changes| {
-            let calls = Calls {
-                world,
-                used,
-                changes: Some(changes),
-            };
-            it.call(function, calls, |_| Some((session_time.0, ())))?;
+        Some(self.act(world, services, |it, run| {
+            it.call(function, run, None, |_| Some((session_time.0, ())))?;
             Ok(())
         }))
     }
 
     fn act(
         &mut self,
-        run: impl FnOnce(&mut Self, &mut Used, &mut Vec<Mutation>) -> Result<(), Fault>,
+        world: &World,
+        services: &mut dyn Services,
+        act: impl FnOnce(&mut Self, &mut Run<'_>) -> Result<(), Fault>,
     ) -> Reaction {
-        let (mut used, mut steps) = (Used::default(), Vec::new());
-        let done = run(self, &mut used, &mut steps);
+        let mut run = Run::new(world, services, true);
+        let done = act(self, &mut run);
+        let (mut used, steps) = run.finish();
         let changes = done.and_then(|()| {
             let guards = Vec::new();
             let transaction = Transaction { guards, steps };
@@ -199,31 +197,35 @@ impl Mod {
     /// Returns the reason if one of the mutations is rejected.
     fn ask_about_all(
         &mut self,
+        run: &mut Run<'_>,
         world: &World,
         player: PlayerId,
         transaction: &mut Transaction,
-        used: &mut Used,
     ) -> Result<Option<String>, Fault> {
         let Some(function) = self.on_propose else {
             return Ok(None);
         };
         let mut is_changed = false;
         for index in 0..transaction.steps.len() {
-            let (earlier, rest) = transaction.steps.split_at_mut(index);
-            let Some(mutation) = rest.first_mut().filter(|it| message::is_passed_to_mods(it))
-            else {
+            let (earlier, mutation) = (&transaction.steps[..index], &transaction.steps[index]);
+            if !message::is_passed_to_mods(mutation) {
                 continue;
-            };
-            let calls = Calls {
-                world,
-                used,
-                changes: None,
-            };
-            match self.ask(function, calls, player, earlier, mutation)? {
-                Some(Answer::Rejected(reason)) => return Ok(Some(reason)),
-                Some(Answer::Changed) => is_changed = true,
-                None => {}
             }
+            let write = |writer: &mut GuestWriter<'_>| {
+                let message = Message::write(writer, world, player, earlier, mutation)?;
+                Some((message.address, message))
+            };
+            let (returned, message) = self.call(function, run, Some(transaction), write)?;
+            let memory = self.machine.memory();
+            if returned != 0 {
+                let reason = GuestMemory(memory).text(returned, MAX_REASON_BYTES);
+                return Ok(Some(readable(
+                    reason.ok_or(Fault::Answer)?,
+                    MAX_REASON_BYTES,
+                )));
+            }
+            let was_modified = message.read_back(memory, &mut transaction.steps[index]);
+            is_changed |= was_modified.ok_or(Fault::Answer)?;
         }
         if is_changed && !fits(transaction) {
             return Err(Fault::Answer);
@@ -231,62 +233,25 @@ impl Mod {
         Ok(None)
     }
 
-    /// Calls `on_propose` for one mutation of a transaction.
-    fn ask(
-        &mut self,
-        function: u64,
-        calls: Calls<'_>,
-        player: PlayerId,
-        earlier: &[Mutation],
-        mutation: &mut Mutation,
-    ) -> Result<Option<Answer>, Fault> {
-        let world = calls.world;
-        let write = |writer: &mut GuestWriter<'_>| {
-            let message = Message::write(writer, world, player, earlier, mutation)?;
-            Some((message.address, message))
-        };
-        let (returned, message) = self.call(function, calls, write)?;
-        let memory = self.machine.memory();
-        if returned == 0 {
-            let is_changed = message.read_back(memory, mutation);
-            return Ok(is_changed.ok_or(Fault::Answer)?.then_some(Answer::Changed));
-        }
-        let reason = GuestMemory(memory).text(returned, MAX_REASON_BYTES);
-        let reason = readable(reason.ok_or(Fault::Answer)?, MAX_REASON_BYTES);
-        Ok(Some(Answer::Rejected(reason)))
-    }
-
     /// Calls a function of the mod. `write` writes the input, and returns the argument and a value
     /// to pass through.
     fn call<M>(
         &mut self,
         function: u64,
-        calls: Calls<'_>,
+        run: &mut Run<'_>,
+        proposal: Option<&Transaction>,
         write: impl FnOnce(&mut GuestWriter<'_>) -> Option<(u64, M)>,
     ) -> Result<(u64, M), Fault> {
         let mut writer = self.machine.begin_message();
         let (argument, message) = write(&mut writer).ok_or(Fault::Message)?;
         let free = writer.next();
         let copied = free - MESSAGE_ADDRESSES.start;
-        calls.used.instructions += (copied / BYTES_PER_INSTRUCTION) as u64;
-        let fuel = FUEL.saturating_sub(calls.used.instructions);
-        let mut server = ServerCalls::new(
-            calls.world,
-            free,
-            calls.used,
-            calls.changes.map(|changes| &mut *changes),
-        );
+        let fuel = FUEL.saturating_sub(run.charge((copied / BYTES_PER_INSTRUCTION) as u64));
+        let mut server = ServerCalls::new(run, free, proposal);
         let ended = self.machine.call(function, argument, fuel, &mut server);
-        calls.used.instructions += ended.instructions;
+        run.charge(ended.instructions);
         Ok((ended.returned?, message))
     }
-}
-
-/// The context of one call into a mod.
-struct Calls<'a> {
-    world: &'a World,
-    used: &'a mut Used,
-    changes: Option<&'a mut Vec<Mutation>>,
 }
 
 /// Whether a mod's transaction is within the size limits for a player's proposal.

@@ -15,7 +15,7 @@ use crate::{
 /// The size of `Mutation` in `synced_mod.h`.
 const MUTATION_BYTES: usize = 72;
 /// The size of `Property` in `synced_mod.h`: a pointer to its name, then the variant.
-const PROPERTY_BYTES: usize = 8 + VARIANT_BYTES;
+pub(crate) const PROPERTY_BYTES: usize = 8 + VARIANT_BYTES;
 
 /// `MutationType` in `synced_mod.h`.
 #[derive(Debug, Clone, Copy)]

@@ -122,6 +122,9 @@ pub const RETRY_WHEN_BEHIND: Micros = Micros::from_millis(100);
 pub const SKIPPED_REJECTIONS_MAX: u64 = 4_096;
 /// The maximum number of proposals that wait for the log.
 pub const APPEND_QUEUE_MAX: usize = 1_024;
+/// The maximum number of scenes that mods may have spawned in a room. Players can make a mod spawn,
+/// which is not charged to their own quotas.
+pub const MOD_SCENES_MAX: usize = 10_000;
 /// The maximum [memory](synced_protocol::memory) of the proposals that wait for the log, in bytes.
 pub const APPEND_QUEUE_MEMORY_BYTES_MAX: usize = 64 << 20;
 /// The number of player records per part of a log snapshot.

@@ -36,10 +36,10 @@ pub(crate) fn check_spawn(
 
 /// Checks the initial owner. Only the host may own an authored node when it is spawned. For other
 /// players the owner must be the server, because the first player to load a scene spawns its nodes
-/// for everyone.
+/// for everyone. The server may name any owner.
 fn check_owner(proposer: &Proposer<'_>, spawn: &Spawn) -> Result<(), Rejection> {
     let (node, owner) = (spawn.node, spawn.owner);
-    if owner == PlayerId::SERVER {
+    if owner == PlayerId::SERVER || proposer.player == PlayerId::SERVER {
         return Ok(());
     }
     if owner != proposer.player {

@@ -174,6 +174,9 @@ impl<'a> TransactionExecutor<'a> {
             self.check_anchor(spawn.parent.anchor)?;
         }
         check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
+        if ![PlayerId::SERVER, self.proposer.player].contains(&spawn.owner) {
+            self.check_player(spawn.owner)?;
+        }
 
         let versions = iter::repeat(self.version);
         let mut node = Node::build(spawn.clone(), versions, self.tree.scratch())?;

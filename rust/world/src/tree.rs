@@ -129,6 +129,10 @@ impl Tree {
         self.nodes.range(ids).next_back().map(|(id, _)| *id)
     }
 
+    pub(crate) fn count_nodes_in(&self, ids: RangeInclusive<NodeId>) -> usize {
+        self.nodes.range(ids).count()
+    }
+
     /// Returns the space that is free.
     pub(crate) fn left(&self) -> Amount {
         Amount {

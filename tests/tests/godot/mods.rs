@@ -1,6 +1,7 @@
 //! Mods that run on a server, and their effects as seen by the players' scripts.
 
 use std::{
+    collections::BTreeSet,
     env,
     ffi::OsString,
     fs,
@@ -20,6 +21,8 @@ use synced_tests::{
     server, setup,
 };
 
+use crate::scene_rules;
+
 const PAGE: &str = "addons/synced_node/docs/mods.md";
 
 const LOG_TIME_MAX: Duration = Duration::from_secs(60);
@@ -28,6 +31,24 @@ const LOG_TIME_MAX: Duration = Duration::from_secs(60);
 const LENIENT: &str = "#include \"synced_mod.h\"
 const char *on_propose(Mutation *mutation) { print(mutation->node_name); return NULL; }
 ";
+
+/// A mod that replaces a number with the roll of a die, and then spawns a body and a hidden scene.
+const DICE: &str = r#"#include "synced_mod.h"
+const char *on_propose(Mutation *mutation) {
+	if (mutation->type == MUTATION_SET_PROPERTIES && mutation->node == get_node("Table"))
+		mutation->properties[0].value.int_value = randi_range(6, 1) + (randf() >= 1.0) * 6;
+	return NULL;
+}
+void on_event(const Mutation *mutation) {
+	if (mutation->type != MUTATION_SET_PROPERTIES || mutation->node != get_node("Table"))
+		return;
+	Property body[] = { { "position", variant_vector3(7, 0, 0) }, { "visible", variant_bool(false) } };
+	spawn("Table/PropSpawner", "res://things/body.tscn", body, 2, 0);
+	Property pocket = { "Pocket:label", variant_string("key") };
+	NodeID thing = spawn("Table/PropSpawner", "res://things/secretive_thing.tscn", &pocket, 1, mutation->player);
+	set_public_visibility(thing, false);
+}
+"#;
 
 /// A mod whose tick prints the score and then loops forever.
 const ENDLESS_TICK: &str = "#include \"synced_mod.h\"
@@ -247,6 +268,103 @@ fn a_running_mod_is_recompiled_when_its_source_changes() -> Outcome {
     wait("keeping the previous mod")?;
     write(ENDLESS_TICK)?;
     wait("the mod was replaced")
+}
+
+#[test]
+fn the_guides_dealer_deals_hidden_hands_and_a_draw_is_not_predicted() -> Outcome {
+    let zig = setup::path("setup-mods")?;
+    let folder = folder::fresh("mods-dealing")?;
+    let cards = build(&zig, &folder.join("cards.c"), &code("c", "shuffle")?)?;
+    let copy = folder::repository().join("rust/server_core/tests/cluster/cards.elf");
+    assert!(
+        fs::read(&cards).ok() == fs::read(&copy).ok(),
+        "copy {cards:?} to {copy:?}"
+    );
+    let dice = build(&zig, &folder.join("dice.c"), DICE)?;
+    let scenes = folder.join("scene_rules.json");
+    scene_rules::export(&folder, &scenes)?;
+    let options = game_server().set("scene_rules_file", scenes.display());
+    let options = options.set("mods", format!("{},{}", cards.display(), dice.display()));
+    let mut session = GameSession::begin_with("mods-dealt", &options)?;
+    let mut players = [
+        session.open("ann", "nothing")?,
+        session.open("ben", "nothing")?,
+    ];
+    let url = session.server_mut().url();
+    for player in &mut players {
+        sit_down(
+            player,
+            &format!("connect_to_server({url:?}, {{mods = [{dice:?}]}})"),
+        )?;
+    }
+    deal_twice(&mut players)?;
+
+    let [ann, ben] = &mut players;
+    session.server_mut().freeze()?;
+    ann.run("world.die = 99\nawait seconds(0.3)")?;
+    assert_eq!(ann.get::<u32>("world.die")?, 99);
+    session.server_mut().unfreeze()?;
+    let props = "world.get_node(\"Props\")";
+    for (player, count) in [(&mut *ann, 2), (ben, 1)] {
+        player.until(&format!(
+            "world.die in range(1, 7) and {props}.get_child_count() == {count}"
+        ))?;
+        // The spawner does not allow a spawn to set `visible`.
+        player.until(&format!(
+            "{props}.get_child(0).position.x == 7 and {props}.get_child(0).visible"
+        ))?;
+    }
+    ann.until(&format!(
+        "{props}.get_child(1).get_node(\"Pocket\").label == \"key\""
+    ))?;
+    session.end(players)
+}
+
+#[test]
+fn a_hosting_game_runs_the_dealer_in_rust() -> Outcome {
+    let zig = setup::path("setup-mods")?;
+    let folder = folder::fresh("mods-dealing-hosted")?;
+    let cards = build(&zig, &folder.join("cards.rs"), &code("rust", "shuffle")?)?;
+    let scenes = folder.join("scene_rules.json");
+    scene_rules::export(&folder, &scenes)?;
+    let players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "nothing")?;
+    let mut players: [Player; 2] = players
+        .try_into()
+        .map_err(|_| Failure::new("expected two players"))?;
+    sit_down(
+        &mut players[0],
+        &format!("host({{port = 0, mods = [{cards:?}], scene_rules = {scenes:?}}})"),
+    )?;
+    let invite: String = players[0].get("SyncedSession.get_invite_url()")?;
+    sit_down(&mut players[1], &format!("connect_to_server({invite:?})"))?;
+    deal_twice(&mut players)?;
+    players.into_iter().rev().try_for_each(Player::quit)
+}
+
+/// Opens the guide's table, and starts a session with this call.
+fn sit_down(player: &mut Player, start: &str) -> Outcome {
+    player.run(&format!("world = load(\"res://cards/table.tscn\").instantiate()\nplayer.add_sibling(world)\nSyncedSession.{start}"))?;
+    player.until("SyncedSession.is_joined() and not world.get_node(\"SyncedNode\").is_pending()")
+}
+
+/// Checks that each player gets its own cards, and that the second player sees no others.
+fn deal_twice(players: &mut [Player; 2]) -> Outcome {
+    let hands = "player.get_tree().get_nodes_in_group(\"card_hands\")";
+    for last in [2, 4] {
+        players[1].run("world.get_node(\"SyncedNode\").call_synced(\"deal\")")?;
+        let mut dealt = BTreeSet::new();
+        for (index, player) in players.iter_mut().enumerate() {
+            player.until(&format!(
+                "{hands}.size() == 2 and world.has_node(\"CardHand_0_{last}\")"
+            ))?;
+            let own = format!("{hands}[{index}]");
+            assert!(player.get::<bool>(&format!("{own}.get_node(\"SyncedNode\").is_authority()"))?);
+            dealt.extend(player.get::<Vec<u8>>(&format!("Array({own}.cards)"))?);
+        }
+        assert_eq!(dealt.len(), 10);
+        assert!(players[1].get::<bool>(&format!("{hands}[0].cards.is_empty()"))?);
+    }
+    Ok(())
 }
 
 fn code(language: &str, content: &str) -> Outcome<String> {

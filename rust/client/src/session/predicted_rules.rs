@@ -11,13 +11,11 @@ use synced_world::World;
 /// A local copy of the rules that the server runs.
 pub trait PredictedRules: fmt::Debug + Send {
     /// Predicts the decision on one of this player's transactions, and may change its values.
-    ///
-    /// # Errors
-    /// Returns the [`Rejection`] that the server is expected to send.
+    /// Returns `None` if only the server can decide, because the rules draw random numbers.
     fn decide(
         &mut self,
         world: &World,
         player: PlayerId,
         transaction: &mut Transaction,
-    ) -> Result<(), Rejection>;
+    ) -> Option<Result<(), Rejection>>;
 }

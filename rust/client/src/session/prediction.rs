@@ -34,7 +34,7 @@ impl Session {
             return None;
         }
         let mut decided = transaction.clone();
-        match rules.decide(world, player, &mut decided) {
+        match rules.decide(world, player, &mut decided)? {
             Err(reason) => Some(Prediction::Rejected(reason)),
             Ok(()) => (decided != *transaction).then_some(Prediction::Changed(decided)),
         }

@@ -34,20 +34,20 @@ impl PredictedRules for AtMostNine {
         _: &World,
         _: PlayerId,
         transaction: &mut Transaction,
-    ) -> Result<(), Rejection> {
+    ) -> Option<Result<(), Rejection>> {
         for step in &mut transaction.steps {
             let Mutation::SetProperties { properties, .. } = step else {
                 continue;
             };
             for (_, value) in properties {
                 match value {
-                    Value::Int(100..) => return Err(too_large()),
+                    Value::Int(100..) => return Some(Err(too_large())),
                     Value::Int(number) => *number = 9.min(*number),
                     _ => {}
                 }
             }
         }
-        Ok(())
+        Some(Ok(()))
     }
 }
 

@@ -135,6 +135,10 @@ impl SpawnerClass for Gd<SyncedSpawner> {
         self.bind().listed_scenes()
     }
 
+    fn plain_spawn_path(&self) -> String {
+        self.bind().plain_spawn_path()
+    }
+
     fn listed_scene(&self, index: u16) -> String {
         self.bind().listed_scene(index)
     }

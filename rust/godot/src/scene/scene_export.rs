@@ -19,8 +19,10 @@ pub(crate) fn describe(session: &SessionHandle, root: &Gd<Node>) -> SceneEntry {
         path: path_to(root, spawner),
         access: spawner.class().access(),
         scenes: spawner.class().listed_scenes(),
+        spawn_path: spawner.class().plain_spawn_path(),
     });
     SceneEntry {
+        name: root.get_name().to_string(),
         nodes: nodes
             .iter()
             .filter_map(|node| rules(session, root, node))

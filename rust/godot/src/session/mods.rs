@@ -2,12 +2,15 @@
 
 use godot::classes::FileAccess;
 use synced_client::session::PredictedRules;
-use synced_mods::Mod;
+use synced_mods::{Mod, Rehearsal};
 use synced_protocol::{
     id::PlayerId,
     mutation::{Rejection, Transaction},
 };
-use synced_server_core::{ModRules, RuleFactory, copies_of};
+use synced_server_core::{
+    ModRules, RuleFactory, copies_of,
+    scene_rules::{SceneRules, SceneRulesFile},
+};
 use synced_world::World;
 
 /// The mods listed in the `mods` option, with their paths.
@@ -42,12 +45,36 @@ impl PredictedRules for GameMods {
         world: &World,
         player: PlayerId,
         transaction: &mut Transaction,
-    ) -> Result<(), Rejection> {
-        self.0.iter_mut().try_for_each(|(_, game_mod)| {
-            let decision = game_mod.decide(world, player, transaction);
-            decision.verdict.as_result()
-        })
+    ) -> Option<Result<(), Rejection>> {
+        for (_, game_mod) in &mut self.0 {
+            let decision = game_mod.decide(world, player, transaction, &mut Rehearsal::default());
+            if decision.used.has_drawn {
+                return None;
+            }
+            if let Err(reason) = decision.verdict.as_result() {
+                return Some(Err(reason));
+            }
+        }
+        Some(Ok(()))
     }
+}
+
+/// Reads the file of the `scene_rules` option, without which mods cannot spawn.
+///
+/// # Errors
+/// Returns a message that names the file and the reason.
+pub(crate) fn load_scene_rules(path: &str) -> Result<SceneRules, String> {
+    let file = FileAccess::get_file_as_bytes(path);
+    let parsed = match file.as_slice() {
+        [] => Err(
+            "the file cannot be read: check that it exists and is included in the export"
+                .to_owned(),
+        ),
+        text => SceneRulesFile::parse(&String::from_utf8_lossy(text)),
+    };
+    parsed
+        .map(SceneRules::new)
+        .map_err(|fault| format!("the scene rules \"{path}\": {fault}"))
 }
 
 fn load(path: &str) -> Result<Mod, String> {

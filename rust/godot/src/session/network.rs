@@ -17,7 +17,9 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::{
-    RuleFactory, Server, ServerConfig, scene_rules::SpawnAccess, write_snapshot,
+    RuleFactory, Server, ServerConfig,
+    scene_rules::{SceneRules, SpawnAccess},
+    write_snapshot,
 };
 use synced_transport::{
     AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, NetworkConditioner,
@@ -67,6 +69,8 @@ pub(crate) struct HostOptions {
     pub epsilon: Epsilon,
     /// The game's rules.
     pub mods: RuleFactory,
+    /// The exported scenes, from which mods spawn.
+    pub scene_rules: Option<SceneRules>,
     /// The access rule of each spawner, taken from the host's scenes.
     pub spawn_access: SpawnAccess,
     /// The path of the saved world to start with.
@@ -155,6 +159,9 @@ pub(crate) fn host(
     server_log::collect();
     let mut server = start_server(config, saved)?;
     server.set_rules(&session.game, options.mods);
+    if let Some(scenes) = options.scene_rules {
+        server.follow_scenes(&session.game, scenes);
+    }
     server.restrict_spawners(options.spawn_access);
     let server = endpoint.spawn(server, Waker::new())?;
     let invite = address(reachable_ip(options.listen.ip()), port)?.pinned(fingerprint);

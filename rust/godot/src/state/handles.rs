@@ -79,6 +79,8 @@ pub(crate) trait SpawnerClass {
     fn lists_property(&self, path: &str) -> bool;
     /// The files of `spawnable_scenes`.
     fn listed_scenes(&self) -> Vec<String>;
+    /// `spawn_path` without unique names.
+    fn plain_spawn_path(&self) -> String;
     /// The file at an index of `spawnable_scenes`; empty if the index is out of range.
     fn listed_scene(&self, index: u16) -> String;
     /// The index of a scene file or UID in `spawnable_scenes`.

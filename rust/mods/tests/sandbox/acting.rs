@@ -1,11 +1,12 @@
 //! The changes that a mod makes in `on_event` and `tick`.
 
-use synced_mods::{Fault, Mod, Reaction, Verdict};
+use synced_mods::{Fault, Mod, Reaction, Rehearsal, Verdict};
 use synced_protocol::{
     id::{PlayerId, PropertyId},
     mutation::{Mutation, Receivers, Transaction},
     time::Micros,
     value::Value,
+    view::VisibilityChange,
 };
 
 use crate::{
@@ -26,7 +27,7 @@ fn call(number: u64, arguments: [u64; 4]) -> Vec<u32> {
 }
 
 /// One host call of each kind that changes the world, with the resulting mutation.
-fn changes() -> [(Vec<u32>, Mutation); 4] {
+fn changes() -> [(Vec<u32>, Mutation); 6] {
     let node = board();
     [
         (
@@ -53,6 +54,20 @@ fn changes() -> [(Vec<u32>, Mutation); 4] {
             },
         ),
         (call(507, [node.0, 0, 0, 0]), Mutation::Despawn { node }),
+        (
+            call(511, [node.0, 1, 1, 0]),
+            Mutation::SetVisibility {
+                node,
+                change: VisibilityChange::Player(ANN, true),
+            },
+        ),
+        (
+            call(512, [node.0, 0, 0, 0]),
+            Mutation::SetVisibility {
+                node,
+                change: VisibilityChange::Public(false),
+            },
+        ),
     ]
 }
 
@@ -61,7 +76,7 @@ fn load(function: &str, code: &[u32]) -> Mod {
 }
 
 fn tick(code: &[u32]) -> Result<Transaction, Fault> {
-    let reaction = load("tick", code).tick(&world(), Micros(5));
+    let reaction = load("tick", code).tick(&world(), Micros(5), &mut Rehearsal(0));
     reaction.unwrap().changes
 }
 
@@ -71,10 +86,10 @@ fn a_mod_can_change_the_world_in_its_tick_and_event_hooks() {
         let expected = Ok(Transaction::from(change));
         assert_eq!(tick(&code), expected);
         let mut game_mod = load("on_event", &code);
-        let reaction = game_mod.react(&world(), ANN, &set_score(6));
+        let reaction = game_mod.react(&world(), ANN, &set_score(6), &mut Rehearsal(0));
         assert_eq!(reaction.map(|it| it.changes), Some(expected));
         assert!(!game_mod.has_tick());
-        assert_eq!(game_mod.tick(&world(), Micros(5)), None);
+        assert_eq!(game_mod.tick(&world(), Micros(5), &mut Rehearsal(0)), None);
         assert_eq!(decide(&mut game_mod, 7).verdict, Verdict::Allowed);
     }
 }
@@ -85,6 +100,62 @@ fn a_mod_cannot_change_the_world_in_its_propose_hook() {
         let verdict = decide(&mut guest(&code), 7).verdict;
         assert_eq!(verdict, Verdict::Failed(Fault::HostCall));
     }
+}
+
+#[test]
+fn a_spawn_that_fails_is_explained_and_invalid_arguments_are_a_fault() {
+    let spawn = call(510, [NAME, NAME, 0, 0]);
+    let Reaction { changes, used } = load("tick", &spawn)
+        .tick(&world(), Micros(5), &mut Rehearsal(0))
+        .unwrap();
+    assert_eq!(changes, Ok(Transaction::default()));
+    assert_eq!(
+        used.printed,
+        "score cannot spawn score: only a server can spawn\n"
+    );
+    assert_eq!(
+        decide(&mut guest(&spawn), 7).verdict,
+        Verdict::Failed(Fault::HostCall)
+    );
+    for code in [
+        call(510, [NAME, NAME, u64::MAX, 1]),
+        call(510, [0, NAME, 0, 0]),
+        call(513, [CONSTANTS, 1, 0, 0]),
+        call(514, [0, u64::MAX, 1, 0]),
+    ] {
+        assert_eq!(tick(&code), Err(Fault::HostCall));
+    }
+}
+
+#[test]
+fn draws_follow_from_the_seed_and_have_no_modulo_bias() {
+    // Despawns the node whose id is drawn. A remainder would be in the first third half the time.
+    let code = [
+        &call(509, [3 << 62, 0, 0, 0])[..86],
+        &li(A7, 507),
+        &[ECALL, RET],
+    ]
+    .concat();
+    let (mut game_mod, world) = (load("tick", &code), world());
+    let mut draw = |seed| {
+        let reaction = game_mod
+            .tick(&world, Micros(5), &mut Rehearsal(seed))
+            .unwrap();
+        assert!(reaction.used.has_drawn);
+        reaction.changes.unwrap().first_node().unwrap().0
+    };
+    assert_eq!(draw(1), draw(1));
+    let mut thirds = [0; 3];
+    (0..900).for_each(|seed| thirds[(draw(seed) >> 62) as usize] += 1);
+    assert!(
+        thirds.iter().all(|count| (250..350).contains(count)),
+        "{thirds:?}"
+    );
+    assert!(
+        !decide(&mut guest(&[addi(A0, ZERO, 0), RET]), 7)
+            .used
+            .has_drawn
+    );
 }
 
 #[test]
@@ -105,9 +176,13 @@ fn a_mod_that_makes_unlimited_changes_is_stopped() {
 fn tick_receives_the_session_time() {
     // Returns only if the time is 5 microseconds, and loops forever otherwise.
     let code = [addi(T0, A0, -5), jalr_unless_zero(), RET];
-    let Reaction { changes, .. } = load("tick", &code).tick(&world(), Micros(5)).unwrap();
+    let Reaction { changes, .. } = load("tick", &code)
+        .tick(&world(), Micros(5), &mut Rehearsal(0))
+        .unwrap();
     assert_eq!(changes, Ok(Transaction::default()));
-    let late = load("tick", &code).tick(&world(), Micros(6)).unwrap();
+    let late = load("tick", &code)
+        .tick(&world(), Micros(6), &mut Rehearsal(0))
+        .unwrap();
     assert_eq!(late.changes, Err(Fault::OutOfFuel));
 }
 

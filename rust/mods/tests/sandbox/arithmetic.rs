@@ -1,6 +1,6 @@
 //! Guests compute the same results on every platform.
 
-use synced_mods::Verdict;
+use synced_mods::{Rehearsal, Verdict};
 use synced_protocol::{id::mix, mutation::Mutation, value::Value};
 
 use crate::{
@@ -106,7 +106,8 @@ fn mods_compute_identical_results_on_every_platform() {
     let mut computed = 0;
     for seed in 0..GUESTS {
         let mut transaction = set_score(1);
-        let decision = guest(&program(seed)).decide(&world, ANN, &mut transaction);
+        let decision =
+            guest(&program(seed)).decide(&world, ANN, &mut transaction, &mut Rehearsal(0));
         assert_eq!(decision.verdict, Verdict::Allowed, "seed {seed}");
         let Mutation::SetProperties { properties, .. } = &transaction.steps[0] else {
             panic!("{transaction:?}");

@@ -1,6 +1,8 @@
 //! The sandbox contains hostile mods.
 
-use synced_mods::{FUEL, Fault, MAX_PRINTED_BYTES, MAX_REASON_BYTES, MEMORY_BYTES, Verdict};
+use synced_mods::{
+    FUEL, Fault, MAX_PRINTED_BYTES, MAX_REASON_BYTES, MEMORY_BYTES, Rehearsal, Verdict,
+};
 use synced_protocol::{mutation::Mutation, value::Value};
 
 use crate::{
@@ -47,7 +49,7 @@ fn a_mod_changes_the_proposed_value() {
         RET,
     ];
     let mut transaction = set_score(400);
-    let decision = guest(&code).decide(&world(), ANN, &mut transaction);
+    let decision = guest(&code).decide(&world(), ANN, &mut transaction, &mut Rehearsal(0));
     assert_eq!(decision.verdict, Verdict::Allowed);
     let Mutation::SetProperties { properties, .. } = &transaction.steps[0] else {
         panic!("{transaction:?}");
@@ -220,6 +222,6 @@ fn a_transaction_is_rejected_if_a_mod_makes_it_too_large() {
     let mut transaction = set_score(1);
     let more = transaction.steps[0].clone();
     transaction.steps.extend([more.clone(), more]);
-    let decision = guest(&code.concat()).decide(&world(), ANN, &mut transaction);
+    let decision = guest(&code.concat()).decide(&world(), ANN, &mut transaction, &mut Rehearsal(0));
     assert_eq!(decision.verdict, Verdict::Failed(Fault::Answer));
 }

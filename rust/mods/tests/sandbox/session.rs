@@ -1,6 +1,6 @@
 //! A test world with one player and one node, and that player's proposals.
 
-use synced_mods::{Decision, Mod};
+use synced_mods::{Decision, Mod, Rehearsal};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
@@ -69,5 +69,5 @@ pub(crate) fn set_score(score: i64) -> Transaction {
 
 /// The mod's decision on a score that Ann proposes.
 pub(crate) fn decide(game_mod: &mut Mod, score: i64) -> Decision {
-    game_mod.decide(&world(), ANN, &mut set_score(score))
+    game_mod.decide(&world(), ANN, &mut set_score(score), &mut Rehearsal(0))
 }

@@ -63,7 +63,7 @@ use self::{
         publisher::Publisher,
     },
     rules::{
-        ActiveRules,
+        ActiveRules, Trigger,
         game_rules::RuleSet,
         scene_rules::{SceneRules, SpawnAccess},
     },
@@ -116,7 +116,7 @@ impl Room {
             proposals: Proposals::default(),
             link: LeaderLink::default(),
             leader: None,
-            rules: ActiveRules::default(),
+            rules: ActiveRules::new(secret),
             log: RoomLog::default(),
             agreement: Agreement::new(secret),
             backup: BackupParts::default(),
@@ -1031,10 +1031,18 @@ impl Room {
         }
     }
 
-    fn react(&mut self, author: &Rights, transaction: &Transaction, io: &mut RoomIo<'_>) {
+    /// Lets the rules react to the entry that was applied last, whose timestamp is `hlc`.
+    fn react(
+        &mut self,
+        author: &Rights,
+        transaction: &Transaction,
+        hlc: HlcTimestamp,
+        io: &mut RoomIo<'_>,
+    ) {
         if author.player != PlayerId::SERVER && self.rules.has_game_rules() {
+            let trigger = Trigger::Commit(self.world.log_index(), hlc);
             self.as_leader(io, |leader, context| {
-                leader.react(author, transaction, context)
+                leader.react(author, transaction, trigger, context)
             });
         }
     }
@@ -1069,6 +1077,7 @@ impl Room {
                     ..Rights::default()
                 },
                 transaction,
+                commit.entry.hlc,
                 io,
             ),
 
@@ -1156,7 +1165,7 @@ impl Room {
                 transaction,
             })) => {
                 self.log.count_commit();
-                self.react(&rights, &transaction, io);
+                self.react(&rights, &transaction, hlc, io);
                 let change = Change::Transaction {
                     player: rights.player,
                     seq: ClientSeq(0),

@@ -19,6 +19,7 @@ mod server;
 
 mod agreement;
 mod cache;
+mod cards;
 mod concurrent;
 mod every_server;
 mod failover;

@@ -1,5 +1,6 @@
 //! Every proposal is decided, and its player is notified of the result.
 
+use synced_mods::Services;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Rejection, Transaction},
@@ -152,11 +153,19 @@ impl Rules for HandsOff {
         _: &World,
         _: PlayerId,
         _: &mut Transaction,
+        _: &mut dyn Services,
     ) -> Result<(), Rejection> {
         Err(hands_off())
     }
 
-    fn react(&mut self, _: Micros, _: &World, _: PlayerId, _: &Transaction) -> Transaction {
+    fn react(
+        &mut self,
+        _: Micros,
+        _: &World,
+        _: PlayerId,
+        _: &Transaction,
+        _: &mut dyn Services,
+    ) -> Transaction {
         Transaction::default()
     }
 
@@ -164,7 +173,7 @@ impl Rules for HandsOff {
         None
     }
 
-    fn tick(&mut self, _: &World, _: Micros) -> Transaction {
+    fn tick(&mut self, _: &World, _: Micros, _: &mut dyn Services) -> Transaction {
         Transaction::default()
     }
 }

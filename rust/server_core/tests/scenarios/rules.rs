@@ -2,6 +2,7 @@
 
 use crate::common::{TestSession, config, game, messages::*, raft_config, setups::*};
 
+use synced_mods::Services;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     mutation::{Mutation, Rejection, Transaction},
@@ -29,6 +30,7 @@ impl Rules for AtMostTen {
         _: &World,
         _: PlayerId,
         transaction: &mut Transaction,
+        _: &mut dyn Services,
     ) -> Result<(), Rejection> {
         for step in &mut transaction.steps {
             let Mutation::SetProperties { properties, .. } = step else {
@@ -45,7 +47,14 @@ impl Rules for AtMostTen {
         Ok(())
     }
 
-    fn react(&mut self, _: Micros, _: &World, _: PlayerId, change: &Transaction) -> Transaction {
+    fn react(
+        &mut self,
+        _: Micros,
+        _: &World,
+        _: PlayerId,
+        change: &Transaction,
+        _: &mut dyn Services,
+    ) -> Transaction {
         match change.steps[..] {
             [Mutation::SetProperties { node, .. }] => call(node, "ring", vec![]).into(),
             _ => Transaction::default(),
@@ -56,7 +65,7 @@ impl Rules for AtMostTen {
         Some(Micros::from_secs(1))
     }
 
-    fn tick(&mut self, _: &World, _: Micros) -> Transaction {
+    fn tick(&mut self, _: &World, _: Micros, _: &mut dyn Services) -> Transaction {
         call(self.0, "tick", vec![]).into()
     }
 }
@@ -132,6 +141,7 @@ impl Rules for OneByOne {
         world: &World,
         _: PlayerId,
         transaction: &mut Transaction,
+        _: &mut dyn Services,
     ) -> Result<(), Rejection> {
         match &transaction.steps[..] {
             [Mutation::SetProperties { node, properties }]
@@ -143,7 +153,14 @@ impl Rules for OneByOne {
         }
     }
 
-    fn react(&mut self, _: Micros, world: &World, _: PlayerId, done: &Transaction) -> Transaction {
+    fn react(
+        &mut self,
+        _: Micros,
+        world: &World,
+        _: PlayerId,
+        done: &Transaction,
+        _: &mut dyn Services,
+    ) -> Transaction {
         match done.steps[..] {
             [Mutation::SetProperties { node, .. }] => {
                 let count = number(world, node, LIVE) + 1;
@@ -157,7 +174,7 @@ impl Rules for OneByOne {
         None
     }
 
-    fn tick(&mut self, _: &World, _: Micros) -> Transaction {
+    fn tick(&mut self, _: &World, _: Micros, _: &mut dyn Services) -> Transaction {
         Transaction::default()
     }
 }

@@ -50,6 +50,7 @@ pub struct Intents {
     reserved: BTreeMap<PlayerIdentity, (Reservation, Micros)>,
     horizon: Micros,
     sealed_until: Micros,
+    /// The server and all visitors share this counter, as they have no player record.
     last_spawn_counter: u32,
 }
 

@@ -149,7 +149,7 @@ pub fn import_scenes(
     scenes: &[ExportedScene],
     transaction: &mut Transaction,
 ) -> Result<Arrivals, Rejection> {
-    let (mut ids, mut counter) = (BTreeMap::new(), world.last_visitor_counter());
+    let (mut ids, mut counter) = (BTreeMap::new(), world.last_shared_counter());
     for node in scenes.iter().flat_map(|scene| &scene.nodes) {
         let id = if let Some(PartPath { scene, path }) = &node.part {
             NodeId::derived(new_id(&ids, *scene), path)

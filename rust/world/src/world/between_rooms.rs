@@ -431,24 +431,13 @@ impl World {
         result
     }
 
-    /// Returns the counter of the last scene that was transferred into this room. A restored world
-    /// has such scenes, but not their counter.
-    pub(crate) fn last_visitor_counter(&self) -> u32 {
-        let ids =
-            NodeId::spawned(PlayerId::VISITOR, 0)..=NodeId::spawned(PlayerId::VISITOR, u32::MAX);
-        self.tree
-            .last_node_in(ids)
-            .map_or(0, NodeId::counter)
-            .max(self.intents.last_spawn_counter())
-    }
-
-    /// Returns the spawn counter and the leaky bucket of a player or of the visitors.
+    /// Returns the spawn counter and the leaky bucket of a player, or of the server and visitors.
     fn allowance(&self, player: PlayerId) -> (u32, TouchBucket) {
         match self.players.get(&player) {
             Some(known) => (known.last_spawn_counter, known.touched),
             // A shared bucket would let one visitor block the others. Their parts are small
             // instead.
-            None if player == PlayerId::VISITOR => {
+            None if matches!(player, PlayerId::VISITOR | PlayerId::SERVER) => {
                 (self.intents.last_spawn_counter(), TouchBucket::default())
             }
             None => (u32::MAX, TouchBucket::default()),

@@ -105,6 +105,22 @@ impl World {
         self.tree.nodes()
     }
 
+    /// The number of scenes that the server has spawned and that still exist.
+    #[must_use]
+    pub fn count_spawned_by_server(&self) -> usize {
+        self.tree.count_nodes_in(ids_of(PlayerId::SERVER))
+    }
+
+    /// Returns the counter of the last scene that the server has spawned, or that was transferred
+    /// into this room. A restored world has such scenes, but not their counter.
+    #[must_use]
+    pub fn last_shared_counter(&self) -> u32 {
+        let last =
+            [PlayerId::SERVER, PlayerId::VISITOR].map(|it| self.tree.last_node_in(ids_of(it)));
+        let counters = last.into_iter().flatten().map(NodeId::counter);
+        counters.fold(self.intents.last_spawn_counter(), u32::max)
+    }
+
     /// The children of a node or the root, ordered by id.
     pub fn children(&self, id: NodeId) -> impl Iterator<Item = NodeId> + '_ {
         self.tree.children(id)
@@ -223,8 +239,8 @@ impl World {
     /// exception is [final values](Change::FinalValues), each of which is set or skipped
     /// independently.
     ///
-    /// A transaction from [`PlayerId::SERVER`] may write, call and transfer any node, but cannot
-    /// spawn nodes.
+    /// A transaction from [`PlayerId::SERVER`] may write, call and transfer any node, and spawn
+    /// scenes for any owner.
     ///
     /// An entry is a duplicate if its index is at most [`World::log_index`]. A proposal is also a
     /// duplicate if its sequence number is at most the player's last, even if the original was
@@ -452,10 +468,10 @@ impl World {
         effects: &mut Vec<Effect>,
     ) -> Result<ApplyOutcome, Rejection> {
         if id == PlayerId::SERVER {
-            // Passing the maximum spawn counter leaves no free ids, so the server cannot spawn
-            // nodes.
-            let executed = self.execute(now, id, u32::MAX, transaction, effects);
-            return executed.map(|_| ApplyOutcome::Applied);
+            let counter = self.intents.last_spawn_counter();
+            let counter = self.execute(now, id, counter, transaction, effects)?;
+            self.intents.set_last_spawn_counter(counter);
+            return Ok(ApplyOutcome::Applied);
         }
         let player = self.players.get_mut(&id);
         let player = player.ok_or(Rejection::PlayerMissing(id))?;
@@ -572,4 +588,9 @@ impl World {
     fn proposer(&self, player: PlayerId) -> Option<Proposer<'_>> {
         Proposer::find(&self.players, self.host, player)
     }
+}
+
+/// The ids of the scenes that a player can spawn.
+const fn ids_of(player: PlayerId) -> RangeInclusive<NodeId> {
+    NodeId::spawned(player, 0)..=NodeId::spawned(player, u32::MAX)
 }

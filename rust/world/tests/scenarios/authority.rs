@@ -229,7 +229,7 @@ fn joining_with_an_invalid_id_and_leaving_twice_are_rejected() {
 }
 
 #[test]
-fn game_rules_may_do_everything_except_spawn() {
+fn game_rules_may_do_everything_and_never_reuse_an_id() {
     let (mut session, cup) = with_cup(OWNED);
     session.must(A, give(cup, A));
     for mutation in [
@@ -240,9 +240,34 @@ fn game_rules_may_do_everything_except_spawn() {
     ] {
         session.must(SERVER, mutation);
     }
-    let spawned = NodeId::spawned(SERVER, 1);
-    let spawn = Mutation::Spawn(spawn(spawned, OWNED));
-    assert!(session.propose(SERVER, spawn).is_err());
+    let spawn = |counter, owner| {
+        Mutation::Spawn(synced_protocol::mutation::Spawn {
+            owner,
+            ..instance(SERVER, counter, OWNED)
+        })
+    };
+    let (spawned, absent) = (
+        NodeId::spawned(SERVER, 1),
+        synced_protocol::id::PlayerId(99),
+    );
+    assert_eq!(
+        session.propose(SERVER, spawn(1, absent)),
+        Err(Rejection::PlayerMissing(absent))
+    );
+    session.must(SERVER, spawn(1, B));
+    assert_eq!(
+        (
+            session.owner(spawned),
+            session.world.count_spawned_by_server()
+        ),
+        (B, 1)
+    );
+    session.must(SERVER, despawn(spawned));
+    assert_eq!(
+        session.propose(SERVER, spawn(1, B)),
+        Err(Rejection::ForeignId(spawned))
+    );
+    assert_eq!(session.world.last_shared_counter(), 1);
 }
 
 #[test]

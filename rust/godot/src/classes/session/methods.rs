@@ -18,7 +18,7 @@ use crate::{
     },
     send::written,
     session::{
-        mods::GameMods,
+        mods::{GameMods, load_scene_rules},
         monitors,
         network::{self, HostOptions},
         options::Options,
@@ -28,7 +28,7 @@ use crate::{
     tracker,
 };
 
-const HOST_OPTIONS: [&str; 10] = [
+const HOST_OPTIONS: [&str; 11] = [
     "identity",
     "player_name",
     "port",
@@ -37,6 +37,7 @@ const HOST_OPTIONS: [&str; 10] = [
     "player_bandwidth",
     "reconnect_msec",
     "mods",
+    "scene_rules",
     "world_file",
     "epsilon",
 ];
@@ -89,7 +90,8 @@ impl SyncedSession {
     /// `reconnect_msec` (`10000`): how long a disconnected player stays in the session and keeps
     /// their nodes (guests must also keep trying for that long: see [method connect_to_server]);
     /// `mods`: the game's rules, as paths of files compiled by [code]synced mod build[/code], such
-    /// as `["res://rules.elf"]`; `world_file`: the path of a file from [method save_world], whose
+    /// as `["res://rules.elf"]`; `scene_rules`: the path of the exported scene rules, which mods
+    /// need in order to spawn; `world_file`: the path of a file from [method save_world], whose
     /// world the session starts with.
     ///
     /// The option `player_bandwidth` (`2000000`) is the most that one player receives, in bytes per
@@ -270,6 +272,10 @@ fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, 
         )? as u32,
         epsilon: options.epsilon("epsilon")?,
         mods: GameMods::load(&options.texts("mods")?)?.into_rules(),
+        scene_rules: options
+            .has("scene_rules")
+            .then(|| load_scene_rules(&options.text("scene_rules", "")?))
+            .transpose()?,
         spawn_access: state.scene().spawn_access().clone(),
         world_file: options
             .has("world_file")

@@ -136,6 +136,15 @@ impl SyncedSpawner {
         self.base().get_node_or_null(&self.spawn_path)
     }
 
+    /// The spawn path without unique names, which a server cannot resolve.
+    pub(crate) fn plain_spawn_path(&self) -> String {
+        let path = self.spawn_path.to_string();
+        match path.contains('%').then(|| self.spawn_parent()).flatten() {
+            Some(parent) => self.base().get_path_to(&parent).to_string(),
+            None => path,
+        }
+    }
+
     /// Loads the scene at a list index.
     pub(crate) fn load_scene(this: &Gd<Self>, index: u16) -> Result<Gd<PackedScene>, SceneFault> {
         let path = {

@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use synced_mods::{Mod, Verdict};
+use synced_mods::{Mod, Rehearsal, Verdict};
 use synced_protocol::{
     id::{GroupId, PlayerId},
     intent::{Intent, Record},
@@ -136,7 +136,7 @@ impl Tally {
         transaction: &Transaction,
     ) -> String {
         let mut decided = transaction.clone();
-        let decision = game_mod.decide(world, player, &mut decided);
+        let decision = game_mod.decide(world, player, &mut decided, &mut Rehearsal(self.asked));
         self.asked += 1;
         self.instructions_max = self.instructions_max.max(decision.used.instructions);
         let mut text = match decision.verdict {

@@ -23,6 +23,7 @@ use crate::{
     config::JOIN_WAIT_MAX,
     room::{
         context::{LeaderContext, append, append_record},
+        rules::Trigger,
         transactions::{
             Obstacle,
             participant::{self, VoteRequest},
@@ -231,12 +232,13 @@ impl LeaderState {
         &mut self,
         author: &Rights,
         transaction: &Transaction,
+        trigger: Trigger,
         context: &mut LeaderContext<'_, '_>,
     ) {
-        if let Err(blocker) = react(author, transaction, context) {
+        if let Err(blocker) = react(author, transaction, trigger, context) {
             self.wait(
                 Waiter {
-                    request: Request::Reaction(author.clone(), transaction.clone()),
+                    request: Request::Reaction(author.clone(), transaction.clone(), trigger),
                     blocker,
                     until: context.io.now + LOCK_WAIT_MAX,
                 },
@@ -357,7 +359,9 @@ impl LeaderState {
             Request::Server(transaction) => {
                 append_unless_locked(vec![transaction.clone()], context)
             }
-            Request::Reaction(author, transaction) => react(author, transaction, context),
+            Request::Reaction(author, transaction, trigger) => {
+                react(author, transaction, *trigger, context)
+            }
             Request::Tick => {
                 let session_time = context.session_time();
                 let actions = context
@@ -504,10 +508,15 @@ fn blocker(
 fn react(
     author: &Rights,
     transaction: &Transaction,
+    trigger: Trigger,
     context: &mut LeaderContext<'_, '_>,
 ) -> Result<(), Option<Blocker>> {
     let now = context.io.now;
-    let mut react = |world: &World| context.rules.react(now, world, author.player, transaction);
+    let mut react = |world: &World| {
+        context
+            .rules
+            .react(now, world, author.player, transaction, trigger)
+    };
     let reactions = match context.log.speculative_world() {
         Some(world) if author.player == PlayerId::VISITOR => world.with_visitor(author, react),
         Some(world) => react(world),

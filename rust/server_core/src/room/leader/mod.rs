@@ -392,10 +392,13 @@ impl LeaderState {
             context.log.latest_world(context.world),
             context.log.queued(),
         );
-        match context
-            .rules
-            .admit(context.io.now, world, queued, player, &mut transaction)
-        {
+        match context.rules.admit(
+            context.io.now,
+            world,
+            queued,
+            (player, seq.0),
+            &mut transaction,
+        ) {
             Ok(()) => {
                 self.mark_appended(player, seq);
                 append(

@@ -14,7 +14,10 @@ use synced_world::Blocker;
 
 use crate::{
     config::APPEND_QUEUE_MEMORY_BYTES_MAX,
-    room::transactions::{Contested, participant::VoteRequest},
+    room::{
+        rules::Trigger,
+        transactions::{Contested, participant::VoteRequest},
+    },
 };
 
 /// The memory that any waiting request is charged, in bytes. It limits their number to 16,384.
@@ -37,7 +40,7 @@ pub(super) enum Request {
     /// A transaction of the operator, or an update of the world.
     Server(Transaction),
     /// The rules run again, because their changes were computed from values that may change.
-    Reaction(Rights, Transaction),
+    Reaction(Rights, Transaction, Trigger),
     Tick,
 }
 
@@ -53,7 +56,7 @@ impl Request {
         REQUEST_BYTES_MIN.max(match self {
             Self::Proposal { transaction, .. }
             | Self::Server(transaction)
-            | Self::Reaction(_, transaction) => transaction.memory_bytes(),
+            | Self::Reaction(_, transaction, _) => transaction.memory_bytes(),
             Self::Vote(VoteRequest { part, .. }) => {
                 let nodes = part.scenes.iter().flat_map(|scene| &scene.nodes);
                 nodes

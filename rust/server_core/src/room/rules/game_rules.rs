@@ -2,6 +2,7 @@
 
 use std::{fmt, sync::Arc};
 
+use synced_mods::Services;
 use synced_protocol::{
     id::PlayerId,
     mutation::{Rejection, Transaction},
@@ -27,6 +28,7 @@ pub trait Rules: fmt::Debug + Send {
         world: &World,
         player: PlayerId,
         transaction: &mut Transaction,
+        services: &mut dyn Services,
     ) -> Result<(), Rejection>;
 
     /// Returns the reaction to a committed transaction, or an empty transaction. `world` also
@@ -37,13 +39,19 @@ pub trait Rules: fmt::Debug + Send {
         world: &World,
         player: PlayerId,
         transaction: &Transaction,
+        services: &mut dyn Services,
     ) -> Transaction;
 
     /// Returns the interval at which [`tick`](Self::tick) is called while the room has players.
     fn tick_interval(&self) -> Option<Micros>;
 
     /// Returns the changes to make at a session time, or an empty transaction.
-    fn tick(&mut self, world: &World, session_time: Micros) -> Transaction;
+    fn tick(
+        &mut self,
+        world: &World,
+        session_time: Micros,
+        services: &mut dyn Services,
+    ) -> Transaction;
 }
 
 /// Rules in the order in which they run. Each sees the values as modified by the previous rules.

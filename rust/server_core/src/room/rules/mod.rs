@@ -4,6 +4,7 @@ pub(crate) mod game_rules;
 mod mod_fuel;
 pub(crate) mod mod_rules;
 pub mod scene_rules;
+mod services;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
@@ -13,14 +14,16 @@ use synced_protocol::{
 };
 use synced_world::World;
 
+pub(super) use self::services::Trigger;
 use self::{
     game_rules::RuleSet,
     scene_rules::{SceneRules, SpawnAccess, WorldUpdate},
+    services::LeaderServices,
 };
-use crate::config::APPEND_QUEUE_MAX;
+use crate::{config::APPEND_QUEUE_MAX, secret::Secret};
 
 /// The rules of a room, in the order in which they are applied.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct ActiveRules {
     spawn_access: SpawnAccess,
     scenes: Option<SceneRules>,
@@ -28,9 +31,24 @@ pub(super) struct ActiveRules {
     next_tick_at: Option<Micros>,
     /// Whether the world was compared with the scene rules in this term.
     is_world_checked: bool,
+    secret: Secret,
+    /// The counter of the last scene that the rules have spawned, which the world may not have yet.
+    last_counter: u32,
 }
 
 impl ActiveRules {
+    pub(super) fn new(secret: Secret) -> Self {
+        Self {
+            spawn_access: SpawnAccess::default(),
+            scenes: None,
+            game_rules: RuleSet::new(),
+            next_tick_at: None,
+            is_world_checked: false,
+            secret,
+            last_counter: 0,
+        }
+    }
+
     pub(super) const fn scene_rules(&self) -> Option<&SceneRules> {
         self.scenes.as_ref()
     }
@@ -78,13 +96,13 @@ impl ActiveRules {
     }
 
     /// Decides whether a transaction may enter the log. `queued` is the number of changes that are
-    /// waiting ahead of it.
+    /// waiting ahead of it. `attempt` distinguishes equal transactions of one player.
     pub(super) fn admit(
         &mut self,
         now: Micros,
         world: &World,
         queued: usize,
-        player: PlayerId,
+        (player, attempt): (PlayerId, u64),
         transaction: &mut Transaction,
     ) -> Result<(), Rejection> {
         // Queued changes are not in `world`, so the game's rules would decide on outdated state.
@@ -100,8 +118,10 @@ impl ActiveRules {
         if let Some(scenes) = &mut self.scenes {
             scenes.correct(now, world, player, transaction)?;
         }
-        for rules in &mut self.game_rules {
-            rules.decide(now, world, player, transaction)?;
+        let (game_rules, mut services) =
+            self.split(Trigger::Proposal(world.log_index(), player, attempt));
+        for rules in game_rules {
+            rules.decide(now, world, player, transaction, services.next_rules())?;
         }
         // The rules may have replaced values, and every receiver has to decode the entry.
         if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
@@ -118,11 +138,12 @@ impl ActiveRules {
         world: &World,
         player: PlayerId,
         transaction: &Transaction,
+        trigger: Trigger,
     ) -> Vec<Transaction> {
-        let reactions = self
-            .game_rules
+        let (game_rules, mut services) = self.split(trigger);
+        let reactions = game_rules
             .iter_mut()
-            .map(|rules| rules.react(now, world, player, transaction));
+            .map(|rules| rules.react(now, world, player, transaction, services.next_rules()));
         reactions
             .filter(|reaction| !reaction.steps.is_empty())
             .collect()
@@ -130,10 +151,10 @@ impl ActiveRules {
 
     /// Returns the changes that the game's rules make at a session time.
     pub(super) fn tick(&mut self, world: &World, session_time: Micros) -> Vec<Transaction> {
-        let actions = self
-            .game_rules
+        let (game_rules, mut services) = self.split(Trigger::Tick(session_time));
+        let actions = game_rules
             .iter_mut()
-            .map(|rules| rules.tick(world, session_time));
+            .map(|rules| rules.tick(world, session_time, services.next_rules()));
         actions.filter(|action| !action.steps.is_empty()).collect()
     }
 
@@ -148,6 +169,16 @@ impl ActiveRules {
             self.schedule_tick(now);
         }
         is_due
+    }
+
+    const fn split(&mut self, trigger: Trigger) -> (&mut RuleSet, LeaderServices<'_>) {
+        let services = LeaderServices::new(
+            self.secret,
+            trigger,
+            self.scenes.as_ref(),
+            &mut self.last_counter,
+        );
+        (&mut self.game_rules, services)
     }
 
     fn schedule_tick(&mut self, now: Micros) {

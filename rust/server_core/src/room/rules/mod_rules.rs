@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use synced_mods::{Fault, Mod, Used, Verdict};
+use synced_mods::{Fault, Mod, Services, Used, Verdict};
 use synced_protocol::{
     id::PlayerId,
     message::NetworkHash,
@@ -79,12 +79,13 @@ impl Rules for ModRules {
         world: &World,
         player: PlayerId,
         transaction: &mut Transaction,
+        services: &mut dyn Services,
     ) -> Result<(), Rejection> {
         let network = network_of(world, player);
         if !self.fuel.allows(now, player, network) {
             return Err(Rejection::TooMany);
         }
-        let decision = self.game_mod().decide(world, player, transaction);
+        let decision = self.game_mod().decide(world, player, transaction, services);
         self.fuel
             .charge(now, player, network, decision.used.instructions);
         self.log(&decision.used, player);
@@ -100,8 +101,9 @@ impl Rules for ModRules {
         world: &World,
         player: PlayerId,
         transaction: &Transaction,
+        services: &mut dyn Services,
     ) -> Transaction {
-        let Some(reaction) = self.game_mod().react(world, player, transaction) else {
+        let Some(reaction) = self.game_mod().react(world, player, transaction, services) else {
             return Transaction::default();
         };
         let network = network_of(world, player);
@@ -118,8 +120,13 @@ impl Rules for ModRules {
         self.game_mod().has_tick().then_some(TICK_INTERVAL)
     }
 
-    fn tick(&mut self, world: &World, session_time: Micros) -> Transaction {
-        let Some(action) = self.game_mod().tick(world, session_time) else {
+    fn tick(
+        &mut self,
+        world: &World,
+        session_time: Micros,
+        services: &mut dyn Services,
+    ) -> Transaction {
+        let Some(action) = self.game_mod().tick(world, session_time, services) else {
             return Transaction::default();
         };
         self.log(&action.used, PlayerId::SERVER);

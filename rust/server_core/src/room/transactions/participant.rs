@@ -110,9 +110,13 @@ fn intent_for(
     }
     if !transaction.steps.is_empty() {
         world.with_visitor(rights, |world| {
-            context
-                .rules
-                .admit(now, world, 0, PlayerId::VISITOR, &mut transaction)
+            context.rules.admit(
+                now,
+                world,
+                0,
+                (PlayerId::VISITOR, request.id.started.physical().0),
+                &mut transaction,
+            )
         })?;
     }
     let reservation = follower.map(|identity| Reservation {

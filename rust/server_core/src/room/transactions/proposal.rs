@@ -106,7 +106,7 @@ pub(in crate::room) fn intent_for(
     if !transaction.steps.is_empty() {
         context
             .rules
-            .admit(now, world, 0, player, &mut transaction)
+            .admit(now, world, 0, (player, seq.0), &mut transaction)
             .map_err(at_home)?;
     }
     transaction.steps.truncate(steps);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde_json::json;
 use synced_client::SessionConfig;
+use synced_mods::Services;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId, ServerId},
@@ -769,6 +770,7 @@ impl Rules for Toll {
         world: &World,
         player: PlayerId,
         transaction: &mut Transaction,
+        _: &mut dyn Services,
     ) -> Result<(), Rejection> {
         assert!(world.player(player).is_some());
         let is_large = |step: &Mutation| matches!(step, Mutation::SetProperties { properties, .. } if matches!(properties[0].1, Value::Int(151..)));
@@ -785,6 +787,7 @@ impl Rules for Toll {
         world: &World,
         player: PlayerId,
         transaction: &Transaction,
+        _: &mut dyn Services,
     ) -> Transaction {
         let purse = NodeId::spawned(player, 1);
         match world.node(purse).map(|purse| purse.properties()[0].value()) {
@@ -802,7 +805,7 @@ impl Rules for Toll {
         None
     }
 
-    fn tick(&mut self, _: &World, _: Micros) -> Transaction {
+    fn tick(&mut self, _: &World, _: Micros, _: &mut dyn Services) -> Transaction {
         Transaction::default()
     }
 }

@@ -36,6 +36,9 @@ pub struct OpenedScene {
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SceneEntry {
+    /// The name of the scene's root.
+    #[serde(default)]
+    pub name: String,
     /// The scene's `SyncedNode`s, in spawn order.
     pub nodes: Vec<NodeRules>,
     /// The scene's `SyncedSpawner`s.
@@ -82,6 +85,9 @@ pub struct SpawnerRules {
     pub access: Access,
     /// The files of the spawnable scenes.
     pub scenes: Vec<String>,
+    /// The parent of spawned scenes: absolute, or relative to the spawner.
+    #[serde(default)]
+    pub spawn_path: String,
 }
 
 impl SceneRulesFile {
@@ -162,8 +168,10 @@ mod tests {
             path: "Spawner".to_owned(),
             access: Access::Role(Role::new("admin")),
             scenes: vec!["res://coin.tscn".to_owned()],
+            spawn_path: "..".to_owned(),
         };
         let entry = SceneEntry {
+            name: "Main".to_owned(),
             nodes: vec![node],
             spawners: vec![spawner],
         };

@@ -2,8 +2,8 @@
 //! rules, the first player to declare a scene node sets its permissions.
 
 mod file;
+mod instance;
 mod spawn_access;
-
 mod update;
 
 use std::{
@@ -12,6 +12,7 @@ use std::{
     sync::Arc,
 };
 
+use synced_mods::SpawnRequest;
 use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
     limits::MAX_TRANSACTION_STEPS,
@@ -43,6 +44,8 @@ pub struct SceneRules {
     /// The spawnable scenes of each spawner. A spawner inside a spawned scene has one entry for all
     /// instances.
     spawners: Arc<HashMap<NodeId, Vec<SpawnableScene>>>,
+    /// The spawners of opened scenes, by path relative to `/root`.
+    opened_spawners: Arc<HashMap<String, OpenedSpawner>>,
     spawn_access: SpawnAccess,
     corrected: LogThrottle,
     refused: LogThrottle,
@@ -55,6 +58,7 @@ impl Clone for SceneRules {
         Self {
             declared: Arc::clone(&self.declared),
             spawners: Arc::clone(&self.spawners),
+            opened_spawners: Arc::clone(&self.opened_spawners),
             spawn_access: self.spawn_access.clone(),
             ..Self::default()
         }
@@ -70,6 +74,14 @@ struct DeclaredNode {
     rules: NodeRules,
     /// The path of the replicated node, relative to `/root`.
     root: String,
+}
+
+/// A spawner that mods can use.
+#[derive(Debug, Clone)]
+struct OpenedSpawner {
+    parent: ParentRef,
+    /// The file of each spawnable scene, and the name of its root.
+    scenes: Vec<(String, String)>,
 }
 
 /// The remaining nodes of a scene whose root was just spawned.
@@ -94,12 +106,14 @@ impl SceneRules {
                 rules.add_spawner(id.spawner, spawner, &spawnable);
             }
         }
+        let mut anchors = HashMap::new();
         for OpenedScene { path, scene } in mem::take(&mut file.opened) {
             let Some(entry) = file.scenes.get(&scene) else {
                 continue;
             };
             for node in &entry.nodes {
                 let id = NodeId::derived(NodeId::ROOT, &join(&path, &node.path));
+                anchors.entry(join(&path, &node.root)).or_insert(id);
                 Arc::make_mut(&mut rules.declared)
                     .entry(id)
                     .or_insert_with(|| DeclaredNode {
@@ -108,9 +122,26 @@ impl SceneRules {
                     });
             }
             for spawner in &entry.spawners {
-                let id = SpawnerId::opened(&join(&path, &spawner.path));
-                rules.add_spawner(id.spawner, spawner, &spawnable);
+                let path = join(&path, &spawner.path);
+                rules.add_spawner(SpawnerId::opened(&path).spawner, spawner, &spawnable);
+                let named = |scene: &String| {
+                    let name = file.scenes.get(scene).map(|it| it.name.clone());
+                    (scene.clone(), name.unwrap_or_default())
+                };
+                let opened = OpenedSpawner {
+                    parent: ParentRef {
+                        anchor: NodeId::ROOT,
+                        path: resolve(&path, &spawner.spawn_path),
+                    },
+                    scenes: spawner.scenes.iter().map(named).collect(),
+                };
+                Arc::make_mut(&mut rules.opened_spawners)
+                    .entry(path)
+                    .or_insert(opened);
             }
+        }
+        for spawner in Arc::make_mut(&mut rules.opened_spawners).values_mut() {
+            spawner.parent = anchored(&spawner.parent.path, &anchors);
         }
         rules
     }
@@ -197,6 +228,39 @@ impl SceneRules {
             }
         }
         Ok(())
+    }
+
+    /// Returns the spawns with which the server instantiates a scene as `id`.
+    ///
+    /// # Errors
+    /// Returns a message if the rules do not allow the request.
+    pub(super) fn instantiate(
+        &self,
+        world: &World,
+        id: NodeId,
+        request: SpawnRequest<'_>,
+    ) -> Result<Vec<Spawn>, String> {
+        let opened = self.opened_spawners.get(request.spawner).ok_or(
+            "the scene rules have no spawner at this path. Use its path from /root, in a scene that the game opens",
+        )?;
+        let listed = (0..u16::MAX)
+            .zip(&opened.scenes)
+            .find(|(_, (file, _))| file == request.scene);
+        let (scene, (_, name)) = listed.ok_or(
+            "the scene is not in spawnable_scenes. Add it, and export the scene rules again",
+        )?;
+        let anchor = opened.parent.anchor;
+        if anchor != NodeId::ROOT && world.node(anchor).is_none() {
+            return Err("the synced node above the spawn path is not in the session. Wait until a player has opened its scene".to_owned());
+        }
+        let spawner = SpawnerId::opened(request.spawner);
+        let nodes = self.spawnable(spawner.spawner, scene).unwrap_or_default();
+        let place = (Origin::Scene { spawner, scene }, &opened.parent);
+        let mut spawns = instance::spawns_of(nodes, (id, name), place, request.owner)?;
+        for (path, value) in request.properties {
+            instance::set(&mut spawns, nodes, path, value)?;
+        }
+        Ok(spawns)
     }
 
     pub(crate) fn declares(&self, node: NodeId) -> bool {
@@ -357,5 +421,32 @@ fn join(above: &str, path: &str) -> String {
     match (above, path) {
         ("", only) | (only, "") => only.to_owned(),
         _ => format!("{above}/{path}"),
+    }
+}
+
+/// Follows a node path from the node at `from`. `from` and the result are relative to `/root`.
+fn resolve(from: &str, path: &str) -> String {
+    let (from, path) = path
+        .strip_prefix("/root")
+        .map_or((from, path), |rest| ("", rest));
+    let mut names = Vec::new();
+    for name in from.split('/').chain(path.split('/')) {
+        match name {
+            "" | "." => {}
+            ".." => drop(names.pop()),
+            name => names.push(name),
+        }
+    }
+    names.join("/")
+}
+
+/// Refers to a path from its nearest synced ancestor, which hides and despawns what is below it.
+fn anchored(path: &str, anchors: &HashMap<String, NodeId>) -> ParentRef {
+    let mut ancestors = std::iter::successors(Some(path), |it| Some(it.rsplit_once('/')?.0));
+    let found = ancestors.find_map(|above| Some((*anchors.get(above)?, &path[above.len()..])));
+    let (anchor, rest) = found.unwrap_or((NodeId::ROOT, path));
+    ParentRef {
+        anchor,
+        path: rest.trim_start_matches('/').to_owned(),
     }
 }
