@@ -198,6 +198,10 @@ fn an_operator_starts_a_game_server_with_a_ticket_that_cannot_be_forged() -> Out
     let mut first = start("first", &ticket)?;
     let mut ann = session.join("ann", "things")?;
     let process = next_referee(&mut ann, 0)?;
+    ann.run("world.multiplayer.multiplayer_peer = SyncedSession.get_multiplayer_peer()")?;
+    ann.until("1 in world.multiplayer.get_peers()")?;
+    ann.run("thing(\"Board\").ring.rpc_id(1, \"hello\")")?;
+    ann.until("thing(\"Board\").value.rung == [\"hello\"]")?;
     assert_eq!(forger.wait(TIME_MAX)?.code(), Some(1));
     assert!(forger.output().contains("its ticket was refused"));
     let _second = start("second", &ticket)?;

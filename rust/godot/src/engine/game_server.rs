@@ -17,11 +17,15 @@ use synced_protocol::{
 
 use super::hierarchy;
 
-/// How long a game server may take to quit once its supervisor has closed its input.
+/// How long a game server may take to notice that its input has closed. A hung one stays connected
+/// until then, which delays its replacement.
+const NOTICE_TIME_MAX: Duration = Duration::from_millis(250);
+/// How long it may then take to quit.
 const QUIT_TIME_MAX: Duration = Duration::from_secs(2);
 
 static HAS_STARTED: AtomicBool = AtomicBool::new(false);
 static IS_SUPERVISED: AtomicBool = AtomicBool::new(false);
+/// Set when the input closes, and cleared when the main thread has noticed that.
 static IS_ABANDONED: AtomicBool = AtomicBool::new(false);
 
 /// Returns the text of the ticket, if this process is a game server.
@@ -58,7 +62,10 @@ pub(crate) fn watch_supervisor() {
         // An error also means that the supervisor has gone.
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
         IS_ABANDONED.store(true, Ordering::Relaxed);
-        thread::sleep(QUIT_TIME_MAX);
+        thread::sleep(NOTICE_TIME_MAX);
+        if !IS_ABANDONED.load(Ordering::Relaxed) {
+            thread::sleep(QUIT_TIME_MAX);
+        }
         process::exit(1);
     };
     if let Err(error) = thread::Builder::new()
@@ -78,7 +85,7 @@ pub(crate) struct Heartbeats {
 impl Heartbeats {
     /// Runs once per frame. The network thread would keep the connection of a hung game alive.
     pub(crate) fn run(&mut self, now: Micros, is_joined: bool) {
-        if IS_ABANDONED.load(Ordering::Relaxed) {
+        if IS_ABANDONED.swap(false, Ordering::Relaxed) {
             quit(0);
         } else if IS_SUPERVISED.load(Ordering::Relaxed) && is_joined && self.next_at <= now {
             self.next_at = now + HEARTBEAT_INTERVAL;

@@ -8,6 +8,8 @@ extends Node
 func _ready() -> void:
 	if "--host" in OS.get_cmdline_user_args():
 		SyncedSession.host()
+		multiplayer.multiplayer_peer = SyncedSession.get_multiplayer_peer()
+		assert(multiplayer.is_server())
 
 
 func _process(_delta: float) -> void:
@@ -22,4 +24,5 @@ func _process(_delta: float) -> void:
 		process = OS.get_process_id(),
 		is_game_server = SyncedSession.is_game_server(),
 		players = SyncedSession.get_players().values(),
+		rung = _board.rung,
 	}
