@@ -78,7 +78,8 @@ impl Player {
         &self.name
     }
 
-    /// Whether the player's game runs the server or is a game server, which gives it all permissions.
+    /// Whether the player's game runs the server or is a game server, which gives it all
+    /// permissions.
     #[must_use]
     pub const fn hosts(&self) -> bool {
         self.hosts

@@ -28,8 +28,8 @@ impl SyncedSession {
     /// the session starts.
     ///
     /// A game server joins its room by itself. Every method that starts a session, such as
-    /// [method host] or [method join_room], leads to that room and ignores its arguments. The process
-    /// quits when the session ends.
+    /// [method host] or [method join_room], leads to that room and ignores its arguments. The
+    /// process quits when the session ends.
     ///
     /// A game server has every permission and sees every node. It has a player id, which is
     /// [method get_host_id] for everybody, but it takes no player slot, and is missing from

@@ -85,7 +85,8 @@ impl SyncedSession {
         i64::from(state.roster().caller().0)
     }
 
-    /// Returns the names of the players in the session, by player id. A game server is not among them.
+    /// Returns the names of the players in the session, by player id. A game server is not among
+    /// them.
     #[func]
     fn get_players(&self) -> VarDictionary {
         let state = self.state.borrow();

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use synced_protocol::{room::RoomCode, time::Micros};
 use synced_server_core::{GameServerDemand, GameServerStatus};
 
-/// The delay before the second restart in a row. The first has none, and each further one doubles it.
+/// The delay before the second restart in a row. The first has none, and each further one doubles
+/// it.
 const RESTART_DELAY_MIN: Micros = Micros::from_millis(500);
 const RESTART_DELAY_MAX: Micros = Micros::from_secs(30);
 /// A game server's failures are forgotten once it has run for this long.
@@ -164,7 +165,8 @@ impl Plan {
         }
     }
 
-    /// Handles a process that has ended or could not be started. Returns `None` if that is no failure.
+    /// Handles a process that has ended or could not be started. Returns `None` if that is no
+    /// failure.
     pub(super) fn on_exit(
         &mut self,
         now: Micros,

@@ -3,55 +3,15 @@
 
 use synced_protocol::{
     id::{PlayerId, ServerId},
-    identity::PlayerIdentity,
-    message::{JoinKeyHash, NetworkHash},
     time::Micros,
 };
-use synced_world::World;
 
-use super::{Applicant, LeaderState, registry::Client};
+use super::{LeaderState, applicant::Applicant, registry::Client, seat::GameServerSeat};
 use crate::{
     config::{GAME_SERVER_WAIT_MAX, GameServerMode, HOST_ABSENCE_MAX},
     room::context::LeaderContext,
     timers::earliest,
 };
-
-/// Stands in for the client of a game server that has not connected yet. No key has this hash.
-const RESERVED: Client = Client {
-    key_hash: JoinKeyHash([0; 16]),
-    identity: Some(PlayerIdentity::GAME_SERVER),
-    network: NetworkHash::UNKNOWN,
-    hosts: true,
-};
-
-#[derive(Debug, Default)]
-pub(super) struct GameServerSeat {
-    /// The first players, who wait until `held_until` for the game server to connect. It would not
-    /// receive the calls and messages that they send before that.
-    held: Vec<(ServerId, Applicant)>,
-    held_until: Micros,
-    /// From when on a disconnected game server is no longer expected to resume.
-    missing_at: Option<Micros>,
-    empty_since: Option<Micros>,
-    review_at: Option<Micros>,
-}
-
-impl GameServerSeat {
-    pub(super) fn new(world: &World, now: Micros) -> Self {
-        Self {
-            review_at: (world.players().len() > 0).then_some(now),
-            ..Self::default()
-        }
-    }
-
-    pub(super) const fn deadline(&self) -> Option<Micros> {
-        self.review_at
-    }
-}
-
-pub(super) fn is_reserved(client: &Client) -> bool {
-    client.key_hash == RESERVED.key_hash
-}
 
 impl LeaderState {
     pub(in crate::room) fn misses_game_server(&self, now: Micros) -> bool {
@@ -108,7 +68,7 @@ impl LeaderState {
         }
         let game_server = self.registry.game_server();
         if self.seat.held_until <= now
-            || game_server.is_none_or(|(_, client)| !is_reserved(&client))
+            || game_server.is_none_or(|(_, client)| !client.is_reserved())
         {
             self.seat.held_until = Micros::ZERO;
             for (from, applicant) in std::mem::take(&mut self.seat.held) {
@@ -121,7 +81,7 @@ impl LeaderState {
             return;
         };
         let is_connected = self.registry.is_connected(player);
-        let patience = if is_reserved(&client) {
+        let patience = if client.is_reserved() {
             Micros::ZERO
         } else {
             HOST_ABSENCE_MAX
@@ -158,7 +118,7 @@ impl LeaderState {
             return;
         }
         let applicant = Applicant {
-            client: RESERVED,
+            client: Client::RESERVED,
             name: "Game server".to_owned(),
             roles: Vec::new(),
             admission: None,

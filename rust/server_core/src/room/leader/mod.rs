@@ -1,9 +1,11 @@
 //! The leader's decisions: which players are in the room, and which proposals enter the log.
 
+mod applicant;
 mod between_rooms;
 mod game_server;
 mod host_role;
 mod registry;
+mod seat;
 mod waiting;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -14,19 +16,19 @@ use synced_protocol::{
     identity::{Numbering, PlayerIdentity},
     intent::TransactionId,
     limits::{LOCK_WAIT_MAX, MAX_PLAYERS},
-    message::{Admission, Change, NetworkHash, PlayerEntry},
+    message::{Change, NetworkHash},
     mutation::{OnOwnerLeft, Rejection, Transaction},
     network::{is_fair_share, is_fair_site_share},
     replica::{ForwardedProposal, LeaderReply, LeaderRequest},
-    short_text::Role,
     time::Micros,
 };
 use synced_world::{Node, World};
 
 use self::{
-    game_server::GameServerSeat,
+    applicant::Applicant,
     host_role::HostRole,
     registry::{Client, PlayerRegistry},
+    seat::GameServerSeat,
     waiting::{Request, WaitList},
 };
 use super::{
@@ -273,7 +275,7 @@ impl LeaderState {
                     received.unwrap_or_default(),
                 ) {
                     Some(mut numbering) => {
-                        if game_server::is_reserved(&before) {
+                        if before.is_reserved() {
                             // This client has no predecessor, so it does not count as returning.
                             numbering.last_seq = ClientSeq::default();
                         }
@@ -529,30 +531,6 @@ fn expected_networks(
     expected
         .filter(move |it| Some(it.identity) != identity)
         .map(|it| it.network)
-}
-
-/// A client that asks to join.
-#[derive(Debug)]
-struct Applicant {
-    client: Client,
-    name: String,
-    roles: Vec<Role>,
-    admission: Option<Admission>,
-}
-
-impl Applicant {
-    fn into_entry(self, player: PlayerId, io: &RoomIo<'_>) -> PlayerEntry {
-        PlayerEntry {
-            player,
-            name: self.name,
-            hosts: self.client.hosts,
-            host_rights: io.config.host_rights,
-            identity: self.client.identity,
-            roles: self.roles,
-            team: Default::default(),
-            returns: 0,
-        }
-    }
 }
 
 /// Commits the last live values of a player's nodes for which `is_wanted` holds.

@@ -32,6 +32,18 @@ pub(crate) struct Client {
 }
 
 impl Client {
+    /// Stands in for the client of a game server that has not connected yet. No key has this hash.
+    pub(crate) const RESERVED: Self = Self {
+        key_hash: JoinKeyHash([0; 16]),
+        identity: Some(PlayerIdentity::GAME_SERVER),
+        network: NetworkHash::UNKNOWN,
+        hosts: true,
+    };
+
+    pub(crate) fn is_reserved(&self) -> bool {
+        self.key_hash == Self::RESERVED.key_hash
+    }
+
     pub(crate) fn is_game_server(&self) -> bool {
         self.identity == Some(PlayerIdentity::GAME_SERVER)
     }
