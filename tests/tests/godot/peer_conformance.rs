@@ -121,8 +121,8 @@ impl Run<'_> {
     }
 }
 
-/// Plays the script with a host that is already peer 1. `join` returns the script with which a guest
-/// connects through an address.
+/// Plays the script with a host that is already peer 1. `join` returns the script with which a
+/// guest connects through an address.
 fn play(
     players: &mut [Player],
     server: SocketAddr,

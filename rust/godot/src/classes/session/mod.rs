@@ -224,8 +224,8 @@ impl SyncedSession {
     pub(crate) fn player_left(player_id: i64);
 
     /// Emitted when another player's [method send_message] or [method send_message_to] arrives,
-    /// always between that player's [signal player_joined] and [signal player_left]. The server
-    /// vouches for `player_id`, but the bytes can be anything.
+    /// always between that player's [signal player_joined] and [signal player_left]. A game server
+    /// can send too. The server vouches for `player_id`, but the bytes can be anything.
     #[signal]
     fn message_received(player_id: i64, bytes: PackedByteArray, channel: i64);
 
