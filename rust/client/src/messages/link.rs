@@ -125,8 +125,9 @@ impl Link {
         self.unreliable.expire(now);
     }
 
-    /// Writes one reliable chunk or a due acknowledgement if the limits allow it, and returns whether
-    /// it did. Acknowledgements wait their turn too, because the other player can cause any number.
+    /// Writes one reliable chunk or a due acknowledgement if the limits allow it, and returns
+    /// whether it did. Acknowledgements wait their turn too, because the other player can cause any
+    /// number.
     pub(super) fn write_chunk(
         &mut self,
         now: Micros,

@@ -1,7 +1,7 @@
 //! Shares the bytes that one player may receive between frames, trackers and live values.
 //!
-//! Frames and messages are not held back here. Live data gets what they leave, and each [`LiveClass`] is
-//! guaranteed half of that.
+//! Frames and messages are not held back here. Live data gets what they leave, and each
+//! [`LiveClass`] is guaranteed half of that.
 
 use synced_protocol::{
     limits::{MAX_DATAGRAM_BYTES, PACKET_OVERHEAD_BYTES},

@@ -1185,8 +1185,8 @@ impl Gateway<'_> {
 
 // Messages.
 impl Gateway<'_> {
-    /// Charges a client for a packet in a room with `players` players. Returns `false` if the client or
-    /// its network has no quota left.
+    /// Charges a client for a packet in a room with `players` players. Returns `false` if the
+    /// client or its network has no quota left.
     pub(crate) fn admit_packet(
         &mut self,
         now: Micros,

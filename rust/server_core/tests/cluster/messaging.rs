@@ -9,7 +9,7 @@ use synced_protocol::{
         Address, Channel, Chunk, Delivery, Fragment, PacketWriter, Recipients, Service,
         UnreliableChunk,
     },
-    room::{RoomOptions, RoomRequest},
+    room::RoomRequest,
     time::Micros,
     value::Value,
 };
@@ -310,7 +310,7 @@ fn a_player_can_neither_forge_a_sender_nor_flood() {
 #[test]
 fn a_message_does_not_leave_its_room() {
     let (mut net, [ann, bob, _]) = three_players();
-    let room = RoomRequest::Create(Box::new(RoomOptions::default()));
+    let room = RoomRequest::Create(Box::default());
     let stranger = net.begin_with(
         SessionConfig {
             room,
