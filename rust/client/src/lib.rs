@@ -53,7 +53,7 @@ mod world_transfer;
 
 pub use config::{LiveConfig, PlayoutConfig, RetryPolicy, SessionConfig};
 pub use feed::TrackerFeed;
-pub use messages::{OutgoingMessage, ReceivedMessage};
+pub use messages::{MessageQueue, OutgoingMessage, ReceivedMessage};
 pub use room_browser::RoomBrowser;
 pub use session::Session;
 pub use session_channel::{NetworkSession, SessionChannel, session_channel};

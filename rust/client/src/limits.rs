@@ -23,8 +23,9 @@ const MIB: usize = 1024 * 1024;
 /// - 64 MiB (4 × [`LIVE_HEAP_MEMORY_MAX`]): four copies of the newest live strings and arrays.
 /// - 24 MiB (1.5 × [`PLAYOUT_MEMORY_MAX`]): older values in playout buffers.
 /// - 32 MiB ([`CACHED_AREAS_MEMORY_MAX`]): the cached units that are out of range.
-/// - 88 MiB ([`MESSAGES_INCOMPLETE_BYTES_MAX`] + [`MESSAGES_UNREAD_BYTES_MAX`] +
-///   [`EVENT_RING_MEMORY_MAX`]): the messages of other players.
+/// - 160 MiB ([`MESSAGES_INCOMPLETE_BYTES_MAX`] + [`MESSAGES_UNREAD_BYTES_MAX`] +
+///   [`EVENT_RING_MEMORY_MAX`] + [`MESSAGES_COLLECTED_BYTES_MAX`] + [`PEER_UNREAD_BYTES_MAX`]): the
+///   messages of other players.
 /// - 112 MiB: [`REMOTE_TRACKERS_MAX`] trackers, statistics for [`REMOTE_PLAYERS_MAX`] players, the
 ///   player list, timestamps, one message and QUIC's buffers.
 ///
@@ -41,6 +42,8 @@ pub const HOSTILE_SERVER_MEMORY_MAX: usize = 6 * MAX_WORLD_MEMORY_BYTES
     + MESSAGES_INCOMPLETE_BYTES_MAX
     + MESSAGES_UNREAD_BYTES_MAX
     + EVENT_RING_MEMORY_MAX
+    + MESSAGES_COLLECTED_BYTES_MAX
+    + PEER_UNREAD_BYTES_MAX
     + 112 * MIB;
 /// The maximum [memory](synced_protocol::memory) cost of queued events, in bytes. It allows for a
 /// whole world with its live values, and the commits that follow. The session ends if it is
@@ -158,7 +161,7 @@ pub const ROOM_RESTARTS_MAX: u8 = 3;
 /// The delay before a session asks for another room, so that the directory learns of the change.
 pub const ROOM_RESTART_DELAY: Micros = Micros::from_millis(250);
 
-const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 1_145 * MIB);
+const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 1_217 * MIB);
 const _: () = assert!(STANDBY_CONNECTIONS_MAX + DISCOVERY_CONNECTIONS_MAX < MAX_SERVERS);
 const _: () = assert!(DISCOVERY_BACKOFF_MAX.0 <= FAILOVER_GRACE.0);
 const _: () = assert!(PROPOSALS_IN_FLIGHT_MAX <= PROPOSALS_PENDING_MAX);
@@ -185,8 +188,14 @@ pub const UNRELIABLE_WAIT_MAX: Micros = Micros::from_millis(250);
 /// the player who uses the most are dropped and the game is told.
 pub const MESSAGES_INCOMPLETE_BYTES_MAX: usize = 64 * MIB;
 /// When the messages that wait for the game take this many bytes, no further ones are accepted.
-/// Senders repeat the reliable ones.
+/// Players who have many waiting are refused at half of it. Senders repeat the reliable ones.
 pub const MESSAGES_UNREAD_BYTES_MAX: usize = 16 * MIB;
+/// When the messages that wait for scripts on the main thread take this many bytes, it collects no
+/// further ones.
+pub const MESSAGES_COLLECTED_BYTES_MAX: usize = 8 * MIB;
+/// The maximum memory of the packets that Godot's multiplayer has not taken, as in a game that has
+/// stopped polling, in bytes.
+pub const PEER_UNREAD_BYTES_MAX: usize = 64 * MIB;
 /// The rate limit for the chunks that are accepted from one player.
 pub const MESSAGE_CHUNKS: RateLimit = RateLimit::new(8_000, 2_048);
 /// The rate limit for sending messages, in bytes. Together with that of live data, the burst fits

@@ -93,7 +93,7 @@ impl Link {
         let from = self.player;
         match chunk {
             Chunk::Ack(ack) if ack.epoch == self.epoch => self.sender.on_ack(now, ack),
-            _ if inbox.is_full() => {}
+            _ if inbox.is_full_for(from) => {}
             Chunk::Reliable(chunk) if chunk.epoch == self.epoch => {
                 self.receiver
                     .receive(now, chunk, may_wait, |channel, content| {

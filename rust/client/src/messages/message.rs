@@ -1,5 +1,7 @@
 //! Messages as the game sends and receives them.
 
+use std::collections::VecDeque;
+
 use bytes::Bytes;
 use synced_protocol::{
     id::PlayerId,
@@ -36,5 +38,53 @@ impl ReceivedMessage {
     /// The memory that the message takes in a queue, in bytes.
     pub(crate) const fn memory_bytes(&self) -> usize {
         2 * size_of::<Self>() + self.bytes.len()
+    }
+}
+
+/// Received messages in order, with the memory that they take.
+#[derive(Debug, Default)]
+pub struct MessageQueue {
+    messages: VecDeque<ReceivedMessage>,
+    memory_bytes: usize,
+}
+
+impl MessageQueue {
+    /// The queue keeps the space for this many messages.
+    const KEPT_CAPACITY: usize = 256;
+
+    /// The memory of all messages, in bytes.
+    #[must_use]
+    pub const fn memory_bytes(&self) -> usize {
+        self.memory_bytes
+    }
+
+    /// The number of messages.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.messages.len()
+    }
+
+    /// Whether there is no message.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.messages.is_empty()
+    }
+
+    /// Appends a message.
+    pub fn push(&mut self, message: ReceivedMessage) {
+        self.memory_bytes += message.memory_bytes();
+        self.messages.push_back(message);
+    }
+
+    /// Removes the oldest message.
+    pub fn pop(&mut self) -> Option<ReceivedMessage> {
+        let message = self.messages.pop_front()?;
+        self.memory_bytes -= message.memory_bytes();
+        // Otherwise senders who flood one after another would each keep a large queue.
+        let length = self.messages.len().max(Self::KEPT_CAPACITY);
+        if self.messages.capacity() > 4 * length {
+            self.messages.shrink_to(2 * length);
+        }
+        Some(message)
     }
 }

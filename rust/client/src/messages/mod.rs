@@ -24,7 +24,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-pub use self::message::{OutgoingMessage, ReceivedMessage};
+pub use self::message::{MessageQueue, OutgoingMessage, ReceivedMessage};
 pub(crate) use self::outbox::Roster;
 use self::{inbox::Inbox, link::Link, outbox::Outbox};
 use crate::limits::{MESSAGES_INCOMPLETE_BYTES_MAX, MESSAGES_LINGER_MAX};
@@ -160,6 +160,7 @@ impl Messenger {
     /// Forgets the players who have left, or whose client was replaced.
     pub(crate) fn on_players_changed(&mut self, roster: Roster<'_>) {
         self.links.retain(|_, link| link.is_current(roster));
+        self.inbox.forget_idle();
         self.memory_bytes = self.links.values().map(Link::memory_bytes).sum();
     }
 

@@ -102,9 +102,13 @@ impl ReliableReceiver {
         self.append(chunk, &mut deliver);
         while self.slots[index].successor > 0 {
             index += usize::from(self.slots[index].successor);
-            if let State::Waiting(chunk) = mem::replace(&mut self.slots[index].state, State::Used) {
-                self.waiting_bytes -= chunk.bytes.len();
-                self.append(&chunk.with_bytes(&chunk.bytes), &mut deliver);
+            if let State::Waiting(next) = mem::replace(&mut self.slots[index].state, State::Used) {
+                self.waiting_bytes -= next.bytes.len();
+                // With chunks of other channels, one packet could complete the messages of all
+                // channels, far beyond the limit of the inbox.
+                if next.channel == chunk.channel {
+                    self.append(&next.with_bytes(&next.bytes), &mut deliver);
+                }
             }
         }
         while self

@@ -64,11 +64,15 @@ impl Flood {
     }
 
     fn send(&mut self, number: u8, has_more: bool) {
+        self.send_after(0, number, has_more);
+    }
+
+    fn send_after(&mut self, after: u16, number: u8, has_more: bool) {
         let bytes = &[0; CHUNK_BYTES][..];
         let chunk = ReliableChunk {
             epoch: 0,
             number: self.sent as u16,
-            after: 0,
+            after,
             channel: channel(number),
             has_more,
             bytes,
@@ -129,8 +133,41 @@ fn a_game_that_does_not_read_stops_the_acceptance_of_messages() {
     (0..20_000).for_each(|_| flood.send(0, false));
     let unread = std::iter::from_fn(|| flood.messenger.pop_received()).count();
     assert!(
-        (10_000..MESSAGES_UNREAD_BYTES_MAX / CHUNK_BYTES).contains(&unread),
+        (5_000..MESSAGES_UNREAD_BYTES_MAX / CHUNK_BYTES).contains(&unread),
         "{unread}"
+    );
+}
+
+#[test]
+fn a_flood_neither_blocks_nor_delays_the_messages_of_another_player() {
+    let (mut flood, quiet) = (Flood::new(), PlayerId(3));
+    (0..20_000).for_each(|_| flood.send(0, false));
+    let inbox = &mut flood.messenger.inbox;
+    assert!(inbox.is_full_for(OTHER) && !inbox.is_full_for(quiet));
+    inbox.push(
+        quiet,
+        channel(0),
+        Delivery::Reliable,
+        inbox::Content::Borrowed(&[]),
+    );
+    assert_eq!(
+        [(); 3].map(|()| inbox.pop().unwrap().from),
+        [OTHER, quiet, OTHER]
+    );
+}
+
+#[test]
+fn one_chunk_cannot_complete_the_messages_of_other_channels() {
+    let mut flood = Flood::new();
+    (1..=8).for_each(|number| flood.send(number, true));
+    let missing = flood.sent;
+    flood.sent += 1;
+    (1..=8).for_each(|number| flood.send_after(1, number, false));
+    flood.sent = missing;
+    flood.send(0, false);
+    assert_eq!(
+        std::iter::from_fn(|| flood.messenger.pop_received()).count(),
+        1
     );
 }
 

@@ -6,11 +6,10 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use godot::{classes::multiplayer_peer::ConnectionStatus, obj::InstanceId};
-use synced_client::{OutgoingMessage, ReceivedMessage};
+use synced_client::{OutgoingMessage, ReceivedMessage, limits::PEER_UNREAD_BYTES_MAX};
 use synced_protocol::{
     control,
     id::PlayerId,
-    limits::MAX_MESSAGE_BYTES,
     messaging::{Channel, Delivery, Recipients, Service},
     services::PeerControl,
 };
@@ -21,8 +20,6 @@ use crate::engine::game_server;
 const SERVER_ID: i32 = 1;
 /// The peer id of player 1 as a guest. No player has this id.
 const STAND_IN_ID: i32 = PlayerId::VISITOR.0.cast_signed();
-/// The most memory for packets that Godot has not taken, as in a game that has stopped polling.
-const UNREAD_BYTES_MAX: usize = 16 * MAX_MESSAGE_BYTES;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Role {
@@ -238,7 +235,7 @@ impl<'a> Peer<'a> {
             }
             // A packet on another channel can overtake the welcome.
             Some((&number, [_, ..])) if self.confirm(from, number) => {
-                if self.state.unread_bytes + cost(&message) > UNREAD_BYTES_MAX {
+                if self.state.unread_bytes + cost(&message) > PEER_UNREAD_BYTES_MAX {
                     self.end_link(from);
                 } else {
                     self.state.unread_bytes += cost(&message);

@@ -1,14 +1,15 @@
 //! The parts of the session state, and the operations that involve several parts.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::HashSet;
 
 use godot::{
     classes::{Engine, Node},
     prelude::*,
 };
 use synced_client::{
-    ReceivedMessage,
+    MessageQueue, ReceivedMessage,
     event::{ClockEstimate, Joined},
+    limits::MESSAGES_COLLECTED_BYTES_MAX,
     stats::ClientStats,
 };
 use synced_protocol::{
@@ -58,7 +59,7 @@ pub(crate) struct SessionState {
     clock: SessionClock,
     peer: PeerState,
     /// Messages for scripts and calls that the peer's poll has come across.
-    inbox: VecDeque<ReceivedMessage>,
+    inbox: MessageQueue,
     /// The session's nodes, whether or not they are in the local scene.
     replicated: ReplicatedNodes,
     /// The local scene's nodes, whether or not they are in the session.
@@ -142,17 +143,18 @@ impl SessionState {
     /// [`next_message`](Self::next_message).
     pub(crate) fn collect_messages(&mut self) {
         while self.inbox.len() < INBOX_MAX
+            && self.inbox.memory_bytes() < MESSAGES_COLLECTED_BYTES_MAX
             && let Some(message) = self.connection.channel().and_then(|it| it.next_message())
         {
             match message.channel.service {
                 Service::Peer => self.peer().receive(message),
-                Service::Script | Service::Call => self.inbox.push_back(message),
+                Service::Script | Service::Call => self.inbox.push(message),
             }
         }
     }
 
     pub(crate) fn next_message(&mut self) -> Option<ReceivedMessage> {
-        self.inbox.pop_front()
+        self.inbox.pop()
     }
 
     pub(crate) const fn clock(&self) -> &SessionClock {
@@ -660,7 +662,7 @@ impl SessionState {
         self.scene.all_changed();
         self.simulators = SimulatorActivity::default();
         self.peer().end_session();
-        self.inbox.clear();
+        self.inbox = MessageQueue::default();
         self.connection.end();
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();
