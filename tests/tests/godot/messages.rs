@@ -176,6 +176,13 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
         ["peer_connected <3>"]
     );
 
+    // What comes through Godot's multiplayer does not pass for the call of a mod.
+    ann.run("world.api.peer_packet.connect(func(_id, _bytes): world.set_meta(\"sender\", SyncedSession.get_remote_sender_id()))")?;
+    cat.run("world.api.send_bytes([1])")?;
+    ann.until("world.has_meta(\"sender\")")?;
+    let senders = "[world.get_meta(\"sender\"), SyncedSession.get_remote_sender_id()]";
+    assert_eq!(ann.get::<[i32; 2]>(senders)?, [-1, 0]);
+
     // A peer that is dropped inside its own signal is closed.
     cat.run("world.api.peer_disconnected.connect(func(_id): world.api.multiplayer_peer = null)")?;
     ben.quit()?;

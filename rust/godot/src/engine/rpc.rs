@@ -54,3 +54,9 @@ fn entry(config: &Variant, method: &str) -> Option<(StringName, AnyDictionary)> 
     })?;
     Some((StringName::from(&name), options.try_to().ok()?))
 }
+
+/// Whether Godot's own multiplayer is running a call.
+pub(crate) fn is_running() -> bool {
+    let multiplayer = super::hierarchy::tree_root().and_then(|root| root.get_multiplayer());
+    multiplayer.is_some_and(|multiplayer| multiplayer.get_remote_sender_id() != 0)
+}

@@ -4,12 +4,13 @@ use godot::{
     classes::{Engine, Node},
     prelude::*,
 };
-use synced_protocol::id::NodeId;
+use synced_protocol::id::{NodeId, PlayerId};
 use synced_transport::clock;
 
 use super::{SyncedSession, enums::StateValue};
 use crate::{
     classes::{context, driver},
+    engine::rpc,
     scene::digest,
     session::statistics,
     state::ConnectionState,
@@ -78,11 +79,16 @@ impl SyncedSession {
     /// [method SyncedNode.call_synced]. The server sets the id, so a player cannot forge it.
     ///
     /// Returns `0` outside such a call, after an `await`, and in calls made by a mod. Returns
-    /// [constant VISITOR_ID] in a call from another room.
+    /// [constant VISITOR_ID] in a call from another room. Returns `-1` in a call that came through
+    /// Godot's [method Node.rpc], which no server has checked.
     #[func]
     fn get_remote_sender_id(&self) -> i64 {
         let state = self.state.borrow();
-        i64::from(state.roster().caller().0)
+        let caller = state.roster().caller();
+        // Otherwise any player could pass for a mod, by calling the same method with `rpc()`.
+        let is_unchecked =
+            caller == PlayerId::SERVER && !state.connection().is_offline() && rpc::is_running();
+        if is_unchecked { -1 } else { caller.0.into() }
     }
 
     /// Returns the names of the players in the session, by player id. A game server is not among
