@@ -174,7 +174,8 @@ impl Plan {
         is_dismissed: bool,
     ) -> Option<Restart> {
         let slot = self.slots.get_mut(&room)?;
-        if is_dismissed || slot.phase == Phase::Stopping {
+        // One that is dismissed before it has joined would be started again without a delay.
+        if is_dismissed && slot.phase == Phase::Running || slot.phase == Phase::Stopping {
             self.slots.remove(&room);
             return None;
         }
@@ -284,6 +285,15 @@ mod tests {
     }
 
     #[test]
+    fn a_process_that_is_dismissed_before_it_joins_is_backed_off() {
+        let (mut plan, room) = (started(), [demand("", true, true)]);
+        for starts in [&[Start][..], &[]] {
+            plan.on_exit(ZERO, None, true);
+            assert_eq!(update(&mut plan, ZERO, &room), starts);
+        }
+    }
+
+    #[test]
     fn a_process_without_heartbeats_is_killed_once_and_restarted() {
         let (mut plan, room) = (started(), [demand("", true, false)]);
         plan.on_heartbeat(Micros(1), None);
@@ -299,6 +309,7 @@ mod tests {
         let room = [demand("", false, false)];
         for (is_dismissed, restarts) in [(false, &[Start][..]), (true, &[])] {
             let mut plan = started();
+            plan.on_heartbeat(ZERO, None);
             assert_eq!(update(&mut plan, ZERO, &room), []);
             plan.on_exit(ZERO, None, is_dismissed);
             assert_eq!(update(&mut plan, ZERO, &room), restarts);

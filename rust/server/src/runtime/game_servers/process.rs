@@ -10,6 +10,8 @@ use std::{
     thread,
 };
 
+#[cfg(unix)]
+use rustix::process::{Pid, Signal, kill_process_group};
 use synced_protocol::{
     game_server::{HEARTBEAT, SUPERVISED_VARIABLE, TICKET_VARIABLE, Ticket, URL_VARIABLE},
     rate_limit::{RateLimit, TokenBucket},
@@ -23,7 +25,7 @@ const LINE_BYTES_MAX: usize = 4_096;
 /// The lines that one process may log. Players can make a game print.
 const LINES: RateLimit = RateLimit::new(100, 1_000);
 
-/// A running game server. It is killed when dropped.
+/// A running game server. It is killed when dropped, on Unix with the processes that it started.
 #[derive(Debug)]
 pub(super) struct Process {
     child: Child,
@@ -82,6 +84,9 @@ impl Process {
     }
 
     pub(super) fn kill(&mut self) {
+        // The command may be a script, and a hung game below it would keep running.
+        #[cfg(unix)]
+        let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
         // Fails if the process has already exited.
         let _ = self.child.kill();
     }
@@ -121,5 +126,40 @@ fn log_output(mut output: impl BufRead, room: &str, has_heartbeat: &AtomicBool) 
         if !is_open {
             return;
         }
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::{env, fs, process};
+
+    use synced_protocol::message::ResumeToken;
+
+    use super::*;
+
+    #[test]
+    fn the_children_of_a_script_end_with_it() {
+        let pipe = env::temp_dir().join(format!("synced-game-server-{}", process::id()));
+        assert!(
+            Command::new("mkfifo")
+                .arg(&pipe)
+                .status()
+                .unwrap()
+                .success()
+        );
+        let script = format!(
+            r#"sh -c '(sleep 60; echo alive) > "$0" & wait' '{}'"#,
+            pipe.display()
+        );
+        let ticket = Ticket {
+            room: None,
+            key: ResumeToken([0; 24]),
+        };
+        let process = Process::start(&script.parse().unwrap(), ticket, "").unwrap();
+        // Opening waits for the child.
+        let output = fs::File::open(&pipe).unwrap();
+        fs::remove_file(&pipe).unwrap();
+        drop(process);
+        assert_eq!(io::read_to_string(output).unwrap(), "");
     }
 }
