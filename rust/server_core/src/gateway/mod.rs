@@ -403,6 +403,13 @@ impl<'a> Gateway<'a> {
         }
     }
 
+    /// Treats a client like one on localhost, whose network has no quotas.
+    pub(crate) fn exempt_from_network_quotas(&mut self, id: ConnectionId) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.network = NetworkHash::UNKNOWN;
+        }
+    }
+
     pub(crate) fn address(&self, id: ConnectionId) -> Option<(SocketAddr, NetworkHash)> {
         let client = self.clients.connections.get(&id)?;
         Some((client.remote, client.network))

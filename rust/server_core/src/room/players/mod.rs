@@ -517,6 +517,11 @@ impl Players {
         };
         self.resumed += u64::from(resumed);
         io.gateway.set_state(id, ConnectionState::Joined(player));
+        if world.game_server() == Some(player) {
+            // The game servers of many rooms share an address, and players decide how busy they
+            // are.
+            io.gateway.exempt_from_network_quotas(id);
+        }
         io.gateway
             .send_message(id, &ServerMessage::Welcome(welcome));
         true

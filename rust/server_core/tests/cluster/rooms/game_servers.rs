@@ -14,7 +14,12 @@ use synced_protocol::{
 use synced_server_core::{GameServerDemand, GameServerMode, config::GAME_SERVER_WAIT_MAX};
 
 use super::{SECOND, by_code, cluster, create, in_room, persistent};
-use crate::{game, net::Net};
+use crate::{
+    game,
+    messages::{CONFIRMED, set},
+    net::Net,
+    views::text,
+};
 
 const SOON: Micros = Micros::from_millis(300);
 
@@ -116,6 +121,24 @@ fn a_game_server_takes_no_slot_and_keeps_its_id_and_nodes_through_failures() {
         (net.client(third).id(), net.color(third, cup)),
         (host, Value::Int(2))
     );
+}
+
+#[test]
+fn a_game_server_does_not_share_the_quotas_of_its_address() {
+    let mut net = cluster_with(GameServerMode::Supervised);
+    net.player_address = Some([192, 0, 2, 1]);
+    let (ann, first, _) = open(&mut net, RoomOptions::default());
+    // This exceeds what one address may send at once.
+    let is_paced = [first, ann].map(|player| {
+        let cup = net.spawn(player, 1);
+        let write = |_| net.propose(player, set(cup, CONFIRMED, text(&"x".repeat(16_000))));
+        let writes: Vec<_> = (0..32).map(write).collect();
+        net.run(SOON);
+        !writes
+            .iter()
+            .all(|seq| net.received(player).confirmed.contains_key(seq))
+    });
+    assert_eq!(is_paced, [false, true]);
 }
 
 #[test]
