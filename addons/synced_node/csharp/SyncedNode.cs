@@ -184,6 +184,7 @@ public static class SyncedSession
     public static Signal JoinRoom(string code, Dictionary options = null) => Native.Call("join_room", code, options ?? new()).As<Signal>();
     public static void Leave() => Native.Call("leave");
     public static Signal ListRooms(Dictionary filter = null, Dictionary options = null) => Native.Call("list_rooms", filter ?? new(), options ?? new()).As<Signal>();
+    public static Error PlayOffline(Dictionary options = null) => Native.Call("play_offline", options ?? new()).As<Error>();
     public static Signal QuickMatch(Dictionary filter = null, Dictionary options = null) => Native.Call("quick_match", filter ?? new(), options ?? new()).As<Signal>();
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
     public static long ResetWorld() => Native.Call("reset_world").As<long>();

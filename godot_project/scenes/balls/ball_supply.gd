@@ -17,7 +17,7 @@ func _ready() -> void:
 	add_to_group(GROUP)
 
 
-## Returns the new ball, or null without a session.
+## Returns the new ball, or null while connecting.
 func put_into(hand: Hand) -> Ball:
 	var place := Transform3D(Basis.IDENTITY, to_local(hand.to_global(IN_HAND)))
 	var ball := _spawner.spawn(BALL, {"transform": place, "player_id": SyncedSession.get_player_id()}) as Ball

@@ -17,7 +17,7 @@ func _ready() -> void:
 	add_to_group(GROUP)
 
 
-## Returns the new cup, or null if the room is full or there is no session.
+## Returns the new cup, or null if the room is full or the game is still connecting.
 func press() -> Cup:
 	if not SyncedSession.is_joined() or get_tree().get_nodes_in_group(Cup.GROUP).size() >= CUPS_MAX:
 		return null

@@ -140,7 +140,7 @@ fn by_script(godot: &mut Player, load: &ApplyLoad) -> Outcome<FrameTimes> {
         }
     };
     godot.run("SyncedSession.leave()")?;
-    godot.until("SyncedSession.get_players().is_empty()")?;
+    godot.until("not SyncedSession.is_joined()")?;
     godot.run(&format!(
         "Setter.begin(player, things(), &\"{property}\", {values})"
     ))?;

@@ -149,7 +149,7 @@ fn without_a_session_a_hand_follows_its_tracker_and_can_throw() -> Outcome {
     ann.run("Circle.write_trace(\"user://circle.trace\"); world.add_child(load(\"res://things/circling_hand.tscn\").instantiate()); thing(\"CirclingHand\").label = \"hand\"")?;
     ann.until("hand().position.x < 0.5")?;
     ann.run("grab(\"Cup\").grab(hand().synced)")?;
-    assert!(ann.get::<bool>("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?);
+    ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
     assert_follows_the_hand(&mut ann)?;
     let_go_and_check_the_throw(&mut ann)?;
     ann.until("thing(\"Cup\").sleeping and thing(\"Cup\").position.y < 0.5")?;

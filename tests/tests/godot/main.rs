@@ -48,6 +48,7 @@ mod scene_rules;
 mod scenes;
 mod setters;
 mod shared_physics;
+mod single_player;
 mod spawn_poses;
 mod testing;
 mod tokens;

@@ -10,7 +10,12 @@ use crate::{features::Features, state::SessionHandle};
 pub(super) fn session() -> SessionHandle {
     let singleton = SyncedSession::singleton();
     let state = singleton.bind().state().clone();
-    SessionHandle::new(state, singleton.upcast(), handles::CASTS)
+    SessionHandle::new(
+        state,
+        singleton.upcast(),
+        handles::CASTS,
+        SyncedSession::ensure_session,
+    )
 }
 
 /// The state of the features.

@@ -250,7 +250,8 @@ impl SyncedTransaction {
     }
 
     /// Proposes the transaction and clears this object. Returns the proposal's sequence number. If
-    /// there is no session or the transaction cannot be sent, prints an error and returns `0`.
+    /// the session is still connecting or the transaction cannot be sent, prints an error and
+    /// returns `0`.
     #[func]
     fn commit(&mut self) -> i64 {
         match self.send() {
@@ -272,13 +273,16 @@ impl SyncedTransaction {
             return Err(not_sent(fault));
         }
         let session = context::session();
+        session.ensure();
         written::flush(&session, proposal.transaction.first_node());
         rooms.add_to(&session, &mut proposal).map_err(not_sent)?;
         if proposal.transaction.steps.is_empty() {
             return Err("nothing was sent, because the transaction has no changes".to_owned());
         }
         let seq = session.with(|state| state.propose(proposal));
-        seq.ok_or_else(|| "there is no session. Wait for SyncedSession.session_joined.".to_owned())
+        seq.ok_or_else(|| {
+            "the session has not joined yet. Wait for SyncedSession.session_joined.".to_owned()
+        })
     }
 
     fn guard(&mut self, node: &Gd<SyncedNode>, build: impl FnOnce(NodeId) -> Guard) -> Gd<Self> {
@@ -297,6 +301,7 @@ impl SyncedTransaction {
     }
 
     fn id_of(&mut self, node: &Gd<SyncedNode>) -> Option<NodeId> {
+        context::session().ensure();
         if !node.is_instance_valid() {
             self.fail(FREED.to_owned());
             return None;

@@ -51,14 +51,15 @@ impl TrackingPass {
     }
 
     fn switch(&mut self, state: &mut SessionState, tools: &XrTools) {
-        let (me, is_offline) = (state.connection().me(), !state.connection().is_joined());
+        let me = state.connection().me();
+        let is_offline = !state.connection().is_joined_explicitly();
         let switched = state.scene().trackers().filter_map(|(id, node, tracker)| {
             let wanted = match node.ownership() {
                 _ if !node.is_alive() => CaptureMode::Off,
                 Some(ownership) if ownership.is_owned_by(me) => CaptureMode::Streamed,
                 // Exclude spawned nodes: they may be other players', and still exist for one frame
                 // after the session ends.
-                None if is_offline && node.spawned_with().is_none() => CaptureMode::Local,
+                _ if is_offline && node.spawned_with().is_none() => CaptureMode::Local,
                 _ => CaptureMode::Off,
             };
             let is_switched = tracker.mode() != wanted;

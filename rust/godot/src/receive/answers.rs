@@ -241,8 +241,7 @@ fn is_wrongly_despawned(state: &SessionState, id: NodeId) -> bool {
         && !state.waiting().is_away(id)
         && !state
             .connection()
-            .threads()
-            .and_then(|threads| threads.hosted_world())
+            .hosted_world()
             .is_some_and(|world| world.despawned.contains(&id))
 }
 

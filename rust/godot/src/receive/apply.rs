@@ -28,6 +28,7 @@ const FREE_COST: Micros = Micros(5);
 /// A commit is applied within one frame. The exception is the commit for a leaving player, which
 /// may remove or release thousands of independent nodes.
 pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
+    session.with(|state| state.connection_mut().step());
     let mut pass = ApplyPass::new(clock::now(), budget);
     while let Some(event) = session.with(|state| pass.next(state)) {
         match event {

@@ -49,7 +49,7 @@ pub(super) fn announce_if_new(session: &SessionHandle) {
 /// Emits `host_changed`, unless this player is not in a session.
 pub(super) fn announce(session: &SessionHandle) {
     let host = session.with(|state| {
-        let is_joined = state.connection().is_joined();
+        let is_joined = state.connection().is_joined_explicitly();
         is_joined.then(|| state.roster_mut().announce_host())
     });
     if let Some(host) = host {

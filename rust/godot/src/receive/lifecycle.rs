@@ -4,7 +4,7 @@ use godot::prelude::*;
 use synced_client::event::{EndReason, Joined};
 use synced_protocol::{
     game_server::EXIT_DISMISSED,
-    id::{PlayerId, ServerId},
+    id::{ClientSeq, PlayerId, ServerId},
     link::CloseReason,
     message::PlayerEntry,
     time::Micros,
@@ -21,7 +21,7 @@ use crate::{
         binding::{self, BindingTime},
         view,
     },
-    state::{ChangeStage, SessionHandle},
+    state::{ChangeStage, SessionHandle, SessionState},
 };
 
 /// How long a player who has changed rooms waits for the ownership of the carried nodes.
@@ -106,9 +106,47 @@ pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &Close
     }
 }
 
+/// What an ended session leaves behind in the scene.
+#[derive(Debug)]
+#[must_use]
+pub(crate) struct Remains {
+    unanswered: Vec<ClientSeq>,
+    roots: Vec<Gd<Node>>,
+}
+
+impl Remains {
+    /// Ends the session without running a script. See [`SessionState::end_session`].
+    pub(crate) fn of(state: &mut SessionState, restores: bool) -> Self {
+        Self {
+            unanswered: state.proposals_mut().take_all(),
+            roots: state.end_session(restores),
+        }
+    }
+
+    /// Frees the spawned scenes, shows the hidden nodes and rejects the pending proposals.
+    pub(crate) fn clear(self, session: &SessionHandle) {
+        for mut root in self.roots {
+            if root.is_instance_valid() {
+                root.queue_free();
+            }
+        }
+        view::reveal_all(session);
+        for seq in self.unanswered {
+            session.emit(
+                "mutation_rejected",
+                &[
+                    seq.0.cast_signed().to_variant(),
+                    "session_ended".to_variant(),
+                    "the session ended before the server confirmed or rejected the change"
+                        .to_variant(),
+                ],
+            );
+        }
+    }
+}
+
 pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
-    let (unanswered, roots) =
-        session.with(|state| (state.proposals_mut().take_all(), state.end_session()));
+    let remains = session.with(|state| Remains::of(state, false));
     // Taken before any signal, because a handler may already request another room.
     let answer = session.with(|state| {
         let requests = state.room_requests_mut();
@@ -117,22 +155,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         }
         requests.take_entry()
     });
-    for mut root in roots {
-        if root.is_instance_valid() {
-            root.queue_free();
-        }
-    }
-    view::reveal_all(session);
-    for seq in unanswered {
-        session.emit(
-            "mutation_rejected",
-            &[
-                seq.0.cast_signed().to_variant(),
-                "session_ended".to_variant(),
-                "the session ended before the server confirmed or rejected the change".to_variant(),
-            ],
-        );
-    }
+    remains.clear(session);
     session.with(|state| state.connection_mut().set_fault(end_code(reason)));
     let is_game_server = game_server::has_started();
     if is_game_server {
@@ -175,7 +198,8 @@ fn end_game_server(reason: &EndReason) {
 pub(super) fn player_joined(session: &SessionHandle, player: PlayerEntry) {
     let (id, name) = (player.player, GString::from(&player.name));
     session.with(|state| state.peer().greet(id));
-    let is_listed = !player.is_game_server();
+    let is_listed =
+        !player.is_game_server() && !session.with(|state| state.connection().is_implicit());
     if session.with(|state| state.roster_mut().add_player(player)) && is_listed {
         session.emit(
             "player_joined",

@@ -66,7 +66,9 @@ impl PlayoutPass {
         let parts = state.parts();
         let me = parts.connection.me();
         parts.scene.for_each_tracker(|node| {
-            if !node.is_held_by(me) {
+            // Without a session, a tracker is captured even if nobody owns it.
+            let is_captured = node.tracker().is_some_and(|it| it.is_capturing());
+            if !node.is_held_by(me) && !is_captured {
                 let sender = node.ownership().map(NodeOwnership::sender);
                 let shown_at = parts.clock.shown_at(sender.unwrap_or_default());
                 self.sample_tracker(node, shown_at);

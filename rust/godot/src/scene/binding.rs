@@ -16,9 +16,7 @@ use crate::{
         raw::EngineValue,
         variant,
     },
-    state::{
-        ConnectionState, NodeOwnership, PropertyKey, SessionHandle, SessionState, SyncedProperty,
-    },
+    state::{NodeOwnership, PropertyKey, SessionHandle, SessionState, SyncedProperty},
 };
 
 /// The point at which a binding pass runs, relative to the received commits.
@@ -46,7 +44,7 @@ enum BindingAction {
 /// Binds all nodes that can be bound, and declares nodes that the session does not have yet.
 pub(crate) fn run(session: &SessionHandle, time: BindingTime) {
     let unbound = session.with(|state| {
-        if state.connection().is_offline() {
+        if state.connection().is_idle() {
             Vec::new()
         } else {
             state.take_unbound()
@@ -101,7 +99,7 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
         root.is_some_and(|root| root.is_confirmed())
     };
     match node.spawned_with() {
-        _ if state.connection().state() != ConnectionState::Joined => BindingAction::Wait,
+        _ if !state.connection().is_up() => BindingAction::Wait,
         _ if state.view().is_outside(id) => BindingAction::Forget,
         None if state.takes_proposals(id) => BindingAction::Wait,
         None if view::is_presumed_outside(state, id) => BindingAction::Conceal,

@@ -41,7 +41,7 @@ pub(crate) fn left_tree(
         let cargo = Cargo::new(root.clone());
         // The session decides whether a spawned scene is despawned along with its carrier.
         if id.is_derived() || !is_below_despawn(session, root) {
-            let is_offline = session.with(|state| state.connection().is_offline());
+            let is_offline = session.with(|state| state.connection().is_idle());
             let session = session.clone();
             cargo.unload_before_deletion(home, is_offline, move || {
                 session.with(|state| state.waiting_mut().mark_unloaded(id));

@@ -22,8 +22,8 @@ use crate::{
 /// Takes the place of a sequence number for a call that was sent as a message.
 const SENT_UNRELIABLY: i64 = -1;
 
-/// Calls a method for every player. With `immediate`, it runs locally at once, even without a
-/// session. Returns the proposal's sequence number, or 0.
+/// Calls a method for every player. With `immediate`, it runs locally at once. Returns the
+/// proposal's sequence number, or 0.
 pub(crate) fn everyone(
     session: &SessionHandle,
     node: &NodeHandle,
@@ -31,6 +31,10 @@ pub(crate) fn everyone(
     args: &AnyArray,
     immediate: bool,
 ) -> i64 {
+    session.ensure();
+    if !node.is_instance_valid() {
+        return 0;
+    }
     let receivers = if immediate {
         Receivers::Others
     } else {
@@ -43,9 +47,8 @@ pub(crate) fn everyone(
     let local = immediate.then(|| (call.rpc.name.clone(), call.arguments.clone()));
     let id = node.class().id();
     let sequence = call.propose(session, node, "call_synced");
-    let (me, is_offline) =
-        session.with(|state| (state.connection().me(), state.connection().is_offline()));
-    if let Some((id, (name, arguments))) = id.zip(local).filter(|_| sequence != 0 || is_offline) {
+    let me = session.with(|state| state.connection().me());
+    if let Some((id, (name, arguments))) = id.zip(local).filter(|_| sequence != 0) {
         rpc_call::invoke(session, id, &name, &arguments, me);
     }
     sequence
@@ -59,6 +62,10 @@ pub(crate) fn one_player(
     method: &StringName,
     args: &AnyArray,
 ) -> i64 {
+    session.ensure();
+    if !node.is_instance_valid() {
+        return 0;
+    }
     let player = u32::try_from(player_id).map(PlayerId).ok();
     let player = player.filter(|player| {
         session.with(|state| {

@@ -23,8 +23,8 @@ use crate::{
 const NOT_YET_KNOWN: &str =
     "the node is not in the session yet. Wait for SyncedSession.session_joined.";
 
-/// Proposes the result of `build`, and returns the proposal's sequence number. Returns 0 without a
-/// session. If the node is not in the session yet, reports an error and returns 0.
+/// Proposes the result of `build`, and returns the proposal's sequence number. If the node is not
+/// in the session yet, reports an error and returns 0.
 pub(crate) fn propose(
     session: &SessionHandle,
     node: &NodeHandle,
@@ -32,6 +32,7 @@ pub(crate) fn propose(
     build: impl FnOnce(NodeId, &mut SessionState) -> Proposal,
 ) -> i64 {
     let id = node.class().id();
+    session.ensure();
     spawn::propose_returned(session);
     if !is_known(session, id) {
         // The node may have entered the scene in this frame.
@@ -51,7 +52,7 @@ pub(crate) fn propose(
         state.propose(proposal)
     });
     // Report no error: the script may not know that the node was despawned.
-    let is_excused = node.class().is_despawned();
+    let is_excused = node.class().is_despawned() || is_left_over(session, node);
     if sequence.is_none() && !is_excused && !is_known(session, id) {
         report::error(node, &format!("{method}: {}", absence(session, id)));
     }
@@ -107,6 +108,7 @@ pub(crate) fn apply_authority(session: &SessionHandle, id: NodeId) {
 /// Reparents a node's root: locally at once, and for other players once confirmed.
 pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &Gd<Node>) -> i64 {
     let id = node.class().id();
+    session.ensure();
     written::flush(session, id);
     if !node.is_instance_valid() {
         // A getter has freed the node.
@@ -141,8 +143,13 @@ pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &
 /// Whether the node is in the session, or there is no session.
 fn is_known(session: &SessionHandle, id: Option<NodeId>) -> bool {
     session.with(|state| {
-        state.connection().is_offline() || id.is_some_and(|id| state.takes_proposals(id))
+        state.connection().is_idle() || id.is_some_and(|id| state.takes_proposals(id))
     })
+}
+
+/// Whether the node was spawned in a session that has ended, and is about to be freed.
+fn is_left_over(session: &SessionHandle, node: &NodeHandle) -> bool {
+    node.class().spawned_with().is_some() && session.with(|state| state.connection().is_offline())
 }
 
 /// Explains why a node takes no proposals.

@@ -45,9 +45,9 @@ pub(crate) enum SpawnFault {
 impl fmt::Display for SpawnFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoSession => {
-                f.write_str("there is no session. Wait for SyncedSession.session_joined.")
-            }
+            Self::NoSession => f.write_str(
+                "the session has not joined yet. Wait for SyncedSession.session_joined.",
+            ),
             Self::NotListed => f.write_str("the scene is not in spawnable_scenes"),
             Self::NoParent => f.write_str("spawn_path does not point to a node"),
             Self::NoSpawner => f.write_str("its SyncedSpawner is no longer in the tree"),
@@ -100,6 +100,10 @@ fn instantiate(
     blueprint: Blueprint,
     owned: bool,
 ) -> Result<SceneInstance, SpawnFault> {
+    session.ensure();
+    if !spawner.is_instance_valid() {
+        return Err(SpawnFault::NoSpawner);
+    }
     propose_returned(session);
     let id = session.with(|state| {
         Some((

@@ -92,6 +92,7 @@ fn check(
 /// Returns a message if an argument is invalid, or this player is not the host.
 pub(crate) fn set_team(session: &SessionHandle, player_id: i64, team: i64) -> Result<i64, String> {
     let team = to_team(team)?;
+    session.ensure();
     written::flush(session, None);
     session.with(|state| {
         if !state.roster().acts_as_server(state.connection().me()) {

@@ -69,7 +69,7 @@ impl EarlyFrame {
                 .set_away(AwayReason::Headset, openxr::is_unattended())
         });
         saved_world::report_finished(session);
-        if session.with(|state| state.connection().is_offline()) {
+        if session.with(|state| state.connection().is_idle()) {
             session.with(SessionState::begin_frame);
             return;
         }

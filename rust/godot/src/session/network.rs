@@ -29,7 +29,7 @@ use synced_transport::{
 use synced_world::World;
 
 use super::{device_key, mods::GameMods, room_cache::RoomFiles, saved_world, server_log};
-use crate::state::{HostedWorld, NetworkThreads, Route, SeenTimes, server_name};
+use crate::state::{HostedWorld, LocalSession, NetworkThreads, Route, SeenTimes, server_name};
 
 /// Why a session could not start.
 #[derive(Debug)]
@@ -135,6 +135,36 @@ pub(crate) fn host(
     identity_dir: &Path,
     mut session: SessionConfig,
 ) -> Result<NetworkThreads, StartFault> {
+    let listen = options.listen;
+    let (server, world) = embedded_server(options, &mut session)?;
+    let identity = ServerIdentity::load_or_create(identity_dir)?;
+    let mut endpoint = ServerEndpointConfig::new(listen, identity);
+    endpoint.close_code = CloseCode::HostLeft;
+    let endpoint = ServerEndpoint::bind(endpoint)?;
+    let (port, fingerprint) = (endpoint.local_addr().port(), endpoint.fingerprint());
+    let server = endpoint.spawn(server, Waker::new())?;
+    let invite = address(reachable_ip(listen.ip()), port)?.pinned(fingerprint);
+    let near = address(loopback(listen.ip()), port)?.pinned(fingerprint);
+    // There is no network between a host and its own server, so no conditions are emulated.
+    let threads = connect(near_route(near, None, session), &SeenTimes::default())?;
+    Ok(threads.with_server(server, invite, world))
+}
+
+/// Creates a server and its only client, which the main thread runs.
+pub(crate) fn local(
+    options: HostOptions,
+    mut session: SessionConfig,
+) -> Result<LocalSession, StartFault> {
+    let (server, world) = embedded_server(options, &mut session)?;
+    let client = Session::new(session, JoinKey(random()?), u64::from_le_bytes(random()?));
+    Ok(LocalSession::new(client, server, world))
+}
+
+/// Creates a server for this process, and makes the client with the settings `session` its host.
+fn embedded_server(
+    options: HostOptions,
+    session: &mut SessionConfig,
+) -> Result<(Server, HostedWorld), StartFault> {
     let game = session.game.name.clone();
     let saved = options
         .world_file
@@ -142,11 +172,6 @@ pub(crate) fn host(
         .map(|path| saved_world::load(path, &game))
         .transpose()?;
     let despawned = saved.iter().flat_map(World::despawned).collect();
-    let identity = ServerIdentity::load_or_create(identity_dir)?;
-    let mut endpoint = ServerEndpointConfig::new(options.listen, identity);
-    endpoint.close_code = CloseCode::HostLeft;
-    let endpoint = ServerEndpoint::bind(endpoint)?;
-    let (port, fingerprint) = (endpoint.local_addr().port(), endpoint.fingerprint());
     let host_token = ResumeToken(random()?);
     let mut config = server_config(&session.game, &options);
     config.host_token = Some(host_token);
@@ -163,12 +188,7 @@ pub(crate) fn host(
         server.follow_scenes(&session.game, scenes);
     }
     server.restrict_spawners(options.spawn_access);
-    let server = endpoint.spawn(server, Waker::new())?;
-    let invite = address(reachable_ip(options.listen.ip()), port)?.pinned(fingerprint);
-    let near = address(loopback(options.listen.ip()), port)?.pinned(fingerprint);
-    // There is no network between a host and its own server, so no conditions are emulated.
-    let threads = connect(near_route(near, None, session), &SeenTimes::default())?;
-    Ok(threads.with_server(server, invite, HostedWorld { game, despawned }))
+    Ok((server, HostedWorld { game, despawned }))
 }
 
 /// Like [`host`], but joins the existing server if the port is in use.

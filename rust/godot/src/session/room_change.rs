@@ -97,6 +97,7 @@ fn check_player(state: &SessionState) -> Result<(), &'static str> {
     if state.roster().is_game_server(state.connection().me()) {
         return Err("a game server cannot leave its room. Check is_game_server() first");
     }
+    state.connection().threads().ok_or(NO_SESSION)?;
     let me = state.roster().players().get(&state.connection().me());
     match me.ok_or(NO_SESSION)?.identity {
         Some(_) => Ok(()),
@@ -167,14 +168,14 @@ fn join(state: &mut SessionState) -> Result<(), StartFault> {
         .room_requests_mut()
         .advance_change(ChangeStage::Failed);
     // A handler of `session_left` may have started another session.
-    let Some(mut route) = route.filter(|_| state.connection().is_offline()) else {
+    let Some(mut route) = route.filter(|_| state.connection().is_idle()) else {
         return Ok(());
     };
     route.config.observers = state.view_mut().begin_session();
     let (live, playout) = (route.config.live, route.config.playout);
     state.connection_mut().set_fault(fault::INVALID_OPTION);
     let threads = network::connect(route, state.connection().seen_before())?;
-    state.connection_mut().begin(threads);
+    state.connection_mut().begin(threads.into());
     state
         .clock_mut()
         .begin(StreamSettings { live, playout }.initial_delay());

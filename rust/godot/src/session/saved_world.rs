@@ -55,11 +55,14 @@ pub(crate) fn load(path: &str, game: &str) -> Result<World, String> {
 /// Starts a thread that saves the world with all changes that this player has made so far.
 pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, String)> {
     let game = session.with(|state| {
-        let world = state.connection().threads()?.hosted_world()?;
-        state.connection().is_joined().then(|| world.game.clone())
+        let world = state.connection().hosted_world()?;
+        state
+            .connection()
+            .is_joined_explicitly()
+            .then(|| world.game.clone())
     });
     let game = game.ok_or_else(|| {
-        let message = "this game does not host a session. Call host() and wait for session_joined. A dedicated server saves its world with --world-dir";
+        let message = "this game does not host a session. Call host() or play_offline(), and wait for session_joined. A dedicated server saves its world with --world-dir";
         (Error::ERR_UNAVAILABLE, message.to_owned())
     })?;
     written::flush(session, None);

@@ -13,9 +13,11 @@ use synced_protocol::{
 };
 
 use super::{
+    local_session::LocalSession,
     presence::{AwayReason, Presence},
     route::SeenTimes,
     threads::NetworkThreads,
+    world_saves::HostedWorld,
 };
 
 /// The state of the connection.
@@ -28,11 +30,33 @@ pub(crate) enum ConnectionState {
     Reconnecting,
 }
 
-/// The session's threads and this player's identity.
+/// What runs a session's client.
+#[derive(Debug)]
+pub(crate) enum SessionLink {
+    Network(Box<NetworkThreads>),
+    Local(Box<LocalSession>),
+}
+
+impl From<NetworkThreads> for SessionLink {
+    fn from(threads: NetworkThreads) -> Self {
+        Self::Network(Box::new(threads))
+    }
+}
+
+impl From<LocalSession> for SessionLink {
+    fn from(local: LocalSession) -> Self {
+        Self::Local(Box::new(local))
+    }
+}
+
+/// The session's link and this player's identity.
 #[derive(Debug, Default)]
 pub(crate) struct SessionConnection {
     state: ConnectionState,
-    threads: Option<NetworkThreads>,
+    link: Option<SessionLink>,
+    /// Whether the session is a local one that the game has not asked for. It decides what scripts
+    /// do without a session, and they see the state as offline.
+    is_implicit: bool,
     /// Whether the host has left and its embedded server is shutting down.
     is_closing: bool,
     /// Threads of earlier sessions, which may still be sending their last message. They must exit
@@ -55,34 +79,71 @@ pub(crate) struct SessionConnection {
 }
 
 impl SessionConnection {
+    /// The state that the game sees.
     pub(crate) const fn state(&self) -> ConnectionState {
-        self.state
+        if self.is_implicit {
+            ConnectionState::Offline
+        } else {
+            self.state
+        }
     }
 
+    /// Whether the game has no session that it has asked for.
     pub(crate) fn is_offline(&self) -> bool {
-        self.state == ConnectionState::Offline
+        self.state() == ConnectionState::Offline
     }
 
-    /// Whether this player is in a session, connected or reconnecting.
+    /// Whether there is not even an implicit session.
+    pub(crate) const fn is_idle(&self) -> bool {
+        self.link.is_none()
+    }
+
+    pub(crate) const fn is_implicit(&self) -> bool {
+        self.is_implicit
+    }
+
+    /// Whether this player has joined and is not reconnecting.
+    pub(crate) fn is_up(&self) -> bool {
+        self.state == ConnectionState::Joined
+    }
+
+    /// Whether this player has joined a session that the game has asked for.
+    pub(crate) const fn is_joined_explicitly(&self) -> bool {
+        self.is_joined() && !self.is_implicit
+    }
+
+    /// Whether this player is in a session, connected or reconnecting. It may be the implicit one.
     pub(crate) const fn is_joined(&self) -> bool {
         let has_joined = matches!(
             self.state,
             ConnectionState::Joined | ConnectionState::Reconnecting
         );
-        has_joined && self.threads.is_some()
+        has_joined && self.link.is_some()
     }
 
     /// Whether the session's server runs inside this game.
     pub(crate) fn is_hosting(&self) -> bool {
-        self.threads
-            .as_ref()
-            .is_some_and(NetworkThreads::is_hosting)
+        self.hosted_world().is_some()
+    }
+
+    pub(crate) fn hosted_world(&self) -> Option<&HostedWorld> {
+        match self.link.as_ref()? {
+            SessionLink::Network(threads) => threads.hosted_world(),
+            SessionLink::Local(local) => Some(local.world()),
+        }
+    }
+
+    /// Runs the client and the server of a local session, which has no threads to do so.
+    pub(crate) fn step(&mut self) {
+        if let Some(SessionLink::Local(local)) = &mut self.link {
+            local.step();
+        }
     }
 
     /// Stops this game's embedded server, if any. [`silent_end`](Self::silent_end) returns `Some`
     /// once the server's port is free.
     pub(crate) fn close_server(&mut self) -> bool {
-        let threads = self.threads.as_ref();
+        let threads = self.threads();
         self.is_closing = threads
             .filter(|threads| threads.is_hosting())
             .inspect(|threads| threads.stop())
@@ -92,7 +153,7 @@ impl SessionConnection {
 
     /// Why the session has ended, in the cases that produce no event.
     pub(crate) fn silent_end(&self) -> Option<EndReason> {
-        let threads = self.threads.as_ref()?;
+        let threads = self.threads()?;
         if self.is_closing {
             threads.is_finished().then_some(EndReason::Left)
         } else {
@@ -101,12 +162,18 @@ impl SessionConnection {
         }
     }
 
-    pub(crate) const fn threads(&self) -> Option<&NetworkThreads> {
-        self.threads.as_ref()
+    pub(crate) fn threads(&self) -> Option<&NetworkThreads> {
+        match self.link.as_ref()? {
+            SessionLink::Network(threads) => Some(threads),
+            SessionLink::Local(_) => None,
+        }
     }
 
-    pub(crate) const fn threads_mut(&mut self) -> Option<&mut NetworkThreads> {
-        self.threads.as_mut()
+    pub(crate) fn threads_mut(&mut self) -> Option<&mut NetworkThreads> {
+        match self.link.as_mut()? {
+            SessionLink::Network(threads) => Some(threads),
+            SessionLink::Local(_) => None,
+        }
     }
 
     pub(crate) const fn seen_before(&self) -> &SeenTimes {
@@ -121,9 +188,12 @@ impl SessionConnection {
         }
     }
 
-    /// The queues to and from the client thread.
+    /// The queues to and from the client.
     pub(crate) fn channel(&mut self) -> Option<&mut SessionChannel> {
-        self.threads.as_mut().map(NetworkThreads::channel)
+        Some(match self.link.as_mut()? {
+            SessionLink::Network(threads) => threads.channel(),
+            SessionLink::Local(local) => local.channel(),
+        })
     }
 
     /// This player's id; [`PlayerId::SERVER`] without a session.
@@ -203,13 +273,21 @@ impl SessionConnection {
     }
 
     /// Starts connecting.
-    pub(crate) fn begin(&mut self, threads: NetworkThreads) {
+    pub(crate) fn begin(&mut self, link: SessionLink) {
         self.fault = "";
-        self.threads = Some(threads);
+        self.link = Some(link);
         self.state = ConnectionState::Connecting;
         if self.is_away() {
             self.report_presence();
         }
+    }
+
+    /// Starts the implicit session. Its spawns are numbered after `last_spawn_counter`.
+    pub(super) fn begin_implicit(&mut self, local: LocalSession, last_spawn_counter: u32) {
+        self.link = Some(local.into());
+        self.state = ConnectionState::Connecting;
+        self.is_implicit = true;
+        self.last_spawn_counter = last_spawn_counter;
     }
 
     pub(crate) const fn welcomed(&mut self, player: PlayerId) {
@@ -218,7 +296,9 @@ impl SessionConnection {
 
     pub(crate) fn joined(&mut self, joined: &Joined) {
         self.state = ConnectionState::Joined;
-        self.fault = "";
+        if !self.is_implicit {
+            self.fault = "";
+        }
         self.me = joined.player;
         self.has_returned = joined.has_returned;
         self.last_spawn_counter = self.last_spawn_counter.max(joined.last_spawn_counter);
@@ -226,7 +306,8 @@ impl SessionConnection {
 
     /// Returns this player's id if `session_joined` has not been emitted for `scene` yet.
     pub(crate) fn joined_in(&mut self, scene: Option<InstanceId>) -> Option<PlayerId> {
-        let is_new = self.is_joined() && self.notified_scene.replace(scene) != Some(scene);
+        let is_new =
+            self.is_joined_explicitly() && self.notified_scene.replace(scene) != Some(scene);
         is_new.then_some(self.me)
     }
 
@@ -244,11 +325,12 @@ impl SessionConnection {
         self.retired
             .extract_if(.., |threads| threads.is_finished())
             .for_each(NetworkThreads::finish);
-        if let Some(threads) = self.threads.take() {
+        if let Some(SessionLink::Network(threads)) = self.link.take() {
             self.seen_before.record(threads.route(), threads.seen());
             threads.stop();
-            self.retired.push(threads);
+            self.retired.push(*threads);
         }
+        self.is_implicit = false;
         self.is_closing = false;
         self.notified_scene = None;
         self.room = None;
@@ -258,9 +340,21 @@ impl SessionConnection {
         self.has_returned = false;
     }
 
+    /// Leaves a local session at once. Only for use when the game exits.
+    pub(crate) fn end_local(&mut self) {
+        if self.threads().is_none() {
+            self.step();
+            self.leave();
+            self.step();
+            self.end();
+        }
+    }
+
     /// Leaves the session and joins all threads. Only for use when the game exits.
     pub(crate) fn finish(self) {
-        let all = self.threads.into_iter().chain(self.retired);
-        all.for_each(NetworkThreads::finish);
+        if let Some(SessionLink::Network(threads)) = self.link {
+            threads.finish();
+        }
+        self.retired.into_iter().for_each(NetworkThreads::finish);
     }
 }

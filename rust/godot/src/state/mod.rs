@@ -11,6 +11,7 @@ mod frame_stats;
 mod handles;
 mod live_property;
 mod live_streams;
+mod local_session;
 mod node_map;
 mod outdated;
 mod ownership;
@@ -44,12 +45,13 @@ mod watch_list;
 mod world_saves;
 mod write_order;
 
-pub(crate) use connection::ConnectionState;
+pub(crate) use connection::{ConnectionState, SessionLink};
 pub(crate) use frame_stats::FrameCost;
 pub(crate) use handles::{
     ClassCasts, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
 pub(crate) use live_property::{LiveChange, LiveProperty, StepTiming};
+pub(crate) use local_session::LocalSession;
 pub(crate) use outdated::UpdateStage;
 pub(crate) use ownership::{BodyRole, Myself, NodeOwnership};
 pub(crate) use peer::Peer;

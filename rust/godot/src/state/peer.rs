@@ -95,7 +95,7 @@ impl<'a> Peer<'a> {
 
     fn update(&mut self) {
         let (me, host) = (self.connection.me(), self.roster.host());
-        let is_host = self.connection.is_joined() && me == host;
+        let is_host = self.connection.is_joined_explicitly() && me == host;
         let claim = self.state.claims.get(&host).copied();
         if let Some(server) = claim.filter(|server| self.roster.players().contains_key(server)) {
             self.state.claims.remove(&host);
@@ -104,14 +104,14 @@ impl<'a> Peer<'a> {
                 self.state.server = Some(server);
             }
         }
-        let may_serve = self.connection.is_hosting()
+        let may_serve = (self.connection.is_hosting() && !self.connection.is_implicit())
             || game_server::has_started()
             || (is_host && self.state.server.is_none());
         if self.state.role == Role::Undecided && may_serve {
             self.state.role = Role::Server;
             self.connection.keep_host_role(true);
         }
-        if self.state.role == Role::Server && self.connection.is_joined() {
+        if self.state.role == Role::Server && self.connection.is_joined_explicitly() {
             self.state.server = Some(me);
         }
         let due = self.state.server.filter(|_| is_host);
@@ -305,7 +305,7 @@ impl<'a> Peer<'a> {
         let has_failed = |link: &Link| link.has_ended && link.stage == Stage::Hailing;
         match (self.state.role, self.state.server) {
             (Role::Guest, _) if self.state.links.values().all(has_failed) => self.close(),
-            (Role::Undecided, Some(server)) if self.connection.is_joined() => {
+            (Role::Undecided, Some(server)) if self.connection.is_joined_explicitly() => {
                 let number = self.state.last_number % u8::MAX + 1;
                 self.state.last_number = number;
                 self.state.role = Role::Guest;

@@ -17,6 +17,7 @@ pub(crate) struct SessionHandle {
     /// The `SyncedSession` singleton.
     object: Gd<Object>,
     casts: ClassCasts,
+    ensure: fn(),
 }
 
 impl SessionHandle {
@@ -24,11 +25,13 @@ impl SessionHandle {
         state: Shared<SessionState>,
         object: Gd<Object>,
         casts: ClassCasts,
+        ensure: fn(),
     ) -> Self {
         Self {
             state,
             object,
             casts,
+            ensure,
         }
     }
 
@@ -38,6 +41,12 @@ impl SessionHandle {
     /// report errors.
     pub(crate) fn with<R>(&self, f: impl FnOnce(&mut SessionState) -> R) -> R {
         self.state.with(f)
+    }
+
+    /// Starts the implicit session if there is no other, so that a script's request can be decided.
+    /// Runs scripts, which may free any node.
+    pub(crate) fn ensure(&self) {
+        (self.ensure)();
     }
 
     /// Runs scripts that make the same changes on every client. The nodes that they copy or rename

@@ -28,6 +28,7 @@ use super::{
     frame_stats::FrameStats,
     handles::{NodeHandle, SpawnerHandle},
     live_streams::LiveStreams,
+    local_session::LocalSession,
     ownership::Myself,
     peer::{Peer, PeerState},
     proposals::{OptimisticChange, PendingProposals, Proposal},
@@ -45,7 +46,7 @@ use super::{
     world_saves::WorldSave,
     write_order::WriteOrder,
 };
-use crate::engine::{directory::NodeDirectory, raw::tick_length};
+use crate::engine::{directory::NodeDirectory, game_server, raw::tick_length};
 
 /// Further messages wait in the client's queue, which has a limit on its memory.
 const INBOX_MAX: usize = 4_096;
@@ -544,6 +545,25 @@ impl SessionState {
         }
     }
 
+    /// Whether the game plays without a session. One that is between two rooms does not, and
+    /// neither does a game server.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.connection.is_offline()
+            && self.room_requests.change().is_none()
+            && !game_server::has_started()
+    }
+
+    /// Starts the session that decides what scripts do while the game is offline.
+    pub(crate) fn begin_implicit(&mut self, local: LocalSession) {
+        // The spawned nodes of a session that has just ended keep their ids until they are freed.
+        let spawned = self
+            .scene
+            .iter()
+            .filter_map(|(_, node)| node.spawned_with());
+        let last = spawned.map(NodeId::counter).max();
+        self.connection.begin_implicit(local, last.unwrap_or(0));
+    }
+
     /// Updates the state after the server has accepted this player or resumed the session.
     pub(crate) fn joined(&mut self, joined: &Joined) {
         self.connection.joined(joined);
@@ -636,8 +656,9 @@ impl SessionState {
     }
 
     /// Ends the session. Returns the roots of the spawned scenes, which the caller must free. The
-    /// scene's own nodes remain, under local control.
-    pub(crate) fn end_session(&mut self) -> Vec<Gd<Node>> {
+    /// scene's own nodes remain, under local control. With `restores`, those that were despawned
+    /// return in the next session.
+    pub(crate) fn end_session(&mut self, restores: bool) -> Vec<Gd<Node>> {
         let spawned = self
             .replicated
             .iter()
@@ -661,7 +682,9 @@ impl SessionState {
         self.streams.clear();
         self.scene.all_changed();
         self.simulators = SimulatorActivity::default();
-        self.peer().end_session();
+        if !self.connection.is_implicit() {
+            self.peer().end_session();
+        }
         self.inbox = MessageQueue::default();
         self.connection.end();
         self.clock.begin(Micros::ZERO);
@@ -672,7 +695,7 @@ impl SessionState {
         self.references = NodeReferences::default();
         self.reported = ReportedErrors::default();
         let waiting = std::mem::take(&mut self.waiting);
-        if self.room_requests.change().is_some() {
+        if restores || self.room_requests.change().is_some() {
             self.waiting = waiting.for_next_room();
         }
         for (id, _) in self.scene.iter() {

@@ -26,7 +26,7 @@ use super::node::SyncedNode;
 /// fitted to the hand's most recent samples. A [member SyncedNode.tracker] provides a thousand
 /// samples per second.
 ///
-/// This node also works without a session, in which case every grab is confirmed immediately.
+/// This node also works without a session, and then accepts a hand that nobody owns.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
 pub(crate) struct SyncedGrab {

@@ -16,22 +16,19 @@ use crate::{
 impl SyncedNode {
     /// Requests ownership of the node. The request is treated as granted until
     /// [signal ownership_changed] or [signal ownership_denied] is emitted. If two players request
-    /// ownership at the same time, exactly one gets it. Returns the proposal's sequence number, or
-    /// `0` without a session.
+    /// ownership at the same time, exactly one gets it. Returns the proposal's sequence number.
     #[func(gd_self)]
     fn request_ownership(this: Gd<Self>) -> i64 {
         propose::request_ownership(&context::session(), &handles::node(&this))
     }
 
-    /// Releases ownership, leaving the node unowned. Returns the proposal's sequence number, or `0`
-    /// without a session.
+    /// Releases ownership, leaving the node unowned. Returns the proposal's sequence number.
     #[func(gd_self)]
     fn release_ownership(this: Gd<Self>) -> i64 {
         propose::release_ownership(&context::session(), &handles::node(&this))
     }
 
-    /// Transfers ownership to another player. Returns the proposal's sequence number, or `0`
-    /// without a session.
+    /// Transfers ownership to another player. Returns the proposal's sequence number.
     #[func(gd_self)]
     fn give_ownership(this: Gd<Self>, player_id: i64) -> i64 {
         let Ok(player) = u32::try_from(player_id) else {
@@ -42,13 +39,12 @@ impl SyncedNode {
         propose::give_ownership(&context::session(), &handles::node(&this), PlayerId(player))
     }
 
-    /// Returns `true` if this player is the confirmed owner of the node. Without a session, always
-    /// returns `true`.
+    /// Returns `true` if this player is the confirmed owner of the node.
     #[func]
     fn is_owner(&self) -> bool {
-        context::session().with(|state| match self.known_owner(state) {
-            Some(owner) => state.connection().is_mine(owner),
-            None => state.connection().is_offline(),
+        context::session().with(|state| {
+            self.known_owner(state)
+                .is_some_and(|owner| state.connection().is_mine(owner))
         })
     }
 
@@ -64,7 +60,10 @@ impl SyncedNode {
             let governs = node.map_or(myself.acts_as_server, |node| {
                 myself.governs(node.config().policy)
             });
-            governs && self.known_owner(state) == Some(PlayerId::SERVER)
+            match self.known_owner(state) {
+                Some(owner) => governs && owner == PlayerId::SERVER,
+                None => state.is_alone() && !self.is_despawned,
+            }
         };
         self.is_owner() || context::session().with(is_unowned)
     }
@@ -78,7 +77,7 @@ impl SyncedNode {
     }
 
     /// Calls a method of the root's script for every player, exactly once and in log order. Returns
-    /// the proposal's sequence number. Returns `0` without a session. If the call is refused,
+    /// the proposal's sequence number. If the call is refused,
     /// prints an error and returns `0`.
     ///
     /// The method must be marked with `@rpc` (`[Rpc]` in C#). With `"authority"`, the default, only
@@ -92,8 +91,8 @@ impl SyncedNode {
     /// mods do not see it. It still goes through the log if the node is private or has a radius, or
     /// while its spawn, owner, parent or visibility is pending.
     ///
-    /// If `immediate` is `true`, the caller's game runs the method at once, even without a session
-    /// or `"call_local"`. Use it for effects that must not wait, such as the sound of a shot:
+    /// If `immediate` is `true`, the caller's game runs the method at once, even without
+    /// `"call_local"`. Use it for effects that must not wait, such as the sound of a shot:
     /// ```gdscript
     /// $SyncedNode.call_synced("play_shot", [], true)
     /// ```
@@ -119,7 +118,7 @@ impl SyncedNode {
     /// Like [method call_synced], but calls the method only for the player with the given id, which
     /// may be this player. A player who is reconnecting runs it after reconnecting. No other player
     /// receives the call. Returns the proposal's sequence
-    /// number, or `0` without a session. If the player is not in the session, prints an error and
+    /// number. If the player is not in the session, prints an error and
     /// returns `0`.
     #[func(gd_self)]
     fn call_synced_to(
@@ -138,7 +137,7 @@ impl SyncedNode {
     }
 
     /// Reparents the root for every player, keeping its global transform. The change is applied
-    /// locally at once. Returns the proposal's sequence number, or `0` without a session.
+    /// locally at once. Returns the proposal's sequence number.
     #[func(gd_self)]
     fn reparent_synced(this: Gd<Self>, new_parent: Gd<Node>) -> i64 {
         propose::reparent(&context::session(), &handles::node(&this), &new_parent)
@@ -161,7 +160,7 @@ impl SyncedNode {
     /// Removes the node and its descendants for every player. Scene nodes and other players' nodes
     /// that were reparented below it are moved to its parent instead. Unless this player is the
     /// host, despawning a scene node requires [member players_can_despawn]. Returns the proposal's
-    /// sequence number, or `0` without a session.
+    /// sequence number.
     #[func(gd_self)]
     fn despawn(this: Gd<Self>) -> i64 {
         propose::propose(
@@ -183,10 +182,12 @@ impl SyncedNode {
     /// Returns the log position of the property's last confirmed change, for use with
     /// [method SyncedTransaction.require_version]. Returns `0` if the property is not in the
     /// session.
-    #[func]
-    fn get_property_version(&self, property: GString) -> i64 {
+    #[func(gd_self)]
+    fn get_property_version(this: Gd<Self>, property: GString) -> i64 {
+        let id = this.bind().id;
+        context::session().ensure();
         let path = PropertyPath::parse(&property.to_string()).canonical();
-        let Some(id) = self.id else { return 0 };
+        let Some(id) = id else { return 0 };
         context::session()
             .with(|state| {
                 let node = state.scene().get(id)?;

@@ -50,9 +50,11 @@ impl SyncedSession {
     fn join_as_game_server(this: Gd<Self>) {
         if context::session().with(|state| state.connection().is_offline()) {
             Self::begin(this, "is_game_server", |_, _| {
-                Err("the ticket was removed from the environment"
-                    .to_owned()
-                    .into())
+                Err::<NetworkThreads, _>(
+                    "the ticket was removed from the environment"
+                        .to_owned()
+                        .into(),
+                )
             });
         }
     }

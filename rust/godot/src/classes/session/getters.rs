@@ -7,7 +7,7 @@ use godot::{
 use synced_protocol::id::{NodeId, PlayerId};
 use synced_transport::clock;
 
-use super::{SyncedSession, enums::StateValue};
+use super::{SyncedSession, enums::StateValue, single_player::ONLY_PLAYER};
 use crate::{
     classes::{context, driver},
     engine::rpc,
@@ -57,21 +57,24 @@ impl SyncedSession {
     #[func]
     fn is_joined(&self) -> bool {
         let state = self.state.borrow();
-        state.connection().is_joined()
+        state.connection().is_joined_explicitly()
     }
 
     /// Returns `true` if the session's server runs inside this game. For game logic, use
     /// [method is_host], which also works with a dedicated server.
     #[func]
-    fn is_hosting(&self) -> bool {
+    pub(super) fn is_hosting(&self) -> bool {
         let state = self.state.borrow();
-        state.connection().is_hosting()
+        state.connection().is_hosting() && !state.connection().is_implicit()
     }
 
-    /// Returns this player's id in the session, or `0` without a session.
+    /// Returns this player's id in the session, `1` without a session, and `0` while connecting.
     #[func]
     fn get_player_id(&self) -> i64 {
         let state = self.state.borrow();
+        if state.is_alone() {
+            return ONLY_PLAYER;
+        }
         i64::from(state.connection().me().0)
     }
 
@@ -92,10 +95,13 @@ impl SyncedSession {
     }
 
     /// Returns the names of the players in the session, by player id. A game server is not among
-    /// them.
+    /// them. Without a session, this player is the only one.
     #[func]
     fn get_players(&self) -> VarDictionary {
         let state = self.state.borrow();
+        if state.is_alone() {
+            return vdict! { ONLY_PLAYER => &self.player_name };
+        }
         let players = state.roster().listed_players();
         players
             .map(|(id, player)| {

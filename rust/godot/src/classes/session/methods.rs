@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     classes::{context, optional::OptionalDictionary},
-    receive::lifecycle,
+    receive::lifecycle::{self, Remains},
     scene::{
         binding::{self, BindingTime},
         ending,
@@ -190,6 +190,7 @@ impl SyncedSession {
     /// this game does not run the server, prints an error and returns `0`.
     #[func(gd_self)]
     fn reset_world(_this: Gd<Self>) -> i64 {
+        context::session().ensure();
         written::flush(&context::session(), None);
         let sequence = context::session().with(|state| {
             let is_host = state.connection().is_hosting();
@@ -211,8 +212,17 @@ impl SyncedSession {
 
     /// Leaves the session. Spawned nodes are removed, and the scene's own nodes remain.
     /// [signal session_left] is emitted afterwards. Also cancels [method change_room].
+    ///
+    /// Without a session, removes the spawned nodes and clears all ownership, and does not emit
+    /// [signal session_left].
     #[func(gd_self)]
     fn leave(_this: Gd<Self>) {
+        let session = context::session();
+        if session.with(|state| state.connection().is_implicit()) {
+            return session
+                .with(|state| Remains::of(state, false))
+                .clear(&session);
+        }
         written::flush(&context::session(), None);
         context::session().with(|state| {
             state.connection_mut().leave();
@@ -236,7 +246,9 @@ impl SyncedSession {
         features.carried.with(std::mem::take);
         features.xr_tools.with(std::mem::take);
         let mut state = context::session().with(std::mem::take);
-        let connection = std::mem::take(state.connection_mut());
+        let mut connection = std::mem::take(state.connection_mut());
+        // Dropping the state waits for a save, which may still need its copy of the world.
+        connection.end_local();
         let room_requests = std::mem::take(state.room_requests_mut());
         // Stops the capture threads, which are joined next.
         drop(state);
@@ -247,7 +259,7 @@ impl SyncedSession {
     }
 }
 
-fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, String> {
+pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, String> {
     let port = options.integer(
         "port",
         u64::from(synced_transport::DEFAULT_PORT),

@@ -9,6 +9,7 @@ mod methods;
 mod network_conditions;
 mod players;
 mod rooms;
+mod single_player;
 mod start;
 mod view;
 
@@ -24,10 +25,11 @@ use crate::{
 /// A singleton for hosting, joining and leaving a multiplayer session.
 ///
 /// Call [method connect_to_server] to join a server, or [method host] to run one inside this game.
-/// To play in one of a server's many rooms, call [method create_room] or [method join_room].
-/// After [signal session_joined], every [SyncedNode] in the scene is synchronized, including those
-/// in scenes spawned by a [SyncedSpawner]. A lost connection is resumed automatically: no confirmed
-/// change is lost, and pending changes are still delivered.
+/// Without a session, spawning, calls, ownership and transactions act locally: see also
+/// [method play_offline]. To play in one of a server's many rooms, call [method create_room] or
+/// [method join_room]. After [signal session_joined], every [SyncedNode] in the scene is
+/// synchronized, including those in scenes spawned by a [SyncedSpawner]. A lost connection is
+/// resumed automatically: no confirmed change is lost, and pending changes are still delivered.
 #[derive(GodotClass)]
 #[class(init, singleton, base = Object)]
 pub(crate) struct SyncedSession {

@@ -64,7 +64,7 @@ impl SyncedSession {
             );
             return Error::ERR_INVALID_PARAMETER;
         }
-        if self.state.borrow().connection().is_hosting() {
+        if self.is_hosting() {
             godot_warn!(
                 "SyncedSession.simulate_outage: this game is the host, so it has no network connection to the server. Call this method on a client."
             );

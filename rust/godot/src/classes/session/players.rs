@@ -3,27 +3,31 @@
 use godot::prelude::*;
 use synced_protocol::id::PlayerId;
 
-use super::SyncedSession;
+use super::{SyncedSession, single_player::ONLY_PLAYER};
 use crate::state::AwayReason;
 
 #[godot_api(secondary)]
 impl SyncedSession {
     /// Returns `true` if this player is the host. A session has exactly one host, whether it runs
     /// in a game or on a dedicated server. Use it for logic that must run only once, such as
-    /// spawning enemies. Returns `false` without a session.
+    /// spawning enemies. Returns `true` without a session, and `false` while connecting.
     ///
     /// The host is the authority of unowned nodes, unless a dedicated server has disabled
     /// `host_rights`. See also [signal host_changed].
     #[func]
     fn is_host(&self) -> bool {
         let state = self.state.borrow();
-        state.connection().is_mine(state.roster().host())
+        state.is_alone() || state.connection().is_mine(state.roster().host())
     }
 
-    /// Returns the host's player id, or `0` without a session.
+    /// Returns the host's player id, `1` without a session, and `0` while connecting.
     #[func]
     fn get_host_id(&self) -> i64 {
-        i64::from(self.state.borrow().roster().host().0)
+        let state = self.state.borrow();
+        if state.is_alone() {
+            return ONLY_PLAYER;
+        }
+        i64::from(state.roster().host().0)
     }
 
     /// Marks this player as away, for example while a pause menu is open. A host who is away hands

@@ -15,6 +15,7 @@ use super::SyncedSession;
 use crate::{
     classes::{context, driver},
     engine::game_server,
+    receive::lifecycle::Remains,
     session::{
         device_key, monitors,
         network::{self, StartFault},
@@ -22,7 +23,7 @@ use crate::{
         room_cache,
         settings::{StreamProperties, StreamSettings, standby_connections},
     },
-    state::{NetworkThreads, Route},
+    state::{NetworkThreads, Route, SessionLink},
 };
 
 /// The options of every method that connects to a server.
@@ -41,10 +42,10 @@ pub(super) const CONNECT_OPTIONS: [&str; 9] = [
 impl SyncedSession {
     /// Starts a session by calling `start` with the validated settings. `method` is the name used
     /// in error messages.
-    pub(super) fn begin(
+    pub(super) fn begin<L: Into<SessionLink>>(
         mut this: Gd<Self>,
         method: &str,
-        start: impl FnOnce(&Self, StreamSettings) -> Result<NetworkThreads, StartFault>,
+        start: impl FnOnce(&Self, StreamSettings) -> Result<L, StartFault>,
     ) -> Error {
         let ticket = game_server::ticket();
         let is_quick = method == "quick_start" && ticket.is_none();
@@ -61,15 +62,26 @@ impl SyncedSession {
             return Error::ERR_ALREADY_EXISTS;
         }
         let started = this.bind().start(|session, streams| match &ticket {
-            Some(ticket) => session.connect_game_server(ticket, streams),
-            None => start(session, streams),
+            Some(ticket) => session
+                .connect_game_server(ticket, streams)
+                .map(SessionLink::from),
+            None => start(session, streams).map(Into::into),
         });
         if started.is_err() && ticket.is_some() {
             game_server::quit(1);
         }
         match started {
-            Ok((threads, streams)) => {
-                if is_quick && threads.is_hosting() {
+            Ok((link, streams)) => {
+                let (remains, is_hosting) = context::session().with(|state| {
+                    let remains = state
+                        .connection()
+                        .is_implicit()
+                        .then(|| Remains::of(state, true));
+                    state.connection_mut().begin(link);
+                    state.clock_mut().begin(streams.initial_delay());
+                    (remains, state.connection().is_hosting())
+                });
+                if is_quick && is_hosting {
                     godot_print!(
                         "SyncedSession: hosting a session. Other instances on this machine will join it"
                     );
@@ -79,11 +91,10 @@ impl SyncedSession {
                     );
                 }
                 driver::add_to_tree(&mut this);
-                context::session().with(|state| {
-                    state.connection_mut().begin(threads);
-                    state.clock_mut().begin(streams.initial_delay());
-                });
                 monitors::add(&context::session());
+                if let Some(remains) = remains {
+                    remains.clear(&context::session());
+                }
                 Error::OK
             }
             Err(StartFault::PortTaken(message)) => {
@@ -97,10 +108,10 @@ impl SyncedSession {
         }
     }
 
-    fn start(
+    pub(super) fn start<L>(
         &self,
-        start: impl FnOnce(&Self, StreamSettings) -> Result<NetworkThreads, StartFault>,
-    ) -> Result<(NetworkThreads, StreamSettings), StartFault> {
+        start: impl FnOnce(&Self, StreamSettings) -> Result<L, StartFault>,
+    ) -> Result<(L, StreamSettings), StartFault> {
         let properties = StreamProperties {
             playout_delay_min_msec: self.playout_delay_min_msec,
             playout_delay_max_msec: self.playout_delay_max_msec,

@@ -21,7 +21,7 @@ use crate::{
 #[godot_api(secondary)]
 impl SyncedSpawner {
     /// Spawns one of the [member spawnable_scenes] for every player. Returns the instance, which is
-    /// added to the tree immediately. Returns `null` without a session, or if the scene cannot be
+    /// added to the tree immediately. Returns `null` while connecting, or if the scene cannot be
     /// spawned. If `owned` is `true`, this player owns the instance; otherwise it is unowned.
     ///
     /// `properties` are set for every player before the instance enters the tree. Valid keys are

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     scene::view,
     send::propose,
-    state::{NodeHandle, SessionHandle, Shared},
+    state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
 
 /// Registers a `SyncedGrab` that has entered the tree.
@@ -42,10 +42,16 @@ pub(crate) fn begin(
     is_automatic: bool,
 ) -> Result<bool, String> {
     let hold = Hold::new(grab, hand, is_automatic)?;
-    if matches!(
-        session.with(|state| OwnershipStatus::of(state, hand)),
-        OwnershipStatus::Theirs(_) | OwnershipStatus::Free
-    ) {
+    session.ensure();
+    if !hold.is_alive() {
+        return Ok(false);
+    }
+    let is_foreign = |state: &mut SessionState| {
+        let status = OwnershipStatus::of(state, hand);
+        matches!(status, OwnershipStatus::Theirs(_) | OwnershipStatus::Free)
+            && !state.connection().is_implicit()
+    };
+    if session.with(is_foreign) {
         return Err("this player does not own the hand".to_owned());
     }
     match grabs.with(|grabs| grabs.change_hand(&hold)) {

@@ -77,8 +77,12 @@ fn update<R>(
 
 /// Spawns the hands that other players see, once per session.
 fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
-    let (is_joined, me) =
-        session.with(|state| (state.connection().is_joined(), state.connection().me()));
+    let (is_joined, me) = session.with(|state| {
+        (
+            state.connection().is_joined_explicitly(),
+            state.connection().me(),
+        )
+    });
     let is_game_server = session.with(|state| state.roster().is_game_server(me));
     let node = tools.with(|tools| {
         let is_shown = is_joined && tools.hands().has_hand() && !is_game_server;
