@@ -35,7 +35,7 @@ fn referee(name: &str) -> Outcome<Command> {
 }
 
 /// Returns a command as the text of the setting `game_server`.
-fn setting(command: &Command) -> String {
+pub(crate) fn setting(command: &Command) -> String {
     let variables = command.get_envs().map(|(name, value)| {
         format!(
             "'{}={}'",
