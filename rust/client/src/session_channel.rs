@@ -222,7 +222,12 @@ impl SessionChannel {
         }
         while self.is_commit_open {
             let event = self.events.pop().ok()?;
-            self.is_commit_open = !matches!(event, SessionEvent::CommitEnd(_));
+            let has_ended = matches!(event, SessionEvent::Ended(_));
+            if has_ended {
+                // The rest of the commit will never come, and must not hold back the end.
+                self.commit.clear();
+            }
+            self.is_commit_open = !has_ended && !matches!(event, SessionEvent::CommitEnd(_));
             self.see(&event);
             self.commit.push_back(event);
         }
