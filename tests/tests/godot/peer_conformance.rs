@@ -148,6 +148,18 @@ fn play(
 
     run.join(ANN, &ann_joins)?;
     run.step("join", &[(HOST, &one_peer), (ANN, &one_peer)])?;
+    run.run(
+        HOST,
+        "world.get_tree().multiplayer_poll = false; world.repeated = world.read_probes",
+    )?;
+    run.run(ANN, "world.repeated = world.send_probe")?;
+    run.players[HOST].until("world.record.size() >= 6")?;
+    run.run(ANN, "world.repeated = Callable()")?;
+    run.run(
+        HOST,
+        "world.get_tree().multiplayer_poll = true; world.repeated = Callable()",
+    )?;
+    run.step("modes and channels", &[])?;
     run.run(HOST, "world.spawn(60)")?;
     run.step("spawn", &[(ANN, &cubes(60, "cube.is_greeted"))])?;
     let secret = "world.cubes.get_node(\"0/Synchronizer\")";
@@ -228,6 +240,17 @@ fn play(
     run.step("refusal", &[(BEN, is_cut_off)])?;
     run.run(HOST, "world.api.refuse_new_connections = false")?;
     run.run(BEN, "world.closes_in_signal = false")?;
+    run.run(HOST, "world.completes_auth = false")?;
+    run.join(BEN, &ben_joins)?;
+    let has_auth = "world.has(\"auth\")";
+    run.step("authentication", &[(HOST, has_auth), (BEN, has_auth)])?;
+    let reject = format!(
+        "world.api.multiplayer_peer.disconnect_peer({})",
+        run.ids[BEN]
+    );
+    run.run(HOST, &format!("{reject}; world.completes_auth = true"))?;
+    let has_failed = "world.has(\"peer_authentication_failed\")";
+    run.step("rejection", &[(HOST, has_failed), (BEN, is_cut_off)])?;
     run.join(BEN, &ben_joins)?;
     run.step(
         "return",

@@ -2,11 +2,15 @@ class_name PeerGame
 extends Node
 ## Uses Godot's own multiplayer over any peer, and records what happens. Peer ids are in brackets.
 
+## The bytes of [method send_probe]. They are not recorded, because they are repeated.
+const PROBE: PackedByteArray = [0]
+
 var record: Array[String] = []
 ## The next number that each sender's stream should bring, by sender and channel.
 var counted: Dictionary[String, int] = {}
 var sent := 0
 var closes_in_signal := false
+var completes_auth := true
 ## Runs in each frame, to repeat what may be lost.
 var repeated := Callable()
 var cubes := Node.new()
@@ -37,7 +41,9 @@ func _ready() -> void:
 		api.connect(event, func() -> void: record.append(event))
 	for event: String in ["peer_connected", "peer_disconnected", "peer_authenticating", "peer_authentication_failed"]:
 		api.connect(event, func(id: int) -> void: record.append("%s <%d>" % [event, id]))
-	api.peer_packet.connect(func(id: int, bytes: PackedByteArray) -> void: record.append("bytes %s <%d>" % [bytes, id]))
+	api.peer_packet.connect(func(id: int, bytes: PackedByteArray) -> void:
+		if bytes != PROBE:
+			record.append("bytes %s <%d>" % [bytes, id]))
 	api.peer_disconnected.connect(func(_id: int) -> void:
 		if closes_in_signal:
 			api.multiplayer_peer.close())
@@ -45,7 +51,8 @@ func _ready() -> void:
 	api.auth_timeout = 0
 	api.auth_callback = func(id: int, bytes: PackedByteArray) -> void:
 		record.append("auth %s <%d>" % [bytes, id])
-		api.complete_auth(id)
+		if completes_auth:
+			api.complete_auth(id)
 
 
 func _process(_delta: float) -> void:
@@ -97,6 +104,25 @@ func say(method: StringName, target: int, size: int) -> void:
 		rpc_id(target, method, tag, bytes, 0)
 	else:
 		repeated = func() -> void: rpc_id(target, method, tag, bytes, Engine.get_process_frames())
+
+
+## Sends a packet to peer 1 in each transfer mode, on two channels.
+func send_probe() -> void:
+	for mode: MultiplayerPeer.TransferMode in 3:
+		for channel: int in [0, 5]:
+			api.send_bytes(PROBE, 1, mode, channel)
+
+
+## Takes the packets in place of Godot, which relays them with the mode and channel that it reads.
+func read_probes() -> void:
+	var peer := api.multiplayer_peer
+	peer.poll()
+	while peer.get_available_packet_count() > 0:
+		var line := "mode %d, channel %d <%d>" % [peer.get_packet_mode(), peer.get_packet_channel(), peer.get_packet_peer()]
+		line += ": %s" % peer.get_packet()
+		if line not in record:
+			record.append(line)
+	record.sort()
 
 
 @rpc("any_peer", "reliable")
