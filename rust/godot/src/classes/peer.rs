@@ -165,6 +165,10 @@ impl IMultiplayerPeerExtension for SyncedMultiplayerPeer {
     }
 
     fn put_packet_script(&mut self, packet: PackedByteArray) -> Error {
+        // Godot still sends despawns in the frame in which the session has ended.
+        if self.get_connection_status() == ConnectionStatus::DISCONNECTED {
+            return Error::ERR_UNCONFIGURED;
+        }
         self.send(packet.as_slice()).map_or_else(
             |(error, fault)| {
                 godot_error!("SyncedMultiplayerPeer: cannot send a packet: {fault}");

@@ -106,7 +106,8 @@ impl<'a> Peer<'a> {
         }
         let may_serve = (self.connection.is_hosting() && !self.connection.is_implicit())
             || game_server::has_started()
-            || (is_host && self.state.server.is_none());
+            // A guest of a hosting game gets the role only just before the session ends.
+            || (is_host && self.state.server.is_none() && !self.roster.is_hosted());
         if self.state.role == Role::Undecided && may_serve {
             self.state.role = Role::Server;
             self.connection.keep_host_role(true);

@@ -37,7 +37,7 @@ impl SyncedSession {
     /// [signal session_joined], so do not spawn an avatar there:
     /// ```gdscript
     /// func _on_session_joined(_player_id: int) -> void:
-    ///     if not SyncedSession.is_game_server():
+    ///     if not SyncedSession.is_game_server() and not $SyncedSpawner.has_own_instance():
     ///         $SyncedSpawner.spawn("res://avatar.tscn")
     /// ```
     #[func]
@@ -80,7 +80,11 @@ impl SyncedSession {
         game_server::start();
         let given = vdict! { "identity" => false, "player_name" => "Game server" };
         let options = Options::new(&given, &["identity", "player_name"])?;
-        let url = env::var(URL_VARIABLE).or_else(|_| room_options::server_url(&options))?;
+        let url = env::var(URL_VARIABLE)
+            .or_else(|_| room_options::server_url(&options))
+            .map_err(|_| {
+                format!("this game server has no server. Set {URL_VARIABLE} to its invite URL")
+            })?;
         let room = room.map_or(RoomRequest::Default, |code| RoomRequest::Code {
             code,
             password: Password::default(),
