@@ -51,9 +51,11 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "synced-capture",
         &["synced-client", "synced-transport", "synced-protocol"],
     ),
+    ("synced-voice", &["synced-protocol"]),
     (
         "synced-godot",
         &[
+            "synced-voice",
             "synced-capture",
             "synced-client",
             "synced-transport",

@@ -1,0 +1,1 @@
+//! Speech processing: from microphone samples to encoded frames, and back to samples.
