@@ -1,7 +1,7 @@
 //! The targets of the subcommands of `synced-bench`, which the benchmark report also shows.
 
 /// The subject, figure, unit and upper limit of each target of `vr-crowd`.
-pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 15] = [
+pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 17] = [
     ("room", "received max", "IP kB/s", 80.0),
     ("room", "visible p99", "pixels", 1.0),
     ("room", "not shown", "%", 0.0),
@@ -11,6 +11,8 @@ pub const VR_CROWD_TARGETS: [(&str, &str, &str, f64); 15] = [
     ("crowd", "server CPU", "cores", 0.7),
     ("crowd", "not shown", "%", 0.0),
     ("crowd: nearest hands", "error p99", "mm", 2.0),
+    ("talking crowd", "received max", "IP kB/s", 76.0),
+    ("talking crowd: nearest hands", "error p99", "mm", 2.0),
     ("cluster", "received max", "IP kB/s", 56.0),
     ("cluster", "not shown", "%", 0.0),
     ("world / seen nodes", "received ratio", "", 1.5),

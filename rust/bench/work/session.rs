@@ -182,6 +182,7 @@ fn player(player: PlayerId, name: &str) -> PlayerEntry {
         identity: None,
         team: Default::default(),
         returns: 0,
+        is_muted: false,
     }
 }
 

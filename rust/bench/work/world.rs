@@ -115,6 +115,7 @@ fn join(player: PlayerId) -> LogEntry {
         identity: None,
         team: Default::default(),
         returns: 0,
+        is_muted: false,
     };
     LogEntry {
         hlc: HlcTimestamp::ZERO,

@@ -9,10 +9,13 @@ use synced_protocol::{
     time::Micros,
     value::Value,
     view::Observers,
+    voice::VoiceSettings,
 };
 use synced_world::World;
 
-use crate::{feed::TrackerFeed, messages::OutgoingMessage, teleport::TeleportMark};
+use crate::{
+    feed::TrackerFeed, messages::OutgoingMessage, teleport::TeleportMark, voice::VoiceFeed,
+};
 
 /// A command from the game to the session.
 #[derive(Debug)]
@@ -79,6 +82,10 @@ pub enum SessionCommand {
     },
     /// Send a message to other players.
     Send(OutgoingMessage),
+    /// Exchange frames of speech through these ring buffers, instead of any earlier ones.
+    AttachVoice(VoiceFeed),
+    /// Set whom the player hears. Settings that are not valid are ignored.
+    SetVoice(Box<VoiceSettings>),
     /// Report whether the player is away from the game. An away player hands over the host role.
     SetAway(bool),
     /// Set the positions from which the player looks. This may be sent every frame.

@@ -90,6 +90,13 @@ pub enum SessionEvent {
         /// The team.
         team: Team,
     },
+    /// A moderator has muted or unmuted a player's voice.
+    MutedChanged {
+        /// The player.
+        player: PlayerId,
+        /// Whether servers drop the player's voice.
+        is_muted: bool,
+    },
     /// The host has unloaded the scene of these nodes, or an operator has repaired it. Authored
     /// nodes are reset, even if they were despawned, and spawned nodes are removed.
     SceneEnded {
@@ -273,6 +280,7 @@ impl SessionEvent {
                 | Self::AudienceChanged { .. }
                 | Self::Located { .. }
                 | Self::TeamChanged { .. }
+                | Self::MutedChanged { .. }
                 | Self::Reparented { .. }
                 | Self::Detached { .. }
                 | Self::PropertySet { .. }

@@ -14,6 +14,7 @@
 //! | [`feed`] | samples of a tracked controller |
 //! | [`reconcile`] | client-side prediction of the player's own writes |
 //! | [`playout`] | jitter buffer, interpolation and extrapolation of other players' live data |
+//! | [`voice`] | frames of speech, to and from an audio thread |
 //! | [`clock`] | clock synchronization with the server |
 //! | [`stats`] | counters and measurements |
 
@@ -48,6 +49,7 @@ pub mod stats;
 pub mod teleport;
 mod upstream;
 mod validation;
+pub mod voice;
 mod world_diff;
 mod world_transfer;
 

@@ -3,7 +3,7 @@
 //! Neither thread blocks. Commands and events pass through ring buffers, and the sender queues any
 //! overflow in order.
 
-use std::{collections::VecDeque, fmt};
+use std::{collections::VecDeque, fmt, sync::Arc};
 
 use rtrb::{Consumer, Producer, PushError, RingBuffer};
 use synced_protocol::{
@@ -15,6 +15,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
     view::Observers,
+    voice::VoiceSettings,
 };
 
 use crate::{
@@ -26,13 +27,14 @@ use crate::{
     messages::{OutgoingMessage, ReceivedMessage},
     session::Session,
     teleport::TeleportMark,
+    voice::{VoicePort, voice_channel},
 };
 
 /// Splits a session into a game end and a network end. [`SessionChannel::flush`] calls `wake`,
 /// which must make the driver deliver [`Event::Woken`] to the [`NetworkSession`] promptly.
 pub fn session_channel(
     session: Session,
-    wake: impl Fn() + Send + 'static,
+    wake: impl Fn() + Send + Sync + 'static,
 ) -> (SessionChannel, NetworkSession) {
     let (commands_in, commands) = RingBuffer::new(COMMAND_RING);
     let (events, events_out) = RingBuffer::new(EVENT_RING);
@@ -48,7 +50,7 @@ pub fn session_channel(
         last_seq: ClientSeq(0),
         seen: session.seen(),
         unflushed: false,
-        wake: Box::new(wake),
+        wake: Arc::new(wake),
     };
     let network = NetworkSession {
         session,
@@ -77,7 +79,7 @@ pub struct SessionChannel {
     last_seq: ClientSeq,
     seen: HlcTimestamp,
     unflushed: bool,
-    wake: Box<dyn Fn() + Send>,
+    wake: Arc<dyn Fn() + Send + Sync>,
 }
 
 impl SessionChannel {
@@ -164,6 +166,19 @@ impl SessionChannel {
             return None;
         }
         self.messages.pop().ok().map(|(_, message)| message)
+    }
+
+    /// Returns a port for an audio thread, which replaces any earlier one.
+    pub fn open_voice(&mut self) -> VoicePort {
+        let (port, feed) = voice_channel(Arc::clone(&self.wake));
+        self.push(SessionCommand::AttachVoice(feed));
+        port
+    }
+
+    /// Sets whom the player hears. Until the first call, the player neither hears nor is heard.
+    /// Settings that are not [valid](VoiceSettings::is_valid) are ignored.
+    pub fn set_voice_settings(&mut self, settings: VoiceSettings) {
+        self.push(SessionCommand::SetVoice(Box::new(settings)));
     }
 
     /// Reports whether the player is away from the game. An away player hands over the host role.

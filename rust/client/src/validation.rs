@@ -38,6 +38,7 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::Simulate { .. }
         | Mutation::SetVisibility { .. }
         | Mutation::SetTeam { .. }
+        | Mutation::SetMuted { .. }
         | Mutation::Locate { .. }
         | Mutation::EndScene { .. } => Ok(()),
     })?;

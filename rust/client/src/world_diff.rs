@@ -30,13 +30,22 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
             Some(before)
                 if PlayerEntry {
                     team: entry.team,
+                    is_muted: entry.is_muted,
                     ..before.clone()
                 } == entry =>
             {
-                emit(SessionEvent::TeamChanged {
-                    player: id,
-                    team: entry.team,
-                })
+                let PlayerEntry {
+                    player,
+                    team,
+                    is_muted,
+                    ..
+                } = entry;
+                if before.team != team {
+                    emit(SessionEvent::TeamChanged { player, team });
+                }
+                if before.is_muted != is_muted {
+                    emit(SessionEvent::MutedChanged { player, is_muted });
+                }
             }
             Some(before) if entry.identity.is_some() && before.identity == entry.identity => {
                 emit(SessionEvent::PlayerReturned(entry))
@@ -133,6 +142,10 @@ pub(crate) fn event_of(world: &World, effect: &Effect) -> Option<SessionEvent> {
         Effect::TeamChanged { player } => SessionEvent::TeamChanged {
             player,
             team: world.player(player)?.team(),
+        },
+        Effect::MutedChanged { player } => SessionEvent::MutedChanged {
+            player,
+            is_muted: world.player(player)?.is_muted(),
         },
         Effect::PlayerJoined { player } => SessionEvent::PlayerJoined(entry(player)?),
         Effect::PlayerReturned { player } => SessionEvent::PlayerReturned(entry(player)?),

@@ -54,6 +54,7 @@ pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
             | Mutation::Locate { .. }
             | Mutation::SetVisibility { .. }
             | Mutation::SetTeam { .. }
+            | Mutation::SetMuted { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
     )
@@ -85,6 +86,7 @@ impl Message {
             | Mutation::Locate { .. }
             | Mutation::SetVisibility { .. }
             | Mutation::SetTeam { .. }
+            | Mutation::SetMuted { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
             | Mutation::InRoom(_) => {

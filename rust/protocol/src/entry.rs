@@ -35,6 +35,8 @@ pub struct PlayerEntry {
     pub team: Team,
     /// How often a new client has taken the place of this player. It wraps around.
     pub returns: u8,
+    /// Whether a moderator has muted the player's voice.
+    pub is_muted: bool,
 }
 
 impl PlayerEntry {

@@ -74,6 +74,7 @@ pub mod time;
 pub mod update;
 pub mod value;
 pub mod view;
+pub mod voice;
 
 #[doc = include_str!("wire.md")]
 pub mod wire {}

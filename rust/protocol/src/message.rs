@@ -20,6 +20,7 @@ use crate::{
     update::Update,
     value::Value,
     view::Observers,
+    voice::VoiceSettings,
 };
 
 pub use crate::{
@@ -96,6 +97,8 @@ pub enum ClientMessage {
         #[serde(deserialize_with = "bounded::list")]
         claims: Vec<Claim>,
     },
+    /// Tells whom the player wants to hear. The client resends this on each new connection.
+    Voice(VoiceSettings),
 }
 
 /// A request for the list of public rooms.

@@ -110,6 +110,15 @@ pub enum Mutation {
         #[serde(deserialize_with = "bounded::list")]
         nodes: Vec<(NodeId, Location)>,
     },
+    /// Mutes or unmutes a player's voice. The server, a host with host rights and a
+    /// [moderator](crate::voice::MODERATOR_ROLE) may do this, but only a hosting game may unmute
+    /// itself.
+    SetMuted {
+        /// The player.
+        player: PlayerId,
+        /// Whether servers drop the player's voice.
+        is_muted: bool,
+    },
 }
 
 /// The new settings and property list of an existing node.
@@ -453,7 +462,7 @@ impl Transaction {
             | Mutation::SetVisibility { node, .. }
             | Mutation::Call { node, .. } => Some(*node),
             Mutation::Locate { nodes } => nodes.first().map(|(node, _)| *node),
-            Mutation::SetTeam { .. } => None,
+            Mutation::SetTeam { .. } | Mutation::SetMuted { .. } => None,
             Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
                 nodes.first().copied()
             }
@@ -477,7 +486,8 @@ impl Mutation {
             Self::Despawn { .. }
             | Self::TransferOwnership { .. }
             | Self::SetVisibility { .. }
-            | Self::SetTeam { .. } => 0,
+            | Self::SetTeam { .. }
+            | Self::SetMuted { .. } => 0,
             Self::Locate { nodes } => nodes.len() * memory::ITEM_BYTES,
             Self::Reparent { parent, .. } => parent.path.len(),
             Self::SetProperties { properties, .. } => {

@@ -147,6 +147,8 @@ pub enum ViewChange {
         /// The number of nodes.
         count: u32,
     },
+    /// A moderator has muted or unmuted a player.
+    Muted(PlayerId, bool),
 }
 
 impl Update {
@@ -176,6 +178,7 @@ impl ViewChange {
             Self::EndScene(_)
             | Self::Player(_)
             | Self::Team(..)
+            | Self::Muted(..)
             | Self::Host(_)
             | Self::PlayerLeft(_)
             | Self::Recall { .. } => None,
@@ -237,6 +240,7 @@ impl ViewChange {
             | Self::Simulator(..)
             | Self::Locate(..)
             | Self::Team(..)
+            | Self::Muted(..)
             | Self::Host(_)
             | Self::PlayerLeft(_)
             | Self::Recall { .. } => 0,

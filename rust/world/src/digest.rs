@@ -92,6 +92,7 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
         entry.host_rights.into(),
         entry.team.0.into(),
         entry.returns.into(),
+        entry.is_muted.into(),
     ]);
     hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
     for role in &entry.roles {

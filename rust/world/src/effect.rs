@@ -82,6 +82,11 @@ pub enum Effect {
         /// The player.
         player: PlayerId,
     },
+    /// A player was muted or unmuted.
+    MutedChanged {
+        /// The player.
+        player: PlayerId,
+    },
     /// A remote procedure call must be delivered.
     Called {
         /// The node.
@@ -129,6 +134,7 @@ impl Effect {
             | Self::Called { node, .. } => Some(node),
             Self::SceneEnded
             | Self::TeamChanged { .. }
+            | Self::MutedChanged { .. }
             | Self::PlayerJoined { .. }
             | Self::PlayerReturned { .. }
             | Self::HostChanged { .. }

@@ -9,6 +9,7 @@ use synced_protocol::{
     mutation::{Access, Origin, Policy, Rejection, Transfer},
     short_text::Role,
     view::{Sight, Team},
+    voice::MODERATOR_ROLE,
 };
 
 use crate::{node::Node, player::Player};
@@ -155,6 +156,12 @@ impl<'a> Proposer<'a> {
     /// Whether the player stands in for the server as the owner of a node with this policy.
     pub(crate) fn governs(self, policy: Policy) -> bool {
         self.acts_as_server && policy.required_roles().all(|role| self.has_role(role))
+    }
+
+    /// A muted player could otherwise become the host and unmute itself.
+    pub(crate) fn may_set_muted(self, player: PlayerId, is_muted: bool) -> bool {
+        let is_moderator = self.roles.iter().any(|it| it.as_str() == MODERATOR_ROLE);
+        self.hosts || ((self.acts_as_server || is_moderator) && (is_muted || player != self.player))
     }
 
     pub(crate) fn may_write(self, node: &Node) -> Result<(), Rejection> {

@@ -20,6 +20,7 @@ pub struct Player {
     pub(crate) roles: Vec<Role>,
     pub(crate) team: Team,
     pub(crate) returns: u8,
+    pub(crate) is_muted: bool,
     pub(crate) key_hash: JoinKeyHash,
     pub(crate) admission: Option<Admission>,
     pub(crate) token_used: u32,
@@ -43,6 +44,7 @@ impl Player {
             roles: entry.roles.clone(),
             team: entry.team,
             returns: entry.returns,
+            is_muted: entry.is_muted,
             key_hash,
             admission,
             token_used: 0,
@@ -69,6 +71,7 @@ impl Player {
             roles: self.roles.clone(),
             team: self.team,
             returns: self.returns,
+            is_muted: self.is_muted,
         }
     }
 
@@ -107,6 +110,12 @@ impl Player {
     #[must_use]
     pub const fn returns(&self) -> u8 {
         self.returns
+    }
+
+    /// Whether a moderator has muted the player's voice.
+    #[must_use]
+    pub const fn is_muted(&self) -> bool {
+        self.is_muted
     }
 
     /// Identifies the client when it retries its hello. Only servers know this value.

@@ -153,6 +153,7 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::Reshape(reshape) => self.reshape(reshape),
             Mutation::SetVisibility { node, change } => self.set_visibility(*node, *change),
             Mutation::SetTeam { player, team } => self.check_team(*player, *team),
+            Mutation::SetMuted { player, is_muted } => self.check_muted(*player, *is_muted),
             Mutation::Locate { nodes } => self.locate(nodes),
             // The leader removes these steps before a transaction enters the log.
             Mutation::InRoom(_) => Err(Rejection::TooLarge(Limit::Steps)),
@@ -357,6 +358,16 @@ impl<'a> TransactionExecutor<'a> {
         self.check_player(player)?;
         self.tree.charge_team(team)?;
         self.effects.push(Effect::TeamChanged { player });
+        Ok(())
+    }
+
+    /// The caller changes the player, as for [`Self::check_team`].
+    fn check_muted(&mut self, player: PlayerId, is_muted: bool) -> Result<(), Rejection> {
+        if !self.proposer.may_set_muted(player, is_muted) {
+            return Err(Rejection::ServerOnly(NodeId::ROOT));
+        }
+        self.check_player(player)?;
+        self.effects.push(Effect::MutedChanged { player });
         Ok(())
     }
 

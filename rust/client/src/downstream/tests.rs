@@ -51,6 +51,7 @@ impl DownstreamTest {
                 identity: None,
                 team: Default::default(),
                 returns: 0,
+                is_muted: false,
             };
             test.commit(
                 NOW,

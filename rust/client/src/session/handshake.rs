@@ -243,6 +243,7 @@ impl Session {
         self.interests.connected();
         self.messenger.on_connected(self.now);
         self.presence.connected();
+        self.voice.connected();
         self.observers.connected();
         self.areas.connected();
         self.update_parts = UpdateParts::default();

@@ -104,6 +104,7 @@ impl Session {
             interest,
             self.messenger.poll_deadline(),
             self.presence.poll_deadline(),
+            self.voice.poll_deadline(),
             self.observers.poll_deadline(),
         ];
         due.into_iter().flatten().min()
@@ -283,7 +284,13 @@ impl Session {
                 Ok(())
             }
             Datagram::Forwarded { sender, chunks } => self.handle_chunks(sender, chunks),
+            Datagram::Voice(voice) => {
+                self.handle_voice(&voice);
+                Ok(())
+            }
             Datagram::Messages(_)
+            | Datagram::Speech(_)
+            | Datagram::RelayedSpeech(_)
             | Datagram::Up(_)
             | Datagram::Ping { .. }
             | Datagram::Positions(_) => Err(DecodeError::BadMessage),

@@ -30,6 +30,7 @@ mod prediction;
 mod room;
 mod standby;
 mod standby_backoff;
+mod voice;
 mod world_copy;
 
 use std::{collections::VecDeque, sync::mpsc::Sender};
@@ -67,6 +68,7 @@ use crate::{
     server_discovery::ServerDiscovery,
     stats::{Counters, SessionMeter, WorldStats},
     upstream::Upstream,
+    voice::VoiceLane,
     world_transfer::{Transferred, WorldTransfer},
 };
 
@@ -116,6 +118,7 @@ pub struct Session {
     upstream: Upstream,
     downstream: Downstream,
     messenger: Messenger,
+    voice: VoiceLane,
     interests: Interests,
     presence: Presence,
     observers: ObserverReports,
@@ -226,6 +229,7 @@ impl Session {
             wanted_copy: None,
             rules: None,
             messenger: Messenger::default(),
+            voice: VoiceLane::default(),
             interests: Interests::default(),
             presence: Presence::default(),
             losses: LossReport::default(),
@@ -265,6 +269,8 @@ impl Session {
             SessionCommand::EndFrame if self.proposals.has_unsent() => {}
             SessionCommand::EndFrame => self.upstream.end_frame(self.now),
             SessionCommand::Send(message) => self.queue_message(message),
+            SessionCommand::AttachVoice(feed) => self.voice.attach(feed),
+            SessionCommand::SetVoice(settings) => self.voice.set_settings(*settings),
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
             SessionCommand::Observe(observers) => self.observers.set(observers),
             SessionCommand::SetToken(token) => self.config.token = token,
@@ -361,6 +367,7 @@ impl Session {
                 if self.device.is_due(self.now, self.presence.is_away()) {
                     self.save_room();
                 }
+                self.send_voice(connection);
                 self.send_chunks(connection);
                 self.send_live(connection);
             }

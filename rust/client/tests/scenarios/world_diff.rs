@@ -107,6 +107,7 @@ impl RandomWorld {
             identity: None,
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         };
         self.apply(Change::PlayerJoined {
             player,

@@ -203,6 +203,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::PlayerJoined(player) => lifecycle::player_joined(session, player),
         SessionEvent::PlayerReturned(player) => host_role::player_returned(session, player),
         SessionEvent::HostChanged(host) => host_role::changed(session, host),
+        SessionEvent::MutedChanged { player, is_muted } => {
+            view::muted_changed(session, player, is_muted)
+        }
         SessionEvent::TeamChanged { player, team } => view::team_changed(session, player, team),
         SessionEvent::PlayerLeft(player) => {
             nodes::despawn_postponed(session);

@@ -115,6 +115,15 @@ pub(super) fn withheld(state: &SessionState, top: NodeId) -> Vec<NodeId> {
         .collect()
 }
 
+pub(super) fn muted_changed(session: &SessionHandle, player: PlayerId, is_muted: bool) {
+    if session.with(|state| state.roster_mut().set_muted(player, is_muted)) {
+        session.emit(
+            "player_muted_changed",
+            vslice![i64::from(player.0), is_muted],
+        );
+    }
+}
+
 pub(super) fn team_changed(session: &SessionHandle, player: PlayerId, team: Team) {
     if session.with(|state| state.roster_mut().set_team(player, team)) {
         session.emit(

@@ -1,9 +1,10 @@
-//! Checks and proposes changes of visibility and of teams.
+//! Checks and proposes changes of visibility, of teams and of who is muted.
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Mutation,
     view::{Team, VisibilityChange},
+    voice::MODERATOR_ROLE,
 };
 
 use super::{call, propose, written};
@@ -92,17 +93,56 @@ fn check(
 /// Returns a message if an argument is invalid, or this player is not the host.
 pub(crate) fn set_team(session: &SessionHandle, player_id: i64, team: i64) -> Result<i64, String> {
     let team = to_team(team)?;
+    change_player(session, player_id, |state, player| {
+        if !state.roster().acts_as_server(state.connection().me()) {
+            return Err(
+                "only the host can assign teams, and a dedicated server must grant it host_rights. Check is_host() first",
+            );
+        }
+        Ok(Mutation::SetTeam { player, team })
+    })
+}
+
+/// Proposes to mute or unmute a player, and returns the proposal's sequence number.
+///
+/// # Errors
+/// Returns a message if the player is unknown, or this player is neither host nor moderator.
+pub(crate) fn set_muted(
+    session: &SessionHandle,
+    player_id: i64,
+    is_muted: bool,
+) -> Result<i64, String> {
+    change_player(session, player_id, |state, player| {
+        let (roster, me) = (state.roster(), state.connection().me());
+        if !roster.acts_as_server(me)
+            && roster
+                .roles(me)
+                .iter()
+                .all(|role| role.as_str() != MODERATOR_ROLE)
+        {
+            return Err(
+                "only the host and players with the role \"moderator\" can mute a player for everyone. To stop hearing a player, call mute_voice()",
+            );
+        }
+        Ok(Mutation::SetMuted { player, is_muted })
+    })
+}
+
+fn change_player(
+    session: &SessionHandle,
+    player_id: i64,
+    mutation: impl FnOnce(&SessionState, PlayerId) -> Result<Mutation, &'static str>,
+) -> Result<i64, String> {
     session.ensure();
     written::flush(session, None);
     session.with(|state| {
-        if !state.roster().acts_as_server(state.connection().me()) {
-            return Err("only the host can assign teams, and a dedicated server must grant it host_rights. Check is_host() first".to_owned());
+        let player = PlayerId(player_id.try_into().unwrap_or_default());
+        let mutation = mutation(state, player)?;
+        if !state.roster().players().contains_key(&player) {
+            return Err(format!("player {player_id} is not in the session"));
         }
-        let player = u32::try_from(player_id).map(PlayerId).ok();
-        let player = player.filter(|player| state.roster().players().contains_key(player));
-        let player = player.ok_or_else(|| format!("player {player_id} is not in the session"))?;
         let change = OptimisticChange::Visibility(NodeId::ROOT);
-        let sequence = state.propose(Proposal::new(Mutation::SetTeam { player, team }, change));
+        let sequence = state.propose(Proposal::new(mutation, change));
         Ok(sequence.map_or(0, |sequence| sequence.0.cast_signed()))
     })
 }

@@ -46,7 +46,7 @@ pub(crate) enum OptimisticChange {
     Step(NodeId),
     /// A part of a transaction between rooms. It changes nothing here, and explains a rejection.
     InRoom(Box<PartLabel>),
-    /// Changes who sees the node. With [`NodeId::ROOT`], assigns a player to a team.
+    /// Changes who sees the node. With [`NodeId::ROOT`], changes a player.
     Visibility(NodeId),
     /// Reports the locations of nodes with a radius.
     Locate,

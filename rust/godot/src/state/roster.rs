@@ -133,6 +133,13 @@ impl SessionRoster {
             .chain(others.filter(move |player| Some(*player) != host))
     }
 
+    /// Returns whether that is a change.
+    pub(crate) fn set_muted(&mut self, player: PlayerId, is_muted: bool) -> bool {
+        self.players
+            .get_mut(&player)
+            .is_some_and(|entry| std::mem::replace(&mut entry.is_muted, is_muted) != is_muted)
+    }
+
     /// Returns whether the player's team has changed.
     pub(crate) fn set_team(&mut self, player: PlayerId, team: Team) -> bool {
         self.players

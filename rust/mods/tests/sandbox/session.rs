@@ -29,6 +29,7 @@ pub(crate) fn world() -> World {
         identity: None,
         team: Default::default(),
         returns: 0,
+        is_muted: false,
     };
     let key_hash = JoinKeyHash([1; 16]);
     let spawn = Spawn {

@@ -14,6 +14,7 @@ use crate::{
     messaging::{KIND_FORWARDED, KIND_MESSAGES, Packets},
     push::{Ack, KIND_ACK, KIND_CHECK, KIND_VALUES, ValueCheck, ValuesDatagram},
     time::Micros,
+    voice::{KIND_RELAYED_SPEECH, KIND_SPEECH, KIND_VOICE, RelayedSpeech, Speech, VoiceDatagram},
 };
 
 /// A datagram.
@@ -60,6 +61,12 @@ pub enum Datagram<'a> {
         /// The encoded [chunks](crate::messaging::Chunk).
         chunks: &'a [u8],
     },
+    /// A frame of speech, from its speaker to a server.
+    Speech(Speech),
+    /// A frame of speech, between servers.
+    RelayedSpeech(RelayedSpeech<'a>),
+    /// A frame of speech, from a server to a listener.
+    Voice(VoiceDatagram),
 }
 
 /// A server's response to a ping.
@@ -135,6 +142,9 @@ impl<'a> Datagram<'a> {
                     chunks: reader.rest(),
                 });
             }
+            KIND_SPEECH => Self::Speech(Speech::take(&mut reader)?),
+            KIND_RELAYED_SPEECH => Self::RelayedSpeech(RelayedSpeech::take(&mut reader)?),
+            KIND_VOICE => Self::Voice(VoiceDatagram::take(&mut reader)?),
             KIND_PING => Self::Ping {
                 sent_at: Micros(reader.u64()?),
                 down_loss: Loss(reader.u16()?),

@@ -189,7 +189,7 @@ fn ping_and_pong_match_golden_bytes() {
 
 #[test]
 fn unknown_datagrams_and_blocks_are_refused() {
-    for tag in [0, 13] {
+    for tag in [0, 16] {
         let mut bytes = vec![tag];
         bytes.extend([0; 64]);
         let refused = DecodeError::BadTag {

@@ -146,6 +146,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             identity: None,
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         }],
         nodes: vec![NodeEntry {
             moved_from: None,

@@ -28,3 +28,4 @@ mod sketches;
 mod updates;
 mod values;
 mod version;
+mod voice;

@@ -127,6 +127,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             identity: Some(PlayerIdentity([0x1d; 16])),
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         }],
         nodes: vec![NodeEntry {
             spawn,
@@ -161,7 +162,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          fd efcdab8967452301       # hlc
          01                        # host
          01  01  03 416e6e  01  01 # players: player, name, hosts, host rights
-         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d  01 03 766970  00 00 # identity, roles, team, returns
+         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d  01 03 766970  00 00 00 # identity, roles, team, returns, muted
          01                        # nodes
          {without_property}
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
@@ -203,6 +204,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
             identity: None,
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,
@@ -251,6 +253,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
             roles: Vec::new(),
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,

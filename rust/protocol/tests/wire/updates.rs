@@ -92,6 +92,7 @@ fn each_view_change_matches_golden_bytes() {
         roles: Vec::new(),
         team: Team(2),
         returns: 0,
+        is_muted: false,
     };
     let changes: [(_, &[&str]); _] = [
         (
@@ -149,9 +150,10 @@ fn each_view_change_matches_golden_bytes() {
         ),
         (
             ViewChange::Player(Box::new(player)),
-            &["0c 07 02426f 00 01 00 00 02 00"],
+            &["0c 07 02426f 00 01 00 00 02 00 00"],
         ),
         (ViewChange::Team(PLAYER, Team(2)), &["0d 07 02"]),
+        (ViewChange::Muted(PLAYER, true), &["12 07 01"]),
         (ViewChange::Host(PLAYER), &["0e 07"]),
         (ViewChange::PlayerLeft(PLAYER), &["0f 07"]),
         (
@@ -226,6 +228,13 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
                 team: Team(2),
             },
             "0b 07 02",
+        ),
+        (
+            Mutation::SetMuted {
+                player: PLAYER,
+                is_muted: true,
+            },
+            "0d 07 01",
         ),
         (
             Mutation::Locate {

@@ -54,6 +54,7 @@ use synced_protocol::{
     replica::{self, AgreementMessage, LeaderReply, LeaderRequest, LiveSnapshot, ReplicaError},
     store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup},
     time::Micros,
+    voice::RelayedSpeech,
 };
 
 use self::{
@@ -105,6 +106,8 @@ pub(crate) enum RoomMessage<'a> {
     Demand(Demand<'a>),
     /// Parts of messages, for which their sender's server has charged.
     Messages(Packets<'a>),
+    /// A frame of speech, which its speaker's server has accepted.
+    Speech(RelayedSpeech<'a>),
     /// A message with its encoded size, in bytes.
     Agreement(Box<AgreementMessage>, usize),
     Presence(Presence),
@@ -596,6 +599,7 @@ impl Cluster {
                     .observe(now, from, hlc)
                     .then_some(RoomMessage::Relayed { player, hlc, live }),
                 Datagram::Messages(packets) => Some(RoomMessage::Messages(packets)),
+                Datagram::RelayedSpeech(speech) => Some(RoomMessage::Speech(speech)),
                 Datagram::Demand(demand) => Some(RoomMessage::Demand(demand)),
                 Datagram::Positions(report) => Some(RoomMessage::Positions(report)),
                 Datagram::Values(values) => self

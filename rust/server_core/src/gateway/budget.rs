@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The bytes that QUIC adds to each datagram within a packet: a type and a length.
-const DATAGRAM_OVERHEAD_BYTES: usize = 3;
+pub(super) const DATAGRAM_OVERHEAD_BYTES: usize = 3;
 /// The bytes that a length prefix and QUIC's stream header add to a frame.
 const FRAME_OVERHEAD_BYTES: usize = 12;
 /// A budget counts as limiting from this usage on. Senders change their detail in steps.

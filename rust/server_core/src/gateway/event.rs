@@ -13,6 +13,7 @@ use synced_protocol::{
     room::RoomCode,
     sketch::{Occasion, SketchCells},
     time::Micros,
+    voice::{Speech, VoiceSettings},
 };
 
 /// The progress of a client's handshake.
@@ -64,6 +65,8 @@ pub(crate) enum ClientEvent {
     Sketch(ConnectionId, SketchCells),
     /// The player's world differs from its view.
     Repair(ConnectionId, Occasion),
+    /// The player has new settings for voice, which are valid.
+    Voice(ConnectionId, PlayerId, VoiceSettings),
     Proposal(Proposal),
 }
 
@@ -93,4 +96,5 @@ pub(crate) enum ClientDatagram<'a> {
     Check(PlayerId, ValueCheck<'a>),
     /// Its sender is verified, but it has not been charged yet.
     Messages(Packets<'a>),
+    Speech(Speech),
 }

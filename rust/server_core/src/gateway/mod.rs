@@ -48,7 +48,7 @@ use self::{
     attempts::Attempts,
     backlog::Backlog,
     bans::BanList,
-    budget::{Budget, LiveClass},
+    budget::{Budget, DATAGRAM_OVERHEAD_BYTES, LiveClass},
     event::{ClientDatagram, ClientEvent, ConnectionState, Proposal},
     messages::MessageCredit,
     network_limits::{NetworkLimits, QuotaVerdict},
@@ -601,6 +601,10 @@ impl Gateway<'_> {
                 client.observers = observers;
                 Ok(Some(ClientEvent::Observed(id)))
             }
+            (Joined(player), ClientMessage::Voice(settings)) if settings.is_valid() => {
+                charge(&mut client.subscriptions, now, 1)?;
+                Ok(Some(ClientEvent::Voice(id, player, settings)))
+            }
             (Joined(_), ClientMessage::Interest { node, wanted }) => {
                 charge(&mut client.subscriptions, now, 1)?;
                 let is_resumed = wanted && client.unsubscribed.contains(node);
@@ -647,6 +651,7 @@ impl Gateway<'_> {
                 | ClientMessage::Interest { .. }
                 | ClientMessage::Away(_)
                 | ClientMessage::Observe(_)
+                | ClientMessage::Voice(_)
                 | ClientMessage::Cached { .. }
                 | ClientMessage::Sketch(_)
                 | ClientMessage::Repair { .. },
@@ -807,6 +812,7 @@ impl Gateway<'_> {
             }
             datagram @ (Datagram::Up(_)
             | Datagram::Positions(_)
+            | Datagram::Speech(_)
             | Datagram::Values(_)
             | Datagram::Check(_)
             | Datagram::Ack(_)) => datagram,
@@ -831,6 +837,7 @@ impl Gateway<'_> {
             }
             Datagram::Ack(ack) => return Ok(Some(ClientDatagram::Ack(ack))),
             Datagram::Check(check) => ClientDatagram::Check(player, check),
+            Datagram::Speech(speech) => ClientDatagram::Speech(speech),
             Datagram::Positions(report) if report.player == player => {
                 ClientDatagram::Positions(report)
             }
@@ -1190,7 +1197,7 @@ impl Gateway<'_> {
     }
 }
 
-// Messages.
+// Messages and voice.
 impl Gateway<'_> {
     /// Charges a client for a packet in a room with `players` players. Returns `false` if the
     /// client or its network has no quota left.
@@ -1246,6 +1253,33 @@ impl Gateway<'_> {
         {
             client.budget.charge_message(now, datagram.len());
             self.port.outbox.datagram(id, datagram.clone());
+        }
+    }
+
+    /// Returns the bytes per second that a client's link has for voice.
+    pub(crate) fn voice_rate(&self, id: ConnectionId) -> f32 {
+        let client = self.clients.connections.get(&id);
+        client.map_or(0.0, |client| client.budget.rate_for_messages())
+    }
+
+    /// Sends a joined client frames of speech, which share a packet. They are charged like
+    /// messages, but need no credit: their number is bounded, and no flood may displace them.
+    pub(crate) fn send_voice(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        frames: impl ExactSizeIterator<Item = Bytes>,
+    ) {
+        if frames.len() > 0
+            && let Some(client) = self.clients.connections.get_mut(&id)
+            && client.state.is_joined()
+        {
+            let mut bytes = 0;
+            for frame in frames {
+                bytes += frame.len() + DATAGRAM_OVERHEAD_BYTES;
+                self.port.outbox.datagram(id, frame);
+            }
+            client.budget.charge_message(now, bytes);
         }
     }
 }

@@ -17,6 +17,7 @@ mod replication;
 pub(crate) mod rules;
 mod transactions;
 mod views;
+mod voice;
 
 use bytes::Bytes;
 use synced_consensus::RaftEvent;
@@ -34,6 +35,7 @@ use synced_protocol::{
     replica::{LeaderReply, LeaderRequest, ReplicaError},
     sketch::Occasion,
     time::Micros,
+    voice::Speech,
 };
 use synced_world::{ApplyOutcome, Effect, Player, World};
 
@@ -68,6 +70,7 @@ use self::{
         scene_rules::{SceneRules, SpawnAccess},
     },
     views::Views,
+    voice::VoiceRelay,
 };
 use crate::{
     cluster::{Cluster, RoomMessage, load::Presence, room_group::RoomGroup},
@@ -102,6 +105,7 @@ pub(crate) struct Room {
     audits: Audits,
     live: LiveLane,
     messages: MessageRelay,
+    voice: VoiceRelay,
     /// Whether this replica has stopped applying the log, because it would diverge if it continued.
     has_failed: bool,
 }
@@ -127,6 +131,7 @@ impl Room {
             audits: Audits::default(),
             live: LiveLane::new(),
             messages: MessageRelay::default(),
+            voice: VoiceRelay::default(),
             has_failed: false,
         }
     }
@@ -176,6 +181,7 @@ impl Room {
         self.publisher.restart_at(self.world.log_index());
         self.live.release_buffers();
         self.messages = MessageRelay::default();
+        self.voice = VoiceRelay::default();
         self.join_snapshots.release_buffers();
     }
 
@@ -230,6 +236,7 @@ impl Room {
             self.live.deadline(),
             self.live.values_deadline(),
             self.live.trackers_deadline(),
+            self.voice.deadline(),
         ])
     }
 
@@ -262,6 +269,7 @@ impl Room {
             announce_presence(io);
         }
 
+        self.voice.flush(io);
         self.live.flush_trackers(&self.views, io);
         self.log.continue_snapshot(io);
         if let Some(repaired) = self.agreement.tick(&self.world, io) {
@@ -335,6 +343,9 @@ impl Room {
             ClientEvent::Repair(id, occasion) => self.join_snapshots.on_repair(id, occasion, io),
             ClientEvent::Observed(id) => self.views.on_observed(io.now, id),
             ClientEvent::Cached(id, key, claims) => self.views.on_cached(id, key, claims),
+            ClientEvent::Voice(id, player, settings) => {
+                self.voice.on_settings(id, player, settings)
+            }
             ClientEvent::Leave(id) => {
                 self.leave(id, io);
                 io.gateway.close(id, CloseCode::Done);
@@ -391,6 +402,11 @@ impl Room {
     ) {
         self.messages
             .forward(from, packets, (&self.world, &self.players), io);
+    }
+
+    pub(crate) fn on_speech(&mut self, id: ConnectionId, speech: &Speech, io: &mut RoomIo<'_>) {
+        self.voice
+            .on_speech(id, speech, (&self.world, &self.views), io);
     }
 
     pub(crate) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
@@ -472,6 +488,7 @@ impl Room {
             self.views.close(id);
             self.join_snapshots.remove(id);
             self.live.on_released(id);
+            self.voice.on_released(id);
             if let Some(event) = self.players.release(io.now, id, state) {
                 self.on_player_event(event, io);
             }
@@ -641,6 +658,10 @@ impl Room {
                 return self
                     .agreement
                     .on_message(from, *message, bytes, &self.world, io);
+            }
+            RoomMessage::Speech(relayed) => {
+                self.voice
+                    .on_relayed(&relayed, (&self.world, &self.views), io)
             }
             RoomMessage::Demand(demand) => self.live.on_demand(io.now, &demand),
             RoomMessage::Positions(report) => self.live.on_positions(&report, &self.world),

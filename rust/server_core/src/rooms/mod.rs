@@ -279,6 +279,7 @@ impl Rooms {
                 Some(ClientDatagram::Messages(packets)) => {
                     room.on_packets(Some(connection), &packets, io)
                 }
+                Some(ClientDatagram::Speech(speech)) => room.on_speech(connection, &speech, io),
                 Some(ClientDatagram::Ack(ack)) => room.on_ack(io.now, connection, ack),
                 Some(ClientDatagram::Ping { sent_at }) => {
                     let (session_time, loss) =

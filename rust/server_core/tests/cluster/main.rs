@@ -40,6 +40,7 @@ mod time;
 mod tokens;
 mod tracker_detail;
 mod views;
+mod voice;
 mod wall_clock;
 
 use synced_protocol::message::Game;

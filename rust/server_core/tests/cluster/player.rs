@@ -22,6 +22,7 @@ use synced_protocol::{
     sketch::SketchRequest,
     time::Micros,
     value::Value,
+    voice::VoiceDatagram,
 };
 use synced_testbed::address;
 use synced_world::World;
@@ -49,6 +50,8 @@ pub struct Received {
     pub datagram_bytes: u64,
     /// The messages of other players, with their time of arrival.
     pub messages: Vec<(Micros, ReceivedMessage)>,
+    /// The frames of speech that servers have sent, before the client filters them.
+    pub voices: Vec<VoiceDatagram>,
     /// The samples and playout delays of other players.
     pub streams: Vec<SessionEvent>,
     pub digests: usize,
@@ -319,6 +322,7 @@ impl Logic for Player {
                         return;
                     }
                 }
+                Datagram::Voice(voice) => self.received.voices.push(voice),
                 Datagram::Demand(_) | Datagram::Forwarded { .. } => {}
                 _ => panic!("servers do not send this datagram"),
             },

@@ -87,7 +87,11 @@ pub fn act(net: &mut Net, player: usize, all: impl IntoIterator<Item = Mutation>
     assert_eq!(try_to(net, player, steps(all)), None);
 }
 
-fn try_to(net: &mut Net, player: usize, transaction: impl Into<Transaction>) -> Option<Rejection> {
+pub fn try_to(
+    net: &mut Net,
+    player: usize,
+    transaction: impl Into<Transaction>,
+) -> Option<Rejection> {
     let seq = net.propose(player, transaction);
     net.run(SOON);
     assert_eq!(net.client(player).pending(), 0);

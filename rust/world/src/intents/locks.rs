@@ -36,6 +36,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             Mutation::Simulate { .. }
             | Mutation::Locate { .. }
             | Mutation::SetTeam { .. }
+            | Mutation::SetMuted { .. }
             | Mutation::EndScene { .. }
             | Mutation::InRoom(_) => {}
         }

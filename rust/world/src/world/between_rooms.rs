@@ -85,6 +85,7 @@ impl World {
             roles: rights.roles.clone(),
             team: Team::NONE,
             returns: 0,
+            is_muted: false,
         };
         let visitor = Player {
             network: rights.network,

@@ -525,8 +525,14 @@ impl World {
         }
         let counter = self.finish(savepoint, result, effects, effects_before)?;
         for step in &transaction.steps {
-            if let Mutation::SetTeam { player, team } = *step {
-                self.change_player(player, |known| known.team = team);
+            match *step {
+                Mutation::SetTeam { player, team } => {
+                    self.change_player(player, |known| known.team = team)
+                }
+                Mutation::SetMuted { player, is_muted } => {
+                    self.change_player(player, |known| known.is_muted = is_muted)
+                }
+                _ => {}
             }
         }
         Ok(counter)

@@ -91,6 +91,9 @@ impl World {
                 ViewChange::Player(Box::new(self.player(player)?.entry(player)))
             }
             Effect::TeamChanged { player } => ViewChange::Team(player, self.player(player)?.team()),
+            Effect::MutedChanged { player } => {
+                ViewChange::Muted(player, self.player(player)?.is_muted())
+            }
             Effect::HostChanged { to } => ViewChange::Host(to),
             Effect::PlayerLeft { player } => ViewChange::PlayerLeft(player),
             Effect::SimulatorChanged { .. } => return None,
@@ -165,6 +168,7 @@ impl StatedChanges {
                 | Mutation::InRoom(_)
                 | Mutation::SetVisibility { .. }
                 | Mutation::SetTeam { .. }
+                | Mutation::SetMuted { .. }
                 | Mutation::Locate { .. } => continue,
             });
         }

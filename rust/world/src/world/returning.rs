@@ -35,6 +35,7 @@ impl World {
         *known = Player {
             hosts: known.hosts,
             team: known.team,
+            is_muted: known.is_muted,
             returns: known.returns.wrapping_add(1),
             token_used: numbering.token_used,
             last_seq: numbering.last_seq,

@@ -230,6 +230,12 @@ impl World {
                 self.change_player(player, |known| known.team = team);
                 effects.push(Effect::TeamChanged { player });
             }
+            ViewChange::Muted(player, is_muted) => {
+                self.player(player)
+                    .ok_or(Rejection::PlayerMissing(player))?;
+                self.change_player(player, |known| known.is_muted = is_muted);
+                effects.push(Effect::MutedChanged { player });
+            }
             // A join may have moved the role already.
             ViewChange::Host(to) if to == self.host => {}
             ViewChange::Host(to) => {

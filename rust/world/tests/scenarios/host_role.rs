@@ -26,6 +26,7 @@ fn with_host_rights() -> Session {
             roles: Vec::new(),
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         };
         let joined = Change::PlayerJoined {
             player,

@@ -277,6 +277,7 @@ fn a_players_name_is_limited() {
             identity: None,
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,

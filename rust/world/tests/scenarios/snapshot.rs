@@ -56,6 +56,7 @@ fn player(player: PlayerId) -> PlayerEntry {
         identity: None,
         team: Default::default(),
         returns: 0,
+        is_muted: false,
     }
 }
 

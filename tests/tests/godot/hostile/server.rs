@@ -268,6 +268,7 @@ fn entry(player: PlayerId, hosts: bool) -> PlayerEntry {
         identity: None,
         team: Default::default(),
         returns: 0,
+        is_muted: false,
     }
 }
 

@@ -143,7 +143,7 @@ pub(crate) struct VrCrowdOptions {
         long,
         value_name = "NAMES",
         value_delimiter = ',',
-        default_value = "room,rooms,crowd,cluster,world,slow-link"
+        default_value = "room,rooms,crowd,talking-crowd,cluster,world,slow-link"
     )]
     pub(crate) only: Vec<VrScenario>,
     /// Run in virtual time, where a busy machine does not affect the errors. CPU time is not
@@ -168,6 +168,8 @@ pub(crate) enum VrScenario {
     Rooms,
     /// 200 players in 30 x 30 m, with a budget of 56 kB/s each
     Crowd,
+    /// The same crowd, in which 20 players talk without a pause
+    TalkingCrowd,
     /// 500 players at that density and budget on five servers, always in virtual time
     Cluster,
     /// 20 players in a world of 10,000 nodes, against the same with only the nodes that they see

@@ -238,6 +238,7 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
         identity: None,
         team: Default::default(),
         returns: 0,
+        is_muted: false,
     };
     SnapshotPart {
         log_index: LogIndex(log_index),

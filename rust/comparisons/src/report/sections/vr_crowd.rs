@@ -54,7 +54,7 @@ the true motion at the time that is shown. A pixel is 0.7 mm per meter of distan
 m, with a `player_bandwidth` of 56 kB/s. These run on one server process, which shares this machine \
 with all players. *cluster* has 500 players at the same density and budget on five servers. It runs \
 in virtual time with a round trip of 20 ms, so its packet headers are estimated, without QUIC's \
-acknowledgments.
+acknowledgments. In *talking crowd*, 20 players of the crowd talk at 16 kbit/s.
 
 In *world*, 20 players stand in a world of 10,000 changing nodes that have a visibility radius. \
 *seen nodes* is the same without the nodes that nobody sees. In *slow link*, one of 40 players has a \

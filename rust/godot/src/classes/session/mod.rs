@@ -242,6 +242,11 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn player_team_changed(player_id: i64, team: i64);
 
+    /// Emitted for every player when a moderator has muted or unmuted a player. See
+    /// [method set_player_muted].
+    #[signal]
+    pub(crate) fn player_muted_changed(player_id: i64, muted: bool);
+
     /// Emitted when one of this player's transactions between rooms is certain to be applied in all
     /// of its rooms. [signal mutation_confirmed] follows once its changes are visible in this room.
     /// See [method SyncedTransaction.in_room].

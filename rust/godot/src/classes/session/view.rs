@@ -1,7 +1,7 @@
-//! `SyncedSession`: observers, teams and the cache.
+//! `SyncedSession`: observers, teams, moderation and the cache.
 
 use godot::{classes::Node, prelude::*};
-use synced_protocol::{id::PlayerId, limits::MAX_OBSERVERS};
+use synced_protocol::{id::PlayerId, limits::MAX_OBSERVERS, message::PlayerEntry};
 
 use super::{SyncedSession, start::cache_dir};
 use crate::{classes::context, scene::report, send::visibility, session::room_cache};
@@ -44,13 +44,27 @@ impl SyncedSession {
     /// `player_id` of `0` means this player.
     #[func]
     fn get_player_team(&self, #[opt(default = 0)] player_id: i64) -> i64 {
-        let state = self.state.borrow();
-        let id = match player_id {
-            0 => Some(state.connection().me()),
-            id => u32::try_from(id).ok().map(PlayerId),
-        };
-        let player = id.and_then(|id| state.roster().players().get(&id));
-        player.map_or(0, |player| i64::from(player.team.0))
+        self.read_player(player_id, |player| player.team.0.into())
+    }
+
+    /// Mutes or unmutes a player's voice for everyone, so that the server no longer forwards it.
+    /// Only the host and players whose token has the role `"moderator"` can call this. Nobody but a
+    /// hosting game can unmute themselves. A mute lasts while the player stays in the room. Returns
+    /// the proposal's sequence number, and [signal player_muted_changed] is emitted once it is
+    /// confirmed. If the call is invalid, prints an error and returns `0`.
+    #[func(gd_self)]
+    fn set_player_muted(_this: Gd<Self>, player_id: i64, muted: bool) -> i64 {
+        visibility::set_muted(&context::session(), player_id, muted).unwrap_or_else(|fault| {
+            godot_error!("SyncedSession.set_player_muted: {fault}");
+            0
+        })
+    }
+
+    /// Returns `true` if a player was muted with [method set_player_muted]. A `player_id` of `0`
+    /// means this player.
+    #[func]
+    fn is_player_muted(&self, #[opt(default = 0)] player_id: i64) -> bool {
+        self.read_player(player_id, |player| player.is_muted)
     }
 
     /// Deletes all rooms from the cache on this device, in the background. A running session stores
@@ -81,4 +95,17 @@ fn observers(nodes: &AnyArray) -> Result<Vec<Gd<Node>>, String> {
                 Err(_) => Err(format!("element {index} is not a node, or was freed")),
             });
     nodes.collect()
+}
+
+impl SyncedSession {
+    /// Returns the default for an unknown player. A `player_id` of 0 means this player.
+    fn read_player<T: Default>(&self, player_id: i64, read: impl FnOnce(&PlayerEntry) -> T) -> T {
+        let state = self.state.borrow();
+        let id = match player_id {
+            0 => Some(state.connection().me()),
+            id => u32::try_from(id).ok().map(PlayerId),
+        };
+        let player = id.and_then(|id| state.roster().players().get(&id));
+        player.map(read).unwrap_or_default()
+    }
 }

@@ -211,6 +211,11 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         Mutation::Call { node, method, .. } => write!(text, "calls {}.{method}()", name(*node)),
         Mutation::Simulate { .. } => write!(text, "simulates bodies"),
         Mutation::SetVisibility { node, .. } => write!(text, "changes who sees {}", name(*node)),
+        Mutation::SetMuted {
+            player,
+            is_muted: true,
+        } => write!(text, "mutes {player}"),
+        Mutation::SetMuted { player, .. } => write!(text, "unmutes {player}"),
         Mutation::SetTeam { player, team } => write!(text, "puts {player} in team {}", team.0),
         Mutation::Locate { .. } => write!(text, "reports locations"),
         Mutation::EndScene { .. } => write!(text, "ends a scene"),

@@ -28,6 +28,7 @@ impl Applicant {
             roles: self.roles,
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         }
     }
 }

@@ -217,6 +217,7 @@ mod tests {
                 identity: None,
                 team: Default::default(),
                 returns: 0,
+                is_muted: false,
             };
             let entry = LogEntry {
                 hlc: HlcTimestamp::default(),

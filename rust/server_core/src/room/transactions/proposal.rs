@@ -166,6 +166,7 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
             // These steps do not name the nodes that they need.
             Mutation::Simulate { .. }
             | Mutation::SetTeam { .. }
+            | Mutation::SetMuted { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_) => {
                 return Err(Rejection::TooLarge(Limit::Steps));

@@ -44,6 +44,7 @@ fn joins(id: u32) -> Change {
         identity: None,
         team: Default::default(),
         returns: 0,
+        is_muted: false,
     };
     Change::PlayerJoined {
         player,
@@ -123,7 +124,7 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
             nodes.iter_mut().for_each(|node| pick(node, known))
         }
-        Mutation::InRoom(_) | Mutation::SetTeam { .. } => {}
+        Mutation::InRoom(_) | Mutation::SetTeam { .. } | Mutation::SetMuted { .. } => {}
     }
 }
 
@@ -165,6 +166,7 @@ fn change() -> impl Strategy<Value = Change> {
             identity: None,
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,

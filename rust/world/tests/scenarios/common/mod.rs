@@ -90,6 +90,7 @@ impl Session {
             identity: None,
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         };
         self.add(player, network)
     }
@@ -108,6 +109,7 @@ impl Session {
             identity: None,
             team: Default::default(),
             returns: 0,
+            is_muted: false,
         };
         self.add(player, NetworkHash::UNKNOWN)
     }

@@ -10,6 +10,7 @@ mod player;
 mod scenery;
 mod screen;
 mod stage;
+mod voice;
 
 use std::sync::Arc;
 
@@ -71,6 +72,8 @@ struct Scenario {
     omits_unseen: bool,
     /// Whether the first player's link drops. That player is then the only viewer.
     has_slow_link: bool,
+    /// If set, all players listen, and one in this many talks.
+    talker_step: Option<usize>,
 }
 
 /// The figures that are compared between scenarios.
@@ -91,6 +94,7 @@ const ROOM: Scenario = Scenario {
     nodes: 0,
     omits_unseen: false,
     has_slow_link: false,
+    talker_step: None,
 };
 const ROOMS: Scenario = Scenario {
     name: "rooms",
@@ -103,6 +107,11 @@ const CROWD: Scenario = Scenario {
     area_m2: 30.0 * 30.0,
     player_bandwidth: Some(56_000),
     ..ROOM
+};
+const TALKING_CROWD: Scenario = Scenario {
+    name: "talking crowd",
+    talker_step: Some(10),
+    ..CROWD
 };
 const CLUSTER: Scenario = Scenario {
     name: "cluster",
@@ -154,6 +163,7 @@ pub(crate) fn measure(options: &Options, run: &VrCrowdOptions) -> BenchResult<Fi
             VrScenario::Room => ROOM,
             VrScenario::Rooms => ROOMS,
             VrScenario::Crowd => CROWD,
+            VrScenario::TalkingCrowd => TALKING_CROWD,
             VrScenario::Cluster => CLUSTER,
             VrScenario::World => WORLD,
             VrScenario::SlowLink => SLOW_LINK,
@@ -357,10 +367,11 @@ impl Scenario {
                     (false, _) if number.is_multiple_of(viewer_step) => Role::Viewer,
                     _ => Role::Counter,
                 };
-                stage.add(
-                    VrPlayer::new(config, board, &people, person, role)
-                        .sampling_every(sample_interval),
-                )?;
+                let mut player = VrPlayer::new(config, board, &people, person, role);
+                if let Some(step) = self.talker_step {
+                    player = player.with_voice(person.is_multiple_of(step));
+                }
+                stage.add(player.sampling_every(sample_interval))?;
                 await_players(stage, board, self.joining_max - 1)?;
             }
         }

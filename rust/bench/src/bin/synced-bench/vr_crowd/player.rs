@@ -26,6 +26,7 @@ use super::{
     people::{HEAD, Person, TRACKERS},
     scenery::Scenery,
     screen::{Screen, node_name},
+    voice::Voice,
 };
 
 const VIEWER_FRAME: Micros = Micros(11_111);
@@ -57,6 +58,7 @@ pub(super) struct VrPlayer {
     person: usize,
     role: Role,
     screen: Option<Screen>,
+    voice: Option<Voice>,
     /// The unconfirmed probes with their times, and the time of the next one.
     probes: BTreeMap<ClientSeq, Micros>,
     probe_at: Micros,
@@ -92,6 +94,7 @@ impl VrPlayer {
             person,
             screen: matches!(role, Role::Viewer | Role::Prober).then(|| Screen::new(people.len())),
             role,
+            voice: None,
             probes: BTreeMap::new(),
             probe_at: Micros::ZERO,
             id: None,
@@ -111,6 +114,12 @@ impl VrPlayer {
             sample_interval,
             ..self
         }
+    }
+
+    /// Lets the player listen, and talk if `talks`.
+    pub(super) fn with_voice(mut self, talks: bool) -> Self {
+        self.voice = Some(Voice::attach(&mut self.session, talks));
+        self
     }
 
     /// An estimate of the received bytes, with headers.
@@ -277,7 +286,7 @@ impl VrPlayer {
             self.wire.add(now, bytes.len());
         }
         self.screen.is_some()
-            || !matches!(event, Event::Datagram { bytes, .. } if matches!(Datagram::decode(bytes), Ok(Datagram::Down { .. } | Datagram::Digest { .. })))
+            || !matches!(event, Event::Datagram { bytes, .. } if matches!(Datagram::decode(bytes), Ok(Datagram::Down { .. } | Datagram::Digest { .. } | Datagram::Voice(_))))
     }
 }
 
@@ -291,6 +300,9 @@ impl Logic for VrPlayer {
         self.capture(now, session_now);
         if now >= self.frame_at {
             self.run_frame(now, session_now);
+        }
+        if let Some(voice) = &mut self.voice {
+            voice.speak(now, self.people[self.person].home().as_vec3().into());
         }
         self.session.handle(now, event);
         while let Some(event) = self.session.poll_event() {
@@ -306,7 +318,9 @@ impl Logic for VrPlayer {
     }
 
     fn poll_deadline(&self) -> Option<Micros> {
-        Some(self.session.poll_deadline()?.min(self.frame_at))
+        let speech_at = self.voice.as_ref().and_then(Voice::deadline);
+        let own = speech_at.map_or(self.frame_at, |at| at.min(self.frame_at));
+        Some(self.session.poll_deadline()?.min(own))
     }
 
     fn is_finished(&self) -> bool {

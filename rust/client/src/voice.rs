@@ -1,0 +1,207 @@
+//! Carries frames of speech between an audio thread and the server.
+//!
+//! Frames bypass the game's main thread, so its frame rate and its backlog do not delay them.
+
+use std::{fmt, sync::Arc};
+
+use bytes::{Bytes, BytesMut};
+use glam::Vec3;
+use rtrb::{Consumer, Producer, RingBuffer};
+use synced_protocol::{
+    control::encode,
+    id::PlayerId,
+    limits::MAX_DATAGRAM_BYTES,
+    message::ClientMessage,
+    time::Micros,
+    voice::{Frame, Scope, Source, Speech, VoiceDatagram, VoiceSettings},
+};
+
+use crate::clock::ClockSync;
+
+const SPOKEN_FRAMES: usize = 32;
+const HEARD_FRAMES: usize = 256;
+/// An older frame would arrive too late to be played.
+const FRAME_AGE_MAX: Micros = Micros::from_millis(500);
+/// Faster changes of the settings are merged, so that no script can exceed the server's rate limit.
+const REPORT_INTERVAL_MIN: Micros = Micros::from_millis(100);
+/// A new source is sent with this many consecutive frames, in case of loss.
+const SOURCE_REPEATS: u8 = 3;
+/// An unchanged source is sent with one of this many frames.
+const SOURCE_INTERVAL: u16 = 16;
+/// A source counts as new after moving this far, in meters.
+const SOURCE_JUMP_M: f32 = 3.0;
+/// Datagrams share buffers of this size.
+const BUFFER_BYTES: usize = 16 * 1024;
+
+/// A frame of this player's speech.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Spoken {
+    /// The addressed players.
+    pub scope: Scope,
+    /// Where the voice comes from.
+    pub source: Source,
+    /// The frame, in local time.
+    pub frame: Frame,
+}
+
+/// A frame of another player's speech. Frames may be lost, duplicated or reordered, and their
+/// content is not validated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Heard {
+    /// The speaker, who is in the room.
+    pub speaker: PlayerId,
+    /// The addressed players.
+    pub scope: Scope,
+    /// The frame, in local time.
+    pub frame: Frame,
+    /// The local time of the frame's arrival.
+    pub received_at: Micros,
+}
+
+/// Creates both ends of the ring buffers for speech. [`VoicePort::speak`] calls `wake`.
+pub fn voice_channel(wake: Arc<dyn Fn() + Send + Sync>) -> (VoicePort, VoiceFeed) {
+    let (spoken_in, spoken) = RingBuffer::new(SPOKEN_FRAMES);
+    let (heard, heard_out) = RingBuffer::new(HEARD_FRAMES);
+    let port = VoicePort {
+        spoken: spoken_in,
+        heard: heard_out,
+        wake,
+    };
+    (port, VoiceFeed { spoken, heard })
+}
+
+/// The audio thread's end. It never blocks, and either end drops frames that do not fit.
+pub struct VoicePort {
+    spoken: Producer<Spoken>,
+    heard: Consumer<Heard>,
+    wake: Arc<dyn Fn() + Send + Sync>,
+}
+
+impl VoicePort {
+    /// Sends a frame. It is dropped while the session has no connection.
+    pub fn speak(&mut self, spoken: Spoken) {
+        if self.spoken.push(spoken).is_ok() {
+            (self.wake)();
+        }
+    }
+
+    /// Returns the next frame that has arrived.
+    pub fn next_heard(&mut self) -> Option<Heard> {
+        self.heard.pop().ok()
+    }
+}
+
+impl fmt::Debug for VoicePort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("VoicePort").finish_non_exhaustive()
+    }
+}
+
+/// The session's end, for [`AttachVoice`](crate::command::SessionCommand::AttachVoice).
+#[derive(Debug)]
+pub struct VoiceFeed {
+    spoken: Consumer<Spoken>,
+    heard: Producer<Heard>,
+}
+
+/// The session's state for voice.
+#[derive(Debug, Default)]
+pub(crate) struct VoiceLane {
+    feed: Option<VoiceFeed>,
+    settings: Option<VoiceSettings>,
+    is_report_due: bool,
+    report_at: Micros,
+    /// The last source that was sent, and how often it is still to be repeated.
+    source: Option<Source>,
+    source_repeats: u8,
+    next_sequence: u16,
+    buffer: BytesMut,
+}
+
+impl VoiceLane {
+    pub(crate) fn attach(&mut self, feed: VoiceFeed) {
+        self.feed = Some(feed);
+    }
+
+    /// Settings beyond their limits are ignored, because the server would close the connection.
+    pub(crate) fn set_settings(&mut self, settings: VoiceSettings) {
+        if settings.is_valid() && self.settings.as_ref() != Some(&settings) {
+            (self.settings, self.is_report_due) = (Some(settings), true);
+        }
+    }
+
+    /// Handles a new connection, whose server knows neither the settings nor the source.
+    pub(crate) const fn connected(&mut self) {
+        (self.is_report_due, self.source) = (self.settings.is_some(), None);
+    }
+
+    pub(crate) fn poll_deadline(&self) -> Option<Micros> {
+        self.is_report_due.then_some(self.report_at)
+    }
+
+    pub(crate) fn poll_frame(&mut self, now: Micros) -> Option<Bytes> {
+        if self.poll_deadline()? > now {
+            return None;
+        }
+        (self.is_report_due, self.report_at) = (false, now + REPORT_INTERVAL_MIN);
+        encode(&ClientMessage::Voice(self.settings.clone()?)).ok()
+    }
+
+    pub(crate) fn poll_datagram(&mut self, now: Micros, clock: &ClockSync) -> Option<Bytes> {
+        let feed = self.feed.as_mut()?;
+        let mut spoken = std::iter::from_fn(|| feed.spoken.pop().ok());
+        let spoken = spoken.find(|it| now.since(it.frame.time) <= FRAME_AGE_MAX)?;
+        let speech = Speech {
+            scope: spoken.scope,
+            source: self.source_to_send(&spoken),
+            frame: Frame {
+                time: clock.session_time(spoken.frame.time),
+                ..spoken.frame
+            },
+        };
+        if self.buffer.capacity() < MAX_DATAGRAM_BYTES {
+            self.buffer.reserve(BUFFER_BYTES);
+        }
+        speech.encode(&mut self.buffer);
+        Some(self.buffer.split().freeze())
+    }
+
+    fn source_to_send(&mut self, Spoken { source, frame, .. }: &Spoken) -> Option<Source> {
+        let is_known = |sent: Source| {
+            (sent.node, sent.range_m) == (source.node, source.range_m)
+                && Vec3::from(sent.position).distance(source.position.into()) < SOURCE_JUMP_M
+        };
+        if frame.sequence != self.next_sequence || !self.source.is_some_and(is_known) {
+            self.source_repeats = SOURCE_REPEATS;
+        }
+        self.next_sequence = frame.sequence.wrapping_add(1);
+        if self.source_repeats == 0 && !frame.sequence.is_multiple_of(SOURCE_INTERVAL) {
+            return None;
+        }
+        self.source_repeats = self.source_repeats.saturating_sub(1);
+        self.source = Some(*source);
+        self.source
+    }
+
+    /// Passes a frame on, unless the player has silenced its speaker. The server may not know that
+    /// yet, or may ignore it.
+    pub(crate) fn receive(&mut self, now: Micros, clock: &ClockSync, voice: &VoiceDatagram) {
+        let (Some(feed), Some(settings)) = (&mut self.feed, &self.settings) else {
+            return;
+        };
+        let speaker = voice.speaker;
+        if settings.muted.contains(&speaker) || settings.blocked.contains(&speaker) {
+            return;
+        }
+        let time = now.since(voice.age(clock.session_time(now)));
+        _ = feed.heard.push(Heard {
+            speaker,
+            scope: voice.scope,
+            frame: Frame {
+                time,
+                ..voice.frame
+            },
+            received_at: now,
+        });
+    }
+}

@@ -1,0 +1,175 @@
+//! Forwards each frame of speech to the players who can hear it.
+//!
+//! Every server chooses among its own players. The speaker's server relays the frame to the others
+//! together with the players whom the speaker has blocked, so no state has to survive a failover.
+
+mod listener;
+mod speaker;
+
+use std::collections::BTreeMap;
+
+use bytes::BytesMut;
+use synced_protocol::{
+    error::DecodeError,
+    id::PlayerId,
+    limits::MAX_DATAGRAM_BYTES,
+    link::ConnectionId,
+    time::Micros,
+    view::Team,
+    voice::{FRAME_DURATION, RelayedSpeech, Scope, Speech, VoiceSettings},
+};
+use synced_world::{Player, World};
+
+use self::{
+    listener::{Candidate, Listener},
+    speaker::Speaker,
+};
+use super::{io::RoomIo, views::Views};
+
+/// With more listeners, frames are collected for one [`FRAME_DURATION`], so that those for one
+/// listener share a packet.
+const UNBATCHED_LISTENERS_MAX: usize = 24;
+/// The bytes per second that a speaker takes at the default bitrate.
+const SPEAKER_RATE: f32 = 5_000.0;
+/// Datagrams share buffers of this size.
+const BUFFER_BYTES: usize = 16 * 1024;
+
+#[derive(Debug, Default)]
+pub(super) struct VoiceRelay {
+    /// The players of this server who have sent their settings.
+    listeners: BTreeMap<ConnectionId, Listener>,
+    speakers: BTreeMap<PlayerId, Speaker>,
+    /// The players whom the speaker of the current frame has blocked, in ascending order.
+    blocked: Vec<PlayerId>,
+    flush_at: Option<Micros>,
+    buffer: BytesMut,
+}
+
+impl VoiceRelay {
+    pub(super) fn on_settings(&mut self, id: ConnectionId, player: PlayerId, new: VoiceSettings) {
+        let listener = self.listeners.entry(id);
+        listener.or_insert_with(|| Listener::new(player)).set(new);
+    }
+
+    pub(super) fn on_released(&mut self, id: ConnectionId) {
+        self.listeners.remove(&id);
+    }
+
+    /// Handles a frame from a player of this server. Without the player's settings it is dropped,
+    /// because it could reach someone whom the player has blocked.
+    pub(super) fn on_speech(
+        &mut self,
+        id: ConnectionId,
+        speech: &Speech,
+        room: (&World, &Views),
+        io: &mut RoomIo<'_>,
+    ) {
+        let Some(own) = self.listeners.get(&id) else {
+            return;
+        };
+        let speaker = own.player();
+        self.blocked.clear();
+        self.blocked.extend(own.blocked());
+        if self.forward(speaker, speech, room, io) {
+            speech.encode_relayed(speaker, &self.blocked, &mut self.buffer);
+            io.cluster.relay_copy(&self.buffer);
+            self.buffer.clear();
+        }
+    }
+
+    pub(super) fn on_relayed(
+        &mut self,
+        relayed: &RelayedSpeech<'_>,
+        room: (&World, &Views),
+        io: &mut RoomIo<'_>,
+    ) -> Result<(), DecodeError> {
+        self.blocked.clear();
+        self.blocked.extend(relayed.blocked());
+        self.forward(relayed.speaker, &relayed.speech()?, room, io);
+        Ok(())
+    }
+
+    /// Returns `false` if nobody may hear the frame, on any server.
+    fn forward(
+        &mut self,
+        player: PlayerId,
+        speech: &Speech,
+        (world, views): (&World, &Views),
+        io: &mut RoomIo<'_>,
+    ) -> bool {
+        let now = io.now;
+        let Some(team) = world
+            .player(player)
+            .filter(|it| !it.is_muted())
+            .map(Player::team)
+        else {
+            return false;
+        };
+        if !self.speakers.contains_key(&player) {
+            self.speakers.retain(|id, _| world.player(*id).is_some());
+        }
+        let speaker = self
+            .speakers
+            .entry(player)
+            .or_insert_with(|| Speaker::new(now));
+        let Some((source, level)) = speaker.accept(now, speech) else {
+            return false;
+        };
+        if self.buffer.capacity() < 2 * MAX_DATAGRAM_BYTES {
+            self.buffer.reserve(BUFFER_BYTES);
+        }
+        speech.encode_for_listeners(player, &mut self.buffer);
+        let datagram = self.buffer.split().freeze();
+        for (&id, listener) in &mut self.listeners {
+            let is_addressed = match speech.scope {
+                Scope::Room => true,
+                Scope::Team => {
+                    team != Team::NONE
+                        && world.player(listener.player()).map(Player::team) == Some(team)
+                }
+                Scope::Channel(channel) => listener.listens_to(channel),
+            };
+            if !is_addressed
+                || !listener.wants(player)
+                || self.blocked.binary_search(&listener.player()).is_ok()
+            {
+                continue;
+            }
+            // A listener without observers is near everyone, as for trackers.
+            let distance =
+                (source.range_m > 0).then(|| io.gateway.observers(id).distance_to(source.position));
+            let distance = distance.flatten().unwrap_or(0.0);
+            if distance > source.range_m.into()
+                || source.node.is_some_and(|node| !views.of(id).shows(node))
+            {
+                continue;
+            }
+            let candidate = Candidate {
+                player,
+                level: level - 20.0 * distance.max(1.0).log10(),
+                is_last: speech.frame.is_last,
+            };
+            let affordable = (io.gateway.voice_rate(id) / SPEAKER_RATE) as usize;
+            listener.offer(now, candidate, affordable.max(1), &datagram);
+        }
+        if self.listeners.len() <= UNBATCHED_LISTENERS_MAX {
+            self.flush_at = Some(now);
+        }
+        self.flush_at.get_or_insert(now + FRAME_DURATION);
+        self.flush(io);
+        true
+    }
+
+    pub(super) const fn deadline(&self) -> Option<Micros> {
+        self.flush_at
+    }
+
+    /// Sends the collected frames if they are due.
+    pub(super) fn flush(&mut self, io: &mut RoomIo<'_>) {
+        if self.flush_at.take_if(|at| *at <= io.now).is_some() {
+            for (&id, listener) in &mut self.listeners {
+                io.gateway.send_voice(io.now, id, listener.take_pending());
+            }
+        }
+    }
+}
