@@ -12,6 +12,8 @@ CROSS_ANDROID=26
 CROSS_MACOS=11.0
 CROSS_FILES=$REPOSITORY/scripts/lib/cross
 
+# shellcheck source=SCRIPTDIR/cmake.sh
+. "$REPOSITORY/scripts/lib/cmake.sh"
 # shellcheck source=SCRIPTDIR/zig.sh
 . "$REPOSITORY/scripts/lib/zig.sh"
 # shellcheck source=SCRIPTDIR/cross/android.sh
@@ -96,6 +98,7 @@ cross_join() {
 cross_prepare() {
   CROSS=$CACHE/cross-$ZIG_VERSION-$CROSS_ZIGBUILD_VERSION-$CROSS_RECIPE
   CROSS_TARGET=${CARGO_TARGET_DIR:-$REPOSITORY/target}/platforms
+  cmake_require
   zig_prepare || exit 1
   if [ ! -d "$CROSS" ]; then with_lock "$CACHE/cross.lock" cross_make_parts; fi
 }
