@@ -1,1 +1,26 @@
 //! Speech processing: from microphone samples to encoded frames, and back to samples.
+//!
+//! A [`Sender`] turns a microphone's samples into frames, and one [`Playout`] per remote speaker
+//! turns frames into samples. Neither reads a clock: all times are arguments, on the local clock.
+//!
+//! The delay from mouth to ear, apart from the devices and the network:
+//!
+//! | Stage | Milliseconds |
+//! |---|---|
+//! | Resampling from 44.1 kHz | 0.7 |
+//! | Noise suppression, if enabled | 10 |
+//! | Filling a frame | 20 |
+//! | The codec's lookahead | 6.5 |
+//! | The jitter buffer's margin | 3 |
+//! | Waiting for error correction, only while frames get lost | 18 |
+
+mod error;
+mod loudness;
+mod playout;
+mod sender;
+mod units;
+
+pub use error::VoiceError;
+pub use playout::Playout;
+pub use sender::{Activation, BITRATES, DEFAULT_BITRATE, Sender, SenderSettings};
+pub use units::SAMPLE_RATE;

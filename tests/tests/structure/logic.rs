@@ -5,12 +5,13 @@ use std::{collections::BTreeSet, path::Path};
 use crate::workspace::{self, assert_none};
 
 /// The crates without I/O.
-const LOGIC: [&str; 6] = [
+const LOGIC: [&str; 7] = [
     "protocol",
     "world",
     "consensus",
     "server_core",
     "client",
+    "voice",
     "testbed",
 ];
 /// Identifiers that logic must not use, and the alternatives.

@@ -1,0 +1,87 @@
+//! Passes a recording through a simulated call, for `scripts/measure-voice`.
+//!
+//! Usage: `call LOSS_PERCENT JITTER_MS SEED BITRATE LISTENERS <input >output`. Input and output are
+//! mono 32-bit floats, at 44.1 and at 48 kHz. Figures go to standard error.
+
+use std::{
+    error::Error,
+    io::{Read, Write, stdin, stdout},
+    time::Instant,
+};
+
+use synced_protocol::time::Micros;
+use synced_testbed::{Purpose, Random};
+use synced_voice::{Playout, Sender, SenderSettings};
+
+const START: Micros = Micros::from_secs(100);
+const STEP: Micros = Micros::from_millis(10);
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let arguments: Result<Vec<u32>, _> =
+        std::env::args().skip(1).map(|text| text.parse()).collect();
+    let [loss_percent, jitter_ms, seed, bitrate, listeners] = arguments?[..] else {
+        return Err("expected LOSS_PERCENT JITTER_MS SEED BITRATE LISTENERS".into());
+    };
+    let mut bytes = Vec::new();
+    stdin().read_to_end(&mut bytes)?;
+    let recording: Vec<_> = bytes
+        .as_chunks()
+        .0
+        .iter()
+        .map(|&b| [f32::from_le_bytes(b)])
+        .collect();
+
+    let mut random = Random::new(seed.into(), Purpose::Network);
+    let mut sender = Sender::new(44_100)?;
+    sender.set_settings(SenderSettings {
+        bitrate,
+        ..SenderSettings::default()
+    });
+    let mut playouts = (0..listeners)
+        .map(|_| Playout::new())
+        .collect::<Result<Vec<_>, _>>()?;
+    let (mut now, mut in_flight, mut heard) = (START, Vec::new(), Vec::new());
+    let (mut sizes, mut delays) = (Vec::new(), Vec::new());
+    let started = Instant::now();
+    for block in recording.chunks(441) {
+        let captured = now;
+        now = now + STEP;
+        sender.capture(block, captured, |frame| {
+            sizes.push(frame.payload.len());
+            let jitter = Micros(random.between([0, u64::from(jitter_ms) * 1000]));
+            if !random.chance(f64::from(loss_percent) / 100.0) {
+                in_flight.push((now + jitter, frame));
+            }
+        });
+        for now in (0..5).map(|i| now + Micros::from_millis(2 * i)) {
+            for (at, frame) in in_flight.extract_if(.., |(at, _)| *at <= now) {
+                playouts
+                    .iter_mut()
+                    .for_each(|playout| playout.receive(&frame, at));
+            }
+            let mut samples = [0.0; 96];
+            playouts
+                .iter_mut()
+                .for_each(|playout| playout.pull(&mut samples, now, 0));
+            heard.extend(samples);
+            delays.extend(
+                playouts
+                    .first()
+                    .filter(|playout| playout.is_speaking())
+                    .map(Playout::delay),
+            );
+        }
+    }
+    let load = started.elapsed().as_secs_f64() / (now - START).as_secs_f64();
+    delays.sort_unstable();
+    eprintln!(
+        "{:.1} bytes per frame, median delay {} ms, {:.1}% of a core",
+        sizes.iter().sum::<usize>() as f64 / sizes.len() as f64,
+        delays
+            .get(delays.len() / 2)
+            .map_or(0, |delay| delay.0 / 1000),
+        load * 100.0,
+    );
+    let bytes: Vec<u8> = heard.into_iter().flat_map(f32::to_le_bytes).collect();
+    Ok(stdout().write_all(&bytes)?)
+}

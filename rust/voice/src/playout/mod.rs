@@ -1,0 +1,279 @@
+//! The receiving side: an adaptive jitter buffer, decoding, and a volume limit.
+
+mod limiter;
+mod queue;
+mod stretch;
+mod target;
+
+use opus::{Channels, Decoder, packet};
+use synced_protocol::{
+    time::Micros,
+    voice::{FRAME_DURATION, Frame},
+};
+
+use self::{
+    limiter::Limiter,
+    queue::{Entry, Queue},
+    stretch::Stretcher,
+    target::Target,
+};
+use crate::{
+    error::VoiceError,
+    loudness,
+    units::{BLOCK_SAMPLES, FRAME_SAMPLES, SAMPLE_RATE, duration_us},
+};
+
+const MAX_MIN_DELAY: Micros = Micros::from_secs(1);
+const _: () = assert!(MAX_MIN_DELAY.0 < queue::MAX_FRAMES as u64 * FRAME_DURATION.0);
+/// Frames are aimed this far after the minimum delay, so that drift is corrected before it counts.
+const MIN_DELAY_MARGIN_US: i64 = 4_000;
+/// Frames that are later than this are skipped. Less is caught up by playing faster.
+const MAX_LATENESS_US: i64 = 120_000;
+/// A talk spurt ends after this many concealed frames in a row.
+const MAX_CONCEALED: i64 = 6;
+/// The end of a talk spurt is faded out over 5 ms.
+const FADE_SAMPLES: usize = 240;
+
+/// Turns one speaker's frames into samples, whatever their order, timing and content.
+pub struct Playout {
+    queue: Queue,
+    target: Target,
+    stretcher: Stretcher,
+    limiter: Limiter,
+    decoder: Decoder,
+    min_delay: Micros,
+    /// `None` during a pause.
+    spurt: Option<Spurt>,
+    /// The decoded sound, of which `position` samples have been pulled.
+    sound: Vec<f32>,
+    position: usize,
+    level: f32,
+    delay: Micros,
+    was_idle: bool,
+    /// When the caller last began to fill an empty output queue.
+    resumed_at: Option<Micros>,
+}
+
+#[derive(Default, Clone, Copy)]
+struct Spurt {
+    /// The number of frames concealed in a row.
+    concealed: i64,
+    /// How many of those were concealed while no frame waited, and may be either late or lost.
+    undecided: i64,
+}
+
+/// The moment at which more sound is needed.
+#[derive(Clone, Copy)]
+struct Turn {
+    now: Micros,
+    /// When that sound leaves the caller's queue.
+    plays_at: Micros,
+}
+
+impl Playout {
+    /// An idle playout.
+    ///
+    /// # Errors
+    /// If the codec cannot be started.
+    pub fn new() -> Result<Self, VoiceError> {
+        Ok(Self {
+            queue: Queue::new(),
+            target: Target::default(),
+            stretcher: Stretcher::new(),
+            limiter: Limiter::new(),
+            decoder: Decoder::new(SAMPLE_RATE, Channels::Mono)?,
+            min_delay: Micros::ZERO,
+            spurt: None,
+            sound: Vec::with_capacity(FRAME_SAMPLES + stretch::MAX_PERIOD),
+            position: 0,
+            level: 0.0,
+            delay: Micros::ZERO,
+            was_idle: true,
+            resumed_at: None,
+        })
+    }
+
+    /// Plays no frame earlier than this after its capture. At most 1 s is applied.
+    pub fn set_min_delay(&mut self, delay: Micros) {
+        self.min_delay = delay.min(MAX_MIN_DELAY);
+    }
+
+    /// Accepts a frame. It is ignored unless it contains one mono Opus frame of 20 ms.
+    pub fn receive(&mut self, frame: &Frame, received_at: Micros) {
+        if is_playable(&frame.payload)
+            && let Some(time) = self.queue.insert(frame, received_at)
+        {
+            self.target.record_arrival(time, received_at);
+        }
+    }
+
+    /// Fills `output` with mono samples at [`SAMPLE_RATE`], which are zeros during a pause.
+    ///
+    /// `queued` is the number of samples that were pulled earlier and have not been played yet.
+    /// Small blocks and a short queue give the lowest delay.
+    pub fn pull(&mut self, output: &mut [f32], now: Micros, queued: usize) {
+        if self.was_idle && queued == 0 {
+            self.resumed_at = Some(now);
+        }
+        let mut filled = 0;
+        while filled < output.len() {
+            if self.position == self.sound.len() {
+                let plays_at = now.shifted(duration_us(queued.saturating_add(filled)));
+                self.refill(Turn { now, plays_at });
+            }
+            let sound = &self.sound[self.position..];
+            if sound.is_empty() {
+                output[filled..].fill(0.0);
+                break;
+            }
+            let count = sound.len().min(output.len() - filled);
+            output[filled..][..count].copy_from_slice(&sound[..count]);
+            self.position += count;
+            filled += count;
+        }
+        self.was_idle = self.is_idle();
+    }
+
+    /// Whether only zeros would be pulled until another frame is received.
+    #[must_use]
+    pub fn is_idle(&self) -> bool {
+        !self.is_speaking() && self.queue.get(0).is_none()
+    }
+
+    /// How far the speaker's mouth is open in the sound being pulled, from 0 to 1.
+    #[must_use]
+    pub fn level(&self) -> f32 {
+        if self.is_speaking() { self.level } else { 0.0 }
+    }
+
+    /// Whether a talk spurt is being played.
+    #[must_use]
+    pub fn is_speaking(&self) -> bool {
+        self.spurt.is_some() || self.position < self.sound.len()
+    }
+
+    /// The time from the capture of the latest frame until it was pulled.
+    #[must_use]
+    pub fn delay(&self) -> Micros {
+        self.delay
+    }
+
+    /// Replaces the sound with the next, or with nothing during a pause.
+    fn refill(&mut self, turn: Turn) {
+        self.sound.clear();
+        self.position = 0;
+        self.skip_stale_frames(turn);
+        let Some(spurt) = self.spurt.or_else(|| self.begin_spurt(turn)) else {
+            return;
+        };
+        self.spurt = self.continue_spurt(spurt, turn);
+        if self.spurt.is_none() {
+            for (i, sample) in self.sound.iter_mut().rev().take(FADE_SAMPLES).enumerate() {
+                *sample *= i as f32 / FADE_SAMPLES as f32;
+            }
+        }
+        self.limiter.apply(&mut self.sound);
+        self.level = loudness::to_level(loudness::dbfs(&self.sound));
+    }
+
+    fn skip_stale_frames(&mut self, turn: Turn) {
+        while self
+            .queue
+            .get(1)
+            .is_some_and(|next| self.lateness_us(next, turn) > MAX_LATENESS_US)
+        {
+            self.queue.pop();
+        }
+    }
+
+    /// Begins a talk spurt if its first frame is due, which sets the delay anew.
+    fn begin_spurt(&mut self, turn: Turn) -> Option<Spurt> {
+        // A caller that fills its empty queue would use up the first frame before the second
+        // arrives.
+        if self.resumed_at == Some(turn.now) || self.lateness_us(self.queue.get(0)?, turn) < 0 {
+            return None;
+        }
+        self.queue.give_up(i64::MAX);
+        self.stretcher.begin_spurt();
+        // Cannot fail.
+        let _ = self.decoder.reset_state();
+        Some(Spurt::default())
+    }
+
+    /// Decodes the next frame, or else restores or conceals it. Returns `None` as the spurt ends.
+    fn continue_spurt(&mut self, spurt: Spurt, turn: Turn) -> Option<Spurt> {
+        let concealed = spurt.concealed + 1;
+        let (Some(&first), Some(missing)) = (self.queue.get(0), self.queue.missing()) else {
+            self.decode(&[], false, FRAME_SAMPLES);
+            let undecided = spurt.undecided + 1;
+            return (concealed < MAX_CONCEALED).then_some(Spurt {
+                concealed,
+                undecided,
+            });
+        };
+        // A longer gap is a pause whose announcement was lost, or was not forwarded.
+        if (1..MAX_CONCEALED).contains(&missing) {
+            self.target.record_loss();
+        }
+        self.queue.give_up(spurt.undecided);
+        let missing = missing - spurt.undecided;
+        if missing > 0 {
+            let is_restorable =
+                missing == 1 && turn.plays_at + FRAME_DURATION >= self.earliest(&first);
+            let payload: &[u8] = if is_restorable { &first.payload } else { &[] };
+            self.decode(payload, is_restorable, FRAME_SAMPLES);
+            self.queue.give_up(1);
+        } else if turn.plays_at < self.earliest(&first) {
+            self.decode(&[], false, BLOCK_SAMPLES);
+            self.stretcher.record_shift(duration_us(BLOCK_SAMPLES));
+        } else {
+            self.play(&first, turn);
+            return (!first.is_last).then(Spurt::default);
+        }
+        (concealed < MAX_CONCEALED).then_some(Spurt {
+            concealed,
+            undecided: 0,
+        })
+    }
+
+    fn play(&mut self, entry: &Entry, turn: Turn) {
+        self.queue.pop();
+        self.decode(&entry.payload, false, FRAME_SAMPLES);
+        self.delay = turn.now - entry.time;
+        // While the target lags behind a slower network, catching up would only empty the queue.
+        let waited_us = turn.now.offset_from(entry.received_at).max(0);
+        let surplus_us = self.lateness_us(entry, turn).min(waited_us);
+        self.stretcher.adjust(&mut self.sound, surplus_us);
+    }
+
+    /// An empty payload conceals a frame. With `is_previous`, decodes the copy of the previous
+    /// frame.
+    fn decode(&mut self, payload: &[u8], is_previous: bool, samples: usize) {
+        self.sound.resize(samples, 0.0);
+        if self
+            .decoder
+            .decode_float(payload, &mut self.sound, is_previous)
+            .is_err()
+        {
+            self.sound.fill(0.0);
+        }
+    }
+
+    fn earliest(&self, entry: &Entry) -> Micros {
+        entry.time + self.min_delay
+    }
+
+    /// How long ago a frame should have been played. It is negative before then.
+    fn lateness_us(&self, entry: &Entry, turn: Turn) -> i64 {
+        let after_earliest_us = turn.plays_at.offset_from(self.earliest(entry));
+        let after_due_us = turn.now.offset_from(self.target.due(entry.time));
+        after_due_us.min(after_earliest_us.saturating_sub(MIN_DELAY_MARGIN_US))
+    }
+}
+
+/// Other packets would take longer to decode, or break the timing.
+fn is_playable(payload: &[u8]) -> bool {
+    packet::get_nb_frames(payload).is_ok_and(|frames| frames == 1)
+        && packet::get_nb_samples(payload, SAMPLE_RATE).is_ok_and(|count| count == FRAME_SAMPLES)
+        && packet::get_nb_channels(payload).is_ok_and(|channels| channels == Channels::Mono)
+}

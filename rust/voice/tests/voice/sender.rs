@@ -1,0 +1,265 @@
+//! Activation, filters, bytes and times of the sending side.
+
+use opus::{Channels, Decoder};
+use synced_protocol::{time::Micros, voice::Frame};
+use synced_voice::{Activation, SAMPLE_RATE, Sender, SenderSettings, VoiceError};
+
+use crate::{
+    call::{Listener, transmit},
+    sound::{Microphone, SAMPLES_PER_MS, START, dbfs, noise, silence, speech, unfiltered},
+};
+
+fn always() -> SenderSettings {
+    SenderSettings {
+        activation: Activation::Always,
+        ..unfiltered()
+    }
+}
+
+/// What was sent, placed by the frames' times.
+fn decoded(sent: &[(Micros, Frame)], millis: usize) -> Vec<f32> {
+    let mut decoder = Decoder::new(SAMPLE_RATE, Channels::Mono).unwrap();
+    let mut sound = silence(millis);
+    for (_, frame) in sent {
+        let position = (frame.time - START).0 as usize * SAMPLES_PER_MS / 1000;
+        decoder
+            .decode_float(&frame.payload, &mut sound[position..][..960], false)
+            .unwrap();
+    }
+    sound
+}
+
+/// The mean time of a sound's energy, in milliseconds.
+fn center_ms(sound: &[f32]) -> f64 {
+    let energies = || sound.iter().map(|&sample| f64::from(sample * sample));
+    let weighted: f64 = energies()
+        .enumerate()
+        .map(|(i, energy)| i as f64 * energy)
+        .sum();
+    weighted / energies().sum::<f64>() / SAMPLES_PER_MS as f64
+}
+
+#[test]
+fn nothing_is_sent_in_silence_or_steady_noise() {
+    for settings in [unfiltered(), SenderSettings::default(), always()] {
+        for sound in [silence(1000), noise(1000, 0.003)] {
+            let mut microphone = Microphone::new(settings);
+            microphone.hear(&sound);
+            assert_eq!(microphone.hear(&sound).len(), 0, "{settings:?}");
+            assert!(!microphone.sender.is_speaking());
+        }
+    }
+}
+
+#[test]
+fn a_talk_spurt_bridges_short_gaps_and_announces_its_end() {
+    let mut microphone = Microphone::new(unfiltered());
+    let word = speech(400, SAMPLE_RATE);
+    let mut sent =
+        microphone.hear(&[&silence(500), &word, &silence(100), &word[..14_400]].concat());
+    assert!(microphone.sender.is_speaking() && microphone.sender.level() > 0.7);
+    sent.extend(microphone.hear(&silence(1000)));
+    assert_eq!(microphone.sender.level(), 0.0);
+    let frames: Vec<Frame> = sent.iter().map(|(_, frame)| *frame).collect();
+    assert_eq!(frames[0].sequence, 25);
+    assert!(
+        frames
+            .windows(2)
+            .all(|pair| pair[1].sequence == pair[0].sequence + 1)
+    );
+    assert_eq!(
+        frames.iter().position(|frame| frame.is_last),
+        Some(frames.len() - 1)
+    );
+    assert!((48..=56).contains(&frames.len()), "{}", frames.len());
+    assert_eq!(frames.iter().map(|frame| frame.loudness).max(), Some(109));
+}
+
+#[test]
+fn a_soft_onset_is_not_clipped() {
+    let hiss: Vec<f32> = noise(66, 0.06)
+        .windows(6)
+        .map(|w| w.iter().sum::<f32>() / 18.0)
+        .collect();
+    let sound = [
+        silence(510),
+        hiss.clone(),
+        speech(200, SAMPLE_RATE),
+        silence(500),
+    ]
+    .concat();
+    let sent = Microphone::new(unfiltered()).hear(&sound);
+    let heard = decoded(&sent, 1300);
+    let first = dbfs(&heard[510 * SAMPLES_PER_MS..][..20 * SAMPLES_PER_MS]);
+    assert!(dbfs(&hiss) < -45.0 && first > dbfs(&hiss) - 8.0, "{first}");
+}
+
+#[test]
+fn push_to_talk_follows_the_key_and_muting_overrides_it() {
+    let released = SenderSettings {
+        activation: Activation::PushToTalk,
+        ..unfiltered()
+    };
+    let held = SenderSettings {
+        is_talking: true,
+        ..released
+    };
+    let muted = SenderSettings {
+        is_muted: true,
+        ..held
+    };
+    let mut microphone = Microphone::new(released);
+    for (settings, frames, ends) in [
+        (released, 0, 0),
+        (held, 20, 0),
+        (released, 3, 1),
+        (held, 20, 0),
+        (muted, 1, 1),
+    ] {
+        microphone.sender.set_settings(settings);
+        let sent = microphone.hear(&speech(400, SAMPLE_RATE));
+        let last = sent.iter().filter(|(_, frame)| frame.is_last).count();
+        assert_eq!((sent.len(), last), (frames, ends), "{settings:?}");
+        assert!(!settings.is_muted || sent[0].1.loudness == 0);
+    }
+}
+
+#[test]
+fn frames_stay_within_the_bitrate_on_average() {
+    let dense = speech(6000, SAMPLE_RATE).into_iter().zip(noise(6000, 0.3));
+    let dense: Vec<f32> = dense
+        .map(|(voice, noise)| voice * (1.0 + noise * 3.0))
+        .collect();
+    for (bitrate, bytes) in [(16_000, 40), (32_000, 80)] {
+        let mut microphone = Microphone::new(SenderSettings {
+            bitrate,
+            ..unfiltered()
+        });
+        let sent = &microphone.hear(&dense)[100..];
+        let total: usize = sent.iter().map(|(_, frame)| frame.payload.len()).sum();
+        assert!(
+            (bytes * 9 / 10..=bytes).contains(&(total / sent.len())),
+            "{total} / {}",
+            sent.len()
+        );
+    }
+}
+
+#[test]
+fn a_frames_time_is_that_of_its_sound_at_any_rate_and_with_any_filter() {
+    let echo = SenderSettings {
+        echo_cancellation: true,
+        ..unfiltered()
+    };
+    let cases = [
+        (unfiltered(), 48_000),
+        (unfiltered(), 44_100),
+        (unfiltered(), 16_000),
+        (SenderSettings::default(), 96_000),
+        (echo, 48_000),
+    ];
+    for (settings, rate) in cases {
+        let pause = vec![0.0; rate as usize / 2];
+        let sound = [pause.clone(), speech(200, rate), pause].concat();
+        let heard = decoded(&Microphone::with_rate(settings, rate).hear(&sound), 1200);
+        let center = center_ms(&heard);
+        assert!(
+            (center - 600.0).abs() < 3.0,
+            "{center} at {rate} Hz with {settings:?}"
+        );
+    }
+}
+
+#[test]
+fn mouth_to_ear_takes_at_most_45_ms_more_than_the_network() {
+    let sound = [vec![0.0; 22_050], speech(200, 44_100), vec![0.0; 22_050]].concat();
+    let sent = Microphone::with_rate(SenderSettings::default(), 44_100).hear(&sound);
+    let heard = Listener::new(transmit(&sent, 0.0, 0, 0)).listen(1300);
+    let delay_ms = center_ms(&heard) - 600.0 - 40.0;
+    assert!((36.0..=45.0).contains(&delay_ms), "{delay_ms}");
+}
+
+#[test]
+fn capture_times_are_smoothed_but_follow_lost_samples() {
+    let mut sender = Microphone::new(always()).sender;
+    let mut times = Vec::new();
+    for (i, block) in speech(2000, SAMPLE_RATE).chunks(480).enumerate() {
+        let stereo: Vec<[f32; 2]> = block.iter().map(|&sample| [sample, sample]).collect();
+        let late_ms = i % 3 * 7 + if i >= 100 { 93 } else { 0 };
+        let time = START + Micros::from_millis((i * 10 + late_ms) as u64);
+        sender.capture(&stereo, time, |frame| times.push(frame.time));
+    }
+    let steps = times.windows(2).map(|pair| (pair[1] - pair[0]).0);
+    let uneven: Vec<u64> = steps.filter(|step| step.abs_diff(20_000) > 1000).collect();
+    assert!(matches!(uneven[..], [105_000..=120_000]), "{uneven:?}");
+}
+
+#[test]
+fn noise_suppression_removes_noise() {
+    let loudness = |noise_suppression| {
+        let mut microphone = Microphone::new(SenderSettings {
+            noise_suppression,
+            ..unfiltered()
+        });
+        let rumble = noise(1500, 0.6)
+            .windows(16)
+            .map(|w| w.iter().sum::<f32>() / 16.0)
+            .collect::<Vec<_>>();
+        let sent = microphone.hear(&rumble);
+        dbfs(&decoded(&sent, 1500)[1000 * SAMPLES_PER_MS..])
+    };
+    let (with, without) = (loudness(true), loudness(false));
+    assert!(with < without - 15.0, "{with} and {without}");
+}
+
+#[test]
+fn echo_cancellation_removes_what_the_loudspeakers_play() {
+    let played: Vec<f32> = speech(3000, SAMPLE_RATE)
+        .iter()
+        .zip(noise(3000, 2.0))
+        .map(|(a, b)| a * (1.0 + b))
+        .collect();
+    let echo: Vec<f32> = silence(60)
+        .into_iter()
+        .chain(played.iter().map(|sample| sample * 0.4))
+        .collect();
+    let loudness = |echo_cancellation| {
+        let mut microphone = Microphone::new(SenderSettings {
+            echo_cancellation,
+            ..always()
+        });
+        let mut sent = Vec::new();
+        for (played, echo) in played.chunks(528).zip(echo.chunks(528)) {
+            microphone
+                .sender
+                .echo_reference(played.as_chunks::<1>().0, SAMPLE_RATE)
+                .unwrap();
+            sent.extend(microphone.hear(echo));
+        }
+        dbfs(&decoded(&sent, 3100)[2000 * SAMPLES_PER_MS..])
+    };
+    let (with, without) = (loudness(true), loudness(false));
+    assert!(with < without - 25.0, "{with} and {without}");
+}
+
+#[test]
+fn a_faulty_device_does_no_lasting_harm() {
+    for rate in [0, 7_999, 384_001] {
+        assert!(matches!(Sender::new(rate), Err(VoiceError::SampleRate(_))));
+    }
+    let mut microphone = Microphone::with_rate(SenderSettings::default(), 44_100);
+    microphone.hear(&[f32::NAN, f32::INFINITY, f32::MAX, 0.0].repeat(1000));
+    let sent = microphone.hear(&speech(1000, 44_100));
+    assert!(dbfs(&decoded(&sent, 1200)) > -35.0);
+}
+
+#[test]
+fn sending_does_not_allocate() {
+    let mut sender = Sender::new(44_100).unwrap();
+    let sound = [speech(400, 44_100), silence(500)].concat();
+    let mut frames = 0;
+    let mut talk = || sender.capture(sound.as_chunks::<1>().0, START, |_| frames += 1);
+    talk();
+    assert_eq!(allocation_counter::measure(talk).count_total, 0);
+    assert!(frames > 40);
+}
