@@ -27,10 +27,15 @@ const COUNT: &str = "thing(\"Rules\").label.to_int()";
 
 /// Returns the command of a game server.
 fn referee(name: &str) -> Outcome<Command> {
+    running(name, "referee")
+}
+
+/// Returns the command of a game server with this main scene.
+pub(crate) fn running(name: &str, scene: &str) -> Outcome<Command> {
     let home = folder::fresh(&format!("{name}-referee"))?;
     let mut command =
         Godot::find()?.headless(&folder::repository().join("tests/godot/e2e"), &home)?;
-    command.arg("res://things/referee.tscn");
+    command.arg(format!("res://things/{scene}.tscn"));
     Ok(command)
 }
 

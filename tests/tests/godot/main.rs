@@ -5,6 +5,7 @@
 //! last run are in `target/runs`.
 
 mod apply;
+mod avatars;
 mod between_rooms;
 mod bodies;
 mod cache;

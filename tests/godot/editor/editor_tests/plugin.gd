@@ -10,6 +10,7 @@ const Tests: Array[GDScript] = [
 	preload("configuration_warnings_tests.gd"),
 	preload("grab_warnings_tests.gd"),
 	preload("change_type_tests.gd"),
+	preload("avatar_tests.gd"),
 	preload("scene_rules_tests.gd"),
 	preload("help_tests.gd"),
 ]

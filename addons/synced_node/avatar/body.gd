@@ -1,0 +1,96 @@
+extends Node3D
+## One player's avatar, which a [SyncedAvatar] spawns. Its origin is that of the player's play area,
+## or the floor below the player's camera.
+
+signal _player_changed
+
+const _NAME_TAG_HEIGHT := 0.25
+## Spreads the hues of consecutive players evenly, however many there are.
+const _GOLDEN_RATIO := 0.618034
+
+## The player whom the avatar shows. [code]0[/code] until [signal SyncedAvatar.avatar_added].
+var player_id := 0
+## The color of the surfaces that have no material. It follows from [member player_id]. A change
+## applies only to this machine.
+var color := Color.WHITE:
+	set(value):
+		color = value
+		_paint.albedo_color = value
+
+var _paint := StandardMaterial3D.new()
+## The nodes that bend with the grip, by the SyncedNode of their hand.
+var _fingers: Dictionary[SyncedNode, Node3D] = {}
+
+## The node that replicates the avatar's transform.
+@onready var synced: SyncedNode = $SyncedNode
+## Follows the headset or the camera. Each of the three tracked nodes has a child named SyncedNode.
+@onready var head: Node3D = $Head
+## Follows the left controller's grip pose.
+@onready var left_hand: Node3D = $LeftHand
+## Follows the right controller's grip pose.
+@onready var right_hand: Node3D = $RightHand
+## Shows the player's [member SyncedSession.player_name].
+@onready var name_tag: Label3D = $NameTag
+
+
+# Not _process(), which a script that extends this one would replace.
+func _notification(what: int) -> void:
+	if what == NOTIFICATION_READY:
+		set_process(true)
+	elif what == NOTIFICATION_PROCESS:
+		if synced.get_owner_id() != player_id:
+			_set_player(synced.get_owner_id())
+		_animate()
+
+
+## Returns [code]true[/code] for the avatar of the player at this machine.
+func is_local() -> bool:
+	return player_id != 0 and player_id == SyncedSession.get_player_id()
+
+
+## Replaces the models that are not null, and paints all of them.
+func _dress(head_model: Resource, hand_model: Resource, show_hands: bool) -> void:
+	hide()
+	_paint.roughness = 0.55
+	_fit($Head/Model, head_model)
+	for hand: Node3D in [left_hand, right_hand]:
+		var model: Node3D = hand.get_node(^"Model")
+		model.visible = show_hands
+		_fit(model, hand_model)
+		var fingers := model.find_child("Fingers", true, false) as Node3D
+		if fingers != null and hand_model == null:
+			_fingers[hand.get_node(^"SyncedNode") as SyncedNode] = fingers
+
+
+func _fit(model: Node3D, replacement: Resource) -> void:
+	if replacement != null:
+		for child in model.get_children():
+			child.free()
+	if replacement is PackedScene:
+		model.add_child(replacement.instantiate())
+	elif replacement is Mesh:
+		var part := MeshInstance3D.new()
+		part.mesh = replacement
+		model.add_child(part)
+	for part: MeshInstance3D in model.find_children("*", "MeshInstance3D", true, false):
+		for surface in part.get_surface_override_material_count():
+			if part.get_active_material(surface) == null:
+				part.set_surface_override_material(surface, _paint)
+
+
+func _set_player(id: int) -> void:
+	player_id = id
+	color = Color.from_ok_hsl(fposmod(id * _GOLDEN_RATIO, 1.0), 0.85, 0.68)
+	# The session's name, since a synced property would let a player change it at will.
+	var player_name: String = SyncedSession.get_players().get(id, "")
+	name_tag.text = "Player %d" % id if player_name == "Player" else player_name
+	name_tag.visible = not is_local()
+	$Head/Model.visible = not is_local()
+	hide()
+	_player_changed.emit()
+
+
+func _animate() -> void:
+	name_tag.position = head.position + Vector3.UP * _NAME_TAG_HEIGHT
+	for hand in _fingers:
+		_fingers[hand].rotation.z = lerpf(-0.15, -1.5, hand.get_controls().get("grip", 0.0))

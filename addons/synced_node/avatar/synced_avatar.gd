@@ -1,0 +1,170 @@
+@tool
+@icon("res://addons/synced_node/icons/synced_avatar.svg")
+class_name SyncedAvatar
+extends SyncedSpawner
+## Gives every player a head, hands and a name tag.
+##
+## Add one to a 3D scene. It spawns this player's avatar in every session, and also without one. The
+## avatar follows the headset and the controllers, or else the camera. A game server has no avatar.
+## See [code]docs/avatars.md[/code].
+
+## Emitted on every machine when a player's avatar has appeared, including this player's own.
+signal avatar_added(avatar: Body)
+
+## One player's avatar.
+const Body := preload("body.gd")
+const _Rig := preload("rig.gd")
+const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
+
+## The [XROrigin3D] or [Camera3D] that this player's avatar follows. If empty, it follows the
+## current camera.
+@export var follow: Node3D
+## If not [code]0[/code], the players start on a circle of this radius and face its center, which is
+## where the scene has the camera or the [XROrigin3D]. That node is moved. Leave it at
+## [code]0[/code] if your game places its players.
+@export_range(0.0, 10.0, 0.1, "or_greater", "suffix:m") var circle_radius := 0.0
+## The key that calls [method wave].
+@export var wave_key := KEY_Q
+
+@export_group("Appearance")
+## A [Mesh] or a scene that replaces the head. Its origin is between the eyes, and it faces -Z.
+## Surfaces without a material get the player's color.
+@export_custom(PROPERTY_HINT_RESOURCE_TYPE, "Mesh,PackedScene") var head_model: Resource
+## A [Mesh] or a scene that replaces the right hand, and is mirrored for the left one. Its origin is
+## the controller's grip pose: the fingers point along -Y, and the thumb along -Z.
+@export_custom(PROPERTY_HINT_RESOURCE_TYPE, "Mesh,PackedScene") var hand_model: Resource
+## Disable this if the game draws the hands in another way. They are still tracked.
+@export var show_hands := true
+## The scene of each avatar. To add nodes or synced properties, inherit from the default scene.
+@export_file("*.tscn", "*.scn") var body_scene := _DEFAULT_SCENE:
+	set(value):
+		body_scene = value
+		spawnable_scenes = [value]
+
+var _rig := _Rig.new()
+var _avatars: Dictionary[int, Body] = {}
+## This player's avatar, also before the server has confirmed it.
+var _own: Body
+## Whether this player may lack an avatar. It is cleared by an attempt to spawn one, so that a
+## rejected spawn is not repeated in every frame.
+var _is_due := true
+
+
+func _init() -> void:
+	spawnable_scenes = [body_scene]
+	spawn_path = ^"."
+	spawned.connect(_on_spawned)
+
+
+func _ready() -> void:
+	if Engine.is_editor_hint() or SyncedSession.is_game_server():
+		set_process(false)
+		set_process_unhandled_key_input(false)
+		return
+	if follow != null and not (follow is XROrigin3D or follow is Camera3D):
+		push_error("SyncedAvatar at %s: Follow must be an XROrigin3D or a Camera3D. The current camera is used." % get_path())
+	# After the scripts that move the camera.
+	process_priority = maxi(process_priority, 1000)
+	SyncedSession.session_joined.connect(_spawn_own.unbind(1))
+	SyncedSession.session_left.connect(_request_spawn)
+	SyncedSession.session_failed.connect(_request_spawn.unbind(1))
+
+
+func _process(delta: float) -> void:
+	if _is_due and not SyncedSession.is_changing_room():
+		_spawn_own()
+	if _is_alive(_own) and _rig.find(follow, get_viewport()):
+		_rig.move(_own, delta)
+
+
+func _unhandled_key_input(event: InputEvent) -> void:
+	if event is InputEventKey and event.pressed and wave_key != KEY_NONE and event.keycode == wave_key:
+		wave()
+
+
+func _validate_property(property: Dictionary) -> void:
+	if property.name in ["spawnable_scenes", "spawn_path", "spawn_properties"]:
+		property.usage = PROPERTY_USAGE_NONE
+
+
+## Returns a player's avatar, or [code]null[/code] if it has not appeared yet. A [param player_id]
+## of [code]0[/code] means this player.
+func get_avatar(player_id := 0) -> Body:
+	var avatar: Variant = _avatars.get(player_id if player_id != 0 else SyncedSession.get_player_id())
+	return avatar if _is_alive(avatar) else null
+
+
+## Returns the avatars of all players, including this player's own.
+func get_avatars() -> Array[Body]:
+	var avatars: Array[Body] = []
+	avatars.assign(_avatars.values().filter(_is_alive))
+	return avatars
+
+
+## Waves this player's right hand for a moment. Has no effect in a headset.
+func wave() -> void:
+	_rig.wave()
+
+
+func _request_spawn() -> void:
+	_is_due = true
+
+
+func _spawn_own() -> void:
+	var state := SyncedSession.get_state()
+	_is_due = not is_inside_tree() or state == SyncedSession.STATE_RECONNECTING
+	# Connecting ends with a signal that leads here again.
+	if _is_due or state == SyncedSession.STATE_CONNECTING or _is_alive(_own):
+		return
+	var has_rig := _rig.find(follow, get_viewport())
+	if has_rig and circle_radius > 0.0:
+		_rig.place_on_circle(circle_radius, SyncedSession.get_player_id())
+	# After a restart of the game, or if it was carried to this room, the avatar already exists.
+	if not has_own_instance():
+		_own = spawn(body_scene, {global_transform = _rig.get_floor()} if has_rig else {}) as Body
+
+
+func _on_spawned(node: Node) -> void:
+	var avatar := node as Body
+	if avatar == null:
+		push_error("SyncedAvatar at %s: Body Scene must inherit from %s." % [get_path(), _DEFAULT_SCENE])
+		return
+	avatar._dress(head_model, hand_model, show_hands)
+	avatar._player_changed.connect(_on_player_changed.bind(avatar))
+	avatar.tree_exiting.connect(_on_avatar_exiting.bind(avatar))
+
+
+func _on_player_changed(avatar: Body) -> void:
+	_forget(avatar)
+	if avatar.player_id == 0:
+		return
+	# A modified game can spawn several avatars, or give one to another player.
+	if get_avatar(avatar.player_id) != null:
+		if avatar.is_local():
+			avatar.synced.despawn()
+		return
+	_avatars[avatar.player_id] = avatar
+	if avatar.is_local():
+		_own = avatar
+	avatar.show()
+	avatar_added.emit(avatar)
+
+
+func _on_avatar_exiting(avatar: Body) -> void:
+	# An avatar also exits the tree when it is reparented, for example to a vehicle.
+	if avatar.is_queued_for_deletion():
+		_forget(avatar)
+
+
+func _forget(avatar: Body) -> void:
+	var player_id: Variant = _avatars.find_key(avatar)
+	if player_id == null:
+		return
+	_avatars.erase(player_id)
+	if avatar == _own:
+		_own = null
+		_request_spawn()
+
+
+static func _is_alive(avatar: Variant) -> bool:
+	return is_instance_valid(avatar) and not avatar.is_queued_for_deletion()
