@@ -83,7 +83,8 @@ suites_find_end_to_end() {
   suites_need "the Rust target riscv64imac-unknown-none-elf" \
     "$godot and test(/^mods::.*_in_rust$/)" available has_rust_for_mods
   suites_need "network namespaces (scripts/setup-network)" \
-    "$END_TO_END and test(/^(partition::|lan::tests::)/)" scripts/setup-network
+    "$END_TO_END and test(/^(partition::|lan::tests::|local_network::)/)" scripts/setup-network
+  suites_need "a UPnP router (scripts/setup-upnp)" "$godot and test(/^local_network::.*router/)" scripts/setup-upnp
   suites_need "the right to capture packets (CAP_NET_RAW)" \
     "$END_TO_END and test(/^(packets|live_sizes)::/)" available may_capture_packets
 }

@@ -5,7 +5,7 @@
 
 use std::{
     io::{self, BufRead, BufReader, Write},
-    net::{Ipv4Addr, TcpListener, TcpStream},
+    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
     thread,
     time::{Duration, Instant},
 };
@@ -44,12 +44,12 @@ pub struct ControlConnection {
 }
 
 impl ControlListener {
-    /// Listens on a free local port.
+    /// Listens on a free port of this address.
     ///
     /// # Errors
     /// Fails if no port can be bound.
-    pub fn bind() -> Outcome<Self> {
-        let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| {
+    pub fn bind(ip: Ipv4Addr) -> Outcome<Self> {
+        let bound = TcpListener::bind((ip, 0)).and_then(|listener| {
             listener.set_nonblocking(true)?;
             Ok(listener)
         });
@@ -58,14 +58,13 @@ impl ControlListener {
             .map_err(Failure::of("cannot bind the control port"))
     }
 
-    /// Returns the port that the listener is bound to.
+    /// Returns the address that the listener is bound to.
     ///
     /// # Errors
     /// Fails if the socket's address cannot be read.
-    pub fn port(&self) -> Outcome<u16> {
+    pub fn address(&self) -> Outcome<SocketAddr> {
         self.0
             .local_addr()
-            .map(|address| address.port())
             .map_err(Failure::of("cannot read the control port"))
     }
 

@@ -1,6 +1,6 @@
 //! A Godot player that runs the GDScript that a test sends.
 
-use std::{io, path::Path, process::Command, thread, time::Duration};
+use std::{io, net::Ipv4Addr, path::Path, process::Command, thread, time::Duration};
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -12,6 +12,7 @@ use crate::{
     folder,
     godot::Godot,
     godot_log,
+    lan::{HERE, Lan},
     process::Process,
 };
 
@@ -51,17 +52,37 @@ impl Player {
         Self::start_by(command, name, folder)
     }
 
+    /// Like [`start`](Self::start), on a host of an emulated network.
+    ///
+    /// # Errors
+    /// Fails if Godot cannot be started.
+    pub fn start_on(lan: &Lan, host: u8, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
+        let project = folder::repository().join(PROJECT);
+        let command = Godot::find()?.headless(&project, &folder.join(name))?;
+        Self::spawn(lan.on(host, &command), lan.address(HERE), name, folder)
+    }
+
     /// Starts Godot under the current [`Conditions`], with a command that selects the project and
     /// the display.
     ///
     /// # Errors
     /// Fails if Godot cannot be started.
-    pub fn start_by(mut command: Command, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
-        let listener = ControlListener::bind()?;
+    pub fn start_by(command: Command, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
+        Self::spawn(command, Ipv4Addr::LOCALHOST, name, folder)
+    }
+
+    /// `control` is the address at which the player reaches this process.
+    fn spawn(
+        mut command: Command,
+        control: Ipv4Addr,
+        name: &str,
+        folder: &Path,
+    ) -> Outcome<StartingPlayer> {
+        let listener = ControlListener::bind(control)?;
         Conditions::current()?.configure(&mut command);
         command
             .args(["--verbose", "--", "--name", name, "--control"])
-            .arg(listener.port()?.to_string());
+            .arg(listener.address()?.to_string());
         let process = Process::spawn(name, &mut command, &folder.join(format!("{name}.log")))?;
         Ok(StartingPlayer { process, listener })
     }

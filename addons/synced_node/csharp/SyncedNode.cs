@@ -155,6 +155,7 @@ public static class SyncedSession
     public static string GetFault() => Native.Call("get_fault").As<string>();
     public static long GetHostId() => Native.Call("get_host_id").As<long>();
     public static string GetInviteUrl() => Native.Call("get_invite_url").As<string>();
+    public static Array<Dictionary> GetLanGames() => Native.Call("get_lan_games").As<Array<Dictionary>>();
     public static SyncedMultiplayerPeer GetMultiplayerPeer() => Native.Call("get_multiplayer_peer").As<MultiplayerPeerExtension>() is { } native ? new(native) : null;
     public static Dictionary GetNetworkConditions() => Native.Call("get_network_conditions").As<Dictionary>();
     public static Node GetNodeById(long id) => Native.Call("get_node_by_id", id).As<Node>();
@@ -180,6 +181,7 @@ public static class SyncedSession
     public static bool IsHost() => Native.Call("is_host").As<bool>();
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
+    public static bool IsPlayerMuted(long playerId = 0) => Native.Call("is_player_muted", playerId).As<bool>();
     public static Signal JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Signal>();
     public static Signal JoinRoom(string code, Dictionary options = null) => Native.Call("join_room", code, options ?? new()).As<Signal>();
     public static void Leave() => Native.Call("leave");
@@ -194,9 +196,12 @@ public static class SyncedSession
     public static void SetAway(bool away) => Native.Call("set_away", away);
     public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
     public static void SetObservers(Array nodes) => Native.Call("set_observers", nodes);
+    public static long SetPlayerMuted(long playerId, bool muted) => Native.Call("set_player_muted", playerId, muted).As<long>();
     public static long SetPlayerTeam(long playerId, long team) => Native.Call("set_player_team", playerId, team).As<long>();
     public static void SetToken(string token) => Native.Call("set_token", token);
     public static Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
+    public static void StartLanDiscovery() => Native.Call("start_lan_discovery");
+    public static void StopLanDiscovery() => Native.Call("stop_lan_discovery");
     public static event System.Action<long> SessionJoined { add => Native.Connect("session_joined", Callable.From(value)); remove => Native.Disconnect("session_joined", Callable.From(value)); }
     public static event System.Action<string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
     public static event System.Action<string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
@@ -206,6 +211,7 @@ public static class SyncedSession
     public static event System.Action<long> ServerChanged { add => Native.Connect("server_changed", Callable.From(value)); remove => Native.Disconnect("server_changed", Callable.From(value)); }
     public static event System.Action SessionLeft { add => Native.Connect("session_left", Callable.From(value)); remove => Native.Disconnect("session_left", Callable.From(value)); }
     public static event System.Action<string, string> RoomListFailed { add => Native.Connect("room_list_failed", Callable.From(value)); remove => Native.Disconnect("room_list_failed", Callable.From(value)); }
+    public static event System.Action LanGamesChanged { add => Native.Connect("lan_games_changed", Callable.From(value)); remove => Native.Disconnect("lan_games_changed", Callable.From(value)); }
     public static event System.Action<long, string> PlayerJoined { add => Native.Connect("player_joined", Callable.From(value)); remove => Native.Disconnect("player_joined", Callable.From(value)); }
     public static event System.Action<long> PlayerReturned { add => Native.Connect("player_returned", Callable.From(value)); remove => Native.Disconnect("player_returned", Callable.From(value)); }
     public static event System.Action<long> HostChanged { add => Native.Connect("host_changed", Callable.From(value)); remove => Native.Disconnect("host_changed", Callable.From(value)); }
@@ -213,6 +219,7 @@ public static class SyncedSession
     public static event System.Action<long, byte[], long> MessageReceived { add => Native.Connect("message_received", Callable.From(value)); remove => Native.Disconnect("message_received", Callable.From(value)); }
     public static event System.Action<long> MessagesDropped { add => Native.Connect("messages_dropped", Callable.From(value)); remove => Native.Disconnect("messages_dropped", Callable.From(value)); }
     public static event System.Action<long, long> PlayerTeamChanged { add => Native.Connect("player_team_changed", Callable.From(value)); remove => Native.Disconnect("player_team_changed", Callable.From(value)); }
+    public static event System.Action<long, bool> PlayerMutedChanged { add => Native.Connect("player_muted_changed", Callable.From(value)); remove => Native.Disconnect("player_muted_changed", Callable.From(value)); }
     public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }
     public static event System.Action<long, string, string> MutationRejected { add => Native.Connect("mutation_rejected", Callable.From(value)); remove => Native.Disconnect("mutation_rejected", Callable.From(value)); }

@@ -1,19 +1,29 @@
 extends PanelContainer
-## A menu that creates, lists and joins rooms. To restyle it, copy this folder into your project.
+## A menu that creates, lists and joins rooms, and hosts and finds games on the local network. To
+## restyle it, copy this folder into your project.
 ##
 ## The server is named by the project setting [code]synced_node/rooms/server_url[/code]. See
-## [code]docs/rooms.md[/code].
+## [code]docs/rooms.md[/code] and [code]docs/local_network.md[/code].
 
-## Emitted when the player has entered a room. The lobby then shows the room's code.
+## Emitted when the player has entered a room. The lobby then shows the room's code, which is
+## empty in a game on the local network.
 signal room_entered(code: String)
 ## Emitted when the player has left the room, or has lost it.
 signal room_exited
 
 const Keyboard := preload("keyboard.gd")
+## Loaded on demand, because it does not compile in an engine without the UPnP module.
+const PORT_MAPPING := "res://addons/synced_node/port_mapping/port_mapping.gd"
+## The [member connection_options] that also apply to a game that anyone may have announced. The
+## token is not among them, because such a host could use it to pose as the player.
+const DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods"]
 const CODE_LETTERS := "BCDFGHJKLMNPQRSTVWXZ"
 ## What the player reads for each code of [method SyncedSession.get_fault].
 const MESSAGES: Dictionary[String, String] = {
 	"malformed_code": "A code has six letters, and no vowels.",
+	"malformed_url": "Paste the whole invite URL, which starts with synced://.",
+	"cannot_host": "The game cannot be hosted on this device.",
+	"host_has_password": "A hosted game cannot have a password. Clear it, or create a room.",
 	"room_not_found": "No room has this code.",
 	"room_closed": "The room has been closed.",
 	"wrong_password": "Enter the room's password, and try again.",
@@ -37,6 +47,11 @@ const MESSAGES: Dictionary[String, String] = {
 @export var filter: Dictionary = {}
 ## Options for every connection, such as [code]token[/code] or [code]server_url[/code].
 @export var connection_options: Dictionary = {}
+## Whether the lobby finds and hosts games on the local network. If no server is set, it then shows
+## nothing about rooms.
+@export var local_network := true
+## Options for [method SyncedSession.host], such as [code]lan_name[/code] or [code]port[/code].
+@export var host_options: Dictionary = {}
 
 var _is_in_room := false
 
@@ -51,6 +66,8 @@ func _ready() -> void:
 	%QuickMatch.pressed.connect(_quick_match)
 	%Join.pressed.connect(func() -> void: _join(_code.text))
 	%Refresh.pressed.connect(refresh)
+	%Host.pressed.connect(_host)
+	%Copy.pressed.connect(func() -> void: DisplayServer.clipboard_set(%Invite.text))
 	%Leave.pressed.connect(SyncedSession.leave)
 	_code.text_submitted.connect(_join)
 	_code.focus_entered.connect(_keyboard.type_into.bind(_code, CODE_LETTERS))
@@ -66,12 +83,28 @@ func _ready() -> void:
 	SyncedSession.player_joined.connect(_show_players.unbind(2))
 	SyncedSession.player_left.connect(_show_players.unbind(1))
 	SyncedSession.room_list_failed.connect(_show_error)
+	SyncedSession.lan_games_changed.connect(_show_lan_games)
 	_update()
+
+
+func _enter_tree() -> void:
+	_update_search.call_deferred()
+
+
+func _exit_tree() -> void:
+	if local_network:
+		SyncedSession.stop_lan_discovery()
 
 
 ## Fetches the list of public rooms.
 func refresh() -> void:
-	if %Refresh.disabled:
+	var has_rooms := not local_network or _has_server()
+	for part: Control in [%RoomSettings, %Refresh, %QuickMatch, _keyboard]:
+		part.visible = has_rooms
+	_code.placeholder_text = "Code or invite URL" if has_rooms else "Invite URL"
+	%HostRow.visible = local_network
+	%Internet.visible = ClassDB.class_exists("UPNP")
+	if %Refresh.disabled or not has_rooms:
 		return
 	%Refresh.disabled = true
 	var options := {}
@@ -80,22 +113,62 @@ func refresh() -> void:
 			options[key] = connection_options[key]
 	var rooms: Array = await SyncedSession.list_rooms(filter, options)
 	%Refresh.disabled = false
-	for row in %Rooms.get_children():
+	_show_rows(%Rooms, rooms.map(_room_row))
+
+
+func _has_server() -> bool:
+	var setting: String = ProjectSettings.get_setting_with_override("synced_node/rooms/server_url")
+	return not str(connection_options.get("server_url", setting)).strip_edges().is_empty()
+
+
+## Searches the local network while the menu is shown.
+func _update_search() -> void:
+	if not local_network or not is_inside_tree():
+		return
+	if _is_in_room:
+		SyncedSession.stop_lan_discovery()
+	else:
+		SyncedSession.start_lan_discovery()
+		_show_lan_games()
+
+
+func _show_lan_games() -> void:
+	if local_network:
+		_show_rows(%LanGames, Array(SyncedSession.get_lan_games()).map(_lan_row))
+
+
+func _show_rows(list: Control, rows: Array) -> void:
+	for row in list.get_children():
+		list.remove_child(row)
 		row.queue_free()
-	for room: Dictionary in rooms:
-		%Rooms.add_child(_room_row(room))
-	%NoRooms.visible = rooms.is_empty()
+	for row: Button in rows:
+		list.add_child(row)
+	list.visible = not rows.is_empty()
+	%NoRooms.visible = not %Rooms.visible and not %LanGames.visible
 
 
 func _room_row(room: Dictionary) -> Button:
-	var row := Button.new()
 	var lock := " (password)" if room.has_password else ""
-	row.text = "%d/%d%s   %s" % [room.players, room.players_max, lock, room.name if room.name else room.code]
+	var text := "%d/%d%s   %s" % [room.players, room.players_max, lock, room.name if room.name else room.code]
+	return _row(text, _join.bind(room.code))
+
+
+func _lan_row(game: Dictionary) -> Button:
+	# The address comes first, so that no name can imitate it or push it out of sight.
+	var note := "" if game.joinable else " (other version)"
+	var row := _row("%s%s   %s" % [game.address, note, game.name], _connect_directly.bind(game.url))
+	row.disabled = not game.joinable
+	return row
+
+
+func _row(text: String, on_pressed: Callable) -> Button:
+	var row := Button.new()
+	row.text = text
 	row.auto_translate_mode = Node.AUTO_TRANSLATE_MODE_DISABLED
 	row.alignment = HORIZONTAL_ALIGNMENT_LEFT
 	row.text_overrun_behavior = TextServer.OVERRUN_TRIM_ELLIPSIS
 	row.custom_minimum_size.y = 52
-	row.pressed.connect(_join.bind(room.code))
+	row.pressed.connect(on_pressed)
 	return row
 
 
@@ -105,7 +178,12 @@ func _create() -> void:
 
 
 func _join(code: String) -> void:
-	_enter(SyncedSession.join_room.bind(code, {password = _password.text}.merged(connection_options)))
+	if code.strip_edges().begins_with("synced://"):
+		_connect_directly(code)
+	elif %RoomSettings.visible:
+		_enter(SyncedSession.join_room.bind(code, {password = _password.text}.merged(connection_options)))
+	else:
+		_show_error("malformed_url", "")
 
 
 func _quick_match() -> void:
@@ -119,6 +197,61 @@ func _enter(request: Callable) -> void:
 	# An invalid option is the only failure without session_failed.
 	if not await request.call() and SyncedSession.get_fault() == "invalid_option":
 		_show_error("invalid_option", "")
+
+
+func _connect_directly(url: String) -> void:
+	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
+		return
+	_status.text = "Connecting…"
+	if SyncedSession.connect_to_server(url, _direct_options()) != OK:
+		_show_error("malformed_url", "")
+
+
+func _host() -> void:
+	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
+		return
+	if _password.text:
+		_show_error("host_has_password", "")
+		return
+	var options := host_options.merged(_direct_options())
+	var player_name: String = options.get("player_name", SyncedSession.player_name)
+	options.merge({lan_name = %RoomName.text if %RoomName.text else player_name})
+	var error := SyncedSession.host(options)
+	if error == ERR_ALREADY_IN_USE and not options.has("port"):
+		error = SyncedSession.host(options.merged({port = 0}))
+	if error != OK:
+		_show_error("cannot_host", "")
+		return
+	%HostHint.show()
+	if %Internet.button_pressed:
+		_show_invite("", "Asking the router to let friends in from the internet…")
+		var mapping: Node = load(PORT_MAPPING).open()
+		if not mapping.opened.is_connected(_on_port_opened):
+			mapping.opened.connect(_on_port_opened)
+			mapping.failed.connect(_on_port_failed)
+
+
+func _direct_options() -> Dictionary:
+	var options := {}
+	for key in DIRECT_OPTIONS:
+		if connection_options.has(key):
+			options[key] = connection_options[key]
+	return options
+
+
+func _on_port_opened(url: String) -> void:
+	_show_invite(url, "Friends on the internet can join with this invite URL")
+
+
+func _on_port_failed(_fault: String, message: String) -> void:
+	_show_invite("", message)
+
+
+func _show_invite(url: String, note: String) -> void:
+	%InviteNote.text = note
+	%InviteNote.visible = not note.is_empty()
+	%Invite.text = url
+	%InviteRow.visible = not url.is_empty()
 
 
 func _on_session_failed(reason: String) -> void:
@@ -139,15 +272,20 @@ func _update() -> void:
 	_is_in_room = SyncedSession.is_joined()
 	%Menu.visible = not _is_in_room
 	%Room.visible = _is_in_room
+	_update_search.call_deferred()
 	if SyncedSession.get_fault().is_empty():
 		_status.text = ""
 	if _is_in_room:
 		var code := SyncedSession.get_room_code()
 		%RoomCode.text = "%s %s" % [code.left(3), code.right(3)]
+		%RoomCode.visible = not code.is_empty()
+		%Hint.visible = not code.is_empty()
 		_show_players()
 		if not was_in_room:
 			room_entered.emit(code)
 	else:
+		%HostHint.hide()
+		_show_invite("", "")
 		# Deferred, so that a parent's _ready() can still set the options.
 		refresh.call_deferred()
 		if was_in_room:

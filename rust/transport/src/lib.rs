@@ -120,6 +120,7 @@ mod disk;
 mod driver;
 mod endpoint;
 mod error;
+pub mod lan;
 pub mod limits;
 pub mod operator;
 mod peers;

@@ -7,6 +7,7 @@
 mod cluster;
 mod command;
 mod faults;
+mod router;
 
 use std::{
     ffi::OsStr,
@@ -19,8 +20,9 @@ use std::{
 use crate::{Outcome, setup};
 
 pub use cluster::LanCluster;
-use command::run;
+use command::{output, run};
 use faults::BridgeFaults;
+pub use router::UpnpRouter;
 
 /// The maximum number of hosts in one network.
 pub const HOSTS_MAX: u8 = 200;
@@ -82,6 +84,42 @@ impl Lan {
             };
         }
         wrapped
+    }
+
+    /// Runs `ip` or `nft` on a host, and returns its output. `arguments` are split at spaces.
+    ///
+    /// # Errors
+    /// Fails if the tool does.
+    pub fn configure(&self, host: u8, tool: &str, arguments: &str) -> Outcome<String> {
+        let mut command = Command::new(self.namespaces.tool(tool));
+        output(&mut self.on(host, command.args(arguments.split(' '))))
+    }
+
+    /// Moves a host out of this network, to the far side of `router`, whose new interface `wan` has
+    /// the address `public`. The host gets the next address, and keeps only its route to the tests.
+    ///
+    /// # Errors
+    /// Fails if `ip` rejects a change.
+    pub fn put_outside(&self, host: u8, router: u8, public: Ipv4Addr) -> Outcome {
+        let (far, own) = (self.namespaces.host(host), self.address(host));
+        let next = Ipv4Addr::from_bits(public.to_bits() + 1);
+        let steps = [
+            (
+                router,
+                format!("link add wan type veth peer name wan netns {far}"),
+            ),
+            (router, format!("address add {public}/24 dev wan")),
+            (router, "link set wan up".to_owned()),
+            (host, format!("address add {next}/24 dev wan")),
+            (host, "link set wan up".to_owned()),
+            (host, format!("address delete {own}/24 dev eth0")),
+            (
+                host,
+                format!("address add {own} peer {} dev eth0", self.address(HERE)),
+            ),
+        ];
+        let mut steps = steps.iter();
+        steps.try_for_each(|(host, step)| self.configure(*host, "ip", step).map(drop))
     }
 
     /// Drops all packets from `from` to `to`, in this direction only.

@@ -31,6 +31,7 @@ mod hosting;
 mod joining;
 mod leaving;
 mod live;
+mod local_network;
 mod many_players;
 mod messages;
 mod migration_guide;

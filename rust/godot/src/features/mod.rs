@@ -2,12 +2,13 @@
 
 pub(crate) mod grab;
 pub(crate) mod inherited;
+pub(crate) mod lan;
 pub(crate) mod physics;
 pub(crate) mod tracking;
 pub(crate) mod view;
 pub(crate) mod xr_tools;
 
-use self::{grab::Grabs, xr_tools::XrTools};
+use self::{grab::Grabs, lan::LanDiscovery, xr_tools::XrTools};
 use crate::{state::Shared, tracker::DeviceEvents};
 
 /// The state of the features that outlasts a frame. Clones share the state.
@@ -15,6 +16,7 @@ use crate::{state::Shared, tracker::DeviceEvents};
 pub(crate) struct Features {
     pub grabs: Shared<Grabs>,
     pub carried: Shared<grab::CarriedHolds>,
+    pub lan: Shared<LanDiscovery>,
     pub xr_tools: Shared<XrTools>,
     pub device_events: Shared<DeviceEvents>,
 }

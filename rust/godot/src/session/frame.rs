@@ -11,6 +11,7 @@ use crate::{
         Features,
         grab::GrabPass,
         inherited::InheritedPass,
+        lan,
         physics::{BodyList, PhysicsPass},
         tracking::TrackingPass,
         view::ViewPass,
@@ -146,6 +147,7 @@ impl LateFrame {
         self.tracking
             .run(session, &features.xr_tools, &features.device_events);
         room_change::run(session, features);
+        lan::run(session, &features.lan);
         self.grabs.run(session, &features.grabs);
         self.xr_tools.run(session, &features.xr_tools);
         self.inherited

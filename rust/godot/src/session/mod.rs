@@ -14,6 +14,6 @@ pub(crate) mod room_cache;
 pub(crate) mod room_change;
 pub(crate) mod room_options;
 pub(crate) mod saved_world;
-mod server_log;
+pub(crate) mod server_log;
 pub(crate) mod settings;
 pub(crate) mod statistics;

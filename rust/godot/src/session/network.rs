@@ -24,7 +24,9 @@ use synced_server_core::{
 use synced_transport::{
     AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, NetworkConditioner,
     ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Trust,
-    Waker, clock, reachable_ip,
+    Waker, clock,
+    lan::{Announcement, Announcer},
+    reachable_ip,
 };
 use synced_world::World;
 
@@ -60,6 +62,8 @@ impl From<TransportError> for StartFault {
 /// The options of a hosting game.
 pub(crate) struct HostOptions {
     pub listen: SocketAddr,
+    /// The name under which the session is announced on the local network.
+    pub lan_name: Option<String>,
     pub players_max: u32,
     /// How long a disconnected player stays in the session.
     pub resume_grace: Micros,
@@ -135,19 +139,29 @@ pub(crate) fn host(
     identity_dir: &Path,
     mut session: SessionConfig,
 ) -> Result<NetworkThreads, StartFault> {
-    let listen = options.listen;
+    let (listen, lan_name) = (options.listen, options.lan_name.clone());
     let (server, world) = embedded_server(options, &mut session)?;
     let identity = ServerIdentity::load_or_create(identity_dir)?;
     let mut endpoint = ServerEndpointConfig::new(listen, identity);
     endpoint.close_code = CloseCode::HostLeft;
     let endpoint = ServerEndpoint::bind(endpoint)?;
     let (port, fingerprint) = (endpoint.local_addr().port(), endpoint.fingerprint());
+    let announcement = lan_name.map(|name| Announcement {
+        name,
+        game: session.game.clone(),
+        listen: endpoint.local_addr(),
+        fingerprint,
+    });
+    let announcer = announcement
+        .map(|announcement| Announcer::start(announcement, server_log::warn))
+        .transpose()
+        .map_err(|error| format!("option \"lan_name\": {error}"))?;
     let server = endpoint.spawn(server, Waker::new())?;
     let invite = address(reachable_ip(listen.ip()), port)?.pinned(fingerprint);
     let near = address(loopback(listen.ip()), port)?.pinned(fingerprint);
     // There is no network between a host and its own server, so no conditions are emulated.
     let threads = connect(near_route(near, None, session), &SeenTimes::default())?;
-    Ok(threads.with_server(server, invite, world))
+    Ok(threads.with_server(server, announcer, invite, world))
 }
 
 /// Creates a server and its only client, which the main thread runs.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use synced_client::session_channel::{NetworkSession, SessionChannel};
 use synced_protocol::{hlc::HlcTimestamp, message::SignedToken, time::Micros};
 use synced_server_core::Server;
-use synced_transport::{ServerAddress, TransportStats, clock};
+use synced_transport::{ServerAddress, TransportStats, clock, lan::Announcer};
 
 use super::{route::Route, world_saves::HostedWorld};
 
@@ -25,6 +25,7 @@ pub(crate) struct NetworkThreads {
 #[derive(Debug)]
 struct HostedServer {
     server: synced_transport::DriverHandle<Server>,
+    announcer: Option<Announcer>,
     invite: ServerAddress,
     world: HostedWorld,
 }
@@ -48,12 +49,14 @@ impl NetworkThreads {
     pub(crate) fn with_server(
         self,
         server: synced_transport::DriverHandle<Server>,
+        announcer: Option<Announcer>,
         invite: ServerAddress,
         world: HostedWorld,
     ) -> Self {
         Self {
             host: Some(HostedServer {
                 server,
+                announcer,
                 invite,
                 world,
             }),
@@ -72,6 +75,15 @@ impl NetworkThreads {
 
     pub(crate) const fn is_hosting(&self) -> bool {
         self.host.is_some()
+    }
+
+    /// Whether the hosted server is announced on the local network.
+    pub(crate) fn is_announcing(&self) -> bool {
+        self.announcer().is_some()
+    }
+
+    fn announcer(&self) -> Option<&Announcer> {
+        self.host.as_ref()?.announcer.as_ref()
     }
 
     pub(crate) fn hosted_world(&self) -> Option<&HostedWorld> {
@@ -109,11 +121,15 @@ impl NetworkThreads {
         if let Some(host) = &self.host {
             host.server.stop();
         }
+        if let Some(announcer) = self.announcer() {
+            announcer.stop();
+        }
     }
 
     /// Whether the threads have exited.
     pub(crate) fn is_finished(&self) -> bool {
         self.client.is_finished()
+            && self.announcer().is_none_or(Announcer::is_finished)
             && self
                 .host
                 .as_ref()
@@ -132,6 +148,9 @@ impl NetworkThreads {
         let _ = self.client.join();
         if let Some(host) = self.host {
             let _ = host.server.join();
+            if let Some(announcer) = host.announcer {
+                announcer.join();
+            }
         }
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde::Serialize;
-use synced_protocol::limits::MAX_GAME_BYTES;
+use synced_protocol::limits::{MAX_GAME_BYTES, MAX_ROOM_NAME_BYTES};
 
 use crate::config::{
     game_server::GameServerCommand,
@@ -44,6 +44,9 @@ pub(crate) struct SettingFlags {
     /// The host name or address to put in the invite URL
     #[arg(long, value_name = "HOST")]
     public_host: Option<Text<255>>,
+    /// Announce the server on the local network under this name
+    #[arg(long, value_name = "NAME")]
+    lan_name: Option<Text<MAX_ROOM_NAME_BYTES>>,
     /// The folder for the server's certificate and key
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<FilePath>,

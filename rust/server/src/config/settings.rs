@@ -4,7 +4,11 @@ use std::{env, path::Path};
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::push::PushConfig;
-use synced_protocol::{limits::MAX_GAME_BYTES, message::Game, time::Micros};
+use synced_protocol::{
+    limits::{MAX_GAME_BYTES, MAX_ROOM_NAME_BYTES},
+    message::Game,
+    time::Micros,
+};
 use synced_server_core::{
     InputLimits, Limits, RateLimit, ServerConfig, cluster::config::RegionName,
 };
@@ -32,6 +36,7 @@ pub(crate) struct Settings {
     game_version: Text<MAX_GAME_BYTES>,
     pub(crate) listen: ListenAddress,
     pub(crate) public_host: Option<Text<255>>,
+    pub(crate) lan_name: Option<Text<MAX_ROOM_NAME_BYTES>>,
     pub(crate) data_dir: FilePath,
     pub(crate) world_dir: Option<FilePath>,
     pub(crate) certificate_file: Option<FilePath>,
@@ -215,7 +220,8 @@ impl Settings {
         })
     }
 
-    fn game(&self) -> Result<Game, Failure> {
+    /// Returns the game that owns the default room.
+    pub(crate) fn game(&self) -> Result<Game, Failure> {
         let name = self.game.as_ref().filter(|name| !name.0.is_empty());
         let name =
             name.ok_or_else(|| missing("game", "the server rejects clients of other games"))?;

@@ -1,6 +1,7 @@
 //! Starts, supervises and stops a server.
 
 pub(crate) mod admin_file;
+mod announcement;
 mod ban_file;
 mod certificate_files;
 mod cluster_member;

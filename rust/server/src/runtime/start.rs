@@ -8,6 +8,7 @@ use synced_transport::{
 use tokio::runtime;
 
 use super::{
+    announcement,
     ban_file::BanFile,
     certificate_files::CertificateFiles,
     cluster_member::ClusterMember,
@@ -53,6 +54,7 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
         players.fingerprint(),
     );
     let invitation = deployment.invitation(players)?;
+    let announcer = announcement::start(settings, &config.certificate, local, &invitation)?;
     let url = game_server_url(&config, players, &invitation);
     let has_game_servers = !config.server.game_servers.is_empty();
 
@@ -99,7 +101,14 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
         "listening on {local} fingerprint sha256={fingerprint}\ninvite {invitation}\n"
     ))?;
     let game_servers = GameServers::start(settings, url, control.clone())?;
-    Ok(Supervisor::new(handle, control, waker, files, game_servers))
+    Ok(Supervisor::new(
+        handle,
+        control,
+        waker,
+        files,
+        game_servers,
+        announcer,
+    ))
 }
 
 /// Returns the URL at which a game server on this machine reaches its room.

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use synced_transport::{DriverHandle, Waker, limits::CLOSE_FLUSH_TIMEOUT};
+use synced_transport::{DriverHandle, Waker, lan::Announcer, limits::CLOSE_FLUSH_TIMEOUT};
 use tokio::{runtime::Runtime, time};
 
 use super::{
@@ -40,6 +40,7 @@ pub(super) struct Supervisor {
     waker: Waker,
     files: ServerFiles,
     game_servers: Option<GameServers>,
+    announcer: Option<Announcer>,
 }
 
 impl Supervisor {
@@ -49,6 +50,7 @@ impl Supervisor {
         waker: Waker,
         files: ServerFiles,
         game_servers: GameServers,
+        announcer: Option<Announcer>,
     ) -> Self {
         Self {
             handle,
@@ -56,6 +58,7 @@ impl Supervisor {
             waker,
             files,
             game_servers: Some(game_servers),
+            announcer,
         }
     }
 
@@ -70,6 +73,9 @@ impl Supervisor {
     ) -> Result<(), Failure> {
         runtime.block_on(async {
             self.supervise(stops).await;
+            if let Some(announcer) = self.announcer.take() {
+                announcer.join();
+            }
             // They leave their rooms first, so that other servers replace them at once.
             self.game_servers = None;
             self.control.request_stop();

@@ -13,10 +13,10 @@ var _is_busy := false
 func _ready() -> void:
 	var arguments := OS.get_cmdline_user_args()
 	SyncedSession.player_name = arguments[arguments.find("--name") + 1]
-	var port := arguments[arguments.find("--control") + 1].to_int()
-	var error := _test.connect_to_host("127.0.0.1", port)
+	var control := arguments[arguments.find("--control") + 1]
+	var error := _test.connect_to_host(control.get_slice(":", 0), control.get_slice(":", 1).to_int())
 	if error != OK:
-		push_error("cannot connect to the test on port %d: %s" % [port, error_string(error)])
+		push_error("cannot connect to the test at %s: %s" % [control, error_string(error)])
 		get_tree().quit(1)
 
 

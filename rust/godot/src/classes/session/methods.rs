@@ -28,11 +28,12 @@ use crate::{
     tracker,
 };
 
-const HOST_OPTIONS: [&str; 11] = [
+const HOST_OPTIONS: [&str; 12] = [
     "identity",
     "player_name",
     "port",
     "address",
+    "lan_name",
     "players_max",
     "player_bandwidth",
     "reconnect_msec",
@@ -93,6 +94,11 @@ impl SyncedSession {
     /// as `["res://rules.elf"]`; `scene_rules`: the path of the exported scene rules, which mods
     /// need in order to spawn; `world_file`: the path of a file from [method save_world], whose
     /// world the session starts with.
+    ///
+    /// The option `lan_name` announces the session on the local network under this name, which is
+    /// cut to 64 bytes. Anyone there can then find it with [method start_lan_discovery], and join.
+    /// `address` is `"0.0.0.0"` by default in that case. To be reachable from the internet, see
+    /// [SyncedPortMapping].
     ///
     /// The option `player_bandwidth` (`2000000`) is the most that one player receives, in bytes per
     /// second. Live data loses detail to stay within it.
@@ -255,6 +261,7 @@ impl SyncedSession {
         tracker::shut_down();
         connection.finish();
         room_requests.finish();
+        features.lan.with(std::mem::take).finish();
         room_cache::finish();
     }
 }
@@ -265,12 +272,21 @@ pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<Ho
         u64::from(synced_transport::DEFAULT_PORT),
         0..=65_535,
     )? as u16;
-    let address = options.text("address", "127.0.0.1")?;
+    let lan_name = options
+        .has("lan_name")
+        .then(|| options.text("lan_name", ""))
+        .transpose()?;
+    let default_address = match lan_name {
+        Some(_) => "0.0.0.0",
+        None => "127.0.0.1",
+    };
+    let address = options.text("address", default_address)?;
     let ip: IpAddr = address
         .parse()
         .map_err(|_| format!("address \"{address}\" is not an IP address"))?;
     Ok(HostOptions {
         listen: (ip, port).into(),
+        lan_name,
         resume_grace: Micros::from_millis(options.integer(
             "reconnect_msec",
             RECONNECT_MSEC,

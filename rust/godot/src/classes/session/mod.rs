@@ -4,6 +4,7 @@ mod enums;
 mod export;
 mod game_server;
 mod getters;
+mod lan;
 mod messages;
 mod methods;
 mod network_conditions;
@@ -205,6 +206,10 @@ impl SyncedSession {
     /// one of the codes of [method get_fault], and `message` is for the user.
     #[signal]
     pub(crate) fn room_list_failed(code: GString, message: GString);
+
+    /// Emitted when the result of [method get_lan_games] has changed.
+    #[signal]
+    fn lan_games_changed();
 
     /// Emitted when a player joins the session, including this player.
     #[signal]

@@ -1,0 +1,58 @@
+//! `SyncedSession`: finding games on the local network.
+
+use godot::prelude::*;
+use synced_transport::lan::Browser;
+
+use super::SyncedSession;
+use crate::{
+    classes::{context, driver},
+    features::lan::LanDiscovery,
+    session::server_log,
+};
+
+#[godot_api(secondary)]
+impl SyncedSession {
+    /// Starts searching the local network for games and servers with a `lan_name` (see
+    /// [method host]). The search runs in the background, with or without a session, until
+    /// [method stop_lan_discovery] is called. Does nothing if it is already running.
+    /// ```gdscript
+    /// SyncedSession.lan_games_changed.connect(func(): print(SyncedSession.get_lan_games()))
+    /// SyncedSession.start_lan_discovery()
+    /// ```
+    /// An Android export needs the permission `CHANGE_WIFI_MULTICAST_STATE`, and a macOS export
+    /// needs `NSLocalNetworkUsageDescription`.
+    #[func(gd_self)]
+    fn start_lan_discovery(mut this: Gd<Self>) {
+        let discovery = context::features().lan;
+        if discovery.borrow().is_running() {
+            return;
+        }
+        let game = this.bind().game();
+        match Browser::start(game, server_log::warn) {
+            Ok(browser) => discovery.with(|discovery| discovery.start(browser)),
+            Err(error) => {
+                godot_error!("SyncedSession.start_lan_discovery: cannot start a thread: {error}");
+            }
+        }
+        driver::add_to_tree(&mut this);
+    }
+
+    /// Ends the search of [method start_lan_discovery], and empties [method get_lan_games].
+    #[func]
+    fn stop_lan_discovery(&self) {
+        self.features.lan.with(LanDiscovery::stop);
+    }
+
+    /// Returns the sessions of this game that [method start_lan_discovery] has found, at most 64,
+    /// in the order of their discovery. Each is a dictionary with the keys `name`, `address` (its
+    /// IP address), `version` (of the game), `joinable` (`false` for another version of the game or
+    /// the addon) and `url` (for [method connect_to_server]; empty unless it is joinable). A game
+    /// that has crashed disappears within 15 seconds.
+    ///
+    /// Anyone on the network can announce any name. Join only a game that the player has chosen,
+    /// and do not pass it a `token`.
+    #[func]
+    fn get_lan_games(&self) -> Array<VarDictionary> {
+        self.features.lan.borrow().games()
+    }
+}
