@@ -20,6 +20,7 @@
 //! | [`monado`], [`feeder`] | a simulated OpenXR runtime and its input |
 //! | [`hands`] | compares hand replication with `MultiplayerSynchronizer` |
 //! | [`physics`] | compares physics replication with `MultiplayerSynchronizer` |
+//! | [`voice`] | a sound server that feeds Godot's microphone and records its output |
 //! | [`apply`] | measures the main-thread time for applying changes |
 //! | [`distribution`] | medians and quantiles |
 //! | [`capture`] | captures the packets of a port |
@@ -56,6 +57,7 @@ pub mod server;
 pub mod setup;
 pub mod stalls;
 pub mod terminal;
+pub mod voice;
 pub mod xr_tools;
 
 pub use failure::{Failure, Outcome, print_uncaptured};

@@ -146,6 +146,9 @@ public static class SyncedSession
     public static long StandbyConnections { get => Native.Get("standby_connections").As<long>(); set => Native.Set("standby_connections", value); }
     public static long CacheSizeMb { get => Native.Get("cache_size_mb").As<long>(); set => Native.Set("cache_size_mb", value); }
     public static long ApplyBudgetUsec { get => Native.Get("apply_budget_usec").As<long>(); set => Native.Set("apply_budget_usec", value); }
+    public static long VoiceChannels { get => Native.Get("voice_channels").As<long>(); set => Native.Set("voice_channels", value); }
+    public static long VoiceSpeakersMax { get => Native.Get("voice_speakers_max").As<long>(); set => Native.Set("voice_speakers_max", value); }
+    public static void BlockVoice(long playerId, bool blocked = true) => Native.Call("block_voice", playerId, blocked);
     public static Signal ChangeRoom(string room, Array carriedNodes = null, Dictionary options = null) => Native.Call("change_room", room, carriedNodes ?? new(), options ?? new()).As<Signal>();
     public static void ClearCache() => Native.Call("clear_cache");
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
@@ -182,10 +185,13 @@ public static class SyncedSession
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
     public static bool IsPlayerMuted(long playerId = 0) => Native.Call("is_player_muted", playerId).As<bool>();
+    public static bool IsVoiceBlocked(long playerId) => Native.Call("is_voice_blocked", playerId).As<bool>();
+    public static bool IsVoiceMuted(long playerId) => Native.Call("is_voice_muted", playerId).As<bool>();
     public static Signal JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Signal>();
     public static Signal JoinRoom(string code, Dictionary options = null) => Native.Call("join_room", code, options ?? new()).As<Signal>();
     public static void Leave() => Native.Call("leave");
     public static Signal ListRooms(Dictionary filter = null, Dictionary options = null) => Native.Call("list_rooms", filter ?? new(), options ?? new()).As<Signal>();
+    public static void MuteVoice(long playerId, bool muted = true) => Native.Call("mute_voice", playerId, muted);
     public static Error PlayOffline(Dictionary options = null) => Native.Call("play_offline", options ?? new()).As<Error>();
     public static Signal QuickMatch(Dictionary filter = null, Dictionary options = null) => Native.Call("quick_match", filter ?? new(), options ?? new()).As<Signal>();
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
@@ -270,6 +276,35 @@ public sealed record SyncedTransaction(RefCounted Native)
     public SyncedTransaction SetProperty(SyncedNode node, string property, Variant value) => Native.Call("set_property", node.Native, property, value).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction TransferOwnership(SyncedNode node, long playerId) => Native.Call("transfer_ownership", node.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction TransferToRoom(SyncedNode node, string room, string parentPath = "", string password = "") => Native.Call("transfer_to_room", node.Native, room, parentPath, password).As<RefCounted>() is { } native ? new(native) : null;
+}
+
+public sealed record SyncedVoice(Node3D Native)
+{
+    public const long ActivationVoice = 0;
+    public const long ActivationPushToTalk = 1;
+    public const long ActivationAlways = 2;
+    public const long ScopeRoom = 0;
+    public const long ScopeTeam = 1;
+    public const long ScopeChannel = 2;
+    public SyncedVoice() : this(ClassDB.Instantiate("SyncedVoice").As<Node3D>()) { }
+    public long Activation { get => Native.Get("activation").As<long>(); set => Native.Set("activation", value); }
+    public StringName PushToTalkAction { get => Native.Get("push_to_talk_action").As<StringName>(); set => Native.Set("push_to_talk_action", value); }
+    public bool Talking { get => Native.Get("talking").As<bool>(); set => Native.Set("talking", value); }
+    public bool MicrophoneMuted { get => Native.Get("microphone_muted").As<bool>(); set => Native.Set("microphone_muted", value); }
+    public long PlayerId { get => Native.Get("player_id").As<long>(); set => Native.Set("player_id", value); }
+    public double MaxDistance { get => Native.Get("max_distance").As<double>(); set => Native.Set("max_distance", value); }
+    public long Scope { get => Native.Get("scope").As<long>(); set => Native.Set("scope", value); }
+    public long Channel { get => Native.Get("channel").As<long>(); set => Native.Set("channel", value); }
+    public bool NoiseSuppression { get => Native.Get("noise_suppression").As<bool>(); set => Native.Set("noise_suppression", value); }
+    public bool EchoCancellation { get => Native.Get("echo_cancellation").As<bool>(); set => Native.Set("echo_cancellation", value); }
+    public long Bitrate { get => Native.Get("bitrate").As<long>(); set => Native.Set("bitrate", value); }
+    public StringName Bus { get => Native.Get("bus").As<StringName>(); set => Native.Set("bus", value); }
+    public double GetLevel() => Native.Call("get_level").As<double>();
+    public string GetMicrophoneFault() => Native.Call("get_microphone_fault").As<string>();
+    public bool IsSpeaking() => Native.Call("is_speaking").As<bool>();
+    public event System.Action<bool> Speaking { add => Native.Connect("speaking", Callable.From(value)); remove => Native.Disconnect("speaking", Callable.From(value)); }
+    public event System.Action<string, string> MicrophoneFailed { add => Native.Connect("microphone_failed", Callable.From(value)); remove => Native.Disconnect("microphone_failed", Callable.From(value)); }
+    public event System.Action MicrophoneRecovered { add => Native.Connect("microphone_recovered", Callable.From(value)); remove => Native.Disconnect("microphone_recovered", Callable.From(value)); }
 }
 
 public sealed record SyncedXRTools(Node Native)

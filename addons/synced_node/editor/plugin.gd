@@ -9,7 +9,7 @@ const INSPECTOR_PLUGIN := "res://addons/synced_node/editor/inspector_plugin.gd"
 const EXTENSION := "res://addons/synced_node/synced_node.gdextension"
 const ExportSceneRules := preload("res://addons/synced_node/editor/export_scene_rules.gd")
 const EXPORT_ITEM := "Export Scene Rules for Servers"
-const WARNING_CLASSES: PackedStringArray = ["SyncedNode", "SyncedSpawner", "SyncedGrab"]
+const WARNING_CLASSES: PackedStringArray = ["SyncedNode", "SyncedSpawner", "SyncedGrab", "SyncedVoice"]
 
 var _inspector_plugin: EditorInspectorPlugin
 

@@ -9,7 +9,7 @@ use godot::{
 };
 
 use crate::{
-    classes::{node::SyncedNode, session::SyncedSession},
+    classes::{node::SyncedNode, session::SyncedSession, voice::SyncedVoice},
     engine::game_server,
     session::{network_conditions, room_options},
     tracker::openxr,
@@ -37,6 +37,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
             room_options::add_setting();
             SyncedNode::register_enums();
             SyncedSession::register_enums();
+            SyncedVoice::register_enums();
             game_server::watch_supervisor();
         }
         if stage == InitStage::MainLoop {

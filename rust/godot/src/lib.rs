@@ -11,7 +11,7 @@
 //! ```text
 //! classes   the API that game developers see
 //! session   starting a session, the passes of a frame, settings, statistics
-//! features  physics, grabs, XR Tools, controller tracking
+//! features  physics, grabs, XR Tools, controller tracking, voice
 //! send      local changes, RPCs and spawns become proposals and live values
 //! receive   commits, RPCs and live values are applied to the scene
 //! scene     binding, instantiating, reparenting and removing nodes

@@ -65,3 +65,4 @@ mod values;
 mod vault_guide;
 mod visibility;
 mod visibility_guide;
+mod voice;

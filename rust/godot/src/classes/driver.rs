@@ -45,6 +45,15 @@ impl INode for SyncedDriver {
                     .set_away(AwayReason::Paused, is_paused)
             });
         }
+        let has_returned = matches!(
+            what,
+            NodeNotification::APPLICATION_RESUMED | NodeNotification::APPLICATION_FOCUS_IN
+        );
+        if (is_paused || has_returned)
+            && let Passes::Late(frame) = &mut self.passes
+        {
+            frame.set_suspended(is_paused);
+        }
     }
 
     fn process(&mut self, _delta: f64) {

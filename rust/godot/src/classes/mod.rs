@@ -20,4 +20,5 @@ mod snap_zone;
 mod spawner;
 mod trajectory;
 mod transaction;
+pub(crate) mod voice;
 mod xr_tools;

@@ -6,6 +6,7 @@ pub(crate) mod lan;
 pub(crate) mod physics;
 pub(crate) mod tracking;
 pub(crate) mod view;
+pub(crate) mod voice;
 pub(crate) mod xr_tools;
 
 use self::{grab::Grabs, lan::LanDiscovery, xr_tools::XrTools};
@@ -19,4 +20,6 @@ pub(crate) struct Features {
     pub lan: Shared<LanDiscovery>,
     pub xr_tools: Shared<XrTools>,
     pub device_events: Shared<DeviceEvents>,
+    pub voices: Shared<voice::Voices>,
+    pub listening: Shared<voice::Listening>,
 }

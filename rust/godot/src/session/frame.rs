@@ -15,6 +15,7 @@ use crate::{
         physics::{BodyList, PhysicsPass},
         tracking::TrackingPass,
         view::ViewPass,
+        voice::VoicePass,
         xr_tools::XrToolsPass,
     },
     receive::{apply, messages, playout::PlayoutPass, reparent_limit::ReparentLimit, room_lists},
@@ -52,6 +53,7 @@ pub(crate) struct LateFrame {
     bodies: BodyList,
     retries: RetryPass,
     view: ViewPass,
+    voice: VoicePass,
     frames: u64,
 }
 
@@ -114,6 +116,7 @@ impl LateFrame {
         let Some(early) = session.with(|state| state.frame_stats_mut().take_early()) else {
             // Trackers and grabs also work without a session.
             self.run_features(session, features);
+            self.run_voice(session, features);
             return;
         };
         let meter = CostMeter::start();
@@ -134,6 +137,7 @@ impl LateFrame {
         self.run_features(session, features);
         self.changes.run(session);
         self.view.run(session, &features.grabs);
+        self.run_voice(session, features);
         session.with(|state| {
             self.positions.run(state, clock::now());
             if let Some(channel) = state.connection_mut().channel() {
@@ -141,6 +145,16 @@ impl LateFrame {
             }
             state.frame_stats_mut().frame_done(early, meter.cost(0));
         });
+    }
+
+    /// Handles the application's being paused, or its return to the foreground.
+    pub(crate) const fn set_suspended(&mut self, is_suspended: bool) {
+        self.voice.set_suspended(is_suspended);
+    }
+
+    fn run_voice(&mut self, session: &SessionHandle, features: &Features) {
+        self.voice
+            .run(session, &features.voices, &features.listening);
     }
 
     fn run_features(&mut self, session: &SessionHandle, features: &Features) {

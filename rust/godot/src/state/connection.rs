@@ -76,6 +76,7 @@ pub(crate) struct SessionConnection {
     fault: &'static str,
     /// What the sessions that have ended have seen.
     seen_before: SeenTimes,
+    sessions_ended: u64,
 }
 
 impl SessionConnection {
@@ -174,6 +175,11 @@ impl SessionConnection {
             SessionLink::Network(threads) => Some(threads),
             SessionLink::Local(_) => None,
         }
+    }
+
+    /// Differs for each session of this game, and stays the same when a session is resumed.
+    pub(crate) const fn session_number(&self) -> u64 {
+        self.sessions_ended
     }
 
     pub(crate) const fn seen_before(&self) -> &SeenTimes {
@@ -330,6 +336,7 @@ impl SessionConnection {
             threads.stop();
             self.retired.push(*threads);
         }
+        self.sessions_ended += 1;
         self.is_implicit = false;
         self.is_closing = false;
         self.notified_scene = None;

@@ -9,6 +9,7 @@ const Tests: Array[GDScript] = [
 	preload("scene_picker_tests.gd"),
 	preload("configuration_warnings_tests.gd"),
 	preload("grab_warnings_tests.gd"),
+	preload("voice_warnings_tests.gd"),
 	preload("change_type_tests.gd"),
 	preload("avatar_tests.gd"),
 	preload("scene_rules_tests.gd"),

@@ -251,6 +251,7 @@ impl SyncedSession {
         features.grabs.with(std::mem::take);
         features.carried.with(std::mem::take);
         features.xr_tools.with(std::mem::take);
+        features.voices.with(std::mem::take);
         let mut state = context::session().with(std::mem::take);
         let mut connection = std::mem::take(state.connection_mut());
         // Dropping the state waits for a save, which may still need its copy of the world.

@@ -13,9 +13,10 @@ mod rooms;
 mod single_player;
 mod start;
 mod view;
+mod voice_chat;
 
 use godot::{classes::Node, prelude::*};
-use synced_protocol::{id::PlayerId, time::Micros};
+use synced_protocol::{id::PlayerId, time::Micros, voice::MAX_SPEAKERS};
 
 use crate::{
     features::Features,
@@ -140,6 +141,16 @@ pub(crate) struct SyncedSession {
     #[var]
     #[init(val = 2000)]
     apply_budget_usec: i64,
+
+    /// The voice channels that this player listens to, as a bit mask: bit `n` stands for
+    /// [member SyncedVoice.channel] `n`. Any player can listen to any channel.
+    #[var(get = get_voice_channels, set = set_voice_channels)]
+    voice_channels: PhantomVar<i64>,
+
+    /// The number of players that this player hears at once, from `0` to `8`; `4` by default. If
+    /// more are speaking, the server forwards the loudest. With `0`, this player hears nobody.
+    #[var(get = get_voice_speakers_max, set = set_voice_speakers_max)]
+    voice_speakers_max: PhantomVar<i64>,
 
     #[init(val = Shared::new(SessionState::new()))]
     state: Shared<SessionState>,
@@ -278,6 +289,32 @@ impl SyncedSession {
     /// per frame from the remaining sources.
     #[signal]
     pub(crate) fn capture_lost(reason: GString);
+
+    #[func]
+    fn get_voice_channels(&self) -> i64 {
+        self.features.listening.borrow().channels().into()
+    }
+
+    #[func]
+    fn set_voice_channels(&mut self, channels: i64) {
+        // The higher bits are dropped, so that -1 means all channels.
+        self.features
+            .listening
+            .with(|listening| listening.set_channels(channels as u32));
+    }
+
+    #[func]
+    fn get_voice_speakers_max(&self) -> i64 {
+        self.features.listening.borrow().speakers_max().into()
+    }
+
+    #[func]
+    fn set_voice_speakers_max(&mut self, speakers_max: i64) {
+        let speakers_max = speakers_max.clamp(0, MAX_SPEAKERS.into()) as u8;
+        self.features
+            .listening
+            .with(|listening| listening.set_speakers_max(speakers_max));
+    }
 
     /// The time that each frame may spend applying events.
     pub(crate) fn apply_budget(&self) -> Micros {

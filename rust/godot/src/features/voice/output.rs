@@ -1,0 +1,145 @@
+//! Plays one speaker's stream through an audio player.
+
+use godot::{
+    classes::{
+        AudioStreamGenerator, AudioStreamGeneratorPlayback, AudioStreamPlayer, AudioStreamPlayer3D,
+        audio_stream_player_3d::AttenuationModel,
+        node::{InternalMode, ProcessMode},
+    },
+    prelude::*,
+};
+use synced_voice::SAMPLE_RATE;
+
+use super::timeline::QUEUE_MAX;
+
+/// The distance in meters up to which a voice has its full volume, apart from the fade to its
+/// range.
+const UNIT_SIZE_M: f32 = 5.0;
+const PLAYER_CLASSES: [&str; 3] = [
+    "AudioStreamPlayer3D",
+    "AudioStreamPlayer2D",
+    "AudioStreamPlayer",
+];
+
+/// Where and how a speaker is played.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Placement {
+    /// The speaker's `SyncedVoice`, or the tree's root for a radio without one.
+    pub parent: InstanceId,
+    /// Whether the speech has no position.
+    pub is_radio: bool,
+    pub range_m: u16,
+    pub bus: StringName,
+}
+
+/// A running audio player. Adding one may run scripts.
+#[derive(Debug)]
+pub(super) struct Output {
+    placement: Placement,
+    player: Gd<Node>,
+    /// Whether the player is not the game's.
+    is_internal: bool,
+    playback: Gd<AudioStreamGeneratorPlayback>,
+    capacity: i32,
+}
+
+impl Output {
+    pub(super) fn start(placement: Placement) -> Option<Self> {
+        let mut parent = Gd::<Node>::try_from_instance_id(placement.parent).ok()?;
+        let child = own_player(&parent, placement.is_radio);
+        let is_internal = child.is_none();
+        let mut player = child.unwrap_or_else(|| {
+            let player = new_player(&placement);
+            parent
+                .add_child_ex(&player)
+                .internal(InternalMode::BACK)
+                .done();
+            player
+        });
+        if !player.is_instance_valid() || !player.is_inside_tree() {
+            return None;
+        }
+        // The other players keep talking while this game is paused.
+        if player.get_process_mode() == ProcessMode::INHERIT {
+            player.set_process_mode(ProcessMode::ALWAYS);
+        }
+        let mut generator = AudioStreamGenerator::new_gd();
+        generator.set_mix_rate(SAMPLE_RATE as f32);
+        generator.set_buffer_length(QUEUE_MAX.as_secs_f64() as f32);
+        // The three classes have no common base class.
+        player.call("set_stream", vslice![generator]);
+        player.call("play", &[]);
+        let playback = player.call("get_stream_playback", &[]);
+        let mut playback: Gd<AudioStreamGeneratorPlayback> = playback.try_to().ok()?;
+        // A playback has only a pointer to its generator, and fades out after its player is freed.
+        playback.set_meta("generator", &generator.to_variant());
+        Some(Self {
+            placement,
+            player,
+            is_internal,
+            capacity: playback.get_frames_available(),
+            playback,
+        })
+    }
+
+    pub(super) fn is_at(&self, placement: &Placement) -> bool {
+        self.placement == *placement && self.player.is_instance_valid()
+    }
+
+    /// The number of samples that wait to be mixed.
+    pub(super) fn queued(&self) -> usize {
+        usize::try_from(self.capacity - self.playback.get_frames_available()).unwrap_or(0)
+    }
+
+    pub(super) fn push(&mut self, samples: &PackedVector2Array) {
+        self.playback.push_buffer(samples);
+        // A 2D node inherits no transform through a `SyncedVoice`, which is a 3D node.
+        if let Ok(mut player) = self.player.clone().try_cast::<Node2D>()
+            && let Some(anchor) = player.get_parent().and_then(|voice| voice.get_parent())
+            && let Ok(anchor) = anchor.try_cast::<Node2D>()
+        {
+            player.set_global_position(anchor.get_global_position());
+        }
+    }
+}
+
+impl Drop for Output {
+    fn drop(&mut self) {
+        if self.player.is_instance_valid() {
+            self.player.call("stop", &[]);
+            if self.is_internal {
+                self.player.queue_free();
+            }
+        }
+    }
+}
+
+/// The audio player that the game has put below a `SyncedVoice`.
+fn own_player(parent: &Gd<Node>, is_radio: bool) -> Option<Gd<Node>> {
+    // The children of the tree's root are scenes and autoloads.
+    parent.get_parent()?;
+    let classes = &PLAYER_CLASSES[if is_radio { 2 } else { 0 }..];
+    let children = parent.get_children();
+    classes
+        .iter()
+        .find_map(|class| children.iter_shared().find(|child| child.is_class(*class)))
+}
+
+fn new_player(placement: &Placement) -> Gd<Node> {
+    if placement.is_radio {
+        let mut player = AudioStreamPlayer::new_alloc();
+        player.set_bus(&placement.bus);
+        return player.upcast();
+    }
+    let mut player = AudioStreamPlayer3D::new_alloc();
+    player.set_bus(&placement.bus);
+    player.set_max_db(0.0);
+    player.set_unit_size(UNIT_SIZE_M);
+    player.set_max_distance(placement.range_m.into());
+    // The default filter muffles consonants even at a conversational distance.
+    player.set_attenuation_filter_db(0.0);
+    if placement.range_m == 0 {
+        player.set_attenuation_model(AttenuationModel::DISABLED);
+    }
+    player.upcast()
+}

@@ -1,0 +1,318 @@
+//! The main thread's work for voice in each frame.
+
+use godot::{
+    classes::{Engine, Input},
+    prelude::*,
+};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    time::Micros,
+    voice::{Scope, Source, VoiceSettings},
+};
+use synced_transport::clock;
+use synced_voice::Activation;
+
+use super::{
+    capture::Capture,
+    listening::Listening,
+    microphone::MicrophoneFault,
+    output::{Output, Placement},
+    stream::StreamReader,
+    timeline::FramePace,
+    voices::{VoiceHandle, VoiceStatus, Voices},
+    worker::{Event, Speaking, Worker},
+};
+use crate::{
+    engine::{game_server, hierarchy, viewpoint},
+    scene::report,
+    state::{SessionHandle, SessionState, Shared},
+};
+
+/// The voice pass, with the microphone and the voice thread.
+#[derive(Debug, Default)]
+pub(crate) struct VoicePass {
+    /// Started when voice is first used in a session.
+    worker: Option<Worker>,
+    has_failed: bool,
+    /// The session to which the worker is connected.
+    session: Option<u64>,
+    /// The settings that this session has been told.
+    reported: Option<VoiceSettings>,
+    capture: Capture,
+    /// Whether the application is in the background, or the headset asleep.
+    is_suspended: bool,
+    /// The last push-to-talk action that was found in the input map.
+    known_action: StringName,
+    logged: Vec<MicrophoneFault>,
+    speakers: Vec<Speaker>,
+    pace: FramePace,
+    ran_at: Micros,
+    buffer: PackedVector2Array,
+    active: Vec<(InstanceId, VoiceStatus)>,
+    changed: Vec<(VoiceHandle, VoiceStatus)>,
+}
+
+#[derive(Debug)]
+struct Speaker {
+    stream: StreamReader,
+    output: Option<Output>,
+}
+
+impl VoicePass {
+    /// Handles the application's being paused, or its return to the foreground.
+    pub(crate) const fn set_suspended(&mut self, is_suspended: bool) {
+        self.is_suspended = is_suspended;
+        if !is_suspended {
+            self.capture.resumed();
+        }
+    }
+
+    /// Runs once per frame, after everything has moved. May run scripts.
+    pub(crate) fn run(
+        &mut self,
+        session: &SessionHandle,
+        voices: &Shared<Voices>,
+        listening: &Shared<Listening>,
+    ) {
+        let is_used = !voices.borrow().is_empty();
+        if !is_used && self.worker.is_none() {
+            return;
+        }
+        let now = clock::now();
+        let elapsed = now - std::mem::replace(&mut self.ran_at, now);
+        let online = session.with(|state| online_session(state));
+        if online.is_some() {
+            self.start_worker();
+        }
+        let me = session.with(|state| {
+            self.connect(state, online);
+            self.session.filter(|_| self.session == online)?;
+            listening.with(|listening| {
+                let settings = listening.settings(state);
+                self.report(state, settings, is_used);
+            });
+            Some(state.connection().me())
+        });
+        self.active.clear();
+        let mut own = None;
+        if let Some(me) = me {
+            session.with(|state| voices.with(|voices| voices.assign(state)));
+            own = voices.borrow().of(me);
+        }
+        match own.filter(|_| !self.is_suspended) {
+            Some((voice, node)) => self.speak(session, &voice, node, elapsed),
+            None => self.capture.skip(),
+        }
+        self.receive(session, elapsed);
+        self.play(session, voices);
+        if let Some(worker) = self.worker.as_ref().filter(|_| me.is_some()) {
+            worker.wake();
+        }
+        voices.with(|voices| voices.update(&self.active, &mut self.changed));
+        for (voice, status) in self.changed.drain(..) {
+            if voice.is_instance_valid() && voice.is_inside_tree() {
+                voice.class().show(status);
+            }
+        }
+    }
+
+    fn start_worker(&mut self) {
+        if self.worker.is_some() || self.has_failed {
+            return;
+        }
+        match Worker::start() {
+            Ok(worker) => self.worker = Some(worker),
+            Err(error) => {
+                self.has_failed = true;
+                godot_error!("SyncedVoice: the voice thread cannot be started: {error}");
+            }
+        }
+    }
+
+    fn connect(&mut self, state: &mut SessionState, online: Option<u64>) {
+        if self.session != online
+            && let Some(worker) = self.worker.as_mut().filter(|worker| worker.is_ready())
+        {
+            let channel = state.connection_mut().channel();
+            worker.connect(online.and(channel).map(|channel| channel.open_voice()));
+            (self.session, self.reported) = (online, None);
+        }
+    }
+
+    /// A game without any voice has nowhere to play speech, so it asks for none.
+    fn report(&mut self, state: &mut SessionState, settings: &VoiceSettings, is_used: bool) {
+        let speakers_max = if is_used { settings.speakers_max } else { 0 };
+        let is_known = self.reported.as_ref().is_some_and(|it| {
+            (it.speakers_max, it.channels) == (speakers_max, settings.channels)
+                && (&it.muted, &it.blocked) == (&settings.muted, &settings.blocked)
+        });
+        if !is_known && let Some(channel) = state.connection_mut().channel() {
+            let settings = VoiceSettings {
+                speakers_max,
+                ..settings.clone()
+            };
+            channel.set_voice_settings(settings.clone());
+            self.reported = Some(settings);
+        }
+    }
+
+    fn speak(
+        &mut self,
+        session: &SessionHandle,
+        voice: &VoiceHandle,
+        node: Option<NodeId>,
+        elapsed: Micros,
+    ) {
+        let config = voice.class().config();
+        // A radio also reaches the players who do not see the speaker.
+        let is_unlimited_radio = config.scope != Scope::Room && config.range_m == 0;
+        let mut speaking = Speaking {
+            settings: config.sender,
+            scope: config.scope,
+            source: Source {
+                node: node.filter(|_| !is_unlimited_radio),
+                position: position(voice),
+                range_m: config.range_m,
+            },
+        };
+        if config.sender.activation == Activation::PushToTalk {
+            speaking.settings.is_talking |=
+                self.is_pressed(session, voice, &config.push_to_talk_action);
+        }
+        let Some(worker) = &mut self.worker else {
+            return;
+        };
+        self.capture.run(worker, speaking, clock::now(), elapsed);
+        let fault = self.capture.fault();
+        let status = VoiceStatus {
+            fault,
+            ..worker.status()
+        };
+        self.active.push((voice.instance_id_unchecked(), status));
+        if let Some(fault) = fault.filter(|fault| !self.logged.contains(fault))
+            && voice.is_instance_valid()
+        {
+            self.logged.push(fault);
+            let path = report::path(voice);
+            godot_warn!("SyncedVoice at {path}: {}", fault.message());
+        }
+    }
+
+    fn is_pressed(
+        &mut self,
+        session: &SessionHandle,
+        voice: &VoiceHandle,
+        action: &StringName,
+    ) -> bool {
+        if action.is_empty() {
+            return false;
+        }
+        // The engine would log an unknown action in each frame. The bindings lack `InputMap`.
+        if *action != self.known_action {
+            let map = Engine::singleton().get_singleton("InputMap");
+            if !map
+                .is_some_and(|mut map| map.call("has_action", &[action.to_variant()]).booleanize())
+            {
+                let fault = format!(
+                    "the push-to-talk action \"{action}\" does not exist. Add it to the Input Map"
+                );
+                report::error_once(session, voice, &fault);
+                return false;
+            }
+            self.known_action = action.clone();
+        }
+        Input::singleton().is_action_pressed(action)
+    }
+
+    fn receive(&mut self, session: &SessionHandle, elapsed: Micros) {
+        let Some(worker) = &mut self.worker else {
+            return;
+        };
+        let min_delay = session.with(|state| {
+            let unmeasured = playout_delay(state, PlayerId::SERVER);
+            state.clock().delay_max().max(unmeasured)
+        });
+        worker.set_pace(self.pace.lead(elapsed), min_delay);
+        while let Some(event) = worker.next_event() {
+            match event {
+                Event::Opened(stream) => {
+                    self.speakers
+                        .retain(|it| it.stream.speaker() != stream.speaker());
+                    self.speakers.push(Speaker {
+                        stream,
+                        output: None,
+                    });
+                }
+                Event::Failed(error) => godot_error!("SyncedVoice: {error}"),
+            }
+        }
+        self.speakers.retain(|it| !it.stream.has_ended());
+    }
+
+    fn play(&mut self, session: &SessionHandle, voices: &Shared<Voices>) {
+        for Speaker { stream, output } in &mut self.speakers {
+            let speaker = stream.speaker();
+            stream.set_min_delay(session.with(|state| playout_delay(state, speaker)));
+            let voice = voices.borrow().of(speaker).map(|(voice, _)| voice);
+            let placement = match &voice {
+                Some(voice) => Some(placement(voice, stream.is_radio())),
+                None if stream.is_radio() => radio_placement(session, voices),
+                None => None,
+            };
+            if !(output.as_ref().zip(placement.as_ref())).is_some_and(|(it, at)| it.is_at(at)) {
+                // Both may use the same audio player, so the old one stops first.
+                *output = None;
+                *output = placement.and_then(Output::start);
+            }
+            let now = clock::now();
+            let queued = output.as_ref().map_or(0, Output::queued);
+            stream.read(now, queued, &mut self.buffer);
+            if let Some(output) = output {
+                output.push(&self.buffer);
+            }
+            let status = stream.status(now);
+            self.active
+                .extend(voice.map(|voice| (voice.instance_id_unchecked(), status)));
+        }
+    }
+}
+
+/// The number of the present session, if it can have other players to talk to.
+fn online_session(state: &SessionState) -> Option<u64> {
+    let connection = state.connection();
+    (connection.is_joined() && connection.threads().is_some() && !game_server::has_started())
+        .then(|| connection.session_number())
+}
+
+/// How far in the past a player's head and hands are shown.
+fn playout_delay(state: &SessionState, player: PlayerId) -> Micros {
+    state.clock().now() - state.clock().shown_at(player)
+}
+
+/// In a 2D scene, the voice is where its parent is.
+fn position(voice: &VoiceHandle) -> [f32; 3] {
+    let parent = voice.get_parent().filter(|it| it.is_class("Node2D"));
+    viewpoint::position(parent.as_ref().unwrap_or(voice.node())).unwrap_or_default()
+}
+
+fn placement(voice: &VoiceHandle, is_radio: bool) -> Placement {
+    let config = voice.class().config();
+    Placement {
+        parent: voice.instance_id(),
+        is_radio,
+        range_m: config.range_m,
+        bus: config.bus,
+    }
+}
+
+/// A speaker whose voice is not in this game's scene is played on the bus of this player's voice.
+fn radio_placement(session: &SessionHandle, voices: &Shared<Voices>) -> Option<Placement> {
+    let me = session.with(|state| state.connection().me());
+    let own = voices.borrow().of(me);
+    Some(Placement {
+        parent: hierarchy::tree_root()?.instance_id(),
+        is_radio: true,
+        range_m: 0,
+        bus: own.map_or_else(|| "Master".into(), |(own, _)| own.class().config().bus),
+    })
+}

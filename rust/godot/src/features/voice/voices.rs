@@ -1,0 +1,121 @@
+//! The `SyncedVoice` nodes in the tree, and the players to whom they belong.
+
+use godot::prelude::*;
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    voice::Scope,
+};
+use synced_voice::SenderSettings;
+
+use super::microphone::MicrophoneFault;
+use crate::{
+    engine::{handle::Handle, hierarchy},
+    state::SessionState,
+};
+
+/// A `SyncedVoice`.
+pub(crate) type VoiceHandle = Handle<dyn VoiceClass>;
+
+/// The methods of `SyncedVoice`.
+pub(crate) trait VoiceClass {
+    /// The player that a script has assigned.
+    fn player(&self) -> Option<PlayerId>;
+    /// The settings from the inspector.
+    fn config(&self) -> VoiceConfig;
+    /// Stores the status, and emits the signals for its changes. May run scripts.
+    fn show(&self, status: VoiceStatus);
+}
+
+/// The settings of a `SyncedVoice`.
+#[derive(Debug, Clone)]
+pub(crate) struct VoiceConfig {
+    pub sender: SenderSettings,
+    /// Empty for none.
+    pub push_to_talk_action: StringName,
+    pub scope: Scope,
+    /// `0` for any distance.
+    pub range_m: u16,
+    pub bus: StringName,
+}
+
+/// What a `SyncedVoice` tells scripts.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub(crate) struct VoiceStatus {
+    pub level: f32,
+    pub is_speaking: bool,
+    pub fault: Option<MicrophoneFault>,
+}
+
+/// The voices, in the order in which they entered the tree.
+#[derive(Debug, Default)]
+pub(crate) struct Voices {
+    entries: Vec<Entry>,
+}
+
+#[derive(Debug)]
+struct Entry {
+    handle: VoiceHandle,
+    /// Nearest first. Any of them may become a synced root later.
+    ancestors: Vec<InstanceId>,
+    /// The nearest synced root.
+    node: Option<NodeId>,
+    player: Option<PlayerId>,
+    shown: VoiceStatus,
+}
+
+impl Voices {
+    pub(crate) fn entered(&mut self, handle: VoiceHandle) {
+        let ancestors = hierarchy::self_and_ancestors(handle.node());
+        self.entries.push(Entry {
+            ancestors: ancestors.map(|node| node.instance_id()).collect(),
+            handle,
+            node: None,
+            player: None,
+            shown: VoiceStatus::default(),
+        });
+    }
+
+    pub(crate) fn left(&mut self, voice: InstanceId) {
+        self.entries
+            .retain(|entry| entry.handle.instance_id_unchecked() != voice);
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Finds each voice's present player.
+    pub(super) fn assign(&mut self, state: &SessionState) {
+        for entry in &mut self.entries {
+            let mut ancestors = entry.ancestors.iter();
+            entry.node = ancestors.find_map(|node| state.directory().id_of(*node));
+            let owner = || Some(state.replicated().get(entry.node?)?.owner());
+            let player = entry.handle.class().player().or_else(owner);
+            entry.player = player.filter(|player| *player != PlayerId::SERVER);
+        }
+    }
+
+    /// A player's voice and its synced root. Of several, the newest is used, so that a new avatar
+    /// takes over from one that is about to be removed.
+    pub(super) fn of(&self, player: PlayerId) -> Option<(VoiceHandle, Option<NodeId>)> {
+        let mut entries = self.entries.iter();
+        let entry = entries.rfind(|entry| entry.player == Some(player))?;
+        Some((entry.handle.clone(), entry.node))
+    }
+
+    /// Lists the voices whose status has changed. Those that are not in `active` are silent.
+    pub(super) fn update(
+        &mut self,
+        active: &[(InstanceId, VoiceStatus)],
+        changed: &mut Vec<(VoiceHandle, VoiceStatus)>,
+    ) {
+        for entry in &mut self.entries {
+            let id = entry.handle.instance_id_unchecked();
+            let status = active.iter().find(|(voice, _)| *voice == id);
+            let status = status.map(|(_, status)| *status).unwrap_or_default();
+            if std::mem::replace(&mut entry.shown, status) != status {
+                changed.push((entry.handle.clone(), status));
+            }
+        }
+    }
+}

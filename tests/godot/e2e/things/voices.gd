@@ -1,0 +1,79 @@
+extends Node3D
+## Players with voices, and tools for measuring them.
+
+## The arguments of each `speaking` signal of another player's voice.
+var heard: Array[bool] = []
+## The code of each `microphone_failed` signal, and an empty string for each recovery.
+var faults: Array[String] = []
+
+var _loop: AudioStreamGeneratorPlayback
+
+
+func _ready() -> void:
+	child_entered_tree.connect(_on_child_entered_tree)
+
+
+func _process(_delta: float) -> void:
+	if _loop != null:
+		_loop.push_buffer(AudioServer.get_input_frames(AudioServer.get_input_frames_available()))
+
+
+func enable_input() -> void:
+	ProjectSettings.set_setting("audio/driver/enable_input", true)
+
+
+func add_voice() -> SyncedVoice:
+	return ($SyncedSpawner as SyncedSpawner).spawn("res://things/talker.tscn").get_node("SyncedVoice")
+
+
+## The newest voice of a player, or null.
+func voice(player_id := SyncedSession.get_player_id()) -> SyncedVoice:
+	return voices().filter(func(it: SyncedVoice) -> bool: return _synced(it).get_owner_id() == player_id).pop_back()
+
+
+func voices() -> Array[Node]:
+	return find_children("*", "SyncedVoice", true, false)
+
+
+func speakers() -> int:
+	return voices().filter(func(it: SyncedVoice) -> bool: return it.is_speaking()).size()
+
+
+## Whether the loudspeakers play anything.
+func is_audible() -> bool:
+	return AudioServer.get_bus_peak_volume_left_db(0, 0) > -40.0
+
+
+## Plays the microphone without a codec or a network, as quickly as a script can.
+func loop_microphone() -> void:
+	var generator := AudioStreamGenerator.new()
+	generator.mix_rate_mode = AudioStreamGenerator.MIX_RATE_INPUT
+	var player := AudioStreamPlayer.new()
+	player.stream = generator
+	add_child(player)
+	player.play()
+	AudioServer.set_input_device_active(true)
+	_loop = player.get_stream_playback()
+
+
+## The extension's time in each of the next frames, in milliseconds.
+func frame_times(frames: int) -> Array[float]:
+	var times: Array[float] = []
+	for frame in frames + 1:
+		await get_tree().process_frame
+		times.append(1000.0 * Performance.get_custom_monitor(&"synced_node/frame_time"))
+	return times.slice(1)
+
+
+func _synced(of: SyncedVoice) -> SyncedNode:
+	return of.get_node("../SyncedNode")
+
+
+func _on_child_entered_tree(child: Node) -> void:
+	var added: SyncedVoice = child.get_node_or_null("SyncedVoice")
+	if added != null:
+		added.speaking.connect(func(is_speaking: bool) -> void:
+			if not _synced(added).is_owner():
+				heard.append(is_speaking))
+		added.microphone_failed.connect(func(code: String, _message: String) -> void: faults.append(code))
+		added.microphone_recovered.connect(func() -> void: faults.append(""))
