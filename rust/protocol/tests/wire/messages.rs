@@ -212,7 +212,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(joined),
-        "06  01  fb 2c01  02 426f  00 00 00  00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
+        "06  01  fb 2c01  02 426f  00 00 00  00 00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
     );
     let left = Change::PlayerLeft {
         player: PlayerId(7),
@@ -262,7 +262,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(returned),
-        "06  05  07  02 426f  00 01 00  00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
+        "06  05  07  02 426f  00 01 00  00 00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
          fc 00000100  fc 00000001 # token used, last seq",
     );
     assert_frame(

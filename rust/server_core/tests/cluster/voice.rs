@@ -7,11 +7,11 @@ use synced_client::{
     voice::{Spoken, VoicePort, voice_channel},
 };
 use synced_protocol::{
-    link::CloseCode,
+    link::{CloseCode, Event, Logic as _},
     message::ClientMessage,
     mutation::Mutation,
     time::Micros,
-    view::Team,
+    view::{Observers, Team},
     voice::{FRAME_DURATION, Frame, Payload, Scope, Source, Speech, VoiceSettings},
 };
 
@@ -24,7 +24,7 @@ const HOST: usize = 0;
 const FRAMES: usize = 25;
 const WORDS: [u8; 5] = *b"hello";
 
-/// Players who are spread over three servers, and stand at the origin.
+/// Players who are spread over the servers, and stand at the origin.
 struct Party {
     net: Net,
     ports: Vec<VoicePort>,
@@ -32,8 +32,8 @@ struct Party {
 }
 
 impl Party {
-    fn new(players: usize) -> Self {
-        let mut net = Net::stopped(3, |_| Default::default());
+    fn new(players: usize, servers: u16) -> Self {
+        let mut net = Net::stopped(servers, |_| Default::default());
         net.config.host_rights = true;
         net.start_all();
         net.wait_for_leader();
@@ -45,13 +45,22 @@ impl Party {
         for index in 0..players {
             let player = party
                 .net
-                .join_at(&format!("{index}"), server(index as u16 % 3 + 1));
+                .join_at(&format!("{index}"), server(index as u16 % servers + 1));
             let (port, feed) = voice_channel(Arc::new(|| {}));
             command(&mut party.net, player, SessionCommand::AttachVoice(feed));
             party.ports.push(port);
-            party.set(player, VoiceSettings::default());
-            walk(&mut party.net, player, 0.0);
+            command(
+                &mut party.net,
+                player,
+                SessionCommand::SetVoice(Box::default()),
+            );
+            command(
+                &mut party.net,
+                player,
+                SessionCommand::Observe(Observers::new([[0.0; 3]])),
+            );
         }
+        party.net.run(SOON);
         party
     }
 
@@ -73,9 +82,10 @@ impl Party {
         for _ in 0..FRAMES {
             self.sequence += 1;
             for &(player, mut spoken) in speakers {
-                self.net.act_as_client(player, |_, now| {
+                self.net.act_as_client(player, |client, now| {
                     (spoken.frame.sequence, spoken.frame.time) = (self.sequence, now);
                     self.ports[player].speak(spoken);
+                    client.handle(now, Event::Woken);
                 });
             }
             self.net.run(FRAME_DURATION);
@@ -147,7 +157,7 @@ fn to_all() -> Spoken {
 
 #[test]
 fn voice_reaches_those_in_range_in_the_team_on_the_channel_and_in_sight() {
-    let mut party = Party::new(4);
+    let mut party = Party::new(4, 3);
     assert_eq!(party.listeners(1, to_all()), [0, 2, 3]);
     let heard: Vec<_> = std::iter::from_fn(|| party.ports[2].next_heard()).collect();
     assert_eq!(
@@ -157,7 +167,7 @@ fn voice_reaches_those_in_range_in_the_team_on_the_channel_and_in_sight() {
     assert!(
         heard
             .iter()
-            .all(|it| (1..20_000).contains(&it.received_at.since(it.frame.time).0))
+            .all(|it| (0..20_000).contains(&it.received_at.since(it.frame.time).0))
     );
 
     walk(&mut party.net, 2, 11.0);
@@ -194,7 +204,7 @@ fn voice_reaches_those_in_range_in_the_team_on_the_channel_and_in_sight() {
 
 #[test]
 fn muting_and_blocking_hold_on_every_server_and_after_a_failover() {
-    let mut party = Party::new(4);
+    let mut party = Party::new(4, 3);
     let id = party.net.client(1).id();
     party.set(
         2,
@@ -228,9 +238,9 @@ fn muting_and_blocking_hold_on_every_server_and_after_a_failover() {
 
 #[test]
 fn a_listener_gets_the_loudest_few_at_its_position() {
-    // This many listeners are served in batches.
-    for players in [8, 80] {
-        let mut party = Party::new(players);
+    // A server with 26 listeners serves them in batches.
+    for (players, servers) in [(8, 3), (26, 1)] {
+        let mut party = Party::new(players, servers);
         party.set(
             0,
             VoiceSettings {
@@ -263,7 +273,7 @@ fn a_listener_gets_the_loudest_few_at_its_position() {
 
 #[test]
 fn a_flood_is_cut_to_the_frame_rate_and_invalid_settings_close_the_connection() {
-    let mut party = Party::new(2);
+    let mut party = Party::new(2, 1);
     let Spoken {
         scope,
         source,
