@@ -176,6 +176,7 @@ public static class SyncedSession
     public static long GetSessionTimeUsec() => Native.Call("get_session_time_usec").As<long>();
     public static long GetState() => Native.Call("get_state").As<long>();
     public static Dictionary GetStats() => Native.Call("get_stats").As<Dictionary>();
+    public static string GetTransport() => Native.Call("get_transport").As<string>();
     public static bool HasReturned() => Native.Call("has_returned").As<bool>();
     public static Error Host(Dictionary options = null) => Native.Call("host", options ?? new()).As<Error>();
     public static bool IsAway() => Native.Call("is_away").As<bool>();

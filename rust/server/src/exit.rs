@@ -85,7 +85,7 @@ impl fmt::Display for Failure {
 impl From<TransportError> for Failure {
     fn from(error: TransportError) -> Self {
         let exit = match error {
-            TransportError::Bind { .. } => Exit::Address,
+            TransportError::Bind { .. } | TransportError::BindTcp { .. } => Exit::Address,
             TransportError::File { .. } | TransportError::NotAServer => Exit::Identity,
             _ => Exit::Internal,
         };

@@ -17,6 +17,16 @@ pub enum TransportError {
         /// The system's error.
         source: io::Error,
     },
+    /// The configured TCP address cannot be bound.
+    #[error(
+        "cannot listen on TCP {listen}: {source}; choose a port that is free and that this user may bind"
+    )]
+    BindTcp {
+        /// The address.
+        listen: SocketAddr,
+        /// The system's error.
+        source: io::Error,
+    },
     /// A certificate or key file cannot be used.
     #[error("{path}: {problem}")]
     File {

@@ -99,6 +99,9 @@
 //! client opens the only stream. Each frame is prefixed with its length (u32, little-endian). No
 //! UDP payload exceeds [`MAX_UDP_PAYLOAD_BYTES`](synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES).
 //!
+//! Where UDP is blocked, the same packets travel as binary WebSocket messages over TLS, one packet
+//! per message. The client requests `/synced/PORT`, with the server's UDP port; see [`TcpRoute`].
+//!
 //! Peers use `synced-peer/2` with two streams. The first byte of a stream, in each direction, is
 //! its type: 1 for the ordered stream and 2 for the bulk stream. Length-prefixed frames follow.
 //! Operators use `synced-operator/1`, where each stream carries one request and its response.
@@ -133,12 +136,15 @@ mod stats;
 mod testing;
 mod timer;
 mod tls;
+mod tunnel;
 
 pub use address::{
     error::{AddressError, DEFAULT_PORT},
     host_port::HostPort,
+    ip_range::IpRange,
     reachable_ip::reachable_ip,
     server_address::ServerAddress,
+    tcp_route::TcpRoute,
 };
 pub use conditioner::{conditions::NetworkConditions, control::NetworkConditioner};
 pub use disk::{Disk, DiskReports, WriteOutcome};
@@ -163,3 +169,4 @@ pub use tls::{
     served_certificate::ServedCertificate,
     trust::Trust,
 };
+pub use tunnel::server::config::TcpConfig;

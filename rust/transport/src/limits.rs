@@ -102,6 +102,41 @@ pub const WAKE_INTERVAL_MIN: Micros = Micros(200);
 /// How often a connection's statistics are added to its endpoint's counters.
 pub const STATS_INTERVAL: Duration = Duration::from_millis(250);
 
+/// How long a client tries UDP alone before it also opens a tunnel over TCP.
+pub const UDP_HEAD_START: Duration = Duration::from_millis(250);
+/// How long a client may receive nothing before it looks for another path to its server.
+pub const PATH_SILENCE_MAX: Duration = Duration::from_secs(1);
+/// The interval at which a client without a working path tests UDP.
+pub const UDP_PROBE_INTERVAL_MIN: Duration = Duration::from_millis(100);
+/// The longest interval at which a client in a tunnel tests UDP.
+pub const UDP_PROBE_INTERVAL_MAX: Duration = Duration::from_secs(30);
+/// How often a connection leaves a working tunnel for UDP. Some networks pass the first packets of
+/// a flow and then block it, and each such attempt interrupts the game.
+pub const UDP_RETURNS_MAX: u32 = 3;
+/// How long a client waits before it tries a TCP port again.
+pub const TUNNEL_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The default maximum number of TCP connections per server. Each needs a file descriptor, of which
+/// a process often has only 1024, or 256 on macOS.
+pub const TUNNELS_MAX: usize = 128;
+/// How long a server waits after it has failed to accept a TCP connection.
+pub const TCP_ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// The maximum size of the HTTP request or response that opens a tunnel, in bytes.
+pub const TUNNEL_HEAD_BYTES_MAX: usize = 8 * 1024;
+/// A tunnel is closed when it has received no packet, or could send nothing, for this long.
+pub const TUNNEL_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a packet may wait for a tunnel before it is dropped.
+pub const TUNNEL_PACKET_AGE_MAX: Duration = Duration::from_millis(100);
+/// The maximum number of packets that wait for one tunnel: a whole congestion window.
+pub const TUNNEL_QUEUE_PACKETS_MAX: usize = 256;
+/// The maximum number of packets from tunnels that wait for QUIC, per endpoint.
+pub const TUNNEL_INBOX_PACKETS_MAX: usize = 256;
+/// How many unsent bytes of a tunnel the system should accept, where that can be set.
+pub const TUNNEL_UNSENT_BYTES_MAX: u32 = 4 * 1024;
+/// The shortest interval between the pings that detect a stalled tunnel.
+pub const TUNNEL_PING_INTERVAL: Duration = Duration::from_millis(100);
+/// The rate limit for a tunnel's messages that are not packets, such as pings and pongs.
+pub const TUNNEL_CONTROL_MESSAGES: RateLimit = RateLimit::new(50, 100);
+
 /// How many bytes the network conditioner holds in each direction of a socket; further packets are
 /// dropped.
 pub const CONDITIONER_QUEUE_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -207,4 +242,7 @@ const _: () = assert!(HANDSHAKES_MAX <= CONNECTIONS_MAX);
 const _: () = assert!(NETWORK_CONNECTIONS_MIN <= PEER_CONNECTIONS_MAX);
 const _: () = assert!(CONNECTION_EVENTS_MAX * MAX_FRAME_BYTES <= SEND_QUEUE_BYTES_MAX);
 const _: () = assert!(3 * KEEP_ALIVE_INTERVAL.as_millis() < IDLE_TIMEOUT.as_millis());
+const _: () = assert!(2 * KEEP_ALIVE_INTERVAL.as_millis() <= PATH_SILENCE_MAX.as_millis());
+const _: () = assert!(2 * PATH_SILENCE_MAX.as_millis() < IDLE_TIMEOUT.as_millis());
+const _: () = assert!(IDLE_TIMEOUT.as_millis() < TUNNEL_IDLE_TIMEOUT.as_millis());
 const _: () = assert!(CONNECTION_ATTEMPT_DELAY.as_millis() < CONNECT_TIMEOUT.as_millis());

@@ -2,7 +2,7 @@
 
 use std::{
     pin::pin,
-    sync::atomic::{AtomicU64, Ordering::Relaxed},
+    sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
 };
 
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,8 @@ pub struct TransportStats {
     datagrams_dropped: AtomicU64,
     refused: AtomicU64,
     round_trip_us: AtomicU64,
+    tunnels: AtomicU64,
+    is_tunneled: AtomicBool,
 }
 
 /// The values of [`TransportStats`] at one moment.
@@ -60,6 +62,8 @@ pub struct TransportCounters {
     pub refused: u64,
     /// The round-trip time of the most recently sampled connection, in microseconds.
     pub round_trip_us: u64,
+    /// The tunnels over TCP that are open at a server now.
+    pub tunnels: u64,
 }
 
 impl TransportStats {
@@ -79,7 +83,23 @@ impl TransportStats {
             datagrams_dropped: self.datagrams_dropped.load(Relaxed),
             refused: self.refused.load(Relaxed),
             round_trip_us: self.round_trip_us.load(Relaxed),
+            tunnels: self.tunnels.load(Relaxed),
         }
+    }
+
+    /// Whether a client reaches its server over TCP instead of UDP. With several connections, the
+    /// one that carried the latest datagram counts.
+    #[must_use]
+    pub fn is_tunneled(&self) -> bool {
+        self.is_tunneled.load(Relaxed)
+    }
+
+    pub(crate) fn set_tunneled(&self, is_tunneled: bool) {
+        self.is_tunneled.store(is_tunneled, Relaxed);
+    }
+
+    pub(crate) fn set_tunnels(&self, open: usize) {
+        self.tunnels.store(open as u64, Relaxed);
     }
 
     pub(crate) fn set_connections(&self, open: usize) {

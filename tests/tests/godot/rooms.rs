@@ -239,3 +239,33 @@ fn a_room_of_a_cluster_is_found_through_any_server_and_survives_a_crash() -> Out
     }
     cluster.end()
 }
+
+#[test]
+fn a_room_is_listed_and_joined_over_tcp_where_udp_is_blocked() -> Outcome {
+    let folder = folder::fresh("rooms-tcp")?;
+    // This port leads to the server over TCP, and to nothing over UDP.
+    let port = synced_tests::ports::free_tcp_port()?;
+    let front = std::net::SocketAddr::from(([127, 0, 0, 1], port));
+    let server = SyncedServer::start(&folder, &game_server().set("tcp_listen", front))?;
+    let blocked = server.url_by(front).replace('#', &format!("?tcp={port}#"));
+    let [mut ann, mut ben] = players(&folder, &server.url(), ["ann", "ben"])?;
+    ben.run(&format!(
+        "ProjectSettings.set_setting(\"synced_node/rooms/server_url\", {blocked:?})"
+    ))?;
+    assert_eq!(ben.get::<String>("SyncedSession.get_transport()")?, "");
+
+    let code = enter(&mut ann, "create_room({public = true})")?;
+    assert_eq!(
+        ben.get::<u32>("(await SyncedSession.list_rooms()).size()")?,
+        1
+    );
+    enter(&mut ben, &format!("join_room({code:?})"))?;
+    ben.run("world.get_node(\"Board\").score = 7")?;
+    ann.until("world.get_node(\"Board\").score == 7")?;
+    let transports = "[SyncedSession.get_transport(), SyncedSession.get_stats().transport.kind]";
+    assert_eq!(ann.get::<[String; 2]>(transports)?, ["udp"; 2]);
+    assert_eq!(ben.get::<[String; 2]>(transports)?, ["tcp"; 2]);
+    ann.quit()?;
+    ben.quit()?;
+    server.stop()
+}

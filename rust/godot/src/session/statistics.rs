@@ -21,12 +21,20 @@ pub(crate) fn dictionary(state: &SessionState) -> VarDictionary {
     all.set("capture", &from_json(&capture(state)));
     if let Some(threads) = state.connection().threads() {
         let counters = threads.transport_stats().counters();
-        all.set(
-            "transport",
-            &from_json(&serde_json::to_value(counters).unwrap_or_default()),
-        );
+        let mut counters = serde_json::to_value(counters).unwrap_or_default();
+        counters["kind"] = transport(state).into();
+        all.set("transport", &from_json(&counters));
     }
     all
+}
+
+/// Returns the name of the transport to the server, which is empty without a network.
+pub(crate) fn transport(state: &SessionState) -> &'static str {
+    match state.connection().threads() {
+        Some(threads) if threads.transport_stats().is_tunneled() => "tcp",
+        Some(_) => "udp",
+        None => "",
+    }
 }
 
 fn client(stats: &ClientStats) -> Variant {

@@ -7,6 +7,7 @@ pub(crate) mod layers;
 pub(crate) mod rooms;
 pub(crate) mod server_list;
 pub(crate) mod settings;
+pub(crate) mod tcp;
 pub(crate) mod values;
 
 use std::path::PathBuf;
@@ -58,6 +59,7 @@ impl Config {
     pub(crate) fn player_endpoint(&self, identity: ServerIdentity) -> ServerEndpointConfig {
         ServerEndpointConfig {
             connections_max: self.settings.connections_max.0 as usize,
+            tcp: self.settings.tcp.config(),
             segmentation_offload: self.settings.segmentation_offload,
             ..ServerEndpointConfig::new(self.settings.listen.0, identity)
         }

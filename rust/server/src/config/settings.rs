@@ -19,6 +19,7 @@ use super::{
     layers::{self, Layer, variable_of},
     rooms::{GameSettings, RoomSettings},
     server_list::{ClusterName, HostPort, ServerList},
+    tcp::TcpSettings,
     values::{
         BoundedInt, DurabilitySetting, EpsilonSetting, FilePath, KeyLocation, ListenAddress,
         LogFilter, LogFormat, Millis, Text,
@@ -77,6 +78,7 @@ pub(crate) struct Settings {
     input_samples_per_second_max: BoundedInt<1, 1_000_000>,
     input_samples_burst_max: BoundedInt<64, 1_000_000>,
     pub(crate) segmentation_offload: bool,
+    pub(crate) tcp: TcpSettings,
     rooms: RoomSettings,
     pub(crate) cluster: ClusterSettings,
     #[serde(default)]
@@ -288,10 +290,10 @@ mod tests {
     #[test]
     fn the_default_file_documents_every_setting() {
         let variables = variables();
-        for section in ["", "rooms.", "cluster."] {
+        for section in ["", "tcp.", "rooms.", "cluster."] {
             let error = error(&format!("{section}x = 1"));
             let keys = error.split('`').skip(3).step_by(2);
-            for key in keys.filter(|key| !["rooms", "cluster", "games"].contains(key)) {
+            for key in keys.filter(|key| !["tcp", "rooms", "cluster", "games"].contains(key)) {
                 let variable = variable_of(&format!("{section}{key}"));
                 assert!(variables.contains(&variable), "{variable}");
             }

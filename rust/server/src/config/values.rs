@@ -200,7 +200,7 @@ impl<const MAX: usize> FromStr for Text<MAX> {
     }
 }
 
-/// A UDP address to listen on.
+/// An address to listen on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub(crate) struct ListenAddress(pub(crate) SocketAddr);
 

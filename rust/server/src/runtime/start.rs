@@ -56,6 +56,10 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
     let invitation = deployment.invitation(players)?;
     let announcer = announcement::start(settings, &config.certificate, local, &invitation)?;
     let url = game_server_url(&config, players, &invitation);
+    let invitation = invitation.with_tcp(settings.tcp.route(local, players.tcp_addr()));
+    if let Some(tcp) = players.tcp_addr() {
+        tracing::info!("players whose network blocks UDP can connect on TCP {tcp}");
+    }
     let has_game_servers = !config.server.game_servers.is_empty();
 
     tracing::info!("{}", config.server.epsilon);

@@ -6,6 +6,7 @@ use crate::limits::SERVERS_MAX;
 pub const DEFAULT_PORT: u16 = 4870;
 
 pub(crate) const SCHEME: &str = "synced";
+pub(crate) const TCP_KEY: &str = "tcp=";
 pub(crate) const FINGERPRINT_KEY: &str = "sha256=";
 
 /// An error from parsing a server address.
@@ -33,4 +34,12 @@ pub enum AddressError {
         "\"#{0}\" is not a certificate fingerprint; expected \"#{FINGERPRINT_KEY}\" followed by the 64 hexadecimal digits that the server prints"
     )]
     Fingerprint(String),
+    /// The part after `?` is not a [`TcpRoute`](crate::TcpRoute).
+    #[error(
+        "\"{0}\" is not a TCP fallback; expected a port with an optional path, or \"off\", as in \"?{TCP_KEY}443/my-game\""
+    )]
+    Tcp(String),
+    /// The text is not an [`IpRange`](crate::IpRange).
+    #[error("\"{0}\" is neither an IP address nor a range such as \"10.0.0.0/8\"")]
+    Range(String),
 }

@@ -34,6 +34,11 @@ impl HostPort {
         self.port
     }
 
+    pub(crate) fn with_port(&self, port: u16) -> Self {
+        let host = self.host.clone();
+        Self { host, port }
+    }
+
     /// Returns at least one address, or an error message.
     pub(crate) async fn resolve(&self) -> Result<Vec<SocketAddr>, String> {
         let failed = |why: &dyn fmt::Display| format!("cannot resolve \"{}\": {why}", self.host);

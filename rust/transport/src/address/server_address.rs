@@ -3,8 +3,9 @@
 use std::{fmt, str::FromStr};
 
 use super::{
-    error::{AddressError, FINGERPRINT_KEY, SCHEME},
+    error::{AddressError, FINGERPRINT_KEY, SCHEME, TCP_KEY},
     host_port::HostPort,
+    tcp_route::TcpRoute,
 };
 use crate::{limits::SERVERS_MAX, tls::fingerprint::Fingerprint};
 
@@ -13,10 +14,12 @@ use crate::{limits::SERVERS_MAX, tls::fingerprint::Fingerprint};
 ///
 /// One host is enough; see [`HostPort`] for the syntax. If the address has a fingerprint, only that
 /// certificate is trusted, for all hosts. The fingerprint identifies either the server's
-/// certificate or the certificate authority that signed it.
+/// certificate or the certificate authority that signed it. An optional `?tcp=` before the
+/// fingerprint gives the [`TcpRoute`] of all hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServerAddress {
     hosts: Vec<HostPort>,
+    tcp: TcpRoute,
     fingerprint: Option<Fingerprint>,
 }
 
@@ -31,6 +34,18 @@ impl ServerAddress {
     #[must_use]
     pub fn fingerprint(&self) -> Option<Fingerprint> {
         self.fingerprint
+    }
+
+    /// Where a client connects if UDP is blocked.
+    #[must_use]
+    pub fn tcp(&self) -> &TcpRoute {
+        &self.tcp
+    }
+
+    /// Returns this address with another fallback.
+    #[must_use]
+    pub fn with_tcp(self, tcp: TcpRoute) -> Self {
+        Self { tcp, ..self }
     }
 
     /// Returns this address with a pinned certificate.
@@ -50,6 +65,9 @@ impl fmt::Display for ServerAddress {
             let comma = if number == 0 { "" } else { "," };
             write!(f, "{comma}{host}")?;
         }
+        if self.tcp != TcpRoute::Automatic {
+            write!(f, "?{TCP_KEY}{}", self.tcp)?;
+        }
         self.fingerprint
             .map_or(Ok(()), |pin| write!(f, "#{FINGERPRINT_KEY}{pin}"))
     }
@@ -63,6 +81,10 @@ impl FromStr for ServerAddress {
             Some((hosts, fragment)) => (hosts, Some(fragment)),
             None => (text.trim(), None),
         };
+        let (hosts, tcp) = match hosts.split_once('?') {
+            Some((hosts, query)) => (hosts, tcp_route(query)?),
+            None => (hosts, TcpRoute::Automatic),
+        };
         let hosts = without_scheme(hosts)?;
         let count = hosts.split(',').count();
         if count > SERVERS_MAX {
@@ -70,6 +92,7 @@ impl FromStr for ServerAddress {
         }
         Ok(Self {
             hosts: hosts.split(',').map(str::parse).collect::<Result<_, _>>()?,
+            tcp,
             fingerprint: fragment.map(pin).transpose()?,
         })
     }
@@ -85,6 +108,13 @@ fn without_scheme(hosts: &str) -> Result<&str, AddressError> {
         "" => Err(AddressError::Empty),
         rest => Ok(rest),
     }
+}
+
+fn tcp_route(query: &str) -> Result<TcpRoute, AddressError> {
+    let route = query.strip_prefix(TCP_KEY);
+    route
+        .ok_or_else(|| AddressError::Tcp(query.to_owned()))?
+        .parse()
 }
 
 fn pin(fragment: &str) -> Result<Fingerprint, AddressError> {
@@ -214,7 +244,7 @@ mod tests {
                 parsed
             });
             let hosts = hosts.collect();
-            let address = ServerAddress { hosts, fingerprint: pin.map(Fingerprint) };
+            let address = ServerAddress { hosts, tcp: TcpRoute::Automatic, fingerprint: pin.map(Fingerprint) };
             prop_assert_eq!(parse(&address.to_string()), Ok(address));
         }
     }

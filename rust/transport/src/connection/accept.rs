@@ -1,6 +1,10 @@
 //! Accepts incoming connections, within the server's limits.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{
+    collections::VecDeque,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+};
 
 use quinn::{Endpoint, Incoming};
 use tokio::task::{AbortHandle, JoinSet};
@@ -44,10 +48,12 @@ impl Acceptor {
         }
     }
 
-    /// Runs `handshake` for each admitted connection, until the endpoint is closed.
+    /// Runs `handshake` for each admitted connection, until the endpoint is closed. `client_of`
+    /// returns the address that the limits apply to.
     pub(super) async fn run<F: Future<Output = ()> + Send + 'static>(
         mut self,
         endpoint: Endpoint,
+        client_of: impl Fn(SocketAddr) -> IpAddr,
         handshake: impl Fn(Incoming, ConnectionSlot) -> F,
     ) {
         let mut handshakes = JoinSet::new();
@@ -59,10 +65,11 @@ impl Acceptor {
                 incoming = endpoint.accept() => incoming,
             };
             let Some(incoming) = incoming else { return };
-            let Some((incoming, slot)) = self.admit(incoming, handshakes.len()) else {
+            let client = client_of(incoming.remote_address());
+            let Some((incoming, slot)) = self.admit(incoming, client, handshakes.len()) else {
                 continue;
             };
-            let is_loopback = incoming.remote_address().ip().to_canonical().is_loopback();
+            let is_loopback = client.to_canonical().is_loopback();
             let task = handshakes.spawn(handshake(incoming, slot));
             if is_loopback && let Some(max) = self.policy.loopback_handshakes_max {
                 from_loopback.retain(|task| !task.is_finished());
@@ -79,9 +86,9 @@ impl Acceptor {
     fn admit(
         &mut self,
         incoming: Incoming,
+        client: IpAddr,
         handshakes: usize,
     ) -> Option<(Incoming, ConnectionSlot)> {
-        let client = incoming.remote_address().ip();
         let validated = incoming.remote_address_validated();
         let mut decision = decide(
             handshakes,
@@ -150,14 +157,18 @@ mod tests {
         let slots = ConnectionSlots::new(limits::PEER_CONNECTIONS_MAX);
         let (started, mut starts) = mpsc::unbounded_channel();
         let acceptor = Acceptor::new(&PEER_POLICY, slots, Arc::default());
-        tokio::spawn(acceptor.run(server, move |incoming, slot| {
-            let (running, aborted) = oneshot::channel::<()>();
-            started.send(aborted).unwrap();
-            async move {
-                let _held = (incoming, slot, running);
-                std::future::pending().await
-            }
-        }));
+        tokio::spawn(acceptor.run(
+            server,
+            |remote| remote.ip(),
+            move |incoming, slot| {
+                let (running, aborted) = oneshot::channel::<()>();
+                started.send(aborted).unwrap();
+                async move {
+                    let _held = (incoming, slot, running);
+                    std::future::pending().await
+                }
+            },
+        ));
         let trust = TrustPolicy::new(&Trust::default(), None).unwrap();
         let config =
             quic_config::client_config(trust.verifier(address.ip()).unwrap(), true).unwrap();

@@ -1,5 +1,7 @@
 //! The events that connection tasks send to the driver.
 
+use std::sync::{Arc, atomic::AtomicBool};
+
 use bytes::Bytes;
 use quinn::{Connection, ConnectionError, Endpoint, RecvStream, SendStream};
 use synced_protocol::link::CloseCode;
@@ -40,6 +42,8 @@ pub(crate) struct EstablishedConnection {
     pub(crate) endpoint: Option<Endpoint>,
     /// Counts an incoming connection against the server's connection limit.
     pub(crate) slot: Option<ConnectionSlot>,
+    /// Set while a client's connection runs over TCP. `None` if it never can.
+    pub(crate) is_tunneled: Option<Arc<AtomicBool>>,
 }
 
 pub(crate) type BidiStream = (SendStream, RecvStream);

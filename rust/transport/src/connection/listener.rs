@@ -1,8 +1,8 @@
 //! A server port that is bound but does not accept connections yet.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{io, net::SocketAddr, sync::Arc};
 
-use quinn::{Endpoint, EndpointConfig, ServerConfig};
+use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, ServerConfig};
 
 use crate::{
     error::TransportError,
@@ -38,7 +38,18 @@ impl Listener {
 
     /// Must be called within a runtime.
     pub(crate) fn into_endpoint(self) -> Result<Endpoint, TransportError> {
-        let endpoint = self.socket.server_endpoint(self.configs.0, self.configs.1);
+        self.into_endpoint_over(Ok)
+    }
+
+    /// Like [`into_endpoint`](Self::into_endpoint), with a `layer` between a system's socket and
+    /// QUIC.
+    pub(crate) fn into_endpoint_over(
+        self,
+        layer: impl FnOnce(Arc<dyn AsyncUdpSocket>) -> io::Result<Arc<dyn AsyncUdpSocket>>,
+    ) -> Result<Endpoint, TransportError> {
+        let endpoint = self
+            .socket
+            .server_endpoint(self.configs.0, self.configs.1, layer);
         endpoint.map_err(|error| TransportError::system("a socket poller", error))
     }
 }

@@ -1,6 +1,12 @@
 //! Owns the connections of one endpoint and their tasks.
 
-use std::{collections::BTreeMap, fmt::Display, mem, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    fmt::Display,
+    mem,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use quinn::{Endpoint, Incoming, VarInt};
@@ -95,16 +101,18 @@ where
         self.tasks.spawn(task)
     }
 
-    /// Runs `handshake` for each incoming connection that is within the limits.
+    /// Runs `handshake` for each incoming connection that is within the limits. `client_of`
+    /// returns the address that the limits apply to.
     pub(crate) fn listen<F: Future<Output = ()> + Send + 'static>(
         &mut self,
         endpoint: Endpoint,
         connections_max: usize,
+        client_of: impl Fn(SocketAddr) -> IpAddr + Send + 'static,
         handshake: impl Fn(Incoming, ConnectionSlot) -> F + Send + 'static,
     ) {
         let slots = ConnectionSlots::new(connections_max);
         let acceptor = Acceptor::new(self.context.policy, slots.clone(), self.stats());
-        self.spawn(acceptor.run(endpoint.clone(), handshake));
+        self.spawn(acceptor.run(endpoint.clone(), client_of, handshake));
         self.listener = Some((endpoint, slots));
     }
 

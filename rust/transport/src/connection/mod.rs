@@ -9,7 +9,7 @@ pub(crate) mod event;
 mod framing;
 pub(crate) mod group;
 pub(crate) mod handle;
-mod handshake_rate;
+pub(crate) mod handshake_rate;
 pub(crate) mod listener;
 pub(crate) mod manager;
 pub(crate) mod policy;

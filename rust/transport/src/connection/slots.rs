@@ -29,7 +29,7 @@ struct TakenSlots {
 #[derive(Debug)]
 pub(crate) struct ConnectionSlot {
     slots: Arc<ConnectionSlots>,
-    network: Option<Network>,
+    client: IpAddr,
 }
 
 impl ConnectionSlots {
@@ -60,7 +60,7 @@ impl ConnectionSlots {
         }
         taken.count += 1;
         let slots = self.clone();
-        Some(ConnectionSlot { slots, network })
+        Some(ConnectionSlot { slots, client })
     }
 
     /// Makes all later calls to [`take`](Self::take) return `None`.
@@ -73,11 +73,20 @@ impl ConnectionSlots {
     }
 }
 
+impl ConnectionSlot {
+    /// The address whose quota the slot counts against.
+    pub(crate) const fn client(&self) -> IpAddr {
+        self.client
+    }
+}
+
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         let mut taken = self.slots.taken();
         taken.count -= 1;
-        let Some(network) = self.network else { return };
+        let Some(network) = Network::of(self.client) else {
+            return;
+        };
         decrement(&mut taken.by_network, network);
         decrement(&mut taken.by_site, network.site());
     }

@@ -24,6 +24,7 @@ use crate::{
     tls::{
         fingerprint::Fingerprint, identity::ServerIdentity, served_certificate::ServedCertificate,
     },
+    tunnel::server::{config::TcpConfig, listener::TcpPort, socket::DualSocket},
 };
 
 /// The configuration of a server's port for players.
@@ -32,6 +33,8 @@ pub struct ServerEndpointConfig {
     /// The UDP address to bind. The unspecified IPv6 address also accepts IPv4. Port 0 selects a
     /// free port.
     pub listen: SocketAddr,
+    /// The fallback for players whose network blocks UDP. A simulated network has none.
+    pub tcp: Option<TcpConfig>,
     /// The certificate and its key.
     pub identity: ServerIdentity,
     /// The maximum number of connections, including handshakes in progress. Further connections are
@@ -53,6 +56,7 @@ impl ServerEndpointConfig {
     pub fn new(listen: SocketAddr, identity: ServerIdentity) -> Self {
         Self {
             listen,
+            tcp: Some(TcpConfig::default()),
             identity,
             connections_max: limits::CONNECTIONS_MAX,
             segmentation_offload: true,
@@ -66,6 +70,7 @@ impl ServerEndpointConfig {
 #[derive(Debug)]
 pub struct ServerEndpoint {
     listener: Listener,
+    tcp: Option<TcpPort>,
     fingerprint: Fingerprint,
     certificate: ServedCertificate,
     policy: &'static ConnectionPolicy,
@@ -78,15 +83,22 @@ impl ServerEndpoint {
     /// Binds the address. The system queues packets until the server starts.
     ///
     /// # Errors
-    /// Returns [`TransportError::Bind`] if the address cannot be bound.
+    /// Returns [`TransportError::Bind`] or [`TransportError::BindTcp`] if an address cannot be
+    /// bound.
     pub fn bind(config: ServerEndpointConfig) -> Result<Self, TransportError> {
         let certificate = ServedCertificate::new(&config.identity);
         let configs = (
             endpoint_config(&config.identity, "players"),
             quic_config::server_config(certificate.clone(), config.segmentation_offload)?,
         );
+        let listener = Listener::bind(config.listen, config.network.as_ref(), configs)?;
+        let tcp = match config.tcp.filter(|_| config.network.is_none()) {
+            Some(tcp) => TcpPort::bind(tcp, listener.local_addr(), certificate.clone())?,
+            None => None,
+        };
         Ok(Self {
-            listener: Listener::bind(config.listen, config.network.as_ref(), configs)?,
+            listener,
+            tcp,
             fingerprint: config.identity.fingerprint(),
             certificate,
             policy: &PLAYER_POLICY,
@@ -100,6 +112,12 @@ impl ServerEndpoint {
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.listener.local_addr()
+    }
+
+    /// Returns the bound TCP address, if there is one.
+    #[must_use]
+    pub fn tcp_addr(&self) -> Option<SocketAddr> {
+        self.tcp.as_ref().map(TcpPort::local_addr)
     }
 
     /// The fingerprint that clients pin to trust this server.
@@ -155,8 +173,16 @@ impl ServerEndpoint {
         logic: L,
         peers: P,
     ) -> Result<Driver<L, P>, TransportError> {
+        let mut tunnels = None;
+        let endpoint = self.listener.into_endpoint_over(|udp| {
+            let Some(tcp) = self.tcp else { return Ok(udp) };
+            let socket = DualSocket::new(udp, tcp, self.stats.clone())?;
+            tunnels = Some(socket.tunnels());
+            Ok(socket)
+        })?;
         let players = PlayerConnections::server(
-            self.listener.into_endpoint()?,
+            endpoint,
+            tunnels,
             self.policy,
             self.connections_max,
             self.close_code,

@@ -147,6 +147,7 @@ impl PeerAcceptor {
             streams: Some(streams),
             endpoint: None,
             slot: Some(slot),
+            is_tunneled: None,
         });
         let _ = self
             .events

@@ -68,7 +68,12 @@ impl<D: Disk> PeerConnections<D> {
         let peers = PeerSet::new(me, context);
         let acceptor = PeerAcceptor::new(me, cluster, peers.known(), manager.sender(), stats);
         let accept = move |incoming, slot| acceptor.clone().accept(incoming, slot);
-        manager.listen(endpoint, limits::PEER_CONNECTIONS_MAX, accept);
+        manager.listen(
+            endpoint,
+            limits::PEER_CONNECTIONS_MAX,
+            |remote| remote.ip(),
+            accept,
+        );
         Self {
             manager,
             peers,

@@ -84,6 +84,7 @@ impl Reconnector {
             connection,
             endpoint: None,
             slot: None,
+            is_tunneled: None,
         })
     }
 }

@@ -55,6 +55,7 @@ impl<C> PlayerAcceptor<C> {
             streams: None,
             endpoint: None,
             slot: Some(slot),
+            is_tunneled: None,
         });
         let id = ConnectionId(self.next_id.fetch_add(1, Relaxed));
         let _ = self

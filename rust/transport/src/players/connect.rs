@@ -1,13 +1,13 @@
-//! Connects a client to a server: resolves names, tries addresses in parallel, retries until the
-//! timeout.
+//! Connects a client to a server: resolves names, tries addresses and transports in parallel,
+//! retries until the timeout.
 
 use std::{
     fmt,
     future::pending,
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
     },
 };
 
@@ -20,7 +20,8 @@ use tokio::{
 
 use super::{client_config::ClientEndpointConfig, quic_config};
 use crate::{
-    address::host_port::HostPort,
+    address::{host_port::HostPort, tcp_route::TcpRoute},
+    conditioner::socket::ConditionedSocket,
     connection::{
         event::EstablishedConnection,
         quic::{self, NO_APPLICATION_PROTOCOL},
@@ -31,7 +32,16 @@ use crate::{
     sanitize::sanitize,
     socket::bound::BoundSocket,
     tls::trust::{TrustPolicy, TrustVerifier},
+    tunnel::client::{
+        dialer::{Dialer, OpenTunnel},
+        socket::FallbackSocket,
+    },
 };
+
+/// Whether this process's latest connection needed a tunnel. The next ones then give UDP no head
+/// start, whichever server and endpoint they belong to. UDP still wins where it works, because it
+/// needs fewer round trips.
+static WAS_UDP_BLOCKED: AtomicBool = AtomicBool::new(false);
 
 /// Connects to one of the configured servers, or to the target of a redirect.
 #[derive(Debug)]
@@ -122,17 +132,41 @@ impl Connector {
             .await
             .map_err(ConnectFailure::Unreachable)?;
         addresses.truncate(limits::ADDRESSES_MAX);
-        let attempt = |address| {
-            self.clone()
-                .connect_to_address(address, target.host().to_owned())
-        };
+        let attempt = |address| self.clone().connect_to_address(address, target.clone());
         happy_eyeballs(addresses.into_iter().map(attempt)).await
     }
 
+    /// Races UDP against a tunnel.
     async fn connect_to_address(
         self: Arc<Self>,
         address: SocketAddr,
-        host: String,
+        target: HostPort,
+    ) -> Result<EstablishedConnection, ConnectFailure> {
+        let dialer = Dialer::new(self.config.server.tcp(), &target, address);
+        let Some(dialer) = dialer.filter(|_| self.config.network.is_none()) else {
+            return self.handshake(address, target.host(), None).await;
+        };
+        let over = |tunnel| self.handshake(address, target.host(), Some((dialer.clone(), tunnel)));
+        let over_tcp = async {
+            if !WAS_UDP_BLOCKED.load(Relaxed) {
+                time::sleep(limits::UDP_HEAD_START).await;
+            }
+            over(Some(dialer.open().await)).await
+        };
+        let (result, is_tunneled) = tokio::select! {
+            biased;
+            result = over(None) => (result, false),
+            result = over_tcp => (result, true),
+        };
+        result.inspect(|_| WAS_UDP_BLOCKED.store(is_tunneled, Relaxed))
+    }
+
+    /// Connects over UDP, or through the open tunnel of `fallback`.
+    async fn handshake(
+        &self,
+        address: SocketAddr,
+        host: &str,
+        fallback: Option<(Dialer, Option<OpenTunnel>)>,
     ) -> Result<EstablishedConnection, ConnectFailure> {
         let impossible =
             |error: &dyn fmt::Display| ConnectFailure::Impossible(format!("{address}: {error}"));
@@ -143,11 +177,11 @@ impl Connector {
             .map_err(|error| impossible(&error))?;
         let config = quic_config::client_config(verifier.clone(), self.config.segmentation_offload)
             .map_err(|error| impossible(&error))?;
-        let endpoint = self
-            .endpoint_for(address.ip())
+        let (endpoint, socket) = self
+            .endpoint_for(address, fallback)
             .map_err(|error| impossible(&error))?;
         let connecting = endpoint
-            .connect_with(config, address, &host)
+            .connect_with(config, address, host)
             .map_err(|error| impossible(&error))?;
         let connection = connecting
             .await
@@ -159,23 +193,40 @@ impl Connector {
             streams: None,
             endpoint: Some(endpoint),
             slot: None,
+            is_tunneled: socket.map(|socket| socket.allow_migration()),
         })
     }
 
     /// Each attempt uses a new socket, because the machine's network may have changed.
-    fn endpoint_for(&self, remote: IpAddr) -> std::io::Result<Endpoint> {
-        let socket = BoundSocket::to_reach(remote, self.config.network.as_ref())?;
-        let config = client_endpoint_config();
-        match &self.config.conditioner {
-            Some(conditioner) => socket.conditioned_client_endpoint(config, conditioner.clone()),
-            None => socket.client_endpoint(config),
-        }
+    fn endpoint_for(
+        &self,
+        remote: SocketAddr,
+        fallback: Option<(Dialer, Option<OpenTunnel>)>,
+    ) -> std::io::Result<(Endpoint, Option<Arc<FallbackSocket>>)> {
+        let bound = BoundSocket::to_reach(remote.ip(), self.config.network.as_ref())?;
+        let mut fallback_socket = None;
+        let endpoint = bound.client_endpoint_over(client_endpoint_config(), |mut socket| {
+            if let Some((dialer, tunnel)) = fallback {
+                let both = FallbackSocket::new(socket, dialer, tunnel);
+                fallback_socket = Some(both.clone());
+                socket = both;
+            }
+            if let Some(conditioner) = self.config.conditioner.clone() {
+                socket = Arc::new(ConditionedSocket::new(socket, conditioner));
+            }
+            socket
+        })?;
+        Ok((endpoint, fallback_socket))
     }
 
     fn timeout_reason(&self, targets: &[HostPort]) -> CloseReason {
         let names: Vec<_> = targets.iter().map(HostPort::to_string).collect();
+        let or_tcp = match self.config.server.tcp() {
+            TcpRoute::Off => "",
+            _ => ", or its TCP port if this network blocks UDP",
+        };
         CloseReason::Unreachable(format!(
-            "no answer from {} within {:?}; check that the server is running and that its UDP port is reachable",
+            "no answer from {} within {:?}; check that the server is running and that its UDP port is reachable{or_tcp}",
             names.join(", "),
             self.config.connect_timeout,
         ))
@@ -258,7 +309,7 @@ mod tests {
         let attempts = addresses.iter().map(|&address| {
             connector
                 .clone()
-                .connect_to_address(address, "localhost".to_owned())
+                .connect_to_address(address, "localhost".parse().unwrap())
         });
         let runtime = crate::driver::thread::runtime().unwrap();
         runtime.block_on(happy_eyeballs(attempts))

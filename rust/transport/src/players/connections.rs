@@ -1,6 +1,14 @@
 //! Connects a [`Logic`] to the player connections of a client or a server.
 
-use std::{collections::BTreeMap, mem, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    mem,
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+};
 
 use quinn::{ConnectionError, Endpoint};
 use synced_protocol::link::{
@@ -21,6 +29,7 @@ use crate::{
     },
     sanitize::sanitize,
     stats::TransportStats,
+    tunnel::server::registry::Tunnels,
 };
 
 /// A client's connection attempt has failed.
@@ -35,6 +44,8 @@ pub(crate) struct PlayerConnections {
     connector: Option<Arc<Connector>>,
     /// Connections that the logic has requested and that are not established yet.
     attempts: BTreeMap<ConnectionId, AbortHandle>,
+    /// For each connection of a client that can fall back to TCP, whether it has.
+    tunneled: BTreeMap<ConnectionId, Arc<AtomicBool>>,
 }
 
 impl PlayerConnections {
@@ -42,6 +53,7 @@ impl PlayerConnections {
         Self {
             manager: ConnectionManager::new(&PLAYER_POLICY, CloseCode::Done, stats),
             connector: Some(Arc::new(connector)),
+            tunneled: BTreeMap::new(),
             attempts: BTreeMap::new(),
         }
     }
@@ -49,6 +61,7 @@ impl PlayerConnections {
     /// Starts to accept connections. Must be called within a runtime.
     pub(crate) fn server(
         endpoint: Endpoint,
+        tunnels: Option<Arc<Tunnels>>,
         policy: &'static ConnectionPolicy,
         connections_max: usize,
         shutdown_code: CloseCode,
@@ -57,10 +70,15 @@ impl PlayerConnections {
         let mut manager = ConnectionManager::new(policy, shutdown_code, stats.clone());
         let acceptor = PlayerAcceptor::new(manager.sender(), stats);
         let accept = move |incoming, slot| acceptor.clone().accept(incoming, slot);
-        manager.listen(endpoint, connections_max, accept);
+        let client_of = move |remote: SocketAddr| match &tunnels {
+            Some(tunnels) => tunnels.client(remote),
+            None => remote.ip(),
+        };
+        manager.listen(endpoint, connections_max, client_of, accept);
         Self {
             manager,
             connector: None,
+            tunneled: BTreeMap::new(),
             attempts: BTreeMap::new(),
         }
     }
@@ -83,10 +101,31 @@ impl PlayerConnections {
             quic::close(&established.connection, CloseCode::Done);
             return None;
         }
-        let remote = quic::canonical(established.connection.remote_address());
+        let mut remote = established.connection.remote_address();
+        if let Some(slot) = &established.slot {
+            // The address of a tunnel is not that of its client.
+            remote.set_ip(slot.client());
+        }
+        let remote = quic::canonical(remote);
+        if let Some(is_tunneled) = &established.is_tunneled {
+            self.tunneled.insert(connection, is_tunneled.clone());
+            if self.tunneled.len() == 1 {
+                self.report_transport(connection);
+            }
+        }
         tracing::debug!(connection = connection.0, %remote, "connected");
         self.manager.insert(connection, established);
         Some(Event::Connected { connection, remote })
+    }
+
+    /// Publishes the transport of the connection that a client plays on. Its standby connections
+    /// carry no datagrams.
+    fn report_transport(&self, connection: ConnectionId) {
+        if !self.is_server() {
+            let flag = self.tunneled.get(&connection);
+            self.stats()
+                .set_tunneled(flag.is_some_and(|flag| flag.load(Relaxed)));
+        }
     }
 
     fn connect(&mut self, connection: ConnectionId, to: Target) {
@@ -142,7 +181,10 @@ impl<L: Logic + Send> ConnectionGroup<L> for PlayerConnections {
                     limit,
                 }))
             }
-            ConnectionEvent::Closed(key, end) => Some(closed(key.id, close_reason(end))),
+            ConnectionEvent::Closed(key, end) => {
+                self.tunneled.remove(&key.id);
+                Some(closed(key.id, close_reason(end)))
+            }
             ConnectionEvent::Custom(ConnectFailed(id, reason)) => {
                 self.attempts.remove(&id).map(|_| closed(id, reason))
             }
@@ -165,7 +207,10 @@ impl<L: Logic + Send> ConnectionGroup<L> for PlayerConnections {
             Output::Frame { connection, bytes } => {
                 self.manager.send_frame(connection, Stream::Ordered, bytes);
             }
-            Output::Datagram { connection, bytes } => self.manager.send_datagram(connection, bytes),
+            Output::Datagram { connection, bytes } => {
+                self.report_transport(connection);
+                self.manager.send_datagram(connection, bytes);
+            }
             Output::Close { connection, code } => self.close(logic, connection, code),
         }
         Some(())

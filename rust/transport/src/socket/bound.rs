@@ -13,10 +13,7 @@ use super::{
     non_gro, plain,
     simulated::{PacketNetwork, PacketSocket, QuicPacketSocket},
 };
-use crate::{
-    conditioner::{control::NetworkConditioner, socket::ConditionedSocket},
-    limits::SOCKET_BUFFER_BYTES,
-};
+use crate::limits::SOCKET_BUFFER_BYTES;
 
 /// A bound UDP socket of the system or of a simulated network.
 #[derive(Debug)]
@@ -57,31 +54,33 @@ impl BoundSocket {
         }
     }
 
-    /// Creates a server's endpoint on this socket. Must be called within a runtime.
+    /// Creates a server's endpoint, with a `layer` between a system's socket and QUIC. Must be
+    /// called within a runtime.
     pub(crate) fn server_endpoint(
         self,
         config: EndpointConfig,
         server: quinn::ServerConfig,
+        layer: impl FnOnce(Arc<dyn AsyncUdpSocket>) -> io::Result<Arc<dyn AsyncUdpSocket>>,
     ) -> io::Result<Endpoint> {
         self.endpoint(config, Some(server), |socket| {
-            plain::wrap(socket, &TokioRuntime)
+            layer(plain::wrap(socket, &TokioRuntime)?)
         })
     }
 
     /// Creates a client's endpoint on this socket. Must be called within a runtime.
     pub(crate) fn client_endpoint(self, config: EndpointConfig) -> io::Result<Endpoint> {
-        self.endpoint(config, None, |socket| non_gro::wrap(socket, &TokioRuntime))
+        self.client_endpoint_over(config, |socket| socket)
     }
 
-    /// Like [`client_endpoint`](Self::client_endpoint), behind an emulated network.
-    pub(crate) fn conditioned_client_endpoint(
+    /// Like [`client_endpoint`](Self::client_endpoint), with a `layer` between a system's socket
+    /// and QUIC.
+    pub(crate) fn client_endpoint_over(
         self,
         config: EndpointConfig,
-        conditioner: NetworkConditioner,
+        layer: impl FnOnce(Arc<dyn AsyncUdpSocket>) -> Arc<dyn AsyncUdpSocket>,
     ) -> io::Result<Endpoint> {
         self.endpoint(config, None, |socket| {
-            let socket = non_gro::wrap(socket, &TokioRuntime)?;
-            Ok(Arc::new(ConditionedSocket::new(socket, conditioner)))
+            non_gro::wrap(socket, &TokioRuntime).map(layer)
         })
     }
 

@@ -18,4 +18,5 @@ mod peers;
 mod peers_delivery;
 mod peers_hostile;
 mod trust;
+mod tunnels;
 mod wakeups;

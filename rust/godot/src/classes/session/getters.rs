@@ -155,6 +155,15 @@ impl SyncedSession {
         state.clock().round_trip().as_secs_f64() * 1e3
     }
 
+    /// Returns how this game reaches its server: `"udp"`, or `"tcp"` where the network blocks UDP.
+    /// Over TCP, a lost packet delays the following ones, so motion and voice are less smooth. The
+    /// transport can change during a session. Returns an empty string without a session, and in
+    /// single player.
+    #[func]
+    fn get_transport(&self) -> GString {
+        statistics::transport(&self.state.borrow()).into()
+    }
+
     /// Returns the offset of the session's clock from the local clock, in microseconds. A positive
     /// value means that the session's clock is ahead.
     #[func]
@@ -223,7 +232,8 @@ impl SyncedSession {
     }
 
     /// Returns the session's statistics, under the keys `client`, `frame`, `capture` and
-    /// `transport`. Times are in microseconds.
+    /// `transport`. Times are in microseconds. `transport.kind` is the result of [method
+    /// get_transport].
     ///
     /// `capture` describes the thread that samples this player's controllers. Its `source` is
     /// `"openxr"` for the OpenXR sampling thread, `"thread"` for a single controller's thread, and

@@ -1,0 +1,142 @@
+//! The fallback to TCP where UDP is blocked.
+
+use std::{
+    io::{Read, Write},
+    net::{SocketAddr, TcpListener, TcpStream, UdpSocket},
+    thread,
+    time::{Duration, Instant},
+};
+
+use synced_protocol::link::{CloseReason, Event};
+use synced_transport::{
+    ClientEndpointConfig, Fingerprint, ServerEndpoint, ServerEndpointConfig, TcpConfig,
+    TransportError,
+};
+
+use crate::support::{
+    ScriptedEndpoint, TEST_TIMEOUT, loopback, numbered, relay::UdpRelay, server_config,
+};
+
+/// An echo server whose UDP port is behind a relay, and whose TCP port has the relay's number.
+struct Firewalled {
+    server: ScriptedEndpoint,
+    udp: UdpRelay,
+}
+
+impl Firewalled {
+    fn start(tcp: &TcpConfig) -> Self {
+        let udp = std::iter::repeat_with(|| UdpRelay::to(loopback()))
+            .find(|relay| TcpListener::bind(relay.address).is_ok())
+            .unwrap();
+        let (server, address) = ScriptedEndpoint::echo_server(ServerEndpointConfig {
+            tcp: Some(TcpConfig {
+                listen: Some(udp.address),
+                ..tcp.clone()
+            }),
+            ..server_config()
+        });
+        udp.forward_to(address);
+        udp.block(true);
+        Self { server, udp }
+    }
+
+    fn client(&self, fragment: &str) -> ScriptedEndpoint {
+        let address = self.udp.address;
+        let url = format!("{address}?tcp={}{fragment}", address.port());
+        let mut config = ClientEndpointConfig::new(url.parse().unwrap());
+        config.connect_timeout = TEST_TIMEOUT;
+        ScriptedEndpoint::client(config)
+    }
+}
+
+#[test]
+fn a_connection_moves_between_tcp_and_udp_and_loses_no_frame() {
+    let site = Firewalled::start(&TcpConfig::default());
+    let client = site.client("");
+    let connection = client.connected();
+    let Event::Connected { remote, .. } = site.server.next() else {
+        panic!("expected a connection")
+    };
+    assert!(remote.ip().is_unspecified(), "{remote} must have quotas");
+
+    let (stats, mut sent, mut echoed) = (client.handle.stats(), 0, 0);
+    for is_blocked in [true, false, true] {
+        site.udp.block(is_blocked);
+        let (deadline, mut wanted, mut has_datagram) = (Instant::now() + TEST_TIMEOUT, None, false);
+        while wanted.is_none_or(|wanted| echoed < wanted) || !has_datagram {
+            assert!(Instant::now() < deadline, "blocked: {is_blocked}");
+            if stats.is_tunneled() == is_blocked {
+                wanted.get_or_insert(sent + 10);
+            }
+            client.sends(connection, numbered(sent));
+            client.sends_datagram(connection, numbered(sent));
+            sent += 1;
+            thread::sleep(Duration::from_millis(10));
+            for event in client.events_so_far() {
+                match event {
+                    Event::Frame { bytes, .. } => {
+                        assert_eq!(bytes, numbered(echoed));
+                        echoed += 1;
+                    }
+                    Event::Datagram { .. } => has_datagram = wanted.is_some(),
+                    other => panic!("{other:?}"),
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn the_pinned_certificate_is_checked_inside_a_tunnel() {
+    let site = Firewalled::start(&TcpConfig::default());
+    let other = Fingerprint::of(b"another certificate");
+    let reason = site.client(&format!("#sha256={other}")).closed_reason();
+    assert!(matches!(reason, CloseReason::Untrusted(_)), "{reason:?}");
+}
+
+/// Asks for a tunnel as a proxy does, and returns the status of the answer.
+fn request(server: SocketAddr, headers: &str) -> (String, TcpStream) {
+    let mut stream = TcpStream::connect(server).unwrap();
+    let head = format!(
+        "GET /synced/{} HTTP/1.1\r\nHost: {server}\r\nUpgrade: websocket\r\n{headers}\
+         Connection: Upgrade\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\
+         Sec-WebSocket-Version: 13\r\n\r\n",
+        server.port()
+    );
+    let (mut status, _) = ([0; 12], stream.write_all(head.as_bytes()));
+    let _ = stream.read_exact(&mut status);
+    (String::from_utf8_lossy(&status[9..]).into_owned(), stream)
+}
+
+#[test]
+fn each_client_of_a_trusted_proxy_has_its_own_quota() {
+    let site = Firewalled::start(&TcpConfig {
+        has_tls: false,
+        trusted_proxies: vec!["127.0.0.1".parse().unwrap()],
+        ..TcpConfig::default()
+    });
+    let from = |ip: &str| request(site.udp.address, &format!("X-Forwarded-For: {ip}\r\n"));
+    let greedy: Vec<_> = (0..100).map(|_| from("192.0.2.1")).collect();
+    assert_eq!((&*greedy[0].0, &*greedy[99].0), ("101", "503"));
+    assert_eq!(from("192.0.2.2").0, "101");
+    assert_eq!(request(site.udp.address, "Origin: null\r\n").0, "403");
+}
+
+#[test]
+fn only_a_configured_tcp_port_must_be_free() {
+    let taken = std::iter::repeat_with(|| TcpListener::bind("0.0.0.0:0").unwrap())
+        .find(|taken| UdpSocket::bind(taken.local_addr().unwrap()).is_ok())
+        .unwrap();
+    let mut config = server_config();
+    config.listen = taken.local_addr().unwrap();
+    assert_eq!(
+        ServerEndpoint::bind(config.clone()).unwrap().tcp_addr(),
+        None
+    );
+    config.tcp = Some(TcpConfig {
+        listen: Some(config.listen),
+        ..TcpConfig::default()
+    });
+    let refused = ServerEndpoint::bind(config);
+    assert!(matches!(refused, Err(TransportError::BindTcp { .. })));
+}
