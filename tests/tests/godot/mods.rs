@@ -343,7 +343,9 @@ fn a_hosting_game_runs_the_dealer_in_rust() -> Outcome {
 
 /// Opens the guide's table, and starts a session with this call.
 fn sit_down(player: &mut Player, start: &str) -> Outcome {
-    player.run(&format!("world = load(\"res://cards/table.tscn\").instantiate()\nplayer.add_sibling(world)\nSyncedSession.{start}"))?;
+    player.run(&format!(
+        "world.free()\nopen(\"../cards/table\")\nSyncedSession.{start}"
+    ))?;
     player.until("SyncedSession.is_joined() and not world.get_node(\"SyncedNode\").is_pending()")
 }
 

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use synced_tests::{
-    Failure, Outcome, game_session::GameSession, player::Player, voice::SoundServer,
+    Failure, Outcome,
+    game_session::{GameSession, game_server},
+    player::Player,
+    voice::SoundServer,
 };
 
 /// Longer than a test takes on a busy machine.
@@ -13,7 +16,7 @@ const HEARS_ANN: &str = "world.voice(1) != null and world.voice(1).is_speaking()
 
 #[test]
 fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
-    let session = GameSession::begin("voice")?;
+    let session = GameSession::begin_with("voice", &game_server().set("host_rights", true))?;
     let sound = SoundServer::start(session.folder())?;
     sound.plug_in("microphone")?;
     let mut ann = sound.open_player(session.godot(), "ann")?;
@@ -48,6 +51,12 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ben.run("SyncedSession.voice_channels = 0")?;
     ann.run("world.add_voice().echo_cancellation = true")?;
     ben.until(&format!("world.voices().size() == 2 and {HEARS_ANN}"))?;
+
+    ann.run("SyncedSession.set_player_muted(1, true)")?;
+    ben.until(
+        "SyncedSession.is_player_muted(1) and journal.all(\"player_muted_changed\") == [[1, true]]",
+    )?;
+    hears_nothing(&mut ben, &mut ann)?;
     session.end([ben, ann])
 }
 

@@ -8,6 +8,7 @@ use synced_protocol::{
     mutation::{Access, Mutation, Policy, Rejection, Transfer},
     short_text::Role,
     value::Value,
+    voice::MODERATOR_ROLE,
 };
 use synced_world::{
     ApplyOutcome::{Applied, Duplicate},
@@ -129,4 +130,27 @@ fn host_rights_follow_the_role_and_include_neither_roles_nor_ending_scenes() {
         Err(Rejection::NotDespawnable(wall))
     );
     session.must(B, despawn(wall));
+}
+
+#[test]
+fn the_host_and_moderators_can_mute_anyone_but_cannot_unmute_themselves() {
+    let mut session = with_host_rights();
+    let (moderator, role) = (PlayerId(9), Role::new(MODERATOR_ROLE));
+    assert_eq!(session.join_as(moderator, vec![role]), Ok(Applied));
+    for (proposer, player, is_muted, is_allowed) in [
+        (B, A, true, false),
+        (moderator, A, true, true),
+        (A, A, false, false),
+        (A, moderator, true, true),
+        (moderator, moderator, false, false),
+        (moderator, A, false, true),
+    ] {
+        let result = session.propose(proposer, Mutation::SetMuted { player, is_muted });
+        let is_set = session.world.player(player).unwrap().is_muted() == is_muted;
+        assert_eq!(
+            (result.is_ok(), is_set),
+            (is_allowed, is_allowed),
+            "{proposer} sets {player}"
+        );
+    }
 }
