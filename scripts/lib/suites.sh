@@ -78,7 +78,8 @@ suites_find_end_to_end() {
   suites_need "a display and an OpenXR runtime (scripts/setup-display)" \
     "binary_id(synced-tests::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^first_guide::/))" \
     scripts/setup-display
-  suites_need "a sound server (scripts/setup-audio)" "$godot and test(/^voice::/)" scripts/setup-audio
+  suites_need "a sound server (scripts/setup-audio)" \
+    "$godot and test(/^(voice::|avatars::talking)/)" scripts/setup-audio
   suites_need "a compiler for mods (scripts/setup-mods)" \
     "$godot and test(/^(mods|vault_guide)::/)" scripts/setup-mods
   suites_need "the Rust target riscv64imac-unknown-none-elf" \

@@ -5,6 +5,7 @@ extends Node3D
 signal _player_changed
 
 const _NAME_TAG_HEIGHT := 0.25
+const _MOUTH_STRETCH_MAX := 5.0
 ## Spreads the hues of consecutive players evenly, however many there are.
 const _GOLDEN_RATIO := 0.618034
 
@@ -16,10 +17,16 @@ var color := Color.WHITE:
 	set(value):
 		color = value
 		_paint.albedo_color = value
+## The player's voice, or [code]null[/code] without [member SyncedAvatar.voice_enabled].
+var voice: SyncedVoice
 
 var _paint := StandardMaterial3D.new()
 ## The nodes that bend with the grip, by the SyncedNode of their hand.
 var _fingers: Dictionary[SyncedNode, Node3D] = {}
+var _mouth: Node3D
+var _closed_mouth_height := 1.0
+## The index of the mouth's blend shape in each part of the head that has it.
+var _mouth_shapes: Dictionary[MeshInstance3D, int] = {}
 
 ## The node that replicates the avatar's transform.
 @onready var synced: SyncedNode = $SyncedNode
@@ -49,10 +56,11 @@ func is_local() -> bool:
 
 
 ## Replaces the models that are not null, and paints all of them.
-func _dress(head_model: Resource, hand_model: Resource, show_hands: bool) -> void:
+func _dress(head_model: Resource, hand_model: Resource, show_hands: bool, mouth_shape: StringName) -> void:
 	hide()
 	_paint.roughness = 0.55
 	_fit($Head/Model, head_model)
+	_find_mouth($Head/Model, mouth_shape)
 	for hand: Node3D in [left_hand, right_hand]:
 		var model: Node3D = hand.get_node(^"Model")
 		model.visible = show_hands
@@ -78,7 +86,28 @@ func _fit(model: Node3D, replacement: Resource) -> void:
 				part.set_surface_override_material(surface, _paint)
 
 
+func _find_mouth(model: Node3D, shape: StringName) -> void:
+	for part: MeshInstance3D in model.find_children("*", "MeshInstance3D", true, false):
+		var index := part.find_blend_shape_by_name(shape) if part.mesh != null else -1
+		if index >= 0:
+			_mouth_shapes[part] = index
+	if _mouth_shapes.is_empty():
+		_mouth = model.find_child("Mouth", true, false) as Node3D
+	if _mouth != null:
+		_closed_mouth_height = _mouth.scale.y
+
+
+func _add_voice(settings: Dictionary[StringName, Variant]) -> void:
+	voice = SyncedVoice.new()
+	for property in settings:
+		voice.set(property, settings[property])
+	head.add_child(voice, true)
+
+
 func _set_player(id: int) -> void:
+	if voice != null:
+		voice.free()
+		voice = null
 	player_id = id
 	color = Color.from_ok_hsl(fposmod(id * _GOLDEN_RATIO, 1.0), 0.85, 0.68)
 	# The session's name, since a synced property would let a player change it at will.
@@ -94,3 +123,8 @@ func _animate() -> void:
 	name_tag.position = head.position + Vector3.UP * _NAME_TAG_HEIGHT
 	for hand in _fingers:
 		_fingers[hand].rotation.z = lerpf(-0.15, -1.5, hand.get_controls().get("grip", 0.0))
+	var level := voice.get_level() if voice != null else 0.0
+	if _mouth != null:
+		_mouth.scale.y = _closed_mouth_height * lerpf(1.0, _MOUTH_STRETCH_MAX, level)
+	for part in _mouth_shapes:
+		part.set_blend_shape_value(_mouth_shapes[part], level)

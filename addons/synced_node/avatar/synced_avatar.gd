@@ -2,7 +2,7 @@
 @icon("res://addons/synced_node/icons/synced_avatar.svg")
 class_name SyncedAvatar
 extends SyncedSpawner
-## Gives every player a head, hands and a name tag.
+## Gives every player a head, hands, a name tag and a voice.
 ##
 ## Add one to a 3D scene. It spawns this player's avatar in every session, and also without one. The
 ## avatar follows the headset and the controllers, or else the camera. A game server has no avatar.
@@ -33,6 +33,9 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 ## A [Mesh] or a scene that replaces the right hand, and is mirrored for the left one. Its origin is
 ## the controller's grip pose: the fingers point along -Y, and the thumb along -Z.
 @export_custom(PROPERTY_HINT_RESOURCE_TYPE, "Mesh,PackedScene") var hand_model: Resource
+## The blend shape of [member head_model] that opens with the voice. Without it, a node named Mouth
+## in the model is stretched along its Y axis, up to five times.
+@export var mouth_blend_shape := &"jawOpen"
 ## Disable this if the game draws the hands in another way. They are still tracked.
 @export var show_hands := true
 ## The scene of each avatar. To add nodes or synced properties, inherit from the default scene.
@@ -41,6 +44,41 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 		body_scene = value
 		spawnable_scenes = [value]
 
+@export_group("Voice")
+## If [code]false[/code], new avatars have no [SyncedVoice], so that this player neither speaks nor
+## hears.
+@export var voice_enabled := true:
+	set(value):
+		voice_enabled = value
+		update_configuration_warnings()
+## Sets [member SyncedVoice.microphone_muted], also for later avatars.
+@export var microphone_muted := false:
+	set(value):
+		microphone_muted = value
+		_set_on_voices(&"microphone_muted", value)
+## Sets [member SyncedVoice.activation], also for later avatars.
+@export var activation := SyncedVoice.ACTIVATION_VOICE:
+	set(value):
+		activation = value
+		_set_on_voices(&"activation", value)
+## Sets [member SyncedVoice.push_to_talk_action], also for later avatars.
+@export var push_to_talk_action := &"":
+	set(value):
+		push_to_talk_action = value
+		_set_on_voices(&"push_to_talk_action", value)
+## Sets [member SyncedVoice.echo_cancellation], also for later avatars.
+@export var echo_cancellation := false:
+	set(value):
+		echo_cancellation = value
+		_set_on_voices(&"echo_cancellation", value)
+## Sets [member SyncedVoice.max_distance], also for later avatars.
+@export_range(0.0, 200.0, 1.0, "or_greater", "suffix:m") var max_distance := 25.0:
+	set(value):
+		max_distance = value
+		_set_on_voices(&"max_distance", value)
+
+## The properties of [SyncedVoice] that have been set on this node.
+var _voice_settings: Dictionary[StringName, Variant] = {}
 var _rig := _Rig.new()
 var _avatars: Dictionary[int, Body] = {}
 ## This player's avatar, also before the server has confirmed it.
@@ -57,6 +95,8 @@ func _init() -> void:
 
 
 func _ready() -> void:
+	if Engine.is_editor_hint():
+		ProjectSettings.settings_changed.connect(update_configuration_warnings)
 	if Engine.is_editor_hint() or SyncedSession.is_game_server():
 		set_process(false)
 		set_process_unhandled_key_input(false)
@@ -87,6 +127,12 @@ func _validate_property(property: Dictionary) -> void:
 		property.usage = PROPERTY_USAGE_NONE
 
 
+func _get_configuration_warnings() -> PackedStringArray:
+	if voice_enabled and not ProjectSettings.get_setting("audio/driver/enable_input"):
+		return ["Audio input is disabled, so no player can speak. Enable audio/driver/enable_input in the project settings, or disable Voice Enabled."]
+	return []
+
+
 ## Returns a player's avatar, or [code]null[/code] if it has not appeared yet. A [param player_id]
 ## of [code]0[/code] means this player.
 func get_avatar(player_id := 0) -> Body:
@@ -104,6 +150,13 @@ func get_avatars() -> Array[Body]:
 ## Waves this player's right hand for a moment. Has no effect in a headset.
 func wave() -> void:
 	_rig.wave()
+
+
+func _set_on_voices(property: StringName, value: Variant) -> void:
+	_voice_settings[property] = value
+	for avatar in get_avatars():
+		if avatar.voice != null:
+			avatar.voice.set(property, value)
 
 
 func _request_spawn() -> void:
@@ -129,7 +182,7 @@ func _on_spawned(node: Node) -> void:
 	if avatar == null:
 		push_error("SyncedAvatar at %s: Body Scene must inherit from %s." % [get_path(), _DEFAULT_SCENE])
 		return
-	avatar._dress(head_model, hand_model, show_hands)
+	avatar._dress(head_model, hand_model, show_hands, mouth_blend_shape)
 	avatar._player_changed.connect(_on_player_changed.bind(avatar))
 	avatar.tree_exiting.connect(_on_avatar_exiting.bind(avatar))
 
@@ -146,6 +199,8 @@ func _on_player_changed(avatar: Body) -> void:
 	_avatars[avatar.player_id] = avatar
 	if avatar.is_local():
 		_own = avatar
+	if voice_enabled:
+		avatar._add_voice(_voice_settings)
 	avatar.show()
 	avatar_added.emit(avatar)
 

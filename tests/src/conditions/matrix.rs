@@ -7,7 +7,6 @@ use super::Conditions;
 /// The test modules about physics, grabs, spawning or ordering, by test program. Every test in
 /// them is a scenario of the matrix.
 pub const MODULES: &[(&str, &str)] = &[
-    ("godot", "avatars"),
     ("godot", "between_rooms"),
     ("godot", "bodies"),
     ("godot", "calls"),

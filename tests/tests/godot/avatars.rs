@@ -1,5 +1,7 @@
 //! `SyncedAvatar`, and the guide to it.
 
+use std::time::Duration;
+
 use synced_tests::{
     Outcome,
     code_blocks::CodeBlock,
@@ -7,6 +9,7 @@ use synced_tests::{
     game_session::{GameSession, game_server},
     player::Player,
     ports::free_udp_port,
+    voice::SoundServer,
 };
 
 use crate::{game_servers, scene_rules};
@@ -29,8 +32,12 @@ fn sees(player: &mut Player, names: &[&str]) -> Outcome {
 
 /// Starts a player with the guide's scene, and with this script on its root.
 fn follow_guide(session: &GameSession, name: &str, script: &str) -> Outcome<Player> {
+    run_guide(session, session.open(name, "nothing")?, script)
+}
+
+/// Replaces a player's scene with the guide's, behind a bad network.
+fn run_guide(session: &GameSession, mut player: Player, script: &str) -> Outcome<Player> {
     assert!(script.lines().filter(|line| !line.is_empty()).count() <= 5);
-    let mut player = session.open(name, "nothing")?;
     player.run(&format!(
         "world.free()\n\
          SyncedSession.set_network_conditions({{round_trip_msec = 80, jitter_msec = 10, loss_percent = 5}})\n\
@@ -40,6 +47,14 @@ fn follow_guide(session: &GameSession, name: &str, script: &str) -> Outcome<Play
     ))?;
     player.until("SyncedSession.is_joined()")?;
     Ok(player)
+}
+
+/// Returns the guide's first script, with a port of its own.
+fn first_script() -> Outcome<String> {
+    let start = format!("quick_start({{port = {}}})", free_udp_port()?);
+    Ok(CodeBlock::find(PAGE, "quick_start")?
+        .code
+        .replace("quick_start()", &start))
 }
 
 fn assert_wave_is_seen(waver: &mut Player, watcher: &mut Player) -> Outcome {
@@ -59,9 +74,7 @@ fn assert_wave_is_seen(waver: &mut Player, watcher: &mut Player) -> Outcome {
 #[test]
 fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
     let session = GameSession::begin_dedicated("avatars-guide")?;
-    let start = format!("quick_start({{port = {}}})", free_udp_port()?);
-    let script = CodeBlock::find(PAGE, "quick_start")?.code;
-    let script = script.replace("quick_start()", &start);
+    let script = first_script()?;
     let mut ann = follow_guide(&session, "ann", &script)?;
     let mut ben = follow_guide(&session, "ben", &script)?;
     for player in [&mut ann, &mut ben] {
@@ -77,6 +90,36 @@ fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
     ben.quit()?;
     sees(&mut ann, &["ann"])?;
     session.end([ann])
+}
+
+#[test]
+fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outcome {
+    let session = GameSession::begin_dedicated("avatars-talk")?;
+    let sound = SoundServer::start(session.folder())?;
+    sound.plug_in("microphone")?;
+    let script = first_script()?;
+    let start = |name| {
+        let mut player = sound.open_player(session.godot(), name)?;
+        player.run("world.enable_input()")?;
+        run_guide(&session, player, &script)
+    };
+    let (mut ann, mut ben) = (start("ann")?, start("ben")?);
+    let _speech = sound.speak(Duration::from_secs(180))?;
+    let mouth = format!("{OTHER}.head.find_child(\"Mouth\", true, false).scale.y");
+    for player in [&mut ann, &mut ben] {
+        sees(player, &["ann", "ben"])?;
+        player.until(&format!(
+            "{mouth} > 2 and AudioServer.get_bus_peak_volume_left_db(0, 0) > -40"
+        ))?;
+    }
+    let mute = CodeBlock::find(PAGE, "_on_mute_toggled")?.script("res://docs/context.gd");
+    ben.run(&format!("scripted(world, {mute:?})._on_mute_toggled(true)"))?;
+    assert!(ben.get::<bool>(&format!("{OWN}.voice.microphone_muted"))?);
+    ann.until(&format!("{mouth} < 1.01"))?;
+    ben.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
+    sees(&mut ben, &["ben"])?;
+    assert!(ben.get::<bool>(&format!("{OWN}.voice.microphone_muted"))?);
+    session.end([ben, ann])
 }
 
 #[test]

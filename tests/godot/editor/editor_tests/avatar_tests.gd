@@ -2,13 +2,15 @@
 extends "suite.gd"
 
 
-func test_a_new_avatar_node_needs_no_setup_and_spawns_nothing_in_the_editor() -> void:
+func test_a_new_avatar_node_needs_only_audio_input_and_spawns_nothing_in_the_editor() -> void:
 	var root := EditorInterface.get_edited_scene_root()
 	var avatars := SyncedAvatar.new()
 	avatars.name = "SyncedAvatar"
 	root.add_child(avatars)
 	avatars.owner = root
 	await settle()
+	await check_warns(avatars, "Audio input is disabled")
+	avatars.voice_enabled = false
 	await check_warns(avatars, "")
 	check_equal(avatars.get_child_count(), 0, "the number of avatars")
 	EditorInterface.edit_node(avatars)
