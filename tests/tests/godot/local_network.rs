@@ -15,7 +15,7 @@ use synced_tests::{
 
 const ROWS: &str = "world.part(\"LanGames\").get_children()";
 const NAMES: &str = "Array(SyncedSession.get_lan_games()).map(func(game): return game.name)";
-const ROUTER: u8 = 3;
+const ROUTER: u8 = 4;
 /// miniupnpd and Godot take the networks that are reserved for documentation for private ones.
 const PUBLIC: Ipv4Addr = Ipv4Addr::new(11, 0, 0, 1);
 const ALLOW: &str = "allow 0-65535 0.0.0.0/0 0-65535";
@@ -55,7 +55,9 @@ fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome 
     let (folder, lan) = (folder::fresh("local-network-lobby")?, Lan::new(3)?);
     let [mut ann, mut ben] = players(&lan, &folder, ["ann", "ben"], "lobby")?;
     ben.run("world.device = \"controller\"")?;
-    ann.run("await world.click([\"Host\"])")?;
+    ann.run("world.part(\"Password\").text = \"secret\"\nawait world.click([\"Host\"])")?;
+    ann.until("\"cannot have a password\" in world.part(\"Status\").text")?;
+    ann.run("world.part(\"Password\").clear()\nawait world.click([\"Host\"])")?;
     click_row(&mut ben, "ann")?;
     ben.until("world.part(\"Players\").text == \"ann, ben\"")?;
     ben.run("await world.click([\"Leave\"])")?;
@@ -143,8 +145,8 @@ fn forged_announcements_are_filtered_bounded_and_pinned() -> Outcome {
 
 #[test]
 fn a_router_lets_a_friend_in_while_the_game_hosts() -> Outcome {
-    let (folder, lan) = (folder::fresh("local-network-router")?, Lan::new(3)?);
-    let [mut ann, mut ben] = players(&lan, &folder, ["ann", "ben"], "lobby")?;
+    let (folder, lan) = (folder::fresh("local-network-router")?, Lan::new(4)?);
+    let [mut ann, mut ben, mut cat] = players(&lan, &folder, ["ann", "ben", "cat"], "lobby")?;
     lan.put_outside(2, ROUTER, PUBLIC)?;
     let router = UpnpRouter::start(&lan, ROUTER, None, ALLOW, &folder)?;
     let is_forwarded = || {
@@ -152,11 +154,15 @@ fn a_router_lets_a_friend_in_while_the_game_hosts() -> Outcome {
         Ok::<_, Failure>(rules.contains("dnat"))
     };
 
-    ann.run("await world.click([\"Internet\", \"Host\"])")?;
-    ann.until("world.part(\"InviteRow\").visible")?;
+    // Another game in the home takes the router's first port.
+    for host in [&mut cat, &mut ann] {
+        host.run("await world.click([\"Internet\", \"Host\"])")?;
+        host.until("world.part(\"InviteRow\").visible")?;
+    }
+    cat.quit()?;
     let url: String = ann.get("world.part(\"Invite\").text")?;
     assert!(
-        url.starts_with(&format!("synced://{PUBLIC}:4870#sha256=")),
+        url.starts_with(&format!("synced://{PUBLIC}:4871#sha256=")),
         "{url}"
     );
     ben.run(&format!(
@@ -166,21 +172,22 @@ fn a_router_lets_a_friend_in_while_the_game_hosts() -> Outcome {
     ben.quit()?;
 
     ann.run("SyncedPortMapping.open(3)")?;
-    router.wait_for_log("AddPortMapping: ", 3)?;
+    // The first request, the one with the short lease, and its renewal.
+    router.wait_for_log("AddPortMapping: ext port 4871", 3)?;
     ann.run("await world.click([\"Leave\"])")?;
-    router.wait_for_log("DeletePortMapping: ", 1)?;
+    router.wait_for_log("DeletePortMapping: external port: 4871", 1)?;
 
     ann.run("await world.click([\"Host\"])")?;
     ann.until("world.part(\"InviteRow\").visible")?;
     assert!(is_forwarded()?);
-    ann.quit()?;
+    ann.quit_expecting(&["Couldn't add port mapping"])?;
     assert!(!is_forwarded()?);
     Ok(())
 }
 
 #[test]
 fn the_lobby_says_why_a_router_does_not_help() -> Outcome {
-    let (folder, lan) = (folder::fresh("local-network-refusals")?, Lan::new(3)?);
+    let (folder, lan) = (folder::fresh("local-network-refusals")?, Lan::new(4)?);
     let [mut ann] = players(&lan, &folder, ["ann"], "lobby")?;
     lan.put_outside(2, ROUTER, Ipv4Addr::new(100, 64, 0, 1))?;
     ann.run("await world.click([\"Internet\"])")?;
