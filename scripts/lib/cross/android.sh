@@ -10,12 +10,15 @@ cross_use_android() {
     [ -x "$tools/llvm-ar" ] || fail "ANDROID_NDK_HOME=$ndk does not contain an Android NDK" "correct it, or unset it to build without one"
     export CC_aarch64_linux_android=$tools/aarch64-linux-android$CROSS_ANDROID-clang AR_aarch64_linux_android=$tools/llvm-ar
     export CARGO_TARGET_AARCH64_LINUX_ANDROID_LINKER=$CC_aarch64_linux_android
+    # For libopus, which is compiled with the NDK's CMake files.
+    export ANDROID_NDK_HOME=$ndk ANDROID_PLATFORM=android-$CROSS_ANDROID
     flags+=" -Clink-arg=-Wl,-z,max-page-size=16384"
     return
   fi
   CROSS_LLD=$(cross_lld)
   export CROSS CROSS_LLD ZIG CC_aarch64_linux_android=$CROSS_FILES/android-cc AR_aarch64_linux_android=$CROSS_FILES/android-ar
   export CARGO_TARGET_AARCH64_LINUX_ANDROID_LINKER=$CROSS_FILES/android-ld
+  export CMAKE_TOOLCHAIN_FILE_aarch64_linux_android=$CROSS_FILES/android.cmake
   flags+=" -Clinker-flavor=ld.lld"
 }
 
