@@ -1,4 +1,4 @@
-//! Passes a recording through a simulated call, for `scripts/measure-voice`.
+//! Passes a recording through a simulated call, for `scripts/measure-codec`.
 //!
 //! Usage: `call LOSS_PERCENT JITTER_MS SEED BITRATE LISTENERS <input >output`. Input and output are
 //! mono 32-bit floats, at 44.1 and at 48 kHz. Figures go to standard error.
@@ -6,7 +6,6 @@
 use std::{
     error::Error,
     io::{Read, Write, stdin, stdout},
-    time::Instant,
 };
 
 use synced_protocol::time::Micros;
@@ -14,7 +13,8 @@ use synced_testbed::{Purpose, Random};
 use synced_voice::{Playout, Sender, SenderSettings};
 
 const START: Micros = Micros::from_secs(100);
-const STEP: Micros = Micros::from_millis(10);
+/// The shortest block that is a whole number of samples at both rates: 3.3 ms.
+const BLOCK_SAMPLES: usize = 147;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Result<Vec<u32>, _> =
@@ -42,10 +42,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         .collect::<Result<Vec<_>, _>>()?;
     let (mut now, mut in_flight, mut heard) = (START, Vec::new(), Vec::new());
     let (mut sizes, mut delays) = (Vec::new(), Vec::new());
-    let started = Instant::now();
-    for block in recording.chunks(441) {
+    for (i, block) in recording.chunks(BLOCK_SAMPLES).enumerate() {
         let captured = now;
-        now = now + STEP;
+        let samples = ((i + 1) * BLOCK_SAMPLES) as u64;
+        now = START + Micros(samples * 1_000_000 / 44_100);
         sender.capture(block, captured, |frame| {
             sizes.push(frame.payload.len());
             let jitter = Micros(random.between([0, u64::from(jitter_ms) * 1000]));
@@ -53,34 +53,30 @@ fn main() -> Result<(), Box<dyn Error>> {
                 in_flight.push((now + jitter, frame));
             }
         });
-        for now in (0..5).map(|i| now + Micros::from_millis(2 * i)) {
-            for (at, frame) in in_flight.extract_if(.., |(at, _)| *at <= now) {
-                playouts
-                    .iter_mut()
-                    .for_each(|playout| playout.receive(&frame, at));
-            }
-            let mut samples = [0.0; 96];
+        for (at, frame) in in_flight.extract_if(.., |(at, _)| *at <= now) {
             playouts
                 .iter_mut()
-                .for_each(|playout| playout.pull(&mut samples, now, 0));
-            heard.extend(samples);
-            delays.extend(
-                playouts
-                    .first()
-                    .filter(|playout| playout.is_speaking())
-                    .map(Playout::delay),
-            );
+                .for_each(|playout| playout.receive(&frame, at));
         }
+        let mut output = [0.0; BLOCK_SAMPLES * 48_000 / 44_100];
+        playouts
+            .iter_mut()
+            .for_each(|playout| playout.pull(&mut output, now, 0));
+        heard.extend(output);
+        delays.extend(
+            playouts
+                .first()
+                .filter(|playout| playout.is_speaking())
+                .map(Playout::delay),
+        );
     }
-    let load = started.elapsed().as_secs_f64() / (now - START).as_secs_f64();
     delays.sort_unstable();
     eprintln!(
-        "{:.1} bytes per frame, median delay {} ms, {:.1}% of a core",
+        "{:.1} bytes per frame, median delay {} ms",
         sizes.iter().sum::<usize>() as f64 / sizes.len() as f64,
         delays
             .get(delays.len() / 2)
             .map_or(0, |delay| delay.0 / 1000),
-        load * 100.0,
     );
     let bytes: Vec<u8> = heard.into_iter().flat_map(f32::to_le_bytes).collect();
     Ok(stdout().write_all(&bytes)?)

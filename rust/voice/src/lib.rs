@@ -8,6 +8,7 @@
 //! | Stage | Milliseconds |
 //! |---|---|
 //! | Resampling from 44.1 kHz | 0.7 |
+//! | Echo cancellation, if enabled | 8 |
 //! | Noise suppression, if enabled | 10 |
 //! | Filling a frame | 20 |
 //! | The codec's lookahead | 6.5 |

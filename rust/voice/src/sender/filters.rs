@@ -8,6 +8,8 @@ use crate::units::{BLOCK_SAMPLES, Block, SAMPLE_RATE};
 
 /// The denoiser expects the range of 16-bit samples.
 const DENOISER_SCALE: f32 = 32_768.0;
+/// Limits noise suppression to 20 dB, because the denoiser also removes soft parts of speech.
+const ORIGINAL_SHARE: f32 = 0.1;
 const DENOISER_DELAY_US: i64 = 10_000;
 const CANCELLER_DELAY_US: i64 = 8_000;
 
@@ -15,7 +17,7 @@ const CANCELLER_DELAY_US: i64 = 8_000;
 #[derive(Default)]
 pub(super) struct Filters {
     canceller: Option<Box<AudioProcessing>>,
-    denoiser: Option<Box<DenoiseState<'static>>>,
+    denoiser: Option<Denoiser>,
 }
 
 impl Filters {
@@ -24,7 +26,7 @@ impl Filters {
             self.canceller = settings.echo_cancellation.then(new_canceller);
         }
         if settings.noise_suppression != self.denoiser.is_some() {
-            self.denoiser = settings.noise_suppression.then(DenoiseState::new);
+            self.denoiser = settings.noise_suppression.then(Denoiser::new);
         }
     }
 
@@ -48,9 +50,31 @@ impl Filters {
             let _ = canceller.process_capture_f32(&[&input], &mut [block]);
         }
         if let Some(denoiser) = &mut self.denoiser {
-            let input = block.map(|sample| sample * DENOISER_SCALE);
-            denoiser.process_frame(block, &input);
-            *block = block.map(|sample| sample / DENOISER_SCALE);
+            denoiser.apply(block);
+        }
+    }
+}
+
+struct Denoiser {
+    state: Box<DenoiseState<'static>>,
+    /// The previous input, to which the next output belongs.
+    previous: Block,
+}
+
+impl Denoiser {
+    fn new() -> Self {
+        Self {
+            state: DenoiseState::new(),
+            previous: [0.0; BLOCK_SAMPLES],
+        }
+    }
+
+    fn apply(&mut self, block: &mut Block) {
+        let original = std::mem::replace(&mut self.previous, *block);
+        self.state
+            .process_frame(block, &self.previous.map(|sample| sample * DENOISER_SCALE));
+        for (sample, original) in block.iter_mut().zip(original) {
+            *sample = *sample / DENOISER_SCALE * (1.0 - ORIGINAL_SHARE) + original * ORIGINAL_SHARE;
         }
     }
 }

@@ -72,7 +72,7 @@ impl Sender {
         self.microphone.set_sample_rate(sample_rate)
     }
 
-    /// Changes the settings. Allocates only when it enables a filter.
+    /// Changes the settings. Enabling a filter allocates.
     pub fn set_settings(&mut self, settings: SenderSettings) {
         self.filters.configure(&settings);
         self.encoder.set_bitrate(settings.bitrate);

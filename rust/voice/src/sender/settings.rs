@@ -30,7 +30,8 @@ pub struct SenderSettings {
     pub is_muted: bool,
     /// Removes background noise, at the cost of 10 ms of delay.
     pub noise_suppression: bool,
-    /// Removes the loudspeakers' sound. It also harms speech, so leave it off with headphones.
+    /// Removes the loudspeakers' sound. It also harms speech, adds 8 ms of delay and allocates,
+    /// so leave it off with headphones.
     pub echo_cancellation: bool,
     /// Bits per second, clamped to [`BITRATES`].
     pub bitrate: u32,

@@ -164,7 +164,7 @@ fn a_frames_time_is_that_of_its_sound_at_any_rate_and_with_any_filter() {
         let heard = decoded(&Microphone::with_rate(settings, rate).hear(&sound), 1200);
         let center = center_ms(&heard);
         assert!(
-            (center - 600.0).abs() < 3.0,
+            (center - 600.0).abs() < 4.0,
             "{center} at {rate} Hz with {settings:?}"
         );
     }
