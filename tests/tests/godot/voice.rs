@@ -39,11 +39,14 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ben.run("look_from(5000.0)")?;
     hears_nothing(&mut ben, &mut ann)?;
     ben.run("SyncedSession.voice_channels = 1 << 3")?;
+    ben.run("world.voice(1).add_child(AudioStreamPlayer.new())")?;
     ann.run("var voice = world.voice(); voice.max_distance = 0; voice.channel = 3; voice.scope = SyncedVoice.SCOPE_CHANNEL")?;
-    ben.until(HEARS_ANN)?;
+    ben.until(&format!(
+        "{HEARS_ANN} and world.voice(1).get_child(0).playing"
+    ))?;
 
     // The ids of the next session belong to other players.
-    ben.run("look_from(0.0); SyncedSession.block_voice(1); SyncedSession.leave()")?;
+    ben.run("look_from(0.0); SyncedSession.block_voice(1); await world.leave()")?;
     ben.until("SyncedSession.get_state() == SyncedSession.STATE_OFFLINE")?;
     session.connect(&mut ben)?;
     assert!(!ben.get::<bool>("SyncedSession.is_voice_blocked(1)")?);
@@ -51,12 +54,19 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ben.run("SyncedSession.voice_channels = 0")?;
     ann.run("world.add_voice().echo_cancellation = true")?;
     ben.until(&format!("world.voices().size() == 2 and {HEARS_ANN}"))?;
+    assert_eq!(ann.get::<i32>("AudioServer.get_bus_effect_count(0)")?, 1);
 
     ann.run("SyncedSession.set_player_muted(1, true)")?;
     ben.until(
         "SyncedSession.is_player_muted(1) and journal.all(\"player_muted_changed\") == [[1, true]]",
     )?;
     hears_nothing(&mut ben, &mut ann)?;
+
+    // The microphone follows the owner.
+    ben.run("world.voices()[1].get_node(\"../SyncedNode\").request_ownership()")?;
+    ben.until("world.faults == [\"input_disabled\"]")?;
+    ann.until("world.voices()[0].is_speaking() and AudioServer.get_bus_effect_count(0) == 0")?;
+    ben.run("await world.leave()")?;
     session.end([ben, ann])
 }
 

@@ -1,12 +1,16 @@
 extends Node3D
 ## Players with voices, and tools for measuring them.
 
+## The block that the engine mixes at once.
+const MIX_FRAMES := 512
+
 ## The arguments of each `speaking` signal of another player's voice.
 var heard: Array[bool] = []
 ## The code of each `microphone_failed` signal, and an empty string for each recovery.
 var faults: Array[String] = []
 
 var _loop: AudioStreamGeneratorPlayback
+var _loop_capacity := 0
 
 
 func _ready() -> void:
@@ -14,8 +18,13 @@ func _ready() -> void:
 
 
 func _process(_delta: float) -> void:
-	if _loop != null:
-		_loop.push_buffer(AudioServer.get_input_frames(AudioServer.get_input_frames_available()))
+	if _loop == null:
+		return
+	var samples := AudioServer.get_input_frames(AudioServer.get_input_frames_available())
+	# Without a cap, each hitch would add to the delay for good, which would flatter the comparison.
+	var queued := _loop_capacity - _loop.get_frames_available()
+	if queued <= MIX_FRAMES + AudioServer.get_input_mix_rate() / Engine.max_fps:
+		_loop.push_buffer(samples)
 
 
 func enable_input() -> void:
@@ -54,6 +63,17 @@ func loop_microphone() -> void:
 	player.play()
 	AudioServer.set_input_device_active(true)
 	_loop = player.get_stream_playback()
+	_loop_capacity = _loop.get_frames_available()
+
+
+## Leaves, and waits for the fade-out, since Godot leaks a playback that is still mixed at the exit.
+func leave() -> void:
+	var players := find_children("*", "AudioStreamPlayer3D", true, false) + find_children("*", "AudioStreamPlayer", true, false)
+	var playing := players.filter(func(it: Node) -> bool: return it.has_stream_playback())
+	var playbacks := playing.map(func(it: Node) -> WeakRef: return weakref(it.get_stream_playback()))
+	SyncedSession.leave()
+	while SyncedSession.is_joined() or playbacks.any(func(it: WeakRef) -> bool: return it.get_ref() != null):
+		await get_tree().process_frame
 
 
 ## The extension's time in each of the next frames, in milliseconds.
