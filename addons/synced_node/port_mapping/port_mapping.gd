@@ -49,7 +49,8 @@ var _fault := ""
 
 ## Asks for a mapping of the port that this game hosts on, and returns the game's only instance,
 ## which outlasts scenes. [signal opened] or [signal failed] follows, usually within five seconds.
-## After a crash, the router keeps the mapping for at most [param lease_seconds].
+## After a crash, the router keeps the mapping for at most [param lease_seconds], unless it supports
+## only permanent mappings.
 static func open(lease_seconds := 600) -> SyncedPortMapping:
 	if not is_instance_valid(_instance):
 		_instance = SyncedPortMapping.new()

@@ -113,7 +113,7 @@ fn a_late_joiner_declares_a_distant_node_only_when_it_is_near() -> Outcome {
     ann.run(SPAWN_RANGED)?;
     ann.until("is_settled()")?;
     let mut ben = session.open("ben", "views")?;
-    let add_hut = "var hut := Thing.new(); hut.position.x = 200.0; hut.label = str(me)\n\
+    let add_hut = "var hut := Thing.new(); hut.position.x = 200.0; hut.label = str(SyncedSession.is_joined())\n\
         add_synced(\"Hut\", hut, {confirmed_properties = [\"label\", \"visible\"], visibility_radius = 10.0})";
     ben.run(&format!("look_from(100)\n{add_hut}\nSyncedSession.session_joined.connect(func(_id): world.set_meta(\"at_join\", \
         [sees(\"Post\"), one(\"cart\") != null, misses(\"Hut\"), misses(\"Marker\"), is_settled()]))"))?;
@@ -125,7 +125,7 @@ fn a_late_joiner_declares_a_distant_node_only_when_it_is_near() -> Outcome {
     ben.run("look_from(195)")?;
     ben.until("sees(\"Hut\") and is_settled()")?;
     ann.run(add_hut)?;
-    ann.until("thing(\"Hut\").label == \"0\" and sees(\"Hut\")")?;
+    ann.until("thing(\"Hut\").label == \"false\" and sees(\"Hut\")")?;
 
     // A player's own spawn leaves if it is unowned and far away.
     ben.run(

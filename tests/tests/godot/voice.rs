@@ -62,6 +62,14 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     )?;
     hears_nothing(&mut ben, &mut ann)?;
 
+    // A guest cannot give another player a voice that uses the microphone.
+    ben.run("world.add_voice().get_node(\"../SyncedNode\").give_ownership(1)")?;
+    ann.until("world.voices().size() == 3 and world.voice() == world.voices()[2]")?;
+    ann.until("not world.voices()[1].is_speaking()")?;
+    ann.until("world.voices()[1].is_speaking()")?;
+    ann.run("world.voices()[2].get_node(\"../SyncedNode\").despawn()")?;
+    ben.until("world.voices().size() == 2")?;
+
     // The microphone follows the owner.
     ben.run("world.voices()[1].get_node(\"../SyncedNode\").request_ownership()")?;
     ben.until("world.faults == [\"input_disabled\"]")?;

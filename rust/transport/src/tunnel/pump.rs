@@ -8,14 +8,19 @@ use synced_protocol::{limits::MAX_UDP_PAYLOAD_BYTES, rate_limit::TokenBucket};
 use tokio::time::{self, Instant, error::Elapsed};
 use tokio_websockets::{Error, Limits, Message, WebSocketStream};
 
-use super::{inbox::InboxSender, outbox::Outbox, stall::StallDetector, stream::ByteStream};
+use super::{
+    inbox::InboxSender,
+    outbox::Outbox,
+    stall::StallDetector,
+    stream::{Meter, MeteredStream},
+};
 use crate::{
     clock,
     limits::{TUNNEL_CONTROL_MESSAGES, TUNNEL_IDLE_TIMEOUT},
 };
 
 /// A tunnel whose handshake is complete.
-pub(super) type WebSocket = WebSocketStream<Box<dyn ByteStream>>;
+pub(super) type WebSocket = WebSocketStream<MeteredStream>;
 
 /// Why a tunnel ended.
 #[derive(Debug, thiserror::Error)]
@@ -38,13 +43,14 @@ struct Pump<'a> {
 /// Runs until the tunnel ends.
 pub(super) async fn run(mut socket: WebSocket, outbox: &Outbox, inbox: InboxSender) -> TunnelEnd {
     *socket.limits_mut() = Limits::default().max_payload_len(Some(MAX_UDP_PAYLOAD_BYTES));
+    let meter = socket.get_ref().meter();
     let (sink, stream) = socket.split();
     let stall = Mutex::default();
     let pump = Pump { outbox, stall };
     // Reading comes first, so that a pong that has already arrived is not taken for a stall.
     let ended = tokio::select! {
         biased;
-        ended = pump.read(stream, inbox) => ended,
+        ended = pump.read(stream, meter, inbox) => ended,
         ended = pump.write(sink) => ended,
     };
     ended.err().unwrap_or(TunnelEnd::Closed)
@@ -54,12 +60,14 @@ impl Pump<'_> {
     async fn read(
         &self,
         mut stream: impl Stream<Item = Result<Message, Error>> + Unpin,
+        meter: Meter,
         inbox: InboxSender,
     ) -> Result<(), TunnelEnd> {
         let mut control = TokenBucket::new(TUNNEL_CONTROL_MESSAGES, clock::now());
         let mut deadline = Instant::now() + TUNNEL_IDLE_TIMEOUT;
         while let Some(message) = time::timeout_at(deadline, stream.next()).await? {
             let message = message?;
+            meter.on_message(message.as_payload().len());
             if message.is_binary() && !message.as_payload().is_empty() {
                 inbox.send(message.into_payload().into()).await;
                 deadline = Instant::now() + TUNNEL_IDLE_TIMEOUT;
@@ -116,7 +124,7 @@ impl Pump<'_> {
 mod tests {
     use std::{sync::Arc, time::Duration};
 
-    use tokio::task::JoinHandle;
+    use tokio::{io::AsyncWriteExt as _, task::JoinHandle};
     use tokio_websockets::{ClientBuilder, ServerBuilder};
 
     use super::*;
@@ -125,10 +133,13 @@ mod tests {
     /// Runs a pump behind a buffer that never fills, and returns the other side.
     fn start(outbox: Arc<Outbox>) -> (JoinHandle<TunnelEnd>, WebSocket) {
         let (near, far) = tokio::io::duplex(1 << 20);
-        let near: WebSocket = ServerBuilder::new().serve(Box::new(near));
+        let near: WebSocket = ServerBuilder::new().serve(MeteredStream::new(Box::new(near)));
         let inbox = Inbox::new().sender(([0; 4], 0).into(), None);
         let pump = tokio::spawn(async move { run(near, &outbox, inbox).await });
-        (pump, ClientBuilder::new().take_over(Box::new(far)))
+        (
+            pump,
+            ClientBuilder::new().take_over(MeteredStream::new(Box::new(far))),
+        )
     }
 
     #[tokio::test(start_paused = true)]
@@ -168,5 +179,15 @@ mod tests {
         assert!(matches!(larger, TunnelEnd::Failed(_)), "{larger}");
         let pings = end_after(Message::ping("x"), 5_000).await;
         assert!(matches!(pings, TunnelEnd::Flooded), "{pings}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_endless_message_of_empty_fragments_ends_a_tunnel() {
+        let (pump, mut far) = start(Arc::default());
+        let (first, next) = ([0x02, 0x80, 0, 0, 0, 0], [0x00, 0x80, 0, 0, 0, 0]);
+        let frames = [&first[..], &next.repeat(10_000)].concat();
+        far.get_mut().write_all(&frames).await.unwrap();
+        let end = pump.await.unwrap();
+        assert!(matches!(end, TunnelEnd::Failed(_)), "{end}");
     }
 }

@@ -19,7 +19,7 @@ use crate::{
     tunnel::{
         http,
         pump::WebSocket,
-        stream::{self, ALPN, ByteStream},
+        stream::{self, ALPN, MeteredStream},
     },
 };
 
@@ -93,7 +93,7 @@ impl Dialer {
             let status = head[..head.len().min(12)].escape_ascii();
             return Err(io::Error::other(format!("the answer was {status}")));
         }
-        Ok(ClientBuilder::new().take_over(Box::new(tls) as Box<dyn ByteStream>))
+        Ok(ClientBuilder::new().take_over(MeteredStream::new(Box::new(tls))))
     }
 }
 

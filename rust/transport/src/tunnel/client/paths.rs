@@ -89,10 +89,11 @@ impl Paths {
             if meta.addr != self.dialer.server() {
                 continue;
             }
-            self.heard_at.store(clock::now().0, Relaxed);
             // A list of versions has a long header and the version 0. quinn ignores it.
             if let [0x80..=0xff, 0, 0, 0, 0, ..] = buffer[..meta.len] {
                 self.probe_answered.notify_waiters();
+            } else {
+                self.heard_at.store(clock::now().0, Relaxed);
             }
         }
         Poll::Ready(Ok(count))
@@ -117,6 +118,8 @@ impl Paths {
     /// Replaces a path that has fallen silent, and returns to UDP when it works. Never ends.
     pub(super) async fn supervise(&self) {
         let mut returns = 0;
+        // When a probe last led to UDP.
+        let mut returned_at = None;
         loop {
             let may_return = self.is_tunneled.load(Relaxed) && returns < UDP_RETURNS_MAX;
             let udp_works = async {
@@ -125,19 +128,31 @@ impl Paths {
                 }
                 self.probe(PATH_SILENCE_MAX, UDP_PROBE_INTERVAL_MAX).await;
             };
-            tokio::select! {
+            let takes_udp = tokio::select! {
                 biased;
-                () = self.until_silent() => self.recover().await,
+                () = self.until_silent() => {
+                    // A filter may pass the probe, but not the packets of a connection.
+                    let is_filtered = returned_at == Some(self.heard_at.load(Relaxed));
+                    if is_filtered {
+                        returns = UDP_RETURNS_MAX;
+                    }
+                    self.recover(!is_filtered).await
+                }
                 () = udp_works => {
                     returns += 1;
-                    self.switch_to(None);
+                    true
                 }
+            };
+            if takes_udp {
+                self.switch_to(None);
+                returned_at = Some(self.heard_at.load(Relaxed));
             }
         }
     }
 
-    /// Takes the first path that works: the current one, UDP, or a new tunnel.
-    async fn recover(&self) {
+    /// Takes the first path that works: the current one, UDP, or a new tunnel. Returns `true` for
+    /// UDP, to which the caller must switch.
+    async fn recover(&self, may_probe: bool) -> bool {
         let heard_again = async {
             while self.silence() >= PATH_SILENCE_MAX {
                 time::sleep(UDP_PROBE_INTERVAL_MIN).await;
@@ -145,10 +160,11 @@ impl Paths {
         };
         tokio::select! {
             biased;
-            () = self.probe(UDP_PROBE_INTERVAL_MIN, UDP_PROBE_INTERVAL_MIN) => self.switch_to(None),
+            () = self.probe(UDP_PROBE_INTERVAL_MIN, UDP_PROBE_INTERVAL_MIN), if may_probe => return true,
             () = heard_again => {}
             tunnel = self.dialer.open() => self.switch_to(Some(tunnel)),
         }
+        false
     }
 
     /// Probes at doubling intervals, until the server answers over UDP.

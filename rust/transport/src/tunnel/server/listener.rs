@@ -37,7 +37,7 @@ use crate::{
     tunnel::{
         http,
         pump::WebSocket,
-        stream::{self, ALPN, ByteStream},
+        stream::{self, ALPN, ByteStream, MeteredStream},
     },
 };
 
@@ -201,7 +201,7 @@ impl Admission {
             Ok((response, slot)) => {
                 stream.write_all(&response).await?;
                 stream.flush().await?;
-                Ok((ServerBuilder::new().serve(stream), slot))
+                Ok((ServerBuilder::new().serve(MeteredStream::new(stream)), slot))
             }
             Err(refusal) => {
                 stream.write_all(refusal.response().as_bytes()).await?;

@@ -49,7 +49,8 @@ pub(super) async fn check(head: &[u8], udp_port: u16) -> Result<Upgrade, Refusal
     }
     let value = |name: &'static str| {
         let last = headers.get_all(name).iter().next_back();
-        last.and_then(|value| value.to_str().ok()).unwrap_or("")
+        // A client could otherwise void the address that a proxy appends to its header.
+        String::from_utf8_lossy(last.map_or(&[][..], |value| value.as_bytes()))
     };
     // A client that has dialed the number it wants has come through a port mapping, which the
     // server cannot see. Any other port, such as 443, may lead to a neighbor on the same machine.
@@ -59,7 +60,7 @@ pub(super) async fn check(head: &[u8], udp_port: u16) -> Result<Upgrade, Refusal
     }
     Ok(Upgrade {
         response,
-        forwarded_for: value("x-forwarded-for").to_owned(),
+        forwarded_for: value("x-forwarded-for").into_owned(),
     })
 }
 
@@ -87,6 +88,10 @@ mod tests {
     async fn only_games_that_want_this_server_get_a_tunnel() {
         let forwarded = "X-Forwarded-For: a\r\nx-forwarded-for: b\r\n";
         assert_eq!(ask("/any/4870", forwarded).await.unwrap(), "b");
+        assert_eq!(
+            ask("/4870", "X-Forwarded-For: é, b\r\n").await.unwrap(),
+            "é, b"
+        );
         assert!(ask("/synced/5000", "Host: a:5000\r\n").await.is_ok());
         for (path, headers, refusal) in [
             ("/synced/4871", "Host: a:443\r\n", Refusal::OtherServer),
