@@ -27,6 +27,9 @@ const PAGE: &str = "addons/synced_node/docs/mods.md";
 
 const LOG_TIME_MAX: Duration = Duration::from_secs(60);
 
+/// The guide's table, at the path that the scene rules have for it.
+const TABLE: &str = "player.get_node(\"/root/Table\")";
+
 /// A mod that allows every mutation and prints the node's name.
 const LENIENT: &str = "#include \"synced_mod.h\"
 const char *on_propose(Mutation *mutation) { print(mutation->node_name); return NULL; }
@@ -301,13 +304,13 @@ fn the_guides_dealer_deals_hidden_hands_and_a_draw_is_not_predicted() -> Outcome
 
     let [ann, ben] = &mut players;
     session.server_mut().freeze()?;
-    ann.run("world.die = 99\nawait seconds(0.3)")?;
-    assert_eq!(ann.get::<u32>("world.die")?, 99);
+    ann.run(&format!("{TABLE}.die = 99\nawait seconds(0.3)"))?;
+    assert_eq!(ann.get::<u32>(&format!("{TABLE}.die"))?, 99);
     session.server_mut().unfreeze()?;
-    let props = "world.get_node(\"Props\")";
+    let props = format!("{TABLE}.get_node(\"Props\")");
     for (player, count) in [(&mut *ann, 2), (ben, 1)] {
         player.until(&format!(
-            "world.die in range(1, 7) and {props}.get_child_count() == {count}"
+            "{TABLE}.die in range(1, 7) and {props}.get_child_count() == {count}"
         ))?;
         // The spawner does not allow a spawn to set `visible`.
         player.until(&format!(
@@ -344,20 +347,24 @@ fn a_hosting_game_runs_the_dealer_in_rust() -> Outcome {
 /// Opens the guide's table, and starts a session with this call.
 fn sit_down(player: &mut Player, start: &str) -> Outcome {
     player.run(&format!(
-        "world.free()\nopen(\"../cards/table\")\nSyncedSession.{start}"
+        "player.add_sibling(load(\"res://cards/table.tscn\").instantiate())\nSyncedSession.{start}"
     ))?;
-    player.until("SyncedSession.is_joined() and not world.get_node(\"SyncedNode\").is_pending()")
+    player.until(&format!(
+        "SyncedSession.is_joined() and not {TABLE}.get_node(\"SyncedNode\").is_pending()"
+    ))
 }
 
 /// Checks that each player gets its own cards, and that the second player sees no others.
 fn deal_twice(players: &mut [Player; 2]) -> Outcome {
     let hands = "player.get_tree().get_nodes_in_group(\"card_hands\")";
     for last in [2, 4] {
-        players[1].run("world.get_node(\"SyncedNode\").call_synced(\"deal\")")?;
+        players[1].run(&format!(
+            "{TABLE}.get_node(\"SyncedNode\").call_synced(\"deal\")"
+        ))?;
         let mut dealt = BTreeSet::new();
         for (index, player) in players.iter_mut().enumerate() {
             player.until(&format!(
-                "{hands}.size() == 2 and world.has_node(\"CardHand_0_{last}\")"
+                "{hands}.size() == 2 and {TABLE}.has_node(\"CardHand_0_{last}\")"
             ))?;
             let own = format!("{hands}[{index}]");
             assert!(player.get::<bool>(&format!("{own}.get_node(\"SyncedNode\").is_authority()"))?);

@@ -69,6 +69,7 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ann.until("world.voices()[1].is_speaking()")?;
     ann.run("world.voices()[2].get_node(\"../SyncedNode\").despawn()")?;
     ben.until("world.voices().size() == 2")?;
+    ben.run("world.faults.clear()")?;
 
     // The microphone follows the owner.
     ben.run("world.voices()[1].get_node(\"../SyncedNode\").request_ownership()")?;

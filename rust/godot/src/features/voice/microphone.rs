@@ -71,7 +71,9 @@ impl MicrophoneFault {
             (Self::PermissionDenied, _) => {
                 "The microphone cannot be opened. Allow desktop apps to use it in Settings > Privacy & security > Microphone, and close programs that use it exclusively."
             }
-            (Self::NoDevice, _) => "No usable microphone was found. Connect one.",
+            (Self::NoDevice, _) => {
+                "No usable microphone was found. Connect one. A headless game has none, unless --audio-driver names a driver."
+            }
             (Self::Stalled, _) => {
                 "The microphone has stopped delivering sound. Reconnect it, or select another one."
             }
