@@ -1,0 +1,1 @@
+//! The HTTP API for operators, its client, the dashboard and the metrics.

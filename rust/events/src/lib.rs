@@ -1,0 +1,1 @@
+//! A room's changes as CloudEvents, and recordings of them.
