@@ -52,6 +52,15 @@ impl<const DIGITS: u8> LatencyHistogram<DIGITS> {
         let _ = self.0.add(&other.0);
     }
 
+    /// Returns the values that were recorded after `earlier` was copied from this histogram.
+    #[must_use]
+    pub fn since(&self, earlier: &Self) -> Self {
+        let mut recent = self.clone();
+        // Fails only if `earlier` has values that this histogram lacks.
+        let _ = recent.0.subtract(&earlier.0);
+        recent
+    }
+
     /// Returns the number of recorded values.
     #[must_use]
     pub fn count(&self) -> u64 {

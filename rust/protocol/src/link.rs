@@ -8,7 +8,7 @@ use std::{fmt, net::SocketAddr};
 
 use bytes::Bytes;
 
-use crate::time::Micros;
+use crate::{live::Loss, time::Micros};
 
 /// The id of a connection. It is chosen by the driver on a server and by the logic on a client, and
 /// is never reused within a process.
@@ -58,7 +58,7 @@ pub enum Event {
     Measured(Measurement),
 }
 
-/// A reason for the logic to adapt its rate.
+/// What the driver has measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Measurement {
     /// Congestion control has changed a connection's limit. A new connection has none.
@@ -74,6 +74,26 @@ pub enum Measurement {
         /// The part of the time since the previous measurement in which the thread did not sleep.
         busy_percent: u8,
     },
+    /// The quality of a connection, about once per second (servers only).
+    Path {
+        /// The connection.
+        connection: ConnectionId,
+        /// The values since the previous measurement.
+        stats: PathStats,
+    },
+}
+
+/// The recent quality and traffic of a connection, as QUIC has measured them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PathStats {
+    /// The smoothed round-trip time.
+    pub round_trip: Micros,
+    /// The loss of the packets that this side has sent.
+    pub loss: Loss,
+    /// The UDP payload sent, in bytes per second.
+    pub send_rate: u32,
+    /// The UDP payload received, in bytes per second.
+    pub receive_rate: u32,
 }
 
 /// An action that the logic requests.

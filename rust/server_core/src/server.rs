@@ -437,9 +437,9 @@ impl Logic for Server {
             Event::Frame { connection, .. }
             | Event::Datagram { connection, .. }
             | Event::Closed { connection, .. }
-            | Event::Measured(Measurement::Bandwidth { connection, .. }) => {
-                io.port.room_of(*connection)
-            }
+            | Event::Measured(
+                Measurement::Bandwidth { connection, .. } | Measurement::Path { connection, .. },
+            ) => io.port.room_of(*connection),
             Event::Measured(Measurement::Load { busy_percent }) => {
                 return io.port.on_load(*busy_percent);
             }
@@ -465,6 +465,9 @@ impl Logic for Server {
                 rooms.with_room(room, &mut io, |_, io| {
                     io.gateway.on_bandwidth(now, connection, limit)
                 });
+            }
+            (Some(room), Event::Measured(Measurement::Path { connection, stats })) => {
+                rooms.with_room(room, &mut io, |_, io| io.gateway.on_path(connection, stats));
             }
             (_, event) => lobby.handle(event, rooms, &mut io),
         }

@@ -101,6 +101,8 @@ pub const ADDRESSES_MAX: usize = 8;
 pub const WAKE_INTERVAL_MIN: Micros = Micros(200);
 /// How often a connection's statistics are added to its endpoint's counters.
 pub const STATS_INTERVAL: Duration = Duration::from_millis(250);
+/// How often a server's logic receives the statistics of each player's connection.
+pub const PATH_STATS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long a client tries UDP alone before it also opens a tunnel over TCP.
 pub const UDP_HEAD_START: Duration = Duration::from_millis(250);

@@ -1,14 +1,16 @@
 //! Counters of an endpoint.
 
 use std::{
+    mem,
     pin::pin,
     sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
 };
 
 use serde::{Deserialize, Serialize};
-use tokio::time;
+use synced_protocol::{link::PathStats, live::Loss, time::Micros};
+use tokio::time::{self, Instant};
 
-use crate::limits::STATS_INTERVAL;
+use crate::limits::{PATH_STATS_INTERVAL, STATS_INTERVAL};
 
 /// The counters of an endpoint, summed over its connections. Any thread can read them without
 /// locking.
@@ -116,19 +118,27 @@ impl TransportStats {
 }
 
 /// Runs `task`, and adds the connection's counters to `totals` periodically and when the task ends.
+/// Calls `on_path` every [`PATH_STATS_INTERVAL`].
 pub(crate) async fn sample_while<R>(
     connection: &quinn::Connection,
     totals: &TransportStats,
+    on_path: impl Fn(PathStats),
     task: impl Future<Output = R>,
 ) -> R {
     let mut sampler = StatsSampler::default();
+    let mut path = PathMeter::new(Instant::now());
     let mut ticks = time::interval(STATS_INTERVAL);
     let mut task = pin!(task);
     let result = loop {
         tokio::select! {
             biased;
             result = &mut task => break result,
-            _ = ticks.tick() => sampler.sample(connection, totals),
+            _ = ticks.tick() => {
+                sampler.sample(connection, totals);
+                if let Some(stats) = path.poll(Instant::now(), &sampler.before) {
+                    on_path(stats);
+                }
+            }
         }
     };
     sampler.sample(connection, totals);
@@ -187,5 +197,68 @@ impl StatsSampler {
         let round_trip_us = u64::try_from(now.path.rtt.as_micros()).unwrap_or(u64::MAX);
         totals.round_trip_us.store(round_trip_us, Relaxed);
         self.before = now;
+    }
+}
+
+/// Turns a connection's counters into recent rates.
+#[derive(Debug)]
+struct PathMeter {
+    measured_at: Instant,
+    bytes_sent: u64,
+    bytes_received: u64,
+    packets_sent: u64,
+    packets_lost: u64,
+}
+
+impl PathMeter {
+    const fn new(now: Instant) -> Self {
+        Self {
+            measured_at: now,
+            bytes_sent: 0,
+            bytes_received: 0,
+            packets_sent: 0,
+            packets_lost: 0,
+        }
+    }
+
+    fn poll(&mut self, now: Instant, totals: &quinn::ConnectionStats) -> Option<PathStats> {
+        let elapsed = now.duration_since(self.measured_at);
+        // The samples are not exactly periodic.
+        if elapsed < PATH_STATS_INTERVAL - STATS_INTERVAL / 2 {
+            return None;
+        }
+        self.measured_at = now;
+        let growth = |known: &mut u64, total: u64| total.saturating_sub(mem::replace(known, total));
+        let rate = |bytes: u64| (bytes as f64 / elapsed.as_secs_f64()) as u32;
+        Some(PathStats {
+            round_trip: Micros(u64::try_from(totals.path.rtt.as_micros()).unwrap_or(u64::MAX)),
+            loss: Loss::of(
+                growth(&mut self.packets_lost, totals.path.lost_packets),
+                growth(&mut self.packets_sent, totals.path.sent_packets),
+            ),
+            send_rate: rate(growth(&mut self.bytes_sent, totals.udp_tx.bytes)),
+            receive_rate: rate(growth(&mut self.bytes_received, totals.udp_rx.bytes)),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn path_statistics_cover_only_the_last_interval() {
+        let start = Instant::now();
+        let (mut meter, mut totals) = (PathMeter::new(start), quinn::ConnectionStats::default());
+        (totals.udp_tx.bytes, totals.path.sent_packets) = (50_000, 100);
+        assert_eq!(meter.poll(start + STATS_INTERVAL, &totals), None);
+        assert!(meter.poll(start + PATH_STATS_INTERVAL, &totals).is_some());
+        (totals.udp_tx.bytes, totals.udp_rx.bytes) = (56_000, 800);
+        (totals.path.sent_packets, totals.path.lost_packets) = (120, 2);
+        let stats = meter
+            .poll(start + 3 * PATH_STATS_INTERVAL, &totals)
+            .unwrap();
+        assert_eq!((stats.send_rate, stats.receive_rate), (3_000, 400));
+        assert_eq!(stats.loss, Loss::of(1, 10));
     }
 }

@@ -6,6 +6,7 @@
 
 mod backup;
 mod players;
+mod recent;
 mod repair;
 mod request;
 mod rooms;
@@ -23,6 +24,7 @@ use synced_protocol::{
 
 use self::{
     backup::Backups,
+    recent::RecentLatencies,
     request::{HAS_TRANSACTIONS, Request, RequestError, Target},
 };
 use crate::{
@@ -44,6 +46,7 @@ const NO_OTHER_SERVER: &str =
 #[derive(Debug, Default)]
 pub(crate) struct Admin {
     backups: Backups,
+    recent: RecentLatencies,
     /// The key of the last request for a room that the directory has refused.
     refused: Option<JoinKeyHash>,
     game_servers: Vec<GameServerStatus>,
@@ -85,7 +88,11 @@ impl Admin {
         io: &mut ServerIo<'_>,
     ) -> Result<Value, RequestError> {
         match request {
-            Request::Status => Ok(status::status(held, lobby, &self.game_servers, io)),
+            Request::Status => {
+                let mut status = status::status(held, lobby, &self.game_servers, io);
+                status["recent"] = self.recent.summarize(io.now, held.latencies());
+                Ok(status)
+            }
             Request::Ticket { room } => Ok(rooms::ticket(room.as_deref(), io)?),
             Request::Players { room } => {
                 let ids = selected(room.as_deref(), true, held, io)?;

@@ -19,7 +19,29 @@ use crate::{
 /// Lists the players of a room who are connected to this server.
 pub(super) fn list(room: &Room, io: &RoomIo<'_>) -> Vec<Value> {
     let code = io.info().map(|info| info.code.to_string());
-    let players = io.gateway.connections().filter_map(|(id, state)| { let ConnectionState::Joined(player) = state else { return None; }; let known = room.world().player(player).filter(|_| room.world().game_server() != Some(player))?; let roles: Vec<_> = known.roles().iter().map(Role::as_str).collect(); let address = io.gateway.address(id)?.0.ip().to_canonical(); Some(json!({"player": player.0, "name": known.name(), "address": address, "roles": roles, "room": code})) });
+    let world = room.world();
+    let players = io.gateway.connections().filter_map(|(id, state)| {
+        let ConnectionState::Joined(player) = state else {
+            return None;
+        };
+        let known = world
+            .player(player)
+            .filter(|_| world.game_server() != Some(player))?;
+        let roles: Vec<_> = known.roles().iter().map(Role::as_str).collect();
+        let address = io.gateway.address(id)?.0.ip().to_canonical();
+        let path = io.gateway.path(id);
+        Some(json!({
+            "player": player.0,
+            "name": known.name(),
+            "address": address,
+            "roles": roles,
+            "room": code,
+            "round_trip_us": path.map(|path| path.round_trip.0),
+            "loss_percent": path.map(|path| f64::from(path.loss.0) / 100.0),
+            "sent_bytes_per_s": path.map(|path| path.send_rate),
+            "received_bytes_per_s": path.map(|path| path.receive_rate),
+        }))
+    });
     players.collect()
 }
 

@@ -31,7 +31,7 @@ use synced_protocol::{
     control::{self, FirstFrame, PROTOCOL_VERSION},
     edit::WrittenValues,
     id::{ClientSeq, GroupId, NodeId, PlayerId},
-    link::{CloseCode, CloseReason, ConnectionId, Output},
+    link::{CloseCode, CloseReason, ConnectionId, Output, PathStats},
     live::{Datagram, Loss, Pong, encode_pong},
     log_throttle::LogThrottle,
     message::{ClientMessage, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, ServerMessage},
@@ -153,6 +153,8 @@ pub(crate) struct Connection {
     loss_report: Option<(Loss, Micros)>,
     /// Until this time, the client may count datagrams that were omitted as lost.
     loss_invalid_until: Micros,
+    /// `None` until the driver has measured it.
+    path: Option<PathStats>,
     backlog: Backlog,
     budget: Budget,
     /// The datagrams to send with the next relay batch.
@@ -413,6 +415,16 @@ impl<'a> Gateway<'a> {
     pub(crate) fn address(&self, id: ConnectionId) -> Option<(SocketAddr, NetworkHash)> {
         let client = self.clients.connections.get(&id)?;
         Some((client.remote, client.network))
+    }
+
+    pub(crate) fn path(&self, id: ConnectionId) -> Option<PathStats> {
+        self.clients.connections.get(&id)?.path
+    }
+
+    pub(crate) fn on_path(&mut self, id: ConnectionId, stats: PathStats) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.path = Some(stats);
+        }
     }
 
     pub(crate) fn connections(
@@ -1357,6 +1369,7 @@ impl Connection {
             values_loss: UplinkLossMeter::new(),
             loss_report: None,
             loss_invalid_until: Micros::ZERO,
+            path: None,
             backlog: Backlog::new(limits, now),
             budget: Budget::new(limits.player_bandwidth, now),
             batched: Vec::new(),

@@ -24,7 +24,7 @@ pub(crate) struct RoomIo<'a> {
 }
 
 /// The latencies of all rooms. A histogram per room would be larger than an empty room.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct Latencies {
     /// From a client's sending of a datagram to its arrival.
     pub(crate) propagation: LatencyHistogram,

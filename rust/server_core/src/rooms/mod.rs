@@ -128,6 +128,10 @@ impl Rooms {
         self.loaded.keys().copied().collect()
     }
 
+    pub(crate) const fn latencies(&self) -> &Latencies {
+        &self.latencies
+    }
+
     pub(crate) fn deadline(&self) -> Option<Micros> {
         let pending =
             |(rooms, at): &(BTreeSet<GroupId>, Micros)| (!rooms.is_empty()).then_some(*at);

@@ -4,7 +4,7 @@ use std::sync::{Arc, atomic::AtomicBool};
 
 use bytes::Bytes;
 use quinn::{Connection, ConnectionError, Endpoint, RecvStream, SendStream};
-use synced_protocol::link::CloseCode;
+use synced_protocol::link::{CloseCode, PathStats};
 
 use super::slots::ConnectionSlot;
 
@@ -19,6 +19,8 @@ pub(crate) enum ConnectionEvent<I, C> {
     Bulk(ConnectionKey<I>, Bytes),
     /// The rate for datagrams has changed, in bytes per second.
     Bandwidth(ConnectionKey<I>, Option<u32>),
+    /// The recent statistics of an accepted connection.
+    Path(ConnectionKey<I>, PathStats),
     /// The connection has ended. This event follows all of the connection's frames.
     Closed(ConnectionKey<I>, ConnectionEnd),
     Custom(C),

@@ -63,7 +63,15 @@ impl<I: Copy, C> ConnectionTask<I, C> {
     pub(super) async fn run(self, established: EstablishedConnection) {
         let context = &self.context;
         let serving = self.serve(established.streams);
-        let end = stats::sample_while(&established.connection, &context.stats, serving).await;
+        let connection = &established.connection;
+        let on_path = |stats| {
+            if connection.side() == Side::Server {
+                let _ = context
+                    .events
+                    .try_send(ConnectionEvent::Path(self.key, stats));
+            }
+        };
+        let end = stats::sample_while(connection, &context.stats, on_path, serving).await;
         if context.policy.has_bulk_stream {
             // Bulk frames use a separate channel. Wait until it is empty, so that `Closed` does not
             // overtake them.

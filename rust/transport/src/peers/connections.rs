@@ -99,7 +99,7 @@ impl<D: Disk> PeerConnections<D> {
                 server: key.id,
                 bytes,
             },
-            ConnectionEvent::Bandwidth(..) => return,
+            ConnectionEvent::Bandwidth(..) | ConnectionEvent::Path(..) => return,
             ConnectionEvent::Closed(key, end) => down(key.id, end),
             ConnectionEvent::Custom(OperatorEvent::Connected(connection, slot)) => {
                 let events = self.manager.sender();

@@ -181,6 +181,10 @@ impl<L: Logic + Send> ConnectionGroup<L> for PlayerConnections {
                     limit,
                 }))
             }
+            ConnectionEvent::Path(key, stats) => Some(Event::Measured(Measurement::Path {
+                connection: key.id,
+                stats,
+            })),
             ConnectionEvent::Closed(key, end) => {
                 self.tunneled.remove(&key.id);
                 Some(closed(key.id, close_reason(end)))
