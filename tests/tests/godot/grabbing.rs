@@ -34,6 +34,7 @@ fn a_cup_is_grabbed_at_once_thrown_at_hand_velocity_and_released_at_rest() -> Ou
     assert_follows_the_hand(&mut ann)?;
     ben.until("synced(\"Cup\").get_owner_id() == 1 and not grab(\"Cup\").can_grab()")?;
 
+    remove_the_shelf(&mut ben)?;
     let_go_and_check_the_throw(&mut ann)?;
     for player in [&mut ann, &mut ben] {
         player.until("synced(\"Cup\").get_owner_id() == 0 and grab(\"Cup\").can_grab()")?;
@@ -274,6 +275,7 @@ fn a_held_cup_can_switch_hands_and_falls_when_the_holding_hand_is_removed() -> O
     ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
     ann.run("grab(\"Cup\").grab(hands()[1].synced)")?;
     assert!(ann.get::<bool>("grab(\"Cup\").get_holder() == hands()[1].synced")?);
+    remove_the_shelf(&mut ann)?;
     ann.run("hands()[1].synced.despawn()")?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"released\").size() == 1")?;
     assert!(!ann.get::<bool>("grab(\"Cup\").is_held()")?);
@@ -307,7 +309,14 @@ fn assert_follows_the_hand(player: &mut Player) -> Outcome {
     Ok(())
 }
 
+/// Makes sure that the cup reaches the floor. From some points of the circle, it would fall back
+/// onto its shelf.
+fn remove_the_shelf(player: &mut Player) -> Outcome {
+    player.run("world.get_node(\"Shelf\").collision_layer = 0")
+}
+
 fn let_go_and_check_the_throw(player: &mut Player) -> Outcome {
+    remove_the_shelf(player)?;
     player.run("var cup := thing(\"Cup\"); player.set_meta(&\"truth\", Circle.velocity_at(cup.global_position)); grab(\"Cup\").release(); player.set_meta(&\"flies\", cup.linear_velocity)")?;
     let [linear, angular]: [Point; 2] = player.get(RELEASED)?;
     let truth: Point = player.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
