@@ -241,6 +241,8 @@ pub struct ServerConfig {
     /// [`Access::Server`](synced_protocol::mutation::Access::Server), and is the authority of
     /// unowned nodes. It applies to players who join from now on.
     pub host_rights: bool,
+    /// Whether [`Server::poll_feed`](crate::Server::poll_feed) reports all rooms from the start.
+    pub watches_all_rooms: bool,
     /// The games whose rooms have a game server as their host.
     pub game_servers: Vec<(Game, GameServerMode)>,
     /// The Unix time at which the driver's clock was zero.
@@ -272,6 +274,7 @@ impl ServerConfig {
             players_max: PLAYERS_MAX,
             host_token: None,
             host_rights: false,
+            watches_all_rooms: false,
             game_servers: Vec::new(),
             epoch_offset: Micros::ZERO,
             handshake_timeout: HANDSHAKE_TIMEOUT,

@@ -10,7 +10,8 @@
 //! - `lobby`: finds or creates the room that a new connection asks for;
 //! - `rooms`: opens, schedules, unloads and deletes this server's replicas of rooms;
 //! - `room`: one world with its players, rules, log and live values;
-//! - `admin`: requests of operators.
+//! - `admin`: requests of operators;
+//! - `feed`: passes on the log entries of watched rooms.
 //!
 //! A proposal on the confirmed lane goes through these steps:
 //!
@@ -31,6 +32,7 @@ mod backup_file;
 pub mod cluster;
 pub mod config;
 mod directory;
+mod feed;
 mod game_server;
 mod gateway;
 mod lobby;

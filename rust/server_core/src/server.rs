@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftEvent};
+use synced_events::{FeedEvent, Follower};
 use synced_protocol::{
     id::{GroupId, LogIndex, ServerId},
     link::{Event, Logic, Measurement, Output},
@@ -15,13 +16,14 @@ use synced_protocol::{
 use synced_world::World;
 
 use crate::{
-    admin::{Admin, status},
+    admin::{self, Admin, status},
     cluster::{
         Cluster, PeerMessage,
         config::{ClusterConfig, HANDOVER_MAX},
     },
     config::ServerConfig,
     directory::{self, Directory, DirectoryEvent},
+    feed::Feed,
     game_server::{GameServerDemand, GameServerStatus},
     gateway::{PlayerPort, admission::TokenVerifier, bans::Ban},
     lobby::Lobby,
@@ -52,6 +54,7 @@ pub struct Server {
     rooms: Rooms,
     router: Router,
     admin: Admin,
+    feed: Feed,
     /// Present during a graceful stop.
     handover: Option<Handover>,
     is_finished: bool,
@@ -143,6 +146,7 @@ impl Server {
             rooms: Rooms::default(),
             router: Router::default(),
             admin: Admin::default(),
+            feed: Feed::new(config.watches_all_rooms),
             handover: None,
             is_finished: false,
             config,
@@ -213,6 +217,42 @@ impl Server {
     /// Sets the game servers that this server's status lists.
     pub fn report_game_servers(&mut self, statuses: Vec<GameServerStatus>) {
         self.admin.set_game_servers(statuses);
+    }
+
+    /// Makes [`poll_feed`](Self::poll_feed) report the room with this code, or the default room.
+    /// Returns the room's group and the state that the later items follow.
+    ///
+    /// # Errors
+    /// Unless this server leads the room, returns the response that an operator's request would
+    /// get. It may name another server, or ask for a retry.
+    pub fn watch(
+        &mut self,
+        now: Micros,
+        code: Option<&str>,
+    ) -> Result<(GroupId, Follower), serde_json::Value> {
+        self.cluster.record_time(now);
+        let (rooms, _, mut io) = self.split(now);
+        let watched = admin::watch(code, rooms, &mut io);
+        self.process_log(now);
+        watched
+    }
+
+    /// Keeps a watched room in memory for another moment, even if it has no players.
+    pub fn keep_watching(&mut self, now: Micros, room: GroupId) {
+        self.cluster.record_time(now);
+        let (rooms, _, mut io) = self.split(now);
+        rooms.keep_awake(room, &mut io);
+        self.process_log(now);
+    }
+
+    /// Ends the effect of [`watch`](Self::watch).
+    pub fn unwatch(&mut self, room: GroupId) {
+        self.feed.unwatch(room);
+    }
+
+    /// Returns the next item of a watched room. The items accumulate until they are polled.
+    pub fn poll_feed(&mut self) -> Option<FeedEvent> {
+        self.feed.poll()
     }
 
     /// Requires a valid signed token from every new player.
@@ -304,6 +344,7 @@ impl Server {
             directory: &self.directory,
             port: &mut self.port,
             cluster: &mut self.cluster,
+            feed: &mut self.feed,
         };
         (
             &mut self.rooms,

@@ -10,9 +10,11 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("synced-world", &["synced-protocol"]),
     ("synced-consensus", &["synced-protocol"]),
     ("synced-mods", &["synced-world", "synced-protocol"]),
+    ("synced-events", &["synced-world", "synced-protocol"]),
     (
         "synced-server-core",
         &[
+            "synced-events",
             "synced-mods",
             "synced-world",
             "synced-consensus",

@@ -16,6 +16,7 @@ pub(crate) mod status;
 use bytes::Bytes;
 use serde_json::{Value, json};
 use synced_consensus::ChangeError;
+use synced_events::Follower;
 use synced_protocol::{
     id::{GroupId, ServerId},
     message::JoinKeyHash,
@@ -183,6 +184,23 @@ impl Admin {
             Request::Remove { servers } => servers::remove(&servers, io),
         }
     }
+}
+
+/// Starts watching a room that this server leads, and returns its present state. The error is the
+/// response that a request would get.
+pub(crate) fn watch(
+    code: Option<&str>,
+    held: &mut Rooms,
+    io: &mut ServerIo<'_>,
+) -> Result<(GroupId, Follower), Value> {
+    let watched = as_leader(code, true, held, io, |room, io| {
+        io.feed.watch(io.cluster.id());
+        Ok((
+            io.cluster.id(),
+            Follower::new(room.world().clone(), io.timestamp()),
+        ))
+    });
+    watched.map_err(|error| json!(error))
 }
 
 /// Returns the room with a code. Without a code, returns the default room or, if `may_be_all`,

@@ -1,11 +1,15 @@
 //! The parts of the server that a room borrows while it handles an event.
 
-use synced_protocol::{latency::LatencyHistogram, message::Game, room::RoomInfo, time::Micros};
+use synced_events::FeedItem;
+use synced_protocol::{
+    hlc::HlcTimestamp, latency::LatencyHistogram, message::Game, room::RoomInfo, time::Micros,
+};
 
 use crate::{
     cluster::room_group::RoomCluster,
     config::{GameServerMode, ServerConfig},
     directory::{Directory, record::RoomSettings},
+    feed::Feed,
     gateway::Gateway,
 };
 
@@ -21,6 +25,7 @@ pub(crate) struct RoomIo<'a> {
     pub(crate) gateway: &'a mut Gateway<'a>,
     pub(crate) cluster: &'a mut RoomCluster<'a>,
     pub(crate) latencies: &'a mut Latencies,
+    pub(crate) feed: &'a mut Feed,
 }
 
 /// The latencies of all rooms. A histogram per room would be larger than an empty room.
@@ -40,6 +45,17 @@ impl<'a> RoomIo<'a> {
 
     pub(crate) fn info(&self) -> Option<&'a RoomInfo> {
         self.settings.map(|settings| &settings.info)
+    }
+
+    /// Returns the session time as a timestamp, without advancing the hybrid logical clock.
+    pub(crate) fn timestamp(&self) -> HlcTimestamp {
+        HlcTimestamp::from_physical(self.cluster.session_time(self.now))
+    }
+
+    /// Passes an item to those who watch this room, if anyone does.
+    pub(crate) fn report(&mut self, item: impl FnOnce() -> FeedItem) {
+        self.feed
+            .push(self.cluster.id(), self.info().map(|info| info.code), item);
     }
 
     /// Returns `None` if the room has no game server.

@@ -19,8 +19,11 @@ mod transactions;
 mod views;
 mod voice;
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use synced_consensus::RaftEvent;
+use synced_events::FeedItem;
 use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
@@ -274,7 +277,7 @@ impl Room {
         self.log.continue_snapshot(io);
         if let Some(repaired) = self.agreement.tick(&self.world, io) {
             self.send_players_to(None, io);
-            self.replace_world(repaired);
+            self.replace_world(repaired, io.timestamp(), io);
         }
         self.join_snapshots
             .tick(&self.world, &self.live, &self.views, io);
@@ -835,7 +838,10 @@ impl Room {
     pub(crate) fn on_raft_event(&mut self, event: RaftEvent, io: &mut RoomIo<'_>) {
         match event {
             RaftEvent::Committed { index, data, .. } => match self.log.decode(index, &data) {
-                Ok(Some(commit)) => self.on_committed(commit, io),
+                Ok(Some(commit)) => {
+                    io.report(|| FeedItem::Entry(index, data));
+                    self.on_committed(commit, io);
+                }
                 Ok(None) => {}
                 Err(error) => {
                     tracing::error!(
@@ -844,8 +850,12 @@ impl Room {
                     self.has_failed = true;
                 }
             },
-            RaftEvent::Leading { .. } => self.start_leading(io),
+            RaftEvent::Leading { .. } => {
+                io.report(|| FeedItem::Leads(true));
+                self.start_leading(io);
+            }
             RaftEvent::Following { leader, .. } => {
+                io.report(|| FeedItem::Leads(false));
                 if let Some(leader) = leader
                     && io.settings.is_some()
                     && self.link.should_ask()
@@ -916,10 +926,11 @@ impl Room {
         self.agreement.on_restored(io);
         self.backup.abandon();
         self.send_players_to(None, io);
-        self.replace_world(world);
+        self.replace_world(world, hlc, io);
     }
 
-    fn replace_world(&mut self, world: World) {
+    fn replace_world(&mut self, world: World, time: HlcTimestamp, io: &mut RoomIo<'_>) {
+        io.report(|| FeedItem::World(Arc::new(world.clone()), time));
         self.world = world;
         self.log.restart_at(self.world.log_index());
         self.publisher.restart_at(self.world.log_index());
@@ -964,7 +975,7 @@ impl Room {
                 tracing::info!("the world was restored from a backup");
                 self.live = LiveLane::new();
                 self.live.set_peers(&io.cluster.peer_ids());
-                self.replace_world(world);
+                self.replace_world(world, io.timestamp(), io);
                 if self.leader.is_some() {
                     self.start_leading(io);
                 }

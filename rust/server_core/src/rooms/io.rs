@@ -4,7 +4,7 @@ use synced_protocol::time::Micros;
 
 use super::games::Games;
 use crate::{
-    cluster::Cluster, config::ServerConfig, directory::Directory, gateway::PlayerPort,
+    cluster::Cluster, config::ServerConfig, directory::Directory, feed::Feed, gateway::PlayerPort,
     secret::Secret,
 };
 
@@ -18,4 +18,5 @@ pub(crate) struct ServerIo<'a> {
     pub(crate) directory: &'a Directory,
     pub(crate) port: &'a mut PlayerPort,
     pub(crate) cluster: &'a mut Cluster,
+    pub(crate) feed: &'a mut Feed,
 }

@@ -3,6 +3,7 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use synced_consensus::RaftEvent;
+use synced_events::FeedItem;
 use synced_protocol::{
     game_server::Ticket,
     id::{GroupId, ServerId},
@@ -156,6 +157,7 @@ impl Replica {
             gateway: &mut Gateway::new(io.port, &mut self.clients),
             cluster: &mut RoomCluster::new(io.cluster, &mut self.group),
             latencies,
+            feed: io.feed,
         };
         action(&mut self.room, &mut self.steward, &mut io)
     }
@@ -190,6 +192,11 @@ impl Replica {
             .state()
             .room(id)
             .map(|record| referral(record, io.cluster));
+        let code = self.settings.as_ref().map(|settings| settings.info.code);
+        io.feed.push(id, code, || FeedItem::Unloaded {
+            is_closed: update.is_none(),
+            world_bytes: self.room.world().bytes(),
+        });
         let mut gateway = Gateway::new(io.port, &mut self.clients);
         for (connection, _) in gateway.connections().collect::<Vec<_>>() {
             gateway.clear_backlog(connection);

@@ -1,0 +1,125 @@
+//! What a server reports about a room, and the copy of the world that follows those reports.
+
+use std::{fmt, sync::Arc};
+
+use bytes::Bytes;
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::{ClientSeq, GroupId, LogIndex},
+    message::{Change, LogEntry},
+    replica,
+    room::RoomCode,
+    update::Update,
+};
+use synced_world::{ApplyOutcome, Effect, World};
+
+/// A room's code, or `None` for the default room. It is displayed as the code or as `default`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RoomName(pub Option<RoomCode>);
+
+impl fmt::Display for RoomName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Some(code) => code.fmt(f),
+            None => f.write_str("default"),
+        }
+    }
+}
+
+/// An item of one room's feed.
+#[derive(Debug, Clone)]
+pub struct FeedEvent {
+    /// The room's Raft group. Unlike its code, the group is never reused.
+    pub room: GroupId,
+    /// The room's name.
+    pub name: RoomName,
+    /// The item.
+    pub item: FeedItem,
+}
+
+/// A step in the life of one server's replica of a room.
+#[derive(Debug, Clone)]
+pub enum FeedItem {
+    /// A log entry was committed. The bytes are the encoded [`LogEntry`].
+    Entry(LogIndex, Bytes),
+    /// The world was replaced at this time, by a snapshot, a repair or a backup.
+    World(Arc<World>, HlcTimestamp),
+    /// The server has become the room's leader, or has ceased to be.
+    Leads(bool),
+    /// The server has removed the room from its memory.
+    Unloaded {
+        /// Whether the room no longer exists on any server.
+        is_closed: bool,
+        /// The size of the room's world.
+        world_bytes: usize,
+    },
+}
+
+/// A copy of a room's world that applies the room's log.
+#[derive(Debug, Clone, Default)]
+pub struct Follower {
+    world: World,
+    time: HlcTimestamp,
+    effects: Vec<Effect>,
+}
+
+impl Follower {
+    /// Starts with the world that a room had at `time`.
+    #[must_use]
+    pub const fn new(world: World, time: HlcTimestamp) -> Self {
+        Self {
+            world,
+            time,
+            effects: Vec::new(),
+        }
+    }
+
+    /// The world after the last entry.
+    #[must_use]
+    pub const fn world(&self) -> &World {
+        &self.world
+    }
+
+    /// The timestamp of the last entry, or else the time of the initial world.
+    #[must_use]
+    pub const fn time(&self) -> HlcTimestamp {
+        self.time
+    }
+
+    /// Applies an encoded log entry, and returns its results for someone who sees everything.
+    /// Returns `None` if the entry changes nothing that a player could see: it may be damaged, a
+    /// duplicate, rejected, or only of concern to the servers.
+    pub fn apply(&mut self, index: LogIndex, entry: &[u8]) -> Option<Update> {
+        self.apply_decoded(index, replica::decode(entry).ok()?)
+    }
+
+    pub(crate) fn apply_decoded(&mut self, index: LogIndex, mut entry: LogEntry) -> Option<Update> {
+        self.time = entry.hlc;
+        self.effects.clear();
+        if let Change::BetweenRooms(record) = &entry.change {
+            let part = self
+                .world
+                .apply_record(index, entry.hlc, record, &mut self.effects)
+                .ok()??;
+            entry.change = Change::Transaction {
+                player: part.rights.player,
+                seq: ClientSeq(0),
+                transaction: part.transaction,
+            };
+        } else if self.world.apply(index, &entry, &mut self.effects) != Ok(ApplyOutcome::Applied) {
+            return None;
+        }
+        Some(self.world.results(entry, &self.effects)).filter(|update| !update.changes.is_empty())
+    }
+
+    /// Continues with a world that has replaced the room's. Returns whether it differs.
+    pub fn replace(&mut self, world: &World, time: HlcTimestamp) -> bool {
+        let state = |world: &World| (world.log_index(), world.digest());
+        let differs = state(world) != state(&self.world);
+        self.world.clone_from(world);
+        if differs {
+            self.time = self.time.max(time);
+        }
+        differs
+    }
+}

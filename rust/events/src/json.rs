@@ -1,0 +1,222 @@
+//! The JSON forms of a room, its players, its nodes and their values.
+//!
+//! `addons/synced_node/docs/events.md` describes them for their readers.
+
+use std::fmt;
+
+use serde::{Serialize, Serializer};
+use synced_protocol::{
+    hexadecimal,
+    id::NodeId,
+    message::PlayerEntry,
+    mutation::{Origin, ParentRef},
+    value::Value,
+};
+use synced_world::{Node, World};
+
+/// Returns the whole state of a room.
+#[must_use]
+pub fn room(world: &World) -> impl Serialize {
+    #[derive(Serialize)]
+    struct Room<P, N> {
+        log_index: u64,
+        digest: Hex,
+        host: u32,
+        players: P,
+        nodes: N,
+    }
+    Room {
+        log_index: world.log_index().0,
+        digest: Hex(world.digest()),
+        host: world.host().0,
+        players: List(move || world.players().map(|(id, known)| player(known.entry(id)))),
+        nodes: List(move || world.nodes().map(move |it| node(world, it))),
+    }
+}
+
+/// Returns what all players know about a player.
+#[must_use]
+pub fn player(entry: PlayerEntry) -> impl Serialize {
+    #[derive(Serialize)]
+    struct Player<R> {
+        id: u32,
+        name: String,
+        identity: Option<String>,
+        team: u8,
+        roles: R,
+        muted: bool,
+    }
+    Player {
+        id: entry.player.0,
+        name: entry.name,
+        identity: entry.identity.map(|identity| identity.to_string()),
+        team: entry.team.0,
+        roles: entry.roles,
+        muted: entry.is_muted,
+    }
+}
+
+/// Returns a node of `world` with its properties.
+#[must_use]
+pub fn node<'a>(world: &World, node: &'a Node) -> impl Serialize + use<'a> {
+    #[derive(Serialize)]
+    struct Described<'a, P> {
+        id: Hex,
+        parent: Option<Hex>,
+        path: String,
+        name: &'a str,
+        spawned: bool,
+        owner: u32,
+        properties: P,
+    }
+    Described {
+        id: Hex(node.id().0),
+        parent: parent(node.parent()),
+        path: path(world, node.id()),
+        name: node.name(),
+        spawned: node.origin() != Origin::Authored,
+        owner: node.owner().0,
+        properties: Map(move || {
+            node.properties()
+                .iter()
+                .map(|it| (it.path(), value(it.value())))
+        }),
+    }
+}
+
+/// Returns a node's path from the session's root, or an empty text if `world` lacks the node.
+#[must_use]
+pub fn path(world: &World, node: NodeId) -> String {
+    let names = world
+        .lineage(node)
+        .flat_map(|node| [node.name(), node.parent().path.as_str()]);
+    let mut names: Vec<_> = names.filter(|name| !name.is_empty()).collect();
+    names.reverse();
+    names.join("/")
+}
+
+/// Returns the nearest synced node above a node, if there is one.
+#[must_use]
+pub fn parent(parent: &ParentRef) -> Option<Hex> {
+    (parent.anchor != NodeId::ROOT).then_some(Hex(parent.anchor.0))
+}
+
+/// Returns a value. Vectors, colors and transforms become arrays of numbers.
+#[must_use]
+pub const fn value(value: &Value) -> JsonValue<'_> {
+    JsonValue(value)
+}
+
+/// A node id or a digest, as 16 hexadecimal digits. JavaScript's numbers cannot hold 64 bits.
+#[derive(Debug, Clone, Copy)]
+pub struct Hex(pub u64);
+
+impl fmt::Display for Hex {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
+}
+
+impl Serialize for Hex {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+/// The result of [`value`].
+#[derive(Debug, Clone, Copy)]
+pub struct JsonValue<'a>(&'a Value);
+
+impl Serialize for JsonValue<'_> {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        match self.0 {
+            Value::Nil => out.serialize_none(),
+            Value::Bool(it) => it.serialize(out),
+            Value::Int(it) => it.serialize(out),
+            Value::Float(it) => it.serialize(out),
+            Value::String(it) | Value::StringName(it) | Value::NodePath(it) => it.serialize(out),
+            Value::Vector2(it) => it.serialize(out),
+            Value::Vector2i(it) => it.serialize(out),
+            Value::Vector3(it) => it.serialize(out),
+            Value::Vector3i(it) => it.serialize(out),
+            Value::Vector4(it) | Value::Quaternion(it) | Value::Color(it) => it.serialize(out),
+            Value::Basis(it) => it.serialize(out),
+            Value::Transform2D(it) => it.serialize(out),
+            Value::Transform3D(it) => it.serialize(out),
+            Value::Node(it) => Hex(it.0).serialize(out),
+            Value::PackedByteArray(it) => hexadecimal::encode(it).serialize(out),
+            Value::PackedInt32Array(it) => it.serialize(out),
+            Value::PackedInt64Array(it) => it.serialize(out),
+            Value::PackedFloat32Array(it) => it.serialize(out),
+            Value::PackedFloat64Array(it) => it.serialize(out),
+            Value::PackedStringArray(it) => it.serialize(out),
+            Value::PackedVector2Array(it) => it.serialize(out),
+            Value::PackedVector3Array(it) => it.serialize(out),
+            Value::PackedVector4Array(it) | Value::PackedColorArray(it) => it.serialize(out),
+            Value::Array(items) => out.collect_seq(items.iter().map(value)),
+            Value::Dictionary(pairs) => {
+                let converted = pairs.iter().map(|(key, item)| (value(key), value(item)));
+                if has_object_keys(pairs) {
+                    out.collect_map(converted)
+                } else {
+                    out.collect_seq(converted)
+                }
+            }
+            Value::Body(body) => out.collect_map([
+                ("position", &body.position[..]),
+                ("rotation", &body.rotation),
+                ("linear_velocity", &body.linear_velocity),
+                ("angular_velocity", &body.angular_velocity),
+            ]),
+        }
+    }
+}
+
+/// Whether the keys are all texts or all integers. Mixed keys could collide in an object.
+fn has_object_keys(pairs: &[(Value, Value)]) -> bool {
+    let keys = || pairs.iter().map(|(key, _)| key);
+    keys().all(|key| matches!(key, Value::String(_) | Value::StringName(_)))
+        || keys().all(|key| matches!(key, Value::Int(_)))
+}
+
+/// Serializes the items of an iterator without collecting them.
+struct List<F>(F);
+
+impl<F: Fn() -> I, I: Iterator<Item: Serialize>> Serialize for List<F> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.0())
+    }
+}
+
+/// Serializes the pairs of an iterator as an object.
+struct Map<F>(F);
+
+impl<F: Fn() -> I, I: Iterator<Item = (K, V)>, K: Serialize, V: Serialize> Serialize for Map<F> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_become_plain_json() {
+        let (one, text) = (Value::Int(1), Value::String("1".to_owned()));
+        for (given, expected) in [
+            (Value::Vector3([0.1, 1.0, f32::INFINITY]), "[0.1,1.0,null]"),
+            (Value::Node(NodeId(255)), r#""00000000000000ff""#),
+            (
+                Value::Dictionary(vec![(one.clone(), Value::Nil)]),
+                r#"{"1":null}"#,
+            ),
+            (
+                Value::Dictionary(vec![(one, Value::Nil), (text, Value::Bool(true))]),
+                r#"[[1,null],["1",true]]"#,
+            ),
+        ] {
+            assert_eq!(serde_json::to_string(&value(&given)).unwrap(), expected);
+        }
+    }
+}
