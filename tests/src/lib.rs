@@ -10,6 +10,7 @@
 //! | [`server`], [`cluster`] | a `synced serve` process; five of them as a cluster |
 //! | [`relay`] | a UDP relay that emulates a bad network |
 //! | [`lan`] | a network of several hosts on this machine, with partitions |
+//! | [`browser`] | a headless Chromium, for the tests of web pages |
 //! | [`headless`] | a player without an engine |
 //! | [`counter_workload`], [`linearizability`] | workloads that verify a cluster's confirmations |
 //! | [`godot`], [`player`], [`control`] | a Godot process, and the player that a test controls |
@@ -27,6 +28,7 @@
 //! | [`meter`], [`stalls`], [`clock`] | CPU time, load, stalls and the monotonic clock |
 
 pub mod apply;
+pub mod browser;
 pub mod capture;
 pub mod clock;
 pub mod cluster;
