@@ -1,1 +1,31 @@
-//! The HTTP API for operators, its client, the dashboard and the metrics.
+//! The HTTP API for operators, and its client.
+//!
+//! ```text
+//! plain HTTP on its own port --+-- token --------+
+//! HTTPS, HTTP/3 on the game's -+                 +--> router --> this server's thread
+//! HTTP/3 on the peer port ------- certificate ---+           +-> other servers' peer ports
+//! ```
+//!
+//! The API runs on its own thread. Any server answers for its whole cluster: it forwards a request
+//! to the leader, or asks all servers and merges their responses.
+
+mod body;
+mod caller;
+mod client;
+mod cluster;
+mod error;
+mod guard;
+pub mod limits;
+mod openapi;
+mod proxy;
+mod router;
+mod routes;
+mod serve;
+mod state;
+mod token;
+
+pub use self::{
+    client::{Client, ClientError},
+    serve::{ApiConfig, ApiServer},
+    token::{InvalidToken, Token, Tokens},
+};

@@ -15,7 +15,10 @@ use clap::Parser as _;
 
 use crate::{
     cli::{Cli, Command},
-    commands::{backup, check_update, cluster, mods, players, repair, rooms, serve, status, token},
+    commands::{
+        api_token, backup, check_update, cluster, mods, players, repair, rooms, serve, status,
+        token,
+    },
 };
 
 fn main() -> ExitCode {
@@ -32,6 +35,7 @@ fn main() -> ExitCode {
         Command::Despawn(options) => repair::despawn(&options),
         Command::Backup(options) => backup::back_up(&options),
         Command::Restore(options) => backup::restore(&options),
+        Command::ApiToken(options) => api_token::print(&options),
         Command::CheckUpdate(options) => check_update::run(&options),
         Command::Mod(command) => mods::run(command),
         Command::Token(options) => token::run(&options),

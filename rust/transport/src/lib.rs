@@ -56,7 +56,8 @@
 //! [`ClusterEndpoint`] drives a [`PeerLogic`](synced_protocol::peer::PeerLogic), which serves
 //! players, peers (the other servers of its cluster) and operators, and writes to a [`Disk`]. Peers
 //! and operators use a second port and must present a certificate from the cluster's authority; see
-//! [`cluster`]. Operator tools send requests with [`operator::ask`].
+//! [`cluster`]. Connections for HTTP are handed to another thread (see [`http`]), which passes the
+//! operator's requests to the logic with a [`RequestSender`].
 //!
 //! A cluster server also uses a single thread. Peers are served before players, because replies to
 //! players depend on the peers. Elections need millisecond ticks, so deadlines use the system's
@@ -104,7 +105,7 @@
 //!
 //! Peers use `synced-peer/2` with two streams. The first byte of a stream, in each direction, is
 //! its type: 1 for the ordered stream and 2 for the bulk stream. Length-prefixed frames follow.
-//! Operators use `synced-operator/1`, where each stream carries one request and its response.
+//! Operators use `h3`, and so do servers for the requests that they forward.
 //!
 //! # Congestion control
 //! A player connection follows queueing delay and heavy loss, and tolerates random loss and jitter.
@@ -123,9 +124,9 @@ mod disk;
 mod driver;
 mod endpoint;
 mod error;
+pub mod http;
 pub mod lan;
 pub mod limits;
-pub mod operator;
 mod peers;
 mod players;
 pub mod process_usage;
@@ -158,7 +159,7 @@ pub use endpoint::{
     server::{ServerEndpoint, ServerEndpointConfig},
 };
 pub use error::TransportError;
-pub use peers::config::PeerEndpointConfig;
+pub use peers::{config::PeerEndpointConfig, requests::RequestSender};
 pub use players::client_config::ClientEndpointConfig;
 pub use socket::simulated::{PacketNetwork, PacketSocket};
 pub use stats::{TransportCounters, TransportStats};

@@ -160,7 +160,7 @@ pub const PEER_HANDSHAKES_UNVALIDATED_MAX: usize = 16;
 /// The maximum number of unfinished handshakes from loopback addresses at the peer port. A new
 /// handshake aborts the oldest, so that another local user cannot lock the operator out.
 pub const PEER_LOOPBACK_HANDSHAKES_MAX: usize = 32;
-/// The maximum number of concurrent streams: a peer's two streams, or an operator's requests.
+/// The maximum number of concurrent streams of a peer.
 pub const PEER_STREAMS_MAX: u32 = 2;
 /// The timeout for accepting a peer's TLS handshake. The same timeout applies again to opening the
 /// streams.
@@ -209,14 +209,20 @@ pub const PEER_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 /// The maximum number of bulk frames that are queued for the logic, over all peers. Further frames
 /// wait in their connection's receive buffer.
 pub const PEER_BULK_FRAMES_MAX: usize = 8;
-/// The maximum size of an operator's request, in bytes.
-pub const OPERATOR_REQUEST_BYTES_MAX: usize = 256 * 1024;
-/// The maximum size of the response to an operator, in bytes.
-pub const OPERATOR_RESPONSE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The timeout of an operator's request and its response.
-pub const OPERATOR_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of distinct reasons that are logged per minute for one unreachable peer.
 pub const PEER_FAILURES_LOGGED_MAX: usize = 8;
+
+/// The maximum number of the operator's requests that are queued for the logic.
+pub const REQUESTS_QUEUED_MAX: usize = 16;
+/// The maximum number of concurrent requests on a connection for HTTP/3.
+pub const HTTP_REQUESTS_MAX: u32 = 16;
+/// The number of unidirectional streams that HTTP/3 needs (RFC 9114 section 6.2).
+pub const HTTP_CONTROL_STREAMS: u32 = 3;
+/// The idle timeout of HTTP/3 on the port for players. Browsers send a keep-alive packet every 15
+/// seconds.
+pub const HTTP_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The idle timeout of HTTP/3 on the peer port, which lets a request survive a stall.
+pub const PEER_HTTP_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 const _: () = assert!(MAX_PEER_FRAME_BYTES < PEER_STREAM_WINDOW_BYTES as usize);
 const _: () = assert!(MAX_PEER_FRAME_BYTES < PEER_QUEUE_BYTES_MAX);

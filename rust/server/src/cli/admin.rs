@@ -16,6 +16,15 @@ pub(crate) struct TargetDirectory {
 }
 
 #[derive(Debug, Args)]
+pub(crate) struct ApiToken {
+    #[command(flatten)]
+    pub(crate) target_dir: TargetDirectory,
+    /// Print the token that allows only reading
+    #[arg(long)]
+    pub(crate) read_only: bool,
+}
+
+#[derive(Debug, Args)]
 pub(crate) struct RoomSelector {
     /// The code of the room; defaults to the default room
     #[arg(long, value_name = "CODE")]

@@ -15,7 +15,8 @@ use synced_protocol::{
 
 pub(crate) use self::{
     admin::{
-        Backup, Despawn, Kick, PlayerSelector, Respawn, Restore, Status, TargetDirectory, Unban,
+        ApiToken, Backup, Despawn, Kick, PlayerSelector, Respawn, Restore, Status, TargetDirectory,
+        Unban,
     },
     cluster::{Add, ClusterCommand, Drain, NewCluster, Recover, Remove, Transfer, Up},
     rooms::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
@@ -80,6 +81,9 @@ pub(crate) enum Command {
     /// Create a new world from a backup file.
     #[command(after_help = exit::HELP)]
     Restore(Restore),
+    /// Print the token for the HTTP API and the dashboard of a running server or cluster.
+    #[command(after_help = exit::HELP)]
+    ApiToken(ApiToken),
     /// Show what a new version of the game would change in saved worlds. Changes nothing.
     ///
     /// Compares a backup, or each room in the folder of a stopped server, with the new version's

@@ -22,6 +22,10 @@ pub(crate) struct Serve {
     /// Print a configuration file with all defaults, and exit
     #[arg(long)]
     pub(crate) print_default: bool,
+    /// Serve the dashboard and the HTTP API, and print the dashboard's URL. Uses a free port of
+    /// this machine unless api.listen is set
+    #[arg(long)]
+    pub(crate) dashboard: bool,
     /// Stop gracefully when standard input is closed
     #[arg(long, hide = true)]
     pub(crate) until_input_ends: bool,

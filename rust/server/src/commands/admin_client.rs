@@ -1,50 +1,98 @@
-//! Sends admin requests to a standalone server or to the servers of a cluster, over QUIC.
+//! Calls the HTTP API of a standalone server or a cluster, over HTTP/3 on the peer port.
 
 use std::{
+    cell::Cell,
     thread,
     time::{Duration, Instant},
 };
 
-use serde_json::{Value, json};
+use bytes::Bytes;
+use http::{Method, Request, StatusCode};
+use serde_json::Value;
+use synced_api::{Client, ClientError, limits};
 use synced_protocol::{id::ServerId, peer::PeerAddress, room::RoomCode};
-use synced_transport::{cluster::Credentials, limits::OPERATOR_REQUEST_BYTES_MAX, operator};
-use tokio::{runtime, runtime::Runtime};
+use synced_transport::{cluster::Credentials, limits::PEER_HTTP_IDLE_TIMEOUT};
+use tokio::runtime::{self, Runtime};
 
 use super::server_status::ServerStatus;
-use crate::{
-    exit::{Exit, Failure},
-    runtime::admin_file,
-};
+use crate::exit::{Exit, Failure};
 
-/// The timeout for one server's response.
-const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
-/// The timeout for finding a leader.
+/// The timeout for a status, which a server returns without asking others.
+const STATUS_TIME_MAX: Duration = Duration::from_secs(5);
+/// The timeout for any other response. A dead server is noticed sooner, by its connection.
+const ANSWER_TIME_MAX: Duration = limits::BACKUP_TIMEOUT.saturating_mul(2);
+/// The timeout for finding a server that can reach a leader.
 const LEADER_TIME_MAX: Duration = Duration::from_secs(10);
-/// The delay before a request is repeated starts at the minimum and doubles. Redirects and pending
-/// requests are common, and resolve within milliseconds.
-const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(5);
-const RETRY_INTERVAL_MAX: Duration = Duration::from_millis(200);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A request to the API.
+#[derive(Debug)]
+pub(crate) struct Call {
+    method: Method,
+    path: String,
+    body: Bytes,
+    idempotency_key: Option<String>,
+}
+
+impl Call {
+    pub(crate) fn get(path: impl Into<String>) -> Self {
+        Self::new(Method::GET, path.into(), Bytes::new())
+    }
+
+    pub(crate) fn post(path: impl Into<String>, body: &Value) -> Self {
+        Self::new(Method::POST, path.into(), body.to_string().into())
+    }
+
+    pub(crate) fn delete(path: impl Into<String>) -> Self {
+        Self::new(Method::DELETE, path.into(), Bytes::new())
+    }
+
+    pub(crate) fn with_idempotency_key(self, key: String) -> Self {
+        Self {
+            idempotency_key: Some(key),
+            ..self
+        }
+    }
+
+    const fn new(method: Method, path: String, body: Bytes) -> Self {
+        Self {
+            method,
+            path,
+            body,
+            idempotency_key: None,
+        }
+    }
+
+    fn request(&self) -> Result<Request<Bytes>, Failure> {
+        let mut request = Request::builder().method(&self.method).uri(&self.path);
+        if let Some(key) = &self.idempotency_key {
+            request = request.header("idempotency-key", key);
+        }
+        request.body(self.body.clone()).map_err(Failure::internal)
+    }
+}
 
 /// A client that authenticates with the operator's certificate.
 pub(crate) struct AdminClient {
-    credentials: Credentials,
+    client: Client,
     servers: Vec<PeerAddress>,
+    /// The index of the server to ask first: the last one that responded.
+    preferred: Cell<usize>,
     runtime: Runtime,
     is_standalone: bool,
 }
 
 impl AdminClient {
+    /// Creates a client for a cluster. It skips a silent server quickly, since another may answer.
     pub(crate) fn new(
         credentials: Credentials,
         servers: Vec<PeerAddress>,
     ) -> Result<Self, Failure> {
-        let runtime = runtime::Builder::new_current_thread().enable_all().build();
-        Ok(Self {
-            credentials,
+        Self::with(
+            Client::new(credentials, limits::CONNECT_TIMEOUT),
             servers,
-            runtime: runtime.map_err(Failure::internal)?,
-            is_standalone: false,
-        })
+            false,
+        )
     }
 
     /// Creates a client for a standalone server. It never repeats an unanswered request, because
@@ -53,103 +101,110 @@ impl AdminClient {
         credentials: Credentials,
         server: PeerAddress,
     ) -> Result<Self, Failure> {
+        Self::with(
+            Client::new(credentials, PEER_HTTP_IDLE_TIMEOUT),
+            vec![server],
+            true,
+        )
+    }
+
+    fn with(
+        client: Client,
+        servers: Vec<PeerAddress>,
+        is_standalone: bool,
+    ) -> Result<Self, Failure> {
+        let runtime = runtime::Builder::new_current_thread().enable_all().build();
         Ok(Self {
-            is_standalone: true,
-            ..Self::new(credentials, vec![server])?
+            client,
+            servers,
+            preferred: Cell::new(0),
+            runtime: runtime.map_err(Failure::internal)?,
+            is_standalone,
         })
     }
 
-    /// Sends a request to one server.
+    /// Calls any server, which answers for the whole cluster.
     ///
     /// # Errors
-    /// Returns the connection error, or the server's error message.
-    pub(crate) fn ask(&self, address: &str, request: &Value) -> Result<Value, String> {
-        let mut answers = self.ask_all(&[address.to_owned()], request);
-        answers
-            .pop()
-            .unwrap_or_else(|| Err("no server is known".to_owned()))
+    /// Fails if no server reaches a leader in time, or if the request is rejected.
+    pub(crate) fn ask(&self, call: &Call) -> Result<Value, Failure> {
+        Ok(self.ask_for_status(call)?.1)
     }
 
-    /// Sends a request to several servers concurrently. The responses are in the order of
-    /// `addresses`.
-    pub(crate) fn ask_all(
-        &self,
-        addresses: &[String],
-        request: &Value,
-    ) -> Vec<Result<Value, String>> {
-        self.raw_all(addresses, request)
-            .into_iter()
-            .map(|answer| answer.and_then(ok))
+    /// Like [`ask`](Self::ask), and also returns the status code.
+    pub(crate) fn ask_for_status(&self, call: &Call) -> Result<(StatusCode, Value), Failure> {
+        let deadline = Instant::now() + LEADER_TIME_MAX;
+        let mut problem = None;
+        let turns = self
+            .servers
+            .iter()
+            .enumerate()
+            .cycle()
+            .skip(self.preferred.get());
+        for (attempt, (index, server)) in turns.enumerate() {
+            if attempt >= self.servers.len() && Instant::now() > deadline {
+                break;
+            }
+            match self.call(&server.address, call)? {
+                Err(ClientError::Status {
+                    status: StatusCode::SERVICE_UNAVAILABLE,
+                    message,
+                }) => {
+                    problem = Some(message);
+                }
+                // What a server has said explains more than another's silence.
+                Err(error) if !self.is_standalone && exit_of(&error) == Exit::Unanswered => {
+                    problem.get_or_insert(error.to_string());
+                }
+                response => {
+                    self.preferred.set(index);
+                    return response.map_err(failure);
+                }
+            }
+            thread::sleep(RETRY_INTERVAL);
+        }
+        let problem = problem.as_deref().unwrap_or("no server is known");
+        Err(Failure::new(
+            Exit::Unanswered,
+            format_args!("no leader accepted the request: {problem}"),
+        ))
+    }
+
+    /// Calls one server, once.
+    ///
+    /// # Errors
+    /// Fails if the server does not respond, or responds with an error.
+    pub(crate) fn ask_at(&self, address: &str, call: &Call) -> Result<Value, Failure> {
+        Ok(self.call(address, call)?.map_err(failure)?.1)
+    }
+
+    /// Requests the status of several servers concurrently. Each is asked directly, so this works
+    /// while they cannot reach each other. The responses are in the order of `addresses`.
+    pub(crate) fn statuses_at(&self, addresses: &[String]) -> Vec<Result<ServerStatus, String>> {
+        let ask = |address: &String| {
+            let (client, address) = (self.client.clone(), address.clone());
+            self.runtime.spawn(async move {
+                let request = Call::get("/v1/server")
+                    .request()
+                    .map_err(|error| error.to_string())?;
+                let response = client.call(&address, request, STATUS_TIME_MAX).await;
+                serde_json::from_value(response.map_err(|error| error.to_string())?.1)
+                    .map_err(|error| format!("cannot parse the response: {error}"))
+            })
+        };
+        let tasks: Vec<_> = addresses.iter().map(ask).collect();
+        let joined = tasks.into_iter().map(|task| self.block_on(task));
+        joined
+            .map(|status| status.unwrap_or_else(|error| Err(error.to_string())))
             .collect()
-    }
-
-    /// Sends a request to the leader, following redirects.
-    ///
-    /// # Errors
-    /// Fails if no leader responds in time, or if the leader rejects the request.
-    pub(crate) fn ask_leader(&self, request: &Value) -> Result<Value, Failure> {
-        self.ask_leader_within(request, LEADER_TIME_MAX)
-    }
-
-    /// Like [`ask_leader`](Self::ask_leader), for a request that may be pending for `time_max`.
-    pub(crate) fn ask_leader_within(
-        &self,
-        request: &Value,
-        time_max: Duration,
-    ) -> Result<Value, Failure> {
-        if request.to_string().len() > OPERATOR_REQUEST_BYTES_MAX {
-            return Err(Failure::configuration(format_args!(
-                "the request is too long: the limit is {OPERATOR_REQUEST_BYTES_MAX} bytes"
-            )));
-        }
-        let deadline = Instant::now() + time_max;
-        let mut interval = RETRY_INTERVAL_MIN;
-        let mut addresses = self.addresses().into_iter().cycle();
-        // Prefer to report the error of the server that the others name as their leader.
-        let (mut redirect, mut problem) = (None, None);
-        loop {
-            let is_redirected = redirect.is_some();
-            let address = redirect.take().or_else(|| addresses.next());
-            let answer = self.raw_all(address.as_slice(), request).pop();
-            if self.is_standalone
-                && let Some(Err(error)) = answer
-            {
-                return Err(Failure::new(Exit::Unanswered, error));
-            }
-            match CommandReply::of(answer) {
-                CommandReply::Done(answer) => return Ok(answer),
-                CommandReply::Declined(why) => return Err(Failure::new(Exit::Declined, why)),
-                CommandReply::Redirect(leader, why) => {
-                    redirect = Some(leader);
-                    problem.get_or_insert(why);
-                }
-                CommandReply::Unavailable(why) if is_redirected || problem.is_none() => {
-                    problem = Some(why)
-                }
-                CommandReply::Unavailable(_) => {}
-            }
-            if Instant::now() > deadline {
-                return Err(Failure::new(
-                    Exit::Unanswered,
-                    format_args!(
-                        "no leader accepted the request: {}",
-                        problem.unwrap_or_default()
-                    ),
-                ));
-            }
-            thread::sleep(interval);
-            interval = RETRY_INTERVAL_MAX.min(2 * interval);
-        }
     }
 
     /// Returns the status of each server that responds.
     pub(crate) fn statuses(&self) -> Vec<(ServerId, ServerStatus)> {
-        let answers = self.ask_all(&self.addresses(), &json!({"do": "status"}));
-        let servers = self.servers.iter().map(|peer| peer.server);
-        let parsed = servers.zip(answers).filter_map(|(server, answer)| {
-            Some((server, serde_json::from_value(answer.ok()?).ok()?))
-        });
-        parsed.collect()
+        let statuses = self.servers.iter().zip(self.statuses_at(&self.addresses()));
+        statuses
+            .filter_map(|(peer, status)| Some((peer.server, status.ok()?)))
+            .collect()
     }
 
     /// Returns the leader of the default room.
@@ -168,127 +223,51 @@ impl AdminClient {
         self.servers.iter().map(|it| it.address.clone()).collect()
     }
 
-    fn raw_all(&self, addresses: &[String], request: &Value) -> Vec<Result<Value, String>> {
-        let (request, is_standalone) = (request.to_string(), self.is_standalone);
-        self.runtime.block_on(async {
-            let asked: Vec<_> = addresses
-                .iter()
-                .map(|address| {
-                    let (credentials, address, request) =
-                        (self.credentials.clone(), address.clone(), request.clone());
-                    tokio::spawn(async move {
-                        send(&credentials, &address, request, is_standalone).await
-                    })
-                })
-                .collect();
-            let mut answers = Vec::new();
-            for answer in asked {
-                answers.push(answer.await.unwrap_or_else(|error| Err(error.to_string())));
-            }
-            answers
-        })
+    pub(crate) const fn client(&self) -> &Client {
+        &self.client
+    }
+
+    /// Runs a future that uses the [`client`](Self::client). Its connections are kept alive only
+    /// meanwhile.
+    pub(crate) fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
+        self.runtime.block_on(future)
+    }
+
+    fn call(
+        &self,
+        address: &str,
+        call: &Call,
+    ) -> Result<Result<(StatusCode, Value), ClientError>, Failure> {
+        Ok(self.block_on(
+            self.client()
+                .call(address, call.request()?, ANSWER_TIME_MAX),
+        ))
     }
 }
 
-/// The response to a request for the leader.
-#[derive(Debug, PartialEq)]
-enum CommandReply {
-    Done(Value),
-    /// The request was rejected for this reason.
-    Declined(String),
-    /// The leader's address, and the error message.
-    Redirect(String, String),
-    /// The server is unreachable or knows no leader.
-    Unavailable(String),
-}
-
-impl CommandReply {
-    fn of(answer: Option<Result<Value, String>>) -> Self {
-        let mut answer = match answer {
-            Some(Ok(answer)) => answer,
-            Some(Err(error)) => return Self::Unavailable(error),
-            None => return Self::Unavailable("no server is known".to_owned()),
-        };
-        if let Some(ok) = answer.get_mut("ok") {
-            return Self::Done(ok.take());
-        }
-        let why = text_of(&answer);
-        match (answer.get("leader"), answer["leader_address"].as_str()) {
-            (_, Some(address)) => Self::Redirect(address.to_owned(), why),
-            (Some(_), None) => Self::Unavailable(why),
-            (None, None) => Self::Declined(why),
-        }
+impl Drop for AdminClient {
+    fn drop(&mut self) {
+        self.block_on(self.client.close());
     }
 }
 
-async fn send(
-    credentials: &Credentials,
-    address: &str,
-    request: String,
-    is_standalone: bool,
-) -> Result<Value, String> {
-    // In a cluster, a silent server is skipped quickly, because another one may answer.
-    let answer = if is_standalone {
-        let timeout = admin_file::TIMEOUT;
-        operator::ask_with_idle_timeout(address, credentials, request.as_bytes(), timeout, timeout)
-            .await
-    } else {
-        operator::ask(address, credentials, request.as_bytes(), ANSWER_TIME_MAX).await
-    };
-    let bytes = answer.map_err(|error| error.to_string())?;
-    serde_json::from_slice(&bytes).map_err(|error| {
-        format!(
-            "the response is not valid JSON: \
-        {error}"
-        )
-    })
-}
-
-fn ok(mut answer: Value) -> Result<Value, String> {
-    match answer.get_mut("ok") {
-        Some(ok) => Ok(ok.take()),
-        None => Err(text_of(&answer)),
+fn exit_of(error: &ClientError) -> Exit {
+    match error {
+        ClientError::Status {
+            status: StatusCode::PAYLOAD_TOO_LARGE,
+            ..
+        } => Exit::Configuration,
+        ClientError::Status { status, .. } if status.is_client_error() => Exit::Declined,
+        _ => Exit::Unanswered,
     }
 }
 
-fn text_of(answer: &Value) -> String {
-    answer["error"]
-        .as_str()
-        .map_or_else(|| answer.to_string(), str::to_owned)
+fn failure(error: ClientError) -> Failure {
+    Failure::new(exit_of(&error), error)
 }
 
-/// Makes a request apply to a room, or to the default room if `room` is `None`.
-pub(crate) fn in_room(mut request: Value, room: Option<RoomCode>) -> Value {
-    if let Some(room) = room {
-        request["room"] = room.to_string().into();
-    }
-    request
-}
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn replies_are_classified_as_done_declined_redirect_or_unavailable() {
-        let reply = |answer: Value| CommandReply::of(Some(Ok(answer)));
-        assert_eq!(reply(json!({"ok": 7})), CommandReply::Done(json!(7)));
-        assert_eq!(
-            reply(json!({"error": "no"})),
-            CommandReply::Declined("no".to_owned())
-        );
-        let elsewhere = json!({"error": "ask there", "leader": 3, "leader_address": "c:1"});
-        assert_eq!(
-            reply(elsewhere),
-            CommandReply::Redirect("c:1".to_owned(), "ask there".to_owned())
-        );
-        let nobody = json!({"error": "nobody leads", "leader": null});
-        assert_eq!(
-            reply(nobody),
-            CommandReply::Unavailable("nobody leads".to_owned())
-        );
-        assert_eq!(
-            CommandReply::of(Some(Err("gone".to_owned()))),
-            CommandReply::Unavailable("gone".to_owned())
-        );
-    }
+/// Returns the path of an action in a room, or in the default room if `room` is `None`.
+pub(crate) fn room_path(room: Option<RoomCode>, action: &str) -> String {
+    let room = room.map_or_else(|| "default".to_owned(), |room| room.to_string());
+    format!("/v1/rooms/{room}/{action}")
 }

@@ -15,7 +15,7 @@ use synced_protocol::{
 use synced_server_core::BackupFile;
 
 use super::{
-    admin_client::{AdminClient, in_room},
+    admin_client::{AdminClient, Call, room_path},
     cluster::restore::restore_cluster,
     room_list::ListedRoom,
     target::Target,
@@ -50,15 +50,6 @@ impl RoomBackup {
     }
 }
 
-/// One response from the server: the next parts of the backup, and whether they are the last.
-#[derive(Debug, Deserialize)]
-struct Answer {
-    #[serde(flatten)]
-    file: BackupFile,
-    room: Option<ListedRoom>,
-    whole: bool,
-}
-
 /// Writes all confirmed state to a file.
 ///
 /// # Errors
@@ -77,17 +68,9 @@ pub(super) fn write(
     room: Option<RoomCode>,
     path: &Path,
 ) -> Result<(), Failure> {
-    let mut parts = Vec::new();
-    let (file, room) = loop {
-        let answer =
-            client.ask_leader(&in_room(json!({"do": "backup", "from": parts.len()}), room))?;
-        let Answer { file, room, whole } =
-            serde_json::from_value(answer).map_err(Failure::internal)?;
-        parts.extend(file.parts);
-        if whole {
-            break (BackupFile { parts, ..file }, room);
-        }
-    };
+    let answer = client.ask(&Call::post(room_path(room, "backup"), &json!({})))?;
+    let RoomBackup { world: file, room } =
+        serde_json::from_value(answer).map_err(Failure::internal)?;
     // The server keeps one backup at a time, so a concurrent backup can mix its parts into this
     // one. Such a result must not replace a good file.
     if file

@@ -1,6 +1,7 @@
 //! The subcommands of `synced`.
 
 mod admin_client;
+pub(crate) mod api_token;
 pub(crate) mod backup;
 pub(crate) mod check_update;
 pub(crate) mod cluster;

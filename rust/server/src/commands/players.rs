@@ -1,17 +1,10 @@
 //! `synced kick`, `synced unban`, and the player list of `synced status`.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use synced_protocol::room::RoomCode;
 
-use super::{
-    admin_client::in_room,
-    server_status::ServerStatus,
-    table::Table,
-    target::{NamedAnswer, Target},
-};
+use super::{admin_client::Call, server_status::ServerStatus, table::Table, target::Target};
 use crate::{
     cli::{Kick, PlayerSelector, Unban},
     exit::{Exit, Failure},
@@ -36,47 +29,22 @@ pub(crate) struct ListedPlayer {
 pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
     let who = described(&options.selector);
     let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
-    let request = json!({"do": "kick", "who": who, "ban_s": ban_s, "reason": options.reason.0});
-    let target = Target::find(&options.target_dir)?;
-    let mut answers = target.ask_all(&in_room(request, options.room))?;
-    // Only the servers of the player's room know whom to ban, but the ban applies to all.
-    let mut bans = Vec::new();
-    for ban in listed(&answers, "bans") {
-        if !bans.contains(ban) {
-            bans.push(ban.clone());
-        }
-    }
-    if !bans.is_empty() && target.cluster().is_some() {
-        answers.extend(target.ask_all(&json!({"do": "ban", "bans": bans}))?);
-    }
-    // Every server of a room knows all of its players, but disconnects only its own.
-    let removed = listed(&answers, "removed");
-    let removed: BTreeSet<_> = removed.map(description).collect();
-    let removed = removed.into_iter().collect::<Vec<_>>().join(", ");
-    let checked = check(&answers);
-    output::print(&match (removed.as_str(), ban_s) {
-        ("", _) if checked.is_err() => return checked,
-        ("", _) if bans.is_empty() => {
-            return Err(Failure::new(
-                Exit::Declined,
-                "no such player is connected; see `synced status --players`",
-            ));
-        }
+    let room = options.room.map(|room| room.to_string());
+    let request = json!({"who": who, "room": room, "ban_s": ban_s, "reason": options.reason.0});
+    let answer = Target::find(&options.target_dir)?
+        .client()
+        .ask(&Call::post("/v1/kick", &request))?;
+    let removed: Vec<_> = listed(&answer, "removed").map(description).collect();
+    output::print(&match (removed.join(", ").as_str(), ban_s) {
         ("", _) => "banned; no matching player was connected\n".to_owned(),
         (removed, 0) => format!("kicked: {removed}\n"),
         (removed, _) => format!("kicked and banned: {removed}\n"),
     })?;
-    checked
+    check(&answer)
 }
 
-/// Returns the items of a list in all successful answers.
-fn listed<'a>(answers: &'a [NamedAnswer], key: &'a str) -> impl Iterator<Item = &'a Value> {
-    let answers = answers
-        .iter()
-        .filter_map(|(_, answer)| answer.as_ref().ok());
-    answers
-        .filter_map(move |answer| answer[key].as_array())
-        .flatten()
+fn listed<'a>(answer: &'a Value, key: &str) -> impl Iterator<Item = &'a Value> {
+    answer[key].as_array().into_iter().flatten()
 }
 
 /// Encodes a player selection for a request.
@@ -96,21 +64,30 @@ pub(super) fn described(selector: &PlayerSelector) -> Value {
 /// # Errors
 /// Fails if there is no such ban, or if a server does not respond.
 pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
-    let request = json!({"do": "unban", "who": options.who});
-    check(&Target::find(&options.target_dir)?.ask_all(&request)?)?;
+    let who: String = options
+        .who
+        .bytes()
+        .map(|byte| format!("%{byte:02x}"))
+        .collect();
+    let call = Call::delete(format!("/v1/bans?who={who}"));
+    check(&Target::find(&options.target_dir)?.client().ask(&call)?)?;
     output::print(&format!("{} is no longer banned\n", options.who))
 }
 
 /// Returns the players of all responding servers, in one room or in all.
 ///
 /// # Errors
-/// Fails if a standalone server does not respond.
+/// Fails if no server responds, or if the room does not exist.
 pub(crate) fn list(servers: &Target, room: Option<RoomCode>) -> Result<Vec<ListedPlayer>, Failure> {
-    let answers = servers.ask_all(&in_room(json!({"do": "players"}), room))?;
-    let answers = answers.into_iter().filter_map(|(_, answer)| answer.ok());
-    let lists = answers.filter_map(|answer| serde_json::from_value::<Vec<_>>(answer).ok());
-    let mut players: Vec<ListedPlayer> = lists.flatten().collect();
-    players.sort_by_key(|player| (player.room.clone(), player.player));
+    let query = room.map(|room| format!("?room={room}")).unwrap_or_default();
+    let mut answer = servers
+        .client()
+        .ask(&Call::get(format!("/v1/players{query}")))?;
+    let mut players: Vec<ListedPlayer> =
+        serde_json::from_value(answer["players"].take()).map_err(Failure::internal)?;
+    for player in &mut players {
+        player.room.take_if(|room| room == "default");
+    }
     Ok(players)
 }
 
@@ -162,25 +139,18 @@ fn description(player: &Value) -> String {
     format!("player {} ({})", player["player"], shown(name))
 }
 
-/// Fails if any server reported an error, since that server has not applied the request.
-fn check(answers: &[NamedAnswer]) -> Result<(), Failure> {
-    // Report identical errors only once.
-    let mut errors = BTreeMap::new();
-    for (server, answer) in answers {
-        if let Err(error) = answer {
-            errors.entry(error).or_insert(server);
-        }
-    }
-    if errors.is_empty() {
+/// Fails if a server has not applied the request.
+fn check(answer: &Value) -> Result<(), Failure> {
+    let describe = |it: &Value| {
+        format!(
+            "server {}: {}",
+            it["server"],
+            it["error"].as_str().unwrap_or_default()
+        )
+    };
+    let failures: Vec<_> = listed(answer, "failures").map(describe).collect();
+    if failures.is_empty() {
         return Ok(());
     }
-    let exit = if answers.iter().any(|(_, answer)| answer.is_ok()) {
-        Exit::Degraded
-    } else {
-        Exit::Declined
-    };
-    let errors = errors
-        .iter()
-        .map(|(error, server)| format!("{server}{error}"));
-    Err(Failure::new(exit, errors.collect::<Vec<_>>().join("; ")))
+    Err(Failure::new(Exit::Degraded, failures.join("; ")))
 }

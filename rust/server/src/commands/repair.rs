@@ -1,9 +1,13 @@
 //! `synced respawn` and `synced despawn`: undoes damage that players did to the world.
 
-use serde_json::{Value, json};
+use serde_json::json;
 use synced_server_core::ServerStats;
 
-use super::{admin_client::in_room, players, target::Target};
+use super::{
+    admin_client::{Call, room_path},
+    players,
+    target::Target,
+};
 use crate::{
     cli::{Despawn, Respawn, TargetDirectory},
     exit::Failure,
@@ -15,8 +19,11 @@ use crate::{
 /// # Errors
 /// Fails if no node is despawned, or if there is no leader.
 pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
-    let request = json!({"do": "respawn", "below": options.path});
-    let nodes = ask(&options.target_dir, &in_room(request, options.room.room))?;
+    let request = json!({"below": options.path});
+    let nodes = ask(
+        &options.target_dir,
+        &Call::post(room_path(options.room.room, "respawn"), &request),
+    )?;
     output::print(&format!("restored {}\n", counted(nodes, "scene node")))
 }
 
@@ -25,8 +32,11 @@ pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
 /// # Errors
 /// Fails if there are no such nodes, or if there is no leader.
 pub(crate) fn despawn(options: &Despawn) -> Result<(), Failure> {
-    let request = json!({"do": "despawn", "who": players::described(&options.selector)});
-    let nodes = ask(&options.target_dir, &in_room(request, options.room.room))?;
+    let request = json!({"who": players::described(&options.selector)});
+    let nodes = ask(
+        &options.target_dir,
+        &Call::post(room_path(options.room.room, "despawn"), &request),
+    )?;
     output::print(&format!("despawned {}\n", counted(nodes, "node")))
 }
 
@@ -41,8 +51,8 @@ pub(super) fn remark(server: &ServerStats) -> String {
     }
 }
 
-fn ask(target_dir: &TargetDirectory, request: &Value) -> Result<u64, Failure> {
-    let answer = Target::find(target_dir)?.client().ask_leader(request)?;
+fn ask(target_dir: &TargetDirectory, call: &Call) -> Result<u64, Failure> {
+    let answer = Target::find(target_dir)?.client().ask(call)?;
     Ok(answer["nodes"].as_u64().unwrap_or_default())
 }
 

@@ -1,9 +1,9 @@
 //! The rooms of a server or cluster, as the directory lists them.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
-use super::admin_client::AdminClient;
+use super::admin_client::{AdminClient, Call};
 use crate::exit::Failure;
 
 /// A room's entry in the directory.
@@ -37,16 +37,16 @@ struct Page {
     next: Option<u64>,
 }
 
-/// Returns all rooms.
+/// Returns all rooms but the default room.
 ///
 /// # Errors
 /// Fails if no server responds.
 pub(crate) fn all_rooms(client: &AdminClient) -> Result<Vec<ListedRoom>, Failure> {
     let (mut rooms, mut next) = (Vec::new(), Some(0));
     while let Some(from) = next {
-        let answer = client.ask_leader(&json!({"do": "rooms", "from": from}))?;
+        let answer = client.ask(&Call::get(format!("/v1/rooms?from={from}")))?;
         let page: Page = serde_json::from_value(answer).map_err(Failure::internal)?;
-        rooms.extend(page.rooms);
+        rooms.extend(page.rooms.into_iter().filter(|room| room.code != "default"));
         next = page.next;
     }
     Ok(rooms)

@@ -5,11 +5,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use http::StatusCode;
 use serde_json::{Map, Value, json};
 use synced_protocol::{hexadecimal, room::RoomCode};
 
 use super::{
-    admin_client::{AdminClient, in_room},
+    admin_client::{AdminClient, Call, room_path},
     backup::{self, RoomBackup},
     room_list::{ListedRoom, all_rooms},
     table::Table,
@@ -27,7 +28,7 @@ const MOVE_TIME_MAX: Duration = Duration::from_secs(120);
 /// A rejected move is repeated for this long, because a server that has just started considers the
 /// others down.
 const DECLINED_TIME_MAX: Duration = Duration::from_secs(3);
-const DECLINED_RETRY_INTERVAL: Duration = Duration::from_millis(200);
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Runs a command.
 ///
@@ -46,20 +47,17 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         }
         RoomsCommand::List { json: false } => output::print(&table(&all_rooms(client)?)),
         RoomsCommand::Create(options) => {
-            output::print(&format!("{}\n", create(client, creation(options))?))
+            output::print(&format!("{}\n", create(client, &creation(options))?))
         }
         RoomsCommand::Close { room, force } => {
-            client.ask_leader(&in_room(
-                json!({"do": "close_room", "force": force}),
-                Some(room),
-            ))?;
+            client.ask(&Call::delete(format!("/v1/rooms/{room}?force={force}")))?;
             output::print(&format!("closed room {room}\n"))
         }
         RoomsCommand::Move(options) => move_room(client, &options),
         RoomsCommand::Backup { room, file } => backup::write(client, Some(room), &file),
         RoomsCommand::Restore(options) => restore(client, &options),
         RoomsCommand::Ticket { room } => {
-            let answer = client.ask_leader(&in_room(json!({"do": "ticket"}), room))?;
+            let answer = client.ask(&Call::post(room_path(room, "ticket"), &json!({})))?;
             output::print(&format!(
                 "{}\n",
                 answer["ticket"].as_str().unwrap_or_default()
@@ -134,33 +132,40 @@ fn creation(options: CreateRoom) -> Value {
 }
 
 /// Creates a room with these settings, and returns its code.
-fn create(client: &AdminClient, mut request: Value) -> Result<String, Failure> {
-    if let Some(settings) = request.as_object_mut() {
-        settings.retain(|_, value| !value.is_null());
-    }
-    request["do"] = "create_room".into();
+fn create(client: &AdminClient, settings: &Value) -> Result<String, Failure> {
     // The key makes a repeated request find the same room.
-    request["key"] = hexadecimal::encode(&random_secret()?[..16]).into();
-    Ok(client.ask_leader(&request)?["code"]
+    let key = hexadecimal::encode(&random_secret()?);
+    let call = Call::post("/v1/rooms", settings).with_idempotency_key(key);
+    Ok(client.ask(&call)?["code"]
         .as_str()
         .unwrap_or_default()
         .to_owned())
 }
 
 fn move_room(client: &AdminClient, MoveRoom { room, to }: &MoveRoom) -> Result<(), Failure> {
-    let request = in_room(json!({"do": "move_room", "to": to}), Some(*room));
-    let deadline = Instant::now() + DECLINED_TIME_MAX;
-    while let Err(failure) = client.ask_leader_within(&request, MOVE_TIME_MAX) {
-        if failure.exit() != Exit::Declined || Instant::now() > deadline {
-            return Err(failure);
+    let call = Call::post(room_path(Some(*room), "move"), &json!({ "to": to }));
+    let start = Instant::now();
+    loop {
+        match client.ask_for_status(&call) {
+            Ok((StatusCode::OK, _)) => return output::print(&format!("moved room {room}\n")),
+            Ok(_) if start.elapsed() > MOVE_TIME_MAX => {
+                return Err(Failure::new(
+                    Exit::Unanswered,
+                    "the room is still moving: see `synced rooms`",
+                ));
+            }
+            Err(failure)
+                if failure.exit() != Exit::Declined || start.elapsed() > DECLINED_TIME_MAX =>
+            {
+                return Err(failure);
+            }
+            _ => thread::sleep(RETRY_INTERVAL),
         }
-        thread::sleep(DECLINED_RETRY_INTERVAL);
     }
-    output::print(&format!("moved room {room}\n"))
 }
 
 fn restore(client: &AdminClient, options: &RestoreRoom) -> Result<(), Failure> {
-    let (file, parts) = RoomBackup::read(&options.file)?;
+    let (file, _) = RoomBackup::read(&options.file)?;
     let saved_code = file.room.as_ref().map(|room| room.code.parse()).transpose();
     let saved_code = saved_code
         .map_err(|error| Failure::storage(format_args!("{}: {error}", options.file.display())))?;
@@ -168,13 +173,7 @@ fn restore(client: &AdminClient, options: &RestoreRoom) -> Result<(), Failure> {
     if let Some(code) = room {
         ensure_room(client, code, &file, options)?;
     }
-    for (from, part) in parts.iter().enumerate() {
-        let (part, last) = (hexadecimal::encode(part), from + 1 == parts.len());
-        client.ask_leader(&in_room(
-            json!({"do": "restore", "from": from, "part": part, "last": last, "game": file.world.game}),
-            room,
-        ))?;
-    }
+    client.ask(&Call::post(room_path(room, "restore"), &json!(file.world)))?;
     output::print(&room.map_or_else(
         || "restored the default room\n".to_owned(),
         |room| format!("restored room {room}\n"),
@@ -202,7 +201,7 @@ fn ensure_room(
     let Some(saved) = &file.room else {
         return create(
             client,
-            json!({"code": code, "game": file.world.game, "persistent": true}),
+            &json!({"code": code, "game": file.world.game, "persistent": true}),
         )
         .map(drop);
     };
@@ -225,5 +224,5 @@ fn ensure_room(
         "replicas": saved.replicas,
         "properties": saved.properties,
     });
-    create(client, settings).map(drop)
+    create(client, &settings).map(drop)
 }

@@ -1,10 +1,10 @@
 //! `synced serve`: loads the configuration and runs a server.
 
-use std::env;
+use std::{env, net::Ipv4Addr};
 
 use crate::{
     cli::Serve,
-    config::{Config, layers, settings::Settings},
+    config::{Config, layers, settings::Settings, values::ListenAddress},
     exit::Failure,
     output,
     runtime::{logging, start},
@@ -14,10 +14,15 @@ pub(crate) fn run(flags: &Serve) -> Result<(), Failure> {
     if flags.print_default {
         return output::print(layers::DEFAULT_TOML);
     }
-    let config = Config::new(Settings::load(flags.config.as_deref(), &flags.settings)?)?;
+    let mut settings = Settings::load(flags.config.as_deref(), &flags.settings)?;
+    if flags.dashboard {
+        let free_port = ListenAddress((Ipv4Addr::LOCALHOST, 0).into());
+        settings.api.listen.get_or_insert(free_port);
+    }
+    let config = Config::new(settings)?;
     logging::start(&config.settings.log, config.settings.log_format);
     warn_of_unknown_variables();
-    start::run(config, flags.until_input_ends)
+    start::run(config, flags.until_input_ends, flags.dashboard)
 }
 
 /// Only warns, since other programs may use variables with the same prefix.

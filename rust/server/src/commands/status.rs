@@ -6,7 +6,7 @@ use synced_protocol::store::MemberAddress;
 use synced_server_core::ServerStats;
 
 use super::{
-    admin_client::AdminClient,
+    admin_client::{AdminClient, Call},
     cluster::folder::ClusterFolder,
     players, repair,
     server_status::ServerStatus,
@@ -40,7 +40,7 @@ pub(crate) fn show(options: &Status) -> Result<(), Failure> {
     let target = Target::find(&options.target_dir)?;
     let (json, text, checked) = match target.cluster() {
         None => {
-            let answer = target.client().ask_leader(&json!({"do": "status"}))?;
+            let answer = target.client().ask(&Call::get("/v1/server"))?;
             let status = ServerStatus::deserialize(&answer).map_err(Failure::internal)?;
             (answer, standalone(&status), check_standalone(&status))
         }
@@ -53,12 +53,20 @@ pub(crate) fn show(options: &Status) -> Result<(), Failure> {
             )
         }
     };
-    print(options, &target, json, &text)?;
+    let mut replies = json["servers"].as_array().into_iter().flatten();
+    let is_answering = target.cluster().is_none() || replies.any(|reply| reply["error"].is_null());
+    print(options, &target, json, &text, is_answering)?;
     checked
 }
 
-fn print(options: &Status, servers: &Target, mut json: Value, text: &str) -> Result<(), Failure> {
-    let players = if options.players {
+fn print(
+    options: &Status,
+    servers: &Target,
+    mut json: Value,
+    text: &str,
+    is_answering: bool,
+) -> Result<(), Failure> {
+    let players = if options.players && is_answering {
         players::list(servers, options.room)?
     } else {
         Vec::new()
@@ -153,24 +161,18 @@ fn ask(operator: &AdminClient, members: Vec<MemberAddress>) -> Vec<ServerReply> 
         .iter()
         .map(|member| member.peer.address.clone())
         .collect();
-    let answers = operator.ask_all(&addresses, &json!({"do": "status"}));
-    let reply = |(member, answer): (MemberAddress, Result<Value, String>)| {
-        let parsed = answer.and_then(|value| {
-            serde_json::from_value(value)
-                .map_err(|error| format!("cannot parse the response: {error}"))
-        });
-        match parsed {
-            Ok(answer) => ServerReply {
-                member,
-                answer: Some(answer),
-                error: None,
-            },
-            Err(error) => ServerReply {
-                member,
-                answer: None,
-                error: Some(error),
-            },
-        }
+    let answers = operator.statuses_at(&addresses);
+    let reply = |(member, answer)| match answer {
+        Ok(answer) => ServerReply {
+            member,
+            answer: Some(answer),
+            error: None,
+        },
+        Err(error) => ServerReply {
+            member,
+            answer: None,
+            error: Some(error),
+        },
     };
     members.into_iter().zip(answers).map(reply).collect()
 }

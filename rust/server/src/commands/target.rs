@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use serde_json::Value;
 use synced_protocol::{id::ServerId, peer::PeerAddress};
 
 use super::{admin_client::AdminClient, cluster::folder::ClusterFolder};
@@ -10,9 +9,6 @@ use crate::{cli::TargetDirectory, exit::Failure, runtime::admin_file};
 
 const CLUSTER_DIR: &str = "synced-cluster";
 const DATA_DIR: &str = "synced-data";
-
-/// A server's response, after a prefix that names the server if it is in a cluster.
-pub(crate) type NamedAnswer = (String, Result<Value, String>);
 
 pub(crate) struct Target {
     client: AdminClient,
@@ -77,23 +73,5 @@ impl Target {
     /// Returns `None` for a standalone server.
     pub(crate) const fn cluster(&self) -> Option<&ClusterFolder> {
         self.cluster.as_ref()
-    }
-
-    /// Sends a request to every server.
-    ///
-    /// # Errors
-    /// Fails if a standalone server rejects the request or does not respond. The errors of a
-    /// cluster's servers are part of the result.
-    pub(crate) fn ask_all(&self, request: &Value) -> Result<Vec<NamedAnswer>, Failure> {
-        let Some(folder) = &self.cluster else {
-            return Ok(vec![(String::new(), Ok(self.client.ask_leader(request)?))]);
-        };
-        let names = folder
-            .servers()
-            .iter()
-            .map(|it| format!("{}: ", it.peer.server));
-        Ok(names
-            .zip(self.client.ask_all(&self.client.addresses(), request))
-            .collect())
     }
 }

@@ -1,5 +1,6 @@
 //! The configuration of `synced serve`.
 
+pub(crate) mod api;
 pub(crate) mod checks;
 pub(crate) mod cluster;
 pub(crate) mod game_server;

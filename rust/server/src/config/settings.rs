@@ -15,6 +15,7 @@ use synced_server_core::{
 use synced_transport::clock;
 
 use super::{
+    api::ApiSettings,
     game_server::GameServerCommand,
     layers::{self, Layer, variable_of},
     rooms::{GameSettings, RoomSettings},
@@ -79,6 +80,7 @@ pub(crate) struct Settings {
     input_samples_burst_max: BoundedInt<64, 1_000_000>,
     pub(crate) segmentation_offload: bool,
     pub(crate) tcp: TcpSettings,
+    pub(crate) api: ApiSettings,
     rooms: RoomSettings,
     pub(crate) cluster: ClusterSettings,
     #[serde(default)]
@@ -290,10 +292,11 @@ mod tests {
     #[test]
     fn the_default_file_documents_every_setting() {
         let variables = variables();
-        for section in ["", "tcp.", "rooms.", "cluster."] {
+        for section in ["", "tcp.", "api.", "rooms.", "cluster."] {
             let error = error(&format!("{section}x = 1"));
             let keys = error.split('`').skip(3).step_by(2);
-            for key in keys.filter(|key| !["tcp", "rooms", "cluster", "games"].contains(key)) {
+            for key in keys.filter(|key| !["tcp", "api", "rooms", "cluster", "games"].contains(key))
+            {
                 let variable = variable_of(&format!("{section}{key}"));
                 assert!(variables.contains(&variable), "{variable}");
             }

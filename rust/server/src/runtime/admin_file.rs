@@ -8,7 +8,6 @@ use std::{
     net::{SocketAddr, UdpSocket},
     path::Path,
     process,
-    time::Duration,
 };
 
 use synced_transport::cluster::{CertificateFiles, Credentials, IssuedCertificate};
@@ -19,9 +18,6 @@ use crate::{
 };
 
 const FILE: &str = "operator";
-
-/// How long a standalone server and an admin command wait for each other.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Replaces the file in `data_dir` atomically.
 pub(super) fn write(

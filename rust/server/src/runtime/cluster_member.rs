@@ -57,6 +57,10 @@ impl Deployment for ClusterMember {
         invitation_url(servers, self.credentials.authority_fingerprint())
     }
 
+    fn api_secret(&self) -> Result<[u8; 32], Failure> {
+        Ok(self.secret)
+    }
+
     fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure> {
         let cluster = &self.cluster;
         let opened = cluster_store::open(cluster, clock::unix_now())?;

@@ -18,6 +18,9 @@ pub(super) trait Deployment {
     /// Returns the URL that players connect to.
     fn invitation(&self, players: &ServerEndpoint) -> Result<ServerAddress, Failure>;
 
+    /// Returns the lasting secret from which the API's token is derived if no file holds one.
+    fn api_secret(&self) -> Result<[u8; 32], Failure>;
+
     /// Opens the store, and creates the server from it.
     fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure>;
 

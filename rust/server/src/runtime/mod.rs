@@ -2,6 +2,7 @@
 
 pub(crate) mod admin_file;
 mod announcement;
+mod api;
 mod ban_file;
 mod certificate_files;
 mod cluster_member;

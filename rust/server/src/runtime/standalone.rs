@@ -5,6 +5,7 @@
 //! in memory, for one run.
 
 use std::{
+    fs,
     net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
 };
@@ -24,7 +25,14 @@ use super::{
     disk::StoreDisk,
     world_dir::SavedWorld,
 };
-use crate::{auth::random_secret::random_secret, config::settings::Settings, exit::Failure};
+use crate::{
+    auth::random_secret::random_secret,
+    config::settings::Settings,
+    exit::Failure,
+    files::{cannot_write, write_private},
+};
+
+const API_KEY_FILE: &str = "api.key";
 
 pub(super) struct Standalone {
     data_dir: PathBuf,
@@ -49,10 +57,7 @@ impl Standalone {
 
 impl Deployment for Standalone {
     fn peer_endpoint(&self) -> PeerEndpointConfig {
-        PeerEndpointConfig {
-            idle_timeout: admin_file::TIMEOUT,
-            ..PeerEndpointConfig::new((Ipv4Addr::LOCALHOST, 0).into(), self.credentials.clone())
-        }
+        PeerEndpointConfig::new((Ipv4Addr::LOCALHOST, 0).into(), self.credentials.clone())
     }
 
     fn default_identity(&self) -> Result<ServerIdentity, Failure> {
@@ -72,6 +77,23 @@ impl Deployment for Standalone {
             .parse()
             .map_err(|error| Failure::configuration(format_args!("public_host: {error}")))?;
         Ok(address.pinned(players.fingerprint()))
+    }
+
+    fn api_secret(&self) -> Result<[u8; 32], Failure> {
+        let path = self.data_dir.join(API_KEY_FILE);
+        if !path.exists() {
+            let secret = random_secret()?;
+            fs::create_dir_all(&self.data_dir)
+                .and_then(|()| write_private(&path, &secret))
+                .map_err(|error| cannot_write(&path, error))?;
+        }
+        let secret = fs::read(&path).ok().and_then(|bytes| bytes.try_into().ok());
+        secret.ok_or_else(|| {
+            Failure::storage(format_args!(
+                "{} is unreadable or damaged; delete it to get a new API token",
+                path.display()
+            ))
+        })
     }
 
     fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure> {

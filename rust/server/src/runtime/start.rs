@@ -2,13 +2,15 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use synced_api::ApiServer;
 use synced_transport::{
-    ClusterEndpoint, PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, Waker,
+    ClusterEndpoint, PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerEndpointConfig,
+    ServerIdentity, Waker, http::HttpSender,
 };
 use tokio::runtime;
 
 use super::{
-    announcement,
+    announcement, api,
     ban_file::BanFile,
     certificate_files::CertificateFiles,
     cluster_member::ClusterMember,
@@ -30,7 +32,11 @@ use crate::{
 };
 
 /// Runs a server until a signal or, with `until_input_ends`, the end of standard input.
-pub(crate) fn run(config: Config, until_input_ends: bool) -> Result<(), Failure> {
+pub(crate) fn run(
+    config: Config,
+    until_input_ends: bool,
+    has_dashboard: bool,
+) -> Result<(), Failure> {
     let runtime = runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Failure::internal)?;
     // Listen before anything is printed, so that no early signal is missed.
@@ -42,11 +48,19 @@ pub(crate) fn run(config: Config, until_input_ends: bool) -> Result<(), Failure>
         Some(cluster) => Box::new(ClusterMember::load(cluster.clone())?),
         None => Box::new(Standalone::new(&config.settings)?),
     };
-    start(config, &*deployment)?.run_until_stopped(&runtime, stops)
+    let (supervisor, _api) = start(config, &*deployment, has_dashboard)?;
+    supervisor.run_until_stopped(&runtime, stops)
 }
 
-fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Failure> {
-    let endpoint = bind(&config, deployment)?;
+fn start(
+    config: Config,
+    deployment: &dyn Deployment,
+    has_dashboard: bool,
+) -> Result<(Supervisor, ApiServer), Failure> {
+    let (http, handed_over) = ApiServer::channel();
+    let endpoint = bind(&config, deployment, http)?;
+    let api = api::configure(&config.settings.api, deployment, &endpoint)?;
+    let api_lines = api::announcement(&api, has_dashboard);
     let (settings, players) = (&config.settings, endpoint.players());
     let (local, peer_addr, fingerprint) = (
         players.local_addr(),
@@ -100,19 +114,14 @@ fn start(config: Config, deployment: &dyn Deployment) -> Result<Supervisor, Fail
         stats.write(&server.report())?;
     }
     let handle = endpoint.spawn(server, disk, waker.clone())?;
+    let api = ApiServer::start(api, handed_over).map_err(Failure::internal)?;
     deployment.on_started(peer_addr)?;
     output::print(&format!(
-        "listening on {local} fingerprint sha256={fingerprint}\ninvite {invitation}\n"
+        "listening on {local} fingerprint sha256={fingerprint}\ninvite {invitation}\n{api_lines}"
     ))?;
     let game_servers = GameServers::start(settings, url, control.clone())?;
-    Ok(Supervisor::new(
-        handle,
-        control,
-        waker,
-        files,
-        game_servers,
-        announcer,
-    ))
+    let supervisor = Supervisor::new(handle, control, waker, files, game_servers, announcer);
+    Ok((supervisor, api))
 }
 
 /// Returns the URL at which a game server on this machine reaches its room.
@@ -140,17 +149,23 @@ fn game_server_url(
     url
 }
 
-fn bind(config: &Config, deployment: &dyn Deployment) -> Result<ClusterEndpoint, Failure> {
+fn bind(
+    config: &Config,
+    deployment: &dyn Deployment,
+    http: HttpSender,
+) -> Result<ClusterEndpoint, Failure> {
     let identity = match &config.certificate {
         Certificate::Own => deployment.default_identity()?,
         Certificate::Given(chain, key) => ServerIdentity::load(chain, key)?,
     };
+    let players = ServerEndpointConfig {
+        http: config.settings.api.public.then(|| http.clone()),
+        ..config.player_endpoint(identity)
+    };
     let peers = PeerEndpointConfig {
+        http: Some(http),
         segmentation_offload: config.settings.segmentation_offload,
         ..deployment.peer_endpoint()
     };
-    Ok(ClusterEndpoint::bind(
-        config.player_endpoint(identity),
-        peers,
-    )?)
+    Ok(ClusterEndpoint::bind(players, peers)?)
 }

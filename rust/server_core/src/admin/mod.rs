@@ -2,7 +2,7 @@
 //!
 //! A request is JSON, such as `{"do":"status"}` or `{"do":"transfer","to":2}`. The response is
 //! `{"ok": ..}` or `{"error": ".."}`, with `leader` and `leader_address` if the request must be
-//! sent to another server.
+//! sent to another server. The HTTP API translates its routes into these requests.
 
 mod backup;
 mod players;
@@ -37,8 +37,8 @@ use crate::{
     rooms::{Availability, Rooms, io::ServerIo, referral::referral},
 };
 
-const REQUESTS: &str = "ask for status, players, kick, bans, ban, unban, respawn, despawn, backup, \
-    restore, rooms, create_room, close_room, move_room, ticket, transfer, drain, add or remove";
+const REQUESTS: &str = "ask for status, members, players, kick, bans, ban, unban, respawn, despawn, backup, \
+    restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, drain, add or remove";
 const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too slowly: \
     reduce their load, or raise election_ticks above the round-trip time between them";
 const NO_OTHER_SERVER: &str =
@@ -94,7 +94,8 @@ impl Admin {
                 status["recent"] = self.recent.summarize(io.now, held.latencies());
                 Ok(status)
             }
-            Request::Ticket { room } => Ok(rooms::ticket(room.as_deref(), io)?),
+            Request::Members => Ok(servers::list(io)),
+            Request::Ticket { room } => rooms::ticket(room.as_deref(), io),
             Request::Players { room } => {
                 let ids = selected(room.as_deref(), true, held, io)?;
                 Ok(ids
@@ -115,14 +116,7 @@ impl Admin {
                     held,
                     io,
                 )?;
-                Ok(players::kick(
-                    &who,
-                    Micros::from_secs(ban_s),
-                    &reason,
-                    &ids,
-                    held,
-                    io,
-                )?)
+                players::kick(&who, Micros::from_secs(ban_s), &reason, &ids, held, io)
             }
             Request::Bans => Ok(json!({"bans": io.port.bans().all()})),
             Request::Ban { bans } => {
@@ -131,7 +125,7 @@ impl Admin {
                     .add(io.cluster.session_time(io.now), bans);
                 Ok(json!({}))
             }
-            Request::Unban { who } => Ok(players::unban(&who, io.port)?),
+            Request::Unban { who } => players::unban(&who, io.port),
             Request::Respawn { below, room } => {
                 as_leader(room.as_deref(), true, held, io, |room, io| {
                     Ok(repair::respawn(below.as_deref(), room, io)?)
@@ -166,6 +160,8 @@ impl Admin {
                 backup::restore(from, &part, last, room, io)
             }),
             Request::Rooms { from } => Ok(rooms::list(from, io)),
+            Request::Room { room } => Ok(rooms::entry(rooms::find(room.as_deref(), io)?, io)),
+            Request::Led { rooms } => Ok(rooms::led(rooms, held, io)),
             Request::CreateRoom(new) => rooms::create(*new, self.refused, io),
             Request::CloseRoom { room, force } => rooms::close(&room, force, io, |io| {
                 as_leader(Some(&room), false, held, io, |room, io| {
@@ -210,7 +206,7 @@ fn selected(
     may_be_all: bool,
     held: &Rooms,
     io: &ServerIo<'_>,
-) -> Result<Vec<GroupId>, String> {
+) -> Result<Vec<GroupId>, RequestError> {
     if code.is_some() || !may_be_all {
         return Ok(vec![rooms::find(code, io)?.id]);
     }
@@ -288,6 +284,7 @@ fn not_leader(leader: Option<ServerId>, cluster: &Cluster) -> RequestError {
     let member = leader.and_then(|leader| cluster.address_of(leader));
     RequestError {
         error: ChangeError::NotLeader { leader }.to_string(),
+        kind: None,
         leader: Some(leader.map(|leader| leader.0)),
         leader_address: member.map(|member| member.peer.address.clone()),
     }

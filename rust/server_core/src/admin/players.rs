@@ -9,7 +9,7 @@ use synced_protocol::{
 };
 use synced_world::Player;
 
-use super::request::Target;
+use super::request::{ErrorKind, RequestError, Target};
 use crate::{
     gateway::{PlayerPort, bans::Ban, event::ConnectionState},
     room::{Room, io::RoomIo},
@@ -54,7 +54,7 @@ pub(super) fn kick(
     ids: &[GroupId],
     rooms: &mut Rooms,
     io: &mut ServerIo<'_>,
-) -> Result<Value, String> {
+) -> Result<Value, RequestError> {
     let mut players = Vec::new();
     for &room in ids {
         if let Some(world) = rooms.world(room) {
@@ -73,9 +73,9 @@ pub(super) fn kick(
     };
     let new_ban = match (target, players.first()) {
         (_, None) if ban == Micros::ZERO && knows_all => {
-            return Err(format!(
+            return Err(not_found(format!(
                 "{target} is not in the session; for a room with a code, pass --room CODE"
-            ));
+            )));
         }
         _ if ban == Micros::ZERO => None,
         (Target::Account(name), _) => Some(new_ban(
@@ -90,9 +90,9 @@ pub(super) fn kick(
         )?),
         (_, Some((.., known))) => Some(new_ban(known.name(), account_of(known), known.network())?),
         (_, None) if knows_all => {
-            return Err(format!(
+            return Err(not_found(format!(
                 "{target} is not in the session: ban an account or an address instead"
-            ));
+            )));
         }
         (_, None) => None,
     };
@@ -110,12 +110,12 @@ pub(super) fn kick(
     Ok(json!({ "removed": removed.collect::<Value>(), "bans": bans }))
 }
 
-pub(super) fn unban(who: &str, port: &mut PlayerPort) -> Result<Value, String> {
+pub(super) fn unban(who: &str, port: &mut PlayerPort) -> Result<Value, RequestError> {
     let network = who.parse().ok().map(|address| port.network_hash(address));
     if port.bans_mut().remove(who, network) {
         Ok(json!({}))
     } else {
-        Err(format!("{who:?} is not banned"))
+        Err(not_found(format!("{who:?} is not banned")))
     }
 }
 
@@ -148,6 +148,10 @@ pub(super) fn find<'a>(
         ));
     }
     Ok(matches)
+}
+
+fn not_found(error: String) -> RequestError {
+    RequestError::of_kind(ErrorKind::NotFound, error)
 }
 
 fn account_of(player: &Player) -> Option<AccountHash> {

@@ -8,11 +8,13 @@ use serde_json::{Map, Value};
 use crate::gateway::bans::Ban;
 
 /// A request, as a JSON object whose field `do` names the variant. A field `room` holds a room's
-/// code. Without it, the request concerns the default room.
+/// code or `default`. Without it, the request concerns the default room.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum Request {
     Status,
+    /// Lists the servers that this server knows, including itself.
+    Members,
     /// Transfers leadership to a server, or to the most up-to-date voter.
     Transfer {
         to: Option<u16>,
@@ -68,6 +70,14 @@ pub(super) enum Request {
     Rooms {
         #[serde(default)]
         from: u32,
+    },
+    /// Returns a room's entry in the list.
+    Room {
+        room: Option<String>,
+    },
+    /// Returns the number of players in each of these rooms that this server leads.
+    Led {
+        rooms: Vec<String>,
     },
     CreateRoom(Box<NewRoom>),
     CloseRoom {
@@ -150,6 +160,8 @@ impl fmt::Display for Target {
 pub(super) struct RequestError {
     /// The problem and its remedy.
     pub(super) error: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) kind: Option<ErrorKind>,
     /// Set if the request should be retried: the leader's id, or null while there is no leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) leader: Option<Option<u16>>,
@@ -158,7 +170,22 @@ pub(super) struct RequestError {
     pub(super) leader_address: Option<String>,
 }
 
+/// The errors that a program may want to handle.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum ErrorKind {
+    NotFound,
+    Exists,
+}
+
 impl RequestError {
+    pub(super) fn of_kind(kind: ErrorKind, error: String) -> Self {
+        Self {
+            kind: Some(kind),
+            ..error.into()
+        }
+    }
+
     /// Creates an error that makes the operator's command retry the request.
     pub(super) fn temporary(error: &str) -> Self {
         Self {
@@ -172,6 +199,7 @@ impl From<String> for RequestError {
     fn from(error: String) -> Self {
         Self {
             error,
+            kind: None,
             leader: None,
             leader_address: None,
         }

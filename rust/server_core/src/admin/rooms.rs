@@ -13,7 +13,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::request::{NewRoom, RequestError};
+use super::request::{ErrorKind, NewRoom, RequestError};
 use crate::{
     directory::{
         self,
@@ -22,9 +22,11 @@ use crate::{
     },
     lobby::open_request::open_request,
     room::game_server_key,
-    rooms::io::ServerIo,
+    rooms::{Rooms, io::ServerIo},
 };
 
+/// Stands for the default room in place of a code.
+const DEFAULT_ROOM: &str = "default";
 /// The number of rooms per response.
 const PAGE_ROOMS: usize = 500;
 /// The largest number of servers that an operator can move a room to.
@@ -32,25 +34,29 @@ const REPLICAS_MAX: usize = 5;
 const NO_QUORUM: &str = "most of the room's copies are unreachable or damaged: restart their servers, \
     or add --force, which can lose or duplicate what is moving between this room and others";
 
-/// Returns the room with a code, or the default room for `None`.
-pub(super) fn find<'a>(code: Option<&str>, io: &ServerIo<'a>) -> Result<&'a RoomRecord, String> {
+/// Returns the room with a code, or the default room for `None` and `default`.
+pub(super) fn find<'a>(
+    code: Option<&str>,
+    io: &ServerIo<'a>,
+) -> Result<&'a RoomRecord, RequestError> {
     let state = io.directory.state();
-    let Some(text) = code else {
+    let Some(text) = code.filter(|code| *code != DEFAULT_ROOM) else {
         return state
             .room(GroupId::DEFAULT_ROOM)
-            .ok_or_else(|| "the default room is missing".to_owned());
+            .ok_or_else(|| "the default room is missing".to_owned().into());
     };
-    let code = parse_code(text)?;
+    let not_found = |error| RequestError::of_kind(ErrorKind::NotFound, error);
+    let code = parse_code(text).map_err(not_found)?;
     state.by_code(code).ok_or_else(|| {
-        if state.was_closed(code) {
+        not_found(if state.was_closed(code) {
             format!("room {code} has been closed")
         } else {
             format!("no room has the code {code}: see `synced rooms`")
-        }
+        })
     })
 }
 
-pub(super) fn ticket(code: Option<&str>, io: &ServerIo<'_>) -> Result<Value, String> {
+pub(super) fn ticket(code: Option<&str>, io: &ServerIo<'_>) -> Result<Value, RequestError> {
     let room = find(code, io)?;
     let game = room
         .settings
@@ -59,7 +65,8 @@ pub(super) fn ticket(code: Option<&str>, io: &ServerIo<'_>) -> Result<Value, Str
     if io.config.game_server_mode(game).is_none() {
         return Err(
             "this room's game has no game servers: start the server with --game-server external"
-                .to_owned(),
+                .to_owned()
+                .into(),
         );
     }
     let ticket = Ticket {
@@ -81,6 +88,46 @@ pub(super) fn list(from: u32, io: &ServerIo<'_>) -> Value {
         .rooms_from(GroupId(from).max(GroupId::FIRST_ROOM));
     let page: Value = rooms.by_ref().take(PAGE_ROOMS).map(describe).collect();
     json!({"rooms": page, "next": rooms.next().map(|room| room.id.0)})
+}
+
+/// Like [`describe`], but describes the default room too.
+pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Value {
+    if room.settings.is_some() {
+        return describe(room);
+    }
+    let mut servers: Vec<_> = room.members().collect();
+    if !io.cluster.is_clustered() {
+        servers = vec![io.cluster.directory().own_id()];
+    }
+    json!({
+        "code": DEFAULT_ROOM,
+        "name": "",
+        "game": io.config.game.name,
+        "version": io.config.game.version,
+        "public": false,
+        "password": false,
+        "persistent": true,
+        "players": room.status.players,
+        "players_max": io.config.players_max,
+        "region": "",
+        "replicas": servers.len(),
+        "servers": servers,
+        "target": room.target,
+        "damaged": room.damaged,
+        "properties": {},
+    })
+}
+
+/// Returns the number of players by code, for those of the rooms that this server leads. The
+/// directory does not know a room's leader, and learns of its players late.
+pub(super) fn led(codes: Vec<String>, held: &Rooms, io: &ServerIo<'_>) -> Value {
+    let own_id = io.cluster.directory().own_id();
+    let led = codes.into_iter().filter_map(|code| {
+        let id = find(Some(&code), io).ok()?.id;
+        let world = held.world(id).filter(|_| held.leader(id) == Some(own_id))?;
+        Some((code, world.player_count()))
+    });
+    led.collect()
 }
 
 /// Returns a room's entry in the list, or null for the default room.
@@ -140,7 +187,8 @@ pub(super) fn create(
     }
     let code = new.code.as_deref().map(parse_code).transpose()?;
     if let Some(code) = code.filter(|code| state.by_code(*code).is_some()) {
-        return Err(format!("room {code} exists: choose another code, or close that room").into());
+        let error = format!("room {code} exists: choose another code, or close that room");
+        return Err(RequestError::of_kind(ErrorKind::Exists, error));
     }
     let options = RoomOptions {
         name: new.name.unwrap_or_default(),
@@ -211,6 +259,7 @@ pub(super) fn close(
     io: &mut ServerIo<'_>,
     seal: impl FnOnce(&mut ServerIo<'_>) -> Result<Micros, RequestError>,
 ) -> Result<Value, RequestError> {
+    refuse_default_room(code)?;
     match find(Some(code), io) {
         Ok(room) => {
             let until = if force {
@@ -229,8 +278,10 @@ pub(super) fn close(
                 io,
             ))
         }
-        Err(_) if io.directory.state().was_closed(parse_code(code)?) => Ok(json!({})),
-        Err(error) => Err(error.into()),
+        Err(_) if parse_code(code).is_ok_and(|code| io.directory.state().was_closed(code)) => {
+            Ok(json!({}))
+        }
+        Err(error) => Err(error),
     }
 }
 
@@ -239,6 +290,7 @@ pub(super) fn move_to(
     to: &[u16],
     io: &mut ServerIo<'_>,
 ) -> Result<Value, RequestError> {
+    refuse_default_room(code)?;
     let room = find(Some(code), io)?;
     let target: Vec<_> = to.iter().copied().map(ServerId).collect();
     if !(1..=REPLICAS_MAX).contains(&target.len()) || BTreeSet::from_iter(to).len() != to.len() {
@@ -273,6 +325,13 @@ pub(super) fn move_to(
         },
         io,
     ))
+}
+
+fn refuse_default_room(code: &str) -> Result<(), String> {
+    if code == DEFAULT_ROOM {
+        return Err("the default room can be neither closed nor moved".to_owned());
+    }
+    Ok(())
 }
 
 fn submit(change: DirectoryChange, io: &mut ServerIo<'_>) -> RequestError {

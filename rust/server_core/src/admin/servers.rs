@@ -11,6 +11,25 @@ use crate::{
     rooms::io::ServerIo,
 };
 
+pub(super) fn list(io: &ServerIo<'_>) -> Value {
+    let peers = io.cluster.stats().into_iter().flat_map(|stats| stats.peers);
+    let mut ids: BTreeSet<_> = peers.map(|peer| ServerId(peer.server)).collect();
+    ids.insert(io.cluster.directory().own_id());
+    let entries = ids.into_iter().map(|server| {
+        let address = io
+            .cluster
+            .address_of(server)
+            .filter(|_| io.cluster.is_clustered());
+        json!({
+            "server": server,
+            "peer": address.map(|address| &address.peer.address),
+            "players": address.map(|address| &address.players),
+            "up": io.cluster.is_up(server),
+        })
+    });
+    entries.collect()
+}
+
 pub(super) fn add(servers: Vec<NewServer>, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
     let ids: BTreeSet<_> = servers.iter().map(|new| new.server).collect();
     if ids.len() != servers.len() {

@@ -151,7 +151,7 @@ mod tests {
     async fn a_new_loopback_handshake_aborts_the_oldest_unfinished_handshake() {
         let listen = "127.0.0.1:0".parse().unwrap();
         let certificate = ServedCertificate::new(&ServerIdentity::self_signed().unwrap());
-        let config = quic_config::server_config(certificate, true).unwrap();
+        let config = quic_config::server_config(certificate, true, false).unwrap();
         let server = Endpoint::server(config, listen).unwrap();
         let address = server.local_addr().unwrap();
         let slots = ConnectionSlots::new(limits::PEER_CONNECTIONS_MAX);

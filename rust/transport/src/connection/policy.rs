@@ -34,6 +34,8 @@ pub(crate) struct ConnectionPolicy {
     /// Whether [`limits::SITE_HANDSHAKES`] applies. Peers reconnect every few milliseconds.
     pub(crate) limits_handshake_rate: bool,
     pub(crate) streams_max: u32,
+    /// The number of unidirectional streams that the remote side may open.
+    pub(crate) uni_streams_max: u32,
     pub(crate) stream_window_bytes: u32,
     pub(crate) send_window_bytes: u64,
     pub(crate) congestion: CongestionControl,
@@ -65,6 +67,7 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     loopback_handshakes_max: None,
     limits_handshake_rate: true,
     streams_max: 1,
+    uni_streams_max: 0,
     stream_window_bytes: limits::STREAM_WINDOW_BYTES,
     send_window_bytes: limits::SEND_WINDOW_BYTES,
     congestion: CongestionControl::Adaptive,
@@ -74,7 +77,7 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     max_ack_delay: limits::MAX_ACK_DELAY,
 };
 
-/// The policy for connections between the servers of a cluster. Operators use it too.
+/// The policy for connections between the servers of a cluster.
 pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     has_bulk_stream: true,
     frame_bytes_max: MAX_PEER_FRAME_BYTES,
@@ -92,6 +95,7 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     loopback_handshakes_max: Some(limits::PEER_LOOPBACK_HANDSHAKES_MAX),
     limits_handshake_rate: false,
     streams_max: limits::PEER_STREAMS_MAX,
+    uni_streams_max: 0,
     stream_window_bytes: limits::PEER_STREAM_WINDOW_BYTES,
     send_window_bytes: limits::PEER_SEND_WINDOW_BYTES,
     congestion: CongestionControl::FixedWindow(limits::PEER_CONGESTION_WINDOW_BYTES),
@@ -99,4 +103,26 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     initial_rtt: Duration::from_millis(10),
     packet_threshold: 16,
     max_ack_delay: Duration::from_millis(5),
+};
+
+/// What the port for players announces if it also accepts HTTP/3. The shorter of two idle timeouts
+/// applies, so players keep theirs. Some HTTP clients give up unless the handshake allows their
+/// control streams; a player's would never be read, and only use up its own receive window.
+pub(crate) const PLAYER_AND_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
+    idle_timeout: limits::HTTP_IDLE_TIMEOUT,
+    uni_streams_max: limits::HTTP_CONTROL_STREAMS,
+    ..PLAYER_POLICY
+};
+
+/// What the peer port announces. The shorter of two idle timeouts applies, so peers keep theirs.
+pub(crate) const PEER_AND_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
+    idle_timeout: limits::PEER_HTTP_IDLE_TIMEOUT,
+    ..PEER_POLICY
+};
+
+/// The policy of a client of HTTP/3 on the peer port.
+pub(crate) const HTTP_CLIENT_POLICY: ConnectionPolicy = ConnectionPolicy {
+    uni_streams_max: limits::HTTP_CONTROL_STREAMS,
+    keep_alive_interval: limits::KEEP_ALIVE_INTERVAL,
+    ..PEER_AND_HTTP_POLICY
 };

@@ -144,7 +144,7 @@ fn transport_config(
         .initial_rtt(policy.initial_rtt)
         .enable_segmentation_offload(segmentation_offload)
         .max_concurrent_bidi_streams(VarInt::from_u32(incoming_streams))
-        .max_concurrent_uni_streams(VarInt::from_u32(0))
+        .max_concurrent_uni_streams(VarInt::from_u32(policy.uni_streams_max))
         .stream_receive_window(VarInt::from_u32(policy.stream_window_bytes))
         .receive_window(VarInt::from_u32(
             policy.streams_max * policy.stream_window_bytes,

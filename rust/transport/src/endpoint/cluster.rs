@@ -15,7 +15,12 @@ use crate::{
         thread::{self, DriverHandle},
     },
     error::TransportError,
-    peers::{config::PeerEndpointConfig, connections::PeerConnections, quic_config},
+    peers::{
+        config::PeerEndpointConfig,
+        connections::PeerConnections,
+        quic_config,
+        requests::{RequestSender, Requests},
+    },
     stats::TransportStats,
 };
 
@@ -26,6 +31,7 @@ pub struct ClusterEndpoint {
     listener: Listener,
     me: ServerId,
     config: PeerEndpointConfig,
+    requests: (RequestSender, Requests),
     stats: Arc<TransportStats>,
 }
 
@@ -49,7 +55,7 @@ impl ClusterEndpoint {
             quic_config::server_config(
                 credentials,
                 &peers.versions,
-                peers.idle_timeout,
+                peers.http.is_some(),
                 peers.segmentation_offload,
             )?,
         );
@@ -59,6 +65,7 @@ impl ClusterEndpoint {
             listener: Listener::bind(peers.listen, network.as_ref(), configs)?,
             me,
             config: peers,
+            requests: Requests::new(),
             stats: Arc::default(),
         })
     }
@@ -79,6 +86,12 @@ impl ClusterEndpoint {
     #[must_use]
     pub fn peer_stats(&self) -> Arc<TransportStats> {
         self.stats.clone()
+    }
+
+    /// Returns a sender for the operator's requests.
+    #[must_use]
+    pub fn requests(&self) -> RequestSender {
+        self.requests.0.clone()
     }
 
     /// Drives `logic` with `disk` until the logic finishes or `stop` is signalled, then returns the
@@ -122,7 +135,14 @@ impl ClusterEndpoint {
         disk: D,
     ) -> Result<Driver<L, PeerConnections<D>>, TransportError> {
         let endpoint = self.listener.into_endpoint()?;
-        let peers = PeerConnections::start(self.me, self.config, endpoint, self.stats, disk);
+        let peers = PeerConnections::start(
+            self.me,
+            self.config,
+            endpoint,
+            self.stats,
+            self.requests.1,
+            disk,
+        );
         self.players.into_driver(logic, peers)
     }
 }

@@ -17,6 +17,7 @@ use crate::{
         thread::{self, DriverHandle},
     },
     error::TransportError,
+    http::handover::HttpSender,
     limits,
     players::{connections::PlayerConnections, quic_config},
     socket::simulated::PacketNetwork,
@@ -35,6 +36,9 @@ pub struct ServerEndpointConfig {
     pub listen: SocketAddr,
     /// The fallback for players whose network blocks UDP. A simulated network has none.
     pub tcp: Option<TcpConfig>,
+    /// Receives the clients of HTTP/3 on the UDP port and of HTTP/1.1 on the TCP port. If `None`,
+    /// they are refused.
+    pub http: Option<HttpSender>,
     /// The certificate and its key.
     pub identity: ServerIdentity,
     /// The maximum number of connections, including handshakes in progress. Further connections are
@@ -57,6 +61,7 @@ impl ServerEndpointConfig {
         Self {
             listen,
             tcp: Some(TcpConfig::default()),
+            http: None,
             identity,
             connections_max: limits::CONNECTIONS_MAX,
             segmentation_offload: true,
@@ -71,6 +76,7 @@ impl ServerEndpointConfig {
 pub struct ServerEndpoint {
     listener: Listener,
     tcp: Option<TcpPort>,
+    http: Option<HttpSender>,
     fingerprint: Fingerprint,
     certificate: ServedCertificate,
     policy: &'static ConnectionPolicy,
@@ -89,16 +95,26 @@ impl ServerEndpoint {
         let certificate = ServedCertificate::new(&config.identity);
         let configs = (
             endpoint_config(&config.identity, "players"),
-            quic_config::server_config(certificate.clone(), config.segmentation_offload)?,
+            quic_config::server_config(
+                certificate.clone(),
+                config.segmentation_offload,
+                config.http.is_some(),
+            )?,
         );
         let listener = Listener::bind(config.listen, config.network.as_ref(), configs)?;
         let tcp = match config.tcp.filter(|_| config.network.is_none()) {
-            Some(tcp) => TcpPort::bind(tcp, listener.local_addr(), certificate.clone())?,
+            Some(tcp) => TcpPort::bind(
+                tcp,
+                listener.local_addr(),
+                certificate.clone(),
+                config.http.clone(),
+            )?,
             None => None,
         };
         Ok(Self {
             listener,
             tcp,
+            http: config.http,
             fingerprint: config.identity.fingerprint(),
             certificate,
             policy: &PLAYER_POLICY,
@@ -183,6 +199,7 @@ impl ServerEndpoint {
         let players = PlayerConnections::server(
             endpoint,
             tunnels,
+            self.http,
             self.policy,
             self.connections_max,
             self.close_code,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
-use quinn::{Connection, Incoming, VarInt, crypto::rustls::HandshakeData};
+use quinn::{Connection, Incoming, VarInt};
 use rustls::pki_types::CertificateDer;
 use synced_protocol::{id::ServerId, link::CloseCode};
 use tokio::{
@@ -11,8 +11,7 @@ use tokio::{
 };
 
 use super::{
-    event::{OperatorEvent, PeerConnectionEvent},
-    quic_config::OPERATOR_PROTOCOL,
+    event::PeerConnectionEvent,
     refusals::{PeerRefusal, RefusalLog, RefusalReason},
     streams,
 };
@@ -23,6 +22,7 @@ use crate::{
         quic,
         slots::ConnectionSlot,
     },
+    http::handover::{self, HttpSender},
     limits,
     sanitize::sanitize,
     stats::TransportStats,
@@ -36,6 +36,7 @@ pub(super) struct PeerAcceptor {
     /// The servers in the logic's peer list.
     known: watch::Receiver<BTreeSet<ServerId>>,
     events: mpsc::Sender<PeerConnectionEvent>,
+    http: Option<HttpSender>,
     refusal_log: RefusalLog,
 }
 
@@ -45,6 +46,7 @@ impl PeerAcceptor {
         cluster: ClusterId,
         known: watch::Receiver<BTreeSet<ServerId>>,
         events: mpsc::Sender<PeerConnectionEvent>,
+        http: Option<HttpSender>,
         stats: Arc<TransportStats>,
     ) -> Arc<Self> {
         let refusal_log = RefusalLog::new(stats);
@@ -53,6 +55,7 @@ impl PeerAcceptor {
             cluster,
             known,
             events,
+            http,
             refusal_log,
         })
     }
@@ -99,12 +102,11 @@ impl PeerAcceptor {
             return Err(refused(RefusalReason::OtherCluster, &detail));
         }
         let violation = |detail| Err(refused(RefusalReason::ProtocolViolation, detail));
-        let as_operator = protocol(connection).is_some_and(|name| name == OPERATOR_PROTOCOL);
+        let is_http = handover::is_http(connection);
         match subject {
-            Subject::Operator if as_operator => Ok(subject),
-            Subject::Server(_) if as_operator => violation("a server used the operator protocol"),
+            Subject::Operator if is_http => Ok(subject),
             Subject::Operator => violation("an operator used the peer protocol"),
-            Subject::Server(server) if server >= self.me => {
+            Subject::Server(server) if server >= self.me && !is_http => {
                 violation("only the server with the lower id may connect")
             }
             Subject::Server(server) if !self.known.borrow().contains(&server) => Err(refused(
@@ -122,10 +124,11 @@ impl PeerAcceptor {
         slot: ConnectionSlot,
     ) -> Result<(), PeerRefusal> {
         let server = match subject {
-            Subject::Server(server) => server,
-            Subject::Operator => {
-                let operator = OperatorEvent::Connected(connection.clone(), slot);
-                let _ = self.events.send(ConnectionEvent::Custom(operator)).await;
+            Subject::Server(server) if !handover::is_http(connection) => server,
+            _ => {
+                if let Some(http) = &self.http {
+                    handover::hand_over(http, connection.clone(), slot.client(), Some(subject));
+                }
                 return Ok(());
             }
         };
@@ -178,9 +181,4 @@ fn leaf(connection: &Connection) -> Option<CertificateDer<'static>> {
         .peer_identity()?
         .downcast::<Vec<CertificateDer<'static>>>();
     shown.ok()?.first().cloned()
-}
-
-fn protocol(connection: &Connection) -> Option<Vec<u8>> {
-    let data = connection.handshake_data()?.downcast::<HandshakeData>();
-    data.ok()?.protocol
 }

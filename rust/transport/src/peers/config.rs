@@ -1,8 +1,8 @@
 //! The configuration of the port for peers and operators.
 
-use std::{net::SocketAddr, ops::RangeInclusive, time::Duration};
+use std::{net::SocketAddr, ops::RangeInclusive};
 
-use crate::{cluster::Credentials, limits};
+use crate::{cluster::Credentials, http::handover::HttpSender, limits};
 
 /// The configuration of a server's port for peers and operators.
 #[derive(Debug, Clone)]
@@ -14,10 +14,8 @@ pub struct PeerEndpointConfig {
     pub credentials: Credentials,
     /// The supported versions of the peer protocol.
     pub versions: RangeInclusive<u16>,
-    /// The idle timeout of incoming connections. A server without peers can use a longer one than
-    /// [`PEER_IDLE_TIMEOUT`](limits::PEER_IDLE_TIMEOUT), so that an operator's request survives a
-    /// stall.
-    pub idle_timeout: Duration,
+    /// Receives the operator's and the peers' connections for HTTP/3. If `None`, they are refused.
+    pub http: Option<HttpSender>,
     /// Whether to use generic segmentation offload (GSO). Disable it to see individual packets in a
     /// capture on the loopback interface.
     pub segmentation_offload: bool,
@@ -31,7 +29,7 @@ impl PeerEndpointConfig {
             listen,
             credentials,
             versions: limits::PEER_VERSIONS,
-            idle_timeout: limits::PEER_IDLE_TIMEOUT,
+            http: None,
             segmentation_offload: true,
         }
     }

@@ -16,7 +16,7 @@ use crate::{
     cluster::{ClusterVerifier, cluster_verifier},
     limits::{
         PEER_CONNECT_TIMEOUT, PEER_FAST_RECONNECT_INTERVAL, PEER_FAST_RECONNECT_PERIOD,
-        PEER_FAST_RECONNECT_TIMEOUT, PEER_IDLE_TIMEOUT, PEER_RECONNECT_INTERVAL,
+        PEER_FAST_RECONNECT_TIMEOUT, PEER_RECONNECT_INTERVAL,
     },
 };
 
@@ -69,7 +69,6 @@ impl<'a> PeerConnector<'a> {
             &context.config.credentials,
             verifier.clone(),
             quic_config::peer_protocols(&context.config.versions),
-            PEER_IDLE_TIMEOUT,
             context.config.segmentation_offload,
         );
         Ok(Self {
@@ -285,7 +284,7 @@ mod tests {
         let (attempts, _) = during(PEER_FAST_RECONNECT_PERIOD).await;
         assert!((normal / 2..=normal + 2).contains(&attempts), "{attempts}");
         let (_, pending) = during(PEER_FAST_RECONNECT_PERIOD).await;
-        let slow = ratio(PEER_IDLE_TIMEOUT, PEER_RECONNECT_INTERVAL);
+        let slow = ratio(limits::PEER_IDLE_TIMEOUT, PEER_RECONNECT_INTERVAL);
         assert!(pending <= slow + 2, "{pending}");
         assert!(
             (normal..=3 * normal).contains(&timeouts.get()),

@@ -1,6 +1,6 @@
 //! Connects a [`PeerLogic`] to the other servers of its cluster, to operators and to the disk.
 
-use std::sync::Arc;
+use std::{convert::Infallible, sync::Arc};
 
 use quinn::{ConnectionError, Endpoint};
 use synced_protocol::{
@@ -10,13 +10,8 @@ use synced_protocol::{
 };
 
 use super::{
-    acceptor::PeerAcceptor,
-    config::PeerEndpointConfig,
-    connect::ConnectContext,
-    event::{OperatorEvent, PeerConnectionEvent},
-    operator_requests::{self, PendingRequests},
-    peer_set::PeerSet,
-    refusals,
+    acceptor::PeerAcceptor, config::PeerEndpointConfig, connect::ConnectContext,
+    event::PeerConnectionEvent, peer_set::PeerSet, refusals, requests::Requests,
 };
 use crate::{
     clock,
@@ -36,9 +31,9 @@ use crate::{
 /// A server's peer connections, operator requests and disk.
 #[derive(Debug)]
 pub(crate) struct PeerConnections<D> {
-    manager: ConnectionManager<ServerId, OperatorEvent>,
+    manager: ConnectionManager<ServerId, Infallible>,
     peers: PeerSet,
-    requests: PendingRequests,
+    requests: Requests,
     disk: DiskWriter<D>,
 }
 
@@ -46,6 +41,7 @@ pub(crate) struct PeerConnections<D> {
 pub(crate) enum PeerIoEvent {
     Connection(PeerConnectionEvent),
     Disk(DiskReport),
+    Request(PeerEvent),
 }
 
 impl<D: Disk> PeerConnections<D> {
@@ -55,18 +51,19 @@ impl<D: Disk> PeerConnections<D> {
         config: PeerEndpointConfig,
         endpoint: Endpoint,
         stats: Arc<TransportStats>,
+        requests: Requests,
         disk: D,
     ) -> Self {
         let mut manager =
             ConnectionManager::new(&PEER_POLICY, CloseCode::ServerStopping, stats.clone());
-        let cluster = config.credentials.cluster().clone();
+        let (cluster, http) = (config.credentials.cluster().clone(), config.http.clone());
         let context = ConnectContext {
             endpoint: endpoint.clone(),
             config: Arc::new(config),
             events: manager.sender(),
         };
         let peers = PeerSet::new(me, context);
-        let acceptor = PeerAcceptor::new(me, cluster, peers.known(), manager.sender(), stats);
+        let acceptor = PeerAcceptor::new(me, cluster, peers.known(), manager.sender(), http, stats);
         let accept = move |incoming, slot| acceptor.clone().accept(incoming, slot);
         manager.listen(
             endpoint,
@@ -77,7 +74,7 @@ impl<D: Disk> PeerConnections<D> {
         Self {
             manager,
             peers,
-            requests: PendingRequests::default(),
+            requests,
             disk: DiskWriter::new(disk),
         }
     }
@@ -101,16 +98,7 @@ impl<D: Disk> PeerConnections<D> {
             },
             ConnectionEvent::Bandwidth(..) | ConnectionEvent::Path(..) => return,
             ConnectionEvent::Closed(key, end) => down(key.id, end),
-            ConnectionEvent::Custom(OperatorEvent::Connected(connection, slot)) => {
-                let events = self.manager.sender();
-                self.manager
-                    .spawn(operator_requests::serve(connection, slot, events));
-                return;
-            }
-            ConnectionEvent::Custom(OperatorEvent::Request(bytes, response)) => {
-                let request = self.requests.insert(response);
-                PeerEvent::Request { request, bytes }
-            }
+            ConnectionEvent::Custom(never) => match never {},
         };
         logic.handle_peer(clock::now(), event);
     }
@@ -144,6 +132,8 @@ impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for PeerConnections
             biased;
             Some(report) = self.disk.next_report() => Some(PeerIoEvent::Disk(report)),
             event = self.manager.next() => event.map(PeerIoEvent::Connection),
+            // One request per iteration, so that a burst of them cannot hold up players or peers.
+            Some(request) = self.requests.next() => Some(PeerIoEvent::Request(request)),
         }
     }
 
@@ -151,6 +141,7 @@ impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for PeerConnections
         match event {
             PeerIoEvent::Connection(event) => self.on_connection_event(logic, event),
             PeerIoEvent::Disk(report) => self.disk.notify(logic, report),
+            PeerIoEvent::Request(request) => logic.handle_peer(clock::now(), request),
         }
     }
 

@@ -1,17 +1,9 @@
-//! The events of the port for peers and operators.
+//! The events of the connections with peers.
 
-use bytes::Bytes;
-use quinn::Connection;
+use std::convert::Infallible;
+
 use synced_protocol::id::ServerId;
-use tokio::sync::oneshot;
 
-use crate::connection::{event::ConnectionEvent, slots::ConnectionSlot};
+use crate::connection::event::ConnectionEvent;
 
-pub(super) type PeerConnectionEvent = ConnectionEvent<ServerId, OperatorEvent>;
-
-#[derive(Debug)]
-pub(crate) enum OperatorEvent {
-    Connected(Connection, ConnectionSlot),
-    /// A request, and the channel for its response.
-    Request(Bytes, oneshot::Sender<Bytes>),
-}
+pub(super) type PeerConnectionEvent = ConnectionEvent<ServerId, Infallible>;

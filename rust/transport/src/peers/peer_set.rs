@@ -1,14 +1,17 @@
 //! The peers that this server should be connected to.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    convert::Infallible,
+};
 
 use synced_protocol::{id::ServerId, limits::MAX_SERVERS, link::CloseCode, peer::PeerAddress};
 use tokio::{sync::watch, task::AbortHandle};
 
-use super::{connect::ConnectContext, event::OperatorEvent, reconnect::Reconnector};
+use super::{connect::ConnectContext, reconnect::Reconnector};
 use crate::connection::manager::ConnectionManager;
 
-type PeerManager = ConnectionManager<ServerId, OperatorEvent>;
+type PeerManager = ConnectionManager<ServerId, Infallible>;
 
 /// The logic's peer list, and the tasks that connect to these peers.
 #[derive(Debug)]

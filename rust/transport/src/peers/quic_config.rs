@@ -1,21 +1,19 @@
 //! The TLS settings of peers and operators. Both sides present a certificate of the cluster.
 
-use std::{ops::RangeInclusive, sync::Arc, time::Duration};
+use std::{ops::RangeInclusive, sync::Arc};
 
 use rustls::{RootCertStore, server::WebPkiClientVerifier, sign::SingleCertAndKey};
 
 use crate::{
     cluster::{ClusterVerifier, Credentials},
     connection::{
-        policy::{ConnectionPolicy, PEER_POLICY},
+        policy::{PEER_AND_HTTP_POLICY, PEER_POLICY},
         quic_config::{self, tls_error},
     },
     error::TransportError,
+    http::handover::H3,
     tls::crypto::crypto_provider,
 };
-
-/// The ALPN protocol of operators.
-pub(crate) const OPERATOR_PROTOCOL: &[u8] = b"synced-operator/1";
 
 /// Returns the ALPN protocols for these versions, newest first.
 pub(crate) fn peer_protocols(versions: &RangeInclusive<u16>) -> Vec<Vec<u8>> {
@@ -27,7 +25,7 @@ pub(crate) fn peer_protocols(versions: &RangeInclusive<u16>) -> Vec<Vec<u8>> {
 pub(crate) fn server_config(
     credentials: &Credentials,
     versions: &RangeInclusive<u16>,
-    idle_timeout: Duration,
+    accepts_http: bool,
     segmentation_offload: bool,
 ) -> Result<quinn::ServerConfig, TransportError> {
     let mut roots = RootCertStore::empty();
@@ -39,12 +37,9 @@ pub(crate) fn server_config(
         .map_err(tls_error)?;
     let certificate = SingleCertAndKey::from(credentials.identity().certified_key());
     let mut protocols = peer_protocols(versions);
-    protocols.push(OPERATOR_PROTOCOL.to_vec());
+    protocols.extend(accepts_http.then(|| H3.to_vec()));
     quic_config::server_config(
-        &ConnectionPolicy {
-            idle_timeout,
-            ..PEER_POLICY
-        },
+        &PEER_AND_HTTP_POLICY,
         verifier,
         Arc::new(certificate),
         protocols,
@@ -52,20 +47,16 @@ pub(crate) fn server_config(
     )
 }
 
-/// Returns the configuration for outgoing connections of a server or an operator.
+/// Returns the configuration for a server's connections to its peers.
 pub(crate) fn client_config(
     credentials: &Credentials,
     verifier: Arc<ClusterVerifier>,
     protocols: Vec<Vec<u8>>,
-    idle_timeout: Duration,
     segmentation_offload: bool,
 ) -> Result<quinn::ClientConfig, TransportError> {
     let identity = Some(credentials.identity());
     quic_config::client_config(
-        &ConnectionPolicy {
-            idle_timeout,
-            ..PEER_POLICY
-        },
+        &PEER_POLICY,
         verifier,
         identity,
         protocols,

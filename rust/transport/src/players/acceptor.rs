@@ -15,16 +15,19 @@ use crate::{
         quic,
         slots::ConnectionSlot,
     },
+    http::handover::{self, HttpSender},
     limits,
     sanitize::sanitize,
     stats::TransportStats,
 };
 
-/// Accepts any client that supports datagrams, and numbers the connections from 1.
+/// Accepts any client that supports datagrams, and numbers the connections from 1. Hands over the
+/// connections for HTTP/3.
 #[derive(Debug)]
 pub(super) struct PlayerAcceptor<C> {
     events: mpsc::Sender<ConnectionEvent<ConnectionId, C>>,
     stats: Arc<TransportStats>,
+    http: Option<HttpSender>,
     next_id: AtomicU64,
 }
 
@@ -32,11 +35,13 @@ impl<C> PlayerAcceptor<C> {
     pub(super) fn new(
         events: mpsc::Sender<ConnectionEvent<ConnectionId, C>>,
         stats: Arc<TransportStats>,
+        http: Option<HttpSender>,
     ) -> Arc<Self> {
         let next_id = AtomicU64::new(1);
         Arc::new(Self {
             events,
             stats,
+            http,
             next_id,
         })
     }
@@ -50,6 +55,13 @@ impl<C> PlayerAcceptor<C> {
                 return tracing::debug!(%remote, "refused: {why}");
             }
         };
+        if let Some(http) = self
+            .http
+            .as_ref()
+            .filter(|_| handover::is_http(&connection))
+        {
+            return handover::hand_over(http, connection, slot.client(), None);
+        }
         let established = Box::new(EstablishedConnection {
             connection,
             streams: None,
@@ -70,6 +82,8 @@ async fn handshake(incoming: Incoming) -> Result<Connection, String> {
     let connection = handshake
         .map_err(|_| "handshake timed out")?
         .map_err(sanitize)?;
-    quic::require_datagrams(&connection).map_err(|reason| reason.to_string())?;
+    if !handover::is_http(&connection) {
+        quic::require_datagrams(&connection).map_err(|reason| reason.to_string())?;
+    }
     Ok(connection)
 }

@@ -27,6 +27,7 @@ use crate::{
         policy::{ConnectionPolicy, PLAYER_POLICY},
         quic,
     },
+    http::handover::HttpSender,
     sanitize::sanitize,
     stats::TransportStats,
     tunnel::server::registry::Tunnels,
@@ -62,13 +63,14 @@ impl PlayerConnections {
     pub(crate) fn server(
         endpoint: Endpoint,
         tunnels: Option<Arc<Tunnels>>,
+        http: Option<HttpSender>,
         policy: &'static ConnectionPolicy,
         connections_max: usize,
         shutdown_code: CloseCode,
         stats: Arc<TransportStats>,
     ) -> Self {
         let mut manager = ConnectionManager::new(policy, shutdown_code, stats.clone());
-        let acceptor = PlayerAcceptor::new(manager.sender(), stats);
+        let acceptor = PlayerAcceptor::new(manager.sender(), stats, http);
         let accept = move |incoming, slot| acceptor.clone().accept(incoming, slot);
         let client_of = move |remote: SocketAddr| match &tunnels {
             Some(tunnels) => tunnels.client(remote),

@@ -5,8 +5,12 @@ use std::sync::Arc;
 use rustls::{client::danger::ServerCertVerifier, server::WebPkiClientVerifier};
 
 use crate::{
-    connection::{policy::PLAYER_POLICY, quic_config},
+    connection::{
+        policy::{PLAYER_AND_HTTP_POLICY, PLAYER_POLICY},
+        quic_config,
+    },
     error::TransportError,
+    http::handover::H3,
     tls::served_certificate::ServedCertificate,
 };
 
@@ -16,12 +20,18 @@ const ALPN: &[u8] = b"synced";
 pub(crate) fn server_config(
     certificate: ServedCertificate,
     segmentation_offload: bool,
+    accepts_http: bool,
 ) -> Result<quinn::ServerConfig, TransportError> {
+    let (policy, protocols) = if accepts_http {
+        (&PLAYER_AND_HTTP_POLICY, vec![ALPN.to_vec(), H3.to_vec()])
+    } else {
+        (&PLAYER_POLICY, vec![ALPN.to_vec()])
+    };
     quic_config::server_config(
-        &PLAYER_POLICY,
+        policy,
         WebPkiClientVerifier::no_client_auth(),
         Arc::new(certificate),
-        vec![ALPN.to_vec()],
+        protocols,
         segmentation_offload,
     )
 }

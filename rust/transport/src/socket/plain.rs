@@ -160,7 +160,9 @@ mod tests {
         let address = server_socket.local_addr().unwrap();
         let server = Endpoint::new_with_abstract_socket(
             endpoint_config(&identity, "players"),
-            Some(quic_config::server_config(ServedCertificate::new(&identity), true).unwrap()),
+            Some(
+                quic_config::server_config(ServedCertificate::new(&identity), true, false).unwrap(),
+            ),
             server_socket,
             Arc::new(Wine),
         );

@@ -11,4 +11,4 @@ mod outbox;
 mod pump;
 pub(crate) mod server;
 mod stall;
-mod stream;
+pub(crate) mod stream;

@@ -24,7 +24,7 @@ const FRAMING_BYTES_MAX: usize = 32;
 const UNACCOUNTED_BYTES_MAX: usize = 4 * 1024;
 
 /// A TCP connection, with or without TLS.
-pub(super) trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
+pub trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for S {}
 

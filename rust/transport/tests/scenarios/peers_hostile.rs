@@ -24,11 +24,11 @@ use synced_transport::{
 };
 
 const PEER: &str = "synced-peer/2";
-const OPERATOR: &str = "synced-operator/1";
+const OPERATOR: &str = "h3";
 
 /// Starts server 2 with server 1 in its peer list. Server 1 is not running.
 fn start_server_2(cluster: &TestCluster) -> ScriptedServer {
-    let server = cluster.start(2);
+    let (server, _) = crate::operators::http_server(cluster, 2);
     server.connects_to_peers(&[unreachable_peer(1)]);
     server
 }
@@ -125,7 +125,7 @@ async fn other_protocols_and_versions_are_refused() {
     let cluster = TestCluster::new();
     let server = start_server_2(&cluster);
     let dir = cluster.server_files(1);
-    for protocol in ["synced-peer/3", "synced-peer/1", "synced", "h3"] {
+    for protocol in ["synced-peer/3", "synced-peer/1", "synced", "synced-operator/1"] {
         let end = end_of(&cluster, &server, Some((&dir, SERVER_FILES)), protocol).await;
         assert_eq!(tls_alert(&end), 120, "{protocol}");
     }
@@ -141,11 +141,6 @@ async fn the_certificate_determines_the_allowed_role() {
     let operator = cluster.operator_files();
     for (params, protocol, expected) in [
         (
-            (&*one, SERVER_FILES),
-            OPERATOR,
-            "a server used the operator protocol",
-        ),
-        (
             (&*operator, OPERATOR_FILES),
             PEER,
             "an operator used the peer protocol",
@@ -159,7 +154,7 @@ async fn the_certificate_determines_the_allowed_role() {
     server.connects_to_peers(&[]);
     let end = close_reason(&end_of(&cluster, &server, Some((&one, SERVER_FILES)), PEER).await);
     assert!(end.contains("not a member"), "{end}");
-    server.has_refused(5);
+    server.has_refused(4);
     server.connects_to_peers(&[unreachable_peer(1)]);
     assert_undisturbed(&cluster, &server);
 }

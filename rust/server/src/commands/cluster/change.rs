@@ -12,7 +12,7 @@ use super::{folder::ClusterFolder, new_servers::new_servers};
 use crate::{
     cli::{Add, Drain, Remove, Transfer},
     commands::{
-        admin_client::{AdminClient, in_room},
+        admin_client::{AdminClient, Call, room_path},
         room_list::all_rooms,
     },
     config::{
@@ -36,8 +36,6 @@ const CHANGE_RETRY_INTERVAL: Duration = Duration::from_secs(3);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval for checks that list all rooms.
 const ROOM_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// The number of bans that surely fit in one request.
-const BANS_PER_REQUEST: usize = 100;
 
 /// Adds servers to the cluster.
 ///
@@ -51,9 +49,8 @@ pub(crate) fn add(options: &Add) -> Result<(), Failure> {
     for member in &new_servers {
         check_running(&folder, &operator, member)?;
     }
-    copy_bans(&operator, &new_servers)?;
     let entries: Vec<_> = new_servers.iter().map(entry).collect();
-    let request = json!({"do": "add", "servers": entries});
+    let request = Call::post("/v1/servers", &json!({"servers": entries}));
     let numbers: Vec<_> = new_servers
         .iter()
         .map(|member| member.peer.server.0)
@@ -67,35 +64,6 @@ pub(crate) fn add(options: &Add) -> Result<(), Failure> {
         "added {}; the cluster has {count} servers\n",
         in_words(&numbers)
     ))
-}
-
-/// Gives new servers the cluster's bans, before any player is sent to them.
-fn copy_bans(operator: &AdminClient, new_servers: &[MemberAddress]) -> Result<(), Failure> {
-    let mut bans = Vec::new();
-    for answer in operator
-        .ask_all(&operator.addresses(), &json!({"do": "bans"}))
-        .iter()
-        .flatten()
-    {
-        for ban in answer["bans"].as_array().into_iter().flatten() {
-            if !bans.contains(ban) {
-                bans.push(ban.clone());
-            }
-        }
-    }
-    for (member, bans) in new_servers.iter().flat_map(|member| {
-        bans.chunks(BANS_PER_REQUEST)
-            .map(move |bans| (member, bans))
-    }) {
-        let answer = operator.ask(&member.peer.address, &json!({"do": "ban", "bans": bans}));
-        answer.map_err(|error| {
-            Failure::new(
-                Exit::Unanswered,
-                format_args!("{}: {error}", member.peer.server),
-            )
-        })?;
-    }
-    Ok(())
 }
 
 /// Removes servers from the cluster.
@@ -117,7 +85,7 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
         ))
     })?;
     let operator = folder.admin_client()?;
-    let request = json!({"do": "remove", "servers": numbers});
+    let request = Call::post("/v1/servers/remove", &json!({"servers": numbers}));
     let have_left = |all: &[u16]| numbers.iter().all(|number| !all.contains(number));
     let count = change(&operator, &request, have_left)?;
     folder.save_servers(stay)?;
@@ -131,19 +99,19 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
 pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let operator = folder.admin_client()?;
-    let request = match options.to {
-        Some(to) => json!({"do": "transfer", "to": server_id(to)}),
-        None => json!({"do": "transfer"}),
-    };
+    let wanted = options.to.map(server_id);
+    let request = Call::post(
+        room_path(options.room, "transfer"),
+        &json!({ "to": wanted }),
+    );
     if let Some(room) = options.room {
-        let to = &operator.ask_leader(&in_room(request, Some(room)))?["to"];
+        let to = &operator.ask(&request)?["to"];
         return output::print(&format!("server {to} takes over room {room}\n"));
     }
-    let wanted = options.to.map(server_id);
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut tries = 0;
     while Instant::now() < deadline {
-        let to = match (operator.ask_leader(&request), wanted) {
+        let to = match (operator.ask(&request), wanted) {
             (Ok(answer), _) => serde_json::from_value(answer["to"].clone()).unwrap_or_default(),
             // The target is already the leader, or is unreachable at the moment.
             (Err(_), Some(wanted)) if tries < DECLINED_MAX => wanted,
@@ -163,13 +131,16 @@ pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
     let server = server_id(options.server);
     let member = member(&folder, server)?;
     let operator = folder.admin_client()?;
-    let ask = |what: &str| {
-        let answer = operator.ask(&member.peer.address, &json!({ "do": what }));
+    let ask = |call: Call| {
+        let answer = operator.ask_at(&member.peer.address, &call);
         answer.map_err(|error| Failure::new(Exit::Unanswered, format_args!("{server}: {error}")))
     };
-    ask("drain")?;
+    ask(Call::post(
+        format!("/v1/servers/{}/drain", server.0),
+        &json!({}),
+    ))?;
     let deadline = Instant::now() + CHANGE_TIME_MAX;
-    while ask("status")?["node"]["served"] != json!(0) {
+    while ask(Call::get("/v1/server"))?["node"]["served"] != json!(0) {
         if Instant::now() > deadline {
             return Err(timed_out());
         }
@@ -247,7 +218,7 @@ fn check_running(
     operator: &AdminClient,
     member: &MemberAddress,
 ) -> Result<(), Failure> {
-    let status = operator.ask(&member.peer.address, &json!({"do": "status"}));
+    let status = operator.ask_at(&member.peer.address, &Call::get("/v1/server"));
     status.map(drop).map_err(|error| {
         let server = member.peer.server;
         Failure::new(
@@ -266,10 +237,10 @@ fn check_running(
 /// request is repeated, since a leader change can drop it.
 fn change(
     operator: &AdminClient,
-    request: &Value,
+    request: &Call,
     is_complete: impl Fn(&[u16]) -> bool,
 ) -> Result<usize, Failure> {
-    operator.ask_leader(request)?;
+    operator.ask(request)?;
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut asked_at = Instant::now();
     while Instant::now() < deadline {
@@ -286,7 +257,7 @@ fn change(
         if asked_at.elapsed() > CHANGE_RETRY_INTERVAL {
             asked_at = Instant::now();
             // The leader rejects this request while the change is in progress.
-            let _ = operator.ask_leader(request);
+            let _ = operator.ask(request);
         }
         thread::sleep(CHECK_INTERVAL);
     }

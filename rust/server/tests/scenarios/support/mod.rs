@@ -3,6 +3,7 @@
 #![allow(dead_code, reason = "each test binary uses its own part")]
 #![allow(unreachable_pub)]
 
+pub mod api;
 pub mod player;
 
 use std::{
@@ -88,6 +89,15 @@ impl Server {
             child,
             stdout,
         }
+    }
+
+    /// Reads the next line of the output, and returns what follows its first word.
+    pub fn announced(&mut self, word: &str) -> String {
+        let line = line(&mut self.stdout);
+        let rest = line
+            .strip_prefix(word)
+            .unwrap_or_else(|| panic!("{line:?}"));
+        rest.trim_start().to_owned()
     }
 
     pub fn pid(&self) -> Pid {

@@ -9,7 +9,7 @@ use std::{
 use rustls::server::NoServerSessionStorage;
 use socket2::{Domain, Socket, Type};
 use tokio::{
-    io::AsyncWriteExt,
+    io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
     task::JoinSet,
     time,
@@ -31,6 +31,7 @@ use crate::{
         slots::{ConnectionSlot, ConnectionSlots},
     },
     error::TransportError,
+    http::handover::{HttpConnection, HttpSender},
     limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, TCP_ACCEPT_RETRY_INTERVAL},
     stats::TransportStats,
     tls::{crypto::crypto_provider, served_certificate::ServedCertificate},
@@ -54,6 +55,7 @@ pub(crate) struct TcpPort {
 struct Admission {
     tls: Option<Arc<rustls::ServerConfig>>,
     udp_port: u16,
+    http: Option<HttpSender>,
     proxies: TrustedProxies,
     slots: Arc<ConnectionSlots>,
     rate: Mutex<HandshakeRate>,
@@ -66,6 +68,7 @@ impl TcpPort {
         config: TcpConfig,
         udp: SocketAddr,
         certificate: ServedCertificate,
+        http: Option<HttpSender>,
     ) -> Result<Option<Self>, TransportError> {
         if config.listen.is_none() && udp.ip().is_loopback() {
             return Ok(None);
@@ -86,6 +89,7 @@ impl TcpPort {
         let admission = Admission {
             tls: config.has_tls.then(|| tls(certificate)).transpose()?,
             udp_port: udp.port(),
+            http,
             proxies: TrustedProxies(config.trusted_proxies),
             slots: ConnectionSlots::new(config.connections_max),
             rate: Mutex::default(),
@@ -145,7 +149,8 @@ async fn accept(
             let handshake = admission.handshake(tcp, peer.ip(), slot);
             let opened = time::timeout(HANDSHAKE_TIMEOUT, handshake).await;
             match opened.unwrap_or_else(|elapsed| Err(elapsed.into())) {
-                Ok((socket, slot)) => {
+                Ok(None) => {}
+                Ok(Some((socket, slot))) => {
                     let client = SocketAddr::new(slot.client(), peer.port());
                     let end = tunnels.serve(socket, client, local).await;
                     tracing::debug!(%client, "the tunnel ended: {end}");
@@ -175,20 +180,38 @@ impl Admission {
         is_admitted.then(|| self.slots.take(client))?
     }
 
-    /// Returns the tunnel, and a slot in the name of its client.
+    /// Returns the tunnel, and a slot in the name of its client, or `None` if the connection was
+    /// handed over for HTTP.
     async fn handshake(
         &self,
         tcp: TcpStream,
         peer: IpAddr,
         slot: ConnectionSlot,
-    ) -> io::Result<(WebSocket, ConnectionSlot)> {
+    ) -> io::Result<Option<(WebSocket, ConnectionSlot)>> {
         stream::minimize_delay(&tcp);
         let mut stream: Box<dyn ByteStream> = match &self.tls {
             Some(tls) => Box::new(TlsAcceptor::from(tls.clone()).accept(tcp).await?),
             None => Box::new(tcp),
         };
-        let head = http::read_head(&mut stream).await?;
-        let answer = upgrade::check(&head, self.udp_port).await;
+        let (bytes, length) = http::read_through_head(&mut stream).await?;
+        let head = &bytes[..length];
+        let is_tunnel = |upgrade: String| upgrade.eq_ignore_ascii_case("websocket");
+        if let Some(sender) = &self.http
+            && !http::header(head, "upgrade").is_some_and(is_tunnel)
+        {
+            let forwarded_for = http::header(head, "x-forwarded-for").unwrap_or_default();
+            let (reader, writer) = tokio::io::split(stream);
+            let _ = sender.try_send(HttpConnection::Tcp {
+                stream: Box::new(tokio::io::join(
+                    io::Cursor::new(bytes).chain(reader),
+                    writer,
+                )),
+                client: self.proxies.client(peer, &forwarded_for),
+                udp_port: self.udp_port,
+            });
+            return Ok(None);
+        }
+        let answer = upgrade::check(head, self.udp_port).await;
         let answer = answer.and_then(|upgrade| {
             if !self.proxies.contains(peer) {
                 return Ok((upgrade.response, slot));
@@ -201,7 +224,10 @@ impl Admission {
             Ok((response, slot)) => {
                 stream.write_all(&response).await?;
                 stream.flush().await?;
-                Ok((ServerBuilder::new().serve(MeteredStream::new(stream)), slot))
+                Ok(Some((
+                    ServerBuilder::new().serve(MeteredStream::new(stream)),
+                    slot,
+                )))
             }
             Err(refusal) => {
                 stream.write_all(refusal.response().as_bytes()).await?;

@@ -1,0 +1,59 @@
+//! The one router behind all listeners.
+
+use std::sync::Arc;
+
+use axum::{
+    Extension, Router,
+    extract::Request,
+    middleware::{Next, from_fn, from_fn_with_state},
+    routing::get,
+};
+use bytes::Bytes;
+use http::header;
+use utoipa::OpenApi as _;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::{
+    caller::Caller,
+    guard::{self, Guard},
+    openapi, proxy, routes,
+    state::ApiState,
+};
+
+/// The routes that need a token or a certificate. The read-only token allows every `GET`.
+fn guarded() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::with_openapi(openapi::Base::openapi())
+        .merge(routes::servers::routes())
+        .merge(routes::rooms::routes())
+        .merge(routes::worlds::routes())
+        .merge(routes::players::routes())
+        .merge(routes::internal::routes())
+}
+
+/// The routes that anybody may request. They must reveal nothing about the server's state.
+fn open() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::default()
+}
+
+/// Returns the router. Each request must have its [`Caller`] as an extension.
+pub(crate) fn router(state: ApiState) -> Router {
+    let (guarded, guarded_description) = guarded().split_for_parts();
+    let (open, open_description) = open().split_for_parts();
+    let description = openapi::describe(guarded_description, open_description);
+    let description = Bytes::from(description.to_string());
+    let describe = || async move { ([(header::CONTENT_TYPE, "application/json")], description) };
+    let guarded = guarded.route("/v1/openapi.json", get(describe));
+    // The check wraps the routing, so that not even an `Allow` header shows which paths exist.
+    let guarded: Router = Router::new()
+        .fallback_service(guarded.with_state::<()>(state.clone()))
+        .layer(from_fn_with_state(state.clone(), proxy::pass_on))
+        .layer(from_fn(guard::authorize));
+    let guard = Arc::new(Guard::new(state.tokens().cloned()));
+    let identify = move |Extension(caller): Extension<Caller>, request: Request, next: Next| {
+        let guard = guard.clone();
+        async move { guard.run(&caller, request, next).await }
+    };
+    open.fallback_service(guarded)
+        .layer(from_fn(identify))
+        .with_state(state)
+}

@@ -1,0 +1,8 @@
+//! The routes for operating servers, rooms and players.
+
+pub(crate) mod internal;
+pub(crate) mod players;
+pub(crate) mod rooms;
+pub(crate) mod servers;
+mod status;
+pub(crate) mod worlds;

@@ -1,0 +1,168 @@
+//! Shows, adds, removes and drains servers.
+
+use axum::{
+    Json,
+    extract::{Path, State},
+};
+use http::StatusCode;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use super::status::ServerStatus;
+use crate::{
+    body::{Empty, JsonBody},
+    cluster::{self, Member},
+    error::ApiError,
+    state::{ApiState, typed},
+};
+
+/// The number of bans that surely fit in one request.
+const BANS_PER_REQUEST: usize = 100;
+
+pub(crate) fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::default()
+        .routes(routes!(get_server))
+        .routes(routes!(list_servers, add_servers))
+        .routes(routes!(remove_servers))
+        .routes(routes!(drain_server))
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+struct ServerList {
+    /// The id of the server that has collected this list.
+    answered_by: u16,
+    servers: Vec<Server>,
+}
+
+/// A server with its status, or the error from requesting it.
+#[derive(Debug, Serialize, ToSchema)]
+struct Server {
+    /// The server's id, which is 1 for a standalone server.
+    server: u16,
+    /// The address for other servers. Null for a standalone server.
+    peer: Option<String>,
+    /// The address for players. Null for a standalone server.
+    players: Option<String>,
+    status: Option<ServerStatus>,
+    error: Option<String>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct NewServers {
+    servers: Vec<NewServer>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct NewServer {
+    server: u16,
+    /// The address that other servers connect to, as `host:port`.
+    peer: String,
+    /// The address that players connect to, as `host:port`.
+    players: String,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct ServerIds {
+    servers: Vec<u16>,
+}
+
+/// Returns the status of the server that receives the request.
+#[utoipa::path(get, path = "/v1/server", tag = "servers", responses(
+    (status = 200, description = "The status", body = ServerStatus),
+))]
+async fn get_server(State(state): State<ApiState>) -> Result<Json<ServerStatus>, ApiError> {
+    typed(state.ask_here(&json!({"do": "status"})).await?).map(Json)
+}
+
+/// Returns the status of every server.
+#[utoipa::path(get, path = "/v1/servers", tag = "servers", responses(
+    (status = 200, description = "All servers, by id", body = ServerList),
+))]
+async fn list_servers(State(state): State<ApiState>) -> Result<Json<ServerList>, ApiError> {
+    let responses = cluster::ask_all(&state, &json!({"do": "status"})).await?;
+    let entry = |(member, response): (Member, Result<Value, ApiError>)| {
+        let status = response.and_then(typed);
+        Server {
+            server: member.server,
+            peer: member.peer,
+            players: member.players,
+            error: status.as_ref().err().map(ApiError::to_string),
+            status: status.ok(),
+        }
+    };
+    Ok(Json(ServerList {
+        answered_by: state.id().0,
+        servers: responses.0.into_iter().map(entry).collect(),
+    }))
+}
+
+/// Starts to add running servers to the cluster.
+///
+/// The change is complete when the directory's leader lists the servers and is no longer
+/// `changing`. Repeat the request until then, because a leader change can drop it.
+#[utoipa::path(post, path = "/v1/servers", tag = "servers", request_body = NewServers, responses(
+    (status = 202, description = "The servers after the change", body = ServerIds),
+))]
+async fn add_servers(
+    State(state): State<ApiState>,
+    JsonBody(NewServers { servers }): JsonBody<NewServers>,
+) -> Result<(StatusCode, Json<ServerIds>), ApiError> {
+    // A new server needs the bans before any player is sent to it.
+    let bans = cluster::ask_all(&state, &json!({"do": "bans"}))
+        .await?
+        .distinct("bans");
+    for new in &servers {
+        for bans in bans.chunks(BANS_PER_REQUEST) {
+            state
+                .ask_at(&new.peer, &json!({"do": "ban", "bans": bans}))
+                .await?;
+        }
+    }
+    change(&state, &json!({"do": "add", "servers": servers})).await
+}
+
+/// Starts to remove servers from the cluster.
+///
+/// They must keep running until the change is complete, as for adding servers.
+#[utoipa::path(post, path = "/v1/servers/remove", tag = "servers", request_body = ServerIds, responses(
+    (status = 202, description = "The servers after the change", body = ServerIds),
+))]
+async fn remove_servers(
+    State(state): State<ApiState>,
+    JsonBody(ServerIds { servers }): JsonBody<ServerIds>,
+) -> Result<(StatusCode, Json<ServerIds>), ApiError> {
+    change(&state, &json!({"do": "remove", "servers": servers})).await
+}
+
+async fn change(
+    state: &ApiState,
+    request: &Value,
+) -> Result<(StatusCode, Json<ServerIds>), ApiError> {
+    let servers = typed(cluster::ask_leader(state, request).await?)?;
+    Ok((StatusCode::ACCEPTED, Json(servers)))
+}
+
+/// Moves a server's players and rooms to the other servers, until it is restarted.
+#[utoipa::path(post, path = "/v1/servers/{server}/drain", tag = "servers",
+    params(("server" = u16, Path, description = "The server's id")),
+    responses((status = 202, description = "The server is being drained", body = Empty)),
+)]
+async fn drain_server(
+    State(state): State<ApiState>,
+    Path(server): Path<u16>,
+) -> Result<(StatusCode, Json<Empty>), ApiError> {
+    let members = cluster::members(&state).await?;
+    let member = members.iter().find(|member| member.server == server);
+    let member = member.ok_or_else(|| {
+        ApiError::not_found(format_args!(
+            "server {server} is not in the cluster: see /v1/servers"
+        ))
+    })?;
+    cluster::ask(&state, member, &json!({"do": "drain"})).await?;
+    Ok((StatusCode::ACCEPTED, Json(Empty {})))
+}

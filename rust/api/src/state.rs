@@ -1,0 +1,111 @@
+//! What all routes share.
+
+use std::sync::Arc;
+
+use http::{Request, StatusCode};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use synced_protocol::id::ServerId;
+use synced_transport::{
+    RequestSender,
+    cluster::{Credentials, Subject},
+};
+use tokio::time;
+
+use crate::{client::Client, error::ApiError, limits, token::Tokens};
+
+/// The path at which a server executes the admin requests that other servers forward.
+pub(crate) const FORWARD_PATH: &str = "/internal/request";
+
+/// The ways to this server's thread and to the other servers.
+#[derive(Debug, Clone)]
+pub(crate) struct ApiState {
+    id: ServerId,
+    requests: RequestSender,
+    client: Client,
+    tokens: Option<Arc<Tokens>>,
+}
+
+impl ApiState {
+    pub(crate) fn new(
+        requests: RequestSender,
+        credentials: Credentials,
+        tokens: Option<Tokens>,
+    ) -> Self {
+        let id = match credentials.subject() {
+            Subject::Server(id) => id,
+            Subject::Operator => ServerId::default(),
+        };
+        Self {
+            id,
+            requests,
+            client: Client::new(credentials, limits::CONNECT_TIMEOUT),
+            tokens: tokens.map(Arc::new),
+        }
+    }
+
+    /// Returns this server's id, which is 1 for a standalone server.
+    pub(crate) const fn id(&self) -> ServerId {
+        self.id
+    }
+
+    pub(crate) const fn client(&self) -> &Client {
+        &self.client
+    }
+
+    pub(crate) fn tokens(&self) -> Option<&Tokens> {
+        self.tokens.as_deref()
+    }
+
+    /// Executes an admin request, such as `{"do": "status"}`, on this server.
+    pub(crate) async fn ask_here(&self, request: &Value) -> Result<Value, ApiError> {
+        result_of(self.exchange(request).await?)
+    }
+
+    /// Executes an admin request on the server with this peer address.
+    pub(crate) async fn ask_at(&self, address: &str, request: &Value) -> Result<Value, ApiError> {
+        let request = Request::post(FORWARD_PATH).body(request.to_string().into());
+        let request = request.map_err(ApiError::internal)?;
+        let response = self
+            .client
+            .call(address, request, limits::PEER_RESPONSE_TIMEOUT);
+        result_of(response.await.map_err(ApiError::unavailable)?.1)
+    }
+
+    /// Returns this server's response to an admin request as it is, even if it holds an error.
+    pub(crate) async fn exchange(&self, request: &Value) -> Result<Value, ApiError> {
+        let response = self.requests.ask(request.to_string().into());
+        match time::timeout(limits::OWN_RESPONSE_TIMEOUT, response).await {
+            Ok(Some(bytes)) => serde_json::from_slice(&bytes).map_err(ApiError::internal),
+            Ok(None) => Err(ApiError::unavailable("the server is stopping")),
+            Err(_) => Err(ApiError::new(
+                StatusCode::GATEWAY_TIMEOUT,
+                "the server's thread does not respond: check the server's load and its log",
+            )),
+        }
+    }
+}
+
+/// Converts the response to an admin request to its type.
+pub(crate) fn typed<T: DeserializeOwned>(response: Value) -> Result<T, ApiError> {
+    serde_json::from_value(response).map_err(ApiError::internal)
+}
+
+fn result_of(mut response: Value) -> Result<Value, ApiError> {
+    if let Some(value) = response.get_mut("ok") {
+        return Ok(value.take());
+    }
+    let message = response["error"].as_str().unwrap_or("invalid response");
+    Err(
+        match (
+            response["leader_address"].as_str(),
+            response["kind"].as_str(),
+        ) {
+            (Some(address), _) => ApiError::elsewhere(address, message),
+            _ if response.get("leader").is_some() => ApiError::unavailable(message),
+            (_, Some("not_found")) => ApiError::not_found(message),
+            (_, Some("exists")) => ApiError::new(StatusCode::CONFLICT, message),
+            _ => ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message),
+        },
+    )
+}
