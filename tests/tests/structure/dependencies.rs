@@ -24,6 +24,15 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("synced-client", &["synced-world", "synced-protocol"]),
     ("synced-transport", &["synced-protocol"]),
     ("synced-storage", &["synced-protocol"]),
+    (
+        "synced-api",
+        &[
+            "synced-events",
+            "synced-transport",
+            "synced-world",
+            "synced-protocol",
+        ],
+    ),
     ("synced-testbed", &["synced-protocol"]),
     (
         "synced-bench",
@@ -40,6 +49,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "synced-server",
         &[
+            "synced-api",
             "synced-mods",
             "synced-server-core",
             "synced-consensus",
@@ -96,6 +106,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ),
 ];
 const EVERYTHING: &[&str] = &[
+    "synced-api",
     "synced-protocol",
     "synced-world",
     "synced-server-core",
@@ -108,9 +119,14 @@ const EVERYTHING: &[&str] = &[
     "synced-godot",
 ];
 
+const NO_HTTP_IN_GAMES: &str = "the extension must not link an HTTP server";
+
 /// External crates that are reserved for certain workspace crates, with the reason. The restriction
 /// also applies to tests.
-const RESERVED: [(&str, &[&str], &str); 5] = [
+const RESERVED: [(&str, &[&str], &str); 8] = [
+    ("axum", &["synced-api"], NO_HTTP_IN_GAMES),
+    ("h3", &["synced-api"], NO_HTTP_IN_GAMES),
+    ("hyper", &["synced-api"], NO_HTTP_IN_GAMES),
     (
         "godot",
         &["synced-godot"],
@@ -118,13 +134,15 @@ const RESERVED: [(&str, &[&str], &str); 5] = [
     ),
     (
         "quinn",
-        // The misbehaving clients in the tests bypass the transport.
-        &["synced-transport", "synced-tests"],
+        // The misbehaving clients in the tests bypass the transport. HTTP/3 runs on the
+        // connections that the transport hands over.
+        &["synced-transport", "synced-api", "synced-tests"],
         "other crates must not depend on the transport protocol",
     ),
     (
         "tokio",
         &[
+            "synced-api",
             "synced-transport",
             "synced-server",
             "simulator",

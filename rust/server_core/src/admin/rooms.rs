@@ -97,7 +97,7 @@ pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Value {
     }
     let mut servers: Vec<_> = room.members().collect();
     if !io.cluster.is_clustered() {
-        servers = vec![io.cluster.directory().own_id()];
+        servers = vec![io.cluster.replica().server()];
     }
     json!({
         "code": DEFAULT_ROOM,

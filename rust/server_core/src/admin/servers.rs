@@ -14,7 +14,7 @@ use crate::{
 pub(super) fn list(io: &ServerIo<'_>) -> Value {
     let peers = io.cluster.stats().into_iter().flat_map(|stats| stats.peers);
     let mut ids: BTreeSet<_> = peers.map(|peer| ServerId(peer.server)).collect();
-    ids.insert(io.cluster.directory().own_id());
+    ids.insert(io.cluster.replica().server());
     let entries = ids.into_iter().map(|server| {
         let address = io
             .cluster

@@ -125,7 +125,12 @@ async fn other_protocols_and_versions_are_refused() {
     let cluster = TestCluster::new();
     let server = start_server_2(&cluster);
     let dir = cluster.server_files(1);
-    for protocol in ["synced-peer/3", "synced-peer/1", "synced", "synced-operator/1"] {
+    for protocol in [
+        "synced-peer/3",
+        "synced-peer/1",
+        "synced",
+        "synced-operator/1",
+    ] {
         let end = end_of(&cluster, &server, Some((&dir, SERVER_FILES)), protocol).await;
         assert_eq!(tls_alert(&end), 120, "{protocol}");
     }
