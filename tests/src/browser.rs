@@ -147,22 +147,16 @@ impl Browser {
         ))
     }
 
-    /// Waits for the first element that matches a CSS selector, and clicks it with the mouse.
+    /// Waits for the first element that matches a CSS selector, and clicks it.
     ///
     /// # Errors
     /// See [`until`](Self::until).
     pub fn click(&mut self, selector: &str) -> Outcome {
-        self.focus(selector)?;
+        // A mouse event could miss an element that has just moved.
         let element = element(selector);
-        let bounds = format!("{element}.getBoundingClientRect()");
-        let [x, y]: [f64; 2] = self.get(&format!(
-            "(b => [b.x + b.width / 2, b.y + b.height / 2])({bounds})"
-        ))?;
-        for kind in ["mousePressed", "mouseReleased"] {
-            let event = json!({"type": kind, "x": x, "y": y, "button": "left", "clickCount": 1});
-            self.call("Input.dispatchMouseEvent", &event)?;
-        }
-        Ok(())
+        self.until(&format!(
+            "{element}?.checkVisibility() && ({element}.click(), true)"
+        ))
     }
 
     /// Waits for the first element that matches a CSS selector, and moves the focus to it.

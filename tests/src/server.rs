@@ -24,6 +24,7 @@ const STOP_TIME_MAX: Duration = Duration::from_secs(20);
 pub struct ServerOptions {
     game: (String, String),
     listen: String,
+    flags: Vec<String>,
     settings: Vec<(String, String)>,
 }
 
@@ -34,6 +35,7 @@ impl ServerOptions {
         Self {
             game: (game.to_owned(), version.to_owned()),
             listen: "127.0.0.1:0".to_owned(),
+            flags: Vec::new(),
             settings: Vec::new(),
         }
     }
@@ -42,6 +44,13 @@ impl ServerOptions {
     #[must_use]
     pub fn at(mut self, listen: SocketAddr) -> Self {
         self.listen = listen.to_string();
+        self
+    }
+
+    /// Adds a command-line flag.
+    #[must_use]
+    pub fn flag(mut self, flag: &str) -> Self {
+        self.flags.push(flag.to_owned());
         self
     }
 
@@ -83,7 +92,8 @@ impl SyncedServer {
             .arg("--data-dir")
             .arg(folder.join("server"))
             .arg("--stats-file")
-            .arg(&stats);
+            .arg(&stats)
+            .args(&options.flags);
         // Most tests check what players without the server's rights can do.
         command.env("SYNCED_HOST_RIGHTS", "false");
         for (key, value) in &options.settings {
@@ -131,6 +141,15 @@ impl SyncedServer {
     pub fn wait_for_log(&mut self, text: &str) -> Outcome {
         self.process
             .wait_for_line(text, LOG_TIME_MAX, |line| line.contains(text).then_some(()))
+    }
+
+    /// Waits for a line that starts with `prefix`, and returns the rest of it.
+    ///
+    /// # Errors
+    /// See [`wait_for_log`](Self::wait_for_log).
+    pub fn printed(&mut self, prefix: &str) -> Outcome<String> {
+        let rest = |line: &str| line.strip_prefix(prefix).map(str::to_owned);
+        self.process.wait_for_line(prefix, LOG_TIME_MAX, rest)
     }
 
     /// Freezes the server until [`unfreeze`](Self::unfreeze) is called.

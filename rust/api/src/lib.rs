@@ -13,6 +13,7 @@ mod body;
 mod caller;
 mod client;
 mod cluster;
+mod dashboard;
 mod error;
 mod guard;
 pub mod limits;

@@ -15,6 +15,7 @@ use utoipa_axum::router::OpenApiRouter;
 
 use crate::{
     caller::Caller,
+    dashboard,
     guard::{self, Guard},
     openapi, proxy, routes,
     state::ApiState,
@@ -53,7 +54,8 @@ pub(crate) fn router(state: ApiState) -> Router {
         let guard = guard.clone();
         async move { guard.run(&caller, request, next).await }
     };
-    open.fallback_service(guarded)
+    open.merge(dashboard::routes())
+        .fallback_service(guarded)
         .layer(from_fn(identify))
         .with_state(state)
 }

@@ -5,6 +5,8 @@ import json, pathlib, re, subprocess, sys
 LICENSE_FILE = re.compile(r"(un)?licen[cs]e|copying|copyright|notice", re.IGNORECASE)
 # The folders of bundled code that has its own license file.
 BUNDLED = {"opusic-sys": ("libopus", "opus")}
+# Code that a crate of this repository embeds: its name, license, source and folder.
+VENDORED = {"synced-api": ("uPlot 1.6.32", "MIT", "https://github.com/leeoniya/uPlot", "src/dashboard/uplot")}
 
 def cargo(*arguments):
     return subprocess.run(["cargo", *arguments, "--locked"], check=True, stdout=subprocess.PIPE, text=True).stdout
@@ -22,9 +24,16 @@ users = {}
 sys.stdout.reconfigure(encoding="utf-8")
 print("SyncedNode's binaries contain the following third-party software.\n")
 for crate in sorted(crates, key=lambda crate: (crate["name"], crate["version"])):
-    if not crate["source"] or (crate["name"], "v" + crate["version"]) not in linked:
+    if (crate["name"], "v" + crate["version"]) not in linked:
         continue
     name, folder = f"{crate['name']} {crate['version']}", pathlib.Path(crate["manifest_path"]).parent
+    if crate["name"] in VENDORED:
+        library, license, source, path = VENDORED[crate["name"]]
+        print(f"{library}: {license}, source code at {source}")
+        for text in license_texts(folder / path):
+            users.setdefault(text, []).append(library)
+    if not crate["source"]:
+        continue
     print(f"{name}: {crate['license']}, source code at {crate['repository'] or crate['homepage']}")
     texts = [(text, name) for text in license_texts(folder)]
     if not texts and crate["authors"]:

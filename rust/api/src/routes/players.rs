@@ -53,6 +53,14 @@ struct Player {
     room: String,
     /// The server that the player is connected to.
     server: u16,
+    /// The smoothed round-trip time. The measurements are null in a connection's first second.
+    round_trip_us: Option<u64>,
+    /// The share of the packets to the player that were lost in the last second.
+    loss_percent: Option<f64>,
+    /// The UDP payload sent to the player in the last second.
+    sent_bytes_per_s: Option<u32>,
+    /// The UDP payload received from the player in the last second.
+    received_bytes_per_s: Option<u32>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

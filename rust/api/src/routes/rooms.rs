@@ -61,6 +61,8 @@ pub(super) struct Room {
     damaged: Vec<u16>,
     /// Null while the room is not loaded or has no leader.
     leader: Option<u16>,
+    /// The number of synced nodes. Null while `leader` is.
+    nodes: Option<u64>,
     /// The properties for quick match: booleans, numbers and strings.
     properties: BTreeMap<String, Value>,
 }
@@ -283,7 +285,7 @@ async fn find(state: &ApiState, code: &str) -> Result<Room, ApiError> {
     Ok(room)
 }
 
-/// Asks the rooms' servers which of them they lead, and how many players those have.
+/// Asks the rooms' servers which of them they lead, and how many players and nodes those have.
 async fn add_leaders(state: &ApiState, rooms: &mut [Room]) -> Result<(), ApiError> {
     let mut members = cluster::members(state).await?;
     let may_hold = |room: &Room, server| room.servers.is_empty() || room.servers.contains(&server);
@@ -292,7 +294,8 @@ async fn add_leaders(state: &ApiState, rooms: &mut [Room]) -> Result<(), ApiErro
     let request = json!({"do": "led", "rooms": codes});
     for (server, led) in cluster::ask_each(state, members, &request).await.values() {
         for room in &mut *rooms {
-            if let Some(players) = led[&room.code].as_u64() {
+            if let Some(players) = led[&room.code]["players"].as_u64() {
+                room.nodes = led[&room.code]["nodes"].as_u64();
                 room.leader = Some(server);
                 room.players = u32::try_from(players).unwrap_or(u32::MAX);
             }

@@ -20,6 +20,17 @@ pub(super) struct ServerStatus {
     /// The game servers that this server supervises.
     game_servers: Vec<GameServer>,
     bans: Vec<Ban>,
+    /// Null in the first response.
+    recent: Option<RecentLatencies>,
+}
+
+/// The latencies since an earlier request for the status, which is at least 0.9 seconds old.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+struct RecentLatencies {
+    /// The time that the measurements cover.
+    window_us: u64,
+    propagation: Latency,
+    replication: Latency,
 }
 
 /// Counters and measurements since the server's start, as in its statistics file.

@@ -120,6 +120,10 @@ pub(crate) struct Up {
     /// Restart servers that exit unexpectedly
     #[arg(long)]
     pub(crate) restart: bool,
+    /// Serve the dashboard and the HTTP API on a free local port of each server, and print the
+    /// dashboard's URL
+    #[arg(long)]
+    pub(crate) dashboard: bool,
 }
 
 #[derive(Debug, Args)]

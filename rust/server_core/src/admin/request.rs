@@ -75,7 +75,7 @@ pub(super) enum Request {
     Room {
         room: Option<String>,
     },
-    /// Returns the number of players in each of these rooms that this server leads.
+    /// Returns the numbers of players and nodes in each of these rooms that this server leads.
     Led {
         rooms: Vec<String>,
     },

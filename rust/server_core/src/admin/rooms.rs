@@ -118,14 +118,17 @@ pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Value {
     })
 }
 
-/// Returns the number of players by code, for those of the rooms that this server leads. The
-/// directory does not know a room's leader, and learns of its players late.
+/// Returns the numbers of players and nodes by code, for those of the rooms that this server leads.
+/// The directory does not know a room's leader, and learns of its players late.
 pub(super) fn led(codes: Vec<String>, held: &Rooms, io: &ServerIo<'_>) -> Value {
     let own_id = io.cluster.directory().own_id();
     let led = codes.into_iter().filter_map(|code| {
         let id = find(Some(&code), io).ok()?.id;
         let world = held.world(id).filter(|_| held.leader(id) == Some(own_id))?;
-        Some((code, world.player_count()))
+        Some((
+            code,
+            json!({"players": world.player_count(), "nodes": world.nodes().len()}),
+        ))
     });
     led.collect()
 }

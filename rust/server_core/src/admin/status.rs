@@ -52,19 +52,6 @@ pub(super) fn status(
         "version": env!("CARGO_PKG_VERSION"),
         "durability": durability,
         "game_servers": game_servers,
-        "leads": led_rooms(rooms, io),
         "bans": bans.collect::<Value>(),
     })
-}
-
-/// Lists the loaded rooms that this server leads. The default room has no code.
-fn led_rooms(rooms: &Rooms, io: &ServerIo<'_>) -> Value {
-    let own_id = Some(io.cluster.directory().own_id());
-    let ids = rooms.loaded_ids().into_iter();
-    let led = ids.filter(|id| rooms.leader(*id) == own_id).filter_map(|id| {
-        let (record, world) = (io.directory.state().room(id)?, rooms.world(id)?);
-        let code = record.info().map(|info| info.code.to_string());
-        Some(json!({"room": code, "players": world.player_count(), "nodes": world.nodes().len()}))
-    });
-    led.collect()
 }

@@ -3,7 +3,7 @@
 use std::{
     env,
     fs::{File, OpenOptions},
-    io,
+    io::{self, BufRead, BufReader, Seek, SeekFrom},
     path::PathBuf,
     process::{Child, Command, ExitStatus, Stdio},
     time::{Duration, Instant},
@@ -29,6 +29,9 @@ pub(crate) struct ServerChild {
     server: ServerId,
     config: PathBuf,
     log: PathBuf,
+    /// The position in the log at which the output of the current process begins.
+    log_start: u64,
+    has_local_api: bool,
     process: Option<Child>,
     started_at: Instant,
     restart_wait: Duration,
@@ -44,15 +47,21 @@ pub(crate) enum ChildEvent {
 }
 
 impl ServerChild {
-    /// Starts a server.
+    /// Starts a server. With `has_local_api`, it serves the HTTP API on a free loopback port.
     ///
     /// # Errors
     /// Fails if the program cannot be started or its log file cannot be opened.
-    pub(crate) fn start(folder: &ClusterFolder, server: ServerId) -> Result<Self, Failure> {
+    pub(crate) fn start(
+        folder: &ClusterFolder,
+        server: ServerId,
+        has_local_api: bool,
+    ) -> Result<Self, Failure> {
         let mut child = Self {
             server,
             config: folder.server_config(server),
             log: folder.server(server).join("log"),
+            log_start: 0,
+            has_local_api,
             process: None,
             started_at: Instant::now(),
             restart_wait: RESTART_WAIT_MIN,
@@ -105,6 +114,14 @@ impl ServerChild {
         self.log.display().to_string()
     }
 
+    /// Returns the URL of the HTTP API, once the process has printed it.
+    pub(crate) fn api_url(&self) -> Option<String> {
+        let mut log = File::open(&self.log).ok()?;
+        log.seek(SeekFrom::Start(self.log_start)).ok()?;
+        let mut lines = BufReader::new(log).lines().map_while(Result::ok);
+        lines.find_map(|line| line.strip_prefix("api ").map(str::to_owned))
+    }
+
     /// Requests a graceful stop by closing the server's standard input.
     pub(crate) fn ask_to_stop(&mut self) {
         self.restart_at = None;
@@ -149,6 +166,11 @@ impl ServerChild {
         for variable in own_variables() {
             command.env_remove(variable);
         }
+        if self.has_local_api {
+            // `serve --dashboard` would write the token to the log.
+            command.env(variable_of("api.listen"), "127.0.0.1:0");
+        }
+        self.log_start = log.metadata().map_or(0, |log| log.len());
         command
             .args(["serve", "--until-input-ends", "--config"])
             .arg(&self.config)

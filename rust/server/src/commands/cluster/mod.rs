@@ -4,6 +4,7 @@
 mod addresses;
 mod change;
 mod child;
+mod dashboard_link;
 pub(crate) mod folder;
 mod init;
 mod new_servers;

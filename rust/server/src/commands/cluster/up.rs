@@ -9,6 +9,7 @@ use tokio::{runtime, time};
 
 use super::{
     child::{ChildEvent, ServerChild},
+    dashboard_link::DashboardLink,
     folder::{ClusterFolder, STATS_FILE},
     init, recover,
 };
@@ -40,8 +41,7 @@ pub(crate) fn up(options: &Up) -> Result<(), Failure> {
     runtime.block_on(async {
         // Listen before the first child starts, so that an early signal leaves no orphan.
         let mut signals = Signals::listen().map_err(Failure::internal)?;
-        let mut all =
-            SupervisedServers::start(folder, options.restart || options.new_cluster.all_cores)?;
+        let mut all = SupervisedServers::start(folder, options)?;
         let watched = all.watch(&mut signals).await;
         if let Ok(signal) = &watched {
             eprintln!("{signal}: stopping");
@@ -108,17 +108,18 @@ struct SupervisedServers {
     /// The servers that have a folder on this machine.
     children: Vec<ServerChild>,
     restarts: bool,
+    dashboard: Option<DashboardLink>,
     line: String,
     line_at: Instant,
     invited: bool,
 }
 
 impl SupervisedServers {
-    fn start(folder: ClusterFolder, restarts: bool) -> Result<Self, Failure> {
+    fn start(folder: ClusterFolder, options: &Up) -> Result<Self, Failure> {
         let mut children = Vec::new();
         for server in folder.servers().iter().map(|member| member.peer.server) {
             if folder.server_config(server).exists() {
-                children.push(ServerChild::start(&folder, server)?);
+                children.push(ServerChild::start(&folder, server, options.dashboard)?);
             } else {
                 eprintln!(
                     "skipping {server}, which has no folder in {}",
@@ -129,7 +130,8 @@ impl SupervisedServers {
         Ok(Self {
             folder,
             children,
-            restarts,
+            restarts: options.restart || options.new_cluster.all_cores,
+            dashboard: options.dashboard.then(DashboardLink::default),
             line: String::new(),
             line_at: Instant::now(),
             invited: false,
@@ -203,6 +205,9 @@ impl SupervisedServers {
         if !self.invited && status_line::leader(&last_statuses).is_some() {
             self.invited = true;
             output::print(&format!("invite {}\n", self.folder.invitation()?))?;
+        }
+        if let Some(dashboard) = self.dashboard.as_mut().filter(|_| self.invited) {
+            dashboard.update(&self.folder, &self.children)?;
         }
         // Print nothing before the first election, unless the election takes long.
         if !self.invited && self.line_at.elapsed() < LINE_INTERVAL {

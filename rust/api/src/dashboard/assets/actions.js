@@ -1,0 +1,132 @@
+// The operator's actions. Each opens a dialog first.
+
+import { request } from "./api.js";
+import { checkField, choiceField, confirmAction, textField } from "./dialog.js";
+import { plural } from "./format.js";
+
+const BAN_SECONDS = [[3600, "1 hour"], [600, "10 minutes"], [86400, "1 day"], [604800, "7 days"], [31536000, "1 year"]];
+const reasonField = () => textField("Reason, shown to the player", "reason");
+/** The marks keep a name's writing direction from reordering the sentence around it. */
+const quoted = (name) => `“\u2068${name}\u2069”`;
+
+export function createRoom() {
+  // If the response is lost, another attempt finds the same room.
+  const headers = { "Idempotency-Key": crypto.getRandomValues(new BigUint64Array(2)).join("-") };
+  confirmAction({
+    title: "Create a room",
+    text: "Every field is optional.",
+    fields: [
+      textField("Name", "name"),
+      textField("Code", "code", { placeholder: "Random" }),
+      textField("Password", "password"),
+      textField("Maximum number of players", "players_max", { type: "number", min: 1, placeholder: "The server's limit" }),
+      checkField("List the room for players, and offer it in quick match", "public"),
+      checkField("Keep the room when it is empty", "persistent", true),
+    ],
+    verb: "Create",
+    isDangerous: false,
+    async run(form) {
+      const [name, code, password] = [form.name, form.code.trim(), form.password].map((text) => text || undefined);
+      const options = { public: "public" in form, persistent: "persistent" in form, players_max: Number(form.players_max) || undefined };
+      const room = await request("POST", "rooms", { name, code, password, ...options }, headers);
+      return `Created room ${room.code}.`;
+    },
+  });
+}
+
+export function closeRoom({ code, players }) {
+  confirmAction({
+    title: `Close room ${code}?`,
+    text: `This disconnects ${plural(players, "player")} and deletes the room's world. It cannot be undone.`,
+    fields: [checkField("Force: close it even if its servers are down. This can lose or duplicate what is moving between rooms.", "force")],
+    verb: "Close room",
+    async run(form) {
+      await request("DELETE", `rooms/${code}?force=${"force" in form}`);
+      location.hash = "#/rooms";
+      return `Closed room ${code}.`;
+    },
+  });
+}
+
+export function kick({ player, name, room }) {
+  confirmAction({
+    title: `Kick ${quoted(name)}?`,
+    text: `Player ${player} is removed from room ${room}, but can join again.`,
+    fields: [reasonField()],
+    verb: "Kick",
+    async run({ reason }) {
+      await requestAll("POST", "kick", { who: { player }, room, reason });
+      return `Kicked ${quoted(name)}.`;
+    },
+  });
+}
+
+/** Without a player, asks for an account or an address. */
+export function ban(player) {
+  const target = [
+    choiceField("Ban by", "kind", [["account", "Account"], ["address", "IP address"]]),
+    textField("Account or address", "who", { required: true }),
+  ];
+  confirmAction({
+    title: player ? `Ban ${quoted(player.name)}?` : "Ban an account or an address",
+    text: player
+      ? "The ban applies to the player's account. Without an account, it applies to everyone at the player's address."
+      : "Matching players are removed from all rooms.",
+    fields: [...(player ? [] : target), choiceField("Duration", "seconds", BAN_SECONDS), reasonField()],
+    verb: "Ban",
+    async run({ kind, who, seconds, reason }) {
+      const selection = player ? { who: { player: player.player }, room: player.room } : { who: { [kind]: who.trim() } };
+      await requestAll("POST", "kick", { ...selection, ban_s: Number(seconds), reason });
+      return `Banned ${quoted(player?.name ?? who)}.`;
+    },
+  });
+}
+
+export function unban(who) {
+  confirmAction({
+    title: `Unban ${quoted(who)}?`,
+    text: "All bans under this name are lifted.",
+    verb: "Unban",
+    isDangerous: false,
+    async run() {
+      await requestAll("DELETE", `bans?${new URLSearchParams({ who })}`);
+      return `${quoted(who)} is no longer banned.`;
+    },
+  });
+}
+
+export function drain(server) {
+  confirmAction({
+    title: `Drain server ${server}?`,
+    text: "Its players and rooms move to other servers. It accepts no players until it is restarted.",
+    verb: "Drain",
+    async run() {
+      await request("POST", `servers/${server}/drain`);
+      return `Server ${server} is being drained.`;
+    },
+  });
+}
+
+export function transfer(cluster, code) {
+  const { leader, servers } = cluster.room(code);
+  const fit = cluster.servers.filter(({ id, isUp, isDrained }) => isUp && !isDrained && id !== leader && servers.includes(id));
+  confirmAction({
+    title: `Transfer the leadership of room ${code}?`,
+    text: "Players stay connected. Commits pause briefly.",
+    fields: [choiceField("New leader", "to", [["", "The most up-to-date server"], ...fit.map(({ id }) => [id, `Server ${id}`])])],
+    verb: "Transfer",
+    isDangerous: false,
+    async run(form) {
+      const { to } = await request("POST", `rooms/${code}/transfer`, { to: Number(form.to) || undefined });
+      return `The leadership of room ${code} is passing to server ${to}.`;
+    },
+  });
+}
+
+/** Sends a request that every server must carry out. */
+async function requestAll(method, path, body) {
+  const response = await request(method, path, body);
+  const failures = response.failures.map(({ server, error }) => `server ${server} (${error})`);
+  if (failures.length > 0) throw new Error(`This was done on all servers except ${failures.join(", ")}.`);
+  return response;
+}

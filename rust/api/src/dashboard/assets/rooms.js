@@ -1,0 +1,58 @@
+// The page with the list of rooms.
+
+import { closeRoom, createRoom, transfer } from "./actions.js";
+import { badge, button, card, element, isolated, searchBox } from "./dom.js";
+import * as format from "./format.js";
+import { Table } from "./table.js";
+
+export function roomsPage() {
+  let cluster;
+  let filter = "";
+  const table = new Table({
+    id: "rooms",
+    key: (room) => room.code,
+    empty: "No room matches.",
+    columns: [
+      { title: "Code", value: (room) => room.code, show: roomLink },
+      { title: "Name", value: (room) => room.name, show: isolated },
+      { title: "Game", value: (room) => `${room.game ?? ""} ${room.version ?? ""}` },
+      { title: "Settings", show: (_, room) => roomBadges(room) },
+      { title: "Players", class: "number", value: (room) => room.players, show: occupancy },
+      { title: "Nodes", class: "number", value: (room) => room.nodes, show: format.count },
+      { title: "Leader", value: (room) => room.leader },
+      { title: "Servers", value: (room) => room.servers.join(", ") },
+      { title: "Actions", class: "actions", show: (_, room) => roomButtons(cluster, room.code) },
+    ],
+  });
+  const update = (current) => {
+    cluster = current;
+    table.update(cluster.rooms.filter((room) => `${room.code} ${room.name}`.toLowerCase().includes(filter)));
+  };
+  const search = searchBox("Filter by code or name", (text) => {
+    filter = text;
+    update(cluster);
+  });
+  const create = button("Create room", createRoom, { id: "create-room", class: "primary" });
+  return { element: card("Rooms", [search, create], table.element), update };
+}
+
+export function roomLink(code) {
+  return element("a", { class: "code", href: `#/rooms/${code}` }, code);
+}
+
+export function roomBadges(room) {
+  const settings = ["public", "password", "persistent"].filter((setting) => room[setting]).map((setting) => badge(setting));
+  return room.damaged?.length ? [...settings, badge("damaged copy", "bad")] : settings;
+}
+
+export function roomButtons(cluster, code) {
+  const named = (text, click) => button(text, click, { "aria-label": `${text} room ${code}` });
+  return [
+    cluster.room(code).servers.length > 1 ? button("Transfer leadership", () => transfer(cluster, code)) : null,
+    code === "default" ? null : named("Close", () => closeRoom(cluster.room(code))),
+  ];
+}
+
+function occupancy(players, room) {
+  return room.players_max ? `${format.count(players)} of ${format.count(room.players_max)}` : format.count(players);
+}
