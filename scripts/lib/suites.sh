@@ -87,6 +87,8 @@ suites_find_end_to_end() {
   suites_need "network namespaces (scripts/setup-network)" \
     "$END_TO_END and test(/^(partition::|lan::tests::|local_network::)/)" scripts/setup-network
   suites_need "a UPnP router (scripts/setup-upnp)" "$godot and test(/^local_network::.*router/)" scripts/setup-upnp
+  suites_need "Prometheus (scripts/setup-prometheus)" \
+    "$END_TO_END and test(/^monitoring::prometheus_/)" scripts/setup-prometheus
   suites_need "the right to capture packets (CAP_NET_RAW)" \
     "$END_TO_END and test(/^(packets|live_sizes)::/)" available may_capture_packets
 }

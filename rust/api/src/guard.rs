@@ -43,7 +43,9 @@ impl Guard {
     pub(crate) async fn run(&self, caller: &Caller, mut request: Request, next: Next) -> Response {
         let access = self.access(caller, request.headers());
         caller.prove(access);
-        let mut response = if self.admits(clock::now(), access, caller.site()) {
+        // A refused probe would restart the server, and a neighbor can use up its site's rate.
+        let is_probe = matches!(request.uri().path(), "/health" | "/ready");
+        let mut response = if is_probe || self.admits(clock::now(), access, caller.site()) {
             request.extensions_mut().insert(access);
             next.run(request).await
         } else {

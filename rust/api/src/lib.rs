@@ -17,6 +17,7 @@ mod dashboard;
 mod error;
 mod guard;
 pub mod limits;
+mod monitoring;
 mod openapi;
 mod proxy;
 mod router;
@@ -27,6 +28,7 @@ mod token;
 
 pub use self::{
     client::{Client, ClientError},
+    monitoring::{Monitor, Sample},
     serve::{ApiConfig, ApiServer},
     token::{InvalidToken, Token, Tokens},
 };

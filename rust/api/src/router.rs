@@ -17,13 +17,14 @@ use crate::{
     caller::Caller,
     dashboard,
     guard::{self, Guard},
-    openapi, proxy, routes,
+    monitoring, openapi, proxy, routes,
     state::ApiState,
 };
 
 /// The routes that need a token or a certificate. The read-only token allows every `GET`.
 fn guarded() -> OpenApiRouter<ApiState> {
     OpenApiRouter::with_openapi(openapi::Base::openapi())
+        .merge(monitoring::routes())
         .merge(routes::servers::routes())
         .merge(routes::rooms::routes())
         .merge(routes::worlds::routes())
@@ -33,7 +34,7 @@ fn guarded() -> OpenApiRouter<ApiState> {
 
 /// The routes that anybody may request. They must reveal nothing about the server's state.
 fn open() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::default()
+    OpenApiRouter::default().merge(monitoring::probes())
 }
 
 /// Returns the router. Each request must have its [`Caller`] as an extension.

@@ -12,7 +12,7 @@ use synced_transport::{
 };
 use tokio::time;
 
-use crate::{client::Client, error::ApiError, limits, token::Tokens};
+use crate::{client::Client, error::ApiError, limits, monitoring::Monitor, token::Tokens};
 
 /// The path at which a server executes the admin requests that other servers forward.
 pub(crate) const FORWARD_PATH: &str = "/internal/request";
@@ -23,6 +23,7 @@ pub(crate) struct ApiState {
     id: ServerId,
     requests: RequestSender,
     client: Client,
+    monitor: Monitor,
     tokens: Option<Arc<Tokens>>,
 }
 
@@ -31,6 +32,7 @@ impl ApiState {
         requests: RequestSender,
         credentials: Credentials,
         tokens: Option<Tokens>,
+        monitor: Monitor,
     ) -> Self {
         let id = match credentials.subject() {
             Subject::Server(id) => id,
@@ -40,6 +42,7 @@ impl ApiState {
             id,
             requests,
             client: Client::new(credentials, limits::CONNECT_TIMEOUT),
+            monitor,
             tokens: tokens.map(Arc::new),
         }
     }
@@ -51,6 +54,10 @@ impl ApiState {
 
     pub(crate) const fn client(&self) -> &Client {
         &self.client
+    }
+
+    pub(crate) const fn monitor(&self) -> &Monitor {
+        &self.monitor
     }
 
     pub(crate) fn tokens(&self) -> Option<&Tokens> {

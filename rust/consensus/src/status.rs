@@ -57,6 +57,8 @@ pub struct GroupStatus {
     pub snapshot: LogIndex,
     /// Bytes of log entries since that snapshot.
     pub log_bytes: usize,
+    /// Whether the leader has offered a snapshot that this replica still needs.
+    pub awaits_snapshot: bool,
     /// The group's members.
     pub members: Members,
     /// The progress of all other replicas. Empty unless this replica is the leader.

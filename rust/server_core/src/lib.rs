@@ -54,6 +54,7 @@ pub use gateway::{
     bans::Ban,
 };
 pub use room::{
+    io::Latencies,
     log::restore::{
         RestoreError, StoredSession, read_snapshot, rebase_snapshot, without_players,
         write_snapshot,

@@ -29,7 +29,7 @@ use crate::{
     lobby::Lobby,
     room::{
         Room,
-        io::RoomIo,
+        io::{Latencies, RoomIo},
         rules::{
             game_rules::RuleFactory,
             scene_rules::{SceneRules, SpawnAccess},
@@ -185,6 +185,20 @@ impl Server {
     #[must_use]
     pub fn stats(&self) -> ServerStats {
         status::collect(&self.rooms, &self.port, &self.cluster, &self.directory)
+    }
+
+    /// Returns the latencies that [`ServerStats`] only summarizes.
+    #[must_use]
+    pub const fn latencies(&self) -> &Latencies {
+        self.rooms.latencies()
+    }
+
+    /// Returns whether this server counts toward the majority of the directory and of all its
+    /// rooms, and knows of no entry that it lacks. It visits every room of the cluster.
+    #[must_use]
+    pub fn has_caught_up(&self) -> bool {
+        self.cluster.has_caught_up(GroupId::DIRECTORY)
+            && self.rooms.have_caught_up(&self.directory, &self.cluster)
     }
 
     /// Converts a local time to this server's estimate of session time.

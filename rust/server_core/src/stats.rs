@@ -81,6 +81,12 @@ pub struct RoomStats {
     pub led: usize,
     /// The players in the loaded rooms, on whichever server they are.
     pub players: usize,
+    /// The loaded rooms whose leader this server does not know.
+    #[serde(default)]
+    pub leaderless: usize,
+    /// The replicas that this server cannot use, including that of the default room.
+    #[serde(default)]
+    pub damaged: usize,
 }
 
 macro_rules! counters {

@@ -2,6 +2,7 @@
 
 use std::{process::Command, thread, time::Duration};
 
+use synced_client::event::SessionEvent;
 use synced_protocol::{id::NodeId, mutation::Mutation, value::Value};
 use synced_tests::{
     Outcome,
@@ -10,7 +11,10 @@ use synced_tests::{
     headless::HeadlessPlayer,
 };
 
-use crate::{CLUSTER_COMMAND_TIME, GAME, WRITES, all_caught_up, start_five, start_workload};
+use crate::{
+    CLUSTER_COMMAND_TIME, GAME, WRITES, all_caught_up, monitoring::until_probes, start_five,
+    start_workload,
+};
 
 /// The server's file size limit in KiB, which is enough to start.
 const FILE_KIB_MAX: u32 = 4_096;
@@ -25,7 +29,8 @@ fn a_leader_whose_disk_is_full_reports_it_and_steps_down() -> Outcome {
     let workload = start_workload(&cluster)?;
     let server = 1;
     cluster.stop(server)?;
-    let command = with_little_space(&cluster.serve(server)?);
+    let mut command = with_little_space(&cluster.serve(server)?);
+    command.env("SYNCED_API_LISTEN", "127.0.0.1:0");
     cluster.run_with(server, command)?;
     all_caught_up(&mut cluster, &[1, 2, 3, 4, 5])?;
     cluster.run_command(&["cluster", "transfer", "--to", "1"])?;
@@ -34,6 +39,7 @@ fn a_leader_whose_disk_is_full_reports_it_and_steps_down() -> Outcome {
         let state = SyncedCluster::answer(status, server);
         (state["role"] == "failed" && state["failure"].is_string()).then_some(())
     })?;
+    until_probes(&mut cluster, server, [503, 503])?;
     assert_ne!(cluster.leader()?, server);
     cluster.process(server)?.wait_for_line(
         "the failure in its log",
@@ -49,16 +55,20 @@ fn fill_disks(cluster: &SyncedCluster) -> Outcome {
     let config = HeadlessPlayer::config(GAME.0, GAME.1, "filler");
     let mut player = HeadlessPlayer::join(cluster.url(), config)?;
     let node = NodeId::spawned(player.player(), 1);
-    player.propose(Mutation::Spawn(spawn(node, &player)));
+    let mut last = player.propose(Mutation::Spawn(spawn(node, &player)));
     for _ in 0..FILLING_WRITES {
         let value = Value::PackedByteArray(vec![7; VALUE_BYTES]);
-        player.propose(Mutation::SetProperties {
+        while player.next_event().is_some() {}
+        last = player.propose(Mutation::SetProperties {
             node,
             properties: vec![(NUMBER, value)],
         });
-        while player.next_event().is_some() {}
         thread::sleep(WRITE_INTERVAL);
     }
+    // Leaving drops the writes that a busy machine has not sent yet.
+    player.wait_for("its last write", CLUSTER_COMMAND_TIME, |event| {
+        matches!(event, SessionEvent::CommitEnd(end) if end.own == Some(last)).then_some(())
+    })?;
     player.leave().map(drop)
 }
 

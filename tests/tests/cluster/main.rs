@@ -13,6 +13,7 @@ mod disk;
 mod failover;
 mod linearizable;
 mod membership;
+mod monitoring;
 mod operator;
 mod partition;
 mod recover;

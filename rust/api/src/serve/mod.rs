@@ -21,7 +21,9 @@ use tokio::{
 };
 
 use self::connections::Connections;
-use crate::{caller::Caller, limits, router::router, state::ApiState, token::Tokens};
+use crate::{
+    caller::Caller, limits, monitoring::Monitor, router::router, state::ApiState, token::Tokens,
+};
 
 /// What the API needs from its server.
 #[derive(Debug)]
@@ -32,6 +34,8 @@ pub struct ApiConfig {
     pub credentials: Credentials,
     /// If `None`, only clients with a certificate are authorized.
     pub tokens: Option<Tokens>,
+    /// The source of the metrics and the probes.
+    pub monitor: Monitor,
     /// A port for plain HTTP.
     pub listener: Option<net::TcpListener>,
 }
@@ -66,7 +70,12 @@ impl ApiServer {
                 listener.set_nonblocking(true)?;
                 TcpListener::from_std(listener)
             };
-            let state = ApiState::new(config.requests, config.credentials, config.tokens);
+            let state = ApiState::new(
+                config.requests,
+                config.credentials,
+                config.tokens,
+                config.monitor,
+            );
             (config.listener.map(register).transpose()?, router(state))
         };
         let (stop, stopped) = oneshot::channel();

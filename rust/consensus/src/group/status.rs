@@ -40,6 +40,10 @@ impl Group {
             applied: LogIndex(self.applied),
             snapshot: self.engine.store().snapshot().index,
             log_bytes: self.engine.store().bytes_since_snapshot(),
+            awaits_snapshot: self
+                .incoming_snapshot
+                .as_ref()
+                .is_some_and(|incoming| incoming.offer().position.index > self.applied),
             members: self.members.clone(),
             peers: self.peers(now, liveness),
             counters: self.counters,

@@ -99,6 +99,14 @@ pub(crate) struct NewCluster {
         default_value = "127.0.0.1"
     )]
     pub(crate) hosts: Vec<String>,
+    /// The hosts at which the servers reach each other, one per server, if they differ from --hosts
+    #[arg(
+        long,
+        value_name = "HOSTS",
+        value_delimiter = ',',
+        conflicts_with = "all_cores"
+    )]
+    pub(crate) peer_hosts: Vec<String>,
     /// The UDP port for players of each host's first server. Further servers use the following
     /// ports, and peer ports are 100 higher. 0 picks free ports on this machine
     #[arg(long, value_name = "PORT", default_value_t = synced_transport::DEFAULT_PORT)]

@@ -3,9 +3,9 @@
 use std::{net::SocketAddr, path::PathBuf};
 
 use synced_protocol::{
-    id::ServerId,
+    id::{ReplicaId, ServerId},
     peer::PeerAddress,
-    store::{Durability, MemberAddress},
+    store::{Durability, MemberAddress, Members},
     time::Micros,
 };
 use synced_server_core::cluster::config::RegionName;
@@ -29,6 +29,8 @@ pub(crate) struct ClusterConfig {
     pub(crate) me: MemberAddress,
     /// The initial servers, or some of the current servers.
     pub(crate) servers: Vec<MemberAddress>,
+    /// The Unix time until which a server without data is one of the initial servers.
+    pub(crate) bootstrap_until: Option<Micros>,
     pub(crate) peer_listen: SocketAddr,
     pub(crate) identity_dir: PathBuf,
     pub(crate) store_dir: PathBuf,
@@ -64,6 +66,7 @@ impl ClusterConfig {
             id: id.0.clone(),
             me: me(s, servers)?,
             servers: servers.0.clone(),
+            bootstrap_until: s.bootstrap_until.map(|time| time.0),
             peer_listen: s.peer_listen.0,
             identity_dir: s.identity_dir.0.clone(),
             store_dir: settings.data_dir.0.clone(),
@@ -82,6 +85,19 @@ impl ClusterConfig {
         self.servers
             .iter()
             .filter(move |member| member.peer.server != me)
+    }
+}
+
+/// Returns the members of the directory and the default room. The first servers vote.
+pub(crate) fn initial_members(servers: &[MemberAddress], incarnation: u32) -> Members {
+    let mut replicas = servers
+        .iter()
+        .map(|member| ReplicaId::new(member.peer.server, incarnation));
+    Members {
+        voters: replicas.by_ref().take(checks::VOTERS_MAX).collect(),
+        learners: replicas.collect(),
+        addresses: servers.to_vec(),
+        ..Members::default()
     }
 }
 

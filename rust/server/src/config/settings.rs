@@ -23,7 +23,7 @@ use super::{
     tcp::TcpSettings,
     values::{
         BoundedInt, DurabilitySetting, EpsilonSetting, FilePath, KeyLocation, ListenAddress,
-        LogFilter, LogFormat, Millis, Text,
+        LogFilter, LogFormat, Millis, Text, UtcTime,
     },
 };
 use crate::exit::Failure;
@@ -94,6 +94,7 @@ pub(crate) struct ClusterSettings {
     pub(crate) id: Option<ClusterName>,
     pub(crate) server: Option<BoundedInt<1, 65_535>>,
     pub(crate) servers: Option<ServerList>,
+    pub(crate) bootstrap_until: Option<UtcTime>,
     pub(crate) peer_address: Option<HostPort>,
     pub(crate) players_address: Option<HostPort>,
     pub(crate) peer_listen: ListenAddress,

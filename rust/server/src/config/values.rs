@@ -1,6 +1,12 @@
 //! Types for setting values, which are validated on construction.
 
-use std::{fmt, net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
+use std::{
+    fmt,
+    net::SocketAddr,
+    path::PathBuf,
+    str::FromStr,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use clap::ValueEnum;
 use serde::{Deserialize, Deserializer, Serialize, de};
@@ -32,6 +38,23 @@ macro_rules! deserialize_from_text {
 pub(crate) use deserialize_from_text;
 
 deserialize_from_text!([const MAX: usize] Text<MAX>, [] ListenAddress, [] FilePath, [] LogFilter, [] DurabilitySetting);
+
+/// A point in time, in microseconds since the Unix epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct UtcTime(pub(crate) Micros);
+
+deserialize_from_text!([] UtcTime);
+
+impl FromStr for UtcTime {
+    type Err = InvalidValue;
+
+    fn from_str(text: &str) -> Result<Self, InvalidValue> {
+        let time = humantime::parse_rfc3339(text).ok();
+        time.and_then(|time| time.duration_since(UNIX_EPOCH).ok())
+            .map(|since| Self(Micros::from_secs(since.as_secs())))
+            .ok_or_else(|| InvalidValue::new(text, "a time in UTC, like \"2030-01-31T12:00:00Z\""))
+    }
+}
 
 /// A whole number within bounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

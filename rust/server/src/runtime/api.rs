@@ -2,7 +2,7 @@
 
 use std::{fs, net::TcpListener, path::Path};
 
-use synced_api::{ApiConfig, Token, Tokens};
+use synced_api::{ApiConfig, Monitor, Token, Tokens};
 use synced_transport::ClusterEndpoint;
 
 use super::deployment::Deployment;
@@ -33,6 +33,7 @@ pub(super) fn configure(
     Ok(ApiConfig {
         requests: endpoint.requests(),
         credentials: deployment.peer_endpoint().credentials,
+        monitor: Monitor::new(endpoint.players().stats(), endpoint.peer_stats()),
         listener: listener.transpose()?,
         tokens: needs_tokens
             .then(|| tokens(settings, deployment))

@@ -7,13 +7,19 @@ use synced_protocol::{
     store::{Members, StoredGroup},
     time::Micros,
 };
-use synced_storage::{LastStop, OpenedStore, Store, StoreIdentity};
+use synced_storage::{LastStop, OpenedStore, StorageError, Store, StoreIdentity};
 
 use crate::{
-    config::{cluster::ClusterConfig, values::DurabilitySetting},
+    config::{
+        cluster::{ClusterConfig, initial_members},
+        values::DurabilitySetting,
+    },
     exit::Failure,
     files::with_suffix,
 };
+
+/// How far ahead `bootstrap_until` may be.
+const BOOTSTRAP_TIME_MAX: Micros = Micros::from_secs(3_600);
 
 /// Marks a data folder that `synced cluster recover` has prepared but not yet moved into place.
 pub(crate) const RECOVERED_SUFFIX: &str = ".recovered";
@@ -38,7 +44,11 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
             folder.display()
         )));
     }
-    match Store::open(folder) {
+    let mut opened = Store::open(folder);
+    if matches!(opened, Err(StorageError::NotCreated(_))) && bootstrap(config, unix_now)? {
+        opened = Store::open(folder);
+    }
+    match opened {
         Ok(opened) => {
             check_owner(config, &opened.identity)?;
             log_last_stop(&opened);
@@ -57,6 +67,35 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
         }
         Err(error) => Err(Failure::storage(error)),
     }
+}
+
+/// Creates the store of an initial server, if `bootstrap_until` allows that. Returns whether it
+/// did.
+///
+/// The permission expires by itself, because a server that has lost its disk must not come back as
+/// the replica that it was: it would have forgotten its votes and the entries that it acknowledged.
+fn bootstrap(config: &ClusterConfig, unix_now: Micros) -> Result<bool, Failure> {
+    let is_initial = config.servers.contains(&config.me);
+    let Some(until) = config
+        .bootstrap_until
+        .filter(|until| is_initial && unix_now < *until)
+    else {
+        return Ok(false);
+    };
+    if until.since(unix_now) > BOOTSTRAP_TIME_MAX {
+        return Err(Failure::configuration(
+            "cluster.bootstrap_until: must be at most an hour ahead, because a server that loses \
+             its disk before that time can lose confirmed changes; set an earlier time",
+        ));
+    }
+    let identity = StoreIdentity {
+        incarnation: 0,
+        ..new_replica(config, unix_now).0
+    };
+    let group = StoredGroup::new(GroupId(0), initial_members(&config.servers, 0));
+    Store::create(&config.store_dir, &identity, &[group]).map_err(Failure::storage)?;
+    tracing::info!("this server starts as an initial server of a new cluster");
+    Ok(true)
 }
 
 fn log_last_stop(opened: &OpenedStore) {
@@ -150,6 +189,24 @@ mod tests {
         let again = open(&config, Micros::from_secs(78)).unwrap();
         assert_eq!(again.identity.incarnation, 77);
         fs::remove_dir_all(config.store_dir).unwrap();
+    }
+
+    #[test]
+    fn a_server_without_data_is_an_initial_server_only_shortly_before_the_bootstrap_time() {
+        let until = Micros::from_secs(10_000);
+        let config = ClusterConfig {
+            bootstrap_until: Some(until),
+            ..config("bootstrap")
+        };
+        let early = open(&config, Micros::from_secs(6_399)).unwrap_err();
+        assert!(early.to_string().contains("at most an hour"), "{early}");
+        for (now, incarnation, voters) in [(6_400, 0, 3), (10_000, 10_000, 0)] {
+            let opened = open(&config, Micros::from_secs(now)).unwrap();
+            assert_eq!(opened.identity.incarnation, incarnation);
+            assert_eq!(opened.groups[0].snapshot.members.voters.len(), voters);
+            opened.store.close().unwrap();
+            fs::remove_dir_all(&config.store_dir).unwrap();
+        }
     }
 
     #[test]

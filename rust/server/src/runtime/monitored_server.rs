@@ -9,6 +9,7 @@ use std::{
 };
 
 use serde::Serialize;
+use synced_api::{Monitor, Sample};
 use synced_protocol::{
     latency::{LatencyHistogram, LatencySummary},
     link::{Event, Logic, Output},
@@ -103,6 +104,7 @@ impl ServerControl {
 pub(crate) struct MonitoredServer {
     server: Server,
     control: ServerControl,
+    monitor: Monitor,
     reports_at: Micros,
     game_servers_at: Option<Micros>,
     leader: LatencyHistogram,
@@ -117,10 +119,16 @@ struct Batch {
 }
 
 impl MonitoredServer {
-    pub(crate) fn new(server: Server, control: ServerControl, has_game_servers: bool) -> Self {
+    pub(crate) fn new(
+        server: Server,
+        control: ServerControl,
+        monitor: Monitor,
+        has_game_servers: bool,
+    ) -> Self {
         Self {
             server,
             control,
+            monitor,
             reports_at: Micros::ZERO,
             game_servers_at: has_game_servers.then_some(Micros::ZERO),
             leader: LatencyHistogram::default(),
@@ -134,6 +142,17 @@ impl MonitoredServer {
             server: self.server.stats(),
             bans: self.server.bans().to_vec(),
         }
+    }
+
+    fn publish(&self) {
+        let report = self.report();
+        let sample = Sample {
+            stats: report.server.clone(),
+            latencies: self.server.latencies().clone(),
+            processing: self.leader.clone(),
+        };
+        self.monitor.publish(sample, || self.server.has_caught_up());
+        self.control.set_report(report);
     }
 
     /// Detects steps of the wall clock. If the process paused between the two readings, the check
@@ -172,6 +191,7 @@ impl Logic for MonitoredServer {
         }
         self.server.handle(now, event);
         if self.control.stop_requested.swap(false, Ordering::Acquire) {
+            self.monitor.begin_stop();
             self.server.begin_stop(now);
         }
         if self.game_servers_at.is_some_and(|at| at <= now) {
@@ -188,7 +208,7 @@ impl Logic for MonitoredServer {
         if now >= self.reports_at {
             self.reports_at = now + REPORT_INTERVAL;
             self.check_wall_clock();
-            self.control.set_report(self.report());
+            self.publish();
         }
     }
 

@@ -109,7 +109,12 @@ fn start(
     };
 
     let (control, waker) = (ServerControl::default(), Waker::new());
-    let server = MonitoredServer::new(server, control.clone(), has_game_servers);
+    let server = MonitoredServer::new(
+        server,
+        control.clone(),
+        api.monitor.clone(),
+        has_game_servers,
+    );
     if let Some(stats) = &files.stats {
         stats.write(&server.report())?;
     }

@@ -4,6 +4,8 @@
 use synced_consensus::RaftConfig;
 use synced_protocol::{id::ServerId, time::Micros};
 
+/// The maximum number of servers that vote in the directory.
+pub(crate) const DIRECTORY_VOTERS: usize = 5;
 /// How far another server's session time may be ahead of this server's, unless configured
 /// otherwise.
 pub const MAX_OFFSET: Micros = Micros::from_millis(250);

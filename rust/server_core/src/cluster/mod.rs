@@ -59,7 +59,7 @@ use synced_protocol::{
 
 use self::{
     clock::{ClusterClock, time_sync::TimeSync},
-    config::{MAX_OFFSET, RegionName},
+    config::{DIRECTORY_VOTERS, MAX_OFFSET, RegionName},
     envelope::EnvelopeKind,
     load::{Presence, ServerLoad},
     membership::{Membership, STANDALONE},
@@ -288,6 +288,26 @@ impl Cluster {
         [GroupId::DEFAULT_ROOM, GroupId::DIRECTORY]
             .into_iter()
             .find_map(|group| self.consensus.status(group)?.failure)
+    }
+
+    /// Returns whether this replica of a group has a leader, has applied all that it knows of, and
+    /// has its vote. Only the directory of a large cluster has members without a vote.
+    pub(crate) fn has_caught_up(&self, group: GroupId) -> bool {
+        self.consensus.status(group).is_some_and(|status| {
+            let Members {
+                voters, learners, ..
+            } = &status.members;
+            let needs_no_vote = group == GroupId::DIRECTORY
+                && learners.contains(&status.replica)
+                && voters.len() >= DIRECTORY_VOTERS
+                && voters.iter().all(|voter| !self.is_own(voter.server()));
+            (voters.contains(&status.replica) || needs_no_vote)
+                && status.members.outgoing.is_empty()
+                && status.failure.is_none()
+                && status.leader.is_some()
+                && status.applied >= status.committed
+                && !status.awaits_snapshot
+        })
     }
 
     /// Returns the cluster statistics, or `None` for a standalone server.

@@ -13,9 +13,11 @@ use super::{
     record::{RoomRecord, ServerRecord},
     state::DirectoryState,
 };
-use crate::{cluster::Cluster, config::RoomsConfig};
+use crate::{
+    cluster::{Cluster, config::DIRECTORY_VOTERS},
+    config::RoomsConfig,
+};
 
-const DIRECTORY_VOTERS: usize = 5;
 /// The number of rooms that move at the same time.
 const MOVES_MAX: usize = 16;
 /// After this time, a move no longer counts against [`MOVES_MAX`]. Its room may lack a quorum.

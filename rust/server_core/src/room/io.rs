@@ -30,11 +30,11 @@ pub(crate) struct RoomIo<'a> {
 
 /// The latencies of all rooms. A histogram per room would be larger than an empty room.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Latencies {
+pub struct Latencies {
     /// From a client's sending of a datagram to its arrival.
-    pub(crate) propagation: LatencyHistogram,
+    pub propagation: LatencyHistogram,
     /// From appending a log entry to its commit.
-    pub(crate) replication: LatencyHistogram,
+    pub replication: LatencyHistogram,
 }
 
 impl<'a> RoomIo<'a> {

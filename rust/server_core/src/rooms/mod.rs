@@ -29,7 +29,7 @@ use self::{
 };
 use crate::{
     cluster::{Cluster, RoomMessage},
-    directory::{self, change::DirectoryChange, record::RoomRecord},
+    directory::{self, Directory, change::DirectoryChange, record::RoomRecord},
     game_server::GameServerDemand,
     gateway::{
         Connection,
@@ -179,9 +179,33 @@ impl Rooms {
                 players: others()
                     .map(|replica| replica.room().world().player_count())
                     .sum(),
+                leaderless: others()
+                    .filter(|replica| replica.group().membership().leader().is_none())
+                    .count(),
+                damaged: self.damaged.0.len(),
             },
             ..stats
         }
+    }
+
+    /// Returns whether this server counts toward the majority of every room that it should hold.
+    pub(crate) fn have_caught_up(&self, directory: &Directory, cluster: &Cluster) -> bool {
+        let own = cluster.replica();
+        let is_own =
+            |room: &&RoomRecord| room.target.is_empty() || room.target.contains(&own.server());
+        let has_caught_up = |room: &RoomRecord| {
+            // No other server can replace a lost or damaged copy that was the only one.
+            let is_only_copy = room.target.len() == 1;
+            is_only_copy
+                || match cluster.consensus().presence(room.id) {
+                    GroupPresence::Running => cluster.has_caught_up(room.id),
+                    GroupPresence::Unloaded => room.status.members.contains(&own),
+                    GroupPresence::Loading => false,
+                    GroupPresence::Absent => room.target.is_empty(),
+                }
+        };
+        let rooms = directory.state().rooms_from(GroupId::DEFAULT_ROOM);
+        self.backlog.0.is_empty() && rooms.filter(is_own).all(has_caught_up)
     }
 }
 

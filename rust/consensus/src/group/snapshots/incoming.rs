@@ -62,7 +62,7 @@ impl IncomingSnapshot {
         self.from
     }
 
-    pub(super) const fn offer(&self) -> &SnapshotOffer {
+    pub(in crate::group) const fn offer(&self) -> &SnapshotOffer {
         &self.offer
     }
 

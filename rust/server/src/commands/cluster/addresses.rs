@@ -41,9 +41,9 @@ pub(crate) fn assign(hosts: &[String], count: u16, base_port: u16) -> Result<Ser
         Ok(MemberAddress {
             peer: PeerAddress {
                 server: ServerId(number),
-                address: public_address(host, peers)?,
+                address: address("--hosts", host, peers)?,
             },
-            players: public_address(host, players)?,
+            players: address("--hosts", host, players)?,
         })
     });
     members.collect::<Result<_, _>>().map(ServerList)
@@ -57,6 +57,27 @@ pub(crate) fn keep_peers_local(servers: &mut ServerList) {
             member.peer.address = format!("127.0.0.1:{port}");
         }
     }
+}
+
+/// Makes the servers reach each other at these hosts, in order. Their ports stay the same. Does
+/// nothing without hosts.
+///
+/// # Errors
+/// Fails if a host is invalid, or if there is not one for each server.
+pub(crate) fn set_peer_hosts(servers: &mut ServerList, hosts: &[String]) -> Result<(), Failure> {
+    if !hosts.is_empty() && hosts.len() != servers.0.len() {
+        return Err(Failure::configuration(format_args!(
+            "--peer-hosts has {} hosts for {} servers; pass one host per server",
+            hosts.len(),
+            servers.0.len()
+        )));
+    }
+    for (member, host) in servers.0.iter_mut().zip(hosts) {
+        let port = member.peer.address.rsplit(':').next();
+        let port = port.and_then(|port| port.parse().ok()).unwrap_or_default();
+        member.peer.address = address("--peer-hosts", host, port)?;
+    }
+    Ok(())
 }
 
 enum Ports {
@@ -106,13 +127,13 @@ fn free_ports() -> Result<impl Iterator<Item = u16>, Failure> {
     Ok(ports.filter(|port| UdpSocket::bind(("127.0.0.1", *port)).is_ok()))
 }
 
-fn public_address(host: &str, port: u16) -> Result<String, Failure> {
+fn address(flag: &str, host: &str, port: u16) -> Result<String, Failure> {
     let text = match host.parse::<Ipv6Addr>() {
         Ok(_) => format!("[{host}]:{port}"),
         Err(_) => format!("{host}:{port}"),
     };
     let public_address = text.parse().map(|HostPort(address)| address);
-    public_address.map_err(|error| Failure::configuration(format_args!("--hosts: {error}")))
+    public_address.map_err(|error| Failure::configuration(format_args!("{flag}: {error}")))
 }
 
 /// Returns the listen address for a server reachable at `reached`: the same address for loopback,
@@ -154,6 +175,20 @@ mod tests {
     fn servers_that_share_a_host_get_the_next_ports() {
         let expected = "1 a:4970 a:4870, 2 b:4970 b:4870, 3 a:4971 a:4871";
         assert_eq!(assigned(&["a", "b"], 3), expected);
+    }
+
+    #[test]
+    fn peer_hosts_change_only_the_hosts_of_the_peer_addresses() {
+        let mut list = assign(&["play".to_owned()], 3, 4870).unwrap();
+        let hosts = ["a", "b", "::1"].map(str::to_owned);
+        let error = set_peer_hosts(&mut list, &hosts[..2]).unwrap_err();
+        assert!(
+            error.to_string().contains("2 hosts for 3 servers"),
+            "{error}"
+        );
+        set_peer_hosts(&mut list, &hosts).unwrap();
+        let expected = "1 a:4970 play:4870, 2 b:4971 play:4871, 3 [::1]:4972 play:4872";
+        assert_eq!(list.to_string(), expected);
     }
 
     #[test]

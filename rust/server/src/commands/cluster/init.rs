@@ -8,9 +8,9 @@ use std::{
 };
 
 use synced_protocol::{
-    id::{GroupId, ReplicaId, ServerId},
+    id::{GroupId, ServerId},
     limits::MAX_SERVERS,
-    store::{Durability, MemberAddress, Members, StoredGroup},
+    store::{Durability, MemberAddress, StoredGroup},
 };
 use synced_storage::{Store, StoreIdentity};
 use synced_transport::cluster::{CertificateAuthority, ClusterId, OPERATOR_FILES, SERVER_FILES};
@@ -25,7 +25,7 @@ use crate::{
     cli::NewCluster,
     config::{
         checks,
-        cluster::RESUME_KEY_FILE,
+        cluster::{RESUME_KEY_FILE, initial_members},
         layers::variable_of,
         server_list::ClusterName,
         values::{DurabilitySetting, Replicas},
@@ -91,6 +91,7 @@ fn cluster_file(new_cluster: &NewCluster) -> Result<ClusterFile, Failure> {
     if new_cluster.all_cores {
         addresses::keep_peers_local(&mut servers);
     }
+    addresses::set_peer_hosts(&mut servers, &new_cluster.peer_hosts)?;
     checks::servers(&servers.0)
         .map_err(|what| Failure::configuration(format_args!("--hosts: {what}")))?;
     let id = match new_cluster.id.clone() {
@@ -201,19 +202,6 @@ fn create_store(folder: &ClusterFolder, server: ServerId) -> Result<(), Failure>
     let group = StoredGroup::new(GroupId(0), initial_members(folder.servers(), 0));
     let data = folder.server(server).join(DATA_DIR);
     Store::create(&data, &identity, &[group]).map_err(Failure::storage)
-}
-
-/// Returns the members of the directory and the default room. The first servers vote.
-pub(crate) fn initial_members(servers: &[MemberAddress], incarnation: u32) -> Members {
-    let mut replicas = servers
-        .iter()
-        .map(|member| ReplicaId::new(member.peer.server, incarnation));
-    Members {
-        voters: replicas.by_ref().take(checks::VOTERS_MAX).collect(),
-        learners: replicas.collect(),
-        addresses: servers.to_vec(),
-        ..Members::default()
-    }
 }
 
 /// Returns the distinct hosts of a server's addresses.

@@ -20,7 +20,9 @@ pub(crate) fn run(command: ClusterCommand) -> Result<(), Failure> {
     match command {
         ClusterCommand::Init(options) => {
             let folder = init::init(&options.directory.directory, &options.new_cluster)?;
-            for message in name_lookup::unresolved(folder.servers().iter()) {
+            // Peer hosts are names in the servers' own network.
+            let is_visible = options.new_cluster.peer_hosts.is_empty();
+            for message in name_lookup::unresolved(folder.servers().iter().filter(|_| is_visible)) {
                 eprintln!("warning: {message}");
             }
             output::print(&init::instructions(&folder)?)

@@ -11,7 +11,10 @@ use synced_protocol::{
 use synced_server_core::{StoredRoom, stored_rooms};
 
 use super::survey::{Logs, Survey, last};
-use crate::{commands::cluster::init::initial_members, config::checks::VOTERS_MAX, exit::Failure};
+use crate::{
+    config::{checks::VOTERS_MAX, cluster::initial_members},
+    exit::Failure,
+};
 
 /// The state of the new replicas.
 pub(crate) struct RecoveredLogs {

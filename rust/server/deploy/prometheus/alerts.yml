@@ -1,0 +1,85 @@
+# Alert rules for Prometheus. Give each cluster its own job, with a name that starts with "synced".
+# Each expression ends with a comparison, and a test checks that its left side has data.
+groups:
+  - name: synced
+    rules:
+      - alert: SyncedServerDown
+        expr: up{job=~"synced.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus cannot reach the server. Check its process, its log and the token.
+      - alert: SyncedMajorityAtRisk
+        expr: >-
+          max by (job) (synced_cluster_servers)
+          - sum by (job) (synced_state{state="ready"}) >= 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Two or more servers are not ready. Stop no other server until they are back.
+      - alert: SyncedNoLeader
+        expr: max by (job, group) (synced_raft_has_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: No server knows a leader. Start a majority of the servers, or see `synced status`.
+      - alert: SyncedServerFailed
+        expr: synced_state{state=~"failed|stuck"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The server cannot write its log, or its thread is stuck. Check the disk, and restart it.
+      - alert: SyncedServerNotReady
+        expr: synced_state{state="ready"} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The server is drained, cut off or still catching up. See its synced_state.
+      - alert: SyncedRoomsWithoutLeader
+        expr: min_over_time(synced_rooms{state="leaderless"}[2m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Rooms have lost the majority of their servers. See `synced rooms`.
+      - alert: SyncedRoomDamaged
+        expr: synced_rooms{state="damaged"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The server cannot use its copy of a room. See its log, and check the disk.
+      - alert: SyncedReplicasDiffer
+        expr: increase(synced_replica_mismatches_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Copies of a room differed, which means bad memory or a bug. The log names the nodes.
+      - alert: SyncedClockWrong
+        expr: synced_clock_wrong == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The wall clock is far from that of the other servers. Check its time service.
+      - alert: SyncedLeaderUnstable
+        expr: sum by (job) (increase(synced_raft_leaderships_lost_total[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: Leaders keep losing their majority. Reduce the load, or raise cluster.tick_us.
+      - alert: SyncedOverloaded
+        expr: avg_over_time(synced_overloaded[5m]) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The server lowers the detail for its players. Add servers.
+      - alert: SyncedCommitsSlow
+        expr: histogram_quantile(0.99, rate(synced_commit_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: One commit in a hundred takes over 100 ms. Check the disks and the network between servers.
+      # The added 10 packets per second keep an idle server quiet.
+      - alert: SyncedPacketLoss
+        expr: >-
+          rate(synced_network_lost_packets_total[5m])
+          / (rate(synced_network_sent_packets_total[5m]) + 10) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Over a tenth of the packets are lost. Check the server's network.
