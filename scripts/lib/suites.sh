@@ -67,6 +67,7 @@ suites_run_fast() {
   suites_need "Python and Linux 6.3 (PR_SET_MDWE)" \
     "package(synced-server) and test(/^mods::a_signed_mod_is_interpreted_with_a_warning/)" \
     available python3 -c 'import ctypes; assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0'
+  suites_need "curl" "package(synced-server) and test(/^api::.*curl/)" available command -v curl
   suites_need "QEMU (scripts/setup-qemu)" "package(synced-mods) and test(/^reference::.*qemu/)" scripts/setup-qemu
   suites_run "not $END_TO_END"
 }

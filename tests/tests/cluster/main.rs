@@ -7,6 +7,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
+mod api;
 mod backup;
 mod catching_up;
 mod disk;

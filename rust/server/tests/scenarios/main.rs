@@ -5,6 +5,7 @@
 
 mod support;
 
+mod api;
 mod configuration;
 mod creating;
 mod mods;

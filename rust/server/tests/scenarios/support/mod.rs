@@ -4,6 +4,7 @@
 #![allow(unreachable_pub)]
 
 pub mod api;
+pub mod openapi;
 pub mod player;
 
 use std::{

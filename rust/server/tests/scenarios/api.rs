@@ -1,0 +1,398 @@
+//! The HTTP API of a standalone server.
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    io::{Read as _, Write as _},
+    net::TcpStream,
+    os::unix::fs::PermissionsExt as _,
+    path::Path,
+    process::Command,
+};
+
+use serde_json::{Value, json};
+use synced_api::limits;
+
+use crate::{
+    operating::ask,
+    support::{
+        Server,
+        api::Api,
+        error_text, folder, openapi,
+        player::{PlayerEvent, connect},
+        run, synced,
+    },
+};
+
+const GUIDE: &str = include_str!("../../../../addons/synced_node/docs/http_api.md");
+
+/// Returns the method and path of each operation that needs a token.
+fn operations(description: &Value) -> BTreeSet<(String, String)> {
+    let paths = description["paths"].as_object().unwrap().iter();
+    let operations = paths.flat_map(|(path, item)| {
+        let guarded = item
+            .as_object()
+            .unwrap()
+            .iter()
+            .filter(|(_, it)| it["security"].is_array());
+        guarded.map(|(method, _)| (method.to_uppercase(), path.clone()))
+    });
+    operations.collect()
+}
+
+fn example(path: &str) -> String {
+    path.replace("{room}", "default").replace("{server}", "1")
+}
+
+#[test]
+fn without_the_right_token_a_request_reveals_and_changes_nothing() {
+    let folder = folder("api_tokens");
+    let (server, api) = Api::start(&folder, &[]);
+    let reader = api.with_token(&ask(&folder, &["api-token", "--read-only"]).0);
+    let mut requests = operations(&reader.get("/v1/openapi.json"));
+    let internal = [("GET", "/internal/tokens"), ("POST", "/internal/request")];
+    let others = [
+        ("GET", "/v1/openapi.json"),
+        ("GET", "/v1/nothing"),
+        ("OPTIONS", "/v1/rooms"),
+    ];
+    requests.extend(
+        others
+            .iter()
+            .chain(&internal)
+            .map(|(a, b)| (a.to_string(), b.to_string())),
+    );
+
+    let mut responses = BTreeSet::new();
+    for (method, path) in &requests {
+        for stranger in [api.with_token(""), api.with_token(&api.token[1..])] {
+            let origin = [("origin", "https://example.org")];
+            let mut response = stranger.send(method, &example(path), &origin, "");
+            response.headers_mut().remove("date");
+            let body = response.body_mut().read_to_string().unwrap();
+            responses.insert(format!(
+                "{} {:?} {body}",
+                response.status(),
+                response.headers()
+            ));
+        }
+        if method != "GET" {
+            assert_eq!(reader.call(method, &example(path), "").0, 403, "{path}");
+        }
+    }
+    assert_eq!(responses.len(), 1, "{responses:?}");
+    let response = responses.first().unwrap();
+    assert!(
+        response.starts_with("401") && !response.contains("access-control"),
+        "{response}"
+    );
+    assert_eq!(
+        reader.get("/v1/rooms")["rooms"].as_array().unwrap().len(),
+        1
+    );
+    for (method, path) in internal {
+        assert_eq!(api.call(method, path, "").0, 403, "{path}");
+    }
+    server.stop();
+}
+
+#[test]
+fn the_token_is_private_survives_a_restart_and_can_come_from_a_file() {
+    let folder = folder("api_token_files");
+    let server = Server::start(&folder, &[]);
+    let (text, code) = ask(&folder, &["api-token"]);
+    assert!(text.contains("is off") && code == Some(9), "{text}");
+    server.stop();
+
+    let (server, first) = Api::start(&folder, &[]);
+    assert_eq!(ask(&folder, &["api-token"]).0.trim(), first.token);
+    let key = fs::metadata(folder.join("synced-data/api.key")).unwrap();
+    assert_eq!(key.permissions().mode() & 0o077, 0);
+    server.stop();
+    let (server, second) = Api::start(&folder, &[]);
+    assert_eq!(first.token, second.token);
+    server.stop();
+
+    fs::write(folder.join("server.toml"), "api.token_file = \"token\"").unwrap();
+    fs::write(folder.join("token"), "short").unwrap();
+    let serve = "serve --game g --listen 127.0.0.1:0 --dashboard --config server.toml";
+    let (text, code) = ask(&folder, &Vec::from_iter(serve.split(' ')));
+    assert!(text.contains("32 to 512") && code == Some(3), "{text}");
+    let chosen = "0123456789abcdef".repeat(2);
+    fs::write(folder.join("token"), format!("{chosen}\n")).unwrap();
+    let (server, api) = Api::start(&folder, &["--config", "server.toml"]);
+    api.with_token(&chosen).get("/v1/server");
+    assert_eq!(
+        api.with_token(&first.token).call("GET", "/v1/server", "").0,
+        401
+    );
+    server.stop();
+}
+
+#[test]
+fn a_repeated_key_finds_its_room_and_a_request_without_one_creates_another() {
+    let (server, api) = Api::start(&folder("api_keys"), &[]);
+    let create = |headers: &[_]| {
+        let response = api.send("POST", "/v1/rooms", headers, "");
+        assert_eq!(response.status(), 201);
+        response.headers()["location"].to_str().unwrap().to_owned()
+    };
+    let [first, second] = ["match 1", "match 2"].map(|key| [("idempotency-key", key)]);
+    let rooms = [&first[..], &first, &second, &[], &[]].map(create);
+    assert_eq!(rooms[0], rooms[1]);
+    assert_eq!(BTreeSet::from_iter(&rooms).len(), 4);
+    api.get(&rooms[0]);
+    server.stop();
+}
+
+#[test]
+fn real_requests_and_responses_match_the_openapi_description() {
+    let (server, api) = Api::start(&folder("api_description"), &["--game-server", "external"]);
+    let description = api.get("/v1/openapi.json");
+    let mut unchecked = operations(&description);
+    let mut call = |request: &str, body: Value, expected: u16| {
+        let (method, target) = request.split_once(' ').unwrap();
+        let path = target.split('?').next().unwrap();
+        let target = example(&target.replace("{room}", "BBBBBB"));
+        let text = if body.is_null() {
+            String::new()
+        } else {
+            body.to_string()
+        };
+        let (status, response) = api.call(method, &target, &text);
+        assert_eq!(status, expected, "{request}: {response}");
+        let operation = &description["paths"][path][method.to_lowercase()];
+        let key = if status < 400 {
+            status.to_string()
+        } else {
+            "default".to_owned()
+        };
+        let mut bodies = vec![(&operation["responses"][key], &response)];
+        bodies.extend((!body.is_null()).then_some((&operation["requestBody"], &body)));
+        for (described, value) in bodies {
+            let schema = &described["content"]["application/json"]["schema"];
+            assert!(schema["$ref"].is_string(), "{request}: {described}");
+            assert_eq!(
+                openapi::check(&description, schema, value),
+                Ok(()),
+                "{request}"
+            );
+        }
+        unchecked.remove(&(method.to_owned(), path.to_owned()));
+        response
+    };
+    let none = || Value::Null;
+    let room = json!({"code": "BBBBBB", "persistent": true, "properties": {"level": 3}});
+    call("POST /v1/rooms", room.clone(), 201);
+    call("POST /v1/rooms", room, 409);
+    assert_eq!(call("GET /v1/rooms", none(), 200)["rooms"][0]["leader"], 1);
+    call("GET /v1/rooms/{room}", none(), 200);
+    call("POST /v1/rooms/{room}/move", json!({"to": [2]}), 422);
+    call("POST /v1/rooms/{room}/transfer", json!({"to": 2}), 422);
+    call("POST /v1/rooms/{room}/ticket", none(), 200);
+    call(
+        "POST /v1/rooms/{room}/respawn",
+        json!({"below": "Main"}),
+        422,
+    );
+    call(
+        "POST /v1/rooms/{room}/despawn",
+        json!({"who": {"player": 1}}),
+        422,
+    );
+    let backup = call("POST /v1/rooms/{room}/backup", none(), 200);
+    call("POST /v1/rooms/{room}/restore", backup, 200);
+    call("DELETE /v1/rooms/{room}?force=false", none(), 200);
+    call("GET /v1/rooms/{room}", none(), 404);
+    call("POST /v1/servers/{server}/drain", none(), 202);
+    let new = json!({"server": 2, "peer": "127.0.0.1:1", "players": "127.0.0.1:2"});
+    call("POST /v1/servers", json!({"servers": [new]}), 422);
+    call("POST /v1/servers/remove", json!({"servers": [1]}), 422);
+    call(
+        "POST /v1/kick",
+        json!({"who": {"address": "192.0.2.1"}, "ban_s": 60}),
+        200,
+    );
+    assert_eq!(
+        call("GET /v1/bans", none(), 200)["bans"][0]["who"],
+        "192.0.2.1"
+    );
+    call("GET /v1/server", none(), 200);
+    assert_eq!(
+        call("GET /v1/servers", none(), 200)["servers"][0]["server"],
+        1
+    );
+    call("DELETE /v1/bans?who=192.0.2.1", none(), 200);
+    call("DELETE /v1/bans?who=192.0.2.1", none(), 404);
+    call("GET /v1/players", none(), 200);
+
+    // Other operations need no more than a path.
+    for (method, path) in unchecked {
+        let response = &description["paths"][&path][method.to_lowercase()]["responses"]["200"];
+        if let Some(content) = response["content"].get("application/json") {
+            let checked =
+                openapi::check(&description, &content["schema"], &api.get(&example(&path)));
+            assert_eq!(checked, Ok(()), "{path}");
+        }
+    }
+    server.stop();
+}
+
+#[test]
+fn invalid_requests_get_json_errors() {
+    let (server, api) = Api::start(&folder("api_errors"), &[]);
+    let too_long = " ".repeat(limits::BODY_BYTES_MAX + 1);
+    for (method, path, body, status, reason) in [
+        ("POST", "/v1/rooms", "{", 400, "invalid request"),
+        (
+            "POST",
+            "/v1/rooms",
+            r#"{"nam": ""}"#,
+            400,
+            "unknown field `nam`",
+        ),
+        (
+            "POST",
+            "/v1/rooms",
+            r#"{"game": "dice"}"#,
+            422,
+            "does not carry",
+        ),
+        ("POST", "/v1/rooms", &too_long, 413, "too long"),
+        ("GET", "/v1/rooms?from=x", "", 400, "from"),
+        ("GET", "/v1/rooms/nonsense", "", 404, "not a room code"),
+        ("GET", "/v1/players?room=BBBBBB", "", 404, "no room"),
+        ("GET", "/v1/nothing", "", 404, "openapi.json"),
+        ("DELETE", "/v1/kick", "", 405, "openapi.json"),
+        (
+            "DELETE",
+            "/v1/rooms/default?force=true",
+            "",
+            422,
+            "default room",
+        ),
+        ("POST", "/v1/servers/2/drain", "", 404, "not in the cluster"),
+        (
+            "POST",
+            "/v1/kick",
+            r#"{"who": {"player": 1}}"#,
+            404,
+            "not in the session",
+        ),
+    ] {
+        let (found, body) = api.call(method, path, body);
+        assert!(
+            found == status && body["error"].as_str().unwrap().contains(reason),
+            "{path}: {found} {body}"
+        );
+    }
+    let mut stream = TcpStream::connect(api.url.trim_start_matches("http://")).unwrap();
+    let head = format!(
+        "GET / HTTP/1.1\r\nx: {}",
+        "x".repeat(limits::HEAD_BYTES_MAX)
+    );
+    stream
+        .write_all(&head.as_bytes()[..limits::HEAD_BYTES_MAX])
+        .unwrap();
+    let mut status = [0; 12];
+    stream.read_exact(&mut status).unwrap();
+    assert_eq!(&status, b"HTTP/1.1 431");
+    server.stop();
+}
+
+#[test]
+fn strangers_who_flood_the_api_do_not_lock_the_operator_out() {
+    let (server, api) = Api::start(&folder("api_flood"), &[]);
+    let connect = || TcpStream::connect(api.url.trim_start_matches("http://")).unwrap();
+    let idle: Vec<_> = (0..limits::ANONYMOUS_CONNECTIONS_MAX + 10)
+        .map(|_| connect())
+        .collect();
+    api.get("/v1/server");
+    assert_eq!((&idle[0]).read(&mut [0]).unwrap(), 0);
+
+    let (mut stream, mut responses) = (connect(), String::new());
+    let requests =
+        "GET /v1/rooms HTTP/1.1\r\n\r\n".repeat(5 * limits::ANONYMOUS_REQUESTS.burst as usize);
+    write!(
+        stream,
+        "{requests}GET /v1/rooms HTTP/1.1\r\nconnection: close\r\n\r\n"
+    )
+    .unwrap();
+    stream.read_to_string(&mut responses).unwrap();
+    assert!(responses.contains("HTTP/1.1 429"));
+    api.get("/v1/server");
+    server.stop();
+}
+
+/// Starts a server whose ports for players serve the API. Also returns its TCP port.
+fn public_server(folder: &Path) -> (Server, Api, String) {
+    let mut command = synced(
+        folder,
+        &[
+            "serve",
+            "--game",
+            "cups",
+            "--listen",
+            "127.0.0.1:0",
+            "--dashboard",
+        ],
+    );
+    command.envs([
+        ("SYNCED_API_PUBLIC", "true"),
+        ("SYNCED_TCP_LISTEN", "127.0.0.1:0"),
+    ]);
+    let mut server = Server::listening(command);
+    let api = Api::of(&mut server);
+    let route = server.invitation.split_once("?tcp=").map(|(_, rest)| rest);
+    // Without a route, the TCP port happens to be the UDP port.
+    let port = route
+        .unwrap_or(&server.address["127.0.0.1:".len()..])
+        .split('#')
+        .next();
+    let port = port.unwrap().to_owned();
+    (server, api, port)
+}
+
+#[test]
+fn the_curl_examples_of_the_guide_work() {
+    let folder = folder("api_guide");
+    let (server, api, port) = public_server(&folder);
+    let (_player, events) = connect(&server.invitation, "", "");
+    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let description = api.get("/v1/openapi.json");
+    let players = &description["components"]["schemas"]["PlayerList"];
+    assert_eq!(
+        openapi::check(&description, players, &api.get("/v1/players")),
+        Ok(())
+    );
+
+    let blocks = GUIDE
+        .split("```sh\n")
+        .skip(1)
+        .map(|rest| rest.split("```").next().unwrap());
+    let script: String = blocks.filter(|block| block.contains("curl")).collect();
+    let script = script
+        .replace("http://127.0.0.1:4880", &api.url)
+        .replace("4870", &port);
+    let setup = r#"synced() { "$0" "$@"; }
+        curl() { command curl --noproxy '*' -sS --fail-with-body -D headers "$@" && cat headers >&2; }"#;
+    let mut shell = Command::new("sh");
+    shell.args([
+        "-ec",
+        &format!("{setup}\n{script}"),
+        env!("CARGO_BIN_EXE_synced"),
+    ]);
+    let output = run(shell.current_dir(&folder));
+    let (bodies, headers) = (String::from_utf8_lossy(&output.stdout), error_text(&output));
+    assert!(output.status.success(), "{bodies}\n{headers}");
+    assert!(
+        bodies.contains(r#""removed":[{"player":1,"name":"Ann"}]"#),
+        "{bodies}"
+    );
+    let udp_port = server.address.rsplit(':').next().unwrap();
+    assert!(
+        headers.contains(&format!("alt-svc: h3=\":{udp_port}\"")),
+        "{headers}"
+    );
+    server.stop();
+}
