@@ -27,6 +27,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "synced-api",
         &[
+            "synced-server-core",
             "synced-events",
             "synced-transport",
             "synced-world",
@@ -49,6 +50,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "synced-server",
         &[
+            "synced-events",
             "synced-api",
             "synced-mods",
             "synced-server-core",
@@ -67,6 +69,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "synced-godot",
         &[
+            "synced-events",
             "synced-voice",
             "synced-capture",
             "synced-client",

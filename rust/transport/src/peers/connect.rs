@@ -284,7 +284,7 @@ mod tests {
         let (attempts, _) = during(PEER_FAST_RECONNECT_PERIOD).await;
         assert!((normal / 2..=normal + 2).contains(&attempts), "{attempts}");
         let (_, pending) = during(PEER_FAST_RECONNECT_PERIOD).await;
-        let slow = ratio(limits::PEER_IDLE_TIMEOUT, PEER_RECONNECT_INTERVAL);
+        let slow = ratio(PEER_IDLE_TIMEOUT, PEER_RECONNECT_INTERVAL);
         assert!(pending <= slow + 2, "{pending}");
         assert!(
             (normal..=3 * normal).contains(&timeouts.get()),
