@@ -8,6 +8,7 @@
 //! | [`terminal`] | runs the shell commands of the documentation |
 //! | [`setup`] | runs the scripts that download the tests' prerequisites |
 //! | [`server`], [`cluster`] | a `synced serve` process; five of them as a cluster |
+//! | [`redis`] | a Redis server, and what an export has stored in it |
 //! | [`relay`] | a UDP relay that emulates a bad network |
 //! | [`lan`] | a network of several hosts on this machine, with partitions |
 //! | [`browser`] | a headless Chromium, for the tests of web pages |
@@ -54,6 +55,7 @@ pub mod physics;
 pub mod player;
 pub mod ports;
 pub mod process;
+pub mod redis;
 pub mod relay;
 pub mod server;
 pub mod setup;

@@ -8,6 +8,7 @@ use axum::{
 };
 use http::{HeaderValue, StatusCode, header};
 use serde::Serialize;
+use serde_json::Value;
 use utoipa::ToSchema;
 
 /// A request has failed.
@@ -35,6 +36,21 @@ impl ApiError {
             status,
             message: message.to_string(),
             elsewhere: None,
+        }
+    }
+
+    /// Converts the response to an admin request that has failed.
+    pub(crate) fn of_response(response: &Value) -> Self {
+        let message = response["error"].as_str().unwrap_or("invalid response");
+        match (
+            response["leader_address"].as_str(),
+            response["kind"].as_str(),
+        ) {
+            (Some(address), _) => Self::elsewhere(address, message),
+            _ if response.get("leader").is_some() => Self::unavailable(message),
+            (_, Some("not_found")) => Self::not_found(message),
+            (_, Some("exists")) => Self::new(StatusCode::CONFLICT, message),
+            _ => Self::new(StatusCode::UNPROCESSABLE_ENTITY, message),
         }
     }
 

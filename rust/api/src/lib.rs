@@ -15,6 +15,7 @@ mod client;
 mod cluster;
 mod dashboard;
 mod error;
+mod feed;
 mod guard;
 pub mod limits;
 mod monitoring;
@@ -28,6 +29,7 @@ mod token;
 
 pub use self::{
     client::{Client, ClientError},
+    feed::{Feed, FeedPublisher},
     monitoring::{Monitor, Sample},
     serve::{ApiConfig, ApiServer},
     token::{InvalidToken, Token, Tokens},

@@ -54,3 +54,9 @@ pub const DOWN_PEER_TIMEOUT: Duration = Duration::from_millis(300);
 pub const REUSE_TIME_MAX: Duration = Duration::from_secs(30);
 /// How often a request is passed on to another server.
 pub const HOPS_MAX: u8 = 2;
+
+/// The maximum number of event streams and recordings of one server. Each has a copy of its world.
+pub const SUBSCRIPTIONS_MAX: usize = 64;
+/// The size of the log entries that may wait for one stream, in bytes. A reader that falls further
+/// behind continues with a snapshot.
+pub const SUBSCRIPTION_BYTES_MAX: usize = 4 * 1024 * 1024;

@@ -28,6 +28,7 @@ fn guarded() -> OpenApiRouter<ApiState> {
         .merge(routes::servers::routes())
         .merge(routes::rooms::routes())
         .merge(routes::worlds::routes())
+        .merge(routes::events::routes())
         .merge(routes::players::routes())
         .merge(routes::internal::routes())
 }

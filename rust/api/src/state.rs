@@ -12,7 +12,9 @@ use synced_transport::{
 };
 use tokio::time;
 
-use crate::{client::Client, error::ApiError, limits, monitoring::Monitor, token::Tokens};
+use crate::{
+    client::Client, error::ApiError, feed::Feed, limits, monitoring::Monitor, token::Tokens,
+};
 
 /// The path at which a server executes the admin requests that other servers forward.
 pub(crate) const FORWARD_PATH: &str = "/internal/request";
@@ -24,6 +26,7 @@ pub(crate) struct ApiState {
     requests: RequestSender,
     client: Client,
     monitor: Monitor,
+    feed: Feed,
     tokens: Option<Arc<Tokens>>,
 }
 
@@ -33,6 +36,7 @@ impl ApiState {
         credentials: Credentials,
         tokens: Option<Tokens>,
         monitor: Monitor,
+        feed: Feed,
     ) -> Self {
         let id = match credentials.subject() {
             Subject::Server(id) => id,
@@ -43,6 +47,7 @@ impl ApiState {
             requests,
             client: Client::new(credentials, limits::CONNECT_TIMEOUT),
             monitor,
+            feed,
             tokens: tokens.map(Arc::new),
         }
     }
@@ -54,6 +59,10 @@ impl ApiState {
 
     pub(crate) const fn client(&self) -> &Client {
         &self.client
+    }
+
+    pub(crate) const fn feed(&self) -> &Feed {
+        &self.feed
     }
 
     pub(crate) const fn monitor(&self) -> &Monitor {
@@ -99,20 +108,8 @@ pub(crate) fn typed<T: DeserializeOwned>(response: Value) -> Result<T, ApiError>
 }
 
 fn result_of(mut response: Value) -> Result<Value, ApiError> {
-    if let Some(value) = response.get_mut("ok") {
-        return Ok(value.take());
+    match response.get_mut("ok") {
+        Some(value) => Ok(value.take()),
+        None => Err(ApiError::of_response(&response)),
     }
-    let message = response["error"].as_str().unwrap_or("invalid response");
-    Err(
-        match (
-            response["leader_address"].as_str(),
-            response["kind"].as_str(),
-        ) {
-            (Some(address), _) => ApiError::elsewhere(address, message),
-            _ if response.get("leader").is_some() => ApiError::unavailable(message),
-            (_, Some("not_found")) => ApiError::not_found(message),
-            (_, Some("exists")) => ApiError::new(StatusCode::CONFLICT, message),
-            _ => ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message),
-        },
-    )
 }

@@ -31,6 +31,15 @@ pub enum SnapshotReason {
     Replaced,
 }
 
+/// The parts of a room whose JSON has changed.
+#[derive(Debug, Default)]
+pub struct Touched {
+    /// The nodes that have changed or are gone.
+    pub nodes: BTreeSet<NodeId>,
+    /// Whether any player has joined, changed or left.
+    pub has_players: bool,
+}
+
 /// Turns the states and updates of one room into events, each on one line.
 #[derive(Debug)]
 pub struct EventWriter {
@@ -117,12 +126,12 @@ impl EventWriter {
     }
 
     /// Returns the event `syncednode.commit` for the update that `follower` has just returned, or
-    /// `None` if events show nothing of it. Adds the nodes whose JSON has changed to `touched`.
+    /// `None` if events show nothing of it. Adds what has changed to `touched`.
     pub fn commit(
         &mut self,
         follower: &Follower,
         update: &Update,
-        touched: &mut BTreeSet<NodeId>,
+        touched: &mut Touched,
     ) -> Option<String> {
         #[derive(Serialize)]
         struct Data {
@@ -163,12 +172,7 @@ impl EventWriter {
         )
     }
 
-    fn apply(
-        &mut self,
-        change: &ViewChange,
-        out: &mut Vec<Box<RawValue>>,
-        touched: &mut BTreeSet<NodeId>,
-    ) {
+    fn apply(&mut self, change: &ViewChange, out: &mut Vec<Box<RawValue>>, touched: &mut Touched) {
         // Their paths are gone afterwards.
         let removed = match change {
             ViewChange::Despawn(node) => self.subtrees(&[*node]),
@@ -185,7 +189,7 @@ impl EventWriter {
         let _ = self.view.apply_change(change, &mut self.effects);
         for (node, path) in removed {
             if self.view.node(node).is_none() {
-                touched.insert(node);
+                touched.nodes.insert(node);
                 push(
                     out,
                     NodeChange {
@@ -198,11 +202,15 @@ impl EventWriter {
         }
         self.describe(change, out);
         match *change {
-            ViewChange::Reparent { node, .. } => touched.extend(self.subtrees(&[node])),
+            ViewChange::Reparent { node, .. } => touched.nodes.extend(self.subtrees(&[node])),
             ViewChange::Set { .. }
             | ViewChange::Enter(_)
             | ViewChange::Reshape(_)
-            | ViewChange::Owner(..) => touched.extend(change.node()),
+            | ViewChange::Owner(..) => touched.nodes.extend(change.node()),
+            ViewChange::Player(_)
+            | ViewChange::Team(..)
+            | ViewChange::Muted(..)
+            | ViewChange::PlayerLeft(_) => touched.has_players = true,
             _ => {}
         }
     }
@@ -216,7 +224,7 @@ impl EventWriter {
             ViewChange::Set {
                 property, value, ..
             } => Operation::Set {
-                property: node?.property(*property)?.path(),
+                property: json::property_name(node?.property(*property)?),
                 value: json::value(value),
             },
             ViewChange::Call {

@@ -1,12 +1,10 @@
 //! Continues the export of one room from the cursor that a sink has stored.
 
-use std::collections::BTreeSet;
-
-use synced_protocol::{id::NodeId, message::LogEntry, replica};
+use synced_protocol::{message::LogEntry, replica};
 use synced_world::World;
 
 use crate::{
-    cloud_event::{EventWriter, SnapshotReason},
+    cloud_event::{EventWriter, SnapshotReason, Touched},
     cursor::Cursor,
     feed::{FeedItem, Follower, RoomName},
 };
@@ -20,8 +18,8 @@ pub struct Batch {
     pub cursor: Option<Cursor>,
     /// The reason of the batch's last snapshot. If it is set, a read model must be rebuilt.
     pub snapshot: Option<SnapshotReason>,
-    /// The nodes that have changed or are gone.
-    pub touched: BTreeSet<NodeId>,
+    /// The parts of the room that the commits have changed.
+    pub touched: Touched,
 }
 
 /// Turns a room's feed into batches, and leaves out what the sink already has.

@@ -1,6 +1,6 @@
 //! What a server reports about a room, and the copy of the world that follows those reports.
 
-use std::{fmt, sync::Arc};
+use std::{fmt, str::FromStr, sync::Arc};
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -23,6 +23,18 @@ impl fmt::Display for RoomName {
             Some(code) => code.fmt(f),
             None => f.write_str("default"),
         }
+    }
+}
+
+impl FromStr for RoomName {
+    type Err = <RoomCode as FromStr>::Err;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        Ok(Self(if text == "default" {
+            None
+        } else {
+            Some(text.parse()?)
+        }))
     }
 }
 
@@ -53,6 +65,23 @@ pub enum FeedItem {
         /// The size of the room's world.
         world_bytes: usize,
     },
+}
+
+impl FeedItem {
+    /// Returns the memory that the item keeps in use, in bytes. An unloaded room counts for the
+    /// copy of its world that a [`History`](crate::History) keeps.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        /// The item itself, its place in queues, and the headers of its allocations.
+        const OVERHEAD_BYTES: usize = 128;
+        OVERHEAD_BYTES
+            + match self {
+                Self::Entry(_, entry) => entry.len(),
+                Self::World(world, _) => world.bytes(),
+                Self::Unloaded { world_bytes, .. } => world_bytes + size_of::<Follower>(),
+                Self::Leads(_) => 0,
+            }
+    }
 }
 
 /// A copy of a room's world that applies the room's log.

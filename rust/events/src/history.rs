@@ -6,9 +6,6 @@ use synced_protocol::id::{GroupId, LogIndex};
 
 use crate::feed::{FeedEvent, FeedItem, Follower, RoomName};
 
-/// The memory that an item takes apart from its content, in bytes.
-const ITEM_OVERHEAD_BYTES: usize = 128;
-
 /// Keeps what an export needs to continue after its sink was unavailable, or in place of another
 /// server. The oldest items give way to new ones, whichever room they belong to.
 #[derive(Debug)]
@@ -78,7 +75,7 @@ impl History {
             }
             FeedItem::Unloaded { .. } => {}
         }
-        self.bytes += cost(&item);
+        self.bytes += item.bytes();
         self.count += 1;
         history.items.push_back(item);
         self.order.push_back(room);
@@ -104,7 +101,7 @@ impl History {
         let room = self.rooms.get_mut(&id)?;
         let item = room.items.pop_front()?;
         room.start += 1;
-        self.bytes -= cost(&item);
+        self.bytes -= item.bytes();
         match item {
             FeedItem::Entry(index, entry) => drop(room.base.apply(index, &entry)),
             FeedItem::World(world, time) => _ = room.base.replace(&world, time),
@@ -171,20 +168,9 @@ impl RoomHistory {
             .range(first.min(self.items.len())..)
             .take_while(|item| {
                 let fits = bytes < bytes_max;
-                bytes += cost(item);
+                bytes += item.bytes();
                 fits
             });
         Some(items.cloned().collect())
     }
-}
-
-/// Returns the memory that an item keeps in use. An unloaded room is charged for its base.
-fn cost(item: &FeedItem) -> usize {
-    ITEM_OVERHEAD_BYTES
-        + match item {
-            FeedItem::Entry(_, entry) => entry.len(),
-            FeedItem::World(world, _) => world.bytes(),
-            FeedItem::Unloaded { world_bytes, .. } => *world_bytes + size_of::<RoomHistory>(),
-            FeedItem::Leads(_) => 0,
-        }
 }

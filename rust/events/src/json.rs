@@ -12,7 +12,7 @@ use synced_protocol::{
     mutation::{Origin, ParentRef},
     value::Value,
 };
-use synced_world::{Node, World};
+use synced_world::{Node, Property, World};
 
 /// Returns the whole state of a room.
 #[must_use]
@@ -79,7 +79,7 @@ pub fn node<'a>(world: &World, node: &'a Node) -> impl Serialize + use<'a> {
         properties: Map(move || {
             node.properties()
                 .iter()
-                .map(|it| (it.path(), value(it.value())))
+                .map(|it| (property_name(it), value(it.value())))
         }),
     }
 }
@@ -93,6 +93,15 @@ pub fn path(world: &World, node: NodeId) -> String {
     let mut names: Vec<_> = names.filter(|name| !name.is_empty()).collect();
     names.reverse();
     names.join("/")
+}
+
+/// Returns `score` for a property of the node itself, and `Label:text` for one of a child.
+#[must_use]
+pub fn property_name(property: &Property) -> &str {
+    let path = property.path();
+    path.strip_prefix(".:")
+        .filter(|name| !name.contains(':'))
+        .unwrap_or(path)
 }
 
 /// Returns the nearest synced node above a node, if there is one.

@@ -12,7 +12,7 @@ mod feed;
 mod history;
 pub mod json;
 
-pub use cloud_event::{EventWriter, SnapshotReason};
+pub use cloud_event::{EventWriter, SnapshotReason, Touched};
 pub use cursor::{Cursor, InvalidCursor};
 pub use exporter::{Batch, Exporter};
 pub use feed::{FeedEvent, FeedItem, Follower, RoomName};

@@ -11,6 +11,7 @@ mod api;
 mod backup;
 mod catching_up;
 mod disk;
+mod export;
 mod failover;
 mod linearizable;
 mod membership;

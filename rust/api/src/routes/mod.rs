@@ -1,5 +1,6 @@
 //! The routes for operating servers, rooms and players.
 
+pub(crate) mod events;
 pub(crate) mod internal;
 pub(crate) mod players;
 pub(crate) mod rooms;

@@ -22,7 +22,8 @@ use tokio::{
 
 use self::connections::Connections;
 use crate::{
-    caller::Caller, limits, monitoring::Monitor, router::router, state::ApiState, token::Tokens,
+    caller::Caller, feed::Feed, limits, monitoring::Monitor, router::router, state::ApiState,
+    token::Tokens,
 };
 
 /// What the API needs from its server.
@@ -36,6 +37,8 @@ pub struct ApiConfig {
     pub tokens: Option<Tokens>,
     /// The source of the metrics and the probes.
     pub monitor: Monitor,
+    /// The source of the states and the events of rooms.
+    pub feed: Feed,
     /// A port for plain HTTP.
     pub listener: Option<net::TcpListener>,
 }
@@ -75,6 +78,7 @@ impl ApiServer {
                 config.credentials,
                 config.tokens,
                 config.monitor,
+                config.feed,
             );
             (config.listener.map(register).transpose()?, router(state))
         };

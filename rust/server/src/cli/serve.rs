@@ -7,6 +7,7 @@ use serde::Serialize;
 use synced_protocol::limits::{MAX_GAME_BYTES, MAX_ROOM_NAME_BYTES};
 
 use crate::config::{
+    export::RedisUrl,
     game_server::GameServerCommand,
     values::{
         BoundedInt, EpsilonSetting, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat,
@@ -79,6 +80,8 @@ pub(crate) struct SettingFlags {
     stats_file: Option<FilePath>,
     #[command(flatten)]
     cluster: ClusterSettingFlags,
+    #[command(flatten)]
+    export: ExportSettingFlags,
     /// The maximum number of players
     #[arg(long, value_name = "NUMBER")]
     players_max: Option<BoundedInt<1, 10_000>>,
@@ -102,4 +105,14 @@ struct ClusterSettingFlags {
     /// The UDP address on which a cluster member listens for other servers
     #[arg(long, value_name = "ADDRESS")]
     peer_listen: Option<ListenAddress>,
+}
+
+#[derive(Debug, Args, Serialize)]
+struct ExportSettingFlags {
+    /// Export the confirmed changes of all rooms to JSON Lines files in this folder
+    #[arg(long = "export-dir", value_name = "FOLDER")]
+    events_dir: Option<FilePath>,
+    /// Export the confirmed changes and the state of all rooms to this Redis server
+    #[arg(long = "export-redis", value_name = "URL")]
+    redis: Option<RedisUrl>,
 }

@@ -3,6 +3,7 @@
 pub(crate) mod api;
 pub(crate) mod checks;
 pub(crate) mod cluster;
+pub(crate) mod export;
 pub(crate) mod game_server;
 pub(crate) mod layers;
 pub(crate) mod rooms;

@@ -16,6 +16,7 @@ use synced_transport::clock;
 
 use super::{
     api::ApiSettings,
+    export::ExportSettings,
     game_server::GameServerCommand,
     layers::{self, Layer, variable_of},
     rooms::{GameSettings, RoomSettings},
@@ -81,6 +82,7 @@ pub(crate) struct Settings {
     pub(crate) segmentation_offload: bool,
     pub(crate) tcp: TcpSettings,
     pub(crate) api: ApiSettings,
+    pub(crate) export: ExportSettings,
     rooms: RoomSettings,
     pub(crate) cluster: ClusterSettings,
     #[serde(default)]
@@ -165,6 +167,7 @@ impl Settings {
             epoch_offset: clock::unix_now() - clock::now(),
             resume_grace: self.resume_grace_ms.0,
             host_rights: self.host_rights,
+            watches_all_rooms: self.export.is_enabled(),
             game_servers: self
                 .games()?
                 .iter()

@@ -2,7 +2,7 @@
 
 use std::{fs, net::TcpListener, path::Path};
 
-use synced_api::{ApiConfig, Monitor, Token, Tokens};
+use synced_api::{ApiConfig, Feed, Monitor, Token, Tokens};
 use synced_transport::ClusterEndpoint;
 
 use super::deployment::Deployment;
@@ -16,6 +16,7 @@ pub(super) fn configure(
     settings: &ApiSettings,
     deployment: &dyn Deployment,
     endpoint: &ClusterEndpoint,
+    feed: Feed,
 ) -> Result<ApiConfig, Failure> {
     let listener = settings.listen.map(|listen| {
         if !listen.0.ip().is_loopback() {
@@ -33,6 +34,7 @@ pub(super) fn configure(
     Ok(ApiConfig {
         requests: endpoint.requests(),
         credentials: deployment.peer_endpoint().credentials,
+        feed,
         monitor: Monitor::new(endpoint.players().stats(), endpoint.peer_stats()),
         listener: listener.transpose()?,
         tokens: needs_tokens

@@ -9,6 +9,8 @@ mod cluster_member;
 pub(crate) mod cluster_store;
 mod deployment;
 mod disk;
+mod export;
+mod feed_readers;
 mod game_servers;
 mod leaderless;
 pub(crate) mod logging;

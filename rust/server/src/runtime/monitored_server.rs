@@ -22,6 +22,8 @@ use synced_server_core::{
 };
 use synced_transport::clock;
 
+use super::feed_readers::FeedReaders;
+
 /// How often the report is updated and the wall clock checked.
 const REPORT_INTERVAL: Micros = Micros::from_secs(1);
 /// How often the demands for game servers are updated, if any game has game servers.
@@ -105,6 +107,7 @@ pub(crate) struct MonitoredServer {
     server: Server,
     control: ServerControl,
     monitor: Monitor,
+    readers: FeedReaders,
     reports_at: Micros,
     game_servers_at: Option<Micros>,
     leader: LatencyHistogram,
@@ -123,12 +126,14 @@ impl MonitoredServer {
         server: Server,
         control: ServerControl,
         monitor: Monitor,
+        readers: FeedReaders,
         has_game_servers: bool,
     ) -> Self {
         Self {
             server,
             control,
             monitor,
+            readers,
             reports_at: Micros::ZERO,
             game_servers_at: has_game_servers.then_some(Micros::ZERO),
             leader: LatencyHistogram::default(),
@@ -189,7 +194,12 @@ impl Logic for MonitoredServer {
                 self.server.set_rules(&game, rules);
             }
         }
+        let is_woken = matches!(event, Event::Woken);
         self.server.handle(now, event);
+        if is_woken {
+            self.readers.on_woken(now, &mut self.server);
+        }
+        self.readers.deliver(&mut self.server);
         if self.control.stop_requested.swap(false, Ordering::Acquire) {
             self.monitor.begin_stop();
             self.server.begin_stop(now);
@@ -227,6 +237,7 @@ impl Logic for MonitoredServer {
             self.server.poll_deadline(),
             Some(self.reports_at),
             self.game_servers_at,
+            self.readers.deadline(),
         ];
         deadlines.into_iter().flatten().min()
     }
@@ -245,6 +256,7 @@ impl PeerLogic for MonitoredServer {
             );
         }
         self.server.handle_peer(now, event);
+        self.readers.deliver(&mut self.server);
     }
 
     fn poll_peer_output(&mut self) -> Option<PeerOutput> {

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use synced_api::ApiServer;
+use synced_api::{ApiServer, Feed};
 use synced_transport::{
     ClusterEndpoint, PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerEndpointConfig,
     ServerIdentity, Waker, http::HttpSender,
@@ -15,6 +15,8 @@ use super::{
     certificate_files::CertificateFiles,
     cluster_member::ClusterMember,
     deployment::{Deployment, OpenedServer},
+    export::Export,
+    feed_readers::FeedReaders,
     game_servers::GameServers,
     mod_files::ModFiles,
     monitored_server::{MonitoredServer, ServerControl},
@@ -48,18 +50,25 @@ pub(crate) fn run(
         Some(cluster) => Box::new(ClusterMember::load(cluster.clone())?),
         None => Box::new(Standalone::new(&config.settings)?),
     };
-    let (supervisor, _api) = start(config, &*deployment, has_dashboard)?;
-    supervisor.run_until_stopped(&runtime, stops)
+    let (supervisor, _api, export) = start(config, &*deployment, has_dashboard)?;
+    let stopped = supervisor.run_until_stopped(&runtime, stops);
+    if let Some(export) = export {
+        export.finish();
+    }
+    stopped
 }
 
 fn start(
     config: Config,
     deployment: &dyn Deployment,
     has_dashboard: bool,
-) -> Result<(Supervisor, ApiServer), Failure> {
+) -> Result<(Supervisor, ApiServer, Option<Export>), Failure> {
     let (http, handed_over) = ApiServer::channel();
     let endpoint = bind(&config, deployment, http)?;
-    let api = api::configure(&config.settings.api, deployment, &endpoint)?;
+    let waker = Waker::new();
+    let (feed, streams) = Feed::new(waker.clone());
+    let api = api::configure(&config.settings.api, deployment, &endpoint, feed)?;
+    let (export, exported) = Export::start(&config.settings.export, &api.monitor)?.unzip();
     let api_lines = api::announcement(&api, has_dashboard);
     let (settings, players) = (&config.settings, endpoint.players());
     let (local, peer_addr, fingerprint) = (
@@ -108,11 +117,12 @@ fn start(
         stats: stats.map(|file| StatsFile::new(&file.0, players.stats(), peer_stats)),
     };
 
-    let (control, waker) = (ServerControl::default(), Waker::new());
+    let control = ServerControl::default();
     let server = MonitoredServer::new(
         server,
         control.clone(),
         api.monitor.clone(),
+        FeedReaders::new(streams, exported),
         has_game_servers,
     );
     if let Some(stats) = &files.stats {
@@ -126,7 +136,7 @@ fn start(
     ))?;
     let game_servers = GameServers::start(settings, url, control.clone())?;
     let supervisor = Supervisor::new(handle, control, waker, files, game_servers, announcer);
-    Ok((supervisor, api))
+    Ok((supervisor, api, export))
 }
 
 /// Returns the URL at which a game server on this machine reaches its room.

@@ -1,0 +1,176 @@
+//! Serves a room's state, and its changes as a stream.
+
+use std::{convert::Infallible, time::Duration};
+
+use axum::{
+    body::Body,
+    extract::{Path, State},
+    response::IntoResponse,
+};
+use futures_util::{StreamExt, stream};
+use http::header;
+use serde_json::{Map, Value};
+use synced_events::{Cursor, EventWriter, SnapshotReason, Touched, json};
+use tokio::{task, time};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::{
+    error::ApiError,
+    feed::subscription::{Step, Subscription},
+    state::ApiState,
+};
+
+/// How long a stream may be silent. Proxies and clients give up on a longer silence.
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
+
+pub(crate) fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::default()
+        .routes(routes!(get_state))
+        .routes(routes!(stream_events))
+}
+
+/// The confirmed state of a room.
+#[derive(ToSchema)]
+#[expect(
+    dead_code,
+    reason = "this only describes what `synced_events::json` writes"
+)]
+struct RoomState {
+    log_index: u64,
+    /// 16 hexadecimal digits, which are the same on all servers for the same state.
+    digest: String,
+    /// The player with the host role, or 0.
+    host: u32,
+    players: Vec<StatePlayer>,
+    nodes: Vec<StateNode>,
+}
+
+#[derive(ToSchema)]
+#[expect(
+    dead_code,
+    reason = "this only describes what `synced_events::json` writes"
+)]
+struct StatePlayer {
+    id: u32,
+    name: String,
+    identity: Option<String>,
+    team: u8,
+    roles: Vec<String>,
+    muted: bool,
+}
+
+#[derive(ToSchema)]
+#[expect(
+    dead_code,
+    reason = "this only describes what `synced_events::json` writes"
+)]
+struct StateNode {
+    /// 16 hexadecimal digits.
+    id: String,
+    /// The nearest synced node above this one.
+    parent: Option<String>,
+    path: String,
+    name: String,
+    /// Whether the node belongs to a spawned scene.
+    spawned: bool,
+    /// The owning player, or 0.
+    owner: u32,
+    /// The confirmed values. Players choose them, so escape them for display.
+    #[schema(value_type = Object)]
+    properties: Map<String, Value>,
+}
+
+/// Returns a room's state.
+///
+/// The state includes every change that was confirmed before the request, and all hidden nodes.
+#[utoipa::path(
+    get,
+    path = "/v1/rooms/{room}/state",
+    tag = "worlds",
+    params(("room" = String, Path, description = "The room's code, or `default`")),
+    responses((status = 200, description = "The state", body = RoomState)),
+)]
+async fn get_state(
+    State(state): State<ApiState>,
+    Path(room): Path<String>,
+) -> Result<impl IntoResponse, ApiError> {
+    let subscription = Subscription::open(state.feed(), &room).await?;
+    let text = task::spawn_blocking(move || {
+        serde_json::to_string(&json::room(subscription.follower().world()))
+    });
+    let text = text
+        .await
+        .map_err(ApiError::internal)?
+        .map_err(ApiError::internal)?;
+    Ok(([(header::CONTENT_TYPE, "application/json")], text))
+}
+
+/// Streams a room's changes.
+///
+/// Each Server-Sent Event is a CloudEvent. The first is a snapshot, and so is the next one after
+/// the reader has fallen behind. The stream ends if the room closes or leaves the answering server.
+#[utoipa::path(
+    get,
+    path = "/v1/rooms/{room}/events",
+    tag = "worlds",
+    params(("room" = String, Path, description = "The room's code, or `default`")),
+    responses((status = 200, description = "The events", content_type = "text/event-stream", body = String)),
+)]
+async fn stream_events(
+    State(state): State<ApiState>,
+    Path(room): Path<String>,
+) -> Result<impl IntoResponse, ApiError> {
+    let subscription = Subscription::open(state.feed(), &room).await?;
+    let mut writer = EventWriter::new(subscription.room(), &Default::default());
+    let first = message(&writer.snapshot(subscription.follower(), SnapshotReason::Start));
+    let rest = stream::unfold(Some((subscription, writer)), async |open| {
+        let (mut subscription, mut writer) = open?;
+        let next = time::timeout(
+            KEEP_ALIVE_INTERVAL,
+            next_event(&mut subscription, &mut writer),
+        )
+        .await;
+        let (text, is_last) = match next {
+            Ok(event) => event
+                .map(|(event, is_last)| (message(&event), is_last))
+                .ok()?,
+            Err(_) => (":\n\n".to_owned(), false),
+        };
+        Some((text, (!is_last).then_some((subscription, writer))))
+    });
+    let body = Body::from_stream(stream::iter([first]).chain(rest).map(Ok::<_, Infallible>));
+    Ok(([(header::CONTENT_TYPE, "text/event-stream")], body))
+}
+
+/// Returns the next event, and whether it is the last.
+async fn next_event(
+    subscription: &mut Subscription,
+    writer: &mut EventWriter,
+) -> Result<(String, bool), ApiError> {
+    loop {
+        let step = subscription.next().await?;
+        let follower = subscription.follower();
+        match step {
+            Step::Update(update) => {
+                if let Some(event) = writer.commit(follower, &update, &mut Touched::default()) {
+                    return Ok((event, false));
+                }
+            }
+            Step::Replaced(reason) => return Ok((writer.snapshot(follower, reason), false)),
+            Step::Closed => {
+                return Ok((
+                    writer.closed(Cursor {
+                        is_closed: true,
+                        ..Cursor::of(follower)
+                    }),
+                    true,
+                ));
+            }
+        }
+    }
+}
+
+fn message(event: &str) -> String {
+    format!("data: {event}\n\n")
+}
