@@ -136,12 +136,12 @@ impl Redis {
             keys.sort();
             let mut nodes = Vec::new();
             for key in keys {
-                let id = key.rsplit(':').next();
+                let id = key.rsplit(':').next().unwrap_or_default();
                 let is_listed: bool = redis.sismember(format!("synced:{room}:nodes"), id)?;
                 let hash: HashMap<String, String> = redis.hgetall(&key)?;
                 let properties = hash.iter().filter_map(|(field, text)| Some((field.strip_prefix("property:")?.to_owned(), parse(text))));
                 nodes.push(json!({
-                    "id": id.filter(|_| is_listed),
+                    "id": is_listed.then_some(id),
                     "parent": hash.get("parent").filter(|parent| !parent.is_empty()),
                     "path": hash.get("path"),
                     "name": hash.get("name"),
