@@ -60,7 +60,9 @@ export class Chart {
       series: [{}, ...Object.values(series).map(line)],
     };
     this.#plot = new uPlot(options, [[], ...this.#names.map(() => [])], host);
-    this.#observer = new ResizeObserver(() => this.#plot.setSize({ width: host.clientWidth, height: HEIGHT }));
+    // Resizing within the observer's callback would notify it again in the same frame.
+    const resize = () => this.#plot.setSize({ width: host.clientWidth, height: HEIGHT });
+    this.#observer = new ResizeObserver(() => requestAnimationFrame(resize));
     this.#observer.observe(host);
   }
 

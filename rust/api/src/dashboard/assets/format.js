@@ -19,6 +19,8 @@ export function minutes(total) {
 
 export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
 
+export const shortened = (text, length) => (text.length > length ? `${text.slice(0, length)}…` : text);
+
 /** Formats a property's value as JSON, with fractions rounded to six significant digits. */
 export function value(json) {
   if (Array.isArray(json)) return `[${json.map(value).join(", ")}]`;

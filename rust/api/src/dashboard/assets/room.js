@@ -26,7 +26,7 @@ export function roomPage(code) {
     empty: "No properties.",
     columns: [
       { title: "Property", value: ([name]) => name },
-      { title: "Confirmed value", class: "value", show: (_, [, value]) => shorten(format.value(value)) },
+      { title: "Confirmed value", class: "value", show: (_, [, value]) => format.shortened(format.value(value), VALUE_CHARACTERS_MAX) },
     ],
   });
   const inspector = element("div", { class: "inspector", tabindex: 0, role: "region", "aria-label": "Selected node" }, facts, properties.element);
@@ -88,8 +88,4 @@ function describe(world, node) {
   const facts = [["Owner", world.playerName(node.owner) ?? "none"], ["Origin", node.spawned ? "spawned" : "part of a scene"], ["ID", node.id]];
   const terms = facts.flatMap(([term, text]) => [element("dt", {}, term), element("dd", {}, isolated(text))]);
   return [element("h3", {}, isolated(world.path(node))), element("dl", {}, ...terms)];
-}
-
-function shorten(text) {
-  return text.length > VALUE_CHARACTERS_MAX ? `${text.slice(0, VALUE_CHARACTERS_MAX)}… (${format.plural(text.length, "character")})` : text;
 }

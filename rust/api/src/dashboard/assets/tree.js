@@ -80,7 +80,7 @@ export class Tree {
       "aria-expanded": this.#isBranch(node) && String(!this.#collapsed.has(node.id)),
     };
     const preview = Object.entries(node.properties).slice(0, PREVIEW_PROPERTIES_MAX).map(([name, value]) =>
-      element("span", {}, `${name} `, element("bdi", {}, format.value(value).slice(0, PREVIEW_CHARACTERS_MAX))));
+      element("span", {}, `${name} `, element("bdi", {}, format.shortened(format.value(value), PREVIEW_CHARACTERS_MAX))));
     const label = element("bdi", { class: "label" }, this.#filter ? this.#world.path(node) : node.label);
     const row = element("div", attributes, element("span", { class: "arrow" }), label, element("span", { class: "preview" }, ...preview));
     row.style.paddingLeft = `${depth * INDENT_PX}px`;
