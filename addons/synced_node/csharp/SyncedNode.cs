@@ -148,6 +148,8 @@ public static class SyncedSession
     public static long ApplyBudgetUsec { get => Native.Get("apply_budget_usec").As<long>(); set => Native.Set("apply_budget_usec", value); }
     public static long VoiceChannels { get => Native.Get("voice_channels").As<long>(); set => Native.Set("voice_channels", value); }
     public static long VoiceSpeakersMax { get => Native.Get("voice_speakers_max").As<long>(); set => Native.Set("voice_speakers_max", value); }
+    public static bool ReplayPaused { get => Native.Get("replay_paused").As<bool>(); set => Native.Set("replay_paused", value); }
+    public static double ReplaySpeed { get => Native.Get("replay_speed").As<double>(); set => Native.Set("replay_speed", value); }
     public static void BlockVoice(long playerId, bool blocked = true) => Native.Call("block_voice", playerId, blocked);
     public static Signal ChangeRoom(string room, Array carriedNodes = null, Dictionary options = null) => Native.Call("change_room", room, carriedNodes ?? new(), options ?? new()).As<Signal>();
     public static void ClearCache() => Native.Call("clear_cache");
@@ -168,6 +170,8 @@ public static class SyncedSession
     public static long GetPlayerTeam(long playerId = 0) => Native.Call("get_player_team", playerId).As<long>();
     public static Dictionary GetPlayers() => Native.Call("get_players").As<Dictionary>();
     public static long GetRemoteSenderId() => Native.Call("get_remote_sender_id").As<long>();
+    public static double GetReplayLength() => Native.Call("get_replay_length").As<double>();
+    public static double GetReplayPosition() => Native.Call("get_replay_position").As<double>();
     public static string GetRoomCode() => Native.Call("get_room_code").As<string>();
     public static Dictionary GetRoomInfo() => Native.Call("get_room_info").As<Dictionary>();
     public static double GetRoundTripMsec() => Native.Call("get_round_trip_msec").As<double>();
@@ -186,6 +190,7 @@ public static class SyncedSession
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
     public static bool IsPlayerMuted(long playerId = 0) => Native.Call("is_player_muted", playerId).As<bool>();
+    public static bool IsReplaying() => Native.Call("is_replaying").As<bool>();
     public static bool IsVoiceBlocked(long playerId) => Native.Call("is_voice_blocked", playerId).As<bool>();
     public static bool IsVoiceMuted(long playerId) => Native.Call("is_voice_muted", playerId).As<bool>();
     public static Signal JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Signal>();
@@ -194,10 +199,12 @@ public static class SyncedSession
     public static Signal ListRooms(Dictionary filter = null, Dictionary options = null) => Native.Call("list_rooms", filter ?? new(), options ?? new()).As<Signal>();
     public static void MuteVoice(long playerId, bool muted = true) => Native.Call("mute_voice", playerId, muted);
     public static Error PlayOffline(Dictionary options = null) => Native.Call("play_offline", options ?? new()).As<Error>();
+    public static Error PlayRecording(string path) => Native.Call("play_recording", path).As<Error>();
     public static Signal QuickMatch(Dictionary filter = null, Dictionary options = null) => Native.Call("quick_match", filter ?? new(), options ?? new()).As<Signal>();
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
     public static long ResetWorld() => Native.Call("reset_world").As<long>();
     public static Error SaveWorld(string path) => Native.Call("save_world", path).As<Error>();
+    public static void SeekReplay(double position) => Native.Call("seek_replay", position);
     public static Error SendMessage(byte[] bytes, long transferMode = 2, long channel = 0) => Native.Call("send_message", bytes, transferMode, channel).As<Error>();
     public static Error SendMessageTo(long[] playerIds, byte[] bytes, long transferMode = 2, long channel = 0) => Native.Call("send_message_to", playerIds, bytes, transferMode, channel).As<Error>();
     public static void SetAway(bool away) => Native.Call("set_away", away);
@@ -232,6 +239,9 @@ public static class SyncedSession
     public static event System.Action<long, string, string> MutationRejected { add => Native.Connect("mutation_rejected", Callable.From(value)); remove => Native.Disconnect("mutation_rejected", Callable.From(value)); }
     public static event System.Action<string> CaptureStarted { add => Native.Connect("capture_started", Callable.From(value)); remove => Native.Disconnect("capture_started", Callable.From(value)); }
     public static event System.Action<string> CaptureLost { add => Native.Connect("capture_lost", Callable.From(value)); remove => Native.Disconnect("capture_lost", Callable.From(value)); }
+    public static event System.Action ReplaySeeked { add => Native.Connect("replay_seeked", Callable.From(value)); remove => Native.Disconnect("replay_seeked", Callable.From(value)); }
+    public static event System.Action ReplayFinished { add => Native.Connect("replay_finished", Callable.From(value)); remove => Native.Disconnect("replay_finished", Callable.From(value)); }
+    public static event System.Action<string> ReplayCut { add => Native.Connect("replay_cut", Callable.From(value)); remove => Native.Disconnect("replay_cut", Callable.From(value)); }
 }
 
 public sealed record SyncedSpawner(Node Native)

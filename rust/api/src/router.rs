@@ -29,6 +29,7 @@ fn guarded() -> OpenApiRouter<ApiState> {
         .merge(routes::rooms::routes())
         .merge(routes::worlds::routes())
         .merge(routes::events::routes())
+        .merge(routes::recording::routes())
         .merge(routes::players::routes())
         .merge(routes::internal::routes())
 }

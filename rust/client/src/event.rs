@@ -253,6 +253,12 @@ pub enum SessionEvent {
     MessagesDropped(PlayerId),
     /// Statistics of the session, about once a second.
     Stats(Box<ClientStats>),
+
+    /// The playback of a recording moves to this session time, and all live data so far is void.
+    /// It starts the commit that leads to the world of that time.
+    PlaybackJumped(Micros),
+    /// The preceding events have brought the playback of a recording to this point.
+    Played(PlaybackPoint),
 }
 
 impl SessionEvent {
@@ -272,7 +278,8 @@ impl SessionEvent {
     pub const fn is_part_of_commit(&self) -> bool {
         matches!(
             self,
-            Self::Spawned(_)
+            Self::PlaybackJumped(_)
+                | Self::Spawned(_)
                 | Self::Reshaped(_)
                 | Self::Despawned { .. }
                 | Self::SceneEnded { .. }
@@ -323,6 +330,17 @@ pub enum EndReason {
     /// The session could not be resumed: the player was away for too long, or the server has
     /// restarted without its state.
     Expired,
+    /// A recording cannot be played. The string describes the cause.
+    Unplayable(String),
+}
+
+/// A point in the playback of a recording.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct PlaybackPoint {
+    /// The time since the start of the recording.
+    pub position: Micros,
+    /// The number of seeks that the game had asked for until then.
+    pub seeks: u64,
 }
 
 /// A spawned node.

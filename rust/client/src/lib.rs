@@ -8,6 +8,7 @@
 //! | [`session`] | handshake, snapshot, commits, failover and reconnection |
 //! | [`command`], [`event`] | commands from the game, and events for the game |
 //! | [`mod@session_channel`] | passes commands and events between threads without blocking |
+//! | [`spectator`] | turns a recording into the events of a session |
 //! | [`RoomBrowser`] | lists the public rooms of a game |
 //! | [`cache`] | the rooms and areas that the player has visited |
 //! | [`messages`] | bytes to and from other players, outside the log |
@@ -45,6 +46,7 @@ mod room_choice;
 mod server_discovery;
 pub mod session;
 pub mod session_channel;
+pub mod spectator;
 pub mod stats;
 pub mod teleport;
 mod upstream;

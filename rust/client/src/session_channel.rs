@@ -36,6 +36,27 @@ pub fn session_channel(
     session: Session,
     wake: impl Fn() + Send + Sync + 'static,
 ) -> (SessionChannel, NetworkSession) {
+    let (channel, commands, events, messages) = ring_buffers(session.seen(), wake);
+    let network = NetworkSession {
+        session,
+        commands,
+        events,
+        messages,
+        now: Micros::ZERO,
+    };
+    (channel, network)
+}
+
+/// Returns the game's end of a channel, and the other ends of its commands, events and messages.
+pub(crate) fn ring_buffers(
+    seen: HlcTimestamp,
+    wake: impl Fn() + Send + Sync + 'static,
+) -> (
+    SessionChannel,
+    Consumer<SessionCommand>,
+    BoundedRing<SessionEvent>,
+    MessageRing,
+) {
     let (commands_in, commands) = RingBuffer::new(COMMAND_RING);
     let (events, events_out) = RingBuffer::new(EVENT_RING);
     let (messages, messages_out) = RingBuffer::new(EVENT_RING);
@@ -48,18 +69,12 @@ pub fn session_channel(
         commit: VecDeque::with_capacity(EVENT_RING),
         is_commit_open: false,
         last_seq: ClientSeq(0),
-        seen: session.seen(),
+        seen,
         unflushed: false,
         wake: Arc::new(wake),
     };
-    let network = NetworkSession {
-        session,
-        commands,
-        events: BoundedRing::new(events),
-        messages: BoundedRing::new(messages),
-        now: Micros::ZERO,
-    };
-    (channel, network)
+    let (events, messages) = (BoundedRing::new(events), BoundedRing::new(messages));
+    (channel, commands, events, messages)
 }
 
 /// The game's end of the channel. It never blocks. Dropping it leaves the session.
@@ -333,13 +348,15 @@ pub struct NetworkSession {
     session: Session,
     commands: Consumer<SessionCommand>,
     events: BoundedRing<SessionEvent>,
-    messages: BoundedRing<(u64, ReceivedMessage)>,
+    messages: MessageRing,
     now: Micros,
 }
 
+type MessageRing = BoundedRing<(u64, ReceivedMessage)>;
+
 /// The sending end of a ring buffer to the game, with a limit on the memory of its items.
 #[derive(Debug)]
-struct BoundedRing<T> {
+pub(crate) struct BoundedRing<T> {
     ring: Producer<T>,
     /// The memory cost of each item that may be unread, and their sum.
     each: VecDeque<usize>,
@@ -358,8 +375,17 @@ impl<T> BoundedRing<T> {
         }
     }
 
+    /// Whether an item waits for room in the ring buffer.
+    pub(crate) const fn has_overflow(&self) -> bool {
+        self.overflow.is_some()
+    }
+
     /// Pushes the items from `next` until it has no more or the ring buffer is full.
-    fn fill(&mut self, mut next: impl FnMut() -> Option<T>, memory_bytes: impl Fn(&T) -> usize) {
+    pub(crate) fn fill(
+        &mut self,
+        mut next: impl FnMut() -> Option<T>,
+        memory_bytes: impl Fn(&T) -> usize,
+    ) {
         while let Some(item) = self.overflow.take().or_else(&mut next) {
             let pushed = if self.reserve(memory_bytes(&item)) {
                 self.ring.push(item)
@@ -435,7 +461,7 @@ impl Logic for NetworkSession {
     /// Events that did not fit into the ring buffer are retried soon, because the game does not
     /// signal when it has made room.
     fn poll_deadline(&self) -> Option<Micros> {
-        let has_overflow = self.events.overflow.is_some() || self.messages.overflow.is_some();
+        let has_overflow = self.events.has_overflow() || self.messages.has_overflow();
         let retry = has_overflow.then(|| self.now + EVENT_RETRY);
         self.session.poll_deadline().into_iter().chain(retry).min()
     }

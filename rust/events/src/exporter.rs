@@ -107,7 +107,7 @@ impl Exporter {
                         batch.cursor = Some(cursor);
                     }
                 }
-                FeedItem::Unloaded { .. } | FeedItem::Leads(_) => {}
+                FeedItem::Unloaded { .. } | FeedItem::Leads(_) | FeedItem::Live(..) => {}
             }
             self.seek(None, &mut batch);
         }

@@ -6,9 +6,10 @@ use bytes::Bytes;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, GroupId, LogIndex},
-    message::{Change, LogEntry},
+    message::{Change, LiveEntry, LogEntry},
     replica,
     room::RoomCode,
+    time::Micros,
     update::Update,
 };
 use synced_world::{ApplyOutcome, Effect, World};
@@ -56,6 +57,8 @@ pub enum FeedItem {
     Entry(LogIndex, Bytes),
     /// The world was replaced at this time, by a snapshot, a repair or a backup.
     World(Arc<World>, HlcTimestamp),
+    /// Live data has arrived at this session time. It is reported only on request.
+    Live(Micros, LiveData),
     /// The server has become the room's leader, or has ceased to be.
     Leads(bool),
     /// The server has removed the room from its memory.
@@ -79,9 +82,20 @@ impl FeedItem {
                 Self::Entry(_, entry) => entry.len(),
                 Self::World(world, _) => world.bytes(),
                 Self::Unloaded { world_bytes, .. } => world_bytes + size_of::<Follower>(),
+                Self::Live(_, LiveData::Value(value)) => value.memory_bytes(),
+                Self::Live(_, LiveData::Hands(datagram)) => datagram.len(),
                 Self::Leads(_) => 0,
             }
     }
+}
+
+/// Data of the live lane that a server has accepted.
+#[derive(Debug, Clone)]
+pub enum LiveData {
+    /// A live value.
+    Value(Box<LiveEntry>),
+    /// The samples of a player's trackers, as a relayed datagram.
+    Hands(Bytes),
 }
 
 /// A copy of a room's world that applies the room's log.

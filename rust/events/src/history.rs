@@ -62,6 +62,7 @@ impl History {
         history.is_loaded = !matches!(item, FeedItem::Unloaded { .. });
         match &item {
             FeedItem::Leads(leads) => return history.leads = *leads,
+            FeedItem::Live(..) => return,
             FeedItem::Entry(index, _) if *index <= history.head => return,
             FeedItem::Entry(index, _) => history.head = *index,
             FeedItem::World(world, _) if world.log_index() < history.head => return,
@@ -108,7 +109,7 @@ impl History {
             FeedItem::Unloaded { .. } if room.items.is_empty() && !room.is_loaded => {
                 drop(self.rooms.remove(&id))
             }
-            FeedItem::Unloaded { .. } | FeedItem::Leads(_) => {}
+            FeedItem::Unloaded { .. } | FeedItem::Leads(_) | FeedItem::Live(..) => {}
         }
         Some(())
     }

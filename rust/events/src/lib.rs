@@ -4,6 +4,7 @@
 //! them. A [`Follower`] applies them to a copy of the world on another thread, and an
 //! [`EventWriter`] turns the results into CloudEvents. For an export, a [`History`] keeps the
 //! recent items, and an [`Exporter`] continues from the [`Cursor`] that its sink has stored.
+//! A [`recording`] stores the same results in a file, from which they can be replayed.
 
 mod cloud_event;
 mod cursor;
@@ -11,9 +12,10 @@ mod exporter;
 mod feed;
 mod history;
 pub mod json;
+pub mod recording;
 
 pub use cloud_event::{EventWriter, SnapshotReason, Touched};
 pub use cursor::{Cursor, InvalidCursor};
 pub use exporter::{Batch, Exporter};
-pub use feed::{FeedEvent, FeedItem, Follower, RoomName};
+pub use feed::{FeedEvent, FeedItem, Follower, LiveData, RoomName};
 pub use history::{History, RoomHistory};

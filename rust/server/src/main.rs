@@ -16,8 +16,8 @@ use clap::Parser as _;
 use crate::{
     cli::{Cli, Command},
     commands::{
-        api_token, backup, check_update, cluster, mods, players, repair, rooms, serve, status,
-        token,
+        api_token, backup, check_update, cluster, mods, players, recording, repair, rooms, serve,
+        status, token,
     },
 };
 
@@ -36,6 +36,8 @@ fn main() -> ExitCode {
         Command::Backup(options) => backup::back_up(&options),
         Command::Restore(options) => backup::restore(&options),
         Command::ApiToken(options) => api_token::print(&options),
+        Command::Record(options) => recording::record(&options),
+        Command::State(options) => recording::show(&options),
         Command::CheckUpdate(options) => check_update::run(&options),
         Command::Mod(command) => mods::run(command),
         Command::Token(options) => token::run(&options),

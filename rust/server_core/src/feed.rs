@@ -12,6 +12,8 @@ use synced_protocol::{id::GroupId, room::RoomCode};
 pub(crate) struct Feed {
     watches_all: bool,
     watched: BTreeSet<GroupId>,
+    /// The rooms whose live data is wanted too.
+    watched_live: BTreeSet<GroupId>,
     events: VecDeque<FeedEvent>,
 }
 
@@ -20,6 +22,7 @@ impl Feed {
         Self {
             watches_all,
             watched: BTreeSet::new(),
+            watched_live: BTreeSet::new(),
             events: VecDeque::new(),
         }
     }
@@ -30,6 +33,18 @@ impl Feed {
 
     pub(crate) fn unwatch(&mut self, room: GroupId) {
         self.watched.remove(&room);
+    }
+
+    pub(crate) fn set_watches_live(&mut self, room: GroupId, watches: bool) {
+        if watches {
+            self.watched_live.insert(room);
+        } else {
+            self.watched_live.remove(&room);
+        }
+    }
+
+    pub(crate) fn watches_live(&self, room: GroupId) -> bool {
+        !self.watched_live.is_empty() && self.watched_live.contains(&room)
     }
 
     /// Adds an item if the room is watched. Otherwise `item` is not called.

@@ -251,8 +251,10 @@ impl Server {
         watched
     }
 
-    /// Keeps a watched room in memory for another moment, even if it has no players.
-    pub fn keep_watching(&mut self, now: Micros, room: GroupId) {
+    /// Keeps a watched room in memory for another moment, even if it has no players. Until the next
+    /// call, its live data is reported only if `wants_live`.
+    pub fn keep_watching(&mut self, now: Micros, room: GroupId, wants_live: bool) {
+        self.feed.set_watches_live(room, wants_live);
         self.cluster.record_time(now);
         let (rooms, _, mut io) = self.split(now);
         rooms.keep_awake(room, &mut io);

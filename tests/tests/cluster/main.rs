@@ -18,6 +18,7 @@ mod membership;
 mod monitoring;
 mod operator;
 mod partition;
+mod recording;
 mod recover;
 mod refusals;
 mod restarts;

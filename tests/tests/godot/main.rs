@@ -46,6 +46,7 @@ mod recording;
 mod rejections;
 mod reloading;
 mod repairing;
+mod replay;
 mod rooms;
 mod saved_worlds;
 mod scene_rules;

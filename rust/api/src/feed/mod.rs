@@ -21,6 +21,7 @@ pub struct Feed {
 #[derive(Debug)]
 struct Request {
     room: RoomName,
+    wants_live: bool,
     reply: oneshot::Sender<Result<(Follower, Items), Value>>,
 }
 

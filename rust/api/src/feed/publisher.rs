@@ -27,6 +27,7 @@ pub struct FeedPublisher {
 #[derive(Debug)]
 struct Subscriber {
     room: GroupId,
+    wants_live: bool,
     items: mpsc::UnboundedSender<(FeedItem, OwnedSemaphorePermit)>,
     /// One permit for each byte that may wait for the subscriber.
     memory: Arc<Semaphore>,
@@ -46,22 +47,24 @@ impl FeedPublisher {
     /// empty.
     pub fn on_woken(&mut self, now: Micros, server: &mut Server) {
         // A request copies the index of a world, so commits get their turn between two of them.
-        if let Ok(Request { room, reply }) = self.requests.try_recv() {
-            let _ = reply.send(self.subscribe(now, room, server));
+        if let Ok(Request {
+            room,
+            wants_live,
+            reply,
+        }) = self.requests.try_recv()
+        {
+            let _ = reply.send(self.subscribe(now, room, wants_live, server));
         }
         if !self.watched.is_empty() && self.renews_at <= now {
             self.renews_at = now + RENEWAL_INTERVAL;
             self.subscribers
                 .retain(|subscriber| !subscriber.items.is_closed());
             self.watched.retain(|&room| {
-                let is_wanted = self
-                    .subscribers
-                    .iter()
-                    .any(|subscriber| subscriber.room == room);
-                if is_wanted {
-                    server.keep_watching(now, room)
-                } else {
-                    server.unwatch(room)
+                let of_room = || self.subscribers.iter().filter(|it| it.room == room);
+                server.keep_watching(now, room, of_room().any(|it| it.wants_live));
+                let is_wanted = of_room().next().is_some();
+                if !is_wanted {
+                    server.unwatch(room);
                 }
                 is_wanted
             });
@@ -90,6 +93,7 @@ impl FeedPublisher {
         &mut self,
         now: Micros,
         name: RoomName,
+        wants_live: bool,
         server: &mut Server,
     ) -> Result<(Follower, Items), Value> {
         self.subscribers
@@ -103,9 +107,13 @@ impl FeedPublisher {
         if !self.watched.contains(&room) {
             self.watched.push(room);
         }
+        if wants_live {
+            server.keep_watching(now, room, true);
+        }
         let (items, received) = mpsc::unbounded_channel();
         self.subscribers.push(Subscriber {
             room,
+            wants_live,
             items,
             memory: Arc::new(Semaphore::new(SUBSCRIPTION_BYTES_MAX)),
         });
@@ -115,6 +123,9 @@ impl FeedPublisher {
 
 impl Subscriber {
     fn send(&self, item: &FeedItem) -> Option<()> {
+        if matches!(item, FeedItem::Live(..)) && !self.wants_live {
+            return Some(());
+        }
         let bytes = u32::try_from(item.bytes()).ok()?;
         let permit = Arc::clone(&self.memory)
             .try_acquire_many_owned(bytes)

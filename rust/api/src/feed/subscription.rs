@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use synced_events::{FeedItem, Follower, RoomName, SnapshotReason};
-use synced_protocol::update::Update;
+use synced_events::{FeedItem, Follower, LiveData, RoomName, SnapshotReason};
+use synced_protocol::{time::Micros, update::Update};
 use tokio::{
     sync::oneshot,
     time::{self, Instant},
@@ -20,6 +20,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) struct Subscription {
     feed: Feed,
     room: RoomName,
+    wants_live: bool,
     follower: Follower,
     items: Items,
 }
@@ -31,6 +32,8 @@ pub(crate) enum Step {
     Update(Update),
     /// It has another world, because the room's was replaced or the reader has fallen behind.
     Replaced(SnapshotReason),
+    /// Nothing, but live data that was asked for has arrived at this session time.
+    Live(Micros, LiveData),
     /// The room no longer exists.
     Closed,
 }
@@ -41,13 +44,23 @@ impl Subscription {
     /// # Errors
     /// Fails if there is no such room. Unless this server leads it, the error names another server.
     pub(crate) async fn open(feed: &Feed, room: &str) -> Result<Self, ApiError> {
+        Self::open_with(feed, room, false).await
+    }
+
+    /// Like [`open`](Self::open). With `wants_live`, the steps include the room's live data.
+    pub(crate) async fn open_with(
+        feed: &Feed,
+        room: &str,
+        wants_live: bool,
+    ) -> Result<Self, ApiError> {
         let room = room.parse().map_err(|error| {
             ApiError::not_found(format_args!("{room:?} is not a room code: {error}"))
         })?;
-        let (follower, items) = subscribe(feed, room).await?;
+        let (follower, items) = subscribe(feed, room, wants_live).await?;
         Ok(Self {
             feed: feed.clone(),
             room,
+            wants_live,
             follower,
             items,
         })
@@ -75,6 +88,7 @@ impl Subscription {
                     .follower
                     .replace(&world, time)
                     .then_some(Step::Replaced(SnapshotReason::Replaced)),
+                Some(FeedItem::Live(time, data)) => Some(Step::Live(time, data)),
                 Some(FeedItem::Leads(_)) => None,
                 Some(FeedItem::Unloaded {
                     is_closed: true, ..
@@ -85,7 +99,8 @@ impl Subscription {
                     None
                 }
                 None => {
-                    let (present, items) = subscribe(&self.feed, self.room).await?;
+                    let (present, items) =
+                        subscribe(&self.feed, self.room, self.wants_live).await?;
                     self.items = items;
                     self.follower
                         .replace(present.world(), present.time())
@@ -99,11 +114,19 @@ impl Subscription {
     }
 }
 
-async fn subscribe(feed: &Feed, room: RoomName) -> Result<(Follower, Items), ApiError> {
+async fn subscribe(
+    feed: &Feed,
+    room: RoomName,
+    wants_live: bool,
+) -> Result<(Follower, Items), ApiError> {
     let deadline = Instant::now() + limits::LEADER_TIMEOUT;
     loop {
         let (reply, replied) = oneshot::channel();
-        let _ = feed.requests.send(Request { room, reply });
+        let _ = feed.requests.send(Request {
+            room,
+            wants_live,
+            reply,
+        });
         feed.waker.wake();
         let replied = time::timeout(limits::OWN_RESPONSE_TIMEOUT, replied).await;
         let Ok(Ok(result)) = replied else {

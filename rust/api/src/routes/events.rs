@@ -158,6 +158,7 @@ async fn next_event(
                 }
             }
             Step::Replaced(reason) => return Ok((writer.snapshot(follower, reason), false)),
+            Step::Live(..) => {}
             Step::Closed => {
                 return Ok((
                     writer.closed(Cursor {

@@ -3,6 +3,7 @@
 pub(crate) mod events;
 pub(crate) mod internal;
 pub(crate) mod players;
+pub(crate) mod recording;
 pub(crate) mod rooms;
 pub(crate) mod servers;
 mod status;

@@ -283,6 +283,31 @@ impl Downstream {
         newer.then(|| live_value(key, stamp, value))
     }
 
+    /// Emits the events for a live value of a recording, which reached its server at `at`.
+    pub(crate) fn receive_recorded(
+        &mut self,
+        entry: LiveEntry,
+        at: Micros,
+        world: &World,
+        mut emit: impl FnMut(SessionEvent),
+    ) {
+        let before = self.values.get(&(entry.node, entry.property));
+        let lateness = before.and_then(|before| lateness(&entry.value, *before, entry.stamp, at));
+        let sender = world.node(entry.node).and_then(|node| {
+            let mut players = [node.owner(), node.simulator().player, world.host()].into_iter();
+            players.find(|player| world.may_stream_value(*player, node, entry.property))
+        });
+        let Some(player) = sender else { return };
+        let Some(event) = self.receive_entry(entry, world) else {
+            return;
+        };
+        emit(event);
+        let remote = remote(&mut self.remotes, player, self.config);
+        if let Some(delay) = lateness.and_then(|lateness| remote.value_arrived(at, lateness)) {
+            emit(SessionEvent::PlayoutDelay { player, delay });
+        }
+    }
+
     /// Emits the samples of a snapshot.
     ///
     /// # Errors

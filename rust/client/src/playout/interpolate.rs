@@ -1,7 +1,7 @@
 //! Interpolation of property values.
 
 use glam::{Mat3, Quat, Vec3};
-use synced_protocol::value::Value;
+use synced_protocol::value::{BodyState, Value};
 
 /// The maximum cosine between two axes of a basis that is decomposed into rotation and scale.
 const SKEW_MAX: f32 = 1e-3;
@@ -72,6 +72,11 @@ fn between(a: &Value, b: &Value, t: f32) -> Option<Value> {
         (Value::Basis(a), Value::Basis(b)) => Value::Basis(mix_basis(a, b, t)),
         (Value::Transform2D(a), Value::Transform2D(b)) => Value::Transform2D(mix_2d(a, b, t)),
         (Value::Transform3D(a), Value::Transform3D(b)) => Value::Transform3D(mix_3d(a, b, t)),
+        (Value::Body(a), Value::Body(b)) => Value::Body(BodyState {
+            position: lerp(&a.position, &b.position, t),
+            rotation: slerp(&a.rotation, &b.rotation, t)?,
+            ..*a
+        }),
         _ => return None,
     })
 }

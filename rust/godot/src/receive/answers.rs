@@ -220,6 +220,8 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
         }
         // The node was despawned before this player joined.
         Rejection::NodeDespawned(_) => _ = despawn(session, node),
+        // The node stays under local control until it appears in the recording.
+        _ if session.with(|state| state.connection().is_replaying()) => {}
         // Do not declare the node again in this session: it would be rejected again.
         reason => {
             session.with(|state| state.forget(&[node]));

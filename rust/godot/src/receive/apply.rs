@@ -7,7 +7,7 @@ use synced_transport::clock;
 
 use super::{
     answers, between_rooms, host_role, lifecycle, messages, nodes, prefetch,
-    reparent_limit::ReparentLimit, rpc_call, script_free, view,
+    reparent_limit::ReparentLimit, replay, rpc_call, script_free, view,
 };
 use crate::{
     scene::{
@@ -242,6 +242,8 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::MessagesDropped(player) => messages::dropped(session, player),
         SessionEvent::CommitsSkipped => lifecycle::changes_skipped(session),
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
+        SessionEvent::PlaybackJumped(at) => replay::jumped(session, at),
+        SessionEvent::Played(point) => replay::played(session, point),
         // Applied by `run` and `script_free`.
         SessionEvent::Despawned { .. }
         | SessionEvent::Reparented { .. }

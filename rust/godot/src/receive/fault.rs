@@ -28,6 +28,7 @@ pub(super) const fn end_code(reason: &EndReason) -> &'static str {
         EndReason::Refused(Refusal::Removed { .. }) => "banned",
         EndReason::Closed(reason) => close_code(reason),
         EndReason::Expired => "expired",
+        EndReason::Unplayable(_) => "bad_recording",
         EndReason::Refused(Refusal::Room(refusal)) => room_code(*refusal),
     }
 }
@@ -77,6 +78,7 @@ pub(super) fn describe(reason: &EndReason) -> String {
         EndReason::Left => "the player left".to_owned(),
         EndReason::Refused(refusal) => format!("refused: {refusal}"),
         EndReason::Closed(reason) => reason.to_string(),
+        EndReason::Unplayable(reason) => format!("cannot play the recording: {reason}"),
         EndReason::Expired => {
             "the session could not be resumed: this player was disconnected for too long".to_owned()
         }

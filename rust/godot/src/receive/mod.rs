@@ -11,6 +11,7 @@ mod nodes;
 pub(crate) mod playout;
 mod prefetch;
 pub(crate) mod reparent_limit;
+mod replay;
 pub(crate) mod room_lists;
 pub(crate) mod rpc_call;
 mod script_free;

@@ -6,10 +6,18 @@ use godot::{
     obj::InstanceId,
     prelude::*,
 };
-use synced_protocol::{id::NodeId, input::InputFrame, time::Micros};
+use synced_client::physics::BodyOffset;
+use synced_protocol::{
+    id::NodeId,
+    input::InputFrame,
+    time::Micros,
+    value::{BodyState, Value},
+};
 
 use crate::{
-    engine::{math, physics_interpolation, property::PropertyWrite, raw, variant},
+    engine::{
+        math, physics_interpolation, property::PropertyWrite, raw, rigid_body::RigidBody, variant,
+    },
     state::{
         NodeHandle, NodeOwnership, SceneNode, SceneNodes, SessionHandle, SessionState, SharedBody,
     },
@@ -21,6 +29,8 @@ pub(crate) struct PlayoutPass {
     /// Most streams carry the transform of a `Node3D`, which can be set without a Variant.
     transforms: Vec<(InstanceId, Transform3D)>,
     others: Vec<PropertyWrite>,
+    /// The bodies that a recording moves.
+    bodies: Vec<(RigidBody, BodyState)>,
     poses: Vec<(Gd<Node3D>, InputFrame)>,
     jumped: Vec<NodeHandle>,
 }
@@ -39,6 +49,9 @@ impl PlayoutPass {
         self.transforms.clear();
         for write in self.others.drain(..) {
             write.apply();
+        }
+        for (mut body, state) in self.bodies.drain(..).filter(|(body, _)| body.is_alive()) {
+            body.jump(&BodyOffset::between(&body.state(), &state));
         }
         move_nodes(&mut self.poses);
         emit_jumps(&mut self.jumped);
@@ -79,6 +92,12 @@ impl PlayoutPass {
                 stream.left_to_scene();
             }
             if let Some(value) = stream.play(parts.clock.shown_at(stream.sender())) {
+                if let Value::Body(state) = value {
+                    let body = parts.scene.alive(stream.node()).and_then(SceneNode::body);
+                    self.bodies
+                        .extend(body.map(|body| (body.engine_body(), state)));
+                    continue;
+                }
                 match stream.spatial().zip(variant::to_transform(&value)) {
                     Some(transform) => self.transforms.push(transform),
                     None => self.others.push(PropertyWrite {

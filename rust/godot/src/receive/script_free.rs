@@ -86,7 +86,8 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         return;
     };
     let is_body = property.is_body();
-    let motion = if let Value::Body(body) = value {
+    // A recording's bodies are not simulated, and play their states like any other value.
+    let motion = if let (&Value::Body(body), false) = (&value, parts.connection.is_replaying()) {
         BodyMotion::Simulated(body)
     } else {
         if let Some(live) = property.live_mut() {

@@ -344,6 +344,9 @@ fn attach(
     if let Some(body) = node.body_mut().filter(|_| is_at_rest) {
         body.confirmed(false);
     }
+    if let Some(body) = node.body_mut().filter(|_| parts.connection.is_replaying()) {
+        body.follow_recording();
+    }
     let receives_live = node.receives_live();
     parts.scene.changed(id);
     if let Some(channel) = parts.connection.channel().filter(|_| !receives_live) {
@@ -353,7 +356,9 @@ fn attach(
 
 /// Adds a scene node to the session. If another player declares it first, that declaration wins.
 fn declare(session: &SessionHandle, id: NodeId) {
-    if let Some(spawn) = declaration::propose_declared(session, id) {
+    // A recording rejects the node, but its answer tells whether the node was despawned.
+    let is_replaying = session.with(|state| state.connection().is_replaying());
+    if let Some(spawn) = declaration::propose_declared(session, id).filter(|_| !is_replaying) {
         session.with(|state| state.replicated_mut().add_proposed(spawn));
         bind(session, id);
     }

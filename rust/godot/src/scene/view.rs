@@ -18,7 +18,7 @@ pub(crate) const OUTSIDE: &str =
 
 /// Whether every node is in this player's range, whatever its radius.
 pub(crate) fn is_complete(state: &SessionState) -> bool {
-    state.roster().acts_as_server(state.connection().me())
+    state.roster().acts_as_server(state.connection().me()) || state.connection().is_replaying()
 }
 
 /// Whether this node or one of its ancestors is the root of a node outside the view.

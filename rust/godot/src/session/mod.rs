@@ -9,6 +9,7 @@ pub(crate) mod monitors;
 pub(crate) mod network;
 pub(crate) mod network_conditions;
 pub(crate) mod options;
+pub(crate) mod replay;
 mod retry;
 pub(crate) mod room_cache;
 pub(crate) mod room_change;

@@ -31,6 +31,18 @@ pub(crate) struct SessionClock {
     last_tick: u64,
     /// The local time at which that tick was due, if it ran in this frame.
     ticked_at: Option<Micros>,
+    /// Replaces the estimate while a recording is played.
+    recorded: Option<RecordedTime>,
+}
+
+/// The time of a recording. It advances once per frame, with the events that were applied.
+#[derive(Debug, Clone, Copy, Default)]
+struct RecordedTime {
+    at: Micros,
+    /// The recorded time that passes per unit of local time.
+    speed: f64,
+    /// How long before this frame the last physics tick was due, and a tick's length.
+    ticks: (Micros, Micros),
 }
 
 #[derive(Debug)]
@@ -45,6 +57,27 @@ impl SessionClock {
         self.now = Micros::ZERO;
         self.initial_delay = initial_delay;
         self.players.clear();
+        self.recorded = None;
+    }
+
+    /// Follows a recording, from the session time `at` and without any measured playout delay.
+    pub(crate) fn jump_to_recorded(&mut self, at: Micros) {
+        self.players.clear();
+        self.now = at;
+        self.set_recorded(at);
+    }
+
+    /// Sets the session time that a recording has reached.
+    pub(crate) fn set_recorded(&mut self, at: Micros) {
+        self.recorded.get_or_insert_default().at = at;
+    }
+
+    /// Records the speed of a recording, and how long ago the last physics tick was due.
+    pub(crate) const fn set_recorded_pace(&mut self, speed: f64, since_tick: Micros, tick: Micros) {
+        if let Some(recorded) = &mut self.recorded {
+            recorded.speed = speed;
+            recorded.ticks = (since_tick, tick);
+        }
     }
 
     pub(crate) fn set_estimate(&mut self, estimate: ClockEstimate) {
@@ -65,7 +98,10 @@ impl SessionClock {
 
     /// Converts a local time to session time.
     pub(crate) const fn session_time(&self, local: Micros) -> Micros {
-        local.shifted(self.estimate.offset_us)
+        match self.recorded {
+            Some(recorded) => recorded.at,
+            None => local.shifted(self.estimate.offset_us),
+        }
     }
 
     /// Sets the playout delay that a player's stream needs.
@@ -100,7 +136,8 @@ impl SessionClock {
 
     /// Records a frame's last physics tick, which was due at the local time `due_at`.
     pub(crate) fn ticks_done(&mut self, tick: u64, due_at: Micros, length: Micros) {
-        self.ticks.measure(tick, self.session_time(due_at), length);
+        let due = due_at.shifted(self.estimate.offset_us);
+        self.ticks.measure(tick, due, length);
         let has_ticked = std::mem::replace(&mut self.last_tick, tick) != tick;
         let smooth = self.ticks.time(tick).filter(|_| has_ticked);
         // Clamp the time, because the smooth clock lags after a hitch, and receivers would mistake
@@ -120,7 +157,12 @@ impl SessionClock {
 
     /// The session time of the physics tick with this number. `None` before the first frame.
     pub(crate) fn tick_time(&self, tick: u64) -> Option<Micros> {
-        self.ticks.time(tick)
+        let Some(RecordedTime { at, speed, ticks }) = self.recorded else {
+            return self.ticks.time(tick);
+        };
+        let (since_tick, length) = ticks;
+        let count = tick as f64 - self.last_tick as f64;
+        Some(at.shifted(((count * length.0 as f64 - since_tick.0 as f64) * speed) as i64))
     }
 
     /// A player's playout time in the given physics tick.

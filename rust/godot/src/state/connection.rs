@@ -1,5 +1,7 @@
 //! The connection to the session, and this player's identity in it.
 
+use std::thread::JoinHandle;
+
 use godot::obj::InstanceId;
 use synced_client::{
     OutgoingMessage,
@@ -15,6 +17,7 @@ use synced_protocol::{
 use super::{
     local_session::LocalSession,
     presence::{AwayReason, Presence},
+    replay::Replay,
     route::SeenTimes,
     threads::NetworkThreads,
     world_saves::HostedWorld,
@@ -35,6 +38,7 @@ pub(crate) enum ConnectionState {
 pub(crate) enum SessionLink {
     Network(Box<NetworkThreads>),
     Local(Box<LocalSession>),
+    Replay(Box<Replay>),
 }
 
 impl From<NetworkThreads> for SessionLink {
@@ -46,6 +50,12 @@ impl From<NetworkThreads> for SessionLink {
 impl From<LocalSession> for SessionLink {
     fn from(local: LocalSession) -> Self {
         Self::Local(Box::new(local))
+    }
+}
+
+impl From<Replay> for SessionLink {
+    fn from(replay: Replay) -> Self {
+        Self::Replay(Box::new(replay))
     }
 }
 
@@ -62,6 +72,7 @@ pub(crate) struct SessionConnection {
     /// Threads of earlier sessions, which may still be sending their last message. They must exit
     /// before the library is unloaded.
     retired: Vec<NetworkThreads>,
+    retired_replays: Vec<JoinHandle<()>>,
     me: PlayerId,
     last_spawn_counter: u32,
     /// `None` in the default room.
@@ -131,7 +142,27 @@ impl SessionConnection {
         match self.link.as_ref()? {
             SessionLink::Network(threads) => threads.hosted_world(),
             SessionLink::Local(local) => Some(local.world()),
+            SessionLink::Replay(_) => None,
         }
+    }
+
+    /// The playback, if the session plays a recording.
+    pub(crate) fn replay(&self) -> Option<&Replay> {
+        match self.link.as_ref()? {
+            SessionLink::Replay(replay) => Some(replay),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn replay_mut(&mut self) -> Option<&mut Replay> {
+        match self.link.as_mut()? {
+            SessionLink::Replay(replay) => Some(replay),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn is_replaying(&self) -> bool {
+        self.replay().is_some()
     }
 
     /// Runs the client and the server of a local session, which has no threads to do so.
@@ -154,6 +185,9 @@ impl SessionConnection {
 
     /// Why the session has ended, in the cases that produce no event.
     pub(crate) fn silent_end(&self) -> Option<EndReason> {
+        if let Some(replay) = self.replay() {
+            return replay.silent_end();
+        }
         let threads = self.threads()?;
         if self.is_closing {
             threads.is_finished().then_some(EndReason::Left)
@@ -166,14 +200,14 @@ impl SessionConnection {
     pub(crate) fn threads(&self) -> Option<&NetworkThreads> {
         match self.link.as_ref()? {
             SessionLink::Network(threads) => Some(threads),
-            SessionLink::Local(_) => None,
+            SessionLink::Local(_) | SessionLink::Replay(_) => None,
         }
     }
 
     pub(crate) fn threads_mut(&mut self) -> Option<&mut NetworkThreads> {
         match self.link.as_mut()? {
             SessionLink::Network(threads) => Some(threads),
-            SessionLink::Local(_) => None,
+            SessionLink::Local(_) | SessionLink::Replay(_) => None,
         }
     }
 
@@ -188,7 +222,9 @@ impl SessionConnection {
 
     /// Asks the server to end the session.
     pub(crate) fn leave(&mut self) {
-        if let Some(channel) = self.channel() {
+        if let Some(replay) = self.replay() {
+            replay.stop();
+        } else if let Some(channel) = self.channel() {
             channel.leave();
             channel.flush();
         }
@@ -199,6 +235,7 @@ impl SessionConnection {
         Some(match self.link.as_mut()? {
             SessionLink::Network(threads) => threads.channel(),
             SessionLink::Local(local) => local.channel(),
+            SessionLink::Replay(replay) => replay.channel(),
         })
     }
 
@@ -331,10 +368,15 @@ impl SessionConnection {
         self.retired
             .extract_if(.., |threads| threads.is_finished())
             .for_each(NetworkThreads::finish);
-        if let Some(SessionLink::Network(threads)) = self.link.take() {
-            self.seen_before.record(threads.route(), threads.seen());
-            threads.stop();
-            self.retired.push(*threads);
+        self.retired_replays.retain(|thread| !thread.is_finished());
+        match self.link.take() {
+            Some(SessionLink::Network(threads)) => {
+                self.seen_before.record(threads.route(), threads.seen());
+                threads.stop();
+                self.retired.push(*threads);
+            }
+            Some(SessionLink::Replay(replay)) => self.retired_replays.push(replay.retire()),
+            Some(SessionLink::Local(_)) | None => {}
         }
         self.sessions_ended += 1;
         self.is_implicit = false;
@@ -347,7 +389,7 @@ impl SessionConnection {
         self.has_returned = false;
     }
 
-    /// Leaves a local session at once. Only for use when the game exits.
+    /// Leaves a local session or a recording at once. Only for use when the game exits.
     pub(crate) fn end_local(&mut self) {
         if self.threads().is_none() {
             self.step();
@@ -363,5 +405,8 @@ impl SessionConnection {
             threads.finish();
         }
         self.retired.into_iter().for_each(NetworkThreads::finish);
+        for thread in self.retired_replays {
+            _ = thread.join();
+        }
     }
 }

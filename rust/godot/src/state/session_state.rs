@@ -46,7 +46,7 @@ use super::{
     world_saves::WorldSave,
     write_order::WriteOrder,
 };
-use crate::engine::{directory::NodeDirectory, game_server, raw::tick_length};
+use crate::engine::{directory::NodeDirectory, game_server, hierarchy, raw::tick_length};
 
 /// Further messages wait in the client's queue, which has a limit on its memory.
 const INBOX_MAX: usize = 4_096;
@@ -292,6 +292,11 @@ impl SessionState {
         self.clock
             .ticks_done(engine.get_physics_frames(), due_at, length);
         self.clock.begin_frame(now);
+        if let Some(replay) = self.connection.replay_mut() {
+            let delta = hierarchy::tree_root().map_or(0.0, |root| root.get_process_delta_time());
+            let speed = replay.advance(delta);
+            self.clock.set_recorded_pace(speed, now - due_at, length);
+        }
     }
 
     /// Records that the scene is being reloaded.
@@ -538,6 +543,31 @@ impl SessionState {
         }
     }
 
+    /// Discards all streams and samples, and unbinds the nodes that showed them. Returns these
+    /// nodes. Binding them again restores their confirmed values.
+    pub(crate) fn drop_live_data(&mut self) -> Vec<NodeId> {
+        let streamed = self.streams.iter_mut().map(|stream| stream.node());
+        let mut nodes: Vec<_> = streamed.collect();
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes.iter().for_each(|id| self.unbind(*id));
+        self.scene.for_each_tracker(|node| {
+            if let Some(tracker) = node.tracker_mut() {
+                tracker.forget_remote();
+            }
+        });
+        nodes
+    }
+
+    /// Queues the nodes of the scene that are not in the session for the next binding pass.
+    pub(crate) fn queue_unbound(&mut self) {
+        for (id, node) in self.scene.iter() {
+            if node.binding().is_none() {
+                self.waiting.queue_binding(id);
+            }
+        }
+    }
+
     /// Discards another player's streams for a node.
     fn end_streams(&mut self, id: NodeId) {
         if let Some(node) = self.scene.get(id) {
@@ -575,11 +605,7 @@ impl SessionState {
             self.inherited = own.map(|(id, _)| id).collect();
         }
         self.replicated.set_log_index(joined.log_index);
-        for (id, node) in self.scene.iter() {
-            if node.binding().is_none() {
-                self.waiting.queue_binding(id);
-            }
-        }
+        self.queue_unbound();
         for node in self.scene.iter_mut() {
             node.apply_authority(joined.player);
         }

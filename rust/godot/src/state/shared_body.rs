@@ -463,6 +463,15 @@ impl SharedBody {
         }
     }
 
+    /// Takes the body out of the simulation, so that a recording can move it at any speed.
+    pub(crate) fn follow_recording(&mut self) {
+        if !self.is_seated && !self.body.is_frozen() {
+            self.body.set_frozen(true);
+            self.is_frozen_here = true;
+        }
+        self.is_simulated = false;
+    }
+
     fn change_role(&mut self, role: BodyRole, now: Micros) {
         let before = std::mem::replace(&mut self.role, role);
         if before == BodyRole::Own {

@@ -2,6 +2,7 @@
 
 mod admin;
 mod cluster;
+mod recording;
 mod rooms;
 mod serve;
 
@@ -19,6 +20,7 @@ pub(crate) use self::{
         Unban,
     },
     cluster::{Add, ClusterCommand, Drain, NewCluster, Recover, Remove, Transfer, Up},
+    recording::{Record, RecordedTime, State},
     rooms::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
     serve::Serve,
 };
@@ -84,6 +86,16 @@ pub(crate) enum Command {
     /// Print the token for the HTTP API and the dashboard of a running server or cluster.
     #[command(after_help = exit::HELP)]
     ApiToken(ApiToken),
+    /// Record a room to a file, until SIGINT or SIGTERM.
+    ///
+    /// The file holds a snapshot and every confirmed change, but no voice. Inspect it with
+    /// `synced state`, or play it with SyncedSession.play_recording(). The recording continues on
+    /// another server after a failover.
+    #[command(after_help = exit::HELP)]
+    Record(Record),
+    /// Print the players, nodes and properties of a running room, or of a recording at any time.
+    #[command(after_help = exit::HELP)]
+    State(State),
     /// Show what a new version of the game would change in saved worlds. Changes nothing.
     ///
     /// Compares a backup, or each room in the folder of a stopped server, with the new version's

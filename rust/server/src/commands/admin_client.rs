@@ -262,7 +262,7 @@ fn exit_of(error: &ClientError) -> Exit {
     }
 }
 
-fn failure(error: ClientError) -> Failure {
+pub(super) fn failure(error: ClientError) -> Failure {
     Failure::new(exit_of(&error), error)
 }
 

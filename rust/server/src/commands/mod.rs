@@ -7,6 +7,7 @@ pub(crate) mod check_update;
 pub(crate) mod cluster;
 pub(crate) mod mods;
 pub(crate) mod players;
+pub(crate) mod recording;
 pub(crate) mod repair;
 mod room_list;
 pub(crate) mod rooms;

@@ -1,6 +1,6 @@
 //! Finds the standalone server or the cluster that an admin command is for.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use synced_protocol::{id::ServerId, peer::PeerAddress};
 
@@ -13,6 +13,8 @@ const DATA_DIR: &str = "synced-data";
 pub(crate) struct Target {
     client: AdminClient,
     cluster: Option<ClusterFolder>,
+    /// The folder of a standalone server.
+    data_dir: Option<PathBuf>,
 }
 
 impl Target {
@@ -51,6 +53,7 @@ impl Target {
         Ok(Self {
             client: folder.admin_client()?,
             cluster: Some(folder),
+            data_dir: None,
         })
     }
 
@@ -63,7 +66,15 @@ impl Target {
         Ok(Self {
             client: AdminClient::standalone(credentials, server)?,
             cluster: None,
+            data_dir: Some(data_dir.to_owned()),
         })
+    }
+
+    /// Finds a standalone server again, if it runs. A restart changes its address and credentials.
+    pub(crate) fn refresh(&mut self) {
+        if let Some(Ok(found)) = self.data_dir.as_deref().map(Self::standalone) {
+            *self = found;
+        }
     }
 
     pub(crate) const fn client(&self) -> &AdminClient {

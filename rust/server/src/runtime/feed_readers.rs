@@ -3,7 +3,7 @@
 use std::sync::mpsc;
 
 use synced_api::FeedPublisher;
-use synced_events::FeedEvent;
+use synced_events::{FeedEvent, FeedItem};
 use synced_protocol::time::Micros;
 use synced_server_core::Server;
 
@@ -26,7 +26,9 @@ impl FeedReaders {
     pub(super) fn deliver(&mut self, server: &mut Server) {
         while let Some(event) = server.poll_feed() {
             self.streams.publish(&event);
-            if let Some(export) = &self.export {
+            if let Some(export) = &self.export
+                && !matches!(event.item, FeedItem::Live(..))
+            {
                 let _ = export.send(event);
             }
         }

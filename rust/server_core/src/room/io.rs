@@ -1,6 +1,6 @@
 //! The parts of the server that a room borrows while it handles an event.
 
-use synced_events::FeedItem;
+use synced_events::{FeedItem, LiveData};
 use synced_protocol::{
     hlc::HlcTimestamp, latency::LatencyHistogram, message::Game, room::RoomInfo, time::Micros,
 };
@@ -50,6 +50,16 @@ impl<'a> RoomIo<'a> {
     /// Returns the session time as a timestamp, without advancing the hybrid logical clock.
     pub(crate) fn timestamp(&self) -> HlcTimestamp {
         HlcTimestamp::from_physical(self.cluster.session_time(self.now))
+    }
+
+    /// Whether someone records this room's live data here.
+    pub(crate) fn is_recorded_live(&self) -> bool {
+        self.feed.watches_live(self.cluster.id())
+    }
+
+    pub(crate) fn report_live(&mut self, data: LiveData) {
+        let time = self.cluster.session_time(self.now);
+        self.report(|| FeedItem::Live(time, data));
     }
 
     /// Passes an item to those who watch this room, if anyone does.

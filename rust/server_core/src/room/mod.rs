@@ -311,7 +311,7 @@ impl Room {
         self.start_join_snapshots(io);
         self.link.update_watchers(io);
         self.handle_released(io);
-        if io.gateway.player_count() != io.cluster.announced_players() as usize {
+        if listeners(io) != io.cluster.announced_players() {
             announce_presence(io);
             self.live.wake(io.now);
         }
@@ -1269,8 +1269,13 @@ impl Room {
 /// Tells the other replicas how many players this server has in the room.
 fn announce_presence(io: &mut RoomIo<'_>) {
     let presence = Presence {
-        players: io.gateway.player_count() as u32,
+        players: listeners(io),
         loss: io.gateway.highest_loss(io.now, None),
     };
     io.cluster.announce(io.now, presence);
+}
+
+/// A recorder counts as a player, because other servers relay live data only to players.
+fn listeners(io: &RoomIo<'_>) -> u32 {
+    io.gateway.player_count() as u32 + u32::from(io.is_recorded_live())
 }

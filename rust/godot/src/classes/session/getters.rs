@@ -46,7 +46,8 @@ impl SyncedSession {
     /// play), `wrong_password`, `too_many_attempts`, `too_many_rooms`, `room_not_allowed` (by the
     /// token), `rooms_disabled`, `rooms_unavailable` and `invalid_option`. A full room gives
     /// `full`, and a room of another version gives `other_version`. A refused [method change_room]
-    /// can also give a code of [signal mutation_rejected].
+    /// can also give a code of [signal mutation_rejected]. [method play_recording] can give
+    /// `bad_recording`.
     #[func]
     fn get_fault(&self) -> GString {
         let state = self.state.borrow();

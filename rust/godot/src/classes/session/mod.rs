@@ -9,6 +9,7 @@ mod messages;
 mod methods;
 mod network_conditions;
 mod players;
+mod replay;
 mod rooms;
 mod single_player;
 mod start;
@@ -21,7 +22,7 @@ use synced_protocol::{id::PlayerId, time::Micros, voice::MAX_SPEAKERS};
 use crate::{
     features::Features,
     session::{network_conditions::EmulatedNetwork, settings},
-    state::{SessionState, Shared},
+    state::{Replay, SessionState, Shared},
 };
 
 /// A singleton for hosting, joining and leaving a multiplayer session.
@@ -151,6 +152,17 @@ pub(crate) struct SyncedSession {
     /// more are speaking, the server forwards the loudest. With `0`, this player hears nobody.
     #[var(get = get_voice_speakers_max, set = set_voice_speakers_max)]
     voice_speakers_max: PhantomVar<i64>,
+
+    /// Whether the playback of a recording is paused. Each [method play_recording] resets it to
+    /// `false`, and it can be set right after that call.
+    #[var(get = is_replay_paused, set = set_replay_paused)]
+    replay_paused: PhantomVar<bool>,
+
+    /// The speed at which a recording is played, from `0.01` to `64`. Each [method play_recording]
+    /// resets it to `1`. It is multiplied by [member Engine.time_scale]. Playback is slower if the
+    /// changes do not fit into [member apply_budget_usec].
+    #[var(get = get_replay_speed, set = set_replay_speed)]
+    replay_speed: PhantomVar<f64>,
 
     #[init(val = Shared::new(SessionState::new()))]
     state: Shared<SessionState>,
@@ -289,6 +301,48 @@ impl SyncedSession {
     /// per frame from the remaining sources.
     #[signal]
     pub(crate) fn capture_lost(reason: GString);
+
+    /// Emitted when the scene shows the position of the last [method seek_replay].
+    #[signal]
+    fn replay_seeked();
+
+    /// Emitted when the playback of a recording has reached the end. The session continues, so
+    /// [method seek_replay] can go back. Call [method leave] to end it.
+    #[signal]
+    fn replay_finished();
+
+    /// Emitted just before [signal replay_finished] if the recording ends early, because its file
+    /// is cut off or damaged there. `reason` is for the user.
+    #[signal]
+    fn replay_cut(reason: GString);
+
+    #[func]
+    fn is_replay_paused(&self) -> bool {
+        let state = self.state.borrow();
+        state.connection().replay().is_some_and(Replay::is_paused)
+    }
+
+    #[func]
+    fn set_replay_paused(&mut self, paused: bool) {
+        self.control_replay("replay_paused", |replay| replay.set_paused(paused));
+    }
+
+    #[func]
+    fn get_replay_speed(&self) -> f64 {
+        let state = self.state.borrow();
+        state.connection().replay().map_or(1.0, Replay::speed)
+    }
+
+    #[func]
+    fn set_replay_speed(&mut self, speed: f64) {
+        if (0.01..=64.0).contains(&speed) {
+            self.control_replay("replay_speed", |replay| replay.set_speed(speed));
+        } else {
+            godot_error!(
+                "SyncedSession.replay_speed must be from 0.01 to 64, not {speed}. Use replay_paused to stop, and seek_replay() to go back"
+            );
+        }
+    }
 
     #[func]
     fn get_voice_channels(&self) -> i64 {

@@ -243,7 +243,7 @@ pub(super) fn cache_dir() -> PathBuf {
     identity_dir().join("cache")
 }
 
-fn absolute_path(path: &str) -> PathBuf {
+pub(super) fn absolute_path(path: &str) -> PathBuf {
     let path = ProjectSettings::singleton().globalize_path(path);
     PathBuf::from(path.to_string())
 }

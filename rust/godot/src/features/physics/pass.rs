@@ -60,7 +60,11 @@ impl PhysicsPass {
         let simulated = Micros((delta * 1e6) as u64);
         let length = tick_length();
         session.with(|state| {
-            if state.connection().is_joined() {
+            if state.connection().is_replaying() {
+                self.bodies.update(state);
+                self.bodies
+                    .for_each(state, |body, _| body.follow_recording());
+            } else if state.connection().is_joined() {
                 if self.bodies.update(state) {
                     self.touch.forget();
                 }

@@ -13,6 +13,7 @@ mod validation;
 mod values;
 
 use bytes::Bytes;
+use synced_events::LiveData;
 use synced_protocol::{
     error::DecodeError,
     hlc::HlcTimestamp,
@@ -167,6 +168,7 @@ impl LiveLane {
         }
         let (latest, mut is_ahead) = (session_time + io.config.clock_offset_max, false);
         let mut invalid = None;
+        let mut recorded = io.is_recorded_live().then(Vec::new);
         let admit = |ValueName {
                          node,
                          property,
@@ -200,6 +202,9 @@ impl LiveLane {
                 stamp,
                 value,
             };
+            if let Some(recorded) = recorded.as_mut().filter(|_| !is_superseded) {
+                recorded.push(LiveData::Value(Box::new(entry.clone())));
+            }
             if is_local {
                 self.values.insert(entry)
             } else {
@@ -216,6 +221,9 @@ impl LiveLane {
             .push
             .on_datagram(sender, datagram, recipients, io, admit);
         self.datagrams_ahead += u64::from(is_ahead);
+        for value in recorded.into_iter().flatten() {
+            io.report_live(value);
+        }
         if let Some((player, node, violation)) = invalid {
             self.log_violation(now, player, node, violation);
         }
@@ -281,6 +289,10 @@ impl LiveLane {
         views: &Views,
         io: &mut RoomIo<'_>,
     ) {
+        if io.is_recorded_live() {
+            // A slice would keep the relay's whole buffer in memory for a slow reader.
+            io.report_live(LiveData::Hands(Bytes::copy_from_slice(datagram)));
+        }
         let surroundings = Surroundings {
             views,
             positions: &self.positions,

@@ -1,0 +1,50 @@
+//! Applies the events that only the playback of a recording has.
+
+use godot::prelude::*;
+use synced_client::event::PlaybackPoint;
+use synced_protocol::time::Micros;
+
+use crate::{
+    scene::binding::{self, BindingTime},
+    state::SessionHandle,
+};
+
+/// Returns the scene to its confirmed state. The rest of the commit changes that state to the one
+/// of the session time `at`.
+pub(super) fn jumped(session: &SessionHandle, at: Micros) {
+    let streamed = session.with(|state| {
+        state.clock_mut().jump_to_recorded(at);
+        // A node may have been declared and despawned in the skipped time.
+        state.queue_unbound();
+        state.drop_live_data()
+    });
+    for id in streamed {
+        binding::bind_if_possible(session, id, BindingTime::WithinCommit);
+    }
+}
+
+pub(super) fn played(session: &SessionHandle, point: PlaybackPoint) {
+    let found = session.with(|state| {
+        let replay = state.connection_mut().replay_mut()?;
+        let progress = replay.played(point)?;
+        let warning = replay.warning().filter(|_| progress.has_finished);
+        let warning = warning.map(GString::from);
+        state.clock_mut().set_recorded(progress.session_time);
+        Some((progress, warning))
+    });
+    let Some((progress, warning)) = found else {
+        return;
+    };
+    if progress.has_sought {
+        session.emit("replay_seeked", &[]);
+    }
+    if let Some(warning) = warning {
+        if !session.has_listeners("replay_cut") {
+            godot_warn!("SyncedSession: {warning}. Connect replay_cut to handle this");
+        }
+        session.emit("replay_cut", &[warning.to_variant()]);
+    }
+    if progress.has_finished {
+        session.emit("replay_finished", &[]);
+    }
+}
