@@ -1,17 +1,19 @@
 @tool
 extends EditorPlugin
 ## Adds the property picker of [SyncedNode] and the scene picker of [SyncedSpawner] to the
-## inspector, keeps configuration warnings up to date, and exports scene rules for dedicated
-## servers.
+## inspector and a tab to the debugger, keeps configuration warnings up to date, and exports scene
+## rules for dedicated servers.
 
-## Not preloaded, because the script refers to the extension's classes.
+## Not preloaded, because the scripts refer to the extension's classes.
 const INSPECTOR_PLUGIN := "res://addons/synced_node/editor/inspector_plugin.gd"
+const DEBUGGER_PLUGIN := "res://addons/synced_node/editor/debugger/debugger_plugin.gd"
 const EXTENSION := "res://addons/synced_node/synced_node.gdextension"
 const ExportSceneRules := preload("res://addons/synced_node/editor/export_scene_rules.gd")
 const EXPORT_ITEM := "Export Scene Rules for Servers"
 const WARNING_CLASSES: PackedStringArray = ["SyncedNode", "SyncedSpawner", "SyncedGrab", "SyncedVoice"]
 
 var _inspector_plugin: EditorInspectorPlugin
+var _debugger_plugin: EditorDebuggerPlugin
 
 
 func _enter_tree() -> void:
@@ -22,6 +24,8 @@ func _enter_tree() -> void:
 		return
 	_inspector_plugin = (load(INSPECTOR_PLUGIN) as GDScript).new()
 	add_inspector_plugin(_inspector_plugin)
+	_debugger_plugin = (load(DEBUGGER_PLUGIN) as GDScript).new()
+	add_debugger_plugin(_debugger_plugin)
 	_add_setting(ExportSceneRules.LEVEL_PARENTS, PackedStringArray())
 	add_tool_menu_item(EXPORT_ITEM, _export_scene_rules)
 	get_undo_redo().history_changed.connect(_update_warnings)  # On a new action.
@@ -36,6 +40,8 @@ func _exit_tree() -> void:
 	remove_tool_menu_item(EXPORT_ITEM)
 	remove_inspector_plugin(_inspector_plugin)
 	_inspector_plugin = null
+	remove_debugger_plugin(_debugger_plugin)
+	_debugger_plugin = null
 
 
 ## Makes a setting appear in the project settings.

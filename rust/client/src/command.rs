@@ -92,6 +92,8 @@ pub enum SessionCommand {
     Observe(Observers),
     /// Replace the player's token, for later connections and later transactions between rooms.
     SetToken(SignedToken),
+    /// Start or stop the collection for a debugger.
+    Inspect(bool),
     /// The game's frame has ended. No more commands follow until the next frame.
     EndFrame,
     /// Send a copy of the world to this channel, as soon as all earlier proposals are decided or

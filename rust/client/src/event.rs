@@ -16,7 +16,7 @@ use synced_protocol::{
 };
 use synced_world::Node;
 
-use crate::stats::ClientStats;
+use crate::{inspection::Inspection, stats::ClientStats};
 
 /// An event from the session to the game. Changes up to a [`SessionEvent::CommitEnd`] belong to one
 /// commit and are applied in one frame.
@@ -253,6 +253,8 @@ pub enum SessionEvent {
     MessagesDropped(PlayerId),
     /// Statistics of the session, about once a second.
     Stats(Box<ClientStats>),
+    /// The data for a debugger. While it is wanted, it follows each [`Stats`](Self::Stats).
+    Inspection(Box<Inspection>),
 
     /// The playback of a recording moves to this session time, and all live data so far is void.
     /// It starts the commit that leads to the world of that time.

@@ -46,6 +46,11 @@ impl EventQueue {
         self.events.len()
     }
 
+    /// The events behind the first `count`.
+    pub(crate) fn after(&self, count: usize) -> impl Iterator<Item = &SessionEvent> {
+        self.events.range(count.min(self.len())..)
+    }
+
     /// Whether the game is so far behind that the session has to end.
     pub(crate) fn has_overflowed(&self) -> bool {
         self.len() > QUEUED_EVENTS_MAX || self.memory_bytes > QUEUED_EVENTS_MEMORY_MAX
@@ -105,6 +110,13 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
             Outcome::Aborted(_) => size_of::<Outcome>(),
         },
         SessionEvent::Stats(stats) => size_of_val(&**stats),
+        SessionEvent::Inspection(inspection) => {
+            let entries = inspection.timeline.iter().map(|entry| {
+                let values = entry.values.iter().flatten().map(Value::memory_bytes);
+                size_of_val(entry) + entry.text.len() + values.sum::<usize>()
+            });
+            size_of_val(inspection.nodes.as_slice()) + entries.sum::<usize>()
+        }
         _ => 0,
     };
     size_of::<SessionEvent>() + content

@@ -18,6 +18,7 @@
 //! | [`voice`] | frames of speech, to and from an audio thread |
 //! | [`clock`] | clock synchronization with the server |
 //! | [`stats`] | counters and measurements |
+//! | [`inspection`] | bytes by node and recent changes, for a debugger |
 
 mod backoff;
 pub mod cache;
@@ -30,6 +31,7 @@ mod downstream;
 pub mod event;
 mod event_queue;
 pub mod feed;
+pub mod inspection;
 mod interests;
 pub mod limits;
 pub mod messages;

@@ -71,6 +71,7 @@ pub(crate) fn ring_buffers(
         last_seq: ClientSeq(0),
         seen,
         unflushed: false,
+        is_inspecting: false,
         wake: Arc::new(wake),
     };
     let (events, messages) = (BoundedRing::new(events), BoundedRing::new(messages));
@@ -94,6 +95,7 @@ pub struct SessionChannel {
     last_seq: ClientSeq,
     seen: HlcTimestamp,
     unflushed: bool,
+    is_inspecting: bool,
     wake: Arc<dyn Fn() + Send + Sync>,
 }
 
@@ -199,6 +201,14 @@ impl SessionChannel {
     /// Reports whether the player is away from the game. An away player hands over the host role.
     pub fn set_away(&mut self, is_away: bool) {
         self.push(SessionCommand::SetAway(is_away));
+    }
+
+    /// Starts or stops the [reports for a debugger](SessionEvent::Inspection). Does nothing if that
+    /// is no change.
+    pub fn set_inspecting(&mut self, is_inspecting: bool) {
+        if std::mem::replace(&mut self.is_inspecting, is_inspecting) != is_inspecting {
+            self.push(SessionCommand::Inspect(is_inspecting));
+        }
     }
 
     /// Replaces the player's token, for later connections and later transactions between rooms.

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use synced_protocol::latency::{LatencyHistogram, LatencySummary};
 
+use crate::inspection::Inspector;
+
 /// Statistics since the session began.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientStats {
@@ -171,6 +173,8 @@ pub(crate) struct SessionMeter {
     pub(crate) confirm: LatencyHistogram,
     pub(crate) failover: LatencyHistogram,
     pub(crate) counters: Counters,
+    /// `None` unless a debugger is recording.
+    pub(crate) inspector: Option<Box<Inspector>>,
 }
 
 impl SessionMeter {

@@ -9,7 +9,7 @@ use godot::{
 };
 
 use crate::{
-    classes::{node::SyncedNode, session::SyncedSession, voice::SyncedVoice},
+    classes::{debugger, node::SyncedNode, session::SyncedSession, voice::SyncedVoice},
     engine::game_server,
     session::{network_conditions, room_options},
     tracker::openxr,
@@ -42,6 +42,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
         }
         if stage == InitStage::MainLoop {
             SyncedSession::start_up(SyncedSession::singleton());
+            debugger::start_agent();
         }
     }
 

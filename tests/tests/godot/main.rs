@@ -12,6 +12,7 @@ mod cache;
 mod calls;
 mod carrying;
 mod csharp;
+mod debugger;
 mod demo_portal;
 mod devices;
 mod docs;

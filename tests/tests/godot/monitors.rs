@@ -16,7 +16,7 @@ fn monitors_show_the_streams_during_a_session() -> Outcome {
     session.connect(&mut ann)?;
     let mut ben = session.join("ben", "things")?;
     let all = names(&mut ann)?;
-    assert_eq!(all.len(), 18, "{all:?}");
+    assert_eq!(all.len(), 21, "{all:?}");
     for name in &all {
         let silent: f64 = read(&mut ann, name)?;
         assert!(silent.is_finite() && silent >= 0.0, "{name} is {silent}");
@@ -29,6 +29,9 @@ fn monitors_show_the_streams_during_a_session() -> Outcome {
     ann.until(&above("bits_per_sample", 10.0))?;
     ann.until(&above("capture_interval_p99", 0.0009))?;
     ben.until(&above("playout_delay", 0.0099))?;
+    ben.until(&above("ping", 0.0))?;
+    ann.until(&above("bandwidth_up", 2_000.0))?;
+    ben.until(&above("bandwidth_down", 2_000.0))?;
     ben.until(&above("frame_time", 0.0))?;
     assert!(read(&mut ann, "synced_node/bits_per_sample")? < 1_000.0);
     assert!(read(&mut ann, "synced_node/redundancy")? >= 2.0);

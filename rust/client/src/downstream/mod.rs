@@ -35,6 +35,7 @@ use self::{
 use crate::{
     config::PlayoutConfig,
     event::SessionEvent,
+    inspection::PlayerLink,
     limits::{BATCH_INTERVAL_MAX, REMOTE_PLAYERS_MAX},
     playout::{INTERPOLATION_SPAN_MAX, is_spatial},
     server_discovery::Interruption,
@@ -342,6 +343,17 @@ impl Downstream {
             .chain(self.link.loss(now))
             .min()
             .unwrap_or_default()
+    }
+
+    /// The measurements for each player, at a session time.
+    pub(crate) fn links(&mut self, now: Micros) -> Vec<PlayerLink> {
+        let link = |(player, remote): (&PlayerId, &mut RemotePlayer)| PlayerLink {
+            player: *player,
+            loss: remote.loss(now),
+            delay: remote.delay(),
+            jitter: remote.jitter(),
+        };
+        self.remotes.iter_mut().map(link).collect()
     }
 
     /// The longest playout delay of any player.

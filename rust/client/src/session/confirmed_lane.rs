@@ -19,7 +19,11 @@ use crate::{
 impl Session {
     pub(super) fn send_proposals(&mut self, connection: ConnectionId) {
         while let Some(frame) = self.proposals.poll_frame(self.now) {
+            let inspected = self.meter.inspector.as_mut().map(|it| (it, frame.clone()));
             let frame = self.connections.shorten(connection, frame);
+            if let Some((inspector, whole)) = inspected {
+                inspector.proposal(&whole, frame.len());
+            }
             self.send_frame(connection, frame);
         }
     }
@@ -66,6 +70,11 @@ impl Session {
     }
 
     pub(super) fn handle_update(&mut self, update: Update, frame: &[u8]) {
+        if let (Some(inspector), Some(world)) = (&mut self.meter.inspector, &self.replica)
+            && (update.cause == Cause::Range || update.log_index > self.replayed_until)
+        {
+            inspector.update(self.now, &update, frame.len(), world);
+        }
         if !update.is_last {
             if !self.update_parts.add(frame) {
                 self.protocol_error();

@@ -38,6 +38,10 @@ impl Session {
         let stamp = mark.stamp(clock.session_time(at.min(self.now)));
         if !self.upstream.set(self.now, key, stamp, value) {
             self.meter.counters.live_values_too_large += 1;
+            let player = self.player().unwrap_or_default();
+            if let (Some(inspector), Some(world)) = (&mut self.meter.inspector, &self.replica) {
+                inspector.dropped(self.now, player, key, world);
+            }
         }
     }
 
@@ -52,8 +56,12 @@ impl Session {
         if !matches!(self.phase, Phase::Joining(_) | Phase::Up { .. }) {
             return;
         }
+        let queued = self.events.len();
         if self.decode_datagram(bytes).is_err() {
             self.meter.counters.datagrams_malformed += 1;
+        }
+        if let Some(inspector) = &mut self.meter.inspector {
+            inspector.datagram(bytes.len(), self.events.after(queued));
         }
     }
 

@@ -10,13 +10,19 @@ use synced_world::World;
 use super::{Identity, Phase, Session};
 use crate::{
     event::SessionEvent,
+    inspection::Flow,
     messages::{OutgoingMessage, ReceivedMessage, Roster},
 };
 
 impl Session {
     /// The next message from another player.
     pub fn poll_message(&mut self) -> Option<ReceivedMessage> {
-        self.messenger.pop_received()
+        let message = self.messenger.pop_received()?;
+        if let (Some(inspector), Some(world)) = (&mut self.meter.inspector, &self.replica) {
+            let source = (Flow::LiveReceived, message.from);
+            inspector.message((self.now, world), source, message.channel, &message.bytes);
+        }
+        Some(message)
     }
 
     /// The number of [events about players](SessionEvent::changes_players) so far.
@@ -27,6 +33,10 @@ impl Session {
     /// Before the first join this client knows no receiver, so the message is dropped.
     pub(super) fn queue_message(&mut self, message: OutgoingMessage) {
         if let Some(roster) = roster(self.identity, self.replica.as_ref()) {
+            if let Some(inspector) = &mut self.meter.inspector {
+                let (context, source) = ((self.now, roster.world), (Flow::LiveSent, roster.own));
+                inspector.message(context, source, message.channel, &message.bytes);
+            }
             let is_up = matches!(self.phase, Phase::Up { .. });
             self.messenger.send(self.now, roster, is_up, message);
             self.report_dropped_messages();

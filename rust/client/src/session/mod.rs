@@ -23,6 +23,7 @@ mod confirmed_lane;
 mod connection;
 mod discovery;
 mod handshake;
+mod inspection;
 mod live_lane;
 mod messages;
 mod predicted_rules;
@@ -274,6 +275,7 @@ impl Session {
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
             SessionCommand::Observe(observers) => self.observers.set(observers),
             SessionCommand::SetToken(token) => self.config.token = token,
+            SessionCommand::Inspect(is_inspecting) => self.set_inspecting(is_inspecting),
             SessionCommand::CopyWorld(receiver) => self.want_world_copy(receiver),
             SessionCommand::Leave => self.leave(),
         }
@@ -327,6 +329,7 @@ impl Session {
         }
         stats.servers = self.server_stats();
         self.emit(SessionEvent::Stats(Box::new(stats)));
+        self.emit_inspection();
     }
 
     /// Runs all work that is due.

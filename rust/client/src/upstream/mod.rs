@@ -357,7 +357,8 @@ impl Upstream {
             let bytes =
                 if values.is_some_and(|values| samples.is_none_or(|samples| values < samples)) {
                     // There is no datagram if all of these values have been withdrawn.
-                    let Some(bytes) = self.values.write(now, session_now) else {
+                    let inspector = meter.inspector.as_deref_mut();
+                    let Some(bytes) = self.values.write(now, session_now, inspector) else {
                         continue;
                     };
                     bytes
@@ -376,6 +377,9 @@ impl Upstream {
                     self.sequence = self.sequence.wrapping_add(1);
                     self.take_datagram()
                 };
+            if let Some(inspector) = &mut meter.inspector {
+                inspector.live_sent(bytes.len());
+            }
             self.bytes.take(now, bytes.len());
             self.datagrams.take(now, 1);
             send(bytes);
@@ -385,8 +389,14 @@ impl Upstream {
     /// Fills one datagram of trackers, the oldest data first.
     fn fill(&mut self, context: WriteContext, meter: &mut SessionMeter) {
         while let Some((_, index, stream)) = self.next(context.now) {
-            match self.trackers[index].write(stream, context, &mut self.writer, meter) {
-                Fit::Written => {}
+            let (tracker, before) = (&mut self.trackers[index], self.writer.bytes().len());
+            match tracker.write(stream, context, &mut self.writer, meter) {
+                Fit::Written => {
+                    let bytes = self.writer.bytes().len() - before;
+                    if let Some(inspector) = meter.inspector.as_mut().filter(|_| bytes > 0) {
+                        inspector.add_block(tracker.node(), bytes);
+                    }
+                }
                 Fit::Full => return,
                 Fit::TooLarge => meter.counters.live_values_too_large += 1,
             }

@@ -16,7 +16,10 @@ use synced_protocol::{
     value::Value,
 };
 
-use crate::{config::LiveConfig, limits::LIVE_VALUES_MAX, teleport::TeleportMark, validation};
+use crate::{
+    config::LiveConfig, inspection::Inspector, limits::LIVE_VALUES_MAX, teleport::TeleportMark,
+    validation,
+};
 
 type Key = (NodeId, PropertyId);
 
@@ -182,12 +185,21 @@ impl OwnValues {
     }
 
     /// Returns the next datagram of values that are due.
-    pub(super) fn write(&mut self, now: Micros, session_time: Micros) -> Option<Bytes> {
+    pub(super) fn write(
+        &mut self,
+        now: Micros,
+        session_time: Micros,
+        inspector: Option<&mut Inspector>,
+    ) -> Option<Bytes> {
         // A value that is still streamed eventually wins over whatever has made receivers drop it,
         // such as a change of owner just after its stamp.
         let oldest = session_time - MAX_VALUE_AGE;
+        let (is_inspected, mut offered) = (inspector.is_some(), Vec::new());
         let newest = |name: ValueName, _| {
             let OwnValue { packed, stamp } = self.values.get(&(name.node, name.property))?;
+            if is_inspected {
+                offered.push((name.node, packed));
+            }
             let stamp = TeleportMark::of(*stamp).stamp(oldest).max(*stamp);
             Some(ValueUpdate {
                 name,
@@ -196,12 +208,20 @@ impl OwnValues {
                 packed,
             })
         };
-        self.sender.write(
+        let datagram = self.sender.write(
             (now, session_time),
             MAX_VALUES_DATAGRAM_BYTES,
             &mut self.writer,
             newest,
-        )
+        )?;
+        if let Some(inspector) = inspector {
+            // If a value is still due, the last one that was offered did not fit.
+            offered.pop_if(|_| self.sender.oldest().is_some_and(|due_at| due_at <= now));
+            for (node, packed) in offered {
+                inspector.add_value(node, &packed.value().unwrap_or_default());
+            }
+        }
+        Some(datagram)
     }
 
     /// Encodes an acknowledgement of other players' values.
@@ -244,7 +264,7 @@ mod tests {
     /// Sends the values that are due, and decodes them.
     fn sent(values: &mut OwnValues) -> Vec<(Key, Value)> {
         let mut sent = Vec::new();
-        if let Some(bytes) = values.write(NOW, NOW) {
+        if let Some(bytes) = values.write(NOW, NOW, None) {
             let Ok(Datagram::Values(datagram)) = Datagram::decode(&bytes) else {
                 panic!("{bytes:?}")
             };

@@ -7,6 +7,7 @@
 mod access;
 mod change_type;
 mod context;
+pub(crate) mod debugger;
 mod driver;
 mod enums;
 mod grab;

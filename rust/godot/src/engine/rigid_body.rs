@@ -21,7 +21,7 @@ use super::{
 const CONTACTS: i32 = 4;
 
 /// The scale at which Godot's default 2D gravity, 980 pixels per second squared, equals 9.8 m/s².
-const METERS_PER_PIXEL: f32 = 0.01;
+pub(crate) const METERS_PER_PIXEL: f32 = 0.01;
 
 #[derive(Debug, Clone)]
 pub(crate) enum RigidBody {

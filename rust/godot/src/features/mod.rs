@@ -1,5 +1,6 @@
 //! Optional features on top of replication. Each feature owns its state.
 
+pub(crate) mod debugger;
 pub(crate) mod grab;
 pub(crate) mod inherited;
 pub(crate) mod lan;

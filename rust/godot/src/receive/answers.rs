@@ -94,6 +94,9 @@ pub(super) fn rejected(
     let is_here = in_other_room.is_none();
     let described = in_other_room.unwrap_or_else(|| describe(session, reason, &nodes));
     let message = GString::from(&described);
+    report::rejection(session, nodes.first().copied(), reason.code(), |_| {
+        described.clone()
+    });
     if let Rejection::NotDespawnable(node) = reason
         && is_here
         && session.with(|state| {

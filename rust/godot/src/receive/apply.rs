@@ -254,6 +254,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::Room(_)
         | SessionEvent::Servers(_)
         | SessionEvent::Stats(_)
+        | SessionEvent::Inspection(_)
         | SessionEvent::Input { .. }
         | SessionEvent::Aim { .. }
         | SessionEvent::Joints { .. }

@@ -181,6 +181,7 @@ fn report_lost_authority(session: &SessionHandle, id: NodeId, method: &str) {
     };
     let message = format!("call_synced(\"{method}\"): {}", CallRefusal::NotAuthority);
     report::error_once(session, &node, &message);
+    report::rejection(session, Some(id), "not_owner", |_| message.clone());
     if node.is_instance_valid() {
         let message = GString::from(&message);
         node.emit(

@@ -20,6 +20,11 @@ pub(super) fn apply(
         SessionEvent::Room(room) => state.connection_mut().set_room(room),
         SessionEvent::Servers(servers) => state.roster_mut().set_servers(servers),
         SessionEvent::Stats(stats) => state.set_client_stats(stats),
+        SessionEvent::Inspection(inspection) => {
+            if let Some(log) = state.debug_log() {
+                log.inspected(inspection);
+            }
+        }
         SessionEvent::Input { node, frame } => {
             if let Some(tracker) = tracker(state, node) {
                 tracker.received(frame);

@@ -11,7 +11,7 @@ use synced_protocol::id::NodeId;
 use super::tree;
 use crate::{
     engine::handle::Handle,
-    state::{NodeHandle, SessionHandle},
+    state::{NodeHandle, SessionHandle, SessionState},
 };
 
 /// The node that an error refers to. It may have been freed.
@@ -87,6 +87,21 @@ fn admits_remote_error(session: &SessionHandle, key: impl Hash) -> bool {
         );
     }
     true
+}
+
+/// Shows a refused change or call in the timeline of the editor's debugger, if that is recording.
+pub(crate) fn rejection(
+    session: &SessionHandle,
+    node: Option<NodeId>,
+    code: &str,
+    message: impl FnOnce(&SessionState) -> String,
+) {
+    session.with(|state| {
+        let message = state.debug_log().is_some().then(|| message(state));
+        if let Some((message, log)) = message.zip(state.debug_log()) {
+            log.rejected(node, code, &message);
+        }
+    });
 }
 
 /// Replaces each node id in a rejection message with the node's path.

@@ -110,7 +110,11 @@ impl OutgoingCall {
         receivers: Receivers,
     ) -> Option<Self> {
         let rpc = check(session, node, method, receivers).inspect_err(|refusal| {
-            report::error_once(session, node, &format!("{api}(\"{method}\"): {refusal}"));
+            let message = format!("{api}(\"{method}\"): {refusal}");
+            report::rejection(session, node.class().id(), "call_refused", |_| {
+                message.clone()
+            });
+            report::error_once(session, node, &message);
         });
         let rpc = rpc.ok()?;
         let arguments = session.with(|state| variant::to_values(args, state.directory()));

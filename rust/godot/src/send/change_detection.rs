@@ -471,6 +471,10 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
         ),
         WriteRefusal::Unsupported(fault) => (fault.code(), fault.to_string()),
     };
+    report::rejection(session, Some(at.node), code, |state| {
+        let path = property_path(state, at).unwrap_or_default();
+        format!("\"{path}\" was not synced: {message}")
+    });
     if !is_excused {
         report_once(session, at, &message);
     }
@@ -489,15 +493,20 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
 fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
     let path = session.with(|state| {
         let is_first = state.reported_mut().refused_property(at);
-        let node = state.scene().get(at.node).filter(|_| is_first)?;
-        let (path, _) = node.config().properties.get(usize::from(at.property.0))?;
-        Some(path.clone())
+        property_path(state, at)
+            .filter(|_| is_first)
+            .map(str::to_owned)
     });
     if let Some(path) = path {
         let message =
             format!("property \"{path}\" was changed locally but is not synced: {reason}");
         report::error_at(session, at.node, &message);
     }
+}
+
+fn property_path(state: &SessionState, at: PropertyKey) -> Option<&str> {
+    let properties = &state.scene().get(at.node)?.config().properties;
+    Some(&properties.get(usize::from(at.property.0))?.0)
 }
 
 /// Shows a sleeping body at its exact confirmed pose.

@@ -32,7 +32,16 @@ const fn monitor(
 }
 
 /// In the order in which the debugger lists them.
-const MONITORS: [PerformanceMonitor; 18] = [
+const MONITORS: [PerformanceMonitor; 21] = [
+    monitor("synced_node/ping", MonitorType::TIME, |state| {
+        state.link().round_trip().as_secs_f64()
+    }),
+    monitor("synced_node/bandwidth_up", MonitorType::MEMORY, |state| {
+        state.link().sent()
+    }),
+    monitor("synced_node/bandwidth_down", MonitorType::MEMORY, |state| {
+        state.link().received()
+    }),
     monitor("synced_node/capture_hz", MonitorType::QUANTITY, |state| {
         slowest(state).map_or(0.0, |sampling| sampling.hz)
     }),

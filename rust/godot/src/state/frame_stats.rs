@@ -88,6 +88,10 @@ impl FrameStats {
         std::mem::take(&mut self.recent_updates)
     }
 
+    pub(crate) const fn apply_latencies(&self) -> &LatencyHistogram {
+        &self.apply
+    }
+
     pub(crate) fn apply_summary(&self) -> LatencySummary {
         self.apply.summary()
     }

@@ -7,8 +7,10 @@
 
 mod clock;
 mod connection;
+mod debug_log;
 mod frame_stats;
 mod handles;
+mod link_meter;
 mod live_property;
 mod live_streams;
 mod local_session;
@@ -47,6 +49,7 @@ mod world_saves;
 mod write_order;
 
 pub(crate) use connection::{ConnectionState, SessionLink};
+pub(crate) use debug_log::LoggedRejection;
 pub(crate) use frame_stats::FrameCost;
 pub(crate) use handles::{
     ClassCasts, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,

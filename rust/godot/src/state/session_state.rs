@@ -25,8 +25,10 @@ use synced_transport::clock as process_clock;
 use super::{
     clock::SessionClock,
     connection::SessionConnection,
+    debug_log::DebugLog,
     frame_stats::FrameStats,
     handles::{NodeHandle, SpawnerHandle},
+    link_meter::LinkMeter,
     live_streams::LiveStreams,
     local_session::LocalSession,
     ownership::Myself,
@@ -79,6 +81,9 @@ pub(crate) struct SessionState {
     reported: ReportedErrors,
     frame_stats: FrameStats,
     client_stats: Option<Box<ClientStats>>,
+    link: LinkMeter,
+    /// `None` unless the editor's debugger is recording.
+    debug_log: Option<DebugLog>,
     /// The frame in which the session last reloaded the scene.
     reopened_at: Option<u64>,
     /// The nodes that this player already owned when it returned to the session.
@@ -273,6 +278,29 @@ impl SessionState {
 
     pub(crate) fn set_client_stats(&mut self, stats: Box<ClientStats>) {
         self.client_stats = Some(stats);
+        if let Some(threads) = self.connection.threads() {
+            let counters = threads.transport_stats().counters();
+            self.link.update(process_clock::now(), counters);
+        }
+    }
+
+    pub(crate) const fn link(&self) -> &LinkMeter {
+        &self.link
+    }
+
+    /// Starts or stops collecting for the debugger. Each new session needs another call.
+    pub(crate) fn set_debugging(&mut self, is_debugging: bool) {
+        if self.debug_log.is_some() != is_debugging {
+            self.debug_log = is_debugging.then(DebugLog::default);
+        }
+        if let Some(channel) = self.connection.channel() {
+            channel.set_inspecting(is_debugging);
+        }
+    }
+
+    /// The data for the debugger, while it is recording.
+    pub(crate) const fn debug_log(&mut self) -> Option<&mut DebugLog> {
+        self.debug_log.as_mut()
     }
 
     /// Takes the watch list, updated for the scene. Returns `None` while the list is already taken.
@@ -712,6 +740,7 @@ impl SessionState {
             self.peer().end_session();
         }
         self.inbox = MessageQueue::default();
+        self.link = LinkMeter::default();
         self.connection.end();
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();

@@ -9,7 +9,7 @@ using Godot.Collections;
 using Array = Godot.Collections.Array;
 """
 ## Classes that games do not use directly.
-const INTERNAL: Array[String] = ["SyncedDriver", "SyncedOpenXrExtension", "SyncedSnapZone"]
+const INTERNAL: Array[String] = ["SyncedDebugSource", "SyncedDriver", "SyncedOpenXrExtension", "SyncedSnapZone"]
 ## The types whose C# name differs from Godot's.
 const TYPES := {
 	TYPE_NIL: "Variant", TYPE_BOOL: "bool", TYPE_INT: "long", TYPE_FLOAT: "double", TYPE_STRING: "string",

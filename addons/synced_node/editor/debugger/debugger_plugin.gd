@@ -1,0 +1,46 @@
+@tool
+extends EditorDebuggerPlugin
+## Adds the SyncedNode tab to each session of the debugger, and passes it the game's messages.
+
+const Tab := preload("tab.gd")
+
+var _tabs: Dictionary[int, Tab] = {}
+## All instances record together, so that their tabs cover the same time.
+var _is_recording := false
+var _was_opened := false
+
+
+func _has_capture(capture: String) -> bool:
+	return capture == "synced_node"
+
+
+func _capture(message: String, data: Array, session_id: int) -> bool:
+	var tab := _tabs[session_id]
+	match message:
+		"synced_node:status":
+			tab.show_status(data[0])
+		"synced_node:data":
+			tab.show_data(data[0], _tabs.values().map(func(other: Tab) -> Dictionary: return other.get_sample()))
+		_:
+			return false
+	return true
+
+
+func _setup_session(session_id: int) -> void:
+	var session := get_session(session_id)
+	var tab := Tab.new(session)
+	tab.set_recording(_is_recording)
+	tab.recording_toggled.connect(_set_recording)
+	# Deferred, because a new tab is visible until its container hides it.
+	tab.visibility_changed.connect(func() -> void:
+		if tab.is_visible_in_tree() and not _was_opened:
+			_set_recording(true), CONNECT_DEFERRED)
+	_tabs[session_id] = tab
+	session.add_session_tab(tab)
+
+
+func _set_recording(is_recording: bool) -> void:
+	_is_recording = is_recording
+	_was_opened = true
+	for tab: Tab in _tabs.values():
+		tab.set_recording(is_recording)

@@ -1,0 +1,114 @@
+@tool
+extends EditorPlugin
+## Runs two instances of the game, and finds its faults by reading the controls of the debugger's
+## tab.
+
+const TIMEOUT_SEC := 150.0
+const BEN := "[b]Ben[/b] (2)"
+## Ends the games even if the editor is killed.
+const FRAMES_MAX := "6000"
+
+var _games: Array[int] = []
+var _waiting_for := "the editor"
+## The page that is being read. It is refreshed only while it is visible, and the editor may hide it.
+var _page: Control
+
+
+func _enter_tree() -> void:
+	if "--diagnose" in OS.get_cmdline_user_args():
+		get_tree().create_timer(TIMEOUT_SEC).timeout.connect(_give_up)
+		_diagnose.call_deferred()
+
+
+func _diagnose() -> void:
+	await _until("the scan", func() -> bool: return not EditorInterface.get_resource_filesystem().is_scanning())
+	var ann := await _run_game(0, "--ann")
+	await _row(ann, "Players", ["Ann (1)", "This game"])
+	var ben := await _run_game(1, "--ben")
+	for overlay: CheckBox in _find(ann, "CheckBox"):
+		overlay.button_pressed = true
+
+	var flood := await _row(ben, "Nodes", ["Game/Radio", "Ann (1)", "KiB/s"])
+	await _until("the flood at the top", func() -> bool: return flood.get_tree().get_root().get_first_child().get_text(0) == "Game/Radio")
+	await _row(ben, "Nodes", ["Game/Statue", "Nobody"])
+	await _row(ann, "Nodes", ["Game/Radio", "Ann (1)", "KiB/s"])
+	await _row(ann, "Nodes", ["Game/Kite", BEN, "B/s"])
+
+	await _row(ann, "Timeline", ["Call", BEN, "Game/Kite", 'ring("[i]hello[/i]")'])
+	await _row(ben, "Timeline", ["Write", "Ann (1)", "Game/Ball", "score = "])
+	await _row(ann, "Timeline", ["Rejection", "Game/Ball", "too_large", '"noise"'])
+	var filter: LineEdit = _find(ben.get_node(^"Timeline"), "LineEdit")[0]
+	filter.text = "scoreboard NOT_OWNER"
+	filter.text_changed.emit(filter.text)
+	var refused := await _row(ben, "Timeline", ["Rejection", BEN, '"score"', "request_ownership()"])
+	await _until("only rejections", func() -> bool: return refused.get_tree().get_root().get_children().all(
+			func(row: TreeItem) -> bool: return row.get_text(1).begins_with("Rejection")))
+
+	var lossy := await _row(ann, "Players", [BEN])
+	await _until("Ben's loss in Ann's tab", func() -> bool: return lossy.get_text(3).to_float() > 2.0 and lossy.get_text(2).to_float() >= 80.0)
+	var preset: OptionButton = _find(ben.get_node(^"Conditions"), "OptionButton")[0]
+	await _until("the game's conditions", func() -> bool: return preset.text == "Custom")
+	preset.item_selected.emit(3)
+	await _until("the preset's round trip", func() -> bool: return preset.text == "Another Continent" and lossy.get_text(2).to_float() >= 170.0)
+	_finish("the faults were found", 0)
+
+
+## Returns the game's tab.
+func _run_game(session: int, role: String) -> Control:
+	var address := OS.get_environment("DEBUG_ADDRESS")
+	_games.append(OS.create_process(OS.get_environment("GODOT4_BIN"),
+			["--headless", "--quit-after", FRAMES_MAX, "--path", ProjectSettings.globalize_path("res://"), "--remote-debug", address, "--", role]))
+	var tabs := func() -> Array: return EditorInterface.get_base_control().find_children("SyncedNode", "VBoxContainer", true, false)
+	await _until("the tab", func() -> bool: return tabs.call().size() > session)
+	return tabs.call()[session]
+
+
+## Opens a page, and waits for a row that has all of the texts.
+func _row(tab: Control, page: String, texts: Array[String]) -> TreeItem:
+	var table: Tree = _find(tab.get_node(page), "Tree")[0]
+	var has_texts := func(row: TreeItem) -> bool:
+		var cells := " ".join(range(table.columns).map(row.get_text))
+		return texts.all(func(text: String) -> bool: return text in cells)
+	_page = tab.get_node(page)
+	await _until("%s in %s" % [texts, page], func() -> bool: return table.get_root().get_children().any(has_texts))
+	return table.get_root().get_children().filter(has_texts)[0]
+
+
+func _open(page: Control) -> void:
+	var node := page.get_parent()
+	var pages: TabBar = _find(node, "TabBar")[0]
+	pages.current_tab = page.get_index() - 1
+	while node is Control:
+		if node is EditorDock:
+			node.make_visible()
+		elif node.get_parent() is TabContainer:
+			node.show()
+		node = node.get_parent()
+
+
+func _find(below: Node, type: String) -> Array[Node]:
+	return below.find_children("*", type, true, false)
+
+
+func _until(what: String, condition: Callable) -> void:
+	_waiting_for = what
+	while true:
+		if _page != null and not _page.is_visible_in_tree():
+			_open(_page)
+		if condition.call():
+			return
+		await get_tree().create_timer(0.1).timeout
+
+
+func _give_up() -> void:
+	for table: Tree in _find(_page, "Tree") if _page != null else []:
+		for row in table.get_root().get_children():
+			print(range(table.columns).map(row.get_text))
+	_finish("FAIL timed out waiting for " + _waiting_for, 1)
+
+
+func _finish(text: String, code: int) -> void:
+	for game in _games:
+		OS.kill(game)
+	print(text)
+	get_tree().quit(code)

@@ -1,0 +1,37 @@
+extends Node3D
+## Two players and three faults. Ann's radio floods the session. Ben writes a score that he may not
+## write, and loses packets.
+
+## The name would be bold if the debugger interpreted it.
+const BEN := "[b]Ben[/b]"
+
+var _is_ben := "--ben" in OS.get_cmdline_user_args()
+var _has_joined := false
+
+
+func _ready() -> void:
+	SyncedSession.player_name = BEN if _is_ben else "Ann"
+	SyncedSession.quick_start({port = int(OS.get_environment("GAME_PORT"))})
+	await SyncedSession.session_joined
+	if _is_ben:
+		SyncedSession.set_network_conditions({round_trip_msec = 80, loss_percent = 10})
+	for thing: Node in [$Kite] if _is_ben else [$Radio, $Ball, $Scoreboard, $Badge]:
+		thing.get_node(^"SyncedNode").request_ownership()
+	_has_joined = true
+	while true:
+		await get_tree().create_timer(1.0).timeout
+		if _is_ben:
+			$Scoreboard.score += 100
+			$Kite/SyncedNode.call_synced(&"ring", ["[i]hello[/i]"])
+		else:
+			$Ball.score += 1
+			$Ball.noise = Crypto.new().generate_random_bytes(900)  # Too large for a live value.
+
+
+func _process(_delta: float) -> void:
+	if not _has_joined:
+		return
+	var moved: Node3D = $Kite if _is_ben else $Ball
+	moved.position.y = sin(Time.get_ticks_msec() / 500.0)
+	if not _is_ben:
+		$Radio.noise = Crypto.new().generate_random_bytes(500)
