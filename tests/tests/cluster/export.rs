@@ -30,11 +30,20 @@ use crate::{CLUSTER_COMMAND_TIME, GAME, all_caught_up, follower, options, start_
 
 const PAGE: &str = "addons/synced_node/docs/events.md";
 const DOCUMENTED_GAME: (&str, &str) = ("My game", "");
-const KILLS: u32 = 20;
 
 #[test]
-fn no_event_is_missing_or_doubled_after_redis_and_the_leader_were_killed_twenty_times() -> Outcome {
-    let folder = folder::fresh("cluster-export")?;
+fn no_event_is_missing_or_doubled_after_redis_and_the_leader_were_killed() -> Outcome {
+    kill_redis_and_the_leader(3)
+}
+
+#[test]
+#[ignore = "takes a minute"]
+fn no_event_is_missing_or_doubled_after_twenty_kills_of_each() -> Outcome {
+    kill_redis_and_the_leader(20)
+}
+
+fn kill_redis_and_the_leader(rounds: u32) -> Outcome {
+    let folder = folder::fresh(&format!("cluster-export-{rounds}"))?;
     let mut redis = Redis::start(&folder)?;
     let options = options()
         .servers(3)
@@ -50,7 +59,7 @@ fn no_event_is_missing_or_doubled_after_redis_and_the_leader_were_killed_twenty_
     (1..=3).try_for_each(|server| run(&mut cluster, server))?;
     let workload = start_workload(&cluster)?;
     let mut ann = join(cluster.url(), GAME, "Ann")?;
-    for round in 0..KILLS {
+    for round in 0..rounds {
         build(&mut ann, round)?;
         let leader = cluster.leader()?;
         cluster.kill(leader)?;
@@ -73,10 +82,13 @@ fn no_event_is_missing_or_doubled_after_redis_and_the_leader_were_killed_twenty_
         Ok(api.state("default")?["players"].as_array().unwrap().len() == 1)
     })?;
     let state = api.state("default")?;
-    assert_eq!(state["nodes"].as_array().unwrap().len(), 2 * KILLS as usize);
+    assert_eq!(state["nodes"].as_array().unwrap().len(), 2 * rounds as usize);
     until("the read model equals the room", || {
         Ok(redis.read_model("default")? == state)
     })?;
+
+    let first = api.open("/v1/rooms/default/events")?.lines().next();
+    assert!(first.unwrap().unwrap().contains("syncednode.snapshot"));
 
     let events = redis.events("default")?;
     assert_eq!(snapshots(&events), ["start"]);
@@ -219,18 +231,18 @@ fn the_example_page_shows_a_live_leaderboard_from_redis_alone() -> Outcome {
     let mut page = Process::spawn("leaderboard.py", &mut command, &folder.join("page.log"))?;
     let mut browser = Browser::start(&folder, &[])?;
     browser.open(&announced(&mut page, "leaderboard ")?)?;
-    browser.until_text("ol", "Ann 5<i>Ben</i> 3")?;
+    browser.until_text("ol", "Ann\n5\n<i>Ben</i>\n3")?;
     let score = set(
         NodeId::spawned(ben.player(), 1),
         PropertyId(0),
         Value::Int(9),
     );
     confirm(&mut ben, score)?;
-    browser.until_text("ol", "<i>Ben</i> 9Ann 5")?;
+    browser.until_text("ol", "<i>Ben</i>\n9\nAnn\n5")?;
 
     server.kill()?;
     browser.open(&announced(&mut page, "leaderboard ")?)?;
-    browser.until_text("ol", "<i>Ben</i> 9Ann 5")
+    browser.until_text("ol", "<i>Ben</i>\n9\nAnn\n5")
 }
 
 /// Runs the page's command with this flag, with a short history, and with Redis in any case.

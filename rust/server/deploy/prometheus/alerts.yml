@@ -83,3 +83,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Over a tenth of the packets are lost. Check the server's network.
+  # Only servers with an export have these metrics.
+  - name: synced-export
+    rules:
+      - alert: SyncedExportFailing
+        expr: rate(synced_export_failures_total[1m]) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The export cannot write. Repair its sink before the server's history runs out.
+      - alert: SyncedExportHasGap
+        expr: increase(synced_export_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Events were lost before they were exported. Raise export.history_bytes.

@@ -145,3 +145,21 @@ tests:
           - exp_labels: {severity: warning, job: synced, instance: a, endpoint: players}
             exp_annotations:
               summary: Over a tenth of the packets are lost. Check the server's network.
+  - input_series:
+      - {series: 'synced_export_failures_total{job="synced", instance="a", sink="redis"}', values: 0+200x20}
+      - {series: 'synced_export_failures_total{job="synced", instance="a", sink="files"}', values: 3x20}
+      - {series: 'synced_export_gaps_total{job="synced", instance="a", sink="redis"}', values: 0x10 1x10}
+      - {series: 'synced_export_gaps_total{job="synced", instance="a", sink="files"}', values: 0x20}
+    alert_rule_test:
+      - alertname: SyncedExportFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synced, instance: a, sink: redis}
+            exp_annotations:
+              summary: The export cannot write. Repair its sink before the server's history runs out.
+      - alertname: SyncedExportHasGap
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synced, instance: a, sink: redis}
+            exp_annotations:
+              summary: Events were lost before they were exported. Raise export.history_bytes.
