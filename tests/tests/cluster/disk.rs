@@ -55,20 +55,19 @@ fn fill_disks(cluster: &SyncedCluster) -> Outcome {
     let config = HeadlessPlayer::config(GAME.0, GAME.1, "filler");
     let mut player = HeadlessPlayer::join(cluster.url(), config)?;
     let node = NodeId::spawned(player.player(), 1);
-    let mut last = player.propose(Mutation::Spawn(spawn(node, &player)));
+    player.propose(Mutation::Spawn(spawn(node, &player)));
     for _ in 0..FILLING_WRITES {
         let value = Value::PackedByteArray(vec![7; VALUE_BYTES]);
-        while player.next_event().is_some() {}
-        last = player.propose(Mutation::SetProperties {
+        let write = player.propose(Mutation::SetProperties {
             node,
             properties: vec![(NUMBER, value)],
         });
+        // On a busy machine, unconfirmed writes would pile up, and be dropped by leaving.
+        player.wait_for("its write", CLUSTER_COMMAND_TIME, |event| {
+            matches!(event, SessionEvent::CommitEnd(end) if end.own == Some(write)).then_some(())
+        })?;
         thread::sleep(WRITE_INTERVAL);
     }
-    // Leaving drops the writes that a busy machine has not sent yet.
-    player.wait_for("its last write", CLUSTER_COMMAND_TIME, |event| {
-        matches!(event, SessionEvent::CommitEnd(end) if end.own == Some(last)).then_some(())
-    })?;
     player.leave().map(drop)
 }
 

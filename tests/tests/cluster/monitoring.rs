@@ -29,7 +29,9 @@ fn deploy(path: &str) -> PathBuf {
 fn with_api(folder: &Path) -> ClusterOptions {
     let token = folder.join("read-token");
     fs::write(&token, READ_TOKEN).unwrap();
+    // The tick is that of the Kubernetes manifest.
     options()
+        .set("cluster_tick_us", 5_000)
         .set("api_listen", "127.0.0.1:0")
         .set("api_read_token_file", token.display())
 }
