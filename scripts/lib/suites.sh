@@ -90,7 +90,8 @@ suites_find_end_to_end() {
   suites_need "a UPnP router (scripts/setup-upnp)" "$godot and test(/^local_network::.*router/)" scripts/setup-upnp
   suites_need "Prometheus (scripts/setup-prometheus)" \
     "$END_TO_END and test(/^monitoring::prometheus_/)" scripts/setup-prometheus
-  suites_need "Chromium (scripts/setup-browser)" "binary_id(synced-tests::dashboard)" scripts/setup-browser
+  suites_need "Chromium (scripts/setup-browser)" \
+    "binary_id(synced-tests::dashboard) or ($END_TO_END and test(/^export::the_example_page/))" scripts/setup-browser
   suites_need "Redis (scripts/setup-redis)" "$END_TO_END and test(/^export::/)" scripts/setup-redis
   suites_need "the right to capture packets (CAP_NET_RAW)" \
     "$END_TO_END and test(/^(packets|live_sizes)::/)" available may_capture_packets

@@ -45,7 +45,12 @@ impl Guard {
         caller.prove(access);
         // A refused probe would restart the server, and a neighbor can use up its site's rate.
         let is_probe = matches!(request.uri().path(), "/health" | "/ready");
-        let mut response = if is_probe || self.admits(clock::now(), access, caller.site()) {
+        let is_admitted = self.admits(clock::now(), access, caller.site());
+        if !is_admitted && access == Access::Anonymous {
+            // An immediate answer would let a stranger keep this thread busy.
+            tokio::time::sleep(limits::ANONYMOUS_DELAY).await;
+        }
+        let mut response = if is_probe || is_admitted {
             request.extensions_mut().insert(access);
             next.run(request).await
         } else {

@@ -31,6 +31,8 @@ pub const ANONYMOUS_BYTES_MAX: u64 = 256 * 1024;
 
 /// The rate limit for requests without a token, from one IPv4 address or IPv6 /48.
 pub const ANONYMOUS_REQUESTS: RateLimit = RateLimit::new(20, 200);
+/// How long the response waits if a request without a token exceeds that limit.
+pub const ANONYMOUS_DELAY: Duration = Duration::from_millis(100);
 /// The rate limit for requests with the read-only token.
 pub const READER_REQUESTS: RateLimit = RateLimit::new(100, 200);
 /// The rate limit for requests with the operator's token.

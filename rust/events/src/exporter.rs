@@ -129,7 +129,10 @@ impl Exporter {
             if next.is_some_and(|next| next.time > stored.time) {
                 self.restart(SnapshotReason::Start, batch);
             }
-        } else if (own.index, own.digest) == (stored.index, stored.digest) {
+        } else if (own.index, own.digest) == (stored.index, stored.digest)
+            && own.time >= stored.time
+        {
+            // An earlier room with the same code may have passed through the same state.
             self.phase = Phase::Writing(Box::new(EventWriter::new(self.room, self.world())));
         } else if own.index > stored.index {
             // An earlier room with the same code must not replace a later one.

@@ -159,10 +159,11 @@ impl Follower {
     pub fn replace(&mut self, world: &World, time: HlcTimestamp) -> bool {
         let state = |world: &World| (world.log_index(), world.digest());
         let differs = state(world) != state(&self.world);
-        self.world.clone_from(world);
-        if differs {
+        // At the same index, the time of the last entry is known, and all servers agree on it.
+        if world.log_index() != self.world.log_index() {
             self.time = self.time.max(time);
         }
+        self.world.clone_from(world);
         differs
     }
 }

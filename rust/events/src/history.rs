@@ -134,18 +134,6 @@ impl RoomHistory {
         self.is_loaded
     }
 
-    /// Whether the last item is the closing of the room.
-    #[must_use]
-    pub fn is_closed(&self) -> bool {
-        matches!(
-            self.items.back(),
-            Some(FeedItem::Unloaded {
-                is_closed: true,
-                ..
-            })
-        )
-    }
-
     /// The oldest state, and the position of the item that follows it.
     #[must_use]
     pub const fn base(&self) -> (&Follower, u64) {

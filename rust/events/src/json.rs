@@ -14,6 +14,9 @@ use synced_protocol::{
 };
 use synced_world::{Node, Property, World};
 
+/// Players choose the names, and each change repeats the path of its node.
+const PATH_BYTES_MAX: usize = 1024;
+
 /// Returns the whole state of a room.
 #[must_use]
 pub fn room(world: &World) -> impl Serialize {
@@ -84,13 +87,26 @@ pub fn node<'a>(world: &World, node: &'a Node) -> impl Serialize + use<'a> {
     }
 }
 
-/// Returns a node's path from the session's root, or an empty text if `world` lacks the node.
+/// Returns a node's path from the session's root, or an empty text if `world` lacks the node. If
+/// the path would take more than 1024 bytes as JSON, `…` replaces its first names.
 #[must_use]
 pub fn path(world: &World, node: NodeId) -> String {
-    let names = world
+    let (mut names, mut bytes) = (Vec::new(), 0);
+    let all = world
         .lineage(node)
         .flat_map(|node| [node.name(), node.parent().path.as_str()]);
-    let mut names: Vec<_> = names.filter(|name| !name.is_empty()).collect();
+    for name in all.filter(|name| !name.is_empty()) {
+        let escaped = name
+            .bytes()
+            .filter(|byte| matches!(byte, ..b' ' | b'"' | b'\\'))
+            .count();
+        bytes += name.len() + 1 + 5 * escaped;
+        if bytes > PATH_BYTES_MAX {
+            names.push("…");
+            break;
+        }
+        names.push(name);
+    }
     names.reverse();
     names.join("/")
 }

@@ -174,6 +174,10 @@ fn a_later_log_replaces_an_earlier_one_and_not_the_reverse() {
     );
     let closed = export(&[&earlier[..], &[CLOSED]].concat(), None).cursor;
     assert_eq!(export(&later, closed).events, export(&later, None).events);
+    assert_eq!(
+        export(&earlier, export(&later[..2], None).cursor).cursor,
+        None
+    );
     let other = log(100, vec![vec![spawn("Other", NodeId::ROOT, "")]]);
     assert_eq!(export(&earlier, export(&other, None).cursor).cursor, None);
 }
@@ -200,5 +204,30 @@ fn changes_name_nodes_that_the_same_commit_despawns() {
             {"op": "despawn", "node": hex("Coin"), "path": "Main/Chest/Lid/Coin"},
             {"op": "despawn", "node": hex("Chest"), "path": "Main/Chest"},
         ])
+    );
+}
+
+#[test]
+fn a_path_that_players_have_made_long_is_shortened() {
+    let names: Vec<_> = (0..8)
+        .map(|depth| format!("{depth}{}", "\u{1}".repeat(60)))
+        .collect();
+    let anchors = [NodeId::ROOT]
+        .into_iter()
+        .chain(names.iter().map(|name| id(name)));
+    let items = log(
+        0,
+        vec![
+            names
+                .iter()
+                .zip(anchors)
+                .map(|(name, anchor)| spawn(name, anchor, ""))
+                .collect(),
+        ],
+    );
+    let event = parse(&export(&items, None).events[1]);
+    assert_eq!(
+        event["data"]["changes"][7]["path"],
+        format!("…/{}/{}", names[6], names[7])
     );
 }

@@ -82,7 +82,10 @@ fn kill_redis_and_the_leader(rounds: u32) -> Outcome {
         Ok(api.state("default")?["players"].as_array().unwrap().len() == 1)
     })?;
     let state = api.state("default")?;
-    assert_eq!(state["nodes"].as_array().unwrap().len(), 2 * rounds as usize);
+    assert_eq!(
+        state["nodes"].as_array().unwrap().len(),
+        2 * rounds as usize
+    );
     until("the read model equals the room", || {
         Ok(redis.read_model("default")? == state)
     })?;

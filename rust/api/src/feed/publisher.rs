@@ -6,13 +6,23 @@ use serde_json::{Value, json};
 use synced_events::{FeedEvent, FeedItem, Follower, RoomName};
 use synced_protocol::{id::GroupId, time::Micros};
 use synced_server_core::Server;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
-use super::{Items, Request};
 use crate::limits::{SUBSCRIPTION_BYTES_MAX, SUBSCRIPTIONS_MAX};
 
 /// How often watched rooms are kept in memory, and ended subscriptions are removed.
 const RENEWAL_INTERVAL: Micros = Micros::from_millis(500);
+
+/// A request to follow a room. The error is the response to an admin request.
+#[derive(Debug)]
+pub(super) struct Request {
+    pub(super) room: RoomName,
+    pub(super) wants_live: bool,
+    pub(super) reply: oneshot::Sender<Result<(Follower, Items), Value>>,
+}
+
+/// The items of a subscription. Each holds its share of the subscription's memory.
+pub(super) type Items = mpsc::UnboundedReceiver<(FeedItem, OwnedSemaphorePermit)>;
 
 /// Sends the items of rooms to their subscribers, and never waits for one.
 #[derive(Debug)]
@@ -100,7 +110,7 @@ impl FeedPublisher {
             .retain(|subscriber| !subscriber.items.is_closed());
         if self.subscribers.len() >= SUBSCRIPTIONS_MAX {
             return Err(
-                json!({"error": format!("this server already serves {SUBSCRIPTIONS_MAX} streams: close some, or read an export instead")}),
+                json!({"error": format!("this server already serves {SUBSCRIPTIONS_MAX} streams: close some, or read an export instead"), "leader": null}),
             );
         }
         let (room, follower) = server.watch(now, name.0.map(|code| code.to_string()).as_deref())?;

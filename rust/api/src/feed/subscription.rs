@@ -4,16 +4,33 @@ use std::time::Duration;
 
 use synced_events::{FeedItem, Follower, LiveData, RoomName, SnapshotReason};
 use synced_protocol::{time::Micros, update::Update};
+use synced_transport::Waker;
 use tokio::{
-    sync::oneshot,
+    sync::{mpsc, oneshot},
     time::{self, Instant},
 };
 
-use super::{Feed, Items, Request};
+use super::publisher::{FeedPublisher, Items, Request};
 use crate::{error::ApiError, limits};
 
 /// The delay before a room that is starting is asked for again.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The API's end of the feed.
+#[derive(Debug, Clone)]
+pub struct Feed {
+    requests: mpsc::UnboundedSender<Request>,
+    waker: Waker,
+}
+
+impl Feed {
+    /// Returns both ends. `waker` must wake the thread that uses the publisher.
+    #[must_use]
+    pub fn new(waker: Waker) -> (Self, FeedPublisher) {
+        let (requests, received) = mpsc::unbounded_channel();
+        (Self { requests, waker }, FeedPublisher::new(received))
+    }
+}
 
 /// A copy of a room's world that follows the room's commits.
 #[derive(Debug)]
@@ -95,7 +112,7 @@ impl Subscription {
                 }) => Some(Step::Closed),
                 Some(FeedItem::Unloaded { .. }) => {
                     // The items that follow would repeat the log of the reloaded room.
-                    self.items = tokio::sync::mpsc::unbounded_channel().1;
+                    self.items = mpsc::unbounded_channel().1;
                     None
                 }
                 None => {

@@ -10,7 +10,8 @@ use axum::{
 use futures_util::{StreamExt, stream};
 use http::header;
 use serde_json::{Map, Value};
-use synced_events::{Cursor, EventWriter, SnapshotReason, Touched, json};
+use synced_events::{Cursor, EventWriter, Follower, SnapshotReason, Touched, json};
+use synced_protocol::update::ViewChange;
 use tokio::{task, time};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -122,56 +123,55 @@ async fn stream_events(
     Path(room): Path<String>,
 ) -> Result<impl IntoResponse, ApiError> {
     let subscription = Subscription::open(state.feed(), &room).await?;
-    let mut writer = EventWriter::new(subscription.room(), &Default::default());
-    let first = message(&writer.snapshot(subscription.follower(), SnapshotReason::Start));
-    let rest = stream::unfold(Some((subscription, writer)), async |open| {
-        let (mut subscription, mut writer) = open?;
-        let next = time::timeout(
-            KEEP_ALIVE_INTERVAL,
-            next_event(&mut subscription, &mut writer),
-        )
-        .await;
-        let (text, is_last) = match next {
-            Ok(event) => event
-                .map(|(event, is_last)| (message(&event), is_last))
+    let writer = EventWriter::new(subscription.room(), &Default::default());
+    let first = Some(Step::Replaced(SnapshotReason::Start));
+    let messages = stream::unfold(Some((subscription, writer, first)), async |open| {
+        let (mut subscription, mut writer, first) = open?;
+        let step = match first {
+            None => time::timeout(KEEP_ALIVE_INTERVAL, subscription.next())
+                .await
+                .ok()
+                .transpose()
                 .ok()?,
-            Err(_) => (":\n\n".to_owned(), false),
+            first => first,
         };
-        Some((text, (!is_last).then_some((subscription, writer))))
+        // The JSON of a large room takes long enough to delay the probes and the commands.
+        let is_large = match &step {
+            Some(Step::Update(update)) => !update.changes.iter().all(is_small),
+            step => matches!(step, Some(Step::Replaced(_))),
+        };
+        let write = move || {
+            let is_last = matches!(step, Some(Step::Closed));
+            let message =
+                match step.and_then(|step| event(step, subscription.follower(), &mut writer)) {
+                    Some(event) => format!("data: {event}\n\n"),
+                    None => ":\n\n".to_owned(),
+                };
+            (message, (!is_last).then_some((subscription, writer, None)))
+        };
+        if is_large {
+            task::spawn_blocking(write).await.ok()
+        } else {
+            Some(write())
+        }
     });
-    let body = Body::from_stream(stream::iter([first]).chain(rest).map(Ok::<_, Infallible>));
+    let body = Body::from_stream(messages.map(Ok::<_, Infallible>));
     Ok(([(header::CONTENT_TYPE, "text/event-stream")], body))
 }
 
-/// Returns the next event, and whether it is the last.
-async fn next_event(
-    subscription: &mut Subscription,
-    writer: &mut EventWriter,
-) -> Result<(String, bool), ApiError> {
-    loop {
-        let step = subscription.next().await?;
-        let follower = subscription.follower();
-        match step {
-            Step::Update(update) => {
-                if let Some(event) = writer.commit(follower, &update, &mut Touched::default()) {
-                    return Ok((event, false));
-                }
-            }
-            Step::Replaced(reason) => return Ok((writer.snapshot(follower, reason), false)),
-            Step::Live(..) => {}
-            Step::Closed => {
-                return Ok((
-                    writer.closed(Cursor {
-                        is_closed: true,
-                        ..Cursor::of(follower)
-                    }),
-                    true,
-                ));
-            }
-        }
-    }
+/// Whether a change concerns only one node, which excludes the removal of a subtree.
+const fn is_small(change: &ViewChange) -> bool {
+    matches!(change, ViewChange::Set { .. } | ViewChange::Call { .. })
 }
 
-fn message(event: &str) -> String {
-    format!("data: {event}\n\n")
+fn event(step: Step, follower: &Follower, writer: &mut EventWriter) -> Option<String> {
+    match step {
+        Step::Update(update) => writer.commit(follower, &update, &mut Touched::default()),
+        Step::Replaced(reason) => Some(writer.snapshot(follower, reason)),
+        Step::Closed => Some(writer.closed(Cursor {
+            is_closed: true,
+            ..Cursor::of(follower)
+        })),
+        Step::Live(..) => None,
+    }
 }

@@ -7,7 +7,6 @@ use serde::Serialize;
 use synced_protocol::limits::{MAX_GAME_BYTES, MAX_ROOM_NAME_BYTES};
 
 use crate::config::{
-    export::RedisUrl,
     game_server::GameServerCommand,
     values::{
         BoundedInt, EpsilonSetting, FilePath, KeyLocation, ListenAddress, LogFilter, LogFormat,
@@ -114,5 +113,6 @@ struct ExportSettingFlags {
     events_dir: Option<FilePath>,
     /// Export the confirmed changes and the state of all rooms to this Redis server
     #[arg(long = "export-redis", value_name = "URL")]
-    redis: Option<RedisUrl>,
+    // A text, because clap would repeat an invalid URL with its password.
+    redis: Option<String>,
 }

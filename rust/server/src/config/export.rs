@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-use serde::{Deserialize, Serialize, Serializer};
+use serde::Deserialize;
 
 use super::values::{BoundedInt, FilePath, Text, deserialize_from_text};
 
@@ -25,7 +25,6 @@ impl ExportSettings {
 /// The address of a Redis server. It may contain a password, so messages show only the host.
 #[derive(Clone)]
 pub(crate) struct RedisUrl {
-    text: String,
     pub(crate) client: redis::Client,
 }
 
@@ -36,7 +35,6 @@ impl FromStr for RedisUrl {
 
     fn from_str(text: &str) -> Result<Self, &'static str> {
         Ok(Self {
-            text: text.to_owned(),
             client: redis::Client::open(text).map_err(
                 |_| "must be a URL such as redis://localhost or rediss://user:password@host:6380/0",
             )?,
@@ -47,11 +45,5 @@ impl FromStr for RedisUrl {
 impl fmt::Debug for RedisUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.client.get_connection_info().addr())
-    }
-}
-
-impl Serialize for RedisUrl {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&self.text)
     }
 }

@@ -57,17 +57,6 @@ impl<'a> RoomIo<'a> {
         self.feed.watches_live(self.cluster.id())
     }
 
-    pub(crate) fn report_live(&mut self, data: LiveData) {
-        let time = self.cluster.session_time(self.now);
-        self.report(|| FeedItem::Live(time, data));
-    }
-
-    /// Passes an item to those who watch this room, if anyone does.
-    pub(crate) fn report(&mut self, item: impl FnOnce() -> FeedItem) {
-        self.feed
-            .push(self.cluster.id(), self.info().map(|info| info.code), item);
-    }
-
     /// Returns `None` if the room has no game server.
     pub(crate) fn game_server_mode(&self) -> Option<GameServerMode> {
         self.config.game_server_mode(self.game())
@@ -77,4 +66,15 @@ impl<'a> RoomIo<'a> {
         self.info()
             .map_or(self.config.players_max, |info| info.players_max)
     }
+}
+
+/// Passes an item to those who watch the room, if anyone does.
+pub(super) fn report(io: &mut RoomIo<'_>, item: impl FnOnce() -> FeedItem) {
+    io.feed
+        .push(io.cluster.id(), io.info().map(|info| info.code), item);
+}
+
+pub(super) fn report_live(io: &mut RoomIo<'_>, data: LiveData) {
+    let time = io.cluster.session_time(io.now);
+    report(io, || FeedItem::Live(time, data));
 }

@@ -49,7 +49,7 @@ pub(crate) use self::players::{
 use self::{
     agreement::Agreement,
     context::LeaderContext,
-    io::RoomIo,
+    io::{RoomIo, report},
     leader::LeaderState,
     leader_link::LeaderLink,
     live::LiveLane,
@@ -839,7 +839,7 @@ impl Room {
         match event {
             RaftEvent::Committed { index, data, .. } => match self.log.decode(index, &data) {
                 Ok(Some(commit)) => {
-                    io.report(|| FeedItem::Entry(index, data));
+                    report(io, || FeedItem::Entry(index, data));
                     self.on_committed(commit, io);
                 }
                 Ok(None) => {}
@@ -851,11 +851,11 @@ impl Room {
                 }
             },
             RaftEvent::Leading { .. } => {
-                io.report(|| FeedItem::Leads(true));
+                report(io, || FeedItem::Leads(true));
                 self.start_leading(io);
             }
             RaftEvent::Following { leader, .. } => {
-                io.report(|| FeedItem::Leads(false));
+                report(io, || FeedItem::Leads(false));
                 if let Some(leader) = leader
                     && io.settings.is_some()
                     && self.link.should_ask()
@@ -930,7 +930,7 @@ impl Room {
     }
 
     fn replace_world(&mut self, world: World, time: HlcTimestamp, io: &mut RoomIo<'_>) {
-        io.report(|| FeedItem::World(Arc::new(world.clone()), time));
+        report(io, || FeedItem::World(Arc::new(world.clone()), time));
         self.world = world;
         self.log.restart_at(self.world.log_index());
         self.publisher.restart_at(self.world.log_index());

@@ -71,9 +71,11 @@ export class World {
     }
   }
 
-  #add({ id, parent: parentId, path, spawned, owner, properties }) {
+  #add({ id, parent: parentId, path, name, spawned, owner, properties }) {
     const above = this.node(parentId);
-    const label = above ? path.slice(this.path(above).length + 1) : path;
+    const whole = above ? path.slice(this.path(above).length + 1) : path;
+    // The server shortens a very long path.
+    const label = path.startsWith("…") ? (name ?? path) : whole;
     const node = { id, parent: above ? parentId : null, label, spawned, owner, properties };
     const nodes = this.#children.get(node.parent)?.nodes ?? new Set();
     this.#children.set(node.parent, { nodes: nodes.add(node) });

@@ -1,7 +1,7 @@
 //! The thread that brings one sink up to date with the history.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     mem,
     sync::Arc,
     thread,
@@ -23,8 +23,8 @@ const BATCH_BYTES: usize = 256 * 1024;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The delay after an error.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
-/// How long after a room has closed its followers check that the leader has exported all of it.
-const CLOSING_TIME: Duration = Duration::from_secs(5);
+/// How long after a room was unloaded its followers check that the leader has exported all of it.
+const TAKEOVER_DELAY: Duration = Duration::from_secs(5);
 
 pub(super) struct Worker {
     sink: Box<dyn Sink>,
@@ -46,7 +46,7 @@ struct RoomExport {
     /// Whether the room had items to export when the history last listed it.
     is_behind: bool,
     is_failing: bool,
-    closed_at: Option<Instant>,
+    unloaded_at: Option<Instant>,
     retry_at: Option<Instant>,
 }
 
@@ -96,6 +96,7 @@ impl Worker {
     /// Returns the rooms with items that this server should export now.
     fn find_due_rooms(&mut self) -> Vec<GroupId> {
         let (now, mut due, mut backlog) = (Instant::now(), Vec::new(), 0);
+        let mut unfinished = BTreeSet::new();
         let history = self.history.lock();
         let gone: Vec<_> = self
             .rooms
@@ -106,8 +107,10 @@ impl Worker {
                 .rooms
                 .entry(id)
                 .or_insert_with(|| RoomExport::new(kept.name()));
-            let is_overdue =
-                kept.is_closed() && *room.closed_at.get_or_insert(now) + CLOSING_TIME <= now;
+            room.unloaded_at = (!kept.is_loaded()).then(|| room.unloaded_at.unwrap_or(now));
+            let is_overdue = room
+                .unloaded_at
+                .is_some_and(|at| at + TAKEOVER_DELAY <= now);
             if self.sink.is_shared() && !kept.leads() && !is_overdue {
                 room.reset();
                 room.is_behind = false;
@@ -115,9 +118,11 @@ impl Worker {
             }
             room.is_behind = room.position != Some(kept.end());
             backlog += kept.end().saturating_sub(room.exported.max(kept.base().1));
+            // A closed room must be finished before the next one with its code begins.
+            let is_next = room.is_behind && unfinished.insert(kept.name().0);
             if !room.is_behind && !kept.is_loaded() {
                 room.exporter = None;
-            } else if room.is_behind && room.retry_at.is_none_or(|at| at <= now) {
+            } else if is_next && room.retry_at.is_none_or(|at| at <= now) {
                 due.push(id);
             }
         }
@@ -229,7 +234,7 @@ impl RoomExport {
             exported: 0,
             is_behind: false,
             is_failing: false,
-            closed_at: None,
+            unloaded_at: None,
             retry_at: None,
         }
     }

@@ -47,6 +47,8 @@ impl Process {
             .env(TICKET_VARIABLE, ticket.to_string())
             .env(URL_VARIABLE, url)
             .env(SUPERVISED_VARIABLE, "1")
+            // The URL may hold a password, and gives access to the data of all rooms.
+            .env_remove("SYNCED_EXPORT_REDIS")
             // The input also closes if this process is killed, so no game server is left behind.
             .stdin(Stdio::piped())
             .stdout(writer.try_clone()?)

@@ -41,7 +41,10 @@ use self::{
     validation::{InputViolation, check_aim, check_joints, check_value},
     values::LiveValues,
 };
-use super::{io::RoomIo, views::Views};
+use super::{
+    io::{RoomIo, report_live},
+    views::Views,
+};
 use crate::{
     gateway::Gateway,
     stats::{BlockRejections, ServerStats},
@@ -222,7 +225,7 @@ impl LiveLane {
             .on_datagram(sender, datagram, recipients, io, admit);
         self.datagrams_ahead += u64::from(is_ahead);
         for value in recorded.into_iter().flatten() {
-            io.report_live(value);
+            report_live(io, value);
         }
         if let Some((player, node, violation)) = invalid {
             self.log_violation(now, player, node, violation);
@@ -291,7 +294,7 @@ impl LiveLane {
     ) {
         if io.is_recorded_live() {
             // A slice would keep the relay's whole buffer in memory for a slow reader.
-            io.report_live(LiveData::Hands(Bytes::copy_from_slice(datagram)));
+            report_live(io, LiveData::Hands(Bytes::copy_from_slice(datagram)));
         }
         let surroundings = Surroundings {
             views,
