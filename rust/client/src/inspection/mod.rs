@@ -27,7 +27,6 @@ pub use self::{
     timeline::{ENTRIES_MAX, EntryKind, TimelineEntry},
     traffic::{Flow, NodeTraffic, REPORTED_NODES_MAX},
 };
-use crate::event::SessionEvent;
 
 /// What has happened in one interval.
 #[derive(Debug, Default)]
@@ -128,21 +127,8 @@ impl Inspector {
         self.traffic.share(Flow::ConfirmedSent, bytes);
     }
 
-    /// Records a datagram from the server by the events that it has caused.
-    pub(crate) fn datagram<'a>(
-        &mut self,
-        bytes: usize,
-        events: impl Iterator<Item = &'a SessionEvent>,
-    ) {
-        for event in events {
-            match event {
-                SessionEvent::LiveValue { node, value, .. } => self.add_value(*node, value),
-                SessionEvent::Input { node, .. }
-                | SessionEvent::Aim { node, .. }
-                | SessionEvent::Joints { node, .. } => self.traffic.add_part(Some(*node), 0),
-                _ => {}
-            }
-        }
+    /// Records that the values or blocks that were added have arrived in one datagram.
+    pub(crate) fn live_received(&mut self, bytes: usize) {
         self.traffic.share(Flow::LiveReceived, bytes);
     }
 
@@ -153,7 +139,7 @@ impl Inspector {
         self.traffic.add_part(Some(node), known.unwrap_or(0));
     }
 
-    /// Records a tracker's block of the next datagram.
+    /// Records a tracker's block of the next datagram, with its size or 0 if that is unknown.
     pub(crate) fn add_block(&mut self, node: NodeId, bytes: usize) {
         self.traffic.add_part(Some(node), bytes);
     }

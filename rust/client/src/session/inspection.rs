@@ -27,3 +27,21 @@ impl Session {
         }
     }
 }
+
+/// Records a datagram from the server by the events that it has caused.
+pub(super) fn record_datagram<'a>(
+    inspector: &mut Inspector,
+    bytes: usize,
+    events: impl Iterator<Item = &'a SessionEvent>,
+) {
+    for event in events {
+        match event {
+            SessionEvent::LiveValue { node, value, .. } => inspector.add_value(*node, value),
+            SessionEvent::Input { node, .. }
+            | SessionEvent::Aim { node, .. }
+            | SessionEvent::Joints { node, .. } => inspector.add_block(*node, 0),
+            _ => {}
+        }
+    }
+    inspector.live_received(bytes);
+}

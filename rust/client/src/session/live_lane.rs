@@ -12,7 +12,7 @@ use synced_protocol::{
     value::Value,
 };
 
-use super::{Phase, Session};
+use super::{Phase, Session, inspection::record_datagram};
 use crate::{
     downstream::{ReceivedDatagram, ReceivedValues},
     event::SessionEvent,
@@ -61,7 +61,7 @@ impl Session {
             self.meter.counters.datagrams_malformed += 1;
         }
         if let Some(inspector) = &mut self.meter.inspector {
-            inspector.datagram(bytes.len(), self.events.after(queued));
+            record_datagram(inspector, bytes.len(), self.events.after(queued));
         }
     }
 
