@@ -16,6 +16,7 @@ var _is_recording := false
 ## The text in the paths of the nodes to list, or [code]null[/code] while nobody looks at the list.
 var _filter: Variant = null
 var _ticks := 0
+var _was_online := false
 var _bytes := PackedInt64Array([0, 0])
 
 
@@ -39,6 +40,8 @@ func _enter_tree() -> void:
 
 func _ready() -> void:
 	set_process(false)
+	SyncedSession.session_lost.connect(func(reason: String) -> void: _note("Lost: " + reason))
+	SyncedSession.session_resumed.connect(_note.bind("Resumed"))
 
 
 func _exit_tree() -> void:
@@ -81,6 +84,11 @@ func _configure(wanted: Dictionary) -> void:
 
 func _tick() -> void:
 	_feed_profiler()
+	# A connection to session_failed would hide the error for games that do not handle it.
+	var is_online := SyncedSession.get_state() != SyncedSession.STATE_OFFLINE
+	if _was_online and not is_online:
+		_note("Ended")
+	_was_online = is_online
 	_ticks += 1
 	if _is_recording and _ticks % TICKS_PER_STATUS == 0:
 		_send_status()
@@ -99,6 +107,14 @@ func _send_status() -> void:
 		"transport": SyncedSession.get_transport(),
 		"conditions": SyncedSession.get_network_conditions(),
 	}])
+
+
+func _note(text: String) -> void:
+	if _is_recording:
+		var usec := SyncedSession.get_session_time_usec()
+		var time := usec / 1e6 if usec > 0 else Time.get_unix_time_from_system()
+		var row := [time, "Session", SyncedSession.get_player_id(), "", text, 1]
+		EngineDebugger.send_message("synced_node:data", [{"nodes": [], "timeline": [row]}])
 
 
 func _feed_profiler() -> void:

@@ -8,6 +8,7 @@ use std::{
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use synced_protocol::{
+    hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
     update::{Cause, Update, ViewChange},
 };
@@ -48,6 +49,8 @@ pub struct EventWriter {
     /// change may concern a node that a later change of the same commit moves or despawns.
     view: World,
     effects: Vec<Effect>,
+    /// The earliest time that an event shows.
+    not_before: HlcTimestamp,
 }
 
 /// A change to a node that exists before and after it, or is despawned by it.
@@ -101,7 +104,13 @@ impl EventWriter {
             source: format!("/rooms/{room}"),
             view: world.clone(),
             effects: Vec::new(),
+            not_before: HlcTimestamp::ZERO,
         }
+    }
+
+    /// Gives the empty world of a new room, which has no time, that of the room's first entry.
+    pub(crate) const fn begin_at(&mut self, time: HlcTimestamp) {
+        self.not_before = time;
     }
 
     /// Returns the event `syncednode.snapshot` with the follower's world, and continues from there.
@@ -299,7 +308,8 @@ impl EventWriter {
             sequence: String,
             data: D,
         }
-        let time = UNIX_EPOCH + Duration::from_micros(cursor.time.physical().0);
+        let time =
+            UNIX_EPOCH + Duration::from_micros(cursor.time.max(self.not_before).physical().0);
         let event = Event {
             specversion: "1.0",
             id,

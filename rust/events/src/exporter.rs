@@ -1,6 +1,6 @@
 //! Continues the export of one room from the cursor that a sink has stored.
 
-use synced_protocol::{message::LogEntry, replica};
+use synced_protocol::{id::LogIndex, message::LogEntry, replica};
 use synced_world::World;
 
 use crate::{
@@ -91,6 +91,7 @@ impl Exporter {
                             } else {
                                 SnapshotReason::Replaced
                             },
+                            None,
                             &mut batch,
                         );
                     }
@@ -121,13 +122,16 @@ impl Exporter {
             return;
         };
         let Some(stored) = stored else {
-            return self.restart(SnapshotReason::Start, batch);
+            if next.is_some() || self.world().log_index() > LogIndex::ZERO {
+                self.restart(SnapshotReason::Start, next, batch);
+            }
+            return;
         };
         let own = Cursor::of(&self.follower);
         if stored.is_closed {
             // Only a new room with the same code has later entries.
             if next.is_some_and(|next| next.time > stored.time) {
-                self.restart(SnapshotReason::Start, batch);
+                self.restart(SnapshotReason::Start, next, batch);
             }
         } else if (own.index, own.digest) == (stored.index, stored.digest)
             && own.time >= stored.time
@@ -137,15 +141,18 @@ impl Exporter {
         } else if own.index > stored.index {
             // An earlier room with the same code must not replace a later one.
             if own.time > stored.time {
-                self.restart(SnapshotReason::Gap, batch);
+                self.restart(SnapshotReason::Gap, next, batch);
             }
         } else if next.is_some_and(|next| next.time > stored.time) {
-            self.restart(SnapshotReason::Replaced, batch);
+            self.restart(SnapshotReason::Replaced, next, batch);
         }
     }
 
-    fn restart(&mut self, reason: SnapshotReason, batch: &mut Batch) {
+    fn restart(&mut self, reason: SnapshotReason, next: Option<Cursor>, batch: &mut Batch) {
         let mut writer = EventWriter::new(self.room, &World::new());
+        if let Some(first) = next.filter(|_| self.world().log_index() == LogIndex::ZERO) {
+            writer.begin_at(first.time);
+        }
         batch.events.push(writer.snapshot(&self.follower, reason));
         batch.cursor = Some(Cursor::of(&self.follower));
         batch.snapshot = Some(reason);

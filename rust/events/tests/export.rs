@@ -105,6 +105,7 @@ fn an_export_that_is_cut_anywhere_continues_with_the_next_event() {
     items.push(CLOSED);
     let whole = export(&items, None).events;
     assert_eq!(whole.len(), 24, "a snapshot, 22 commits and the closing");
+    assert_eq!(parse(&whole[0])["time"], parse(&whole[1])["time"]);
     for cut in 1..=items.len() {
         let first = export(&items[..cut], None);
         // Redis stores the batch's cursor, and a file has only the id of its last event.

@@ -24,7 +24,8 @@ const PRESETS := {
 	"Dropouts": {"round_trip_msec": 80.0, "jitter_msec": 20.0, "loss_percent": 2.0, "outage_msec": 1500.0},
 }
 ## Long enough for the game to notice that the connection is lost.
-const OUTAGE_MSEC := 5000.0
+## Long enough to lose the connection, and short enough for the session to resume.
+const OUTAGE_MSEC := 4000.0
 
 var _preset := OptionButton.new()
 var _outage := Button.new()

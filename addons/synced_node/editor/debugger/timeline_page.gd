@@ -1,6 +1,6 @@
 @tool
 extends VBoxContainer
-## The commits, calls and rejections, with the newest first.
+## The commits, calls, rejections and interruptions, with the newest first.
 
 const Style := preload("style.gd")
 const Table := preload("table.gd")
@@ -14,7 +14,7 @@ const LAYOUT: Array[Array] = [
 ]
 const ICONS: Dictionary[String, StringName] = {
 	"Write": &"MemberProperty", "Call": &"MemberMethod", "Tree": &"Node",
-	"Ownership": &"Key", "Player": &"Groups", "Rejection": &"StatusError",
+	"Ownership": &"Key", "Player": &"Groups", "Rejection": &"StatusError", "Session": &"Signals",
 }
 const SHOWN_MAX := 300
 ## Each kind has its own limit, so that a flood of writes does not displace a rejection.

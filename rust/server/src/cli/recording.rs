@@ -56,10 +56,12 @@ pub(crate) enum RecordedTime {
 
 impl RecordedTime {
     /// Returns the session time in a recording that begins at `start`. A time of day means its
-    /// first occurrence.
+    /// first occurrence, and the minute in which the recording begins means its start.
     pub(crate) fn resolve(self, start: Micros) -> Micros {
+        let minute = start.0 - start.0 % 60_000_000;
         match self {
             Self::SinceStart(offset) => start + offset,
+            Self::OfDay(time) if (time - minute.cast_signed()) % DAY_US == 0 => start,
             Self::OfDay(time) => {
                 let from = start.0 - start.0 % 1_000;
                 Micros(from).shifted((time - from.cast_signed()).rem_euclid(DAY_US))
@@ -137,6 +139,8 @@ mod tests {
             let time = RecordedTime::parse(text).unwrap().resolve(start);
             assert_eq!(time, start + Micros::from_millis(millis), "{text}");
         }
+        let later = start + Micros::from_secs(31);
+        assert_eq!(RecordedTime::parse("21:00").unwrap().resolve(later), later);
         for text in [
             "",
             "90",

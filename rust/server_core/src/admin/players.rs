@@ -74,7 +74,7 @@ pub(super) fn kick(
     let new_ban = match (target, players.first()) {
         (_, None) if ban == Micros::ZERO && knows_all => {
             return Err(not_found(format!(
-                "{target} is not in the session; for a room with a code, pass --room CODE"
+                "{target} is not in the session; if the player is in a room with a code, name that room"
             )));
         }
         _ if ban == Micros::ZERO => None,
