@@ -294,6 +294,6 @@ mod tests {
         assert!(keyframes.memory_bytes() <= KEYFRAMES_MEMORY_MAX);
         let mut pairs = keyframes.all.windows(2);
         assert!(pairs.all(|pair| pair[1].0.offset - pair[0].0.offset < 8));
-        assert!(keyframes.all.len() as u64 >= count / 4);
+        assert!(keyframes.memory_bytes() >= KEYFRAMES_MEMORY_MAX / 2);
     }
 }

@@ -296,10 +296,11 @@ mod tests {
     #[test]
     fn the_default_file_documents_every_setting() {
         let variables = variables();
-        for section in ["", "tcp.", "api.", "rooms.", "cluster."] {
+        for section in ["", "tcp.", "api.", "export.", "rooms.", "cluster."] {
             let error = error(&format!("{section}x = 1"));
             let keys = error.split('`').skip(3).step_by(2);
-            for key in keys.filter(|key| !["tcp", "api", "rooms", "cluster", "games"].contains(key))
+            for key in keys
+                .filter(|key| !["tcp", "api", "export", "rooms", "cluster", "games"].contains(key))
             {
                 let variable = variable_of(&format!("{section}{key}"));
                 assert!(variables.contains(&variable), "{variable}");
