@@ -579,9 +579,7 @@ impl PeerLogic for Server {
                 lobby.retry(rooms, &mut io);
             }
             PeerEvent::Stored { write } => io.cluster.consensus_mut().stored(now, write),
-            PeerEvent::StoreFailed { reason } => {
-                io.cluster.consensus_mut().store_failed(now, reason)
-            }
+            PeerEvent::StoreFailed { reason } => io.cluster.on_store_failed(now, reason),
         }
         self.process_log(now);
     }

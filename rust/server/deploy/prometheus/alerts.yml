@@ -87,8 +87,8 @@ groups:
   - name: synced-export
     rules:
       - alert: SyncedExportFailing
-        expr: rate(synced_export_failures_total[1m]) > 0
-        for: 2m
+        expr: rate(synced_export_failures_total[2m]) > 0
+        for: 4m
         labels: {severity: warning}
         annotations:
           summary: The export cannot write. Repair its sink before the server's history runs out.

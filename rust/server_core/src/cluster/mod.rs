@@ -131,6 +131,7 @@ pub(crate) struct Cluster {
     counters: PeerCounters,
     log_throttle: LogThrottle,
     is_drained: bool,
+    has_store_failed: bool,
     /// Whether the content of every room's leader update may have changed.
     has_changed: bool,
 }
@@ -241,6 +242,7 @@ impl Cluster {
             counters: PeerCounters::default(),
             log_throttle: LogThrottle::default(),
             is_drained: false,
+            has_store_failed: false,
             has_changed: false,
         })
     }
@@ -276,6 +278,13 @@ impl Cluster {
         for peer in self.peers.ids().collect::<Vec<_>>() {
             self.send_load(now, peer);
         }
+    }
+
+    /// Stops all groups. The server may still hear of their next leaders, but applies no more
+    /// commits, so its players must move.
+    pub(crate) fn on_store_failed(&mut self, now: Micros, reason: String) {
+        self.consensus.store_failed(now, reason);
+        (self.has_store_failed, self.has_changed) = (true, true);
     }
 
     /// Returns whether the servers or their availability changed since the last call.
@@ -369,7 +378,7 @@ impl Cluster {
     const fn own_load(&self) -> ServerLoad {
         ServerLoad {
             is_drained: self.is_drained,
-            accepts_players: !self.is_drained && self.is_synced(),
+            accepts_players: !self.is_drained && !self.has_store_failed && self.is_synced(),
             region: self.region,
         }
     }

@@ -89,7 +89,8 @@ impl RoomGroup {
     pub(crate) fn is_vacating(&self, cluster: &Cluster) -> bool {
         self.is_leaving
             || self.is_diverged
-            || cluster.is_drained && self.membership.voters().nth(1).is_some()
+            || (cluster.is_drained || cluster.has_store_failed)
+                && self.membership.voters().nth(1).is_some()
     }
 }
 

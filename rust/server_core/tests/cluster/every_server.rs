@@ -309,6 +309,23 @@ fn a_drained_server_redirects_its_players_and_accepts_no_new_ones() {
 }
 
 #[test]
+fn a_leader_whose_disk_is_full_redirects_its_players_although_it_knows_the_next_leader() {
+    let (mut net, leader, _) = with_a_player_at_each_follower();
+    let eve = net.begin_at("Eve", leader);
+    net.run(SOON);
+    let cup = net.spawn(eve, 1);
+    net.run(SOON);
+    assert_eq!(net.client(eve).home(), Some(leader));
+    net.machine_mut(leader).disk.fill();
+    for number in 0..3 {
+        let seq = net.propose(eve, set(cup, CONFIRMED, Value::Int(number)));
+        net.run(Micros::from_secs(1));
+        assert!(net.received(eve).confirmed.contains_key(&seq), "{number}");
+    }
+    assert_ne!(net.client(eve).home(), Some(leader));
+}
+
+#[test]
 fn a_redirect_to_an_unreachable_server_does_not_prevent_joining() {
     let mut net = Net::new(3);
     net.wait_for_leader();
