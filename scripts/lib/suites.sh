@@ -10,9 +10,11 @@ XR_TOOLS='binary_id(synced-tests::xr_tools)'
 # These #[ignore] tests are helpers that other tests start as child processes.
 CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::log_is_full)
   or test(=full_disk::snapshot_has_no_space))'
-# These tests may return Failure::inconclusive on a busy machine. Each runs once, on its own.
+# Other tests would disturb these, so each runs once, on its own. Most return Failure::inconclusive
+# on a busy machine.
 MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset|marks)::/))
   or (binary_id(synced-tests::xr) and test(/^(capture::|samples::samples_are_fresh)/))
+  or (binary_id(synced-tests::godot) and test(/^trajectory::the_playout_delay_follows_jitter/))
   or (binary_id(synced-tests::network) and test(/^hostile_set::/))'
 
 # The tests that this machine cannot run.

@@ -172,7 +172,9 @@ fn a_body_stays_on_a_support_that_is_outside_the_view() -> Outcome {
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     ann.until("thing(\"Upper\").sleeping and synced(\"Upper\").get_property_version(\"transform\") > 0 and is_settled()")?;
     ben.run("look_from(-50, 10.3)")?;
-    ben.until("sees(\"Upper\")")?;
+    ben.until("sees(\"Upper\") and thing(\"Upper\").sleeping")?;
+    // A body that enters the view takes some ticks to be placed and to count as resting.
+    ben.run("for tick in 20:\n\tawait player.get_tree().physics_frame")?;
     assert!(ben.get::<bool>("misses(\"Lower\") and is_frozen(\"Lower\") and PhysicsServer3D.body_get_collision_layer(thing(\"Lower\").get_rid()) == 0")?);
     ben.run("thing(\"Upper\").sleeping = false\nvar lowest := INF\nfor tick in 120:\n\tawait player.get_tree().physics_frame\n\
         \tlowest = minf(lowest, thing(\"Upper\").position.y)\nworld.set_meta(\"lowest\", lowest)")?;
