@@ -6,8 +6,6 @@ use std::{
     io::{BufRead, BufReader},
     path::Path,
     process::Command,
-    thread,
-    time::{Duration, Instant},
 };
 
 use redis::Commands;
@@ -26,7 +24,9 @@ use synced_tests::{
     headless::HeadlessPlayer, process::Process, redis::Redis, terminal,
 };
 
-use crate::{CLUSTER_COMMAND_TIME, GAME, all_caught_up, follower, options, start_workload};
+use crate::{
+    CLUSTER_COMMAND_TIME, GAME, all_caught_up, announced, follower, options, start_workload, until,
+};
 
 const PAGE: &str = "addons/synced_node/docs/events.md";
 const DOCUMENTED_GAME: (&str, &str) = ("My game", "");
@@ -270,12 +270,6 @@ fn serve(folder: &Path, redis: &Redis, flag: &str) -> Outcome<(Process, String, 
     Ok((server, url, api))
 }
 
-fn announced(process: &mut Process, start: &str) -> Outcome<String> {
-    process.wait_for_line(start, CLUSTER_COMMAND_TIME, |line| {
-        line.strip_prefix(start).map(str::to_owned)
-    })
-}
-
 struct Api {
     url: String,
     authorization: String,
@@ -371,17 +365,6 @@ fn confirm(player: &mut HeadlessPlayer, transaction: impl Into<Transaction>) -> 
             _ => None,
         },
     )?
-}
-
-fn until(what: &str, mut is_true: impl FnMut() -> Outcome<bool>) -> Outcome {
-    let deadline = Instant::now() + CLUSTER_COMMAND_TIME;
-    while !is_true()? {
-        if Instant::now() > deadline {
-            return Err(Failure::new(format!("timed out: {what}")));
-        }
-        thread::sleep(Duration::from_millis(20));
-    }
-    Ok(())
 }
 
 /// Returns the complete events in a room's first file.

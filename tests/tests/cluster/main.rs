@@ -25,14 +25,19 @@ mod restarts;
 mod room_recovery;
 mod spawn_workload;
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::BTreeSet,
+    thread,
+    time::{Duration, Instant},
+};
 
 use serde_json::Value;
 use synced_tests::{
-    Outcome,
+    Failure, Outcome,
     cluster::{ClusterOptions, SyncedCluster},
     counter_workload::CounterWorkload,
     folder,
+    process::Process,
 };
 
 const GAME: (&str, &str) = ("Cluster tests", "1");
@@ -57,6 +62,25 @@ fn options() -> ClusterOptions {
 /// Starts the workload with players who know all servers.
 fn start_workload(cluster: &SyncedCluster) -> Outcome<CounterWorkload> {
     CounterWorkload::begin([cluster.url(), cluster.url()], GAME, WRITE_INTERVAL)
+}
+
+/// Waits for a line that begins with `start`, and returns its rest.
+fn announced(process: &mut Process, start: &str) -> Outcome<String> {
+    process.wait_for_line(start, CLUSTER_COMMAND_TIME, |line| {
+        line.strip_prefix(start).map(str::to_owned)
+    })
+}
+
+/// Polls a condition until it holds.
+fn until(what: &str, mut holds: impl FnMut() -> Outcome<bool>) -> Outcome {
+    let deadline = Instant::now() + CLUSTER_COMMAND_TIME;
+    while !holds()? {
+        if Instant::now() > deadline {
+            return Err(Failure::new(format!("timed out waiting until {what}")));
+        }
+        thread::sleep(Duration::from_millis(20));
+    }
+    Ok(())
 }
 
 /// Returns a running follower.

@@ -4,8 +4,6 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
-    thread,
-    time::{Duration, Instant},
 };
 
 use serde_json::Value;
@@ -17,10 +15,9 @@ use synced_tests::{
     setup,
 };
 
-use crate::{CLUSTER_COMMAND_TIME, WRITES, options, start_workload};
+use crate::{CLUSTER_COMMAND_TIME, WRITES, announced, options, start_workload, until};
 
 const READ_TOKEN: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
-const POLL: Duration = Duration::from_millis(50);
 
 fn deploy(path: &str) -> PathBuf {
     folder::repository().join("rust/server/deploy").join(path)
@@ -37,9 +34,7 @@ fn with_api(folder: &Path) -> ClusterOptions {
 }
 
 fn api_address(cluster: &mut SyncedCluster, server: u16) -> Outcome<String> {
-    let find = |line: &str| line.strip_prefix("api http://").map(str::to_owned);
-    let process = cluster.process(server)?;
-    process.wait_for_line("its API", CLUSTER_COMMAND_TIME, find)
+    announced(cluster.process(server)?, "api http://")
 }
 
 /// Returns the status code of a request without a token.
@@ -50,17 +45,6 @@ fn status(cluster: &mut SyncedCluster, server: u16, path: &str) -> Outcome<u16> 
         Err(ureq::Error::StatusCode(code)) => Ok(code),
         Err(error) => Err(Failure::new(format!("server {server}, {path}: {error}"))),
     }
-}
-
-fn until(what: &str, mut holds: impl FnMut() -> Outcome<bool>) -> Outcome {
-    let deadline = Instant::now() + CLUSTER_COMMAND_TIME;
-    while !holds()? {
-        if Instant::now() > deadline {
-            return Err(Failure::new(format!("timed out waiting until {what}")));
-        }
-        thread::sleep(POLL);
-    }
-    Ok(())
 }
 
 /// Waits until `/health` and `/ready` answer with these codes.
