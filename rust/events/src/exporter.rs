@@ -1,6 +1,6 @@
 //! Continues the export of one room from the cursor that a sink has stored.
 
-use synced_protocol::{id::LogIndex, message::LogEntry, replica};
+use synced_protocol::{hlc::HlcTimestamp, id::LogIndex, message::LogEntry, replica};
 use synced_world::World;
 
 use crate::{
@@ -64,14 +64,7 @@ impl Exporter {
                     let Ok(entry) = replica::decode::<LogEntry>(entry) else {
                         continue;
                     };
-                    self.seek(
-                        Some(Cursor {
-                            index: *index,
-                            time: entry.hlc,
-                            ..Cursor::of(&self.follower)
-                        }),
-                        &mut batch,
-                    );
+                    self.seek(Some(entry.hlc), &mut batch);
                     let update = self.follower.apply_decoded(*index, entry);
                     if let Phase::Writing(writer) = &mut self.phase {
                         batch.events.extend(update.and_then(|update| {
@@ -115,9 +108,9 @@ impl Exporter {
         batch
     }
 
-    /// Starts writing if the follower is at the sink's cursor, or can never get there. `next` has
-    /// the index and the time of the entry that is about to be applied.
-    fn seek(&mut self, next: Option<Cursor>, batch: &mut Batch) {
+    /// Starts writing if the follower is at the sink's cursor, or can never get there. `next` is
+    /// the time of the entry that is about to be applied.
+    fn seek(&mut self, next: Option<HlcTimestamp>, batch: &mut Batch) {
         let Phase::Seeking(stored) = self.phase else {
             return;
         };
@@ -130,7 +123,7 @@ impl Exporter {
         let own = Cursor::of(&self.follower);
         if stored.is_closed {
             // Only a new room with the same code has later entries.
-            if next.is_some_and(|next| next.time > stored.time) {
+            if next.is_some_and(|next| next > stored.time) {
                 self.restart(SnapshotReason::Start, next, batch);
             }
         } else if (own.index, own.digest) == (stored.index, stored.digest)
@@ -143,15 +136,15 @@ impl Exporter {
             if own.time > stored.time {
                 self.restart(SnapshotReason::Gap, next, batch);
             }
-        } else if next.is_some_and(|next| next.time > stored.time) {
+        } else if next.is_some_and(|next| next > stored.time) {
             self.restart(SnapshotReason::Replaced, next, batch);
         }
     }
 
-    fn restart(&mut self, reason: SnapshotReason, next: Option<Cursor>, batch: &mut Batch) {
+    fn restart(&mut self, reason: SnapshotReason, next: Option<HlcTimestamp>, batch: &mut Batch) {
         let mut writer = EventWriter::new(self.room, &World::new());
         if let Some(first) = next.filter(|_| self.world().log_index() == LogIndex::ZERO) {
-            writer.begin_at(first.time);
+            writer.begin_at(first);
         }
         batch.events.push(writer.snapshot(&self.follower, reason));
         batch.cursor = Some(Cursor::of(&self.follower));
