@@ -37,7 +37,7 @@ struct Arguments {
 }
 
 /// The report's folder in the repository.
-const PUBLISHED: &str = "rust/bench/report";
+const PUBLISHED: &str = "addons/synced_node/docs/benchmarks";
 
 fn main() -> ExitCode {
     failure::exit_code(run(Arguments::parse()))

@@ -9,7 +9,7 @@ use synced_tests::{Failure, Outcome, failure, folder};
 
 use self::simulation::{FIGURES, LOSS_PERCENTS, STRATEGIES};
 
-const CHART: &str = "addons/synced_node/docs/hybrid_push.svg";
+const CHART: &str = "addons/synced_node/docs/benchmarks/hybrid_push.svg";
 
 fn main() -> ExitCode {
     failure::exit_code(run())
