@@ -469,5 +469,5 @@ impl SyncedCluster {
 fn server_stats(status: &Value, server: u16) -> &Value {
     let servers = status["servers"].as_array();
     let found = servers.and_then(|all| all.iter().find(|one| one["peer"]["server"] == server));
-    found.map_or(&Value::Null, |one| &one["answer"]["node"])
+    found.map_or(&Value::Null, |one| &one["answer"]["server"])
 }

@@ -24,8 +24,8 @@ const RETRY_INTERVAL_MAX: Duration = Duration::from_millis(100);
 pub(crate) struct Member {
     pub(crate) server: u16,
     /// `None` for a standalone server, and for a server that has not joined yet.
-    pub(crate) peer: Option<String>,
-    pub(crate) players: Option<String>,
+    pub(crate) peer_address: Option<String>,
+    pub(crate) players_address: Option<String>,
     pub(crate) up: bool,
 }
 
@@ -108,7 +108,7 @@ pub(crate) async fn ask(
     request: &Value,
 ) -> Result<Value, ApiError> {
     match member
-        .peer
+        .peer_address
         .as_ref()
         .filter(|_| member.server != state.id().0)
     {

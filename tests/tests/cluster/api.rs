@@ -126,7 +126,7 @@ fn any_server_answers_for_the_whole_cluster() -> Outcome {
     cluster.kill(2)?;
     api.until(1, "GET /v1/servers", &none, |it| {
         let servers = &it["servers"];
-        servers[1]["error"].is_string() && servers[2]["status"]["node"]["served"] == 1
+        servers[1]["error"].is_string() && servers[2]["status"]["server"]["served"] == 1
     });
     api.until(1, "GET /v1/bans", &none, |it| {
         it["failures"][0]["server"] == 2

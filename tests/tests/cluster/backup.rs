@@ -47,7 +47,7 @@ fn restored(folder: &Path, file: &str, options: &ClusterOptions) -> Outcome<Sync
 fn world(cluster: &mut SyncedCluster) -> Outcome<Value> {
     cluster.until("all players have left", |status| {
         let servers = status["servers"].as_array()?.iter();
-        let mut answers = servers.map(|server| &server["answer"]["node"]);
+        let mut answers = servers.map(|server| &server["answer"]["server"]);
         let leading = answers.find(|node| node["cluster"]["role"] == "leader")?;
         (leading["players"] == 0).then(|| leading["digest"].clone())
     })

@@ -84,8 +84,8 @@ fn a_server_behind_the_compacted_log_reconciles_instead_of_downloading() -> Outc
     );
     cluster.stop(late)?;
     let stats = cluster.stats(late)?;
-    assert_eq!(stats["node"]["counters"]["snapshots_reconciled"], 1);
-    assert_eq!(stats["node"]["counters"]["replica_mismatches"], 0);
+    assert_eq!(stats["server"]["counters"]["snapshots_reconciled"], 1);
+    assert_eq!(stats["server"]["counters"]["replica_mismatches"], 0);
 
     // The result is on its disk.
     cluster.run(late)?;
@@ -97,7 +97,7 @@ fn a_server_behind_the_compacted_log_reconciles_instead_of_downloading() -> Outc
     );
     cluster.stop(late)?;
     assert_eq!(
-        cluster.stats(late)?["node"]["counters"]["snapshots_reconciled"],
+        cluster.stats(late)?["server"]["counters"]["snapshots_reconciled"],
         0
     );
     player.leave()?;

@@ -62,7 +62,7 @@ fn players_who_join_while_the_leader_dies_are_added_exactly_once() -> Outcome {
         let leader = SyncedCluster::leader_of(status)?;
         let mut servers = status["servers"].as_array()?.iter();
         let leading = servers.find(|one| one["peer"]["server"] == leader)?;
-        leading["answer"]["node"]["players"].as_u64()
+        leading["answer"]["server"]["players"].as_u64()
     })?;
     assert_eq!(counted, u64::from(JOINING));
     drop(players);

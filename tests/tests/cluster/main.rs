@@ -143,8 +143,8 @@ fn assert_same_worlds(mut cluster: SyncedCluster) -> Outcome {
         let stats = std::fs::read(folder.join("stats.json")).unwrap();
         let stats: Value = serde_json::from_slice(&stats).unwrap();
         (
-            stats["node"]["log_index"].to_string(),
-            stats["node"]["digest"].to_string(),
+            stats["server"]["log_index"].to_string(),
+            stats["server"]["digest"].to_string(),
         )
     });
     let digests: BTreeSet<_> = digests.collect();

@@ -64,9 +64,9 @@ fn add(cluster: &mut SyncedCluster, servers: &[u16]) -> Outcome {
         "add",
         "--server",
         &numbers,
-        "--peer",
+        "--peer-address",
         &peers,
-        "--players",
+        "--players-address",
         &players,
     ];
     let early = cluster.command(&arguments)?.output().unwrap();

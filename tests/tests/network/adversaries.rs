@@ -317,7 +317,7 @@ fn junk(seed: u64, length: usize) -> Vec<u8> {
 
 /// Checks the server's statistics.
 fn assert_cut_offs(stats: &Json) {
-    let cut_offs = &stats["node"]["cut_offs"];
+    let cut_offs = &stats["server"]["cut_offs"];
     // The transport itself closes connections with broken framing. These counters come from
     // `server_core`.
     for (reason, count) in [

@@ -58,7 +58,7 @@ async fn attackers_exhaust_their_quota_and_new_players_are_unaffected() -> Outco
     thread::sleep(PLAY);
     newcomers.assert_undisturbed()?;
     let stats = server.stop_with_stats()?;
-    let nodes = stats["node"]["nodes"].as_u64().unwrap_or_default();
+    let nodes = stats["server"]["nodes"].as_u64().unwrap_or_default();
     // Spawns are paced to the rate at which other players can receive them.
     assert!((10..2 * NODES).contains(&nodes), "{nodes} nodes");
     Ok(())

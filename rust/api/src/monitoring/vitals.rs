@@ -78,7 +78,7 @@ impl Vitals {
         self.sampled_at = now;
         self.sampled = match &stats.cluster {
             _ if stats.failure.is_some() => State::Failed,
-            Some(cluster) if cluster.is_drained => State::Drained,
+            Some(cluster) if cluster.drained => State::Drained,
             _ if !self.has_rejoined() => State::Joining,
             Some(cluster) if !takes_part(cluster) => State::Isolated,
             _ => State::Ready,
@@ -159,7 +159,7 @@ mod tests {
             vitals.update(now, &stats(change), true);
             (vitals.state(now), vitals.state(now).is_healthy())
         };
-        assert_eq!(after(|it| it.is_drained = true), (State::Drained, true));
+        assert_eq!(after(|it| it.drained = true), (State::Drained, true));
         assert_eq!(
             after(|it| it.directory_leader = None),
             (State::Isolated, true)

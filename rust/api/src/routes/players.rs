@@ -58,9 +58,9 @@ struct Player {
     /// The share of the packets to the player that were lost in the last second.
     loss_percent: Option<f64>,
     /// The UDP payload sent to the player in the last second.
-    sent_bytes_per_s: Option<u32>,
+    sent_bytes_per_second: Option<u32>,
     /// The UDP payload received from the player in the last second.
-    received_bytes_per_s: Option<u32>,
+    received_bytes_per_second: Option<u32>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -60,7 +60,7 @@ async fn stream_recording(
 ) -> Result<impl IntoResponse, ApiError> {
     let listed = state.ask_here(&json!({"do": "room", "room": room})).await?;
     let [name, version] =
-        ["game", "version"].map(|key| listed[key].as_str().unwrap_or_default().to_owned());
+        ["game", "game_version"].map(|key| listed[key].as_str().unwrap_or_default().to_owned());
     let subscription = Subscription::open_with(state.feed(), &room, live).await?;
     let description = Description {
         game: Game { name, version },

@@ -41,17 +41,16 @@ pub(super) struct Room {
     code: String,
     name: String,
     game: String,
-    version: String,
+    game_version: String,
     /// Whether players find the room in the list and by quick match.
     public: bool,
-    /// Whether the room has a password.
-    password: bool,
+    has_password: bool,
     /// Whether the room stays open without players.
     persistent: bool,
     players: u32,
     players_max: u32,
     region: String,
-    /// The number of servers that should hold the room.
+    /// The number of servers that should hold the room, at most those of the cluster.
     replicas: u8,
     /// The servers that hold the room.
     servers: Vec<u16>,
@@ -80,7 +79,7 @@ struct RoomPage {
 struct NewRoom {
     /// Defaults to the game of the default room.
     game: Option<String>,
-    version: Option<String>,
+    game_version: Option<String>,
     /// Defaults to a random code.
     code: Option<String>,
     name: Option<String>,

@@ -42,9 +42,9 @@ struct Server {
     /// The server's id, which is 1 for a standalone server.
     server: u16,
     /// The address for other servers. Null for a standalone server.
-    peer: Option<String>,
+    peer_address: Option<String>,
     /// The address for players. Null for a standalone server.
-    players: Option<String>,
+    players_address: Option<String>,
     status: Option<ServerStatus>,
     error: Option<String>,
 }
@@ -60,9 +60,9 @@ struct NewServers {
 struct NewServer {
     server: u16,
     /// The address that other servers connect to, as `host:port`.
-    peer: String,
+    peer_address: String,
     /// The address that players connect to, as `host:port`.
-    players: String,
+    players_address: String,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -89,8 +89,8 @@ async fn list_servers(State(state): State<ApiState>) -> Result<Json<ServerList>,
         let status = response.and_then(typed);
         Server {
             server: member.server,
-            peer: member.peer,
-            players: member.players,
+            peer_address: member.peer_address,
+            players_address: member.players_address,
             error: status.as_ref().err().map(ApiError::to_string),
             status: status.ok(),
         }
@@ -119,7 +119,7 @@ async fn add_servers(
     for new in &servers {
         for bans in bans.chunks(BANS_PER_REQUEST) {
             state
-                .ask_at(&new.peer, &json!({"do": "ban", "bans": bans}))
+                .ask_at(&new.peer_address, &json!({"do": "ban", "bans": bans}))
                 .await?;
         }
     }

@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 /// The state of one server.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub(super) struct ServerStatus {
-    node: ServerStats,
+    server: ServerStats,
     /// The number of player connections, including standby connections.
     connections: u64,
     /// The version of the program.
@@ -80,7 +80,7 @@ struct Latency {
 /// A server's place in its cluster.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 struct ClusterStats {
-    /// The cluster's name.
+    /// The cluster's id.
     cluster: String,
     server: u16,
     region: String,
@@ -91,7 +91,7 @@ struct ClusterStats {
     term: u64,
     /// The default room's leader, if it is known.
     leader: Option<u16>,
-    is_drained: bool,
+    drained: bool,
     /// All servers of the cluster.
     servers: Vec<u16>,
     /// The server that decides about rooms and members, if it is known.
@@ -117,7 +117,7 @@ struct GameServer {
 pub(super) struct Ban {
     /// The player, account or address, as it was named for the ban.
     pub(super) who: String,
-    /// The remaining time, rounded up.
-    minutes: u32,
+    /// The remaining time in seconds.
+    remaining_s: u32,
     reason: String,
 }

@@ -147,17 +147,17 @@ pub(crate) struct Add {
         long,
         value_name = "ADDRESSES",
         value_delimiter = ',',
-        requires = "players"
+        requires = "players_address"
     )]
-    pub(crate) peer: Vec<HostPort>,
+    pub(crate) peer_address: Vec<HostPort>,
     /// The address for players of each new server
     #[arg(
         long,
         value_name = "ADDRESSES",
         value_delimiter = ',',
-        requires = "peer"
+        requires = "peer_address"
     )]
-    pub(crate) players: Vec<HostPort>,
+    pub(crate) players_address: Vec<HostPort>,
 }
 
 #[derive(Debug, Args)]

@@ -59,14 +59,14 @@ pub(crate) enum Command {
     /// leader.
     #[command(after_help = exit::HELP)]
     Status(Status),
-    /// List, create, close, move, back up or restore rooms. Lists them if no command is given.
+    /// List, create, close, move or restore rooms. Lists them if no command is given.
     #[command(after_help = exit::HELP)]
     Rooms(Rooms),
     /// Disconnect a player, and optionally ban the player.
     #[command(after_help = exit::HELP)]
     Kick(Kick),
     /// Lift a ban.
-    #[command(after_help = exit::HELP, alias = "pardon")]
+    #[command(after_help = exit::HELP)]
     Unban(Unban),
     /// Restore despawned scene nodes to their initial state, while the session continues.
     ///
@@ -77,10 +77,12 @@ pub(crate) enum Command {
     /// Despawn all nodes that a player spawned, even if the player has left. The session continues.
     #[command(after_help = exit::HELP)]
     Despawn(Despawn),
-    /// Save the world of a running server or cluster to a file, without interrupting players.
+    /// Save a room's world and settings to a file, without interrupting players.
     #[command(after_help = exit::HELP)]
     Backup(Backup),
-    /// Create a new world from a backup file.
+    /// Create the data of a new server or cluster, with a backup as its default room.
+    ///
+    /// To restore a room of a running server, use `synced rooms restore`.
     #[command(after_help = exit::HELP)]
     Restore(Restore),
     /// Print the token for the HTTP API and the dashboard of a running server or cluster.
@@ -139,7 +141,7 @@ pub(crate) struct TokenOptions {
     #[arg(long, value_name = "NAME")]
     pub(crate) player: Text<MAX_NAME_BYTES>,
     /// The player's role in the session, such as admin; may be repeated
-    #[arg(long, value_name = "ROLES", value_delimiter = ',')]
+    #[arg(long, value_name = "ROLE", value_delimiter = ',')]
     pub(crate) role: Vec<Text<MAX_ROLE_BYTES>>,
     /// A room that the player may join: its code, its name, or "default"; may be repeated. Without
     /// this flag, the player may join any room

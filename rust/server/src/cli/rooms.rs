@@ -41,15 +41,6 @@ pub(crate) enum RoomsCommand {
     },
     /// Move a room to other servers of the cluster, without interrupting players.
     Move(MoveRoom),
-    /// Save a room's world and settings to a file, without interrupting players.
-    Backup {
-        /// The room's code
-        #[arg(value_name = "CODE")]
-        room: RoomCode,
-        /// The file to write
-        #[arg(value_name = "FILE")]
-        file: PathBuf,
-    },
     /// Replace the world of a room without players by a backup, while the server runs.
     ///
     /// If the room no longer exists, it is created with its old code and settings.
@@ -112,7 +103,7 @@ pub(crate) struct MoveRoom {
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreRoom {
-    /// A file written by `synced rooms backup` or `synced backup`
+    /// A file written by `synced backup`
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
     /// The code of the room to restore into; defaults to the room that the backup was made of

@@ -51,7 +51,7 @@ pub(crate) struct SettingFlags {
     /// Announce the server on the local network under this name
     #[arg(long, value_name = "NAME")]
     lan_name: Option<Text<MAX_ROOM_NAME_BYTES>>,
-    /// The folder for the server's certificate and key
+    /// The folder for the server's certificate, keys and bans, and for a cluster member's log
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<FilePath>,
     /// The folder in which a standalone server saves its world across restarts
@@ -78,13 +78,11 @@ pub(crate) struct SettingFlags {
     #[arg(long, value_name = "FILE")]
     stats_file: Option<FilePath>,
     #[command(flatten)]
-    cluster: ClusterSettingFlags,
-    #[command(flatten)]
     export: ExportSettingFlags,
-    /// The maximum number of players
+    /// The maximum number of players per room
     #[arg(long, value_name = "NUMBER")]
     players_max: Option<BoundedInt<1, 10_000>>,
-    /// The most that one player receives, in bytes per second
+    /// The maximum bandwidth to one player, in bytes per second
     #[arg(long, value_name = "BYTES")]
     player_bandwidth: Option<BoundedInt<8_000, 1_000_000_000>>,
     /// The accepted probability that one comparison of two replicas misses a difference
@@ -100,17 +98,10 @@ pub(crate) struct SettingFlags {
 }
 
 #[derive(Debug, Args, Serialize)]
-struct ClusterSettingFlags {
-    /// The UDP address on which a cluster member listens for other servers
-    #[arg(long, value_name = "ADDRESS")]
-    peer_listen: Option<ListenAddress>,
-}
-
-#[derive(Debug, Args, Serialize)]
 struct ExportSettingFlags {
     /// Export the confirmed changes of all rooms to JSON Lines files in this folder
     #[arg(long = "export-dir", value_name = "FOLDER")]
-    events_dir: Option<FilePath>,
+    dir: Option<FilePath>,
     /// Export the confirmed changes and the state of all rooms to this Redis server
     #[arg(long = "export-redis", value_name = "URL")]
     // A text, because clap would repeat an invalid URL with its password.

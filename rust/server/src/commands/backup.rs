@@ -9,13 +9,12 @@ use serde_json::json;
 use synced_consensus::{INDEX_GAP, RecreatedLog, TERM_GAP};
 use synced_protocol::{
     id::{GroupId, LogIndex, Term},
-    room::RoomCode,
     store::{Members, StoredGroup},
 };
 use synced_server_core::BackupFile;
 
 use super::{
-    admin_client::{AdminClient, Call, room_path},
+    admin_client::{Call, room_path},
     cluster::restore::restore_cluster,
     room_list::ListedRoom,
     target::Target,
@@ -55,20 +54,9 @@ impl RoomBackup {
 /// # Errors
 /// Fails if there is no leader, or if the file cannot be written.
 pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
-    write(
-        Target::find(&options.target_dir)?.client(),
-        options.room.room,
-        &options.file,
-    )
-}
-
-/// Writes the backup of a room, or of the default room, to `path`.
-pub(super) fn write(
-    client: &AdminClient,
-    room: Option<RoomCode>,
-    path: &Path,
-) -> Result<(), Failure> {
-    let answer = client.ask(&Call::post(room_path(room, "backup"), &json!({})))?;
+    let (target, path) = (Target::find(&options.target_dir)?, &options.file);
+    let call = Call::post(room_path(options.room.room, "backup"), &json!({}));
+    let answer = target.client().ask(&call)?;
     let RoomBackup { world: file, room } =
         serde_json::from_value(answer).map_err(Failure::internal)?;
     // The server keeps one backup at a time, so a concurrent backup can mix its parts into this

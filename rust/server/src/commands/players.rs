@@ -116,7 +116,8 @@ pub(crate) fn ban_table<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> 
     let mut table = Table::with_left(&[2]);
     table.row(["banned", "minutes", "reason"]);
     for ban in &bans {
-        table.row([shown(&ban.who), ban.minutes.to_string(), ban.reason.clone()]);
+        let minutes = ban.remaining_s.div_ceil(60);
+        table.row([shown(&ban.who), minutes.to_string(), ban.reason.clone()]);
     }
     below(!bans.is_empty(), &table)
 }

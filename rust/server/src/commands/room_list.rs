@@ -13,10 +13,9 @@ pub(crate) struct ListedRoom {
     pub(crate) code: String,
     pub(crate) name: String,
     pub(crate) game: String,
-    pub(crate) version: String,
+    pub(crate) game_version: String,
     pub(crate) public: bool,
-    /// Whether the room has a password.
-    pub(crate) password: bool,
+    pub(crate) has_password: bool,
     pub(crate) persistent: bool,
     pub(crate) players: u32,
     pub(crate) players_max: u32,

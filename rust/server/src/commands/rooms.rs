@@ -11,7 +11,7 @@ use synced_protocol::{hexadecimal, room::RoomCode};
 
 use super::{
     admin_client::{AdminClient, Call, room_path},
-    backup::{self, RoomBackup},
+    backup::RoomBackup,
     room_list::{ListedRoom, all_rooms},
     table::Table,
     target::Target,
@@ -54,7 +54,6 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
             output::print(&format!("closed room {room}\n"))
         }
         RoomsCommand::Move(options) => move_room(client, &options),
-        RoomsCommand::Backup { room, file } => backup::write(client, Some(room), &file),
         RoomsCommand::Restore(options) => restore(client, &options),
         RoomsCommand::Ticket { room } => {
             let answer = client.ask(&Call::post(room_path(room, "ticket"), &json!({})))?;
@@ -77,7 +76,7 @@ fn table(rooms: &[ListedRoom]) -> String {
     for room in rooms {
         let options = [
             (room.public, "public"),
-            (room.password, "password"),
+            (room.has_password, "password"),
             (room.persistent, "persistent"),
         ];
         let options: Vec<_> = options
@@ -95,7 +94,7 @@ fn table(rooms: &[ListedRoom]) -> String {
         table.row([
             room.code.clone(),
             room.name.escape_debug().to_string(),
-            format!("{} {}", room.game, room.version),
+            format!("{} {}", room.game, room.game_version),
             format!("{}/{}", room.players, room.players_max),
             options.join(","),
             room.region.escape_debug().to_string(),
@@ -118,7 +117,7 @@ fn listed(servers: &[u16]) -> String {
 fn creation(options: CreateRoom) -> Value {
     json!({
         "game": options.game,
-        "version": options.game_version,
+        "game_version": options.game_version,
         "code": options.code.map(|code| code.to_string()),
         "name": options.name,
         "public": options.public,
@@ -205,7 +204,7 @@ fn ensure_room(
         )
         .map(drop);
     };
-    if saved.password && options.password.is_none() {
+    if saved.has_password && options.password.is_none() {
         return Err(Failure::configuration(
             "the room had a password, which backups do not contain; pass --password TEXT, or \
              --password \"\" for none",
@@ -213,7 +212,7 @@ fn ensure_room(
     }
     let settings = json!({
         "game": saved.game,
-        "version": options.game_version.as_ref().map_or(&saved.version, |version| &version.0),
+        "game_version": options.game_version.as_ref().map_or(&saved.game_version, |version| &version.0),
         "code": code,
         "name": saved.name,
         "public": saved.public,

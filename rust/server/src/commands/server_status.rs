@@ -8,13 +8,12 @@ use synced_server_core::{ClusterStats, GameServerStatus, ServerStats};
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct ListedBan {
     pub(crate) who: String,
-    pub(crate) minutes: u32,
+    pub(crate) remaining_s: u32,
     pub(crate) reason: String,
 }
 
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(crate) struct ServerStatus {
-    #[serde(rename = "node")]
     pub(crate) server: ServerStats,
     /// The number of player connections, including standby connections.
     #[serde(default)]

@@ -296,7 +296,7 @@ fn row(reply: &ServerReply, leader: Option<&ServerStatus>) -> Vec<String> {
         format!(
             "{}{}",
             cluster.role,
-            if cluster.is_drained { ", drained" } else { "" }
+            if cluster.drained { ", drained" } else { "" }
         ),
         cluster.term.to_string(),
         cluster.committed.to_string(),

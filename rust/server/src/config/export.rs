@@ -9,7 +9,7 @@ use super::values::{BoundedInt, FilePath, Text, deserialize_from_text};
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ExportSettings {
-    pub(crate) events_dir: Option<FilePath>,
+    pub(crate) dir: Option<FilePath>,
     pub(crate) redis: Option<RedisUrl>,
     pub(crate) redis_prefix: Text<64>,
     pub(crate) redis_events_max: BoundedInt<1, 1_000_000_000>,
@@ -18,7 +18,7 @@ pub(crate) struct ExportSettings {
 
 impl ExportSettings {
     pub(crate) const fn is_enabled(&self) -> bool {
-        self.events_dir.is_some() || self.redis.is_some()
+        self.dir.is_some() || self.redis.is_some()
     }
 }
 

@@ -142,7 +142,7 @@ fn line_of(text: &str, key: &str) -> Option<usize> {
 fn resolve_paths(table: &mut Table, folder: &Path) {
     for (key, value) in table.iter_mut() {
         let is_path = ["_dir", "_file"].iter().any(|end| key.ends_with(end))
-            || ["mods", "tokens"].contains(&key.as_str());
+            || ["dir", "mods", "tokens"].contains(&key.as_str());
         match value {
             Value::Table(section) => resolve_paths(section, folder),
             Value::Array(paths) if is_path => {

@@ -37,7 +37,6 @@ pub(crate) struct ServerReport {
     /// The time from the first frame or datagram of a batch until all its output was passed to
     /// QUIC.
     pub(crate) leader: LatencySummary,
-    #[serde(rename = "node")]
     pub(crate) server: ServerStats,
     #[serde(skip)]
     pub(crate) bans: Vec<Ban>,

@@ -205,7 +205,7 @@ fn real_requests_and_responses_match_the_openapi_description() {
     call("DELETE /v1/rooms/{room}?force=false", none(), 200);
     call("GET /v1/rooms/{room}", none(), 404);
     call("POST /v1/servers/{server}/drain", none(), 202);
-    let new = json!({"server": 2, "peer": "127.0.0.1:1", "players": "127.0.0.1:2"});
+    let new = json!({"server": 2, "peer_address": "127.0.0.1:1", "players_address": "127.0.0.1:2"});
     call("POST /v1/servers", json!({"servers": [new]}), 422);
     call("POST /v1/servers/remove", json!({"servers": [1]}), 422);
     call(

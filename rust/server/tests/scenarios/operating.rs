@@ -100,7 +100,7 @@ fn failed_admin_commands_explain_the_reason() {
         (&["kick", "Ben"][..], "Ben is not in the session"),
         (&["kick", "Ann", "--ban", "1h"], "omit --ban"),
         (&["kick", "--account", "ann"], "requires no tokens"),
-        (&["pardon", "Ann"], "is not banned"),
+        (&["unban", "Ann"], "is not banned"),
     ] {
         let (text, code) = ask(&folder, arguments);
         assert!(text.contains(reason), "{text}");

@@ -57,7 +57,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     );
     assert!(done(&folder, "rooms").contains("password,persistent"));
 
-    done(&folder, &format!("rooms backup {code} den.backup"));
+    done(&folder, &format!("backup den.backup --room {code}"));
     done(&folder, &format!("rooms close {code}"));
     assert_eq!(done(&folder, "rooms list --json"), "[]");
     let (text, exit) = ask(&folder, &["rooms", "restore", "den.backup"]);
@@ -84,6 +84,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
         (&rooms[0]["name"], &rooms[0]["properties"]),
         (&json!("Den"), &json!({"level": 3}))
     );
+    assert_eq!(rooms[0]["replicas"], 1, "a standalone server has one copy");
     // Player ids are not reused, so the id shows that the world is the saved one.
     assert_eq!(
         done(&folder, &format!("kick Ann --room {code}")),

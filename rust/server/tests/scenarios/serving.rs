@@ -29,9 +29,9 @@ fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);
     assert_eq!(events.recv(), Ok(PlayerEvent::Closed(stopping)));
     let stats = stats(&folder.join("stats.json"));
-    assert_eq!(stats["node"]["counters"]["players_joined"], 1);
-    assert!(stats["node"]["log_index"].as_u64() >= Some(1));
-    assert_eq!(stats["node"]["digest"].as_str().unwrap().len(), 16);
+    assert_eq!(stats["server"]["counters"]["players_joined"], 1);
+    assert!(stats["server"]["log_index"].as_u64() >= Some(1));
+    assert_eq!(stats["server"]["digest"].as_str().unwrap().len(), 16);
     assert!(stats["leader"]["count"].as_u64() >= Some(1));
     assert!(stats["transport"]["bytes_received"].as_u64() > Some(0));
     assert!(stats["uptime_s"].as_f64() > Some(0.0));
@@ -98,7 +98,7 @@ fn a_wildcard_listen_address_is_not_used_in_the_invitation() {
 fn statistics_exist_from_startup_and_leave_no_temporary_file() {
     let folder = folder("statistics_are_there");
     let server = Server::start(&folder, &["--stats-file", "stats.json"]);
-    assert_eq!(stats(&folder.join("stats.json"))["node"]["players"], 0);
+    assert_eq!(stats(&folder.join("stats.json"))["server"]["players"], 0);
     server.stop();
     let names = fs::read_dir(&folder)
         .unwrap()

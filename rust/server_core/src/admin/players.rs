@@ -38,8 +38,8 @@ pub(super) fn list(room: &Room, io: &RoomIo<'_>) -> Vec<Value> {
             "room": code,
             "round_trip_us": path.map(|path| path.round_trip.0),
             "loss_percent": path.map(|path| f64::from(path.loss.0) / 100.0),
-            "sent_bytes_per_s": path.map(|path| path.send_rate),
-            "received_bytes_per_s": path.map(|path| path.receive_rate),
+            "sent_bytes_per_second": path.map(|path| path.send_rate),
+            "received_bytes_per_second": path.map(|path| path.receive_rate),
         }))
     });
     players.collect()

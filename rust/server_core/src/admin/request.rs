@@ -110,7 +110,7 @@ pub(super) struct NewRoom {
     /// 32 random hexadecimal digits. A repeated request with the same key finds the same room.
     pub(super) key: String,
     pub(super) game: Option<String>,
-    pub(super) version: Option<String>,
+    pub(super) game_version: Option<String>,
     pub(super) code: Option<String>,
     pub(super) name: Option<String>,
     pub(super) public: Option<bool>,
@@ -128,9 +128,9 @@ pub(super) struct NewRoom {
 pub(super) struct NewServer {
     pub(super) server: u16,
     /// The address that other servers connect to, as `host:port`.
-    pub(super) peer: String,
+    pub(super) peer_address: String,
     /// The address that players connect to, as `host:port`.
-    pub(super) players: String,
+    pub(super) players_address: String,
 }
 
 /// The players that a request refers to.

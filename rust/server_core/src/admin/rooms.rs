@@ -86,14 +86,19 @@ pub(super) fn list(from: u32, io: &ServerIo<'_>) -> Value {
         .directory
         .state()
         .rooms_from(GroupId(from).max(GroupId::FIRST_ROOM));
-    let page: Value = rooms.by_ref().take(PAGE_ROOMS).map(describe).collect();
+    let page = rooms.by_ref().take(PAGE_ROOMS);
+    let page: Value = page.map(|room| entry(room, io)).collect();
     json!({"rooms": page, "next": rooms.next().map(|room| room.id.0)})
 }
 
-/// Like [`describe`], but describes the default room too.
+/// Returns a room's entry in the list.
 pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Value {
-    if room.settings.is_some() {
-        return describe(room);
+    if let Some(settings) = &room.settings {
+        let mut entry = describe(room);
+        // The setting is only an upper bound, which matters again when servers are added.
+        let servers = io.cluster.directory().latest_replicas().len();
+        entry["replicas"] = usize::from(settings.replicas).min(servers.max(1)).into();
+        return entry;
     }
     let mut servers: Vec<_> = room.members().collect();
     if !io.cluster.is_clustered() {
@@ -103,9 +108,9 @@ pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Value {
         "code": DEFAULT_ROOM,
         "name": "",
         "game": io.config.game.name,
-        "version": io.config.game.version,
+        "game_version": io.config.game.version,
         "public": false,
-        "password": false,
+        "has_password": false,
         "persistent": true,
         "players": room.status.players,
         "players_max": io.config.players_max,
@@ -133,7 +138,7 @@ pub(super) fn led(codes: Vec<String>, held: &Rooms, io: &ServerIo<'_>) -> Value 
     led.collect()
 }
 
-/// Returns a room's entry in the list, or null for the default room.
+/// Returns a room's settings and servers, or null for the default room.
 pub(super) fn describe(room: &RoomRecord) -> Value {
     let Some(settings) = &room.settings else {
         return Value::Null;
@@ -152,9 +157,9 @@ pub(super) fn describe(room: &RoomRecord) -> Value {
         "code": info.code.to_string(),
         "name": info.name,
         "game": settings.game.name,
-        "version": settings.game.version,
+        "game_version": settings.game.version,
         "public": info.is_public,
-        "password": info.has_password,
+        "has_password": info.has_password,
         "persistent": info.is_persistent,
         "players": room.status.players,
         "players_max": info.players_max,
@@ -162,7 +167,7 @@ pub(super) fn describe(room: &RoomRecord) -> Value {
         "replicas": settings.replicas,
         "servers": room.members().collect::<Vec<_>>(),
         "target": room.target,
-    "damaged": room.damaged,
+        "damaged": room.damaged,
         "properties": info.properties.iter().map(property).collect::<Map<_, _>>(),
     })
 }
@@ -183,7 +188,7 @@ pub(super) fn create(
     }
     if !io.config.rooms.is_enabled || refused == Some(key) {
         return Err(
-            "no room can be created: check the settings rooms.enabled and rooms.rooms_max"
+            "no room can be created: check the settings rooms.enabled and rooms.count_max"
                 .to_owned()
                 .into(),
         );
@@ -208,7 +213,7 @@ pub(super) fn create(
             .map(property)
             .collect::<Result<_, _>>()?,
     };
-    let game = carried_game(new.game.as_deref(), new.version.as_deref(), io)?;
+    let game = carried_game(new.game.as_deref(), new.game_version.as_deref(), io)?;
     let mut request = open_request(key, game, RoomSearch::None, options, io)
         .map_err(|error| error.to_string())?;
     let settings = &mut request.settings;

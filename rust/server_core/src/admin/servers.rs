@@ -22,8 +22,8 @@ pub(super) fn list(io: &ServerIo<'_>) -> Value {
             .filter(|_| io.cluster.is_clustered());
         json!({
             "server": server,
-            "peer": address.map(|address| &address.peer.address),
-            "players": address.map(|address| &address.players),
+            "peer_address": address.map(|address| &address.peer.address),
+            "players_address": address.map(|address| &address.players),
             "up": io.cluster.is_up(server),
         })
     });
@@ -45,9 +45,9 @@ pub(super) fn add(servers: Vec<NewServer>, io: &mut ServerIo<'_>) -> Result<Valu
         let address = MemberAddress {
             peer: PeerAddress {
                 server,
-                address: new.peer,
+                address: new.peer_address,
             },
-            players: new.players,
+            players: new.players_address,
         };
         let region = io
             .directory

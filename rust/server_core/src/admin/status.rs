@@ -40,14 +40,14 @@ pub(super) fn status(
     let now = io.cluster.session_time(io.now);
     let bans = io.port.bans().active(now);
     let bans = bans.map(
-        |ban| json!({"who": ban.who, "minutes": ban.minutes_left(now), "reason": ban.reason()}),
+        |ban| json!({"who": ban.who, "remaining_s": ban.seconds_left(now), "reason": ban.reason()}),
     );
     let durability = match io.cluster.consensus().config().durability {
         Durability::Memory => "quorum-memory",
         Durability::Disk => "quorum-disk",
     };
     json!({
-        "node": collect(rooms, io.port, io.cluster, io.directory),
+        "server": collect(rooms, io.port, io.cluster, io.directory),
         "connections": io.port.connection_count() + lobby.connection_count(),
         "version": env!("CARGO_PKG_VERSION"),
         "durability": durability,

@@ -336,7 +336,7 @@ impl Cluster {
             server: own_id.0,
             region: self.own_region(),
             incarnation: self.replica().incarnation(),
-            is_drained: self.is_drained,
+            drained: self.is_drained,
             failure: self.failure(),
             servers: stats::servers(&self.directory.latest_replicas()),
             directory_leader: self.directory.leader().map(|leader| leader.0),

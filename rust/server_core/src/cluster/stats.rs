@@ -23,7 +23,7 @@ pub struct ClusterStats {
     /// `none` if the server holds no replica of it. The fields about Raft describe that room.
     pub role: String,
     /// Whether the server is drained, and accepts no players until it is restarted.
-    pub is_drained: bool,
+    pub drained: bool,
     /// The reason for the role `failed`.
     pub failure: Option<String>,
     /// The latest known Raft term.

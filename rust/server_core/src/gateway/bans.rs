@@ -7,8 +7,6 @@ use synced_protocol::{
     time::Micros,
 };
 
-const MINUTE: Micros = Micros::from_secs(60);
-
 /// A temporary ban. Each server has its own list, so admin commands address all servers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ban {
@@ -44,15 +42,15 @@ impl Ban {
         self.reason
     }
 
-    /// Returns the remaining minutes, rounded up.
-    pub(crate) fn minutes_left(&self, now: Micros) -> u32 {
-        u32::try_from(self.until.since(now).0.div_ceil(MINUTE.0)).unwrap_or(u32::MAX)
+    /// Returns the remaining seconds, rounded up.
+    pub(crate) fn seconds_left(&self, now: Micros) -> u32 {
+        u32::try_from(self.until.since(now).0.div_ceil(1_000_000)).unwrap_or(u32::MAX)
     }
 
     pub(crate) fn refusal(&self, now: Micros) -> Refusal {
         Refusal::Removed {
             reason: self.reason,
-            minutes: self.minutes_left(now),
+            minutes: self.seconds_left(now).div_ceil(60),
         }
     }
 }
@@ -111,7 +109,13 @@ mod tests {
         let (now, [first, second]) = (Micros::ZERO, [1, 2].map(NetworkHash));
         let mut bans = BanList::default();
         for network in [first, second, second] {
-            let ban = Ban::new("Player", None, network, MINUTE, Reason::new(""));
+            let ban = Ban::new(
+                "Player",
+                None,
+                network,
+                Micros::from_secs(60),
+                Reason::new(""),
+            );
             bans.add(now, vec![ban.unwrap()]);
         }
         assert_eq!(bans.all().len(), 2);

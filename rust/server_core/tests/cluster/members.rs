@@ -21,8 +21,8 @@ fn three_and_two_more() -> (Net, ServerId) {
 
 fn add_two(net: &mut Net, leader: ServerId) {
     let add = json!({ "do": "add", "servers": [
-        { "server": 4, "peer": "peer4:1", "players": "play4:1" },
-        { "server": 5, "peer": "peer5:1", "players": "play5:1" },
+        { "server": 4, "peer_address": "peer4:1", "players_address": "play4:1" },
+        { "server": 5, "peer_address": "peer5:1", "players_address": "play5:1" },
     ]});
     let answer = net.request(leader, &add.to_string());
     assert_eq!(answer["ok"]["servers"], json!([1, 2, 3, 4, 5]), "{answer}");

@@ -23,7 +23,7 @@ fn every_server_reports_its_status() {
     net.run(Micros::from_millis(500));
     for id in net.alive() {
         let answer = net.request(id, r#"{"do":"status"}"#);
-        let node = &answer["ok"]["node"];
+        let node = &answer["ok"]["server"];
         let cluster = &node["cluster"];
         assert_eq!(cluster["server"], id.0);
         assert_eq!(cluster["leader"], leader.0);

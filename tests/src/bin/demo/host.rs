@@ -229,7 +229,7 @@ fn stop_all(mut cluster: SyncedCluster, leader: u16) -> Outcome<(ServerStats, Se
     let mut digests = Vec::new();
     for server in running {
         cluster.stop(server)?;
-        let digest = cluster.stats(server)?["node"]["digest"].to_string();
+        let digest = cluster.stats(server)?["server"]["digest"].to_string();
         digests.push((server, digest));
     }
     Ok((

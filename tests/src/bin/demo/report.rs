@@ -72,7 +72,8 @@ pub(crate) struct TransportStats {
 #[derive(Debug, Deserialize)]
 pub(crate) struct ServerStats {
     pub(crate) leader: LatencyStats,
-    pub(crate) node: CoreStats,
+    #[serde(rename = "server")]
+    pub(crate) core: CoreStats,
 }
 
 #[derive(Debug, Deserialize)]

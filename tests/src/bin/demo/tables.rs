@@ -32,7 +32,7 @@ pub(crate) fn latencies(played: &DemoResult) -> String {
         ),
         (
             "propagation",
-            server(played.server.node.propagation),
+            server(played.server.core.propagation),
             None,
             "from the player to the leader",
         ),

@@ -267,7 +267,7 @@ fn check_divergences(played: &DemoResult) -> PromiseCheck {
         .all()
         .map(|player| player.report.stats.client.counters.divergences)
         .sum();
-    let counters = &played.server.node.counters;
+    let counters = &played.server.core.counters;
     PromiseCheck {
         holds: divergences == 0,
         text: format!(
@@ -278,7 +278,7 @@ fn check_divergences(played: &DemoResult) -> PromiseCheck {
 }
 
 fn check_joins(played: &DemoResult) -> PromiseCheck {
-    let joined = played.server.node.counters.players_joined;
+    let joined = played.server.core.counters.players_joined;
     // Includes the player who left.
     let players = played.all().count() + 1;
     PromiseCheck {

@@ -47,7 +47,7 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     println!("the server's memory has grown by {} MB", grown >> 20);
     assert!(grown < MEMORY_MAX, "{grown} bytes more");
     crowd.leave()?;
-    let throttled = target.stats()?["node"]["counters"]["datagrams_throttled"].as_u64();
+    let throttled = target.stats()?["server"]["counters"]["datagrams_throttled"].as_u64();
     target.stop()?;
     other.stop()?;
     check_log(&folder.join("target/server.log"), throttled > Some(0))?;

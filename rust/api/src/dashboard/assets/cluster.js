@@ -54,7 +54,7 @@ export class Cluster {
     this.players = players.map((player) => {
       const key = `${player.room}/${player.player}`;
       const history = histories.get(key) ?? new History();
-      history.add({ roundTrip: player.round_trip_us, loss: player.loss_percent, sent: player.sent_bytes_per_s, received: player.received_bytes_per_s });
+      history.add({ roundTrip: player.round_trip_us, loss: player.loss_percent, sent: player.sent_bytes_per_second, received: player.received_bytes_per_second });
       return { ...player, key, history };
     });
     this.commitRate = sum(sorted(up, (server) => server.commitRate));
@@ -65,14 +65,14 @@ export class Cluster {
 
 function describeServer({ server: id, status, error }) {
   if (!status) return { id, isUp: false, problems: [error] };
-  const { cluster, budget, served } = status.node;
+  const { cluster, budget, served } = status.server;
   const recent = status.recent?.window_us <= WINDOW_MAX_US ? status.recent : null;
-  const failure = status.node.failure ?? cluster?.failure;
+  const failure = status.server.failure ?? cluster?.failure;
   const failing = status.game_servers.filter((it) => it.state !== "running" && it.failures > 0);
   return {
     id,
     isUp: true,
-    isDrained: cluster?.is_drained,
+    isDrained: cluster?.drained,
     failure,
     role: cluster?.role ?? "leader",
     region: cluster?.region,
@@ -102,8 +102,8 @@ function measure(servers, players) {
     roundTripMax: roundTrips.at(-1),
     loss: mean(losses),
     lossMax: losses.at(-1),
-    sent: sum(of("sent_bytes_per_s")),
-    received: sum(of("received_bytes_per_s")),
+    sent: sum(of("sent_bytes_per_second")),
+    received: sum(of("received_bytes_per_second")),
     commit: highest((server) => server.commit?.p50_us),
     commitTail: highest((server) => server.commit?.p99_us),
     live: highest((server) => server.live?.p50_us),

@@ -20,7 +20,7 @@ export function playersPage() {
     columns: [
       { title: "Player, account or address", value: (it) => it.who, show: isolated },
       { title: "Reason", value: (it) => it.reason },
-      { title: "Time left", class: "number", value: (it) => it.minutes, show: format.minutes },
+      { title: "Time left", class: "number", value: (it) => Math.ceil(it.remaining_s / 60), show: format.minutes },
       { title: "Actions", class: "actions", show: (_, { who }) => button("Unban", () => unban(who), { "aria-label": `Unban ${who}` }) },
     ],
   });
@@ -67,8 +67,8 @@ export function playerList(room) {
       { title: "Address", value: (player) => player.address },
       number("Round trip", "round_trip_us", graded(format.duration, ROUND_TRIP_LIMITS_US)),
       number("Loss", "loss_percent", graded(format.percent, LOSS_LIMITS_PERCENT)),
-      number("Sent", "sent_bytes_per_s", format.rate),
-      number("Received", "received_bytes_per_s", format.rate),
+      number("Sent", "sent_bytes_per_second", format.rate),
+      number("Received", "received_bytes_per_second", format.rate),
       { title: "Actions", class: "actions", show: (_, player) => [action("Kick", kick, player), action("Ban", ban, player)] },
     ],
   });

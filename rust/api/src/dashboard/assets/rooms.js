@@ -15,7 +15,7 @@ export function roomsPage() {
     columns: [
       { title: "Code", value: (room) => room.code, show: roomLink },
       { title: "Name", value: (room) => room.name, show: isolated },
-      { title: "Game", value: (room) => `${room.game ?? ""} ${room.version ?? ""}` },
+      { title: "Game", value: (room) => `${room.game ?? ""} ${room.game_version ?? ""}` },
       { title: "Settings", show: (_, room) => roomBadges(room) },
       { title: "Players", class: "number", value: (room) => room.players, show: occupancy },
       { title: "Nodes", class: "number", value: (room) => room.nodes, show: format.count },
@@ -41,7 +41,7 @@ export function roomLink(code) {
 }
 
 export function roomBadges(room) {
-  const settings = ["public", "password", "persistent"].filter((setting) => room[setting]).map((setting) => badge(setting));
+  const settings = [room.public && "public", room.has_password && "password", room.persistent && "persistent"].filter(Boolean).map((setting) => badge(setting));
   return room.damaged?.length ? [...settings, badge("damaged copy", "bad")] : settings;
 }
 

@@ -35,7 +35,7 @@ pub(crate) struct ServerStats {
     pub(crate) resident_bytes: u64,
     /// Processing time per batch of input.
     pub(crate) leader: LatencySummary,
-    pub(crate) node: LogStats,
+    pub(crate) server: LogStats,
     /// Traffic with players.
     pub(crate) transport: TransportCounters,
     /// Traffic with other servers.
@@ -67,7 +67,7 @@ struct RaftStats {
 impl ServerStats {
     /// Returns the server's term if it claims to be the leader.
     pub(crate) fn leader_term(&self) -> Option<u64> {
-        let raft = self.node.cluster.as_ref()?;
+        let raft = self.server.cluster.as_ref()?;
         (raft.role == "leader").then_some(raft.term)
     }
 }

@@ -140,7 +140,7 @@ pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
         &json!({}),
     ))?;
     let deadline = Instant::now() + CHANGE_TIME_MAX;
-    while ask(Call::get("/v1/server"))?["node"]["served"] != json!(0) {
+    while ask(Call::get("/v1/server"))?["server"]["served"] != json!(0) {
         if Instant::now() > deadline {
             return Err(timed_out());
         }
@@ -167,7 +167,7 @@ fn wait_for_rooms(operator: &AdminClient, server: ServerId) -> Result<usize, Fai
         let usable = statuses.iter().filter(|(_, status)| {
             status
                 .cluster()
-                .is_some_and(|cluster| !cluster.is_drained && cluster.failure.is_none())
+                .is_some_and(|cluster| !cluster.drained && cluster.failure.is_none())
         });
         let usable: Vec<u16> = usable.map(|(usable, _)| usable.0).collect();
         let mut held = all_rooms(operator)?;
@@ -265,7 +265,7 @@ fn change(
 }
 
 fn entry(member: &MemberAddress) -> Value {
-    json!({"server": member.peer.server, "peer": member.peer.address, "players": member.players})
+    json!({"server": member.peer.server, "peer_address": member.peer.address, "players_address": member.players})
 }
 
 fn in_words(numbers: &[u16]) -> String {

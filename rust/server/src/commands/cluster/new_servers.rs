@@ -24,10 +24,10 @@ pub(crate) fn new_servers(
     let mut new_servers = Vec::new();
     for (index, server) in servers.into_iter().enumerate() {
         let given = options
-            .peer
+            .peer_address
             .get(index)
             .cloned()
-            .zip(options.players.get(index).cloned());
+            .zip(options.players_address.get(index).cloned());
         let member = existing_or_created(folder, server, given, &known)?;
         known.retain(|other| other.peer.server != server);
         known.push(member.clone());
@@ -52,11 +52,11 @@ fn wanted(known: &[MemberAddress], options: &Add) -> Result<Vec<ServerId>, Failu
             .collect(),
         given => given.iter().map(|number| server_id(*number)).collect(),
     };
-    let addresses = [options.peer.len(), options.players.len()];
+    let addresses = [options.peer_address.len(), options.players_address.len()];
     if addresses != [0, 0] && addresses != [servers.len(); 2] {
         return Err(Failure::configuration(format_args!(
-            "--peer has {} and --players has {} addresses for {} servers; pass one of each per \
-             server in the order of --server, or omit both flags",
+            "--peer-address has {} and --players-address has {} addresses for {} servers; pass one \
+             of each per server in the order of --server, or omit both flags",
             addresses[0],
             addresses[1],
             servers.len()
@@ -88,7 +88,7 @@ fn existing_or_created(
             Some(given) if member_address(server, given.clone()) != configured => {
                 Err(Failure::configuration(format_args!(
                     "{} gives {server} the peer address {} and the address {} for players; omit \
-                     --peer and --players, or edit the file",
+                     --peer-address and --players-address, or edit the file",
                     config.display(),
                     configured.peer.address,
                     configured.players
@@ -171,7 +171,7 @@ fn next_addresses(known: &[MemberAddress]) -> Result<(HostPort, HostPort), Failu
     both.ok_or_else(|| {
         Failure::configuration(
             "no ports are left on the first server's host; \
-        pass --peer and --players",
+        pass --peer-address and --players-address",
         )
     })
 }

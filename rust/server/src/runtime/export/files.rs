@@ -36,7 +36,7 @@ impl FileSink {
             .map_err(|error| cannot_write(&path, error))?;
         if matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
             return Err(Failure::configuration(format_args!(
-                "another server exports to {}: give each server its own events_dir",
+                "another server exports to {}: give each server its own export.dir",
                 folder.display()
             )));
         }

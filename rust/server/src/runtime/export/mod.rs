@@ -46,7 +46,7 @@ impl Export {
         monitor: &Monitor,
     ) -> Result<Option<(Self, mpsc::Sender<FeedEvent>)>, Failure> {
         let mut sinks: Vec<Box<dyn Sink>> = Vec::new();
-        if let Some(folder) = &settings.events_dir {
+        if let Some(folder) = &settings.dir {
             sinks.push(Box::new(FileSink::open(&folder.0)?));
         }
         if let Some(url) = &settings.redis {
