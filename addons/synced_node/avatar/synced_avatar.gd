@@ -107,7 +107,7 @@ func _ready() -> void:
 	process_priority = maxi(process_priority, 1000)
 	SyncedSession.session_joined.connect(_spawn_own.unbind(1))
 	SyncedSession.session_left.connect(_request_spawn)
-	SyncedSession.session_failed.connect(_request_spawn.unbind(1))
+	SyncedSession.session_failed.connect(_request_spawn.unbind(2))
 
 
 func _process(delta: float) -> void:

@@ -40,7 +40,7 @@ func _enter_tree() -> void:
 
 func _ready() -> void:
 	set_process(false)
-	SyncedSession.session_lost.connect(func(reason: String) -> void: _note("Lost: " + reason))
+	SyncedSession.session_lost.connect(func(_code: String, message: String) -> void: _note("Lost: " + message))
 	SyncedSession.session_resumed.connect(_note.bind("Resumed"))
 
 

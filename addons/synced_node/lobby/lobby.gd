@@ -11,13 +11,13 @@ signal room_entered(code: String)
 ## Emitted when the player has left the room, or has lost it.
 signal room_exited
 
-const Keyboard := preload("keyboard.gd")
+const _Keyboard := preload("keyboard.gd")
 ## Loaded on demand, because it does not compile in an engine without the UPnP module.
-const PORT_MAPPING := "res://addons/synced_node/port_mapping/port_mapping.gd"
+const _PORT_MAPPING := "res://addons/synced_node/port_mapping/port_mapping.gd"
 ## The [member connection_options] that also apply to a game that anyone may have announced. The
 ## token is not among them, because such a host could use it to pose as the player.
-const DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods"]
-const CODE_LETTERS := "BCDFGHJKLMNPQRSTVWXZ"
+const _DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods"]
+const _CODE_LETTERS := "BCDFGHJKLMNPQRSTVWXZ"
 ## What the player reads for each code of [method SyncedSession.get_fault].
 const MESSAGES: Dictionary[String, String] = {
 	"malformed_code": "A code has six letters, and no vowels.",
@@ -58,7 +58,7 @@ var _is_in_room := false
 @onready var _code: LineEdit = %Code
 @onready var _password: LineEdit = %Password
 @onready var _status: Label = %Status
-@onready var _keyboard: Keyboard = %Keyboard
+@onready var _keyboard: _Keyboard = %Keyboard
 
 
 func _ready() -> void:
@@ -70,15 +70,15 @@ func _ready() -> void:
 	%Copy.pressed.connect(func() -> void: DisplayServer.clipboard_set(%Invite.text))
 	%Leave.pressed.connect(SyncedSession.leave)
 	_code.text_submitted.connect(_join)
-	_code.focus_entered.connect(_keyboard.type_into.bind(_code, CODE_LETTERS))
+	_code.focus_entered.connect(_keyboard.type_into.bind(_code, _CODE_LETTERS))
 	for field: LineEdit in [%RoomName, _password]:
 		field.focus_entered.connect(_keyboard.type_into.bind(field))
-	_keyboard.type_into(_code, CODE_LETTERS)
+	_keyboard.type_into(_code, _CODE_LETTERS)
 
 	SyncedSession.session_joined.connect(_update.unbind(1))
 	SyncedSession.session_left.connect(_update)
 	SyncedSession.session_failed.connect(_on_session_failed)
-	SyncedSession.session_lost.connect(_status.set_text.bind("Reconnecting…").unbind(1))
+	SyncedSession.session_lost.connect(_status.set_text.bind("Reconnecting…").unbind(2))
 	SyncedSession.session_resumed.connect(_status.set_text.bind(""))
 	SyncedSession.player_joined.connect(_show_players.unbind(2))
 	SyncedSession.player_left.connect(_show_players.unbind(1))
@@ -225,7 +225,7 @@ func _host() -> void:
 	%HostHint.show()
 	if %Internet.button_pressed:
 		_show_invite("", "Asking the router to let friends in from the internet…")
-		var mapping: Node = load(PORT_MAPPING).open()
+		var mapping: Node = load(_PORT_MAPPING).open()
 		if not mapping.opened.is_connected(_on_port_opened):
 			mapping.opened.connect(_on_port_opened)
 			mapping.failed.connect(_on_port_failed)
@@ -233,7 +233,7 @@ func _host() -> void:
 
 func _direct_options() -> Dictionary:
 	var options := {}
-	for key in DIRECT_OPTIONS:
+	for key in _DIRECT_OPTIONS:
 		if connection_options.has(key):
 			options[key] = connection_options[key]
 	return options
@@ -243,7 +243,7 @@ func _on_port_opened(url: String) -> void:
 	_show_invite(url, "Friends on the internet can join with this invite URL")
 
 
-func _on_port_failed(_fault: String, message: String) -> void:
+func _on_port_failed(_code: String, message: String) -> void:
 	_show_invite("", message)
 
 
@@ -254,16 +254,16 @@ func _show_invite(url: String, note: String) -> void:
 	%InviteRow.visible = not url.is_empty()
 
 
-func _on_session_failed(reason: String) -> void:
-	_show_error(SyncedSession.get_fault(), reason)
-	if SyncedSession.get_fault() == "wrong_password":
+func _on_session_failed(code: String, message: String) -> void:
+	_show_error(code, message)
+	if code == "wrong_password":
 		_password.grab_focus()
 	if _is_in_room:
 		_update()
 
 
-func _show_error(code: String, reason: String) -> void:
-	_status.text = MESSAGES.get(code, reason)
+func _show_error(code: String, message: String) -> void:
+	_status.text = MESSAGES.get(code, message)
 
 
 ## Shows the menu or the room, whichever fits the session.

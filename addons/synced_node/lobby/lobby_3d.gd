@@ -2,11 +2,12 @@ extends StaticBody3D
 ## Shows the lobby on a panel in 3D. It reacts to the mouse, to the rays of [member controllers],
 ## and to the pointer of Godot XR Tools. Hide the node to disable it.
 
+## The type of [member lobby].
 const Lobby := preload("lobby.gd")
 ## The values of XRToolsPointerEvent.Type, which exists only in projects with XR Tools.
-enum PointerEvent { ENTERED, EXITED, PRESSED, RELEASED, MOVED }
+enum _PointerEvent { ENTERED, EXITED, PRESSED, RELEASED, MOVED }
 ## A position outside the lobby, for a pointer that misses the panel.
-const NOWHERE := Vector2(-1, -1)
+const _NOWHERE := Vector2(-1, -1)
 
 ## The controllers that point along their -Z axis. Leave this empty if you use XR Tools' pointer.
 @export var controllers: Array[XRController3D] = []
@@ -15,7 +16,7 @@ const NOWHERE := Vector2(-1, -1)
 
 ## The controller that points. A click with another controller makes that one point.
 var _controller: XRController3D
-var _pixel := NOWHERE
+var _pixel := _NOWHERE
 var _is_pressed := false
 
 ## The lobby on the panel, with its options and signals.
@@ -56,15 +57,15 @@ func _unhandled_input(event: InputEvent) -> void:
 		_move(_hit(camera.project_ray_origin(event.position), camera.project_ray_normal(event.position)))
 		if event is InputEventMouseButton:
 			_click(event.pressed, event.button_index)
-			if _pixel != NOWHERE:
+			if _pixel != _NOWHERE:
 				get_viewport().set_input_as_handled()
 
 
 ## Called by the pointer of Godot XR Tools.
 func pointer_event(event: Object) -> void:
-	_move(null if event.event_type == PointerEvent.EXITED else event.position)
-	if event.event_type in [PointerEvent.PRESSED, PointerEvent.RELEASED]:
-		_click(event.event_type == PointerEvent.PRESSED)
+	_move(null if event.event_type == _PointerEvent.EXITED else event.position)
+	if event.event_type in [_PointerEvent.PRESSED, _PointerEvent.RELEASED]:
+		_click(event.event_type == _PointerEvent.PRESSED)
 
 
 func _on_button(action: String, controller: XRController3D, is_pressed: bool) -> void:
@@ -101,7 +102,7 @@ func _to_pixel(point: Vector3) -> Vector2:
 
 ## Moves the lobby's mouse to a global point, or off the panel if [param point] is null.
 func _move(point: Variant) -> void:
-	var pixel := NOWHERE if point == null else _to_pixel(point)
+	var pixel := _NOWHERE if point == null else _to_pixel(point)
 	if pixel == _pixel:
 		return
 	var motion := InputEventMouseMotion.new()

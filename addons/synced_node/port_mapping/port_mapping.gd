@@ -64,7 +64,7 @@ static func open(lease_seconds := 600) -> SyncedPortMapping:
 
 func _init() -> void:
 	SyncedSession.session_left.connect(_close_if_ended)
-	SyncedSession.session_failed.connect(_close_if_ended.unbind(1))
+	SyncedSession.session_failed.connect(_close_if_ended.unbind(2))
 
 
 func _process(_delta: float) -> void:

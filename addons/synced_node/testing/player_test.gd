@@ -6,6 +6,7 @@ const _Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 
 ## This player's number, starting at 1. Player 1 hosts.
 var player := OS.get_environment("SYNCED_TEST_PLAYER").to_int()
+## The number of players in the test.
 var players := OS.get_environment("SYNCED_TEST_PLAYERS").to_int()
 ## A free port for the session.
 var port := OS.get_environment("SYNCED_TEST_PORT").to_int()
@@ -29,6 +30,7 @@ func _ready() -> void:
 	get_tree().quit()
 
 
+## Override this with the steps of the test.
 func _test() -> void:
 	check("the test script has no _test() method: add one", false)
 

@@ -34,7 +34,7 @@ func _process(_delta: float) -> void:
 
 func _look_at_own_hand() -> void:
 	var tools := get_parent().get_parent() as SyncedXRTools
-	var hand := tools.get_seen_node(tracker)
+	var hand := tools._get_seen_node(tracker)
 	if hand == null or hand.scene_file_path.is_empty() or not hand.has_method(&"force_grip_trigger"):
 		return
 	scene = hand.scene_file_path

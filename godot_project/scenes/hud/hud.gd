@@ -28,7 +28,7 @@ var _fade: Tween
 func _ready() -> void:
 	SyncedSession.player_joined.connect(_on_player_joined)
 	SyncedSession.player_left.connect(func(player_id: int) -> void: show_message("Player %d left" % player_id))
-	SyncedSession.session_lost.connect(func(reason: String) -> void: show_message("Connection lost: %s" % reason))
+	SyncedSession.session_lost.connect(func(_code: String, message: String) -> void: show_message("Connection lost: %s" % message))
 	SyncedSession.mutation_rejected.connect(_on_mutation_rejected)
 	SyncedSession.session_resumed.connect(func() -> void: show_message("Connected again"))
 

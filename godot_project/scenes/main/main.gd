@@ -28,7 +28,7 @@ func _ready() -> void:
 	_show_yard()
 	SyncedSession.session_joined.connect(_on_session_joined)
 	SyncedSession.session_failed.connect(_on_session_failed)
-	SyncedSession.session_lost.connect(func(reason: String) -> void: print("session lost: %s" % reason))
+	SyncedSession.session_lost.connect(func(_code: String, message: String) -> void: print("session lost: %s" % message))
 	_starter.gave_up.connect(_on_gave_up)
 	_starter.start(_arguments)
 
@@ -55,7 +55,7 @@ func _on_session_joined(player_id: int) -> void:
 
 
 ## The session has ended permanently, and all spawned nodes have been removed.
-func _on_session_failed(reason: String) -> void:
+func _on_session_failed(_code: String, reason: String) -> void:
 	if not _is_joined:
 		return
 	_is_joined = false

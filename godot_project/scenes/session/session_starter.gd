@@ -95,6 +95,6 @@ func _on_room_list_failed(code: String, reason: String) -> void:
 	_last_failure = reason
 
 
-func _on_session_failed(reason: String) -> void:
+func _on_session_failed(_code: String, reason: String) -> void:
 	_last_failure = reason
 	_answered.emit(false)

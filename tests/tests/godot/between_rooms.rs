@@ -147,7 +147,7 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
             format!(
                 "{room}.require_at_most({VAULT}, \"value\", 3)\ntx.in_room(\"ZZZZZZ\").despawn({VAULT})"
             ),
-            "unknown_room",
+            "room_not_found",
             "room \"ZZZZZZ\": ".into(),
         ),
         (

@@ -11,15 +11,15 @@ fn every_mouse_movement_becomes_a_hand_sample_that_others_see() -> Outcome {
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "hands")?;
     spawn_hand(&mut ann, &mut ben, "mouse_hand")?;
     assert!(!ann.get::<bool>("Input.use_accumulated_input")?);
-    let record = "hand().synced.start_recording(\"user://mouse.trace\")";
+    let record = "hand().synced.start_trace_recording(\"user://mouse.trace\")";
     assert!(ann.get::<bool>(&format!("{record} == OK"))?);
     ann.run(&format!("await player.get_tree().process_frame; Device.move_mouse(Vector2(-10, -5), {MOVEMENTS}); await player.get_tree().process_frame; await player.get_tree().process_frame"))?;
     let rest = "Vector3(0.15 - 0.01 * 16, 1.6 - 0.15 + 0.005 * 16, -0.5)";
     for player in [&mut ann, &mut ben] {
         player.until(&format!("hand().position.distance_to({rest}) < 1e-3"))?;
     }
-    ann.run("hand().synced.stop_recording()")?;
-    ann.until("journal.of(hand().synced, \"recording_stopped\").size() == 1")?;
+    ann.run("hand().synced.stop_trace_recording()")?;
+    ann.until("journal.of(hand().synced, \"trace_recording_stopped\").size() == 1")?;
     let xs: Vec<(u64, f64)> = ann.get(
         "Array(FileAccess.get_file_as_string(\"user://mouse.trace\").split(\"\\n\", false)).filter(func(line): return not line.begins_with(\"#\")).map(func(line): return [line.get_slice(\" \", 0).to_int(), line.get_slice(\" \", 1).to_float()])",
     )?;

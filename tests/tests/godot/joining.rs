@@ -23,7 +23,7 @@ fn a_player_of_another_game_or_version_is_refused_with_a_reason() -> Outcome {
             session.server().url()
         ))?;
         ann.until("journal.count(\"session_failed\") == 1")?;
-        let (reason,): (String,) = ann.get("journal.last(\"session_failed\")")?;
+        let (_, reason): (String, String) = ann.get("journal.last(\"session_failed\")")?;
         assert!(reason.contains(ours) && reason.contains(theirs), "{reason}");
         assert!(ann.get::<bool>("SyncedSession.get_state() == SyncedSession.STATE_OFFLINE")?);
         ann.run(&format!(
@@ -47,7 +47,7 @@ fn connecting_to_a_missing_or_silent_server_fails_with_a_reason() -> Outcome {
             "SyncedSession.connect_to_server(\"synced://127.0.0.1:{port}\", {{timeout_msec = 500}})"
         ))?;
         ann.until("journal.count(\"session_failed\") == 1")?;
-        let (reason,): (String,) = ann.get("journal.last(\"session_failed\")")?;
+        let (_, reason): (String, String) = ann.get("journal.last(\"session_failed\")")?;
         assert!(!reason.is_empty());
         assert!(ann.get::<bool>("SyncedSession.get_state() == SyncedSession.STATE_OFFLINE")?);
         ann.run("journal.all(\"session_failed\").clear()")?;
@@ -90,7 +90,7 @@ fn a_wrong_fingerprint_is_refused_and_the_error_names_the_right_one() -> Outcome
     );
     ann.run(&format!("SyncedSession.connect_to_server({wrong:?})"))?;
     ann.until("journal.count(\"session_failed\") == 1")?;
-    let (reason,): (String,) = ann.get("journal.last(\"session_failed\")")?;
+    let (_, reason): (String, String) = ann.get("journal.last(\"session_failed\")")?;
     let url = session.server().url();
     let right = url.split_once("sha256=").map_or("", |(_, digits)| digits);
     assert!(reason.contains(right), "{reason}");

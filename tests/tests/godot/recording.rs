@@ -39,13 +39,13 @@ fn a_full_disk_ends_a_recording_with_a_signal() -> Outcome {
     let session = GameSession::begin("recording-disk-full")?;
     let mut ann = session.join("ann", "hands")?;
     ann.run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;
-    assert!(ann.get::<bool>("hand().synced.start_recording(\"/dev/full\") == OK")?);
-    ann.until("journal.of(hand().synced, \"recording_stopped\").size() == 1")?;
+    assert!(ann.get::<bool>("hand().synced.start_trace_recording(\"/dev/full\") == OK")?);
+    ann.until("journal.of(hand().synced, \"trace_recording_stopped\").size() == 1")?;
     let (path, fault): (String, String) =
-        ann.get("journal.of(hand().synced, \"recording_stopped\")[0]")?;
+        ann.get("journal.of(hand().synced, \"trace_recording_stopped\")[0]")?;
     assert_eq!(path, "/dev/full");
     assert!(fault.contains("No space left"), "{fault}");
-    assert!(!ann.get::<bool>("hand().synced.is_recording()")?);
+    assert!(!ann.get::<bool>("hand().synced.is_recording_trace()")?);
     ann.quit_expecting(&["is incomplete"])?;
     session.end([])
 }
@@ -57,19 +57,19 @@ fn a_recording_that_cannot_start_returns_an_error() -> Outcome {
     ann.run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;
     for (attempt, error) in [
         (
-            "hand().synced.start_recording(\"user://no/such/folder.trace\")",
+            "hand().synced.start_trace_recording(\"user://no/such/folder.trace\")",
             "ERR_FILE_CANT_WRITE",
         ),
         (
-            "(func(): var node := SyncedNode.new(); var error := node.start_recording(\"user://first.trace\"); node.free(); return error).call()",
+            "(func(): var node := SyncedNode.new(); var error := node.start_trace_recording(\"user://first.trace\"); node.free(); return error).call()",
             "ERR_UNCONFIGURED",
         ),
         (
-            "hand().synced.start_recording(\"user://first.trace\")",
+            "hand().synced.start_trace_recording(\"user://first.trace\")",
             "OK",
         ),
         (
-            "hand().synced.start_recording(\"user://again.trace\")",
+            "hand().synced.start_trace_recording(\"user://again.trace\")",
             "ERR_BUSY",
         ),
     ] {
@@ -78,7 +78,7 @@ fn a_recording_that_cannot_start_returns_an_error() -> Outcome {
             "{attempt}"
         );
     }
-    ann.quit_expecting(&["start_recording(\"user://no/such/folder.trace\")"])?;
+    ann.quit_expecting(&["start_trace_recording(\"user://no/such/folder.trace\")"])?;
     session.end([])
 }
 
@@ -93,10 +93,10 @@ struct Sample {
 fn record(player: &mut Player, thing: &str, name: &str, samples: usize) -> Outcome<Vec<Sample>> {
     let count = "SyncedSession.get_stats().client.capture.count";
     let before: usize = player.get(count)?;
-    assert!(player.get::<bool>(&format!("{thing}.synced.start_recording(\"user://{name}.trace\") == OK and {thing}.synced.is_recording()"))?);
+    assert!(player.get::<bool>(&format!("{thing}.synced.start_trace_recording(\"user://{name}.trace\") == OK and {thing}.synced.is_recording_trace()"))?);
     player.until(&format!("{count} >= {}", before + samples))?;
-    player.run(&format!("{thing}.synced.stop_recording()"))?;
-    let stopped = format!("journal.of({thing}.synced, \"recording_stopped\")");
+    player.run(&format!("{thing}.synced.stop_trace_recording()"))?;
+    let stopped = format!("journal.of({thing}.synced, \"trace_recording_stopped\")");
     player.until(&format!("{stopped}.size() == 1"))?;
     let arguments: (String, String) = player.get(&format!("{stopped}[0]"))?;
     assert_eq!(arguments, (format!("user://{name}.trace"), String::new()));

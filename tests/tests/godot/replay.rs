@@ -240,7 +240,7 @@ await SyncedSession.session_left
 SyncedSession.play_recording({other:?})"
     ))?;
     viewer.until(r#"SyncedSession.get_fault() == "bad_recording""#)?;
-    let reason: String = viewer.get(r#"journal.last("session_failed")[0]"#)?;
+    let reason: String = viewer.get(r#"journal.last("session_failed")[1]"#)?;
     assert!(reason.contains("it is not a recording"), "{reason}");
     Ok(())
 }

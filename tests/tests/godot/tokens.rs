@@ -85,7 +85,7 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
     ] {
         server.connect(&mut ben, token)?;
         ben.until("journal.count(\"session_failed\") == 1")?;
-        let (text,): (String,) = ben.get("journal.last(\"session_failed\")")?;
+        let (_, text): (String, String) = ben.get("journal.last(\"session_failed\")")?;
         assert!(text.contains(reason), "{text}");
         assert_eq!(ben.get::<String>("SyncedSession.get_fault()")?, fault);
         ben.run("journal.all(\"session_failed\").clear()")?;
@@ -93,7 +93,7 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
     let kick = shell(&server.folder, &command("synced kick")?)?.status();
     assert!(kick.map_err(Failure::of("synced kick"))?.success());
     ann.until("journal.count(\"session_failed\") == 1")?;
-    let (text,): (String,) = ann.get("journal.last(\"session_failed\")")?;
+    let (_, text): (String, String) = ann.get("journal.last(\"session_failed\")")?;
     assert!(
         text.ends_with("(banned for 720 more minutes): Be kind."),
         "{text}"

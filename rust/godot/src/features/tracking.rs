@@ -130,7 +130,7 @@ fn report_recording(node: &NodeHandle, recorded: &FinishedRecording) {
         return;
     }
     node.emit(
-        "recording_stopped",
+        "trace_recording_stopped",
         &[
             GString::from(path).to_variant(),
             GString::from(fault).to_variant(),

@@ -89,14 +89,12 @@ pub(super) fn rejected(
     let meant = changes.iter().filter(is_meant);
     let mut nodes: Vec<_> = meant.map(OptimisticChange::node).collect();
     nodes.dedup();
-    let code = GString::from(reason.code());
+    let code = super::fault::rejection_code(reason);
     let in_other_room = in_other_room(&changes);
     let is_here = in_other_room.is_none();
     let described = in_other_room.unwrap_or_else(|| describe(session, reason, &nodes));
     let message = GString::from(&described);
-    report::rejection(session, nodes.first().copied(), reason.code(), |_| {
-        described.clone()
-    });
+    report::rejection(session, nodes.first().copied(), code, |_| described.clone());
     if let Rejection::NotDespawnable(node) = reason
         && is_here
         && session.with(|state| {

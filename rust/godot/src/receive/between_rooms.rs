@@ -35,7 +35,7 @@ pub(super) fn ended(session: &SessionHandle, seq: ClientSeq, outcome: Outcome) {
                 change.set_stage(ChangeStage::Failed);
                 state
                     .connection_mut()
-                    .set_fault(fault::change_code(abort.reason));
+                    .set_fault(fault::rejection_code(abort.reason));
             }
             (None, _) => {}
         }

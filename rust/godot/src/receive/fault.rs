@@ -33,9 +33,8 @@ pub(super) const fn end_code(reason: &EndReason) -> &'static str {
     }
 }
 
-/// The code that `SyncedSession.get_fault()` returns after a room change was refused. A cause that
-/// can also stop a join has the same code as there.
-pub(super) const fn change_code(reason: Rejection) -> &'static str {
+/// The code of a rejected change. A cause that can also stop a join has the same code as there.
+pub(super) const fn rejection_code(reason: Rejection) -> &'static str {
     match reason {
         Rejection::Room(RoomFault::Unknown) => room_code(RoomRefusal::UnknownCode),
         Rejection::Room(RoomFault::Refused(refusal)) => room_code(refusal),

@@ -99,7 +99,7 @@ pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &Close
     if session.with(|state| state.connection_mut().reconnecting()) {
         session.emit(
             "session_lost",
-            &[GString::from(&reason.to_string()).to_variant()],
+            vslice![close_code(reason), reason.to_string()],
         );
     } else {
         godot_print!("SyncedSession: connection attempt {attempt} failed, retrying: {reason}");
@@ -164,14 +164,13 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
     match reason {
         EndReason::Left => session.emit("session_left", &[]),
         reason => {
-            let reason = describe(reason);
+            let message = describe(reason);
             if !session.has_listeners("session_failed") && !is_game_server {
                 godot_warn!(
-                    "SyncedSession: the session failed: {reason}. Connect session_failed to notify the player"
+                    "SyncedSession: the session failed: {message}. Connect session_failed to notify the player"
                 );
             }
-            let reason = GString::from(&reason);
-            session.emit("session_failed", &[reason.to_variant()]);
+            session.emit("session_failed", vslice![end_code(reason), message]);
         }
     }
     if let Some(answer) = answer {

@@ -31,8 +31,8 @@ pub(crate) struct StreamProperties {
     pub playout_delay_max_msec: f64,
     pub batch_interval_msec: f64,
     pub local_delta_max_count: i64,
-    pub local_delta_max_age: f64,
-    pub global_data_update_interval: f64,
+    pub local_delta_max_age_msec: f64,
+    pub global_data_update_interval_msec: f64,
     pub tracker_redundancy: i64,
     pub live_precision: i64,
 }
@@ -89,10 +89,14 @@ impl StreamProperties {
             local_delta_max_count: count.ok_or_else(|| {
                 format!("local_delta_max_count is {given}: choose 1 to {MAX_ALIASES}")
             })?,
-            local_delta_max_age: msec("local_delta_max_age", self.local_delta_max_age, ages)?,
+            local_delta_max_age: msec(
+                "local_delta_max_age_msec",
+                self.local_delta_max_age_msec,
+                ages,
+            )?,
             global_data_update_interval: msec(
-                "global_data_update_interval",
-                self.global_data_update_interval,
+                "global_data_update_interval_msec",
+                self.global_data_update_interval_msec,
                 intervals,
             )?,
         })
@@ -106,7 +110,7 @@ impl StreamProperties {
             PRECISION_FINE => Ok(Some(Precision::Fine)),
             PRECISION_COARSE => Ok(Some(Precision::Coarse)),
             given => Err(format!(
-                "live_precision is {given}: choose PRECISION_UNROUNDED, or PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE of SyncedNode"
+                "live_precision is {given}: choose PRECISION_UNROUNDED, PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE"
             )),
         }
     }
@@ -168,8 +172,8 @@ mod tests {
         playout_delay_max_msec: 200.0,
         batch_interval_msec: 4.0,
         local_delta_max_count: 256,
-        local_delta_max_age: 4.0,
-        global_data_update_interval: 1_000.0,
+        local_delta_max_age_msec: 4.0,
+        global_data_update_interval_msec: 1_000.0,
         tracker_redundancy: 2,
         live_precision: 1,
     };
@@ -233,8 +237,8 @@ mod tests {
             fault(|given| given.batch_interval_msec = 0.99),
             fault(|given| given.batch_interval_msec = 50.01),
             fault(|given| given.local_delta_max_count = 0),
-            fault(|given| given.local_delta_max_age = 101.0),
-            fault(|given| given.global_data_update_interval = 1.0),
+            fault(|given| given.local_delta_max_age_msec = 101.0),
+            fault(|given| given.global_data_update_interval_msec = 1.0),
             fault(|given| given.tracker_redundancy = -1),
             fault(|given| given.tracker_redundancy = 9),
             fault(|given| given.live_precision = 3),
@@ -249,11 +253,11 @@ mod tests {
                 "batch_interval_msec is 0.99: choose 1 to 50 milliseconds",
                 "batch_interval_msec is 50.01: choose 1 to 50 milliseconds",
                 "local_delta_max_count is 0: choose 1 to 16384",
-                "local_delta_max_age is 101: choose 0 to 100 milliseconds",
-                "global_data_update_interval is 1: choose 100 to 3600000 milliseconds",
+                "local_delta_max_age_msec is 101: choose 0 to 100 milliseconds",
+                "global_data_update_interval_msec is 1: choose 100 to 3600000 milliseconds",
                 "tracker_redundancy is -1: choose 0 to 8",
                 "tracker_redundancy is 9: choose 0 to 8",
-                "live_precision is 3: choose PRECISION_UNROUNDED, or PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE of SyncedNode",
+                "live_precision is 3: choose PRECISION_UNROUNDED, PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE",
                 "playout_delay_min_msec is -1: choose 0 to 500 milliseconds",
                 "playout_delay_max_msec is 500.5: choose 0 to 500 milliseconds",
                 "playout_delay_max_msec is NaN: choose 0 to 500 milliseconds",

@@ -4,7 +4,7 @@ extends Node3D
 ## The block that the engine mixes at once.
 const MIX_FRAMES := 512
 
-## The arguments of each `speaking` signal of another player's voice.
+## The arguments of each `speaking_changed` signal of another player's voice.
 var heard: Array[bool] = []
 ## The code of each `microphone_failed` signal, and an empty string for each recovery.
 var faults: Array[String] = []
@@ -92,7 +92,7 @@ func _synced(of: SyncedVoice) -> SyncedNode:
 func _on_child_entered_tree(child: Node) -> void:
 	var added: SyncedVoice = child.get_node_or_null("SyncedVoice")
 	if added != null:
-		added.speaking.connect(func(is_speaking: bool) -> void:
+		added.speaking_changed.connect(func(is_speaking: bool) -> void:
 			if not _synced(added).is_owner():
 				heard.append(is_speaking))
 		added.microphone_failed.connect(func(code: String, _message: String) -> void: faults.append(code))

@@ -51,7 +51,7 @@ pub(crate) struct SyncedGrab {
     #[export]
     keep_ownership: bool,
 
-    /// If `true`, this player's hands grab the node when their grip closes within [member reach_m],
+    /// If `true`, this player's hands grab the node when their grip closes within [member reach],
     /// and release it when the grip opens. A hand is a node whose [member SyncedNode.tracker] is
     /// `left_hand` or `right_hand`.
     #[export_group(name = "Auto Grab")]
@@ -61,7 +61,7 @@ pub(crate) struct SyncedGrab {
     /// The maximum distance between the hand and the node's origin, in meters.
     #[export(range = (0.01, 2.0, 0.01, or_greater, suffix = "m"))]
     #[init(val = 0.15)]
-    reach_m: f64,
+    reach: f64,
 
     /// The grip value at which the node is grabbed, from `0` to `1`. The node is released when the
     /// grip falls below three quarters of this value.
@@ -131,7 +131,7 @@ impl SyncedGrab {
     /// Returns the reach in meters if a grip change from `before` to `now` starts a grab.
     pub(crate) fn reach_of_grip(&self, before: f32, now: f32) -> Option<f32> {
         let threshold = self.grip_threshold();
-        (self.auto_grab && before < threshold && threshold <= now).then_some(self.reach_m as f32)
+        (self.auto_grab && before < threshold && threshold <= now).then_some(self.reach as f32)
     }
 
     fn root(&self) -> Result<Gd<Node3D>, String> {

@@ -218,7 +218,7 @@ struct VisibilityState {
 impl SyncedNode {
     /// Emitted for every player when the node's owner changes. An id of `0` means no owner.
     #[signal]
-    pub(crate) fn ownership_changed(from_player: i64, to_player: i64);
+    pub(crate) fn ownership_changed(previous_owner_id: i64, owner_id: i64);
 
     /// Emitted when this player's ownership request is denied. `owner_id` is the node's current
     /// owner.
@@ -234,11 +234,12 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn write_rejected(code: GString, message: GString);
 
-    /// Emitted when a recording has ended and its file is closed. `fault` is empty if the file
-    /// contains every sample from [method start_recording] to [method stop_recording]. Otherwise it
-    /// describes why the recording ended early, such as a full disk or the maximum trace length.
+    /// Emitted when a recording has ended and its file is closed. `message` is empty if the file
+    /// contains every sample from [method start_trace_recording] to [method stop_trace_recording].
+    /// Otherwise it describes why the recording ended early, such as a full disk or the maximum
+    /// trace length.
     #[signal]
-    pub(crate) fn recording_stopped(path: GString, fault: GString);
+    pub(crate) fn trace_recording_stopped(path: GString, message: GString);
 
     /// Emitted for every player when the controller's pose jumps between two samples, because it
     /// was recentered or teleported, or tracking was regained. The jump is not interpolated.

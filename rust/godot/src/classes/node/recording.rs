@@ -15,14 +15,14 @@ use crate::{
 impl SyncedNode {
     /// Records every sample of this player's controller to a trace file, which can be played back
     /// with [member trace_file]. Overwrites an existing file. Writing never blocks the game.
-    /// [signal recording_stopped] is emitted once the file is closed. A trace can hold ten minutes
-    /// at 1 kHz.
+    /// [signal trace_recording_stopped] is emitted once the file is closed. A trace can hold ten
+    /// minutes at 1 kHz.
     ///
     /// Returns [constant ERR_UNCONFIGURED] if no [member tracker] is set, [constant ERR_BUSY] if
     /// another recording of this node is still running or being written, and
     /// [constant ERR_FILE_CANT_WRITE] if the file cannot be created.
     #[func(gd_self)]
-    fn start_recording(this: Gd<Self>, path: GString) -> Error {
+    fn start_trace_recording(this: Gd<Self>, path: GString) -> Error {
         match this
             .bind()
             .with_tracker(|tracker| tracker.recording().is_some())
@@ -43,16 +43,19 @@ impl SyncedNode {
                 Error::OK
             }
             Err(fault) => {
-                report::error(&this, &format!("start_recording(\"{path}\"): {fault}"));
+                report::error(
+                    &this,
+                    &format!("start_trace_recording(\"{path}\"): {fault}"),
+                );
                 Error::ERR_FILE_CANT_WRITE
             }
         }
     }
 
-    /// Stops the recording. The remaining samples are written, and then [signal recording_stopped]
-    /// is emitted.
+    /// Stops the recording. The remaining samples are written, and then [signal
+    /// trace_recording_stopped] is emitted.
     #[func]
-    fn stop_recording(&self) {
+    fn stop_trace_recording(&self) {
         self.with_tracker(|tracker| {
             if let Some(recording) = tracker.recording() {
                 recording.end();
@@ -62,7 +65,7 @@ impl SyncedNode {
 
     /// Returns `true` while samples are being recorded.
     #[func]
-    fn is_recording(&self) -> bool {
+    fn is_recording_trace(&self) -> bool {
         self.with_tracker(|tracker| {
             let recording = tracker.recording();
             recording.is_some_and(|recording| recording.is_open())

@@ -23,29 +23,29 @@ use crate::{
 #[godot_api(secondary)]
 impl SyncedNode {
     /// Shows the node to a player although [member public_visibility] is `false`, or stops doing
-    /// so. A `peer` of `0` sets [member public_visibility] instead. Only the node's authority can
-    /// call this.
+    /// so. A `player_id` of `0` sets [member public_visibility] instead. Only the node's authority
+    /// can call this.
     /// ```gdscript
     /// func show_only_to(player_id: int) -> void:
     ///     $SyncedNode.public_visibility = false
     ///     $SyncedNode.set_visibility_for(player_id, true)
     /// ```
     #[func]
-    fn set_visibility_for(&mut self, peer: i64, visible: bool) {
+    fn set_visibility_for(&mut self, player_id: i64, visible: bool) {
         let api = "set_visibility_for";
-        match u32::try_from(peer).map(PlayerId) {
+        match u32::try_from(player_id).map(PlayerId) {
             Ok(PlayerId::SERVER) => self.change(api, VisibilityChange::Public(visible)),
             Ok(_)
                 if visible
                     && self.visibility.players.len() >= MAX_LISTED_PLAYERS
-                    && !self.get_visibility_for(peer) =>
+                    && !self.get_visibility_for(player_id) =>
             {
                 self.refuse(
                     api,
                     &format!("at most {MAX_LISTED_PLAYERS} players can be listed. Use a team"),
                 );
             }
-            Ok(_) if !visible && self.public_visibility && !self.get_visibility_for(peer) => {
+            Ok(_) if !visible && self.public_visibility && !self.get_visibility_for(player_id) => {
                 let fault = "everyone sees a public node. Set public_visibility to false, and list the players who may see it";
                 report::error_once(
                     &context::session(),
@@ -54,16 +54,16 @@ impl SyncedNode {
                 );
             }
             Ok(player) => self.change(api, VisibilityChange::Player(player, visible)),
-            Err(_) => self.refuse(api, &format!("{peer} is not a valid player id")),
+            Err(_) => self.refuse(api, &format!("{player_id} is not a valid player id")),
         }
     }
 
     /// Returns the value that [method set_visibility_for] has set for a player, or
-    /// [member public_visibility] if `peer` is `0`. A player may also see the node for another
+    /// [member public_visibility] if `player_id` is `0`. A player may also see the node for another
     /// reason, such as owning it.
     #[func]
-    fn get_visibility_for(&self, peer: i64) -> bool {
-        match u32::try_from(peer).map(PlayerId) {
+    fn get_visibility_for(&self, player_id: i64) -> bool {
+        match u32::try_from(player_id).map(PlayerId) {
             Ok(PlayerId::SERVER) => self.public_visibility,
             player => player.is_ok_and(|player| self.visibility.players.contains(&player)),
         }

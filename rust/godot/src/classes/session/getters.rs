@@ -31,8 +31,8 @@ impl SyncedSession {
     }
 
     /// Returns a code for why the connection was last lost or refused, or an empty string if there
-    /// was no error. Use it in handlers of [signal session_lost] and [signal session_failed], whose
-    /// own argument is a human-readable message.
+    /// was no error. It is the code of the last [signal session_lost] or [signal session_failed].
+    /// Use it after an awaited method, such as [method join_room], has failed.
     ///
     /// The codes are `host_left`, `server_stopping`, `timed_out`, `unreachable`, `untrusted`,
     /// `other_version` (of the game or the addon), `full`, `name_too_long`, `expired` (this player
@@ -163,14 +163,6 @@ impl SyncedSession {
     #[func]
     fn get_transport(&self) -> GString {
         statistics::transport(&self.state.borrow()).into()
-    }
-
-    /// Returns the offset of the session's clock from the local clock, in microseconds. A positive
-    /// value means that the session's clock is ahead.
-    #[func]
-    fn get_clock_offset_usec(&self) -> i64 {
-        let state = self.state.borrow();
-        state.clock().offset_us()
     }
 
     /// Returns the current time on the leader's clock, in microseconds since the Unix epoch. Before

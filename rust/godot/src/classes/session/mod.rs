@@ -19,9 +19,10 @@ mod voice_chat;
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{id::PlayerId, time::Micros, voice::MAX_SPEAKERS};
 
+use self::enums::PrecisionValue;
 use crate::{
     features::Features,
-    session::{network_conditions::EmulatedNetwork, settings},
+    session::network_conditions::EmulatedNetwork,
     state::{Replay, SessionState, Shared},
 };
 
@@ -88,15 +89,15 @@ pub(crate) struct SyncedSession {
     /// but adds latency. Takes effect at the next [method connect_to_server] or [method host].
     #[var]
     #[init(val = 4.0)]
-    local_delta_max_age: f64,
+    local_delta_max_age_msec: f64,
 
     /// The interval at which live values are compared with the server's by checksums, and resent if
     /// they differ, in milliseconds, from `100` to `3600000`; `1000` by default. If the server's
-    /// setting of the same name is shorter, it applies instead. Takes effect at the next [method
+    /// interval is shorter, it applies instead. Takes effect at the next [method
     /// connect_to_server] or [method host].
     #[var]
     #[init(val = 1000.0)]
-    global_data_update_interval: f64,
+    global_data_update_interval_msec: f64,
 
     /// The minimum number of later datagrams that repeat each controller sample, from `0` to `8`,
     /// to compensate for packet loss. With the default of `2`, losing two consecutive datagrams has
@@ -107,17 +108,16 @@ pub(crate) struct SyncedSession {
     tracker_redundancy: i64,
 
     /// The precision of each coordinate of streamed positions and rotations ([Vector3],
-    /// [Quaternion], [Basis] and [Transform3D]): [constant SyncedNode.PRECISION_EXACT],
-    /// [constant SyncedNode.PRECISION_FINE] (the default) or
-    /// [constant SyncedNode.PRECISION_COARSE]. A moving pose takes about 12 bytes at fine
-    /// precision, and several times as much with [constant PRECISION_UNROUNDED]. Values that cannot
+    /// [Quaternion], [Basis] and [Transform3D]); [constant PRECISION_FINE] by default. A moving
+    /// pose then takes about 12 bytes, and several times as much with
+    /// [constant PRECISION_UNROUNDED]. Values that cannot
     /// be quantized are sent unrounded: positions beyond 1 km (exact) or 2 km (fine), skewed or
     /// mirrored bases, and short vectors. The value at which a property comes to rest is confirmed
     /// unrounded. All other types are always sent unrounded. Takes effect at the next [method
     /// connect_to_server] or [method host].
-    #[var]
-    #[init(val = 1)]
-    live_precision: i64,
+    #[var(get)]
+    #[init(val = PrecisionValue(SyncedSession::PRECISION_FINE))]
+    live_precision: PrecisionValue,
 
     /// The number of idle connections kept open to other servers of a cluster, from `0` to `4`; `2`
     /// by default. They make failover faster, because the next server is already connected. Takes
@@ -175,10 +175,6 @@ pub(crate) struct SyncedSession {
 
 #[godot_api]
 impl SyncedSession {
-    /// Live properties are sent unrounded.
-    #[constant]
-    pub const PRECISION_UNROUNDED: i64 = settings::PRECISION_UNROUNDED;
-
     /// The result of [method get_remote_sender_id] in a call that a player has made from another
     /// room. See [method SyncedRoomTransaction.call_method].
     #[constant]
@@ -188,13 +184,15 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn session_joined(player_id: i64);
 
-    /// Emitted when the session could not be joined, or has ended and cannot be resumed.
+    /// Emitted when the session could not be joined, or has ended and cannot be resumed. Use `code`
+    /// in scripts, and show `message` to the user. [method get_fault] lists the codes.
     #[signal]
-    pub(crate) fn session_failed(reason: GString);
+    pub(crate) fn session_failed(code: GString, message: GString);
 
-    /// Emitted when the connection is lost. The session tries to resume it.
+    /// Emitted when the connection is lost. The session tries to resume it. The arguments are as
+    /// for [signal session_failed].
     #[signal]
-    pub(crate) fn session_lost(reason: GString);
+    pub(crate) fn session_lost(code: GString, message: GString);
 
     /// Emitted when the session is resumed after [signal session_lost].
     #[signal]
@@ -210,7 +208,7 @@ impl SyncedSession {
     /// [constant ERR_FILE_CANT_WRITE] if the file could not be written. The previous file is then
     /// unchanged.
     #[signal]
-    fn world_saved(error: i64);
+    fn world_saved(error: godot::global::Error);
 
     /// Emitted when this player has switched to another server of the cluster, because the previous
     /// server failed or stopped. No confirmed change is lost, pending changes are decided exactly
@@ -300,7 +298,7 @@ impl SyncedSession {
     /// lost. Until the next XR session, nodes with a [member SyncedNode.tracker] are sampled once
     /// per frame from the remaining sources.
     #[signal]
-    pub(crate) fn capture_lost(reason: GString);
+    pub(crate) fn capture_lost(message: GString);
 
     /// Emitted when the scene shows the position of the last [method seek_replay].
     #[signal]
@@ -312,9 +310,15 @@ impl SyncedSession {
     fn replay_finished();
 
     /// Emitted just before [signal replay_finished] if the recording ends early, because its file
-    /// is cut off or damaged there. `reason` is for the user.
+    /// is cut off or damaged there. `message` is for the user.
     #[signal]
-    fn replay_cut(reason: GString);
+    fn replay_cut(message: GString);
+
+    // A generated getter returns `int`, which the editor help would show instead of the enum.
+    #[func]
+    fn get_live_precision(&self) -> PrecisionValue {
+        self.live_precision
+    }
 
     #[func]
     fn is_replay_paused(&self) -> bool {

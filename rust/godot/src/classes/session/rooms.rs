@@ -90,7 +90,11 @@ impl SyncedSession {
                 .with(|state| state.connection_mut().set_fault(fault::MALFORMED_CODE));
             this.call_deferred(
                 "emit_signal",
-                vslice!["session_failed", InvalidRoomCode.to_string()],
+                vslice![
+                    "session_failed",
+                    fault::MALFORMED_CODE,
+                    InvalidRoomCode.to_string()
+                ],
             );
             return Self::answer_soon(this, &"".to_variant());
         }

@@ -117,10 +117,10 @@ impl SyncedSession {
             playout_delay_max_msec: self.playout_delay_max_msec,
             batch_interval_msec: self.batch_interval_msec,
             local_delta_max_count: self.local_delta_max_count,
-            local_delta_max_age: self.local_delta_max_age,
-            global_data_update_interval: self.global_data_update_interval,
+            local_delta_max_age_msec: self.local_delta_max_age_msec,
+            global_data_update_interval_msec: self.global_data_update_interval_msec,
             tracker_redundancy: self.tracker_redundancy,
-            live_precision: self.live_precision,
+            live_precision: self.live_precision.0,
         };
         let streams = properties.check()?;
         Ok((start(self, streams)?, streams))

@@ -108,7 +108,7 @@ impl SyncedVoice {
     /// Emitted when the player starts or stops speaking: in the player's own game as speech is
     /// sent, and in the other games as it is played.
     #[signal]
-    fn speaking(is_speaking: bool);
+    fn speaking_changed(speaking: bool);
 
     /// Emitted on this player's voice when the microphone does not work. Use `code` in scripts, and
     /// show `message` to the user. The code is `input_disabled`, `permission_denied`, `no_device`,
@@ -128,7 +128,7 @@ impl SyncedVoice {
         self.status.level
     }
 
-    /// Returns `true` while the player is speaking. See [signal speaking].
+    /// Returns `true` while the player is speaking. See [signal speaking_changed].
     #[func]
     fn is_speaking(&self) -> bool {
         self.status.is_speaking
@@ -226,7 +226,7 @@ impl VoiceClass for Gd<SyncedVoice> {
 
 fn emit_changes(mut voice: Gd<SyncedVoice>, before: VoiceStatus, now: VoiceStatus) {
     if before.is_speaking != now.is_speaking {
-        voice.emit_signal("speaking", vslice![now.is_speaking]);
+        voice.emit_signal("speaking_changed", vslice![now.is_speaking]);
     }
     if before.fault != now.fault && voice.is_instance_valid() {
         match now.fault {

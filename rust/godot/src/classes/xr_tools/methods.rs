@@ -19,7 +19,7 @@ use crate::{
 impl SyncedXrTools {
     /// Returns the node that represents a tracker for this player: the XR Tools hand for
     /// `left_hand` and `right_hand`, or the camera for `head`. Returns `null` if there is none.
-    #[func]
+    #[func(rename = _get_seen_node)]
     fn get_seen_node(&self, tracker: StringName) -> Option<Gd<Node3D>> {
         let target = TrackerTarget::parse(&tracker.to_string())?;
         context::features()
