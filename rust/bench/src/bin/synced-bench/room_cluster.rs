@@ -131,7 +131,7 @@ impl RoomCluster {
     /// Waits until at most the default room is loaded.
     pub(crate) fn await_unloading(&mut self) -> BenchResult {
         self.wait_until("the empty rooms were not unloaded", |stats| {
-            stats.iter().all(|it| it.server.rooms.loaded <= 1)
+            stats.iter().all(|it| it.core.rooms.loaded <= 1)
         })
         .map(drop)
     }
@@ -141,7 +141,7 @@ impl RoomCluster {
         Ok(Usage {
             times_s: stats.iter().map(|it| (it.uptime_s, it.cpu_s)).collect(),
             resident_bytes: stats.iter().map(|it| it.resident_bytes).sum(),
-            replicas: stats.iter().map(|it| it.server.rooms.loaded).sum(),
+            replicas: stats.iter().map(|it| it.core.rooms.loaded).sum(),
         })
     }
 

@@ -35,7 +35,8 @@ pub(crate) struct ServerStats {
     pub(crate) resident_bytes: u64,
     /// Processing time per batch of input.
     pub(crate) leader: LatencySummary,
-    pub(crate) server: LogStats,
+    #[serde(rename = "server")]
+    pub(crate) core: LogStats,
     /// Traffic with players.
     pub(crate) transport: TransportCounters,
     /// Traffic with other servers.
@@ -67,7 +68,7 @@ struct RaftStats {
 impl ServerStats {
     /// Returns the server's term if it claims to be the leader.
     pub(crate) fn leader_term(&self) -> Option<u64> {
-        let raft = self.server.cluster.as_ref()?;
+        let raft = self.core.cluster.as_ref()?;
         (raft.role == "leader").then_some(raft.term)
     }
 }

@@ -138,11 +138,11 @@ impl Servers {
     pub(crate) fn end(self, from: Micros, until: Micros) -> Option<ServerFigures> {
         let stats = self.stats();
         let leader = find_leader(&stats)?;
-        let propagation = stats.iter().map(|it| it.server.propagation);
+        let propagation = stats.iter().map(|it| it.core.propagation);
         Some(ServerFigures {
             servers: stats.len(),
             leader: leader.leader,
-            replication: leader.server.replication,
+            replication: leader.core.replication,
             propagation: propagation.max_by_key(|it| it.count).unwrap_or_default(),
             cores: samples::within(&self.samples, from, until).map(|(cores, _)| cores),
             term: leader.leader_term()?,
