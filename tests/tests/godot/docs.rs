@@ -38,7 +38,7 @@ fn every_code_block_compiles() -> Outcome {
 fn the_first_guides_icon_can_be_dragged_in_either_window() -> Outcome {
     let build = "add_synced(\"Icon\", scripted(Sprite2D.new(), code), \
         {live_properties = [\"position\"], ownership_transfer = SyncedNode.TRANSFER_ALWAYS})";
-    for page in ["README.md", "addons/synced_node/README.md"] {
+    for page in ["README.md", "addons/synced_node/docs/first_synced_node.md"] {
         let [mut ann, mut ben] = play("icon", &code(page, "extends Sprite2D")?, build)?;
         ann.run("drag(Vector2(40, 50))")?;
         ben.until("world.get_node(\"Icon\").position == Vector2(40, 50)")?;
@@ -53,7 +53,7 @@ fn the_first_guides_icon_can_be_dragged_in_either_window() -> Outcome {
 fn the_guides_cup_can_be_thrown_in_either_window() -> Outcome {
     let build = "add_synced(\"Cup\", scripted(RigidBody3D.new(), code), \
         {live_properties = [\"transform\"], ownership_transfer = SyncedNode.TRANSFER_ALWAYS})";
-    let code = code("addons/synced_node/README.md", "extends RigidBody3D")?;
+    let code = code("addons/synced_node/docs/physics.md", "extends RigidBody3D")?;
     let mut both = play("cup", &code, build)?;
     for thrower in 0..2 {
         both[thrower].run("press(\"ui_accept\")")?;
