@@ -105,7 +105,7 @@ func _ready() -> void:
 		push_error("SyncedAvatar at %s: Follow must be an XROrigin3D or a Camera3D. The current camera is used." % get_path())
 	# After the scripts that move the camera.
 	process_priority = maxi(process_priority, 1000)
-	SyncedSession.session_joined.connect(_spawn_own.unbind(1))
+	SyncedSession.session_joined.connect(_on_session_joined)
 	SyncedSession.session_left.connect(_request_spawn)
 	SyncedSession.session_failed.connect(_request_spawn.unbind(2))
 
@@ -169,12 +169,25 @@ func _spawn_own() -> void:
 	# Connecting ends with a signal that leads here again.
 	if _is_due or state == SyncedSession.STATE_CONNECTING or _is_alive(_own):
 		return
-	var has_rig := _rig.find(follow, get_viewport())
-	if has_rig and circle_radius > 0.0:
-		_rig.place_on_circle(circle_radius, SyncedSession.get_player_id())
+	var has_rig := _place_rig()
 	# After a restart of the game, or if it was carried to this room, the avatar already exists.
 	if not has_own_instance():
 		_own = spawn(body_scene, {global_transform = _rig.get_floor()} if has_rig else {}) as Body
+
+
+## Returns false if there is no camera.
+func _place_rig() -> bool:
+	var has_rig := _rig.find(follow, get_viewport())
+	if has_rig and circle_radius > 0.0:
+		_rig.place_on_circle(circle_radius, SyncedSession.get_player_id())
+	return has_rig
+
+
+func _on_session_joined(_player_id: int) -> void:
+	# The avatar of a returning player can arrive some frames before this signal.
+	if _is_alive(_own) and is_inside_tree():
+		_place_rig()
+	_spawn_own()
 
 
 func _on_spawned(node: Node) -> void:
