@@ -15,6 +15,8 @@ use synced_tests::{
 use crate::{game_servers, scene_rules};
 
 const PAGE: &str = "addons/synced_node/docs/avatars.md";
+const ROOM_PAGE: &str = "addons/synced_node/docs/meet_in_a_room.md";
+const CUSTOMIZING_PAGE: &str = "addons/synced_node/docs/customizing_avatars.md";
 const AVATARS: &str = "world.get_node(\"SyncedAvatar\")";
 const OWN: &str = "world.get_node(\"SyncedAvatar\").get_avatar()";
 /// The other one of two avatars.
@@ -112,7 +114,8 @@ fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outc
             "{mouth} > 2 and AudioServer.get_bus_peak_volume_left_db(0, 0) > -40"
         ))?;
     }
-    let mute = CodeBlock::find(PAGE, "_on_mute_toggled")?.script("res://docs/context.gd");
+    let mute =
+        CodeBlock::find(CUSTOMIZING_PAGE, "_on_mute_toggled")?.script("res://docs/context.gd");
     ben.run(&format!("scripted(world, {mute:?})._on_mute_toggled(true)"))?;
     assert!(ben.get::<bool>(&format!("{OWN}.voice.microphone_muted"))?);
     ann.until(&format!("{mouth} < 1.01"))?;
@@ -126,7 +129,9 @@ fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outc
 fn the_guides_friends_meet_by_an_invite_and_in_a_room() -> Outcome {
     let session = GameSession::begin_dedicated("avatars-friends")?;
     let script = |text| -> Outcome<String> {
-        let lines = CodeBlock::find(PAGE, text)?.code.replace('\n', "\n    ");
+        let lines = CodeBlock::find(ROOM_PAGE, text)?
+            .code
+            .replace('\n', "\n    ");
         let script = CodeBlock::find(PAGE, "use_xr")?.code;
         Ok(script.replace("SyncedSession.quick_start()", lines.trim_end()))
     };
@@ -151,7 +156,7 @@ fn the_guides_friends_meet_by_an_invite_and_in_a_room() -> Outcome {
 fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outcome {
     let session = GameSession::begin("avatars-follow")?;
     let mut ann = session.open("ann", "avatars")?;
-    let hats = CodeBlock::find(PAGE, "add_hat")?.code;
+    let hats = CodeBlock::find(CUSTOMIZING_PAGE, "add_hat")?.code;
     ann.run(&format!(
         "{AVATARS}.head_model = BoxMesh.new()\n{AVATARS}.hand_model = load(\"res://things/nothing.tscn\")\n\
          scripted(world, {hats:?})._ready()"
