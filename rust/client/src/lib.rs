@@ -43,6 +43,7 @@ mod proposals;
 pub mod reconcile;
 mod repairs;
 mod replica;
+mod report;
 mod room_browser;
 mod room_choice;
 mod server_discovery;

@@ -16,14 +16,12 @@ use synced_protocol::{
     voice::{Frame, Scope, Source, Speech, VoiceDatagram, VoiceSettings},
 };
 
-use crate::clock::ClockSync;
+use crate::{clock::ClockSync, report::Report};
 
 const SPOKEN_FRAMES: usize = 32;
 const HEARD_FRAMES: usize = 256;
 /// An older frame would arrive too late to be played.
 const FRAME_AGE_MAX: Micros = Micros::from_millis(500);
-/// Faster changes of the settings are merged, so that no script can exceed the server's rate limit.
-const REPORT_INTERVAL_MIN: Micros = Micros::from_millis(100);
 /// A new source is sent with this many consecutive frames, in case of loss.
 const SOURCE_REPEATS: u8 = 3;
 /// An unchanged source is sent with one of this many frames.
@@ -108,9 +106,7 @@ pub struct VoiceFeed {
 #[derive(Debug, Default)]
 pub(crate) struct VoiceLane {
     feed: Option<VoiceFeed>,
-    settings: Option<VoiceSettings>,
-    is_report_due: bool,
-    report_at: Micros,
+    settings: Report<VoiceSettings>,
     /// The last source that was sent, and how often it is still to be repeated.
     source: Option<Source>,
     source_repeats: u8,
@@ -125,26 +121,23 @@ impl VoiceLane {
 
     /// Settings beyond their limits are ignored, because the server would close the connection.
     pub(crate) fn set_settings(&mut self, settings: VoiceSettings) {
-        if settings.is_valid() && self.settings.as_ref() != Some(&settings) {
-            (self.settings, self.is_report_due) = (Some(settings), true);
+        if settings.is_valid() {
+            self.settings.set(settings, VoiceSettings::eq);
         }
     }
 
     /// Handles a new connection, whose server knows neither the settings nor the source.
-    pub(crate) const fn connected(&mut self) {
-        (self.is_report_due, self.source) = (self.settings.is_some(), None);
+    pub(crate) fn connected(&mut self) {
+        self.settings.connected();
+        self.source = None;
     }
 
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {
-        self.is_report_due.then_some(self.report_at)
+        self.settings.poll_deadline()
     }
 
     pub(crate) fn poll_frame(&mut self, now: Micros) -> Option<Bytes> {
-        if self.poll_deadline()? > now {
-            return None;
-        }
-        (self.is_report_due, self.report_at) = (false, now + REPORT_INTERVAL_MIN);
-        encode(&ClientMessage::Voice(self.settings.clone()?)).ok()
+        encode(&ClientMessage::Voice(self.settings.poll(now)?)).ok()
     }
 
     pub(crate) fn poll_datagram(&mut self, now: Micros, clock: &ClockSync) -> Option<Bytes> {
@@ -186,7 +179,7 @@ impl VoiceLane {
     /// Passes a frame on, unless the player has silenced its speaker. The server may not know that
     /// yet, or may ignore it.
     pub(crate) fn receive(&mut self, now: Micros, clock: &ClockSync, voice: &VoiceDatagram) {
-        let (Some(feed), Some(settings)) = (&mut self.feed, &self.settings) else {
+        let (Some(feed), Some(settings)) = (&mut self.feed, self.settings.current()) else {
             return;
         };
         let speaker = voice.speaker;

@@ -69,11 +69,9 @@ impl Session {
         let Some(clock) = &mut self.clock else {
             return;
         };
-        let outputs = &mut self.outputs;
-        let mut sent = (0, 0);
-        let mut send = |bytes: Bytes| {
-            sent = (sent.0 + 1, sent.1 + bytes.len() as u64);
-            outputs.push_back(Output::Datagram { connection, bytes });
+        let mut send = |bytes| {
+            self.outputs
+                .push_back(Output::Datagram { connection, bytes })
         };
         if let Some(sent_at) = clock.poll_ping(self.now) {
             let down_loss = self.downstream.loss(clock.session_time(self.now));
@@ -92,8 +90,6 @@ impl Session {
         if let Some(estimate) = clock.poll_estimate(self.now) {
             self.events.push_back(SessionEvent::Clock(estimate));
         }
-        self.meter.counters.datagrams_sent += sent.0;
-        self.meter.counters.datagram_bytes_sent += sent.1;
     }
 
     pub(super) fn up_deadline(&self) -> Option<Micros> {
@@ -214,8 +210,6 @@ impl Session {
             return;
         };
         let send = |bytes: Bytes| {
-            self.meter.counters.datagrams_sent += 1;
-            self.meter.counters.datagram_bytes_sent += bytes.len() as u64;
             self.outputs
                 .push_back(Output::Datagram { connection, bytes });
         };

@@ -61,8 +61,6 @@ impl Session {
     pub(super) fn send_chunks(&mut self, connection: ConnectionId) {
         if let Some(roster) = roster(self.identity, self.replica.as_ref()) {
             self.messenger.poll(self.now, roster, |bytes| {
-                self.meter.counters.datagrams_sent += 1;
-                self.meter.counters.datagram_bytes_sent += bytes.len() as u64;
                 self.outputs
                     .push_back(Output::Datagram { connection, bytes });
             });

@@ -419,7 +419,12 @@ impl Logic for Session {
     }
 
     fn poll_output(&mut self) -> Option<Output> {
-        self.outputs.pop_front()
+        let output = self.outputs.pop_front()?;
+        if let Output::Datagram { bytes, .. } = &output {
+            self.meter.counters.datagrams_sent += 1;
+            self.meter.counters.datagram_bytes_sent += bytes.len() as u64;
+        }
+        Some(output)
     }
 
     fn poll_deadline(&self) -> Option<Micros> {

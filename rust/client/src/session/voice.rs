@@ -14,8 +14,6 @@ impl Session {
         }
         let Some(clock) = &self.clock else { return };
         while let Some(bytes) = self.voice.poll_datagram(self.now, clock) {
-            self.meter.counters.datagrams_sent += 1;
-            self.meter.counters.datagram_bytes_sent += bytes.len() as u64;
             self.outputs
                 .push_back(Output::Datagram { connection, bytes });
         }
