@@ -69,7 +69,7 @@ pub const REMOTE_PLAYERS_MAX: usize = 1_024;
 /// The maximum number of proposals in flight. Further proposals are queued locally.
 pub const PROPOSALS_IN_FLIGHT_MAX: usize = synced_protocol::limits::MAX_PROPOSALS_IN_FLIGHT;
 /// The maximum number of undecided proposals, sent or unsent. Further proposals are rejected
-/// locally.
+/// locally. Declarations of a scene's nodes are counted separately, up to the size of a world.
 pub const PROPOSALS_PENDING_MAX: usize = 4_096;
 /// The maximum total size of undecided proposals, in bytes.
 pub const PROPOSALS_PENDING_BYTES_MAX: usize = 8 * 1024 * 1024;

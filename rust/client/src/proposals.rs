@@ -6,9 +6,9 @@ use bytes::Bytes;
 use synced_protocol::{
     control::{decode, encode},
     id::ClientSeq,
-    limits::MAX_MUTATION_BYTES,
+    limits::{MAX_MUTATION_BYTES, MAX_NODES, MAX_WORLD_BYTES},
     message::ClientMessage,
-    mutation::{Limit, Rejection, Transaction},
+    mutation::{Limit, Mutation, Origin, Rejection, Transaction},
     rate_limit::{RateLimit, TokenBucket},
     time::Micros,
 };
@@ -39,6 +39,43 @@ pub(crate) struct PendingProposal {
     pub(crate) is_between_rooms: bool,
     wire_seq: ClientSeq,
     frame: Bytes,
+    is_declaration: bool,
+    /// The size with which the proposal counts in its backlog.
+    bytes: usize,
+}
+
+/// The number and the total size of undecided proposals, and their limits.
+#[derive(Debug)]
+struct Backlog {
+    count: usize,
+    bytes: usize,
+    count_max: usize,
+    bytes_max: usize,
+}
+
+impl Backlog {
+    const fn new(count_max: usize, bytes_max: usize) -> Self {
+        Self {
+            count: 0,
+            bytes: 0,
+            count_max,
+            bytes_max,
+        }
+    }
+
+    const fn add(&mut self, bytes: usize) -> Result<(), Rejection> {
+        if self.count >= self.count_max || self.bytes + bytes > self.bytes_max {
+            return Err(Rejection::TooMany);
+        }
+        self.count += 1;
+        self.bytes += bytes;
+        Ok(())
+    }
+
+    const fn remove(&mut self, bytes: usize) {
+        self.count -= 1;
+        self.bytes -= bytes;
+    }
 }
 
 /// The server referred to a proposal that was never sent.
@@ -58,7 +95,9 @@ struct BetweenRooms {
 pub(crate) struct Proposals {
     queue: VecDeque<PendingProposal>,
     sent: usize,
-    bytes: usize,
+    /// A level declares all of its nodes at once, and must leave room for the game's own changes.
+    declarations: Backlog,
+    others: Backlog,
     last_wire_seq: ClientSeq,
     /// The highest sequence number that was sent on any connection.
     last_sent: ClientSeq,
@@ -72,7 +111,8 @@ impl Default for Proposals {
         Self {
             queue: VecDeque::new(),
             sent: 0,
-            bytes: 0,
+            declarations: Backlog::new(MAX_NODES, MAX_WORLD_BYTES),
+            others: Backlog::new(PROPOSALS_PENDING_MAX, PROPOSALS_PENDING_BYTES_MAX),
             last_wire_seq: ClientSeq(0),
             last_sent: ClientSeq(0),
             between_rooms: None,
@@ -98,6 +138,10 @@ impl Proposals {
     ) -> Result<(), Rejection> {
         validation::check_transaction(&transaction)?;
         let is_between_rooms = transaction.is_between_rooms();
+        let is_declaration = matches!(
+            transaction.steps.first(),
+            Some(Mutation::Spawn(spawn)) if spawn.origin == Origin::Authored
+        );
         let wire_seq = self.last_wire_seq.next();
         let message = ClientMessage::Propose {
             seq: wire_seq,
@@ -107,11 +151,8 @@ impl Proposals {
             .ok()
             .filter(|frame| frame.len() <= MAX_MUTATION_BYTES + PROPOSE_OVERHEAD_BYTES)
             .ok_or(Rejection::TooLarge(Limit::MutationBytes))?;
-        let bytes = self.bytes + frame.len();
-        if self.queue.len() >= PROPOSALS_PENDING_MAX || bytes > PROPOSALS_PENDING_BYTES_MAX {
-            return Err(Rejection::TooMany);
-        }
-        self.bytes = bytes;
+        let bytes = frame.len();
+        self.backlog(is_declaration).add(bytes)?;
         self.last_wire_seq = wire_seq;
         self.queue.push_back(PendingProposal {
             seq,
@@ -120,6 +161,8 @@ impl Proposals {
             is_between_rooms,
             wire_seq,
             frame,
+            is_declaration,
+            bytes,
         });
         Ok(())
     }
@@ -223,7 +266,6 @@ impl Proposals {
                 pending.frame = frame;
             }
         }
-        self.bytes = self.queue.iter().map(|pending| pending.frame.len()).sum();
     }
 
     /// Handles a new connection. The log has all proposals up to `last_wire_seq`, so
@@ -246,6 +288,14 @@ impl Proposals {
             Ok(())
         } else {
             Err(NeverSent)
+        }
+    }
+
+    const fn backlog(&mut self, is_declaration: bool) -> &mut Backlog {
+        if is_declaration {
+            &mut self.declarations
+        } else {
+            &mut self.others
         }
     }
 
@@ -272,7 +322,7 @@ impl Proposals {
 
     fn remove(&mut self, index: usize) -> Option<PendingProposal> {
         let pending = self.queue.remove(index)?;
-        self.bytes -= pending.frame.len();
+        self.backlog(pending.is_declaration).remove(pending.bytes);
         self.between_rooms
             .take_if(|sent| sent.wire_seq == pending.wire_seq);
         self.sent -= usize::from(index < self.sent);
@@ -286,9 +336,9 @@ mod tests {
         control::decode,
         id::{NodeId, PropertyId},
         limits::{MAX_VALUE_BYTES, MAX_VALUE_DEPTH},
-        mutation::Mutation,
         value::Value,
     };
+    use synced_testbed::builders::authored_node;
 
     use super::*;
 
@@ -374,7 +424,27 @@ mod tests {
         let refused = (0..PROPOSALS_PENDING_MAX)
             .find_map(|_| proposals.add(Micros::ZERO, ClientSeq(1), large()).err());
         assert_eq!(refused, Some(Rejection::TooMany));
-        assert!(proposals.bytes <= PROPOSALS_PENDING_BYTES_MAX);
+        assert!(proposals.others.bytes <= PROPOSALS_PENDING_BYTES_MAX);
+    }
+
+    #[test]
+    fn the_declarations_of_a_large_level_wait_and_leave_room_for_other_proposals() {
+        let mut proposals = Proposals::default();
+        for number in 1..=10_000 {
+            let declaration = Mutation::Spawn(authored_node(NodeId(number))).into();
+            proposals
+                .add(Micros::ZERO, ClientSeq(number), declaration)
+                .unwrap();
+        }
+        add_many(&mut proposals, PROPOSALS_PENDING_MAX).unwrap();
+        let mut decided = 0;
+        while let Some(now) = proposals.poll_deadline() {
+            proposals.poll_frame(now).unwrap();
+            decided += 1;
+            proposals.resolve(ClientSeq(decided)).unwrap().unwrap();
+        }
+        assert_eq!(decided, 10_000 + PROPOSALS_PENDING_MAX as u64);
+        assert_eq!(proposals.declarations.bytes + proposals.others.bytes, 0);
     }
 
     #[test]

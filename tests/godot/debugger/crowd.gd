@@ -4,7 +4,6 @@ extends Node3D
 
 const Thing := preload("thing.gd")
 const NODES := 10_000
-const DECLARED_PER_STEP := 200
 const MOVED := 200
 const WRITTEN_PER_FRAME := 5
 const ROUNDS := 5
@@ -37,12 +36,7 @@ class Probe extends Node:
 
 
 func _ready() -> void:
-	SyncedSession.quick_start({port = int(OS.get_environment("GAME_PORT"))})
-	await SyncedSession.session_joined
 	for number in NODES:
-		# All at once, the declarations would exceed the rate limit of the server.
-		if SyncedSession.is_hosting() and number % DECLARED_PER_STEP == 0:
-			await get_tree().create_timer(0.25).timeout
 		var thing := Thing.new()
 		thing.name = "Thing%d" % number
 		var synced := SyncedNode.new()
@@ -52,6 +46,8 @@ func _ready() -> void:
 		thing.add_child(synced)
 		add_child(thing)
 		_things.append(thing)
+	SyncedSession.quick_start({port = int(OS.get_environment("GAME_PORT"))})
+	await SyncedSession.session_joined
 	while SyncedSession.is_hosting() and _things[-1].score == 0:
 		await get_tree().create_timer(1.0).timeout
 		_things[-1].score = 1

@@ -144,3 +144,15 @@ fn port_of(socket: &UdpSocket) -> Outcome<u16> {
         .map(|address| address.port())
         .map_err(Failure::of("the port of a socket"))
 }
+
+#[test]
+#[ignore = "the declarations take 13 s at the rate limit"]
+fn a_host_declares_a_scene_of_ten_thousand_nodes() -> Outcome {
+    let session = GameSession::begin_hosted("joining-large")?;
+    let mut ann = session.open("ann", "nothing")?;
+    ann.run("Crowd.count = 10_000\nworld.add_child(Crowd.new(), true)")?;
+    session.connect(&mut ann)?;
+    let has_all = "SyncedSession.get_stats().client.world.nodes == 10_000";
+    ann.until_within(std::time::Duration::from_secs(300), has_all)?;
+    session.end([ann])
+}
