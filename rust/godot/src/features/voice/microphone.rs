@@ -4,8 +4,10 @@
 
 use synced_protocol::time::Micros;
 
-/// The interval at which a microphone that does not work is examined.
-const POLL_INTERVAL: Micros = Micros::from_secs(1);
+/// The interval at which a microphone that does not work is examined. That blocks the main thread,
+/// so the interval doubles while the fault lasts.
+const POLL_INTERVAL_MIN: Micros = Micros::from_secs(1);
+const POLL_INTERVAL_MAX: Micros = Micros::from_secs(32);
 /// How long the player may take to grant the permission before it counts as denied.
 const PERMISSION_PATIENCE: Micros = Micros::from_secs(10);
 /// How long an open microphone may deliver no samples.
@@ -132,6 +134,7 @@ pub(super) struct Microphone {
     /// The time for which the microphone has been watched. All times here are on this clock.
     now: Micros,
     poll_at: Micros,
+    poll_interval: Micros,
     /// The devices at the last attempt to open one.
     devices: Vec<String>,
     /// Whether an attempt is worthwhile even if the devices are the same.
@@ -146,6 +149,7 @@ impl Microphone {
             fault: None,
             now: Micros::ZERO,
             poll_at: Micros::ZERO,
+            poll_interval: POLL_INTERVAL_MIN,
             devices: Vec::new(),
             may_retry: true,
         }
@@ -162,6 +166,8 @@ impl Microphone {
     /// Handles the player's return to the game, perhaps from the system's settings.
     pub(super) const fn resumed(&mut self) {
         self.may_retry = true;
+        self.poll_at = self.now;
+        self.poll_interval = POLL_INTERVAL_MIN;
         if let Phase::Open { delivered_at, .. } = &mut self.phase {
             *delivered_at = self.now;
         }
@@ -185,7 +191,11 @@ impl Microphone {
         if self.watch(delivery) || self.now < self.poll_at {
             return;
         }
-        self.poll_at = self.now + POLL_INTERVAL;
+        self.poll_interval = match self.fault {
+            Some(_) => (self.poll_interval + self.poll_interval).min(POLL_INTERVAL_MAX),
+            None => POLL_INTERVAL_MIN,
+        };
+        self.poll_at = self.now + self.poll_interval;
         match self.phase {
             Phase::Closed | Phase::AwaitingPermission { .. } => self.begin(device),
             Phase::Refused => _ = self.retry(device),
@@ -213,6 +223,7 @@ impl Microphone {
             *has_sounded |= delivery == Delivery::Sound;
             let is_silent = !*has_sounded && self.now - *opened_at >= SILENCE_PATIENCE;
             self.fault = is_silent.then_some(MicrophoneFault::Silent);
+            (self.poll_at, self.poll_interval) = (self.now, POLL_INTERVAL_MIN);
             self.may_retry = true;
         }
         self.now - *delivered_at < STALL_PATIENCE
@@ -269,6 +280,8 @@ impl Microphone {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
     use super::{Delivery::*, MicrophoneFault::*, *};
 
     #[derive(Default)]
@@ -279,6 +292,7 @@ mod tests {
         requests: u32,
         opens: u32,
         closes: u32,
+        listings: Cell<u32>,
     }
 
     impl InputDevice for Device {
@@ -295,6 +309,7 @@ mod tests {
         }
 
         fn devices(&self) -> Vec<String> {
+            self.listings.update(|count| count + 1);
             Vec::from_iter((!self.is_missing).then(|| "Headset".to_owned()))
         }
 
@@ -338,6 +353,7 @@ mod tests {
         assert_eq!(game.run(60, Nothing), Some(PermissionDenied));
         assert_eq!((game.device.requests, game.device.opens), (1, 0));
         game.device.is_denied = false;
+        game.microphone.resumed();
         assert_eq!(game.run(2, Sound), None);
         assert_eq!((game.device.requests, game.device.opens), (1, 1));
     }
@@ -399,8 +415,19 @@ mod tests {
         game.device.is_missing = true;
         assert_eq!(game.run(10, Nothing), Some(NoDevice));
         game.device.is_missing = false;
-        assert_eq!(game.run(2, Sound), None);
+        assert_eq!(game.run(8, Sound), None);
         assert_eq!((game.device.opens, game.device.closes), (2, 1));
+    }
+
+    #[test]
+    fn a_missing_microphone_is_rarely_looked_for_until_the_player_returns_to_the_game() {
+        let mut game = Game::on(Platform::Windows);
+        game.device.is_missing = true;
+        assert_eq!(game.run(600, Nothing), Some(NoDevice));
+        assert!(game.device.listings.get() < 25);
+        game.device.is_missing = false;
+        game.microphone.resumed();
+        assert_eq!(game.run(1, Sound), None);
     }
 
     #[test]
