@@ -1,8 +1,13 @@
 extends RefCounted
 ## One port mapping on the router. The methods block, for seconds if the router is slow.
 
-## How long each of the search's up to four queries waits for an answer.
+## How long each query of a search waits for an answer.
 const SEARCH_MSEC := 1000
+## The query of SSDP that every router with UPnP answers, and how often it is sent.
+const QUERY := ("M-SEARCH * HTTP/1.1\r\nHOST: 239.255.255.250:1900\r\nMAN: \"ssdp:discover\"\r\nMX: 1\r\n"
+		+ "ST: urn:schemas-upnp-org:device:InternetGatewayDevice:1\r\n\r\n")
+const QUERIES := 3
+const POLL_MSEC := 10
 ## The number of public ports to try, because another machine in the home may have the first.
 const PORTS_MAX := 4
 ## The networks that the internet cannot reach, as pairs of an address and a prefix length. The third
@@ -20,6 +25,7 @@ var public_url := ""
 var _router: UPNPDevice
 ## The forwarded port of the router, or 0.
 var _public_port := 0
+var _is_canceled := false
 
 
 func _init(url: String) -> void:
@@ -32,6 +38,8 @@ func acquire(seconds: int) -> String:
 	# A router that has restarted may answer at another URL, so search again after a failure.
 	var fault := "" if public_url else _find_router()
 	public_url = ""
+	if _is_canceled:
+		return "canceled"
 	if fault:
 		return fault
 	var address := _router.query_external_address()
@@ -43,6 +51,11 @@ func acquire(seconds: int) -> String:
 	return ""
 
 
+## Makes [method acquire] return [code]"canceled"[/code] as soon as it can. Call it from another thread.
+func cancel() -> void:
+	_is_canceled = true
+
+
 ## Removes the mapping, if there is one.
 func release() -> void:
 	if _public_port:
@@ -50,7 +63,26 @@ func release() -> void:
 	_public_port = 0
 
 
+## Godot's own search cannot be interrupted, and takes four seconds if there is no router.
+func _is_router_answering() -> bool:
+	var socket := PacketPeerUDP.new()
+	# The address selects the network interface.
+	if socket.bind(0, local_url.get_slice("/", 2).get_slice(":", 0)) != OK:
+		return true
+	socket.set_dest_address("239.255.255.250", 1900)
+	for query in QUERIES:
+		socket.put_packet(QUERY.to_ascii_buffer())
+		var deadline := Time.get_ticks_msec() + SEARCH_MSEC
+		while Time.get_ticks_msec() < deadline:
+			OS.delay_msec(POLL_MSEC)
+			if _is_canceled or socket.get_available_packet_count() > 0:
+				return not _is_canceled
+	return false
+
+
 func _find_router() -> String:
+	if not _is_router_answering():
+		return "no_router"
 	var search := UPNP.new()
 	search.discover(SEARCH_MSEC)
 	var fault := "no_router"

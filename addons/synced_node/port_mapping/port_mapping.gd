@@ -84,9 +84,11 @@ func _process(_delta: float) -> void:
 		set_process(false)
 
 
-## The node leaves the tree only when the game exits, which is the one time that it waits.
+## The node leaves the tree only when the game exits, which is the one time that it waits: for a
+## router that has answered, so that no port stays open.
 func _exit_tree() -> void:
 	if _thread.is_started():
+		_lease.cancel()
 		_thread.wait_to_finish()
 	if _lease:
 		_lease.release()

@@ -191,6 +191,17 @@ fn the_lobby_says_why_a_router_does_not_help() -> Outcome {
     let [mut ann] = players(&lan, &folder, ["ann"], "lobby")?;
     lan.put_outside(2, ROUTER, Ipv4Addr::new(100, 64, 0, 1))?;
     ann.run("await world.click([\"Internet\"])")?;
+    ann.run(
+        r#"var lease = load("res://addons/synced_node/port_mapping/lease.gd").new("synced://0.0.0.0:1")
+var thread := Thread.new()
+thread.start(lease.acquire.bind(3))
+lease.cancel()
+player.set_meta(&"search", thread.wait_to_finish())"#,
+    )?;
+    assert_eq!(
+        ann.get::<String>("player.get_meta(&\"search\")")?,
+        "canceled"
+    );
     let mut is_told = |cause: &str| {
         ann.run("await world.click([\"Host\"])")?;
         ann.until("\"a room on a server\" in world.part(\"InviteNote\").text")?;
