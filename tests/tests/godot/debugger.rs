@@ -29,7 +29,13 @@ fn the_tab_shows_a_flood_a_refused_write_and_a_lossy_player() -> Outcome {
     let mut editor = Process::spawn("the editor", &mut command, &folder.join("editor.log"))?;
     let status = editor.wait(TIME_MAX)?;
     let output = editor.output();
-    let faults = godot_log::faults(&output, &["\"score\" was changed locally"]);
+    let faults = godot_log::faults(
+        &output,
+        &[
+            "\"score\" was changed locally",
+            "a live value can have at most",
+        ],
+    );
     if status.success() && output.contains("the faults were found") && faults.is_empty() {
         return Ok(());
     }

@@ -154,3 +154,29 @@ fn a_teleport_shows_no_intermediate_positions() -> Outcome {
     assert!(seen.windows(2).any(|pair| pair[0].0 > pair[1].0 + 49.0));
     session.end([ann, ben])
 }
+
+#[test]
+fn a_live_value_that_is_too_large_is_reported_once_and_arrives_at_rest() -> Outcome {
+    let session = GameSession::begin("live-large")?;
+    let mut players = session.join_all(["ann", "ben"], "things")?;
+    for player in &mut players {
+        player.run(r#"add_synced("Sign", Label3D.new(), {live_properties = ["text"]})"#)?;
+    }
+    wait_for_same_tree(&mut players)?;
+    let [mut ann, mut ben] = players;
+    ann.run(r#"synced("Sign").request_ownership()"#)?;
+    ann.until(r#"synced("Sign").is_owner()"#)?;
+    ann.run(
+        r#"for length in [600, 601, 602]:
+	world.get_node("Sign").text = "x".repeat(length)
+	await synced("Sign").write_rejected"#,
+    )?;
+    ben.until(r#"world.get_node("Sign").text.length() == 602"#)?;
+    let code: String = ann.get(r#"journal.of(synced("Sign"), "write_rejected")[0][0]"#)?;
+    assert_eq!(code, "too_large");
+    let error = "Make it a confirmed property";
+    assert_eq!(ann.count_in_log(error), 1);
+    assert_eq!(ann.count_in_log("World/Sign/SyncedNode"), 1);
+    ben.quit()?;
+    ann.quit_expecting(&[error])
+}

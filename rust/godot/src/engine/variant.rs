@@ -6,7 +6,10 @@ use glam::Quat;
 use godot::{builtin::VariantType, prelude::*};
 use synced_protocol::{
     id::NodeId,
-    limits::{MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES},
+    limits::{
+        MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH,
+        MAX_VALUE_MEMORY_BYTES,
+    },
     value::Value,
 };
 
@@ -27,13 +30,17 @@ pub(crate) enum Unsupported {
     TooLarge,
     /// The decoded value takes more memory than `MAX_VALUE_MEMORY_BYTES`.
     TooManyItems,
+    /// The value of a live property does not fit into a datagram.
+    TooLargeToStream,
 }
 
 impl Unsupported {
     /// A short error code for scripts. The server uses the same code when it rejects such a value.
     pub(crate) const fn code(self) -> &'static str {
         match self {
-            Self::TooDeep | Self::TooLarge | Self::TooManyItems => "too_large",
+            Self::TooDeep | Self::TooLarge | Self::TooManyItems | Self::TooLargeToStream => {
+                "too_large"
+            }
             Self::Type(_) | Self::UnsyncedNode | Self::NotANumber => "unsupported_value",
         }
     }
@@ -56,12 +63,31 @@ impl fmt::Display for Unsupported {
                 "the value is nested more than {MAX_VALUE_DEPTH} levels deep"
             ),
             Self::TooLarge => write!(f, "the value is larger than {MAX_VALUE_BYTES} bytes"),
+            Self::TooLargeToStream => write!(
+                f,
+                "a live value can have at most {MAX_LIVE_VALUE_BYTES} bytes, and {MAX_LIVE_VALUE_MEMORY_BYTES} in memory, so other players see this one only once it stops changing. Make it a confirmed property, or split it"
+            ),
             Self::TooManyItems => write!(
                 f,
                 "the value's elements use more than {MAX_VALUE_MEMORY_BYTES} bytes of memory. Use a packed array, or split the value"
             ),
         }
     }
+}
+
+/// Like [`to_value`], with the lower limits of the live lane.
+pub(crate) fn to_live_value(
+    variant: &Variant,
+    directory: &NodeDirectory,
+) -> Result<Value, Unsupported> {
+    let value = to_value(variant, directory)?;
+    let is_too_large = value.has_variable_size()
+        && (value.encoded_len() > MAX_LIVE_VALUE_BYTES
+            || value.memory_bytes() > MAX_LIVE_VALUE_MEMORY_BYTES);
+    if is_too_large {
+        return Err(Unsupported::TooLargeToStream);
+    }
+    Ok(value)
 }
 
 /// Whether values of this type can be sent over the network.

@@ -339,7 +339,7 @@ impl Comparison<'_> {
         let rest_time = (is_owner && may_write).then_some(rest_time);
         match live.read(value, self.frame, rest_time) {
             LiveChange::Changed(stamp) if is_owner => {
-                match variant::to_value(value, self.directory) {
+                match variant::to_live_value(value, self.directory) {
                     Ok(value) => found.streamed.push((at.property, stamp, value)),
                     Err(fault) => found.refused.push(RefusedWrite {
                         at,
