@@ -296,6 +296,12 @@ impl SessionChannel {
         }
     }
 
+    /// Whether the last returned event belongs to a commit that has further events.
+    #[must_use]
+    pub fn is_within_commit(&self) -> bool {
+        !self.is_commit_open && !self.commit.is_empty()
+    }
+
     /// Whether the last returned event belongs to a commit that removes a player and has further
     /// events. Unlike a transaction, such a commit can have an event for every node in the world.
     #[must_use]

@@ -160,7 +160,7 @@ pub use endpoint::{
 };
 pub use error::TransportError;
 pub use peers::{config::PeerEndpointConfig, requests::RequestSender};
-pub use players::client_config::ClientEndpointConfig;
+pub use players::client_config::{ClientEndpointConfig, UdpHistory};
 pub use socket::simulated::{PacketNetwork, PacketSocket};
 pub use stats::{TransportCounters, TransportStats};
 pub use tls::{

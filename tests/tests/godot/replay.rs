@@ -84,7 +84,42 @@ fn a_recorded_room_is_replayed_with_pause_seek_and_speed_to_its_digest() -> Outc
     viewer.quit()
 }
 
-fn record(session: &GameSession, players: &mut [Player; 2], file: &Path) -> Outcome<Story> {
+#[test]
+fn a_join_and_a_seek_are_spread_over_frames() -> Outcome {
+    let session = GameSession::begin_dedicated("replay-budget")?;
+    let file = session.folder().join("room.synrec");
+    let mut ann = session.join("ann", "things")?;
+    let mut ben = session.open("ben", "things")?;
+    let mut recorder = start_recorder(&session, &file)?;
+    ann.run(r#"for count in 10: spawner().spawn("res://things/thing.tscn")"#)?;
+    ann.until("is_settled()")?;
+    stop_recorder(&session, &mut recorder)?;
+
+    // Each spawn exceeds the budget.
+    ben.run(
+        r#"var frames := {}
+player.set_meta(&"frames", frames)
+spawner().spawned.connect(func(_node: Node) -> void:
+	frames[Engine.get_process_frames()] = true
+	OS.delay_msec(5))"#,
+    )?;
+    let frames = r#"player.get_meta(&"frames").size()"#;
+    session.connect(&mut ben)?;
+    assert_eq!(ben.get::<u32>(frames)?, 10);
+    ben.run(&format!(
+        "SyncedSession.leave()
+await SyncedSession.session_left
+SyncedSession.play_recording({file:?})
+SyncedSession.replay_paused = true
+await SyncedSession.session_joined"
+    ))?;
+    seek(&mut ben, u64::from(u32::MAX))?;
+    assert_eq!(ben.get::<u32>(frames)?, 20);
+    ben.quit()?;
+    session.end([ann])
+}
+
+fn start_recorder(session: &GameSession, file: &Path) -> Outcome<Process> {
     let mut command = Command::new(server::program()?);
     command.args(["record", "--live", "--directory", "server"]);
     command.arg(file).current_dir(session.folder());
@@ -92,7 +127,23 @@ fn record(session: &GameSession, players: &mut [Player; 2], file: &Path) -> Outc
     let mut recorder = Process::spawn("synced record", &mut command, &log)?;
     let has_begun = |line: &str| line.starts_with("recording").then_some(());
     recorder.wait_for_line("it recorded", TIME_MAX, has_begun)?;
+    Ok(recorder)
+}
 
+/// Returns the digest of the room.
+fn stop_recorder(session: &GameSession, recorder: &mut Process) -> Outcome<Value> {
+    // The recorder has everything once its file has the digest of the running room.
+    let digest = |arguments| Ok::<_, Failure>(state(session.folder(), arguments)?["digest"].take());
+    let deadline = Instant::now() + TIME_MAX;
+    while digest(&["room.synrec"])? != digest(&["--directory", "server"])? {
+        assert!(Instant::now() < deadline, "{}", recorder.output());
+    }
+    recorder.stop(TIME_MAX)?;
+    digest(&["--directory", "server"])
+}
+
+fn record(session: &GameSession, players: &mut [Player; 2], file: &Path) -> Outcome<Story> {
+    let mut recorder = start_recorder(session, file)?;
     players[0].run(r#"spawner().spawn("res://things/thing.tscn", {label = "coin", value = 7})"#)?;
     players[1].run(r#"synced("Cup2").request_ownership()"#)?;
     let first_tree = wait_for_same_tree(players)?;
@@ -122,14 +173,7 @@ thing("Board").label = "over""#,
     ben.until(r#"thing("Board").label == "over" and thing("Body").sleeping"#)?;
     let last_tree = wait_for_same_tree(players)?;
 
-    // The recorder has everything once its file has the digest of the running room.
-    let digest = |arguments| Ok::<_, Failure>(state(session.folder(), arguments)?["digest"].take());
-    let deadline = Instant::now() + TIME_MAX;
-    while digest(&["room.synrec"])? != digest(&["--directory", "server"])? {
-        assert!(Instant::now() < deadline, "{}", recorder.output());
-    }
-    recorder.stop(TIME_MAX)?;
-    let digest = digest(&["--directory", "server"])?;
+    let digest = stop_recorder(session, &mut recorder)?;
     Ok(Story {
         first,
         moving,

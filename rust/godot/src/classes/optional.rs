@@ -1,11 +1,11 @@
-//! Optional script arguments: arrays and dictionaries that are empty by default.
+//! Optional script arguments: arrays and dictionaries that are empty by default, and enums.
 
 #![allow(unsafe_code)]
 
 use std::ops::Deref;
 
 use godot::{
-    meta::{GodotConvert, GodotImmutable},
+    meta::{GodotConvert, GodotImmutable, conv::ByValue, shape::GodotShape},
     prelude::*,
 };
 
@@ -18,6 +18,14 @@ pub(crate) struct OptionalArray(AnyArray);
 #[derive(Debug, Clone, GodotConvert)]
 #[godot(transparent)]
 pub(crate) struct OptionalDictionary(VarDictionary);
+
+/// A `MultiplayerPeer.TransferMode`. A script can pass any integer.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct TransferModeValue(pub i64);
+
+impl TransferModeValue {
+    pub(crate) const RELIABLE: Self = Self(2);
+}
 
 impl Default for OptionalArray {
     fn default() -> Self {
@@ -37,6 +45,31 @@ unsafe impl GodotImmutable for OptionalArray {}
 
 // SAFETY: same as for `OptionalArray`.
 unsafe impl GodotImmutable for OptionalDictionary {}
+
+// SAFETY: an integer shares no state.
+unsafe impl GodotImmutable for TransferModeValue {}
+
+impl GodotConvert for TransferModeValue {
+    type Via = i64;
+
+    fn godot_shape() -> GodotShape {
+        super::enums::shape("MultiplayerPeer.TransferMode")
+    }
+}
+
+impl ToGodot for TransferModeValue {
+    type Pass = ByValue;
+
+    fn to_godot(&self) -> i64 {
+        self.0
+    }
+}
+
+impl FromGodot for TransferModeValue {
+    fn try_from_godot(value: i64) -> Result<Self, ConvertError> {
+        Ok(Self(value))
+    }
+}
 
 impl Deref for OptionalArray {
     type Target = AnyArray;

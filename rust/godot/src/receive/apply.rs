@@ -2,7 +2,7 @@
 
 use godot::prelude::*;
 use synced_client::event::{EndReason, SessionEvent};
-use synced_protocol::{id::NodeId, time::Micros};
+use synced_protocol::{id::NodeId, mutation::Origin, time::Micros};
 use synced_transport::clock;
 
 use super::{
@@ -25,8 +25,8 @@ const FREE_COST: Micros = Micros(5);
 
 /// Applies events until the queue is empty or the budget is used up. Returns the number applied.
 ///
-/// A commit is applied within one frame. The exception is the commit for a leaving player, which
-/// may remove or release thousands of independent nodes.
+/// A commit is applied within one frame. The exceptions are no transactions, and can touch
+/// thousands of independent nodes: a player's departure, the world at a join, and a seek.
 pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
     session.with(|state| state.connection_mut().step());
     let mut pass = ApplyPass::new(clock::now(), budget);
@@ -158,7 +158,7 @@ impl ApplyPass {
     }
 
     fn is_over(&mut self, state: &mut SessionState) -> bool {
-        if self.applied == 0 || self.within_commit {
+        if self.applied == 0 || (self.within_commit && !may_pause_loading(state)) {
             return false;
         }
         if self.since_reading >= EVENTS_PER_CLOCK_READING {
@@ -185,6 +185,19 @@ fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
         event,
         Despawned { .. } | Detached { .. } | OwnerChanged { .. }
     ) && channel.is_some_and(|channel| channel.is_within_departure())
+}
+
+/// Whether the rest of a world that is being loaded may wait for the next frame. A spawned scene is
+/// not separated from its parts, so that its scripts never run without their values.
+fn may_pause_loading(state: &mut SessionState) -> bool {
+    let mut may_pause = state.connection().is_loading();
+    if may_pause && let Some(channel) = state.connection_mut().channel() {
+        channel.peek(1, |next| {
+            may_pause =
+                !matches!(next, SessionEvent::Spawned(it) if it.spawn.origin == Origin::Part);
+        });
+    }
+    may_pause
 }
 
 fn apply(session: &SessionHandle, event: SessionEvent) {

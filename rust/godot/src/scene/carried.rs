@@ -49,7 +49,7 @@ pub(crate) fn detach(session: &SessionHandle, id: NodeId, reparent: impl FnOnce(
 pub(crate) fn run(session: &SessionHandle) {
     let detached: Vec<_> = session.with(|state| {
         let channel = state.connection_mut().channel();
-        let is_final = channel.is_some_and(|channel| !channel.is_within_departure());
+        let is_final = channel.is_some_and(|channel| !channel.is_within_commit());
         let ids = state.waiting().detached();
         ids.take_while(|_| is_final).collect()
     });

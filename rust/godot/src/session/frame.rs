@@ -128,7 +128,7 @@ impl LateFrame {
         returning::run(session);
         spawn::propose_returned(session);
         let time = session.with(|state| match state.connection_mut().channel() {
-            Some(channel) if channel.is_within_departure() => BindingTime::WithinCommit,
+            Some(channel) if channel.is_within_commit() => BindingTime::WithinCommit,
             _ => BindingTime::BetweenCommits,
         });
         self.retries.run(session, time);

@@ -24,7 +24,7 @@ use synced_server_core::{
 use synced_transport::{
     AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, NetworkConditioner,
     ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Trust,
-    Waker, clock,
+    UdpHistory, Waker, clock,
     lan::{Announcement, Announcer},
     reachable_ip,
 };
@@ -93,6 +93,7 @@ pub(crate) fn connect(route: Route, seen: &SeenTimes) -> Result<NetworkThreads, 
     config.trust = route.trust.clone();
     config.connect_timeout = route.timeout;
     config.conditioner = route.conditioner.clone();
+    config.udp_history = route.udp_history.clone();
     let endpoint = ClientEndpoint::new(config)?;
     let waker = Waker::new();
     let wake = waker.clone();
@@ -123,11 +124,13 @@ pub(crate) fn list_rooms(
     address: ServerAddress,
     trust: Trust,
     timeout: Duration,
+    udp_history: UdpHistory,
     query: RoomQuery,
 ) -> Result<DriverHandle<RoomBrowser>, TransportError> {
     let mut config = ClientEndpointConfig::new(address);
     config.trust = trust;
     config.connect_timeout = timeout;
+    config.udp_history = udp_history;
     // As in a session, connecting and answering each get the timeout.
     let browser = RoomBrowser::new(query, Micros(2 * timeout.as_micros() as u64));
     ClientEndpoint::new(config)?.spawn(browser, Waker::new())
@@ -237,6 +240,7 @@ fn near_route(
         trust: Trust::default(),
         timeout: CONNECT_TIME_MAX,
         conditioner,
+        udp_history: UdpHistory::default(),
         config,
         mods: Vec::new(),
         cache_dir: None,

@@ -5,81 +5,47 @@
 //! (setting a property, adding a node, emitting a signal) is returned to the caller, which performs
 //! it after releasing the borrow.
 
-mod clock;
-mod connection;
-mod debug_log;
-mod frame_stats;
-mod handles;
-mod link_meter;
-mod live_property;
-mod live_streams;
-mod local_session;
-mod node_map;
-mod outdated;
-mod ownership;
-mod peer;
-mod presence;
-mod proposals;
-mod push_watch;
-mod references;
-mod replay;
-mod replicated;
-mod replication_config;
-mod reported;
-mod room_change;
-mod room_requests;
-mod roster;
-mod route;
-mod scene;
-mod scene_node;
+mod bodies;
+mod diagnostics;
+mod link;
+mod nodes;
 mod session_handle;
 mod session_state;
 mod shared;
-mod shared_body;
-mod simulators;
-mod synced_property;
-mod threads;
-mod tick_stamp;
-mod transitions;
-mod turns;
-mod view;
-mod waiting;
-mod watch_list;
-mod world_saves;
-mod write_order;
+mod values;
 
-pub(crate) use connection::{ConnectionState, SessionLink};
-pub(crate) use debug_log::LoggedRejection;
-pub(crate) use frame_stats::FrameCost;
-pub(crate) use handles::{
+pub(crate) use bodies::shared_body::{BodyUpdate, Placement, SharedBody, Tick};
+pub(crate) use diagnostics::debug_log::LoggedRejection;
+pub(crate) use diagnostics::frame_stats::FrameCost;
+pub(crate) use diagnostics::reported::NodeError;
+pub(crate) use link::connection::{ConnectionState, SessionLink};
+pub(crate) use link::local_session::LocalSession;
+pub(crate) use link::peer::Peer;
+pub(crate) use link::presence::AwayReason;
+pub(crate) use link::replay::{Replay, ReplayShared, ReplaySummary};
+pub(crate) use link::room_change::{ChangeStage, RoomChange};
+pub(crate) use link::room_requests::RoomAnswer;
+pub(crate) use link::route::{Route, SeenTimes, server_name};
+pub(crate) use link::threads::NetworkThreads;
+pub(crate) use link::world_saves::HostedWorld;
+pub(crate) use nodes::handles::{
     ClassCasts, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
-pub(crate) use live_property::{LiveChange, LiveProperty, StepTiming};
-pub(crate) use local_session::LocalSession;
-pub(crate) use outdated::UpdateStage;
-pub(crate) use ownership::{BodyRole, Myself, NodeOwnership};
-pub(crate) use peer::Peer;
-pub(crate) use presence::AwayReason;
-pub(crate) use proposals::{OperationLabel, OptimisticChange, PartLabel, Proposal};
-pub(crate) use replay::{Replay, ReplayShared, ReplaySummary};
-pub(crate) use replicated::ReplicatedNode;
-pub(crate) use replication_config::ReplicationConfig;
-pub(crate) use reported::NodeError;
-pub(crate) use room_change::{ChangeStage, RoomChange};
-pub(crate) use room_requests::RoomAnswer;
-pub(crate) use route::{Route, SeenTimes, server_name};
-pub(crate) use scene::SceneNodes;
-pub(crate) use scene_node::{NodeBinding, SceneNode};
-pub(crate) use session_handle::SessionHandle;
-pub(crate) use session_state::SessionState;
-pub(crate) use shared::Shared;
-pub(crate) use shared_body::{BodyUpdate, Placement, SharedBody, Tick};
-pub(crate) use synced_property::{PropertyKey, PropertyState, SyncedProperty};
-pub(crate) use threads::NetworkThreads;
-pub(crate) use tick_stamp::FrameTime;
-pub(crate) use transitions::{
+pub(crate) use nodes::outdated::UpdateStage;
+pub(crate) use nodes::ownership::{BodyRole, Myself, NodeOwnership};
+pub(crate) use nodes::replicated::ReplicatedNode;
+pub(crate) use nodes::replication_config::ReplicationConfig;
+pub(crate) use nodes::scene::SceneNodes;
+pub(crate) use nodes::scene_node::{NodeBinding, SceneNode};
+pub(crate) use nodes::transitions::{
     Departure, DetachedNode, HomeLocation, PooledScene, ReturnedScene, SceneInstance,
     SpawnedInstance,
 };
-pub(crate) use watch_list::{WatchList, WatchedProperty};
-pub(crate) use world_saves::HostedWorld;
+pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
+pub(crate) use session_handle::SessionHandle;
+pub(crate) use session_state::SessionState;
+pub(crate) use shared::Shared;
+pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
+pub(crate) use values::proposals::{OperationLabel, OptimisticChange, PartLabel, Proposal};
+pub(crate) use values::synced_property::{PropertyKey, PropertyState, SyncedProperty};
+pub(crate) use values::tick_stamp::FrameTime;

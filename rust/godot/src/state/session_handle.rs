@@ -3,7 +3,7 @@
 use godot::prelude::*;
 
 use super::{
-    handles::{ClassCasts, NodeHandle, SpawnerHandle},
+    nodes::handles::{ClassCasts, NodeHandle, SpawnerHandle},
     session_state::SessionState,
     shared::Shared,
 };

@@ -1,6 +1,12 @@
 //! The configuration of a client.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use crate::{
     address::server_address::ServerAddress, conditioner::control::NetworkConditioner, limits,
@@ -24,6 +30,8 @@ pub struct ClientEndpointConfig {
     pub network: Option<Arc<dyn PacketNetwork>>,
     /// Emulates a bad network on the system's sockets.
     pub conditioner: Option<NetworkConditioner>,
+    /// Share this between the endpoints of a game, so that each learns from the previous ones.
+    pub udp_history: UdpHistory,
 }
 
 impl ClientEndpointConfig {
@@ -38,6 +46,23 @@ impl ClientEndpointConfig {
             segmentation_offload: true,
             network: None,
             conditioner: None,
+            udp_history: UdpHistory::default(),
         }
+    }
+}
+
+/// Whether the latest connection needed a tunnel. The next ones then give UDP no head start,
+/// whichever server they lead to. UDP still wins where it works, because it needs fewer round
+/// trips. Clones share their state.
+#[derive(Debug, Clone, Default)]
+pub struct UdpHistory(Arc<AtomicBool>);
+
+impl UdpHistory {
+    pub(super) fn was_blocked(&self) -> bool {
+        self.0.load(Relaxed)
+    }
+
+    pub(super) fn record(&self, was_blocked: bool) {
+        self.0.store(was_blocked, Relaxed);
     }
 }

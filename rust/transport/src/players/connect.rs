@@ -7,7 +7,7 @@ use std::{
     net::SocketAddr,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicUsize, Ordering::Relaxed},
     },
 };
 
@@ -37,11 +37,6 @@ use crate::{
         socket::FallbackSocket,
     },
 };
-
-/// Whether this process's latest connection needed a tunnel. The next ones then give UDP no head
-/// start, whichever server and endpoint they belong to. UDP still wins where it works, because it
-/// needs fewer round trips.
-static WAS_UDP_BLOCKED: AtomicBool = AtomicBool::new(false);
 
 /// Connects to one of the configured servers, or to the target of a redirect.
 #[derive(Debug)]
@@ -148,7 +143,7 @@ impl Connector {
         };
         let over = |tunnel| self.handshake(address, target.host(), Some((dialer.clone(), tunnel)));
         let over_tcp = async {
-            if !WAS_UDP_BLOCKED.load(Relaxed) {
+            if !self.config.udp_history.was_blocked() {
                 time::sleep(limits::UDP_HEAD_START).await;
             }
             over(Some(dialer.open().await)).await
@@ -158,7 +153,7 @@ impl Connector {
             result = over(None) => (result, false),
             result = over_tcp => (result, true),
         };
-        result.inspect(|_| WAS_UDP_BLOCKED.store(is_tunneled, Relaxed))
+        result.inspect(|_| self.config.udp_history.record(is_tunneled))
     }
 
     /// Connects over UDP, or through the open tunnel of `fallback`.

@@ -4,7 +4,7 @@ use godot::{global::Error, prelude::*};
 
 use super::SyncedSession;
 use crate::{
-    classes::{context, peer::SyncedMultiplayerPeer},
+    classes::{context, optional::TransferModeValue, peer::SyncedMultiplayerPeer},
     send::message,
 };
 
@@ -24,7 +24,7 @@ impl SyncedSession {
     fn send_message(
         _this: Gd<Self>,
         bytes: PackedByteArray,
-        #[opt(default = 2)] transfer_mode: i64,
+        #[opt(default = TransferModeValue::RELIABLE)] transfer_mode: TransferModeValue,
         #[opt(default = 0)] channel: i64,
     ) -> Error {
         send("send_message", None, &bytes, transfer_mode, channel)
@@ -37,7 +37,7 @@ impl SyncedSession {
         _this: Gd<Self>,
         player_ids: PackedInt64Array,
         bytes: PackedByteArray,
-        #[opt(default = 2)] transfer_mode: i64,
+        #[opt(default = TransferModeValue::RELIABLE)] transfer_mode: TransferModeValue,
         #[opt(default = 0)] channel: i64,
     ) -> Error {
         send(
@@ -66,7 +66,7 @@ fn send(
     method: &str,
     players: Option<&[i64]>,
     bytes: &PackedByteArray,
-    transfer_mode: i64,
+    TransferModeValue(transfer_mode): TransferModeValue,
     channel: i64,
 ) -> Error {
     let bytes = bytes.as_slice();

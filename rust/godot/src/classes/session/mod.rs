@@ -18,6 +18,7 @@ mod voice_chat;
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{id::PlayerId, time::Micros, voice::MAX_SPEAKERS};
+use synced_transport::UdpHistory;
 
 use self::enums::PrecisionValue;
 use crate::{
@@ -137,8 +138,8 @@ pub(crate) struct SyncedSession {
 
     /// The time that each frame may spend applying the session's events, in microseconds; `2000` by
     /// default. The remaining events are applied in the next frame. A transaction is never split
-    /// across frames. The nodes of a player who leaves are removed over several frames if
-    /// necessary.
+    /// across frames. Joining, seeking in a recording, and removing the nodes of a player who
+    /// leaves take several frames if necessary.
     #[var]
     #[init(val = 2000)]
     apply_budget_usec: i64,
@@ -168,6 +169,7 @@ pub(crate) struct SyncedSession {
     state: Shared<SessionState>,
     features: Features,
     emulated_network: EmulatedNetwork,
+    udp_history: UdpHistory,
     /// The nodes that run the per-frame passes.
     drivers: Vec<Gd<Node>>,
     base: Base<Object>,

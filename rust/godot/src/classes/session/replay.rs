@@ -34,7 +34,7 @@ impl SyncedSession {
 
     /// Moves the playback of a recording forward or back, to `position` seconds after its start.
     /// [signal replay_seeked] is emitted once the scene shows that time. Nodes, players and values
-    /// change at once, and the calls in between are not run.
+    /// change within [member apply_budget_usec] per frame, and the calls in between are not run.
     #[func]
     fn seek_replay(&self, position: f64) {
         let position = Micros((position * 1e6).round() as u64);

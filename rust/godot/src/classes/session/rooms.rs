@@ -355,6 +355,7 @@ impl SyncedSession {
             address,
             start::trust(&options)?,
             start::timeout(&options)?,
+            self.udp_history.clone(),
             query,
         )
         .map_err(|error| error.to_string())

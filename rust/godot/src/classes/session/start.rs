@@ -156,6 +156,7 @@ impl SyncedSession {
             config,
             mods: options.texts("mods")?,
             conditioner: Some(self.emulated_network.begin_session()?),
+            udp_history: self.udp_history.clone(),
             trust: trust(options)?,
             cache_dir: Some(cache_dir()),
         })

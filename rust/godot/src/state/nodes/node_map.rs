@@ -9,11 +9,11 @@ use synced_protocol::id::{NodeId, mix};
 
 /// The default hasher takes so many instructions that the CPU cannot overlap the cache misses of
 /// consecutive lookups.
-pub(super) type NodeMap<V> = HashMap<NodeId, V, IdHasher>;
+pub(in crate::state) type NodeMap<V> = HashMap<NodeId, V, IdHasher>;
 
 /// Starts from a random number, because other players choose ids and could make them collide.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct IdHasher(u64);
+pub(in crate::state) struct IdHasher(u64);
 
 impl Default for IdHasher {
     fn default() -> Self {

@@ -101,7 +101,7 @@ impl NetworkThreads {
         &self.route
     }
 
-    pub(super) const fn seen(&self) -> HlcTimestamp {
+    pub(in crate::state) const fn seen(&self) -> HlcTimestamp {
         self.channel.seen()
     }
 

@@ -7,9 +7,8 @@ use synced_protocol::id::NodeId;
 use super::{
     scene::{SceneNodes, StaleNodes},
     scene_node::SceneNode,
-    synced_property::PropertyKey,
 };
-use crate::engine::property::PropertyTarget;
+use crate::{engine::property::PropertyTarget, state::values::synced_property::PropertyKey};
 
 /// The properties of all bound nodes, grouped by node.
 ///

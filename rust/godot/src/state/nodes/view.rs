@@ -150,7 +150,7 @@ impl LocalView {
     }
 
     /// Stops reporting locations. Nodes stay outside until they are released.
-    pub(super) fn end_session(&mut self) {
+    pub(in crate::state) fn end_session(&mut self) {
         (self.ranged, self.moving) = Default::default();
     }
 }

@@ -11,10 +11,12 @@ use super::{
     handles::NodeHandle,
     ownership::{BodyRole, NodeOwnership},
     replication_config::ReplicationConfig,
-    shared_body::SharedBody,
-    synced_property::SyncedProperty,
 };
-use crate::{engine::property::PropertyTarget, tracker::Tracker};
+use crate::{
+    engine::property::PropertyTarget,
+    state::{bodies::shared_body::SharedBody, values::synced_property::SyncedProperty},
+    tracker::Tracker,
+};
 
 /// One `SyncedNode` in the tree.
 #[derive(Debug)]

@@ -7,8 +7,10 @@ use synced_protocol::{
     value::Value,
 };
 
-use super::synced_property::PropertyKey;
-use crate::engine::{directory::NodeDirectory, variant};
+use crate::{
+    engine::{directory::NodeDirectory, variant},
+    state::values::synced_property::PropertyKey,
+};
 
 const LAST_NODE: NodeId = NodeId(u64::MAX);
 

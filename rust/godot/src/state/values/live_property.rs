@@ -81,7 +81,7 @@ pub(crate) enum LiveChange {
 }
 
 impl LiveProperty {
-    pub(super) fn new(seen: EngineValue, version: LogIndex) -> Self {
+    pub(in crate::state) fn new(seen: EngineValue, version: LogIndex) -> Self {
         Self {
             seen,
             is_at_rest: true,

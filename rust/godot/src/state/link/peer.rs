@@ -79,7 +79,7 @@ pub(crate) struct Peer<'a> {
 
 impl<'a> Peer<'a> {
     /// Brings the state up to date with the session.
-    pub(super) fn new(
+    pub(in crate::state) fn new(
         state: &'a mut PeerState,
         connection: &'a mut SessionConnection,
         roster: &'a SessionRoster,
@@ -162,7 +162,7 @@ impl<'a> Peer<'a> {
         }
     }
 
-    pub(super) fn end_session(&mut self) {
+    pub(in crate::state) fn end_session(&mut self) {
         self.lose_server();
         if self.state.role == Role::Undecided {
             self.close();

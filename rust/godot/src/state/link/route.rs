@@ -4,7 +4,7 @@ use std::{collections::HashMap, path::PathBuf, time::Duration};
 
 use synced_client::config::SessionConfig;
 use synced_protocol::hlc::HlcTimestamp;
-use synced_transport::{NetworkConditioner, ServerAddress, Trust};
+use synced_transport::{NetworkConditioner, ServerAddress, Trust, UdpHistory};
 
 /// The arguments of a connection. They are kept, so that a room change can repeat them.
 #[derive(Debug, Clone)]
@@ -13,6 +13,7 @@ pub(crate) struct Route {
     pub trust: Trust,
     pub timeout: Duration,
     pub conditioner: Option<NetworkConditioner>,
+    pub udp_history: UdpHistory,
     /// Its device key is the profile's, from which the server's is yet to be derived.
     pub config: SessionConfig,
     /// The paths of the mods that predict the server's decisions.
@@ -50,7 +51,7 @@ impl SeenTimes {
         seen.copied().unwrap_or_default()
     }
 
-    pub(super) fn record(&mut self, route: &Route, seen: HlcTimestamp) {
+    pub(in crate::state) fn record(&mut self, route: &Route, seen: HlcTimestamp) {
         let latest = self
             .0
             .entry(server_name(&route.address, &route.trust))

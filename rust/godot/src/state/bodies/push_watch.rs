@@ -6,7 +6,7 @@ use crate::engine::rigid_body::RigidBody;
 
 /// A body's expected velocities if no script changes them.
 #[derive(Debug, Default, Clone, Copy, PartialEq)]
-pub(super) enum PushWatch {
+pub(in crate::state) enum PushWatch {
     /// The body is not watched: it is new, frozen, owned, or simulated by this player.
     #[default]
     Off,
@@ -18,12 +18,12 @@ pub(super) enum PushWatch {
 
 impl PushWatch {
     /// Takes the current velocities as the baseline, since the extension itself may have set them.
-    pub(super) fn begin(&mut self, body: &RigidBody) {
+    pub(in crate::state) fn begin(&mut self, body: &RigidBody) {
         *self = Self::Known(body.server_velocities());
     }
 
     /// Reads the result of the last physics step, before the scripts of a frame.
-    pub(super) fn after_step(&mut self, body: &RigidBody) {
+    pub(in crate::state) fn after_step(&mut self, body: &RigidBody) {
         if *self == Self::Stepped {
             self.begin(body);
         }
@@ -31,7 +31,7 @@ impl PushWatch {
 
     /// Reports any change in velocity since the last reading. Assumes that a physics step follows,
     /// unless [`Self::begin`] is called first.
-    pub(super) fn detect(
+    pub(in crate::state) fn detect(
         &mut self,
         body: &RigidBody,
         pushes: &mut LocalPushes,

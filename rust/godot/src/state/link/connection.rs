@@ -165,6 +165,11 @@ impl SessionConnection {
         self.replay().is_some()
     }
 
+    /// Whether the game waits for a whole world: at the first join, or after a seek in a recording.
+    pub(crate) fn is_loading(&self) -> bool {
+        self.state() == ConnectionState::Connecting || self.replay().is_some_and(Replay::is_seeking)
+    }
+
     /// Runs the client and the server of a local session, which has no threads to do so.
     pub(crate) fn step(&mut self) {
         if let Some(SessionLink::Local(local)) = &mut self.link {
@@ -261,7 +266,7 @@ impl SessionConnection {
     }
 
     /// While this is set, being away does not hand over the host role.
-    pub(super) fn keep_host_role(&mut self, keeps: bool) {
+    pub(in crate::state) fn keep_host_role(&mut self, keeps: bool) {
         self.keeps_host_role = keeps;
         if self.is_away() {
             self.report_presence();
@@ -326,7 +331,11 @@ impl SessionConnection {
     }
 
     /// Starts the implicit session. Its spawns are numbered after `last_spawn_counter`.
-    pub(super) fn begin_implicit(&mut self, local: LocalSession, last_spawn_counter: u32) {
+    pub(in crate::state) fn begin_implicit(
+        &mut self,
+        local: LocalSession,
+        last_spawn_counter: u32,
+    ) {
         self.link = Some(local.into());
         self.state = ConnectionState::Connecting;
         self.is_implicit = true;

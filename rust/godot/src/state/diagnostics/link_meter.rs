@@ -18,7 +18,7 @@ pub(crate) struct LinkMeter {
 
 impl LinkMeter {
     /// Call this about once a second.
-    pub(super) fn update(&mut self, now: Micros, counters: TransportCounters) {
+    pub(in crate::state) fn update(&mut self, now: Micros, counters: TransportCounters) {
         let Some((then, before)) = self.before.replace((now, counters)) else {
             return;
         };

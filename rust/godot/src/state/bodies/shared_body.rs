@@ -16,8 +16,8 @@ use synced_protocol::{
     value::BodyState,
 };
 
-use super::{ownership::BodyRole, push_watch::PushWatch};
-use crate::engine::rigid_body::RigidBody;
+use super::push_watch::PushWatch;
+use crate::{engine::rigid_body::RigidBody, state::nodes::ownership::BodyRole};
 
 /// A body that moves locally but not for other players is reset after this time.
 const UNCONFIRMED: Micros = Micros::from_millis(500);

@@ -78,7 +78,7 @@ impl Replay {
         }
     }
 
-    pub(super) const fn channel(&mut self) -> &mut SessionChannel {
+    pub(in crate::state) const fn channel(&mut self) -> &mut SessionChannel {
         &mut self.channel
     }
 
@@ -119,6 +119,11 @@ impl Replay {
         self.wanted = PlaybackPoint { position, seeks };
     }
 
+    /// Whether the scene has yet to reach the start of the recording, or the target of a seek.
+    pub(in crate::state) fn is_seeking(&self) -> bool {
+        self.settled().is_none()
+    }
+
     /// Asks for the events of the next frame, which lasts about `delta` seconds. Returns the speed
     /// at which the recorded time passes.
     pub(crate) fn advance(&mut self, delta: f64) -> f64 {
@@ -147,13 +152,13 @@ impl Replay {
         })
     }
 
-    pub(super) fn stop(&self) {
+    pub(in crate::state) fn stop(&self) {
         self.shared.is_stopped.store(true, Ordering::Relaxed);
         self.thread.thread().unpark();
     }
 
     /// Why the session has ended, in the cases that produce no event.
-    pub(super) fn silent_end(&self) -> Option<EndReason> {
+    pub(in crate::state) fn silent_end(&self) -> Option<EndReason> {
         if self.shared.is_stopped.load(Ordering::Relaxed) {
             return Some(EndReason::Left);
         }
@@ -162,7 +167,7 @@ impl Replay {
     }
 
     /// Stops the thread without waiting for it.
-    pub(super) fn retire(self) -> JoinHandle<()> {
+    pub(in crate::state) fn retire(self) -> JoinHandle<()> {
         self.stop();
         self.thread
     }

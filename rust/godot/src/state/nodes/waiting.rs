@@ -8,8 +8,10 @@ use std::{
 
 use synced_protocol::{id::NodeId, mutation::ParentRef};
 
-use super::outdated::OutdatedNodes;
-use super::transitions::{Departure, DetachedNode, HomeLocation, ReturnedScene, SpawnedInstance};
+use super::{
+    outdated::OutdatedNodes,
+    transitions::{Departure, DetachedNode, HomeLocation, ReturnedScene, SpawnedInstance},
+};
 
 /// Nodes for which the scene or the session is not ready yet.
 #[derive(Debug, Default)]

@@ -12,7 +12,8 @@ use synced_protocol::{
     view::{Audience, Location, Visibility},
 };
 
-use super::{node_map::NodeMap, synced_property::PropertyKey};
+use super::node_map::NodeMap;
+use crate::state::values::synced_property::PropertyKey;
 
 /// A node of the session.
 #[derive(Debug)]

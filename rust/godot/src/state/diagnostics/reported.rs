@@ -7,7 +7,7 @@ use std::{
 
 use synced_protocol::id::{NodeId, SpawnerId};
 
-use super::synced_property::PropertyKey;
+use crate::state::values::synced_property::PropertyKey;
 
 /// The maximum number of remembered messages. Beyond it, messages may be repeated.
 const MESSAGES_MAX: usize = 4_096;

@@ -39,11 +39,11 @@ impl LocalSession {
         }
     }
 
-    pub(super) const fn channel(&mut self) -> &mut SessionChannel {
+    pub(in crate::state) const fn channel(&mut self) -> &mut SessionChannel {
         &mut self.channel
     }
 
-    pub(super) const fn world(&self) -> &HostedWorld {
+    pub(in crate::state) const fn world(&self) -> &HostedWorld {
         &self.world
     }
 
@@ -61,7 +61,7 @@ impl LocalSession {
     }
 
     /// Decides the game's proposals, and queues the resulting events.
-    pub(super) fn step(&mut self) {
+    pub(in crate::state) fn step(&mut self) {
         self.now = self.now.max(clock::now());
         let now = self.now;
         self.client.handle(now, Event::Woken);

@@ -10,14 +10,14 @@ use synced_protocol::{
 };
 use synced_server_core::scene_rules::SpawnAccess;
 
-use super::{
-    handles::SpawnerHandle,
-    live_property::LiveProperty,
-    node_map::NodeMap,
-    scene_node::SceneNode,
-    synced_property::{PropertyKey, SyncedProperty},
+use super::{handles::SpawnerHandle, node_map::NodeMap, scene_node::SceneNode};
+use crate::{
+    state::values::{
+        live_property::LiveProperty,
+        synced_property::{PropertyKey, SyncedProperty},
+    },
+    tracker::Tracker,
 };
-use crate::tracker::Tracker;
 
 /// Every synced node in the scene, whether or not it is in the session.
 #[derive(Debug, Default)]

@@ -1,0 +1,9 @@
+//! The synced properties, their times, and the changes that are not confirmed yet.
+
+pub(super) mod clock;
+pub(super) mod live_property;
+pub(super) mod live_streams;
+pub(super) mod proposals;
+pub(super) mod synced_property;
+pub(super) mod tick_stamp;
+pub(super) mod write_order;
