@@ -1,11 +1,47 @@
 // SyncedNode's C# classes. See docs/csharp.md for usage, and the editor's help (F1) for each member.
-// Generated from the extension by a test. Do not edit.
+// Generated from the addon by a test. Do not edit.
 #nullable disable
 using Godot;
 using Godot.Collections;
 using Array = Godot.Collections.Array;
 
-public sealed record SyncedGrab(Node Native)
+public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
+{
+    public SyncedAvatar() : this(GD.Load<GDScript>("res://addons/synced_node/avatar/synced_avatar.gd").New().As<Node>()) { }
+    public Node3D Follow { get => Native.Get("follow").As<Node3D>(); set => Native.Set("follow", value); }
+    public double CircleRadius { get => Native.Get("circle_radius").As<double>(); set => Native.Set("circle_radius", value); }
+    public Key WaveKey { get => Native.Get("wave_key").As<Key>(); set => Native.Set("wave_key", (long)value); }
+    public Resource HeadModel { get => Native.Get("head_model").As<Resource>(); set => Native.Set("head_model", value); }
+    public Resource HandModel { get => Native.Get("hand_model").As<Resource>(); set => Native.Set("hand_model", value); }
+    public StringName MouthBlendShape { get => Native.Get("mouth_blend_shape").As<StringName>(); set => Native.Set("mouth_blend_shape", value); }
+    public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
+    public string BodyScene { get => Native.Get("body_scene").As<string>(); set => Native.Set("body_scene", value); }
+    public bool VoiceEnabled { get => Native.Get("voice_enabled").As<bool>(); set => Native.Set("voice_enabled", value); }
+    public bool MicrophoneMuted { get => Native.Get("microphone_muted").As<bool>(); set => Native.Set("microphone_muted", value); }
+    public SyncedVoice.ActivationEnum Activation { get => Native.Get("activation").As<SyncedVoice.ActivationEnum>(); set => Native.Set("activation", (long)value); }
+    public StringName PushToTalkAction { get => Native.Get("push_to_talk_action").As<StringName>(); set => Native.Set("push_to_talk_action", value); }
+    public bool EchoCancellation { get => Native.Get("echo_cancellation").As<bool>(); set => Native.Set("echo_cancellation", value); }
+    public double MaxDistance { get => Native.Get("max_distance").As<double>(); set => Native.Set("max_distance", value); }
+    public SyncedAvatarBody GetAvatar(long playerId = 0) => Native.Call("get_avatar", playerId).As<Node3D>() is { } native ? new(native) : null;
+    public SyncedAvatarBody[] GetAvatars() => System.Array.ConvertAll(Native.Call("get_avatars").AsGodotObjectArray<Node3D>(), native => new SyncedAvatarBody(native));
+    public void Wave() => Native.Call("wave");
+    public event System.Action<Node3D> AvatarAdded { add => Native.Connect("avatar_added", Callable.From(value)); remove => Native.Disconnect("avatar_added", Callable.From(value)); }
+}
+
+public record SyncedAvatarBody(Node3D Native)
+{
+    public long PlayerId { get => Native.Get("player_id").As<long>(); set => Native.Set("player_id", value); }
+    public Color Color { get => Native.Get("color").As<Color>(); set => Native.Set("color", value); }
+    public SyncedVoice Voice { get => Native.Get("voice").As<Node3D>() is { } native ? new(native) : null; set => Native.Set("voice", value?.Native); }
+    public SyncedNode Synced { get => Native.Get("synced").As<Node>() is { } native ? new(native) : null; set => Native.Set("synced", value?.Native); }
+    public Node3D Head { get => Native.Get("head").As<Node3D>(); set => Native.Set("head", value); }
+    public Node3D LeftHand { get => Native.Get("left_hand").As<Node3D>(); set => Native.Set("left_hand", value); }
+    public Node3D RightHand { get => Native.Get("right_hand").As<Node3D>(); set => Native.Set("right_hand", value); }
+    public Label3D NameTag { get => Native.Get("name_tag").As<Label3D>(); set => Native.Set("name_tag", value); }
+    public bool IsLocal() => Native.Call("is_local").As<bool>();
+}
+
+public record SyncedGrab(Node Native)
 {
     public SyncedGrab() : this(ClassDB.Instantiate("SyncedGrab").As<Node>()) { }
     public NodePath RootPath { get => Native.Get("root_path").As<NodePath>(); set => Native.Set("root_path", value); }
@@ -13,11 +49,11 @@ public sealed record SyncedGrab(Node Native)
     public double ThrowScale { get => Native.Get("throw_scale").As<double>(); set => Native.Set("throw_scale", value); }
     public bool KeepOwnership { get => Native.Get("keep_ownership").As<bool>(); set => Native.Set("keep_ownership", value); }
     public bool AutoGrab { get => Native.Get("auto_grab").As<bool>(); set => Native.Set("auto_grab", value); }
-    public double ReachM { get => Native.Get("reach_m").As<double>(); set => Native.Set("reach_m", value); }
+    public double Reach { get => Native.Get("reach").As<double>(); set => Native.Set("reach", value); }
     public double GripThreshold { get => Native.Get("grip_threshold").As<double>(); set => Native.Set("grip_threshold", value); }
     public bool CanGrab() => Native.Call("can_grab").As<bool>();
     public SyncedNode GetHolder() => Native.Call("get_holder").As<Node>() is { } native ? new(native) : null;
-    public bool Grab(SyncedNode hand) => Native.Call("grab", hand.Native).As<bool>();
+    public bool Grab(SyncedNode hand) => Native.Call("grab", hand?.Native).As<bool>();
     public bool IsHeld() => Native.Call("is_held").As<bool>();
     public void Release() => Native.Call("release");
     public event System.Action<Node> Grabbed { add => Native.Connect("grabbed", Callable.From(value)); remove => Native.Disconnect("grabbed", Callable.From(value)); }
@@ -26,40 +62,48 @@ public sealed record SyncedGrab(Node Native)
     public event System.Action<Vector3, Vector3> Released { add => Native.Connect("released", Callable.From(value)); remove => Native.Disconnect("released", Callable.From(value)); }
 }
 
-public sealed record SyncedMultiplayerPeer(MultiplayerPeerExtension Native)
+public record SyncedLobby(PanelContainer Native)
+{
+    public static Dictionary Messages => GD.Load<GDScript>("res://addons/synced_node/lobby/lobby.gd").GetScriptConstantMap()["MESSAGES"].As<Dictionary>();
+    public Dictionary RoomOptions { get => Native.Get("room_options").As<Dictionary>(); set => Native.Set("room_options", value); }
+    public Dictionary Filter { get => Native.Get("filter").As<Dictionary>(); set => Native.Set("filter", value); }
+    public Dictionary ConnectionOptions { get => Native.Get("connection_options").As<Dictionary>(); set => Native.Set("connection_options", value); }
+    public bool LocalNetwork { get => Native.Get("local_network").As<bool>(); set => Native.Set("local_network", value); }
+    public Dictionary HostOptions { get => Native.Get("host_options").As<Dictionary>(); set => Native.Set("host_options", value); }
+    public void Refresh() => Native.Call("refresh");
+    public event System.Action<string> RoomEntered { add => Native.Connect("room_entered", Callable.From(value)); remove => Native.Disconnect("room_entered", Callable.From(value)); }
+    public event System.Action RoomExited { add => Native.Connect("room_exited", Callable.From(value)); remove => Native.Disconnect("room_exited", Callable.From(value)); }
+}
+
+public record SyncedLobby3D(StaticBody3D Native)
+{
+    public Array<XRController3D> Controllers { get => Native.Get("controllers").As<Array<XRController3D>>(); set => Native.Set("controllers", value); }
+    public StringName ClickAction { get => Native.Get("click_action").As<StringName>(); set => Native.Set("click_action", value); }
+    public SyncedLobby Lobby { get => Native.Get("lobby").As<PanelContainer>() is { } native ? new(native) : null; set => Native.Set("lobby", value?.Native); }
+    public void PointerEvent(GodotObject @event) => Native.Call("pointer_event", @event);
+}
+
+public record SyncedMultiplayerPeer(MultiplayerPeerExtension Native)
 {
     public long GetPeerId(long playerId) => Native.Call("get_peer_id", playerId).As<long>();
     public long GetPlayerId(long peerId) => Native.Call("get_player_id", peerId).As<long>();
 }
 
-public sealed record SyncedNode(Node Native)
+public record SyncedNode(Node Native)
 {
-    public const long AccessOwner = 0;
-    public const long AccessAnyone = 1;
-    public const long AccessServer = 2;
-    public const long AccessRole = 3;
-    public const long TransferWhenFree = 0;
-    public const long TransferAlways = 1;
-    public const long TransferByOwner = 2;
-    public const long TransferRole = 3;
-    public const long SourceAuto = 0;
-    public const long SourceXr = 1;
-    public const long SourceSynthetic = 2;
-    public const long SourceTrace = 3;
-    public const long SourceGamepad = 4;
-    public const long SourceMouse = 5;
-    public const long PrecisionExact = 0;
-    public const long PrecisionFine = 1;
-    public const long PrecisionCoarse = 2;
+    public enum Access : long { Owner = 0, Anyone = 1, Server = 2, Role = 3 }
+    public enum Transfer : long { WhenFree = 0, Always = 1, ByOwner = 2, Role = 3 }
+    public enum Source : long { Auto = 0, Xr = 1, Synthetic = 2, Trace = 3, Gamepad = 4, Mouse = 5 }
+    public enum Precision : long { Exact = 0, Fine = 1, Coarse = 2 }
     public SyncedNode() : this(ClassDB.Instantiate("SyncedNode").As<Node>()) { }
     public NodePath RootPath { get => Native.Get("root_path").As<NodePath>(); set => Native.Set("root_path", value); }
     public string[] ConfirmedProperties { get => Native.Get("confirmed_properties").As<string[]>(); set => Native.Set("confirmed_properties", value); }
     public string[] LiveProperties { get => Native.Get("live_properties").As<string[]>(); set => Native.Set("live_properties", value); }
     public double RestTimeMsec { get => Native.Get("rest_time_msec").As<double>(); set => Native.Set("rest_time_msec", value); }
     public bool ReceiveLive { get => Native.Get("receive_live").As<bool>(); set => Native.Set("receive_live", value); }
-    public long WriteAccess { get => Native.Get("write_access").As<long>(); set => Native.Set("write_access", value); }
-    public long CallAccess { get => Native.Get("call_access").As<long>(); set => Native.Set("call_access", value); }
-    public long OwnershipTransfer { get => Native.Get("ownership_transfer").As<long>(); set => Native.Set("ownership_transfer", value); }
+    public SyncedNode.Access WriteAccess { get => Native.Get("write_access").As<SyncedNode.Access>(); set => Native.Set("write_access", (long)value); }
+    public SyncedNode.Access CallAccess { get => Native.Get("call_access").As<SyncedNode.Access>(); set => Native.Set("call_access", (long)value); }
+    public SyncedNode.Transfer OwnershipTransfer { get => Native.Get("ownership_transfer").As<SyncedNode.Transfer>(); set => Native.Set("ownership_transfer", (long)value); }
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
     public bool DespawnWithOwner { get => Native.Get("despawn_with_owner").As<bool>(); set => Native.Set("despawn_with_owner", value); }
     public bool PlayersCanDespawn { get => Native.Get("players_can_despawn").As<bool>(); set => Native.Set("players_can_despawn", value); }
@@ -69,9 +113,9 @@ public sealed record SyncedNode(Node Native)
     public double VisibilityRadius { get => Native.Get("visibility_radius").As<double>(); set => Native.Set("visibility_radius", value); }
     public string[] OwnerOnlyProperties { get => Native.Get("owner_only_properties").As<string[]>(); set => Native.Set("owner_only_properties", value); }
     public string Tracker { get => Native.Get("tracker").As<string>(); set => Native.Set("tracker", value); }
-    public long TrackerSource { get => Native.Get("tracker_source").As<long>(); set => Native.Set("tracker_source", value); }
+    public SyncedNode.Source TrackerSource { get => Native.Get("tracker_source").As<SyncedNode.Source>(); set => Native.Set("tracker_source", (long)value); }
     public string TraceFile { get => Native.Get("trace_file").As<string>(); set => Native.Set("trace_file", value); }
-    public long TrackerPrecision { get => Native.Get("tracker_precision").As<long>(); set => Native.Set("tracker_precision", value); }
+    public SyncedNode.Precision TrackerPrecision { get => Native.Get("tracker_precision").As<SyncedNode.Precision>(); set => Native.Set("tracker_precision", (long)value); }
     public long CallSynced(StringName method, Array args = null, bool immediate = false) => Native.Call("call_synced", method, args ?? new(), immediate).As<long>();
     public long CallSyncedTo(long playerId, StringName method, Array args = null) => Native.Call("call_synced_to", playerId, method, args ?? new()).As<long>();
     public long Despawn() => Native.Call("despawn").As<long>();
@@ -84,33 +128,43 @@ public sealed record SyncedNode(Node Native)
     public long GetShownTimeUsec() => Native.Call("get_shown_time_usec").As<long>();
     public long GetSyncedId() => Native.Call("get_synced_id").As<long>();
     public SyncedTrajectory GetTrajectory(long fromUsec, long toUsec) => Native.Call("get_trajectory", fromUsec, toUsec).As<RefCounted>() is { } native ? new(native) : null;
-    public bool GetVisibilityFor(long peer) => Native.Call("get_visibility_for", peer).As<bool>();
+    public bool GetVisibilityFor(long playerId) => Native.Call("get_visibility_for", playerId).As<bool>();
     public long GiveOwnership(long playerId) => Native.Call("give_ownership", playerId).As<long>();
     public bool IsAuthority() => Native.Call("is_authority").As<bool>();
     public bool IsInView() => Native.Call("is_in_view").As<bool>();
     public bool IsOwner() => Native.Call("is_owner").As<bool>();
     public bool IsPending() => Native.Call("is_pending").As<bool>();
-    public bool IsRecording() => Native.Call("is_recording").As<bool>();
+    public bool IsRecordingTrace() => Native.Call("is_recording_trace").As<bool>();
     public long ReleaseOwnership() => Native.Call("release_ownership").As<long>();
     public long ReparentSynced(Node newParent) => Native.Call("reparent_synced", newParent).As<long>();
     public long RequestOwnership() => Native.Call("request_ownership").As<long>();
     public Dictionary SampleAt(long timeUsec) => Native.Call("sample_at", timeUsec).As<Dictionary>();
-    public void SetVisibilityFor(long peer, bool visible) => Native.Call("set_visibility_for", peer, visible);
-    public Error StartRecording(string path) => Native.Call("start_recording", path).As<Error>();
-    public void StopRecording() => Native.Call("stop_recording");
+    public void SetVisibilityFor(long playerId, bool visible) => Native.Call("set_visibility_for", playerId, visible);
+    public Error StartTraceRecording(string path) => Native.Call("start_trace_recording", path).As<Error>();
+    public void StopTraceRecording() => Native.Call("stop_trace_recording");
     public void Teleport() => Native.Call("teleport");
     public event System.Action<long, long> OwnershipChanged { add => Native.Connect("ownership_changed", Callable.From(value)); remove => Native.Disconnect("ownership_changed", Callable.From(value)); }
     public event System.Action<long> OwnershipDenied { add => Native.Connect("ownership_denied", Callable.From(value)); remove => Native.Disconnect("ownership_denied", Callable.From(value)); }
     public event System.Action<string> PropertyConfirmed { add => Native.Connect("property_confirmed", Callable.From(value)); remove => Native.Disconnect("property_confirmed", Callable.From(value)); }
     public event System.Action<string, string> WriteRejected { add => Native.Connect("write_rejected", Callable.From(value)); remove => Native.Disconnect("write_rejected", Callable.From(value)); }
-    public event System.Action<string, string> RecordingStopped { add => Native.Connect("recording_stopped", Callable.From(value)); remove => Native.Disconnect("recording_stopped", Callable.From(value)); }
+    public event System.Action<string, string> TraceRecordingStopped { add => Native.Connect("trace_recording_stopped", Callable.From(value)); remove => Native.Disconnect("trace_recording_stopped", Callable.From(value)); }
     public event System.Action TrackerJumped { add => Native.Connect("tracker_jumped", Callable.From(value)); remove => Native.Disconnect("tracker_jumped", Callable.From(value)); }
     public event System.Action Despawned { add => Native.Connect("despawned", Callable.From(value)); remove => Native.Disconnect("despawned", Callable.From(value)); }
     public event System.Action EnteredView { add => Native.Connect("entered_view", Callable.From(value)); remove => Native.Disconnect("entered_view", Callable.From(value)); }
     public event System.Action LeftView { add => Native.Connect("left_view", Callable.From(value)); remove => Native.Disconnect("left_view", Callable.From(value)); }
 }
 
-public sealed record SyncedRoomTransaction(RefCounted Native)
+public record SyncedPortMapping(Node Native)
+{
+    public static Dictionary Messages => GD.Load<GDScript>("res://addons/synced_node/port_mapping/port_mapping.gd").GetScriptConstantMap()["MESSAGES"].As<Dictionary>();
+    public string InviteUrl { get => Native.Get("invite_url").As<string>(); set => Native.Set("invite_url", value); }
+    public void Close() => Native.Call("close");
+    public static SyncedPortMapping Open(long leaseSeconds = 600) => GD.Load<GDScript>("res://addons/synced_node/port_mapping/port_mapping.gd").Call("open", leaseSeconds).As<Node>() is { } native ? new(native) : null;
+    public event System.Action<string> Opened { add => Native.Connect("opened", Callable.From(value)); remove => Native.Disconnect("opened", Callable.From(value)); }
+    public event System.Action<string, string> Failed { add => Native.Connect("failed", Callable.From(value)); remove => Native.Disconnect("failed", Callable.From(value)); }
+}
+
+public record SyncedRoomTransaction(RefCounted Native)
 {
     public SyncedRoomTransaction AddToProperty(string path, string property, Variant value) => Native.Call("add_to_property", path, property, value).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedRoomTransaction CallMethod(string path, StringName method, Array args = null) => Native.Call("call_method", path, method, args ?? new()).As<RefCounted>() is { } native ? new(native) : null;
@@ -125,12 +179,9 @@ public sealed record SyncedRoomTransaction(RefCounted Native)
 
 public static class SyncedSession
 {
-    public const long PrecisionUnrounded = -1;
+    public enum State : long { Offline = 0, Connecting = 1, Joined = 2, Reconnecting = 3 }
+    public enum Precision : long { Unrounded = -1, Exact = 0, Fine = 1, Coarse = 2 }
     public const long VisitorId = 2147483647;
-    public const long StateOffline = 0;
-    public const long StateConnecting = 1;
-    public const long StateJoined = 2;
-    public const long StateReconnecting = 3;
     public static GodotObject Native { get; } = Engine.GetSingleton("SyncedSession");
     public static string PlayerName { get => Native.Get("player_name").As<string>(); set => Native.Set("player_name", value); }
     public static string GameName { get => Native.Get("game_name").As<string>(); set => Native.Set("game_name", value); }
@@ -139,10 +190,10 @@ public static class SyncedSession
     public static double PlayoutDelayMaxMsec { get => Native.Get("playout_delay_max_msec").As<double>(); set => Native.Set("playout_delay_max_msec", value); }
     public static double BatchIntervalMsec { get => Native.Get("batch_interval_msec").As<double>(); set => Native.Set("batch_interval_msec", value); }
     public static long LocalDeltaMaxCount { get => Native.Get("local_delta_max_count").As<long>(); set => Native.Set("local_delta_max_count", value); }
-    public static double LocalDeltaMaxAge { get => Native.Get("local_delta_max_age").As<double>(); set => Native.Set("local_delta_max_age", value); }
-    public static double GlobalDataUpdateInterval { get => Native.Get("global_data_update_interval").As<double>(); set => Native.Set("global_data_update_interval", value); }
+    public static double LocalDeltaMaxAgeMsec { get => Native.Get("local_delta_max_age_msec").As<double>(); set => Native.Set("local_delta_max_age_msec", value); }
+    public static double GlobalDataUpdateIntervalMsec { get => Native.Get("global_data_update_interval_msec").As<double>(); set => Native.Set("global_data_update_interval_msec", value); }
     public static long TrackerRedundancy { get => Native.Get("tracker_redundancy").As<long>(); set => Native.Set("tracker_redundancy", value); }
-    public static long LivePrecision { get => Native.Get("live_precision").As<long>(); set => Native.Set("live_precision", value); }
+    public static SyncedSession.Precision LivePrecision { get => Native.Get("live_precision").As<SyncedSession.Precision>(); set => Native.Set("live_precision", (long)value); }
     public static long StandbyConnections { get => Native.Get("standby_connections").As<long>(); set => Native.Set("standby_connections", value); }
     public static long CacheSizeMb { get => Native.Get("cache_size_mb").As<long>(); set => Native.Set("cache_size_mb", value); }
     public static long ApplyBudgetUsec { get => Native.Get("apply_budget_usec").As<long>(); set => Native.Set("apply_budget_usec", value); }
@@ -155,7 +206,6 @@ public static class SyncedSession
     public static void ClearCache() => Native.Call("clear_cache");
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
     public static Signal CreateRoom(Dictionary options = null) => Native.Call("create_room", options ?? new()).As<Signal>();
-    public static long GetClockOffsetUsec() => Native.Call("get_clock_offset_usec").As<long>();
     public static long GetDigest() => Native.Call("get_digest").As<long>();
     public static string GetFault() => Native.Call("get_fault").As<string>();
     public static long GetHostId() => Native.Call("get_host_id").As<long>();
@@ -178,7 +228,7 @@ public static class SyncedSession
     public static long GetServerId() => Native.Call("get_server_id").As<long>();
     public static Dictionary GetServers() => Native.Call("get_servers").As<Dictionary>();
     public static long GetSessionTimeUsec() => Native.Call("get_session_time_usec").As<long>();
-    public static long GetState() => Native.Call("get_state").As<long>();
+    public static SyncedSession.State GetState() => Native.Call("get_state").As<SyncedSession.State>();
     public static Dictionary GetStats() => Native.Call("get_stats").As<Dictionary>();
     public static string GetTransport() => Native.Call("get_transport").As<string>();
     public static bool HasReturned() => Native.Call("has_returned").As<bool>();
@@ -205,8 +255,8 @@ public static class SyncedSession
     public static long ResetWorld() => Native.Call("reset_world").As<long>();
     public static Error SaveWorld(string path) => Native.Call("save_world", path).As<Error>();
     public static void SeekReplay(double position) => Native.Call("seek_replay", position);
-    public static Error SendMessage(byte[] bytes, long transferMode = 2, long channel = 0) => Native.Call("send_message", bytes, transferMode, channel).As<Error>();
-    public static Error SendMessageTo(long[] playerIds, byte[] bytes, long transferMode = 2, long channel = 0) => Native.Call("send_message_to", playerIds, bytes, transferMode, channel).As<Error>();
+    public static Error SendMessage(byte[] bytes, MultiplayerPeer.TransferModeEnum transferMode = (MultiplayerPeer.TransferModeEnum)2, long channel = 0) => Native.Call("send_message", bytes, (long)transferMode, channel).As<Error>();
+    public static Error SendMessageTo(long[] playerIds, byte[] bytes, MultiplayerPeer.TransferModeEnum transferMode = (MultiplayerPeer.TransferModeEnum)2, long channel = 0) => Native.Call("send_message_to", playerIds, bytes, (long)transferMode, channel).As<Error>();
     public static void SetAway(bool away) => Native.Call("set_away", away);
     public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
     public static void SetObservers(Array nodes) => Native.Call("set_observers", nodes);
@@ -217,11 +267,11 @@ public static class SyncedSession
     public static void StartLanDiscovery() => Native.Call("start_lan_discovery");
     public static void StopLanDiscovery() => Native.Call("stop_lan_discovery");
     public static event System.Action<long> SessionJoined { add => Native.Connect("session_joined", Callable.From(value)); remove => Native.Disconnect("session_joined", Callable.From(value)); }
-    public static event System.Action<string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
-    public static event System.Action<string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
+    public static event System.Action<string, string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
+    public static event System.Action<string, string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
     public static event System.Action SessionResumed { add => Native.Connect("session_resumed", Callable.From(value)); remove => Native.Disconnect("session_resumed", Callable.From(value)); }
     public static event System.Action ChangesSkipped { add => Native.Connect("changes_skipped", Callable.From(value)); remove => Native.Disconnect("changes_skipped", Callable.From(value)); }
-    public static event System.Action<long> WorldSaved { add => Native.Connect("world_saved", Callable.From(value)); remove => Native.Disconnect("world_saved", Callable.From(value)); }
+    public static event System.Action<Error> WorldSaved { add => Native.Connect("world_saved", Callable.From(value)); remove => Native.Disconnect("world_saved", Callable.From(value)); }
     public static event System.Action<long> ServerChanged { add => Native.Connect("server_changed", Callable.From(value)); remove => Native.Disconnect("server_changed", Callable.From(value)); }
     public static event System.Action SessionLeft { add => Native.Connect("session_left", Callable.From(value)); remove => Native.Disconnect("session_left", Callable.From(value)); }
     public static event System.Action<string, string> RoomListFailed { add => Native.Connect("room_list_failed", Callable.From(value)); remove => Native.Disconnect("room_list_failed", Callable.From(value)); }
@@ -244,13 +294,13 @@ public static class SyncedSession
     public static event System.Action<string> ReplayCut { add => Native.Connect("replay_cut", Callable.From(value)); remove => Native.Disconnect("replay_cut", Callable.From(value)); }
 }
 
-public sealed record SyncedSpawner(Node Native)
+public record SyncedSpawner(Node Native)
 {
     public SyncedSpawner() : this(ClassDB.Instantiate("SyncedSpawner").As<Node>()) { }
     public string[] SpawnableScenes { get => Native.Get("spawnable_scenes").As<string[]>(); set => Native.Set("spawnable_scenes", value); }
     public string[] SpawnProperties { get => Native.Get("spawn_properties").As<string[]>(); set => Native.Set("spawn_properties", value); }
     public NodePath SpawnPath { get => Native.Get("spawn_path").As<NodePath>(); set => Native.Set("spawn_path", value); }
-    public long SpawnAccess { get => Native.Get("spawn_access").As<long>(); set => Native.Set("spawn_access", value); }
+    public SyncedNode.Access SpawnAccess { get => Native.Get("spawn_access").As<SyncedNode.Access>(); set => Native.Set("spawn_access", (long)value); }
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
     public Callable SpawnFunction { get => Native.Get("spawn_function").As<Callable>(); set => Native.Set("spawn_function", value); }
     public void DespawnAll() => Native.Call("despawn_all");
@@ -261,7 +311,7 @@ public sealed record SyncedSpawner(Node Native)
     public event System.Action<Node> Despawned { add => Native.Connect("despawned", Callable.From(value)); remove => Native.Disconnect("despawned", Callable.From(value)); }
 }
 
-public sealed record SyncedTrajectory(RefCounted Native)
+public record SyncedTrajectory(RefCounted Native)
 {
     public long[] TimesUsec { get => Native.Get("times_usec").As<long[]>(); }
     public Vector3[] Positions { get => Native.Get("positions").As<Vector3[]>(); }
@@ -273,38 +323,34 @@ public sealed record SyncedTrajectory(RefCounted Native)
     public long Size() => Native.Call("size").As<long>();
 }
 
-public sealed record SyncedTransaction(RefCounted Native)
+public record SyncedTransaction(RefCounted Native)
 {
     public SyncedTransaction() : this(ClassDB.Instantiate("SyncedTransaction").As<RefCounted>()) { }
-    public SyncedTransaction CallMethod(SyncedNode node, StringName method, Array args = null) => Native.Call("call_method", node.Native, method, args ?? new()).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction CallMethod(SyncedNode node, StringName method, Array args = null) => Native.Call("call_method", node?.Native, method, args ?? new()).As<RefCounted>() is { } native ? new(native) : null;
     public long Commit() => Native.Call("commit").As<long>();
-    public SyncedTransaction Despawn(SyncedNode node) => Native.Call("despawn", node.Native).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction Despawn(SyncedNode node) => Native.Call("despawn", node?.Native).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedRoomTransaction InRoom(string room, string password = "") => Native.Call("in_room", room, password).As<RefCounted>() is { } native ? new(native) : null;
-    public SyncedTransaction Reparent(SyncedNode node, Node newParent) => Native.Call("reparent", node.Native, newParent).As<RefCounted>() is { } native ? new(native) : null;
-    public SyncedTransaction RequireExists(SyncedNode node) => Native.Call("require_exists", node.Native).As<RefCounted>() is { } native ? new(native) : null;
-    public SyncedTransaction RequireOwner(SyncedNode node, long playerId) => Native.Call("require_owner", node.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
-    public SyncedTransaction RequireVersion(SyncedNode node, string property, long version) => Native.Call("require_version", node.Native, property, version).As<RefCounted>() is { } native ? new(native) : null;
-    public SyncedTransaction SetProperty(SyncedNode node, string property, Variant value) => Native.Call("set_property", node.Native, property, value).As<RefCounted>() is { } native ? new(native) : null;
-    public SyncedTransaction TransferOwnership(SyncedNode node, long playerId) => Native.Call("transfer_ownership", node.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
-    public SyncedTransaction TransferToRoom(SyncedNode node, string room, string parentPath = "", string password = "") => Native.Call("transfer_to_room", node.Native, room, parentPath, password).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction Reparent(SyncedNode node, Node newParent) => Native.Call("reparent", node?.Native, newParent).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction RequireExists(SyncedNode node) => Native.Call("require_exists", node?.Native).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction RequireOwner(SyncedNode node, long playerId) => Native.Call("require_owner", node?.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction RequireVersion(SyncedNode node, string property, long version) => Native.Call("require_version", node?.Native, property, version).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction SetProperty(SyncedNode node, string property, Variant value) => Native.Call("set_property", node?.Native, property, value).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction TransferOwnership(SyncedNode node, long playerId) => Native.Call("transfer_ownership", node?.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction TransferToRoom(SyncedNode node, string room, string parentPath = "", string password = "") => Native.Call("transfer_to_room", node?.Native, room, parentPath, password).As<RefCounted>() is { } native ? new(native) : null;
 }
 
-public sealed record SyncedVoice(Node3D Native)
+public record SyncedVoice(Node3D Native)
 {
-    public const long ActivationVoice = 0;
-    public const long ActivationPushToTalk = 1;
-    public const long ActivationAlways = 2;
-    public const long ScopeRoom = 0;
-    public const long ScopeTeam = 1;
-    public const long ScopeChannel = 2;
+    public enum ActivationEnum : long { Voice = 0, PushToTalk = 1, Always = 2 }
+    public enum ScopeEnum : long { Room = 0, Team = 1, Channel = 2 }
     public SyncedVoice() : this(ClassDB.Instantiate("SyncedVoice").As<Node3D>()) { }
-    public long Activation { get => Native.Get("activation").As<long>(); set => Native.Set("activation", value); }
+    public SyncedVoice.ActivationEnum Activation { get => Native.Get("activation").As<SyncedVoice.ActivationEnum>(); set => Native.Set("activation", (long)value); }
     public StringName PushToTalkAction { get => Native.Get("push_to_talk_action").As<StringName>(); set => Native.Set("push_to_talk_action", value); }
     public bool Talking { get => Native.Get("talking").As<bool>(); set => Native.Set("talking", value); }
     public bool MicrophoneMuted { get => Native.Get("microphone_muted").As<bool>(); set => Native.Set("microphone_muted", value); }
     public long PlayerId { get => Native.Get("player_id").As<long>(); set => Native.Set("player_id", value); }
     public double MaxDistance { get => Native.Get("max_distance").As<double>(); set => Native.Set("max_distance", value); }
-    public long Scope { get => Native.Get("scope").As<long>(); set => Native.Set("scope", value); }
+    public SyncedVoice.ScopeEnum Scope { get => Native.Get("scope").As<SyncedVoice.ScopeEnum>(); set => Native.Set("scope", (long)value); }
     public long Channel { get => Native.Get("channel").As<long>(); set => Native.Set("channel", value); }
     public bool NoiseSuppression { get => Native.Get("noise_suppression").As<bool>(); set => Native.Set("noise_suppression", value); }
     public bool EchoCancellation { get => Native.Get("echo_cancellation").As<bool>(); set => Native.Set("echo_cancellation", value); }
@@ -313,15 +359,14 @@ public sealed record SyncedVoice(Node3D Native)
     public double GetLevel() => Native.Call("get_level").As<double>();
     public string GetMicrophoneFault() => Native.Call("get_microphone_fault").As<string>();
     public bool IsSpeaking() => Native.Call("is_speaking").As<bool>();
-    public event System.Action<bool> Speaking { add => Native.Connect("speaking", Callable.From(value)); remove => Native.Disconnect("speaking", Callable.From(value)); }
+    public event System.Action<bool> SpeakingChanged { add => Native.Connect("speaking_changed", Callable.From(value)); remove => Native.Disconnect("speaking_changed", Callable.From(value)); }
     public event System.Action<string, string> MicrophoneFailed { add => Native.Connect("microphone_failed", Callable.From(value)); remove => Native.Disconnect("microphone_failed", Callable.From(value)); }
     public event System.Action MicrophoneRecovered { add => Native.Connect("microphone_recovered", Callable.From(value)); remove => Native.Disconnect("microphone_recovered", Callable.From(value)); }
 }
 
-public sealed record SyncedXRTools(Node Native)
+public record SyncedXRTools(Node Native)
 {
     public SyncedXRTools() : this(ClassDB.Instantiate("SyncedXRTools").As<Node>()) { }
     public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
-    public Node3D GetSeenNode(StringName tracker) => Native.Call("get_seen_node", tracker).As<Node3D>();
     public event System.Action<Node3D, long> PickupDenied { add => Native.Connect("pickup_denied", Callable.From(value)); remove => Native.Disconnect("pickup_denied", Callable.From(value)); }
 }

@@ -1,8 +1,9 @@
 extends RefCounted
-## Generates the addon's C# classes from the extension's entries in ClassDB.
+## Generates the addon's C# classes from the extension's entries in ClassDB, and from its scripts.
 
+const ADDON := "res://addons/synced_node/"
 const HEAD := """// SyncedNode's C# classes. See docs/csharp.md for usage, and the editor's help (F1) for each member.
-// Generated from the extension by a test. Do not edit.
+// Generated from the addon by a test. Do not edit.
 #nullable disable
 using Godot;
 using Godot.Collections;
@@ -10,6 +11,19 @@ using Array = Godot.Collections.Array;
 """
 ## Classes that games do not use directly.
 const INTERNAL: Array[String] = ["SyncedDebugSource", "SyncedDriver", "SyncedOpenXrExtension", "SyncedSnapZone"]
+## The C# name of each script that games use.
+const SCRIPTS := {
+	"SyncedAvatar": "avatar/synced_avatar.gd", "SyncedAvatarBody": "avatar/body.gd", "SyncedLobby": "lobby/lobby.gd",
+	"SyncedLobby3D": "lobby/lobby_3d.gd", "SyncedPortMapping": "port_mapping/port_mapping.gd",
+}
+## The other scripts and folders. A C# class cannot extend the base class of tests.
+const INTERNAL_SCRIPTS: Array[String] = [
+	"avatar/rig.gd", "debugger", "editor", "lobby/keyboard.gd", "port_mapping/lease.gd", "testing", "xr_tools",
+]
+## The scripts that need no scene and no factory method.
+const CONSTRUCTED: Array[String] = ["SyncedAvatar"]
+## The members whose type is a script without a class name, which Godot reports as its base class.
+const SCRIPT_TYPES := {"get_avatar": "SyncedAvatarBody", "get_avatars": "SyncedAvatarBody", "lobby": "SyncedLobby"}
 ## The types whose C# name differs from Godot's.
 const TYPES := {
 	TYPE_NIL: "Variant", TYPE_BOOL: "bool", TYPE_INT: "long", TYPE_FLOAT: "double", TYPE_STRING: "string",
@@ -19,97 +33,193 @@ const TYPES := {
 
 
 static func classes() -> String:
-	var names := Array(ClassDB.get_class_list()).filter(_is_wrapped)
+	var names := Array(ClassDB.get_class_list()).filter(_is_wrapped) + SCRIPTS.keys()
 	names.sort()
-	return HEAD + "".join(names.map(_class))
+	return HEAD + "".join(names.map(func(name: String) -> String:
+		return _script_class(name) if name in SCRIPTS else _extension_class(name)))
+
+
+## Returns the addon's scripts that are in neither [constant SCRIPTS] nor [constant INTERNAL_SCRIPTS].
+static func unlisted_scripts(folder := "") -> Array:
+	var found := []
+	for entry in DirAccess.get_directories_at(ADDON + folder) + DirAccess.get_files_at(ADDON + folder):
+		var path := folder + entry
+		if path in INTERNAL_SCRIPTS or path in SCRIPTS.values():
+			continue
+		if DirAccess.dir_exists_absolute(ADDON + path):
+			found += unlisted_scripts(path + "/")
+		elif path.ends_with(".gd"):
+			found.append(path)
+	return found
 
 
 static func _is_wrapped(name: String) -> bool:
 	return name.begins_with("Synced") and "." not in name and name not in INTERNAL
 
 
-static func _class(name: String) -> String:
-	var base := ClassDB.get_parent_class(name)
-	var head := "sealed record %s(%s Native)" % [name, base]
-	var first := "%s() : this(ClassDB.Instantiate(\"%s\").As<%s>()) { }" % [name, name, base]
-	var prefix := "\n    public "
-	var members := _properties(name) + _methods(name) + ClassDB.class_get_signal_list(name, true).map(_event)
-	var constructors := [first] if ClassDB.can_instantiate(name) else []
-	if Engine.has_singleton(name):
-		head = "static class " + name
-		constructors = ["GodotObject Native { get; } = Engine.GetSingleton(\"%s\");" % name]
-		prefix += "static "
-	var constants := Array(ClassDB.class_get_integer_constant_list(name, true)).map(func(constant: String) -> String:
-		return "\n    public const long %s = %d;" % [constant.to_pascal_case(), ClassDB.class_get_integer_constant(name, constant)])
-	return "\npublic %s\n{%s%s%s\n}\n" % [head, "".join(constants), prefix, prefix.join(constructors + members)]
+static func _is_public(member: Dictionary) -> bool:
+	return not member.name.begins_with("_") and not member.name.begins_with("@")
 
 
-static func _properties(name: String) -> Array:
-	var properties := ClassDB.class_get_property_list(name, true).filter(func(property: Dictionary) -> bool:
-		return not ClassDB.class_get_property_getter(name, property.name).is_empty())
-	return properties.map(func(property: Dictionary) -> String:
-		var setter := " set => Native.Set(\"%s\", value);" % property.name
-		if ClassDB.class_get_property_setter(name, property.name).is_empty():
-			setter = ""
-		return "%s %s { get => Native.Get(\"%s\").As<%s>();%s }" % [
-			_type(property), property.name.to_pascal_case(), property.name, _type(property), setter])
-
-
-static func _methods(name: String) -> Array:
+static func _extension_class(name: String) -> String:
+	var base := _native_class(name)
 	var accessors := []
+	var members := []
 	for property in ClassDB.class_get_property_list(name, true):
-		accessors.append(ClassDB.class_get_property_getter(name, property.name))
-		accessors.append(ClassDB.class_get_property_setter(name, property.name))
-	var methods := ClassDB.class_get_method_list(name, true).filter(func(method: Dictionary) -> bool:
-		return not method.name.begins_with("_") and method.name not in accessors)
+		var getter := ClassDB.class_get_property_getter(name, property.name)
+		var setter := ClassDB.class_get_property_setter(name, property.name)
+		accessors += [getter, setter]
+		if property.usage & (PROPERTY_USAGE_GROUP | PROPERTY_USAGE_SUBGROUP) == 0:
+			members.append(_property(property, not setter.is_empty()))
+	members += _methods(ClassDB.class_get_method_list(name, true).filter(func(method: Dictionary) -> bool:
+		return method.name not in accessors))
+	members += ClassDB.class_get_signal_list(name, true).map(_event)
+	if Engine.has_singleton(name):
+		members.push_front("GodotObject Native { get; } = Engine.GetSingleton(\"%s\");" % name)
+		return _class("static class " + name, _constants(name) + members.map(func(member: String) -> String: return "static " + member))
+	if ClassDB.can_instantiate(name):
+		members.push_front("%s() : this(ClassDB.Instantiate(\"%s\").As<%s>()) { }" % [name, name, base])
+	return _class("record %s(%s Native)" % [name, base], _constants(name) + members)
+
+
+static func _script_class(name: String) -> String:
+	var script: GDScript = load(ADDON + SCRIPTS[name])
+	var loaded := "GD.Load<GDScript>(\"%s\")" % script.resource_path
+	var head := "record %s(%s Native)" % [name, _native_class(name)]
+	if _is_wrapped(script.get_instance_base_type()):
+		head += " : %s(Native)" % script.get_instance_base_type()
+	var members := []
+	if name in CONSTRUCTED:
+		members.append("%s() : this(%s.New().As<%s>()) { }" % [name, loaded, _native_class(name)])
+	var constants := script.get_script_constant_map()
+	for constant: String in constants:
+		if not constant.begins_with("_") and constants[constant] is not Script:
+			var type := _type({"type": typeof(constants[constant]), "class_name": "", "hint": PROPERTY_HINT_NONE})
+			members.append("static %s %s => %s.GetScriptConstantMap()[\"%s\"].As<%s>();" % [
+				type, constant.to_pascal_case(), loaded, constant, type])
+	for property in script.get_script_property_list().filter(_is_public):
+		if property.usage & PROPERTY_USAGE_SCRIPT_VARIABLE:
+			members.append(_property(property, true))
+	members += _methods(script.get_script_method_list(), loaded)
+	return _class(head, members + script.get_script_signal_list().filter(_is_public).map(_event))
+
+
+static func _class(head: String, members: Array) -> String:
+	return "\npublic %s\n{\n    public %s\n}\n" % [head, "\n    public ".join(members)]
+
+
+static func _constants(name: String) -> Array:
+	var members := []
+	for enum_name in ClassDB.class_get_enum_list(name, true):
+		var values := Array(ClassDB.class_get_enum_constants(name, enum_name, true)).map(func(constant: String) -> String:
+			var short := constant.trim_prefix(enum_name.to_snake_case().to_upper() + "_")
+			return "%s = %d" % [short.to_pascal_case(), ClassDB.class_get_integer_constant(name, constant)])
+		members.append("enum %s : long { %s }" % [_enum_name(name, enum_name), ", ".join(values)])
+	for constant in ClassDB.class_get_integer_constant_list(name, true):
+		if ClassDB.class_get_integer_constant_enum(name, constant, true).is_empty():
+			members.append("const long %s = %d;" % [constant.to_pascal_case(), ClassDB.class_get_integer_constant(name, constant)])
+	return members
+
+
+## As in Godot's own bindings, an enum that is named like a property gets a suffix.
+static func _enum_name(owner: String, name: String) -> String:
+	return name if ClassDB.class_get_property_getter(owner, name.to_snake_case()).is_empty() else name + "Enum"
+
+
+static func _property(property: Dictionary, has_setter: bool) -> String:
+	var value := _with_script_type(property, property.name)
+	var setter := " set => Native.Set(\"%s\", %s);" % [property.name, _to_variant(value, "value")] if has_setter else ""
+	return "%s %s { get => %s;%s }" % [
+		_wrapper_type(value), property.name.to_pascal_case(), _from_variant(value, "Native.Get(\"%s\")" % property.name), setter]
+
+
+## [param script] is the C# expression on which static methods are called.
+static func _methods(methods: Array, script := "") -> Array:
+	methods = methods.filter(_is_public)
 	# The extension registers methods in a different order in each build.
-	methods.sort_custom(func(one: Dictionary, other: Dictionary) -> bool: return one.name < other.name)
-	return methods.map(_method)
+	methods.sort_custom(func(one: Dictionary, other: Dictionary) -> bool: return str(one.name) < str(other.name))
+	return methods.map(func(method: Dictionary) -> String:
+		return "static " + _method(method, script) if method.flags & METHOD_FLAG_STATIC else _method(method, "Native"))
 
 
-static func _method(method: Dictionary) -> String:
+static func _method(method: Dictionary, receiver: String) -> String:
 	var required: int = method.args.size() - method.default_args.size()
 	var parameters := PackedStringArray()
 	var arguments := PackedStringArray(["\"%s\"" % method.name])
 	for index: int in method.args.size():
 		var argument: Dictionary = method.args[index]
 		var name: String = argument.name.to_camel_case()
+		if name == "event":
+			name = "@event"
 		var default := ""
-		if _is_wrapped(argument.class_name):
-			arguments.append(name + ".Native")
-		elif index >= required and argument.type in [TYPE_ARRAY, TYPE_DICTIONARY]:
+		if index >= required and argument.type in [TYPE_ARRAY, TYPE_DICTIONARY]:
 			default = " = null"
 			arguments.append(name + " ?? new()")
 		else:
-			default = "" if index < required else " = " + var_to_str(method.default_args[index - required])
-			arguments.append(name)
-		parameters.append("%s %s%s" % [argument.class_name if _is_wrapped(argument.class_name) else _type(argument), name, default])
-	var type := _type(method.return)
-	var result := "Native.Call(%s)" % ", ".join(arguments)
-	if _is_wrapped(method.return.class_name):
-		result += ".As<%s>() is { } native ? new(native) : null" % type
-		type = method.return.class_name
-	elif method.return.type == TYPE_NIL:
-		type = "void"
-	else:
-		result += ".As<%s>()" % type
-	return "%s %s(%s) => %s;" % [type, method.name.to_pascal_case(), ", ".join(parameters), result]
+			if index >= required:
+				var cast := "(%s)" % _type(argument) if _is_enum(argument) else ""
+				default = " = " + cast + var_to_str(method.default_args[index - required])
+			arguments.append(_to_variant(argument, name))
+		parameters.append("%s %s%s" % [_wrapper_type(argument), name, default])
+	var call := "%s.Call(%s)" % [receiver, ", ".join(arguments)]
+	var result := _with_script_type(method.return, method.name)
+	var is_void: bool = result.type == TYPE_NIL and result.usage & PROPERTY_USAGE_NIL_IS_VARIANT == 0
+	return "%s %s(%s) => %s;" % ["void" if is_void else _wrapper_type(result), method.name.to_pascal_case(),
+			", ".join(parameters), call if is_void else _from_variant(result, call)]
 
 
+## The arguments are not wrapped, because a handler could then not be disconnected.
 static func _event(event: Dictionary) -> String:
 	var types := ", ".join(event.args.map(_type))
 	return "event System.Action%s %s { add => Native.Connect(\"%s\", Callable.From(value)); remove => Native.Disconnect(\"%s\", Callable.From(value)); }" % [
 		"" if types.is_empty() else "<%s>" % types, event.name.to_pascal_case(), event.name, event.name]
 
 
-## Returns the type as Godot's C# bindings expose it. They do not know the extension's classes.
+static func _with_script_type(value: Dictionary, member: String) -> Dictionary:
+	return value.merged({"class_name": SCRIPT_TYPES[member]}, true) if member in SCRIPT_TYPES else value
+
+
+static func _is_enum(value: Dictionary) -> bool:
+	return value.type == TYPE_INT and not value.class_name.is_empty()
+
+
+static func _to_variant(value: Dictionary, expression: String) -> String:
+	if _is_enum(value):
+		return "(long)" + expression
+	return expression + "?.Native" if _is_wrapped(value.class_name) else expression
+
+
+static func _from_variant(value: Dictionary, expression: String) -> String:
+	if not _is_wrapped(value.class_name):
+		return "%s.As<%s>()" % [expression, _type(value)]
+	if value.type == TYPE_ARRAY:
+		return "System.Array.ConvertAll(%s.AsGodotObjectArray<%s>(), native => new %s(native))" % [expression, _type(value), value.class_name]
+	return "%s.As<%s>() is { } native ? new(native) : null" % [expression, _type(value)]
+
+
+static func _wrapper_type(value: Dictionary) -> String:
+	if not _is_wrapped(value.class_name):
+		return _type(value)
+	return value.class_name + ("[]" if value.type == TYPE_ARRAY else "")
+
+
+## Returns the type as Godot's C# bindings expose it. They do not know the addon's classes.
 static func _type(value: Dictionary) -> String:
-	if value.class_name.begins_with("Synced") and value.usage & PROPERTY_USAGE_CLASS_IS_ENUM:
-		return "long"
-	if _is_wrapped(value.class_name):
-		return ClassDB.get_parent_class(value.class_name)
-	if not value.class_name.is_empty():
-		return value.class_name
-	if value.hint == PROPERTY_HINT_ARRAY_TYPE:
-		return "Array<%s>" % value.hint_string
+	var name: String = value.class_name
+	if "." in name:
+		var owner := name.get_slice(".", 0)
+		return "%s.%s" % [owner, _enum_name(owner, name.get_slice(".", 1))]
+	if not name.is_empty() or value.type == TYPE_OBJECT:
+		return _native_class(name)
+	if value.type == TYPE_ARRAY and value.hint in [PROPERTY_HINT_ARRAY_TYPE, PROPERTY_HINT_TYPE_STRING]:
+		# An exported array has its element type after a colon.
+		return "Array<%s>" % value.hint_string.rsplit(":", true, 1)[-1]
 	return TYPES.get(value.type, type_string(value.type))
+
+
+static func _native_class(name: String) -> String:
+	if name in SCRIPTS:
+		name = (load(ADDON + SCRIPTS[name]) as GDScript).get_instance_base_type()
+	while _is_wrapped(name):
+		name = ClassDB.get_parent_class(name)
+	return "GodotObject" if name in ["", "Object"] else name
