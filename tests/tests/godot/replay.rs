@@ -273,7 +273,9 @@ await SyncedSession.session_left
 SyncedSession.play_recording({cut:?})
 SyncedSession.replay_speed = 16"
     ))?;
-    viewer.until(r#"journal.count("replay_cut") == 1 and hands().size() == 1"#)?;
+    viewer.until(r#"journal.count("replay_cut") == 1"#)?;
+    let at_cut = state(Path::new("."), &[&cut.to_string_lossy()])?;
+    assert_eq!(at_cut["digest"], viewer.get::<String>(WORLD_DIGEST)?);
     let reason: String = viewer.get(r#"journal.last("replay_cut")[0]"#)?;
     assert!(reason.contains("is cut off after"), "{reason}");
     assert!(viewer.get::<f64>("SyncedSession.get_replay_position()")? < length);
