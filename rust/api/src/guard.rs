@@ -11,7 +11,7 @@ use axum::{
     middleware::Next,
     response::{IntoResponse as _, Response},
 };
-use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use synced_protocol::{network::Network, rate_limit::TokenBucket, time::Micros};
 use synced_transport::clock;
 
@@ -21,6 +21,9 @@ use crate::{
     limits,
     token::Tokens,
 };
+
+/// Marks a request that another server passes on for the read-only token.
+pub(crate) const READ_ONLY: HeaderName = HeaderName::from_static("synced-read-only");
 
 /// Identifies the sender of each request, and limits its rate.
 #[derive(Debug)]
@@ -68,10 +71,10 @@ impl Guard {
     }
 
     fn access(&self, caller: &Caller, headers: &HeaderMap) -> Access {
-        if caller.certificate().is_some() {
-            return Access::Certificate;
-        }
+        let is_certified = caller.certificate().is_some();
         match (&self.tokens, bearer(headers)) {
+            _ if is_certified && headers.contains_key(READ_ONLY) => Access::ReadOnly,
+            _ if is_certified => Access::Certificate,
             (Some(tokens), Some(shown)) if tokens.operator.matches(shown) => Access::Operator,
             (Some(tokens), Some(shown)) if tokens.read_only.matches(shown) => Access::ReadOnly,
             _ => Access::Anonymous,
@@ -146,7 +149,22 @@ async fn as_json_error(response: Response) -> Response {
 
 #[cfg(test)]
 mod tests {
+    use synced_protocol::id::ServerId;
+    use synced_transport::cluster::Subject;
+
     use super::*;
+
+    #[test]
+    fn a_request_that_is_passed_on_stays_read_only() {
+        let marked = HeaderMap::from_iter([(READ_ONLY, HeaderValue::from(1))]);
+        let access = |certificate, headers: &HeaderMap| {
+            Guard::new(None).access(&Caller::new([10, 0, 0, 1].into(), certificate), headers)
+        };
+        let server = Some(Subject::Server(ServerId(2)));
+        assert_eq!(access(server, &HeaderMap::new()), Access::Certificate);
+        assert_eq!(access(server, &marked), Access::ReadOnly);
+        assert_eq!(access(None, &marked), Access::Anonymous);
+    }
 
     #[test]
     fn strangers_use_up_only_their_own_rate_and_bounded_memory() {

@@ -59,6 +59,8 @@ pub const HOPS_MAX: u8 = 2;
 
 /// The maximum number of event streams and recordings of one server. Each has a copy of its world.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
+/// How many of them the read-only token may have, so that the others remain for the operator.
+pub const READER_SUBSCRIPTIONS_MAX: usize = 32;
 /// The size of the log entries that may wait for one stream, in bytes. A reader that falls further
 /// behind continues with a snapshot.
 pub const SUBSCRIPTION_BYTES_MAX: usize = 4 * 1024 * 1024;

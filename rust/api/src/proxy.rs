@@ -11,8 +11,9 @@ use http::{HeaderName, Method};
 use tokio::time;
 
 use crate::{
-    caller::Caller,
+    caller::{Access, Caller},
     error::{ApiError, Elsewhere},
+    guard::READ_ONLY,
     limits,
     state::ApiState,
 };
@@ -25,6 +26,7 @@ const HOPS: HeaderName = HeaderName::from_static("synced-hops");
 pub(crate) async fn pass_on(
     State(state): State<ApiState>,
     Extension(caller): Extension<Caller>,
+    Extension(access): Extension<Access>,
     request: Request,
     next: Next,
 ) -> Result<Response, ApiError> {
@@ -42,7 +44,10 @@ pub(crate) async fn pass_on(
     let Some(Elsewhere(address)) = elsewhere.filter(|_| can_pass_on) else {
         return Ok(response);
     };
-    let request = http::Request::get(uri).header(HOPS, u16::from(hops + 1));
+    let mut request = http::Request::get(uri).header(HOPS, u16::from(hops + 1));
+    if access == Access::ReadOnly {
+        request = request.header(READ_ONLY, 1);
+    }
     let request = request.body(Bytes::new()).map_err(ApiError::internal)?;
     let response = state.client().stream(&address, request);
     let response = time::timeout(limits::OWN_RESPONSE_TIMEOUT, response).await;

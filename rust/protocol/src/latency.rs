@@ -14,7 +14,7 @@ pub const MAX_LATENCY_US: u64 = 60_000_000;
 /// histogram is serialized as pairs of value and count.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(from = "Vec<(u64, u64)>", into = "Vec<(u64, u64)>")]
-pub struct LatencyHistogram<const DIGITS: u8 = 2>(Histogram<u32>);
+pub struct LatencyHistogram<const DIGITS: u8 = 2>(Histogram<u64>);
 
 /// Percentiles of a latency, in microseconds.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,7 +97,6 @@ impl<const DIGITS: u8> From<Vec<(u64, u64)>> for LatencyHistogram<DIGITS> {
     fn from(pairs: Vec<(u64, u64)>) -> Self {
         let mut histogram = Self::default();
         for (value, count) in pairs {
-            let count = u32::try_from(count).unwrap_or(u32::MAX);
             histogram.0.saturating_record_n(value, count);
         }
         histogram
@@ -108,7 +107,7 @@ impl<const DIGITS: u8> From<LatencyHistogram<DIGITS>> for Vec<(u64, u64)> {
     fn from(histogram: LatencyHistogram<DIGITS>) -> Self {
         let recorded = histogram.0.iter_recorded();
         recorded
-            .map(|step| (step.value_iterated_to(), step.count_at_value().into()))
+            .map(|step| (step.value_iterated_to(), step.count_at_value()))
             .collect()
     }
 }
@@ -140,6 +139,13 @@ mod tests {
         assert!((low.mean_ms() - 50.5).abs() < 0.1);
         assert!((low.quantile_ms(0.5) - 50.0).abs() < 0.1);
         assert!((low.quantile_ms(0.99) - 99.0).abs() < 0.1);
+    }
+
+    #[test]
+    fn a_bucket_counts_past_32_bits() {
+        let mut histogram = LatencyHistogram::<2>::from(vec![(100, u32::MAX.into())]);
+        histogram.record(Micros(100));
+        assert_eq!(Vec::from(histogram), [(100, 1 << 32)]);
     }
 
     #[test]

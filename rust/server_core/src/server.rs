@@ -251,14 +251,17 @@ impl Server {
         watched
     }
 
-    /// Keeps a watched room in memory for another moment, even if it has no players. Until the next
-    /// call, its live data is reported only if `wants_live`.
-    pub fn keep_watching(&mut self, now: Micros, room: GroupId, wants_live: bool) {
-        self.feed.set_watches_live(room, wants_live);
+    /// Keeps a watched room in memory for another moment, even if it has no players.
+    pub fn keep_loaded(&mut self, now: Micros, room: GroupId) {
         self.cluster.record_time(now);
         let (rooms, _, mut io) = self.split(now);
         rooms.keep_awake(room, &mut io);
         self.process_log(now);
+    }
+
+    /// Sets whether the live data of a watched room is reported too.
+    pub fn watch_live(&mut self, room: GroupId, wants_live: bool) {
+        self.feed.set_watches_live(room, wants_live);
     }
 
     /// Ends the effect of [`watch`](Self::watch).

@@ -126,6 +126,8 @@ pub const TCP_ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 pub const TUNNEL_HEAD_BYTES_MAX: usize = 8 * 1024;
 /// A tunnel is closed when it has received no packet, or could send nothing, for this long.
 pub const TUNNEL_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A server closes a tunnel that no established connection has used for this long.
+pub const TUNNEL_UNUSED_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a packet may wait for a tunnel before it is dropped.
 pub const TUNNEL_PACKET_AGE_MAX: Duration = Duration::from_millis(100);
 /// The maximum number of packets that wait for one tunnel: a whole congestion window.
@@ -253,4 +255,8 @@ const _: () = assert!(3 * KEEP_ALIVE_INTERVAL.as_millis() < IDLE_TIMEOUT.as_mill
 const _: () = assert!(2 * KEEP_ALIVE_INTERVAL.as_millis() <= PATH_SILENCE_MAX.as_millis());
 const _: () = assert!(2 * PATH_SILENCE_MAX.as_millis() < IDLE_TIMEOUT.as_millis());
 const _: () = assert!(IDLE_TIMEOUT.as_millis() < TUNNEL_IDLE_TIMEOUT.as_millis());
+const _: () = assert!(
+    HANDSHAKE_TIMEOUT.as_secs() + 2 * PATH_STATS_INTERVAL.as_secs()
+        < TUNNEL_UNUSED_TIMEOUT.as_secs()
+);
 const _: () = assert!(CONNECTION_ATTEMPT_DELAY.as_millis() < CONNECT_TIMEOUT.as_millis());

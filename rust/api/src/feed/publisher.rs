@@ -8,16 +8,26 @@ use synced_protocol::{id::GroupId, time::Micros};
 use synced_server_core::Server;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
-use crate::limits::{SUBSCRIPTION_BYTES_MAX, SUBSCRIPTIONS_MAX};
+use crate::{
+    caller::Access,
+    limits::{READER_SUBSCRIPTIONS_MAX, SUBSCRIPTION_BYTES_MAX, SUBSCRIPTIONS_MAX},
+};
 
 /// How often watched rooms are kept in memory, and ended subscriptions are removed.
 const RENEWAL_INTERVAL: Micros = Micros::from_millis(500);
 
+/// What a subscriber asks for, and with which token.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Interest {
+    pub(super) room: RoomName,
+    pub(super) wants_live: bool,
+    pub(super) access: Access,
+}
+
 /// A request to follow a room. The error is the response to an admin request.
 #[derive(Debug)]
 pub(super) struct Request {
-    pub(super) room: RoomName,
-    pub(super) wants_live: bool,
+    pub(super) interest: Interest,
     pub(super) reply: oneshot::Sender<Result<(Follower, Items), Value>>,
 }
 
@@ -37,7 +47,7 @@ pub struct FeedPublisher {
 #[derive(Debug)]
 struct Subscriber {
     room: GroupId,
-    wants_live: bool,
+    interest: Interest,
     items: mpsc::UnboundedSender<(FeedItem, OwnedSemaphorePermit)>,
     /// One permit for each byte that may wait for the subscriber.
     memory: Arc<Semaphore>,
@@ -57,13 +67,8 @@ impl FeedPublisher {
     /// empty.
     pub fn on_woken(&mut self, now: Micros, server: &mut Server) {
         // A request copies the index of a world, so commits get their turn between two of them.
-        if let Ok(Request {
-            room,
-            wants_live,
-            reply,
-        }) = self.requests.try_recv()
-        {
-            let _ = reply.send(self.subscribe(now, room, wants_live, server));
+        if let Ok(Request { interest, reply }) = self.requests.try_recv() {
+            let _ = reply.send(self.subscribe(now, interest, server));
         }
         if !self.watched.is_empty() && self.renews_at <= now {
             self.renews_at = now + RENEWAL_INTERVAL;
@@ -71,9 +76,11 @@ impl FeedPublisher {
                 .retain(|subscriber| !subscriber.items.is_closed());
             self.watched.retain(|&room| {
                 let of_room = || self.subscribers.iter().filter(|it| it.room == room);
-                server.keep_watching(now, room, of_room().any(|it| it.wants_live));
+                server.watch_live(room, of_room().any(|it| it.interest.wants_live));
                 let is_wanted = of_room().next().is_some();
-                if !is_wanted {
+                if is_wanted {
+                    server.keep_loaded(now, room);
+                } else {
                     server.unwatch(room);
                 }
                 is_wanted
@@ -102,38 +109,49 @@ impl FeedPublisher {
     fn subscribe(
         &mut self,
         now: Micros,
-        name: RoomName,
-        wants_live: bool,
+        interest: Interest,
         server: &mut Server,
     ) -> Result<(Follower, Items), Value> {
         self.subscribers
             .retain(|subscriber| !subscriber.items.is_closed());
-        if self.subscribers.len() >= SUBSCRIPTIONS_MAX {
-            return Err(
-                json!({"error": format!("this server already serves {SUBSCRIPTIONS_MAX} streams: close some, or read an export instead"), "leader": null}),
+        if let Some((limit, holder)) = self.exceeded_limit(interest.access) {
+            let error = format!(
+                "{holder} already has {limit} streams: close some, or read an export instead"
             );
+            return Err(json!({"error": error, "leader": null}));
         }
-        let (room, follower) = server.watch(now, name.0.map(|code| code.to_string()).as_deref())?;
+        let code = interest.room.0.map(|code| code.to_string());
+        let (room, follower) = server.watch(now, code.as_deref())?;
         if !self.watched.contains(&room) {
             self.watched.push(room);
         }
-        if wants_live {
-            server.keep_watching(now, room, true);
+        if interest.wants_live {
+            server.watch_live(room, true);
         }
         let (items, received) = mpsc::unbounded_channel();
         self.subscribers.push(Subscriber {
             room,
-            wants_live,
+            interest,
             items,
             memory: Arc::new(Semaphore::new(SUBSCRIPTION_BYTES_MAX)),
         });
         Ok((follower, received))
     }
+
+    /// Returns the limit that another subscriber would exceed, and whom it applies to.
+    fn exceeded_limit(&self, access: Access) -> Option<(usize, &'static str)> {
+        let subscribers = self.subscribers.iter();
+        let readers = subscribers.filter(|it| it.interest.access == Access::ReadOnly);
+        if access == Access::ReadOnly && readers.count() >= READER_SUBSCRIPTIONS_MAX {
+            return Some((READER_SUBSCRIPTIONS_MAX, "the read-only token"));
+        }
+        (self.subscribers.len() >= SUBSCRIPTIONS_MAX).then_some((SUBSCRIPTIONS_MAX, "this server"))
+    }
 }
 
 impl Subscriber {
     fn send(&self, item: &FeedItem) -> Option<()> {
-        if matches!(item, FeedItem::Live(..)) && !self.wants_live {
+        if matches!(item, FeedItem::Live(..)) && !self.interest.wants_live {
             return Some(());
         }
         let bytes = u32::try_from(item.bytes()).ok()?;

@@ -10,8 +10,8 @@ use tokio::{
     time::{self, Instant},
 };
 
-use super::publisher::{FeedPublisher, Items, Request};
-use crate::{error::ApiError, limits};
+use super::publisher::{FeedPublisher, Interest, Items, Request};
+use crate::{caller::Access, error::ApiError, limits};
 
 /// The delay before a room that is starting is asked for again.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
@@ -36,8 +36,7 @@ impl Feed {
 #[derive(Debug)]
 pub(crate) struct Subscription {
     feed: Feed,
-    room: RoomName,
-    wants_live: bool,
+    interest: Interest,
     follower: Follower,
     items: Items,
 }
@@ -56,35 +55,36 @@ pub(crate) enum Step {
 }
 
 impl Subscription {
-    /// Starts with the present state of the room with this code, or of `default`.
+    /// Starts with the present state of the room with this code, or of `default`. With
+    /// `wants_live`, the steps include the room's live data.
     ///
     /// # Errors
     /// Fails if there is no such room. Unless this server leads it, the error names another server.
-    pub(crate) async fn open(feed: &Feed, room: &str) -> Result<Self, ApiError> {
-        Self::open_with(feed, room, false).await
-    }
-
-    /// Like [`open`](Self::open). With `wants_live`, the steps include the room's live data.
-    pub(crate) async fn open_with(
+    pub(crate) async fn open(
         feed: &Feed,
         room: &str,
+        access: Access,
         wants_live: bool,
     ) -> Result<Self, ApiError> {
         let room = room.parse().map_err(|error| {
             ApiError::not_found(format_args!("{room:?} is not a room code: {error}"))
         })?;
-        let (follower, items) = subscribe(feed, room, wants_live).await?;
-        Ok(Self {
-            feed: feed.clone(),
+        let interest = Interest {
             room,
             wants_live,
+            access,
+        };
+        let (follower, items) = subscribe(feed, interest).await?;
+        Ok(Self {
+            feed: feed.clone(),
+            interest,
             follower,
             items,
         })
     }
 
     pub(crate) const fn room(&self) -> RoomName {
-        self.room
+        self.interest.room
     }
 
     pub(crate) const fn follower(&self) -> &Follower {
@@ -116,8 +116,7 @@ impl Subscription {
                     None
                 }
                 None => {
-                    let (present, items) =
-                        subscribe(&self.feed, self.room, self.wants_live).await?;
+                    let (present, items) = subscribe(&self.feed, self.interest).await?;
                     self.items = items;
                     self.follower
                         .replace(present.world(), present.time())
@@ -131,19 +130,11 @@ impl Subscription {
     }
 }
 
-async fn subscribe(
-    feed: &Feed,
-    room: RoomName,
-    wants_live: bool,
-) -> Result<(Follower, Items), ApiError> {
+async fn subscribe(feed: &Feed, interest: Interest) -> Result<(Follower, Items), ApiError> {
     let deadline = Instant::now() + limits::LEADER_TIMEOUT;
     loop {
         let (reply, replied) = oneshot::channel();
-        let _ = feed.requests.send(Request {
-            room,
-            wants_live,
-            reply,
-        });
+        let _ = feed.requests.send(Request { interest, reply });
         feed.waker.wake();
         let replied = time::timeout(limits::OWN_RESPONSE_TIMEOUT, replied).await;
         let Ok(Ok(result)) = replied else {

@@ -3,6 +3,7 @@
 use std::{convert::Infallible, time::Duration};
 
 use axum::{
+    Extension,
     body::Body,
     extract::{Path, State},
     response::IntoResponse,
@@ -17,6 +18,7 @@ use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
+    caller::Access,
     error::ApiError,
     feed::subscription::{Step, Subscription},
     state::ApiState,
@@ -94,9 +96,10 @@ struct StateNode {
 )]
 async fn get_state(
     State(state): State<ApiState>,
+    Extension(access): Extension<Access>,
     Path(room): Path<String>,
 ) -> Result<impl IntoResponse, ApiError> {
-    let subscription = Subscription::open(state.feed(), &room).await?;
+    let subscription = Subscription::open(state.feed(), &room, access, false).await?;
     let text = task::spawn_blocking(move || {
         serde_json::to_string(&json::room(subscription.follower().world()))
     });
@@ -120,9 +123,10 @@ async fn get_state(
 )]
 async fn stream_events(
     State(state): State<ApiState>,
+    Extension(access): Extension<Access>,
     Path(room): Path<String>,
 ) -> Result<impl IntoResponse, ApiError> {
-    let subscription = Subscription::open(state.feed(), &room).await?;
+    let subscription = Subscription::open(state.feed(), &room, access, false).await?;
     let writer = EventWriter::new(subscription.room(), &Default::default());
     let first = Some(Step::Replaced(SnapshotReason::Start));
     let messages = stream::unfold(Some((subscription, writer, first)), async |open| {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::{
+    Extension,
     body::Body,
     extract::{Path, Query, State},
     response::IntoResponse,
@@ -22,6 +23,7 @@ use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
+    caller::Access,
     error::ApiError,
     feed::subscription::{Step, Subscription},
     state::ApiState,
@@ -41,7 +43,7 @@ struct RecordingQuery {
     live: bool,
 }
 
-/// Record a room
+/// Records a room.
 ///
 /// The body is a file for `synced state` and `SyncedSession.play_recording()`. It is complete if
 /// the room closes, and is cut off if the room leaves the answering server. A reader that falls
@@ -55,13 +57,14 @@ struct RecordingQuery {
 )]
 async fn stream_recording(
     State(state): State<ApiState>,
+    Extension(access): Extension<Access>,
     Path(room): Path<String>,
     Query(RecordingQuery { live }): Query<RecordingQuery>,
 ) -> Result<impl IntoResponse, ApiError> {
     let listed = state.ask_here(&json!({"do": "room", "room": room})).await?;
     let [name, version] =
         ["game", "game_version"].map(|key| listed[key].as_str().unwrap_or_default().to_owned());
-    let subscription = Subscription::open_with(state.feed(), &room, live).await?;
+    let subscription = Subscription::open(state.feed(), &room, access, live).await?;
     let description = Description {
         game: Game { name, version },
         room: subscription.room().0,

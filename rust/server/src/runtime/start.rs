@@ -1,6 +1,6 @@
 //! Starts a server, standalone or in a cluster, and runs it until it is asked to stop.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::Ipv4Addr;
 
 use synced_api::{ApiServer, Feed};
 use synced_transport::{
@@ -17,7 +17,7 @@ use super::{
     deployment::{Deployment, OpenedServer},
     export::Export,
     feed_readers::FeedReaders,
-    game_servers::GameServers,
+    game_servers::{self, GameServers},
     mod_files::ModFiles,
     monitored_server::{MonitoredServer, ServerControl},
     scene_rules,
@@ -39,6 +39,7 @@ pub(crate) fn run(
     until_input_ends: bool,
     has_dashboard: bool,
 ) -> Result<(), Failure> {
+    game_servers::check_programs(&config.settings)?;
     let runtime = runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Failure::internal)?;
     // Listen before anything is printed, so that no early signal is missed.
@@ -146,10 +147,9 @@ fn game_server_url(
     invitation: &ServerAddress,
 ) -> String {
     let mut near = players.local_addr();
-    match near.ip() {
-        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => near.set_ip(Ipv4Addr::LOCALHOST.into()),
-        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => near.set_ip(Ipv6Addr::LOCALHOST.into()),
-        _ => {}
+    if near.ip().is_unspecified() {
+        // "[::]" accepts IPv4 too, and a container often has no "::1".
+        near.set_ip(Ipv4Addr::LOCALHOST.into());
     }
     // A given certificate is renewed while the server runs, so it cannot be pinned.
     let is_pinned = config.certificate == Certificate::Own;

@@ -301,6 +301,21 @@ fn invalid_requests_get_json_errors() {
 }
 
 #[test]
+fn the_read_only_token_leaves_streams_for_the_operator() {
+    let folder = folder("api_streams");
+    let (server, api) = Api::start(&folder, &[]);
+    let reader = api.with_token(&ask(&folder, &["api-token", "--read-only"]).0);
+    let open = |api: &Api| api.send("GET", "/v1/rooms/default/events", &[], "");
+    let streams: Vec<_> = (0..limits::READER_SUBSCRIPTIONS_MAX)
+        .map(|_| open(&reader))
+        .collect();
+    assert!(streams.iter().all(|stream| stream.status() == 200));
+    assert_eq!(open(&reader).status(), 503);
+    assert_eq!(open(&api).status(), 200);
+    server.stop();
+}
+
+#[test]
 fn strangers_who_flood_the_api_do_not_lock_the_operator_out() {
     let (server, api) = Api::start(&folder("api_flood"), &[]);
     let connect = || TcpStream::connect(api.url.trim_start_matches("http://")).unwrap();

@@ -153,6 +153,20 @@ fn the_error_names_an_invalid_key_file() {
 }
 
 #[test]
+fn a_missing_game_server_program_is_reported_at_startup() {
+    let folder = folder("a_missing_game_server");
+    fs::write(folder.join("not_executable"), "").unwrap();
+    for program in ["./missing", "missing-in-path", "./not_executable"] {
+        let text = fails(&folder, &basic_and(&["--game-server", program]), 3);
+        assert!(
+            text.contains(&format!("game_server: {program:?}")),
+            "{text}"
+        );
+    }
+    Server::start(&folder, &["--game-server", "sh -c true"]).stop();
+}
+
+#[test]
 fn an_unwritable_stats_file_is_reported_at_startup() {
     let folder = folder("a_stats_file");
     let text = fails(

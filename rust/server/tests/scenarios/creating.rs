@@ -92,8 +92,8 @@ fn remote_servers_advertise_their_host_and_listen_on_all_addresses() {
     );
     let server = fs::read_to_string(folder.join("cups/server-2/server.toml")).unwrap();
     for line in [
-        "listen = \"0.0.0.0:4870\"",
-        "peer_listen = \"0.0.0.0:4970\"",
+        "listen = \"[::]:4870\"",
+        "peer_listen = \"[::]:4970\"",
         "2 b.example:4970 b.example:4870",
     ] {
         assert!(server.contains(line), "{server}");

@@ -1,6 +1,6 @@
 //! `synced serve` from its start to its stop, with a player.
 
-use std::{fs, path::Path};
+use std::{fs, net::UdpSocket, path::Path};
 
 use crate::support::{
     Server, error_text, folder,
@@ -91,6 +91,24 @@ fn a_wildcard_listen_address_is_not_used_in_the_invitation() {
         "{}",
         server.invitation
     );
+    server.stop();
+}
+
+#[test]
+fn the_default_address_accepts_ipv4_and_ipv6() {
+    let folder = folder("the_default_address");
+    let defaults = run(&mut synced(&folder, &["serve", "--print-default"])).stdout;
+    let free_port = String::from_utf8(defaults).unwrap().replace(":4870", ":0");
+    fs::write(folder.join("synced.toml"), free_port).unwrap();
+    let arguments = ["serve", "--game", "cups", "--config", "synced.toml"];
+    let server = Server::listening(synced(&folder, &arguments));
+    let (_, port) = server.address.rsplit_once(':').unwrap();
+    let has_ipv6 = UdpSocket::bind("[::1]:0").is_ok();
+    for host in ["127.0.0.1"].into_iter().chain(has_ipv6.then_some("[::1]")) {
+        let url = format!("synced://{host}:{port}#sha256={}", server.fingerprint);
+        let (_player, events) = connect(&url, "", "");
+        assert_eq!(events.recv(), Ok(PlayerEvent::Welcome), "{host}");
+    }
     server.stop();
 }
 

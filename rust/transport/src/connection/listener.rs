@@ -6,7 +6,10 @@ use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, ServerConfig};
 
 use crate::{
     error::TransportError,
-    socket::{bound::BoundSocket, simulated::PacketNetwork},
+    socket::{
+        bound::{BoundSocket, bind_or_ipv4},
+        simulated::PacketNetwork,
+    },
 };
 
 /// A bound socket with its QUIC configuration. Binding needs no runtime.
@@ -24,7 +27,8 @@ impl Listener {
         configs: (EndpointConfig, ServerConfig),
     ) -> Result<Self, TransportError> {
         let bind_error = |source| TransportError::Bind { listen, source };
-        let socket = BoundSocket::at(listen, network).map_err(bind_error)?;
+        let socket = bind_or_ipv4(listen, |address| BoundSocket::at(address, network));
+        let socket = socket.map_err(bind_error)?;
         Ok(Self {
             local_addr: socket.local_addr().map_err(bind_error)?,
             socket,

@@ -120,6 +120,11 @@ where
         self.connections.contains_key(&id)
     }
 
+    /// Returns the address that a connection uses now.
+    pub(crate) fn remote(&self, id: I) -> Option<SocketAddr> {
+        Some(self.handle(id)?.connection().remote_address())
+    }
+
     /// Starts to serve a connection. The id must not be in use.
     pub(crate) fn insert(&mut self, id: I, established: EstablishedConnection) {
         self.last_serial += 1;

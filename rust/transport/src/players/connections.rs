@@ -47,6 +47,8 @@ pub(crate) struct PlayerConnections {
     attempts: BTreeMap<ConnectionId, AbortHandle>,
     /// For each connection of a client that can fall back to TCP, whether it has.
     tunneled: BTreeMap<ConnectionId, Arc<AtomicBool>>,
+    /// The tunnels of a server with a TCP port.
+    tunnels: Option<Arc<Tunnels>>,
 }
 
 impl PlayerConnections {
@@ -54,6 +56,7 @@ impl PlayerConnections {
         Self {
             manager: ConnectionManager::new(&PLAYER_POLICY, CloseCode::Done, stats),
             connector: Some(Arc::new(connector)),
+            tunnels: None,
             tunneled: BTreeMap::new(),
             attempts: BTreeMap::new(),
         }
@@ -72,7 +75,8 @@ impl PlayerConnections {
         let mut manager = ConnectionManager::new(policy, shutdown_code, stats.clone());
         let acceptor = PlayerAcceptor::new(manager.sender(), stats, http);
         let accept = move |incoming, slot| acceptor.clone().accept(incoming, slot);
-        let client_of = move |remote: SocketAddr| match &tunnels {
+        let known = tunnels.clone();
+        let client_of = move |remote: SocketAddr| match &known {
             Some(tunnels) => tunnels.client(remote),
             None => remote.ip(),
         };
@@ -80,6 +84,7 @@ impl PlayerConnections {
         Self {
             manager,
             connector: None,
+            tunnels,
             tunneled: BTreeMap::new(),
             attempts: BTreeMap::new(),
         }
@@ -183,10 +188,15 @@ impl<L: Logic + Send> ConnectionGroup<L> for PlayerConnections {
                     limit,
                 }))
             }
-            ConnectionEvent::Path(key, stats) => Some(Event::Measured(Measurement::Path {
-                connection: key.id,
-                stats,
-            })),
+            ConnectionEvent::Path(key, stats) => {
+                if let Some((tunnels, remote)) =
+                    self.tunnels.as_ref().zip(self.manager.remote(key.id))
+                {
+                    tunnels.keep_open(remote);
+                }
+                let connection = key.id;
+                Some(Event::Measured(Measurement::Path { connection, stats }))
+            }
             ConnectionEvent::Closed(key, end) => {
                 self.tunneled.remove(&key.id);
                 Some(closed(key.id, close_reason(end)))

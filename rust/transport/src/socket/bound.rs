@@ -118,6 +118,20 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
     Ok(socket.into())
 }
 
+/// Binds a server's address. On a machine without IPv6, `0.0.0.0` takes the place of `[::]`.
+pub(crate) fn bind_or_ipv4<T>(
+    address: SocketAddr,
+    bind: impl Fn(SocketAddr) -> io::Result<T>,
+) -> io::Result<T> {
+    bind(address).or_else(|error| {
+        // Systems report the lack of IPv6 in different ways, most of which have no `ErrorKind`.
+        if address.ip() != Ipv6Addr::UNSPECIFIED || error.kind() == io::ErrorKind::AddrInUse {
+            return Err(error);
+        }
+        bind((Ipv4Addr::UNSPECIFIED, address.port()).into())
+    })
+}
+
 /// Enlarges the socket's buffers. Packets from many clients can arrive before the thread wakes up,
 /// and packets that overflow the buffer are lost.
 fn enlarge_buffers(socket: &Socket) {
@@ -143,6 +157,18 @@ mod tests {
         let first = bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let again = bind(first.local_addr().unwrap());
         assert_eq!(again.unwrap_err().kind(), io::ErrorKind::AddrInUse);
+    }
+
+    #[test]
+    fn only_the_unspecified_ipv6_address_falls_back_to_ipv4() {
+        let bound = |address: &str, error: io::ErrorKind| {
+            let bind = |it: SocketAddr| it.is_ipv4().then(|| it.to_string()).ok_or(error.into());
+            bind_or_ipv4(address.parse().unwrap(), bind).ok()
+        };
+        let fallback = bound("[::]:7", io::ErrorKind::Unsupported);
+        assert_eq!(fallback.as_deref(), Some("0.0.0.0:7"));
+        assert_eq!(bound("[::]:7", io::ErrorKind::AddrInUse), None);
+        assert_eq!(bound("[::1]:7", io::ErrorKind::Unsupported), None);
     }
 
     #[test]

@@ -29,6 +29,8 @@ pub(super) enum TunnelEnd {
     Closed,
     #[error("idle or stalled for too long")]
     TimedOut(#[from] Elapsed),
+    #[error("no connection uses it")]
+    Unused,
     #[error("too many messages that are not packets")]
     Flooded,
     #[error(transparent)]

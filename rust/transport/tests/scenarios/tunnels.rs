@@ -10,7 +10,7 @@ use std::{
 use synced_protocol::link::{CloseReason, Event};
 use synced_transport::{
     ClientEndpointConfig, Fingerprint, ServerEndpoint, ServerEndpointConfig, TcpConfig,
-    TransportError,
+    TransportError, limits::TUNNEL_UNUSED_TIMEOUT,
 };
 
 use crate::support::{
@@ -83,6 +83,19 @@ fn a_connection_moves_between_tcp_and_udp_and_loses_no_frame() {
                 }
             }
         }
+    }
+}
+
+#[test]
+#[ignore = "outlasts a timeout of ten seconds"]
+fn a_connection_keeps_its_tunnel_open() {
+    let site = Firewalled::start(&TcpConfig::default());
+    let client = site.client("");
+    client.connected();
+    let end = Instant::now() + TUNNEL_UNUSED_TIMEOUT + Duration::from_secs(2);
+    while Instant::now() < end {
+        assert_ne!(site.server.handle.stats().counters().tunnels, 0);
+        thread::sleep(Duration::from_millis(5));
     }
 }
 

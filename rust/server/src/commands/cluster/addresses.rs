@@ -136,8 +136,8 @@ fn address(flag: &str, host: &str, port: u16) -> Result<String, Failure> {
     public_address.map_err(|error| Failure::configuration(format_args!("{flag}: {error}")))
 }
 
-/// Returns the listen address for a server reachable at `reached`: the same address for loopback,
-/// and otherwise the wildcard address.
+/// Returns the listen address for a server reachable at `public_address`: the same address for
+/// loopback, and otherwise the wildcard address.
 pub(crate) fn listen_for(public_address: &str) -> String {
     if let Ok(address) = public_address.parse::<SocketAddr>() {
         return match address {
@@ -152,7 +152,7 @@ pub(crate) fn listen_for(public_address: &str) -> String {
     if host == "localhost" {
         format!("127.0.0.1:{port}")
     } else {
-        format!("0.0.0.0:{port}")
+        format!("[::]:{port}")
     }
 }
 
@@ -219,7 +219,7 @@ mod tests {
             ("localhost:1", "127.0.0.1:1"),
             ("10.0.0.1:1", "0.0.0.0:1"),
             ("[2001:db8::1]:1", "[::]:1"),
-            ("one.example.org:1", "0.0.0.0:1"),
+            ("one.example.org:1", "[::]:1"),
         ] {
             assert_eq!(listen_for(public_address), listens);
         }

@@ -32,6 +32,28 @@ use crate::{
 /// How often the processes and the demands are checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
+/// Fails if the program of a game server is missing, which the first player would otherwise find.
+pub(super) fn check_programs(settings: &Settings) -> Result<(), Failure> {
+    for (_, GameServerCommand { program, .. }) in commands(settings)? {
+        if !process::is_program(&program) {
+            return Err(Failure::configuration(format_args!(
+                "game_server: {program:?} is missing or not executable; a name is looked up in \
+                 PATH, and a path such as ./my_game is relative to the working directory"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the games whose game servers this server starts.
+fn commands(settings: &Settings) -> Result<Vec<(Game, GameServerCommand)>, Failure> {
+    let games = settings.games()?.into_iter();
+    Ok(games
+        .filter_map(|game| Some((game.game(), game.game_server?)))
+        .filter(|(_, command)| command.mode() == GameServerMode::Supervised)
+        .collect())
+}
+
 /// The supervising thread. Dropping it stops all game servers, and waits for them.
 #[derive(Debug)]
 pub(super) struct GameServers(Option<(mpsc::Sender<()>, JoinHandle<()>)>);
@@ -43,11 +65,7 @@ impl GameServers {
         url: String,
         control: ServerControl,
     ) -> Result<Self, Failure> {
-        let games = settings.games()?.into_iter();
-        let commands: Vec<_> = games
-            .filter_map(|game| Some((game.game(), game.game_server?)))
-            .filter(|(_, command)| command.mode() == GameServerMode::Supervised)
-            .collect();
+        let commands = commands(settings)?;
         if commands.is_empty() {
             return Ok(Self(None));
         }

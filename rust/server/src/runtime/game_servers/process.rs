@@ -1,7 +1,9 @@
 //! A game server as a child process, and its output.
 
 use std::{
+    env,
     io::{self, BufRead, BufReader, Read as _},
+    path::Path,
     process::{Child, Command, ExitStatus, Stdio},
     sync::{
         Arc,
@@ -101,6 +103,32 @@ impl Drop for Process {
     }
 }
 
+/// Whether [`Command`] finds a program under this name or path.
+pub(super) fn is_program(program: &str) -> bool {
+    let program = Path::new(program);
+    if program.components().count() > 1 {
+        return is_executable(program);
+    }
+    // Windows also searches the folder of the running program.
+    let own = env::current_exe().ok().filter(|_| cfg!(windows));
+    let own_folder = own.and_then(|own| Some(own.parent()?.to_owned()));
+    let path = env::var_os("PATH").unwrap_or_default();
+    let mut folders = env::split_paths(&path).chain(own_folder);
+    folders.any(|folder| is_executable(&folder.join(program)))
+}
+
+#[cfg(unix)]
+fn is_executable(path: &Path) -> bool {
+    use std::os::unix::fs::MetadataExt as _;
+    let file = path.metadata();
+    file.is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0)
+}
+
+#[cfg(not(unix))]
+fn is_executable(path: &Path) -> bool {
+    path.is_file() || crate::files::with_suffix(path, ".exe").is_file()
+}
+
 fn log_output(mut output: impl BufRead, room: &str, has_heartbeat: &AtomicBool) {
     let (mut line, mut lines, mut dropped) =
         (Vec::new(), TokenBucket::new(LINES, clock::now()), 0_u64);
@@ -133,7 +161,7 @@ fn log_output(mut output: impl BufRead, room: &str, has_heartbeat: &AtomicBool) 
 
 #[cfg(all(test, unix))]
 mod tests {
-    use std::{env, fs, process};
+    use std::{fs, process};
 
     use synced_protocol::message::ResumeToken;
 

@@ -33,6 +33,7 @@ use crate::{
     error::TransportError,
     http::handover::{HttpConnection, HttpSender},
     limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, TCP_ACCEPT_RETRY_INTERVAL},
+    socket::bound::bind_or_ipv4,
     stats::TransportStats,
     tls::{crypto::crypto_provider, served_certificate::ServedCertificate},
     tunnel::{
@@ -74,7 +75,7 @@ impl TcpPort {
             return Ok(None);
         }
         let listen = config.listen.unwrap_or(udp);
-        let (listener, local_addr) = match bind(listen) {
+        let (listener, local_addr) = match bind_or_ipv4(listen, bind) {
             Ok(bound) => bound,
             Err(source) if config.listen.is_some() => {
                 return Err(TransportError::BindTcp { listen, source });

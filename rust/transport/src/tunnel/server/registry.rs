@@ -15,8 +15,10 @@ use std::{
 };
 
 use quinn::udp::Transmit;
+use tokio::{sync::Notify, time};
 
 use crate::{
+    limits::TUNNEL_UNUSED_TIMEOUT,
     stats::TransportStats,
     tunnel::{
         inbox::Inbox,
@@ -30,12 +32,19 @@ const ALIAS_PREFIX: u128 = 0x0100 << 112;
 /// The tunnels of one endpoint.
 #[derive(Debug)]
 pub(crate) struct Tunnels {
-    /// The client and the outbox of each alias.
-    open: Mutex<HashMap<IpAddr, (IpAddr, Arc<Outbox>)>>,
+    /// By alias.
+    open: Mutex<HashMap<IpAddr, Arc<Tunnel>>>,
     /// Starts at random, so that no UDP packet can forge an alias. Aliases are never reused.
     next_alias: AtomicU64,
     inbox: Inbox,
     stats: Arc<TransportStats>,
+}
+
+#[derive(Debug)]
+struct Tunnel {
+    client: IpAddr,
+    outbox: Outbox,
+    used: Notify,
 }
 
 impl Tunnels {
@@ -51,7 +60,15 @@ impl Tunnels {
     /// Returns the client behind an address that quinn reports.
     pub(crate) fn client(&self, remote: SocketAddr) -> IpAddr {
         let open = self.open();
-        open.get(&remote.ip()).map_or(remote.ip(), |(ip, _)| *ip)
+        open.get(&remote.ip()).map_or(remote.ip(), |it| it.client)
+    }
+
+    /// Keeps the tunnel of an established connection open, if `remote` is one. Packets alone prove
+    /// nothing, because QUIC answers even those of a stranger.
+    pub(crate) fn keep_open(&self, remote: SocketAddr) {
+        if let Some(tunnel) = self.open().get(&remote.ip()) {
+            tunnel.used.notify_one();
+        }
     }
 
     /// Carries the packets of `client` until the tunnel ends. If the connection moves to UDP, quinn
@@ -64,11 +81,25 @@ impl Tunnels {
     ) -> TunnelEnd {
         let number = self.next_alias.fetch_add(1, Relaxed);
         let alias = Ipv6Addr::from_bits(ALIAS_PREFIX | u128::from(number)).into();
-        let outbox = Arc::new(Outbox::default());
-        self.open().insert(alias, (client.ip(), outbox.clone()));
+        let tunnel = Arc::new(Tunnel {
+            client: client.ip(),
+            outbox: Outbox::default(),
+            used: Notify::new(),
+        });
+        self.open().insert(alias, tunnel.clone());
         self.stats.set_tunnels(self.open().len());
         let inbox = self.inbox.sender((alias, client.port()).into(), local);
-        let end = pump::run(socket, &outbox, inbox).await;
+        let unused = async {
+            while time::timeout(TUNNEL_UNUSED_TIMEOUT, tunnel.used.notified())
+                .await
+                .is_ok()
+            {}
+        };
+        let end = tokio::select! {
+            biased;
+            () = unused => TunnelEnd::Unused,
+            end = pump::run(socket, &tunnel.outbox, inbox) => end,
+        };
         self.open().remove(&alias);
         self.stats.set_tunnels(self.open().len());
         end
@@ -78,8 +109,8 @@ impl Tunnels {
     pub(super) fn send(&self, transmit: &Transmit<'_>) -> bool {
         let to = transmit.destination.ip();
         let is_alias = matches!(to, IpAddr::V6(ip) if ip.to_bits() >> 64 == ALIAS_PREFIX >> 64);
-        if is_alias && let Some((_, outbox)) = self.open().get(&to) {
-            outbox.push(transmit);
+        if is_alias && let Some(tunnel) = self.open().get(&to) {
+            tunnel.outbox.push(transmit);
         }
         is_alias
     }
@@ -88,7 +119,46 @@ impl Tunnels {
         &self.inbox
     }
 
-    fn open(&self) -> MutexGuard<'_, HashMap<IpAddr, (IpAddr, Arc<Outbox>)>> {
+    fn open(&self) -> MutexGuard<'_, HashMap<IpAddr, Arc<Tunnel>>> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use futures_util::{SinkExt as _, StreamExt as _};
+    use tokio_websockets::{ClientBuilder, Message, ServerBuilder};
+
+    use super::*;
+    use crate::tunnel::{outbox::transmit, stream::MeteredStream};
+
+    #[tokio::test(start_paused = true)]
+    async fn a_tunnel_with_traffic_but_without_a_connection_is_closed() {
+        const STEP: Duration = Duration::from_secs(1);
+        let (near, far) = tokio::io::duplex(1 << 20);
+        let near = ServerBuilder::new().serve(MeteredStream::new(Box::new(near)));
+        let mut far = ClientBuilder::new().take_over(far);
+        let tunnels = Tunnels::new(Arc::default());
+        let (used_for, start) = (3 * TUNNEL_UNUSED_TIMEOUT, time::Instant::now());
+        let traffic = async {
+            while start.elapsed() < 2 * used_for {
+                let alias = SocketAddr::new(*tunnels.open().keys().next().unwrap(), 1);
+                if start.elapsed() <= used_for {
+                    tunnels.keep_open(alias);
+                }
+                tunnels.send(&transmit(alias, b"x"));
+                far.send(Message::binary("x")).await.unwrap();
+                while time::timeout(STEP, far.next()).await.is_ok() {}
+            }
+        };
+        let end = tokio::select! {
+            biased;
+            end = tunnels.serve(near, ([192, 0, 2, 1], 1).into(), None) => end,
+            () = traffic => panic!("the tunnel is still open"),
+        };
+        assert!(matches!(end, TunnelEnd::Unused), "{end}");
+        assert!(start.elapsed() > used_for);
     }
 }
