@@ -169,13 +169,6 @@ impl CounterHistory {
         self.gap_between(since, Micros(u64::MAX))
     }
 
-    /// Returns the time of the first confirmation after `since`.
-    #[must_use]
-    pub fn first_after(&self, since: Micros) -> Option<Micros> {
-        let index = self.confirmed_at.partition_point(|at| *at <= since);
-        self.confirmed_at.get(index).copied()
-    }
-
     /// Like [`gap_after`](Self::gap_after), but only for gaps that begin before `until`.
     #[must_use]
     pub fn gap_between(&self, since: Micros, until: Micros) -> Option<Micros> {
@@ -342,8 +335,6 @@ mod tests {
         history.confirmed_at = [0, 50, 54, 80, 84].map(Micros).to_vec();
         assert_eq!(history.gap_after(Micros(60)), Some(Micros(26)));
         assert_eq!(history.gap_after(Micros(90)), None);
-        assert_eq!(history.first_after(Micros(50)), Some(Micros(54)));
-        assert_eq!(history.first_after(Micros(84)), None);
         assert_eq!(history.gap_between(Micros(0), Micros(54)), Some(Micros(50)));
         assert_eq!(history.gap_between(Micros(51), Micros(54)), Some(Micros(4)));
     }

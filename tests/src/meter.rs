@@ -53,16 +53,6 @@ impl CpuTime {
             .map_err(Failure::of(format!("thread {thread}")))
     }
 
-    /// Returns the CPU time of the calling thread.
-    ///
-    /// # Errors
-    /// Fails if `/proc` cannot be read.
-    pub fn of_this_thread() -> Outcome<Self> {
-        run_time(Path::new("/proc/thread-self"))
-            .map(Self)
-            .map_err(Failure::of("the processor time of a thread"))
-    }
-
     /// Returns the CPU usage since `earlier`, as a percentage of one core.
     #[must_use]
     pub fn percent_since(self, earlier: Self, span: Duration) -> f64 {
@@ -146,7 +136,7 @@ mod tests {
 
     #[test]
     fn a_busy_thread_uses_processor_time() {
-        let read = || CpuTime::of_this_thread().unwrap();
+        let read = || CpuTime::of_task(Path::new("/proc/thread-self")).unwrap();
         let before = read();
         let mut sum = 0_u64;
         while read() == before {

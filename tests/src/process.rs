@@ -14,6 +14,8 @@ use crate::{Failure, Outcome};
 
 /// The polling interval.
 const POLL: Duration = Duration::from_millis(20);
+/// The timeout for a line that a program prints when it starts. Allows for a busy machine.
+const PRINT_TIME_MAX: Duration = Duration::from_secs(60);
 /// The number of log lines included in an error.
 const TAIL_LINES: usize = 40;
 
@@ -101,6 +103,15 @@ impl Process {
             }
             thread::sleep(POLL);
         }
+    }
+
+    /// Waits for a line that starts with `prefix`, and returns the rest of it.
+    ///
+    /// # Errors
+    /// See [`wait_for_line`](Self::wait_for_line).
+    pub fn printed(&mut self, prefix: &str) -> Outcome<String> {
+        let rest = |line: &str| line.strip_prefix(prefix).map(str::to_owned);
+        self.wait_for_line(prefix, PRINT_TIME_MAX, rest)
     }
 
     /// Waits for the program to exit.

@@ -143,13 +143,9 @@ impl SyncedServer {
             .wait_for_line(text, LOG_TIME_MAX, |line| line.contains(text).then_some(()))
     }
 
-    /// Waits for a line that starts with `prefix`, and returns the rest of it.
-    ///
-    /// # Errors
-    /// See [`wait_for_log`](Self::wait_for_log).
-    pub fn printed(&mut self, prefix: &str) -> Outcome<String> {
-        let rest = |line: &str| line.strip_prefix(prefix).map(str::to_owned);
-        self.process.wait_for_line(prefix, LOG_TIME_MAX, rest)
+    /// Returns the server's process.
+    pub const fn process(&mut self) -> &mut Process {
+        &mut self.process
     }
 
     /// Freezes the server until [`unfreeze`](Self::unfreeze) is called.

@@ -8,6 +8,7 @@ use bytes::{Bytes, BytesMut};
 use glam::Vec3;
 use rtrb::{Consumer, Producer, RingBuffer};
 use synced_protocol::{
+    bytes_io::reserve_shared,
     control::encode,
     id::PlayerId,
     limits::MAX_DATAGRAM_BYTES,
@@ -28,8 +29,6 @@ const SOURCE_REPEATS: u8 = 3;
 const SOURCE_INTERVAL: u16 = 16;
 /// A source counts as new after moving this far, in meters.
 const SOURCE_JUMP_M: f32 = 3.0;
-/// Datagrams share buffers of this size.
-const BUFFER_BYTES: usize = 16 * 1024;
 
 /// A frame of this player's speech.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -152,9 +151,7 @@ impl VoiceLane {
                 ..spoken.frame
             },
         };
-        if self.buffer.capacity() < MAX_DATAGRAM_BYTES {
-            self.buffer.reserve(BUFFER_BYTES);
-        }
+        reserve_shared(&mut self.buffer, MAX_DATAGRAM_BYTES);
         speech.encode(&mut self.buffer);
         Some(self.buffer.split().freeze())
     }

@@ -1,9 +1,6 @@
 //! Writes events in the JSON format of [CloudEvents 1.0](https://github.com/cloudevents/spec).
 
-use std::{
-    collections::BTreeSet,
-    time::{Duration, UNIX_EPOCH},
-};
+use std::collections::BTreeSet;
 
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
@@ -308,14 +305,12 @@ impl EventWriter {
             sequence: String,
             data: D,
         }
-        let time =
-            UNIX_EPOCH + Duration::from_micros(cursor.time.max(self.not_before).physical().0);
         let event = Event {
             specversion: "1.0",
             id,
             source: &self.source,
             kind,
-            time: humantime::format_rfc3339_micros(time).to_string(),
+            time: json::time(cursor.time.max(self.not_before).physical()),
             sequence: format!("{:020}", cursor.index.0),
             data,
         };

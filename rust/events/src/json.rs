@@ -2,7 +2,10 @@
 //!
 //! `addons/synced_node/docs/events.md` describes them for their readers.
 
-use std::fmt;
+use std::{
+    fmt,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use serde::{Serialize, Serializer};
 use synced_protocol::{
@@ -10,12 +13,22 @@ use synced_protocol::{
     id::NodeId,
     message::PlayerEntry,
     mutation::{Origin, ParentRef},
+    time::Micros,
     value::Value,
 };
 use synced_world::{Node, Property, World};
 
 /// Players choose the names, and each change repeats the path of its node.
 const PATH_BYTES_MAX: usize = 1024;
+
+/// Formats a session time as RFC 3339, in UTC and with microseconds.
+#[must_use]
+pub fn time(time: Micros) -> String {
+    /// The end of the year 9999, after which RFC 3339 has no dates.
+    const MAX: Micros = Micros::from_secs(253_402_300_799);
+    let time = UNIX_EPOCH + Duration::from_micros(time.min(MAX).0);
+    humantime::format_rfc3339_micros(time).to_string()
+}
 
 /// Returns the whole state of a room.
 #[must_use]

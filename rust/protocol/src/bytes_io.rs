@@ -1,8 +1,18 @@
 //! Reads and writes little-endian numbers, varints and strings.
 
-use bytes::BufMut;
+use bytes::{BufMut, BytesMut};
 
 use crate::error::DecodeError;
+
+/// Makes room for `bytes` in a buffer from which small pieces are split off. It grows by a whole
+/// block, so that many pieces share one allocation.
+#[inline]
+pub fn reserve_shared(buffer: &mut BytesMut, bytes: usize) {
+    const BLOCK_BYTES: usize = 16 * 1024;
+    if buffer.capacity() < bytes {
+        buffer.reserve(BLOCK_BYTES);
+    }
+}
 
 /// A cursor over bytes from the network that never reads past the end.
 #[derive(Debug, Clone)]

@@ -9,7 +9,7 @@ use synced_protocol::{
     mutation::{Access, Origin, Policy, Rejection, Transfer},
     short_text::Role,
     view::{Sight, Team},
-    voice::MODERATOR_ROLE,
+    voice::is_moderator,
 };
 
 use crate::{node::Node, player::Player};
@@ -160,8 +160,8 @@ impl<'a> Proposer<'a> {
 
     /// A muted player could otherwise become the host and unmute itself.
     pub(crate) fn may_set_muted(self, player: PlayerId, is_muted: bool) -> bool {
-        let is_moderator = self.roles.iter().any(|it| it.as_str() == MODERATOR_ROLE);
-        self.hosts || ((self.acts_as_server || is_moderator) && (is_muted || player != self.player))
+        let may_mute = self.acts_as_server || is_moderator(self.roles);
+        self.hosts || (may_mute && (is_muted || player != self.player))
     }
 
     pub(crate) fn may_write(self, node: &Node) -> Result<(), Rejection> {

@@ -58,12 +58,6 @@ impl WorldSketch {
         own.sketch
     }
 
-    /// The key.
-    #[must_use]
-    pub const fn key(&self) -> SketchKey {
-        self.sketch.key()
-    }
-
     /// The number of cells.
     #[must_use]
     pub const fn capacity(&self) -> usize {

@@ -24,9 +24,7 @@ use synced_tests::{
     headless::HeadlessPlayer, process::Process, redis::Redis, terminal,
 };
 
-use crate::{
-    CLUSTER_COMMAND_TIME, GAME, all_caught_up, announced, follower, options, start_workload, until,
-};
+use crate::{CLUSTER_COMMAND_TIME, GAME, all_caught_up, follower, options, start_workload, until};
 
 const PAGE: &str = "addons/synced_node/docs/events.md";
 const DOCUMENTED_GAME: (&str, &str) = ("My game", "");
@@ -233,7 +231,7 @@ fn the_example_page_shows_a_live_leaderboard_from_redis_alone() -> Outcome {
         .args(["--port", "0"]);
     let mut page = Process::spawn("leaderboard.py", &mut command, &folder.join("page.log"))?;
     let mut browser = Browser::start(&folder, &[])?;
-    browser.open(&announced(&mut page, "leaderboard ")?)?;
+    browser.open(&page.printed("leaderboard ")?)?;
     browser.until_text("ol", "Ann\n5\n<i>Ben</i>\n3")?;
     let score = set(
         NodeId::spawned(ben.player(), 1),
@@ -244,7 +242,7 @@ fn the_example_page_shows_a_live_leaderboard_from_redis_alone() -> Outcome {
     browser.until_text("ol", "<i>Ben</i>\n9\nAnn\n5")?;
 
     server.kill()?;
-    browser.open(&announced(&mut page, "leaderboard ")?)?;
+    browser.open(&page.printed("leaderboard ")?)?;
     browser.until_text("ol", "<i>Ben</i>\n9\nAnn\n5")
 }
 
@@ -262,10 +260,7 @@ fn serve(folder: &Path, redis: &Redis, flag: &str) -> Outcome<(Process, String, 
         ("SYNCED_EXPORT_REDIS", &redis.url()),
     ]);
     let mut server = Process::spawn("synced serve", &mut command, &folder.join("server.log"))?;
-    let (url, dashboard) = (
-        announced(&mut server, "invite ")?,
-        announced(&mut server, "dashboard ")?,
-    );
+    let (url, dashboard) = (server.printed("invite ")?, server.printed("dashboard ")?);
     let api = Api::of(&mut server, dashboard.rsplit('=').next().unwrap())?;
     Ok((server, url, api))
 }
@@ -278,7 +273,7 @@ struct Api {
 impl Api {
     fn of(server: &mut Process, token: &str) -> Outcome<Self> {
         Ok(Self {
-            url: announced(server, "api ")?,
+            url: server.printed("api ")?,
             authorization: format!("Bearer {}", token.trim()),
         })
     }

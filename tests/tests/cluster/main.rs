@@ -37,7 +37,6 @@ use synced_tests::{
     cluster::{ClusterOptions, SyncedCluster},
     counter_workload::CounterWorkload,
     folder,
-    process::Process,
 };
 
 const GAME: (&str, &str) = ("Cluster tests", "1");
@@ -62,13 +61,6 @@ fn options() -> ClusterOptions {
 /// Starts the workload with players who know all servers.
 fn start_workload(cluster: &SyncedCluster) -> Outcome<CounterWorkload> {
     CounterWorkload::begin([cluster.url(), cluster.url()], GAME, WRITE_INTERVAL)
-}
-
-/// Waits for a line that begins with `start`, and returns its rest.
-fn announced(process: &mut Process, start: &str) -> Outcome<String> {
-    process.wait_for_line(start, CLUSTER_COMMAND_TIME, |line| {
-        line.strip_prefix(start).map(str::to_owned)
-    })
 }
 
 /// Polls a condition until it holds.

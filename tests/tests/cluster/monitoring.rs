@@ -15,7 +15,7 @@ use synced_tests::{
     setup,
 };
 
-use crate::{CLUSTER_COMMAND_TIME, WRITES, announced, options, start_workload, until};
+use crate::{CLUSTER_COMMAND_TIME, WRITES, options, start_workload, until};
 
 const READ_TOKEN: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
@@ -34,7 +34,7 @@ fn with_api(folder: &Path) -> ClusterOptions {
 }
 
 fn api_address(cluster: &mut SyncedCluster, server: u16) -> Outcome<String> {
-    announced(cluster.process(server)?, "api http://")
+    cluster.process(server)?.printed("api http://")
 }
 
 /// Returns the status code of a request without a token.

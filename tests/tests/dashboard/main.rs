@@ -45,7 +45,7 @@ impl Site {
         let folder = folder::fresh(&format!("dashboard-{test}"))?;
         let options = ServerOptions::new(GAME.0, GAME.1);
         let mut server = SyncedServer::start(&folder, &adjust(options.flag("--dashboard")))?;
-        let link = server.printed("dashboard ")?;
+        let link = server.process().printed("dashboard ")?;
         let (origin, token) = link.split_once("/#token=").unwrap();
         Ok(Self {
             folder,

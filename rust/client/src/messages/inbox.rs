@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::BytesMut;
 use synced_protocol::{
+    bytes_io::reserve_shared,
     id::PlayerId,
     limits::MAX_PLAYERS,
     messaging::{Channel, Delivery},
@@ -12,8 +13,6 @@ use synced_protocol::{
 use super::message::{MessageQueue, ReceivedMessage};
 use crate::limits::MESSAGES_UNREAD_BYTES_MAX;
 
-/// Short messages share buffers of this size.
-const BUFFER_BYTES: usize = 16 * 1024;
 /// What each sender may still have waiting once half of the memory is used.
 const SHARE_BYTES: usize = MESSAGES_UNREAD_BYTES_MAX / 4 / MAX_PLAYERS;
 
@@ -61,9 +60,7 @@ impl Inbox {
             Content::Owned(bytes) => bytes.into_boxed_slice().into(),
             // A slice of the datagram would keep the transport's much larger buffer alive.
             Content::Borrowed(bytes) => {
-                if buffer.capacity() < bytes.len() {
-                    buffer.reserve(BUFFER_BYTES);
-                }
+                reserve_shared(buffer, bytes.len());
                 buffer.extend_from_slice(bytes);
                 buffer.split().freeze()
             }

@@ -4,7 +4,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Mutation,
     view::{Team, VisibilityChange},
-    voice::MODERATOR_ROLE,
+    voice::is_moderator,
 };
 
 use super::{call, propose, written};
@@ -114,12 +114,7 @@ pub(crate) fn set_muted(
 ) -> Result<i64, String> {
     change_player(session, player_id, |state, player| {
         let (roster, me) = (state.roster(), state.connection().me());
-        if !roster.acts_as_server(me)
-            && roster
-                .roles(me)
-                .iter()
-                .all(|role| role.as_str() != MODERATOR_ROLE)
-        {
+        if !roster.acts_as_server(me) && !is_moderator(roster.roles(me)) {
             return Err(
                 "only the host and players with the role \"moderator\" can mute a player for everyone. To stop hearing a player, call mute_voice()",
             );

@@ -6,15 +6,13 @@ use bytes::{BufMut as _, Bytes, BytesMut};
 
 use super::{CHUNK_BYTES, Chunk, KIND_FORWARDED, KIND_MESSAGES, MAX_PACKET_RECEIVERS};
 use crate::{
-    bytes_io::{Reader, put_varint_u32},
+    bytes_io::{Reader, put_varint_u32, reserve_shared},
     error::DecodeError,
     id::PlayerId,
     live::MAX_UP_DATAGRAM_BYTES,
 };
 
 const ID_BYTES_MAX: usize = 5;
-/// Datagrams share buffers of this size.
-const BUFFER_BYTES: usize = 64 * 1024;
 
 const _: () = assert!(
     4 + (1 + MAX_PACKET_RECEIVERS) * ID_BYTES_MAX + Chunk::HEADER_BYTES_MAX + CHUNK_BYTES
@@ -126,9 +124,7 @@ impl PacketWriter {
         let fits = self.buffer.len() + header + chunk.bytes().len() <= MAX_UP_DATAGRAM_BYTES;
         let full = if fits { None } else { self.finish() };
         if self.buffer.is_empty() {
-            if self.buffer.capacity() < MAX_UP_DATAGRAM_BYTES {
-                self.buffer.reserve(BUFFER_BYTES);
-            }
+            reserve_shared(&mut self.buffer, MAX_UP_DATAGRAM_BYTES);
             self.buffer.put_u8(KIND_MESSAGES);
             put_varint_u32(&mut self.buffer, sender.0);
         }

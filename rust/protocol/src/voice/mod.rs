@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     bounded,
     id::{NodeId, PlayerId},
+    short_text::Role,
     time::Micros,
 };
 
@@ -33,6 +34,12 @@ pub const MAX_SILENCED: usize = 128;
 pub const CHANNELS: u8 = 32;
 /// The token role that may mute other players.
 pub const MODERATOR_ROLE: &str = "moderator";
+
+/// Whether a player with these roles has [`MODERATOR_ROLE`].
+#[must_use]
+pub fn is_moderator(roles: &[Role]) -> bool {
+    roles.iter().any(|role| role.as_str() == MODERATOR_ROLE)
+}
 
 /// An Opus packet of at most [`MAX_FRAME_BYTES`], stored inline.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -4,6 +4,7 @@
 
 use bytes::BytesMut;
 use synced_protocol::{
+    bytes_io::reserve_shared,
     limits::MAX_DATAGRAM_BYTES,
     link::ConnectionId,
     messaging::{Packets, forwarded_header},
@@ -11,9 +12,6 @@ use synced_protocol::{
 use synced_world::World;
 
 use super::{io::RoomIo, players::Players};
-
-/// Datagrams share buffers of this size.
-const BUFFER_BYTES: usize = 16 * 1024;
 
 #[derive(Debug, Default)]
 pub(super) struct MessageRelay {
@@ -38,9 +36,7 @@ impl MessageRelay {
             {
                 return;
             }
-            if self.buffer.capacity() < MAX_DATAGRAM_BYTES {
-                self.buffer.reserve(BUFFER_BYTES);
-            }
+            reserve_shared(&mut self.buffer, MAX_DATAGRAM_BYTES);
             forwarded_header(&mut self.buffer, sender);
             self.buffer.extend_from_slice(packet.chunks);
             let datagram = self.buffer.split().freeze();

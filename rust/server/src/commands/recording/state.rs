@@ -4,7 +4,6 @@ use std::{
     fs::File,
     io::{self, BufWriter, Write},
     path::Path,
-    time::{Duration, UNIX_EPOCH},
 };
 
 use serde::Serialize;
@@ -69,7 +68,7 @@ fn recorded(path: &Path, at: Option<RecordedTime>) -> Result<Moment, Failure> {
     let time = at.map_or(end, |at| at.resolve(start));
     // The times in the message are rounded down, and must be accepted.
     if time + Micros::from_millis(1) <= start || time > end {
-        let [time, start, end] = [time, start, end].map(date);
+        let [time, start, end] = [time, start, end].map(json::time);
         return Err(Failure::configuration(format_args!(
             "{time} is outside the recording, which lasts from {start} to {end}. A time without a zone is in UTC"
         )));
@@ -99,13 +98,6 @@ fn current(options: &State) -> Result<Moment, Failure> {
     })
 }
 
-fn date(time: Micros) -> String {
-    /// The end of the year 9999, after which RFC 3339 has no dates.
-    const MAX: Micros = Micros::from_secs(253_402_300_799);
-    let time = UNIX_EPOCH + Duration::from_micros(time.min(MAX).0);
-    humantime::format_rfc3339_millis(time).to_string()
-}
-
 fn write_json(out: &mut impl Write, moment: &Moment) -> io::Result<()> {
     #[derive(Serialize)]
     struct Timed<R> {
@@ -113,14 +105,14 @@ fn write_json(out: &mut impl Write, moment: &Moment) -> io::Result<()> {
         #[serde(flatten)]
         room: R,
     }
-    let (time, room) = (date(moment.time), json::room(&moment.world));
+    let (time, room) = (json::time(moment.time), json::room(&moment.world));
     serde_json::to_writer(&mut *out, &Timed { time, room })?;
     writeln!(out)
 }
 
 /// Names and values are escaped, so that a player cannot inject terminal control sequences.
 fn write_text(out: &mut impl Write, Moment { world, time, start }: &Moment) -> io::Result<()> {
-    write!(out, "{}", date(*time))?;
+    write!(out, "{}", json::time(*time))?;
     if let Some(start) = start {
         let seconds = time.since(*start).as_secs_f64();
         write!(out, ", {seconds:.1} s into the recording")?;

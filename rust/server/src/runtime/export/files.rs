@@ -12,6 +12,7 @@ use std::{
 };
 
 use synced_events::{Batch, Cursor, RoomName};
+use synced_protocol::room::RoomCode;
 use synced_world::World;
 
 use super::sink::{Sink, SinkError};
@@ -19,11 +20,15 @@ use crate::{exit::Failure, files::cannot_write};
 
 /// The size above which a room's next file is begun.
 const FILE_BYTES: u64 = 64_000_000;
+/// The number of rooms whose newest file is remembered.
+const REMEMBERED_ROOMS_MAX: usize = 65_536;
 const EXTENSION: &str = "jsonl";
 
 #[derive(Debug)]
 pub(super) struct FileSink {
     folder: PathBuf,
+    /// The file that each room was last written to, so that a batch need not list the folder.
+    newest: BTreeMap<Option<RoomCode>, PathBuf>,
     /// Keeps other servers out of the folder.
     _lock: File,
 }
@@ -42,6 +47,7 @@ impl FileSink {
         }
         Ok(Self {
             folder: folder.to_owned(),
+            newest: BTreeMap::new(),
             _lock: lock,
         })
     }
@@ -61,6 +67,30 @@ impl FileSink {
             }
         }
         Ok(files)
+    }
+
+    /// Returns the file to append to, or `None` if the room has none.
+    fn file_with_space(&self, room: RoomName) -> io::Result<Option<PathBuf>> {
+        let has_space = |path: &Path| fs::metadata(path).map(|file| file.len() < FILE_BYTES);
+        if let Some(path) = self.newest.get(&room.0)
+            && has_space(path).unwrap_or(false)
+        {
+            return Ok(Some(path.clone()));
+        }
+        let Some((number, path)) = self.files(room)?.pop_last() else {
+            return Ok(None);
+        };
+        if has_space(&path)? {
+            return Ok(Some(path));
+        }
+        // The next file must not outlast the end of this one.
+        OpenOptions::new().append(true).open(path)?.sync_data()?;
+        Ok(Some(self.path(room, number.saturating_add(1))))
+    }
+
+    fn path(&self, room: RoomName, number: u64) -> PathBuf {
+        let folder = self.folder.join(room.to_string());
+        folder.join(format!("{number:08}.{EXTENSION}"))
     }
 }
 
@@ -117,27 +147,22 @@ impl Sink for FileSink {
         if batch.events.is_empty() {
             return Ok(true);
         }
-        let number = match self.files(room)?.pop_last() {
-            Some((number, path)) if fs::metadata(&path)?.len() < FILE_BYTES => number,
-            Some((number, path)) => {
-                // The next file must not outlast the end of this one.
-                OpenOptions::new().append(true).open(path)?.sync_data()?;
-                number.saturating_add(1)
-            }
+        let path = match self.file_with_space(room)? {
+            Some(path) => path,
             // Someone has removed all files, and the new ones must begin with a snapshot.
             None if expected.is_some() => return Ok(false),
-            None => 1,
+            None => self.path(room, 1),
         };
-        let path = self
-            .folder
-            .join(room.to_string())
-            .join(format!("{number:08}.{EXTENSION}"));
         let lines = batch.events.join("\n") + "\n";
         OpenOptions::new()
             .create(true)
             .append(true)
-            .open(path)?
+            .open(&path)?
             .write_all(lines.as_bytes())?;
+        if self.newest.len() >= REMEMBERED_ROOMS_MAX {
+            self.newest.clear();
+        }
+        self.newest.insert(room.0, path);
         Ok(true)
     }
 }

@@ -3,7 +3,7 @@
 //! All waiting clients share one snapshot, unless their views differ. It is encoded part by part,
 //! so that other events are not delayed.
 
-use std::{collections::VecDeque, vec};
+use std::{collections::VecDeque, iter, vec};
 
 use synced_protocol::{
     control,
@@ -16,7 +16,7 @@ use synced_world::{SnapshotWriter, World};
 
 use super::{
     audit::digest_frame,
-    reconciliation::{Finished, Reconciliations, Subject},
+    reconciliation::{Finished, Reconciliations, Subject, may_patch},
     repairs::Repairs,
 };
 use crate::{
@@ -188,21 +188,23 @@ impl JoinSnapshots {
         } else {
             views.of(first).filter(world)
         };
-        receivers.retain(|&connection| {
+        for &connection in &receivers {
             io.gateway.begin_snapshot(connection);
-            let is_accepted = self
-                .reconciliations
-                .accepts(connection, &view, occasion, io);
-            if is_accepted {
-                self.reconciliations.add(Subject {
-                    connection,
-                    view: view.clone(),
-                    occasion,
-                });
-            }
-            !is_accepted
-        });
-        if !receivers.is_empty() {
+        }
+        let patched: Vec<_> = receivers
+            .extract_if(.., |id| may_patch(*id, &view, occasion, io))
+            .take(self.reconciliations.vacancies())
+            .collect();
+        // The last user gets the view itself, so a single client costs no second copy.
+        let mut copies = iter::repeat_n(view, patched.len() + usize::from(!receivers.is_empty()));
+        for (connection, view) in patched.into_iter().zip(&mut copies) {
+            self.reconciliations.add(Subject {
+                connection,
+                view,
+                occasion,
+            });
+        }
+        if let Some(view) = copies.next() {
             self.push(receivers, view, None, io);
         }
     }

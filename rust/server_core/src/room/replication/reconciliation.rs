@@ -65,6 +65,16 @@ struct Exchange {
     deadline: Micros,
 }
 
+/// Whether a patch may be cheaper than a snapshot for a client.
+pub(super) fn may_patch(
+    id: ConnectionId,
+    view: &World,
+    occasion: Option<Occasion>,
+    io: &RoomIo<'_>,
+) -> bool {
+    io.gateway.has_world(id) && cells_max(view, occasion, io) >= FIRST_CELLS
+}
+
 impl Reconciliations {
     pub(super) const fn new(secret: Secret) -> Self {
         Self {
@@ -77,17 +87,9 @@ impl Reconciliations {
         }
     }
 
-    /// Whether a patch may be cheaper than a snapshot for a client, and an exchange is free.
-    pub(super) fn accepts(
-        &self,
-        id: ConnectionId,
-        view: &World,
-        occasion: Option<Occasion>,
-        io: &RoomIo<'_>,
-    ) -> bool {
-        io.gateway.has_world(id)
-            && self.queue.len() + self.exchanges.len() < RECONCILIATIONS_MAX
-            && cells_max(view, occasion, io) >= FIRST_CELLS
+    /// Returns the number of exchanges that may still be added.
+    pub(super) fn vacancies(&self) -> usize {
+        RECONCILIATIONS_MAX.saturating_sub(self.queue.len() + self.exchanges.len())
     }
 
     pub(super) fn add(&mut self, subject: Subject) {

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use bytes::BytesMut;
 use synced_protocol::{
+    bytes_io::reserve_shared,
     error::DecodeError,
     id::PlayerId,
     limits::MAX_DATAGRAM_BYTES,
@@ -31,8 +32,6 @@ use super::{io::RoomIo, views::Views};
 const UNBATCHED_LISTENERS_MAX: usize = 24;
 /// The bytes per second that a speaker takes at the default bitrate.
 const SPEAKER_RATE: f32 = 5_000.0;
-/// Datagrams share buffers of this size.
-const BUFFER_BYTES: usize = 16 * 1024;
 
 #[derive(Debug, Default)]
 pub(super) struct VoiceRelay {
@@ -115,9 +114,7 @@ impl VoiceRelay {
         let Some((source, level)) = speaker.accept(now, speech) else {
             return false;
         };
-        if self.buffer.capacity() < 2 * MAX_DATAGRAM_BYTES {
-            self.buffer.reserve(BUFFER_BYTES);
-        }
+        reserve_shared(&mut self.buffer, 2 * MAX_DATAGRAM_BYTES);
         speech.encode_for_listeners(player, &mut self.buffer);
         let datagram = self.buffer.split().freeze();
         for (&id, listener) in &mut self.listeners {

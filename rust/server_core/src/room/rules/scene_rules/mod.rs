@@ -179,12 +179,6 @@ impl SceneRules {
         self.declared.len()
     }
 
-    /// Whether no opened scene has a synced node.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.declared.is_empty()
-    }
-
     /// Corrects the spawns in a player's transaction to match the scenes. The player must be in
     /// `world`.
     ///
