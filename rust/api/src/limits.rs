@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use synced_protocol::{limits::MAX_WORLD_BYTES, rate_limit::RateLimit};
+use synced_transport::limits::STREAM_WINDOW_BYTES;
 
 /// The maximum size of a request's headers, in bytes.
 pub const HEAD_BYTES_MAX: usize = 16 * 1024;
@@ -27,7 +28,8 @@ pub const CERTIFICATE_CONNECTIONS_MAX: usize = 1024;
 /// A connection is closed if it has not shown a token after this time.
 pub const ANONYMOUS_TIME_MAX: Duration = Duration::from_secs(30);
 /// A connection for HTTP/3 is closed if it has sent this many bytes without showing a token.
-pub const ANONYMOUS_BYTES_MAX: u64 = 256 * 1024;
+/// It is below the initial receive window, so that the client can reach it.
+pub const ANONYMOUS_BYTES_MAX: u64 = STREAM_WINDOW_BYTES as u64 / 2;
 
 /// The rate limit for requests without a token, from one IPv4 address or IPv6 /48.
 pub const ANONYMOUS_REQUESTS: RateLimit = RateLimit::new(20, 200);

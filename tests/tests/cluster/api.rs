@@ -3,12 +3,13 @@
 use std::{thread, time::Instant};
 
 use serde_json::{Value, json};
-use synced_api::{Client, ClientError, limits::ANONYMOUS_BYTES_MAX};
+use synced_api::{Client, ClientError, limits::BODY_BYTES_MAX};
 use synced_protocol::room::{Password, RoomRequest};
 use synced_tests::{Outcome, cluster::SyncedCluster, folder, headless::HeadlessPlayer};
 use synced_transport::{
     cluster::{Credentials, OPERATOR_FILES},
     http::{connect, describe_close},
+    limits::STREAM_WINDOW_BYTES,
 };
 use tokio::runtime::{Builder, Runtime};
 use ureq::http::Request;
@@ -150,13 +151,16 @@ fn the_port_for_players_needs_a_token_and_ends_an_endless_frame() -> Outcome {
             .write_all(&[0x01, 0xbf, 0xff, 0xff, 0xff])
             .await
             .unwrap();
-        let endless = vec![0; 64 * ANONYMOUS_BYTES_MAX as usize];
+        let endless = vec![0; STREAM_WINDOW_BYTES as usize];
         assert!(stream.write_all(&endless).await.is_err());
         assert_eq!(
             describe_close(&connection).unwrap(),
             "too much data without a token"
         );
     });
+    // With its headers, this request exceeds the window that a stranger gets.
+    let large = json!("x".repeat(BODY_BYTES_MAX - 2));
+    assert_eq!(api.call(1, "POST /v1/kick", &large).0, 400);
     assert_eq!(api.call(1, "GET /v1/server", &json!({})).0, 200);
     api.token.clear();
     assert_eq!(api.call(1, "GET /v1/server", &json!({})).0, 401);

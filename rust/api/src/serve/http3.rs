@@ -12,6 +12,8 @@ use h3::{
     error::{Code, ConnectionError, StreamError},
     server::RequestResolver,
 };
+use quinn::VarInt;
+use synced_transport::limits::STREAM_WINDOW_BYTES;
 use tokio::time;
 use tower::ServiceExt as _;
 
@@ -23,17 +25,24 @@ use crate::{
 /// Serves a connection until it ends.
 pub(super) async fn serve(quic: quinn::Connection, router: Router, caller: Caller) {
     let mut served = pin!(serve_requests(quic.clone(), &router, &caller));
-    // h3 buffers a whole frame before it checks its size. All reading happens in this task, and
-    // flow control bounds what one poll can read.
+    // h3 buffers a whole frame before it checks its size, and one poll reads for as long as the
+    // network's thread delivers. A stranger therefore gets no credit beyond the initial window.
+    let mut is_anonymous = caller.proven() == Access::Anonymous;
+    if is_anonymous {
+        quic.set_receive_window(VarInt::from_u32(0));
+    }
     let limited = poll_fn(|cx| {
-        if caller.proven() == Access::Anonymous
-            && quic.stats().udp_rx.bytes > limits::ANONYMOUS_BYTES_MAX
-        {
-            let code = quinn::VarInt::from_u64(Code::H3_EXCESSIVE_LOAD.value());
+        let poll = served.as_mut().poll(cx);
+        if is_anonymous && caller.proven() != Access::Anonymous {
+            is_anonymous = false;
+            quic.set_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES));
+        }
+        if is_anonymous && quic.stats().udp_rx.bytes > limits::ANONYMOUS_BYTES_MAX {
+            let code = VarInt::from_u64(Code::H3_EXCESSIVE_LOAD.value());
             quic.close(code.unwrap_or_default(), b"too much data without a token");
             return Poll::Ready(Ok(()));
         }
-        served.as_mut().poll(cx)
+        poll
     });
     if let Err(error) = limited.await {
         tracing::debug!("an HTTP/3 connection ended: {error}");
