@@ -6,37 +6,30 @@ on:
     tags: ["v*"]
 
 permissions:
-  contents: write
+  contents: read
 
 jobs:
   test:
     uses: ./.github/workflows/test.yml
 
-  archives:
-    needs: test
+  platforms:
+    uses: ./.github/workflows/platforms.yml
+
+  publish:
+    needs: [test, platforms]
     runs-on: ubuntu-latest
-    timeout-minutes: 180
-    container:
-      image: debian:trixie # the scripts take Godot, Wine and an emulator from Debian
-      options: --privileged # Wine gets a root folder of its own
-    env:
-      RUST: "1.95.0" # pinned, so that builds are reproducible
+    permissions:
+      contents: write
     steps:
-      - run: |
-          apt-get update
-          apt-get install --yes --no-install-recommends \
-            binutils ca-certificates curl default-jre-headless gcc gh git libc6-dev python3-pip python3-venv rustup
-          rustup default "$RUST"
       - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
-        with:
-          dotnet-version: "10.0.x"
       - run: scripts/model-check # with the slow models that scripts/test leaves to --full
-      - run: scripts/test --platforms --no-skips
+      - uses: actions/download-artifact@v4
+        with:
+          path: archives
+          pattern: "{addon,servers-and-symbols}"
+          merge-multiple: true
       - run: |
-          version=${GITHUB_REF_NAME#v}
-          test -e "target/package/synced_node-$version.zip" || { echo "the tag $GITHUB_REF_NAME is not the version in Cargo.toml"; exit 1; }
-          gh release create "$GITHUB_REF_NAME" target/package/synced*-"$version"*.zip --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes
-        shell: bash
+          test -e "archives/synced_node-${GITHUB_REF_NAME#v}.zip" || { echo "the tag $GITHUB_REF_NAME is not the version in Cargo.toml"; exit 1; }
+          gh release create "$GITHUB_REF_NAME" archives/*.zip --verify-tag --generate-notes
         env:
           GH_TOKEN: ${{ github.token }}

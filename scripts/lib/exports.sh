@@ -61,8 +61,12 @@ exports_play() {
   local set starter=()
   set=$(dirname "$GODOT4_BIN")
   if [ -e "$set/loader" ]; then starter=(--library-path "$set/libraries:$set/libraries/pulseaudio" "$set/tree/usr/bin/godot"); fi
-  exports_godot timeout 300 "$1" ${starter[@]+"${starter[@]}"} --headless -- --port "$(platforms_free_port)" --bot 0 \
+  exports_godot timeout 300 "$1" ${starter[@]+"${starter[@]}"} --headless -- --port "$(exports_free_port)" --bot 0 \
     --report "$EXPORTS/report.json" >&2 || fail "the Linux export failed to run (see above)"
+}
+
+exports_free_port() {
+  python3 -c 'import socket as s; u = s.socket(type=s.SOCK_DGRAM); u.bind(("", 0)); print(u.getsockname()[1])'
 }
 
 exports_make_templates() {

@@ -4,7 +4,6 @@
 # replace testing on real devices.
 
 ANDROID_PAGE=0x4000
-PLATFORM_GAME=$REPOSITORY/tests/godot/archive
 
 # test_platforms ARCHIVE: ARCHIVE is the addon's archive. The server archives are in the same
 # directory.
@@ -22,7 +21,7 @@ test_platforms() {
   step "Android: imported symbols" platforms_check_android "$library/android.arm64/libsynced_node.so"
   step "macOS: versions, signatures and exports" platforms_check_macos "$library/macos/libsynced_node.dylib" "$servers/macos/synced"
   step "Linux x86_64: the server with a mod" platforms_serve "$servers/linux" ./synced
-  step "Linux x86_64: two players from the archive" platforms_play "$archive" x86_64 "$GODOT4_BIN"
+  step "Linux x86_64: two players from the archive" scripts/play-archive "$archive" "$GODOT4_BIN"
   step "exports of the demo project" exports_check "$archive"
   optional_step "C#: the classes and the documentation's code" csharp_check
   optional_step "Linux arm64: two players from the archive, under qemu" platforms_play_arm64 "$archive"
@@ -78,28 +77,10 @@ platforms_check_macos_file() {
     fail "$1 has unexpected properties: $found"
 }
 
-# platforms_play ARCHIVE NAME GODOT: unpacks the archive into a game as a user would, and tests the
-# game with the addon's test runner.
-platforms_play() {
-  local game=$REPOSITORY/target/runs/archive-$2 port
-  rm -rf "$game"
-  mkdir -p "$(dirname "$game")"
-  cp -R "$PLATFORM_GAME" "$game"
-  platforms_unpack "$1" "$game"
-  port=$(platforms_free_port)
-  (cd "$game" && GODOT=$3 SYNCED_NODE_PORT=$port XDG_DATA_HOME=$game.data "$3" --headless \
-    --script res://addons/synced_node/testing/run.gd -- --timeout=300 res://tests/icon_test.gd </dev/null >&2) ||
-    fail "the two-player test of the packaged addon failed on $2 (see above)"
-}
-
-platforms_free_port() {
-  python3 -c 'import socket as s; u = s.socket(type=s.SOCK_DGRAM); u.bind(("", 0)); print(u.getsockname()[1])'
-}
-
 platforms_play_arm64() {
   local set
   set=$(arm64_set) || exit
-  platforms_play "$1" arm64 "$set/godot"
+  scripts/play-archive "$1" "$set/godot"
 }
 
 # platforms_serve FOLDER STARTER...: runs the server in FOLDER with a mod, and checks that the mod
