@@ -38,15 +38,13 @@ fn every_code_block_compiles() -> Outcome {
 fn the_first_guides_icon_can_be_dragged_in_either_window() -> Outcome {
     let build = "add_synced(\"Icon\", scripted(Sprite2D.new(), code), \
         {live_properties = [\"position\"], ownership_transfer = SyncedNode.TRANSFER_ALWAYS})";
-    for page in ["README.md", "addons/synced_node/docs/first_synced_node.md"] {
-        let [mut ann, mut ben] = play("icon", &code(page, "extends Sprite2D")?, build)?;
-        ann.run("drag(Vector2(40, 50))")?;
-        ben.until("world.get_node(\"Icon\").position == Vector2(40, 50)")?;
-        ben.run("drag(Vector2(60, 20))")?;
-        ann.until("world.get_node(\"Icon\").position == Vector2(60, 20)")?;
-        end([ann, ben])?;
-    }
-    Ok(())
+    let page = "addons/synced_node/docs/first_synced_node.md";
+    let [mut ann, mut ben] = play("icon", &code(page, "extends Sprite2D")?, build)?;
+    ann.run("drag(Vector2(40, 50))")?;
+    ben.until("world.get_node(\"Icon\").position == Vector2(40, 50)")?;
+    ben.run("drag(Vector2(60, 20))")?;
+    ann.until("world.get_node(\"Icon\").position == Vector2(60, 20)")?;
+    end([ann, ben])
 }
 
 #[test]

@@ -44,7 +44,11 @@ fn the_runner_runs_a_games_tests_and_its_exit_code_reports_failure() -> Outcome 
     let folder = folder::fresh("testing")?;
     let project = folder.join("project");
     let test = CodeBlock::find(PAGE, "_test()")?.code;
-    let game = CodeBlock::find("README.md", "extends Sprite2D")?.code;
+    let game = CodeBlock::find(
+        "addons/synced_node/docs/first_synced_node.md",
+        "extends Sprite2D",
+    )?
+    .code;
     let menu_test = CodeBlock::find(PAGE, "menu.tscn")?.code;
     let port = free_udp_port()?;
     let start = format!("quick_start({{port = {port}}})");
