@@ -163,9 +163,12 @@ fn record(session: &GameSession, players: &mut [Player; 2], file: &Path) -> Outc
 
     ben.run(r#"player.get_tree().get_processed_tweens().map(func(it: Tween) -> void: it.kill())"#)?;
     ben.run(r#"synced("Board").call_synced("ring", [5])"#)?;
+    // Either player may be the one who simulates the body by now.
+    for player in [&mut *ann, &mut *ben] {
+        player.run(r#"thing("Body").linear_damp = 20"#)?;
+    }
     ann.run(
-        r#"thing("Body").linear_damp = 20
-hand().synced.despawn()
+        r#"hand().synced.despawn()
 one("coin").synced.despawn()
 synced("Cup3").despawn()
 thing("Board").label = "over""#,

@@ -3,7 +3,7 @@
 use std::{
     collections::BTreeSet,
     fs,
-    io::{Read as _, Write as _},
+    io::{BufRead as _, BufReader, Read as _, Write as _},
     net::TcpStream,
     os::unix::fs::PermissionsExt as _,
     path::Path,
@@ -325,7 +325,7 @@ fn strangers_who_flood_the_api_do_not_lock_the_operator_out() {
     api.get("/v1/server");
     assert_eq!((&idle[0]).read(&mut [0]).unwrap(), 0);
 
-    let (mut stream, mut responses) = (connect(), String::new());
+    let mut stream = connect();
     let requests =
         "GET /v1/rooms HTTP/1.1\r\n\r\n".repeat(5 * limits::ANONYMOUS_REQUESTS.burst as usize);
     write!(
@@ -333,8 +333,8 @@ fn strangers_who_flood_the_api_do_not_lock_the_operator_out() {
         "{requests}GET /v1/rooms HTTP/1.1\r\nconnection: close\r\n\r\n"
     )
     .unwrap();
-    stream.read_to_string(&mut responses).unwrap();
-    assert!(responses.contains("HTTP/1.1 429"));
+    let mut responses = BufReader::new(&stream).lines();
+    assert!(responses.any(|line| line.unwrap().contains("HTTP/1.1 429")));
     api.get("/v1/server");
     server.stop();
 }

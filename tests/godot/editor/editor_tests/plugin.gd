@@ -37,6 +37,8 @@ func _run() -> void:
 
 
 func _run_one(suite: RefCounted, method: String) -> PackedStringArray:
+	# An editor without focus draws only ten frames per second.
+	OS.low_processor_usage_mode_sleep_usec = 1000
 	await suite.call("before_each")
 	await suite.call(method)
 	var failures: PackedStringArray = suite.call("take_failures")

@@ -12,7 +12,11 @@ var _failures := PackedStringArray()
 
 
 func before_each() -> void:
+	# The editor crashes if a deferred update of its docks finds that the selected node was freed.
+	EditorInterface.get_selection().clear()
+	EditorInterface.inspect_object(null)
 	EditorInterface.open_scene_from_path(SCENE)
+	await settle()
 	EditorInterface.reload_scene_from_path(SCENE)
 	await settle()
 
