@@ -12,10 +12,15 @@ CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::
   or test(=full_disk::snapshot_has_no_space))'
 # Other tests would disturb these, so each runs once, on its own. Most return Failure::inconclusive
 # on a busy machine.
-MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset|marks)::/))
-  or (binary_id(synced-tests::xr) and test(/^(capture::|samples::samples_are_fresh)/))
+QUICK_MEASUREMENTS='binary_id(synced-tests::xr) and test(/^capture::/)'
+SLOW_MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset|marks)::/))
+  or (binary_id(synced-tests::xr) and test(/^samples::samples_are_fresh/))
   or (binary_id(synced-tests::godot) and test(/^trajectory::the_playout_delay_follows_jitter/))
   or (binary_id(synced-tests::network) and test(/^hostile_set::/))'
+MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
+
+# Most tests wait for frames or packets half of the time.
+PARALLEL=(--test-threads "$((2 * $(nproc)))")
 
 # The tests that this machine cannot run.
 excluded='none()'
@@ -71,7 +76,7 @@ suites_run_fast() {
     available python3 -c 'import ctypes; assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0'
   suites_need "curl" "package(synced-server) and test(/^api::.*curl/)" available command -v curl
   suites_need "QEMU (scripts/setup-qemu)" "package(synced-mods) and test(/^reference::.*qemu/)" scripts/setup-qemu
-  suites_run "not $END_TO_END"
+  suites_run "not $END_TO_END" "${PARALLEL[@]}"
 }
 
 suites_find_end_to_end() {
@@ -101,13 +106,15 @@ suites_find_end_to_end() {
 
 suites_run_end_to_end() {
   suites_find_end_to_end
-  suites_run "$END_TO_END and not ($MEASUREMENTS)"
+  suites_run "$END_TO_END and not ($MEASUREMENTS)" "${PARALLEL[@]}"
   if [ -n "${GODOT_XR_TOOLS:-}" ]; then suites_run "$XR_TOOLS" --run-ignored only; fi
 }
 
+# suites_run_measurements FILTERSET
 suites_run_measurements() {
   local list tests test
-  list=$(suites_list "($MEASUREMENTS) and not ($excluded)")
+  list=$(suites_list "($1) and not ($excluded)")
+  if [ -z "$list" ]; then return; fi
   mapfile -t tests <<<"$list"
   for test in "${tests[@]}"; do suites_measure "${test% *}" "${test#* }"; done
 }
@@ -134,7 +141,7 @@ SLOW="not ($CHILDREN) and not $XR_TOOLS"
 
 suites_skip_slow() {
   local list tests
-  list=$(suites_list "$SLOW" --run-ignored only)
+  list=$(suites_list "$SLOW" --run-ignored only && suites_list "$SLOW_MEASUREMENTS")
   mapfile -t tests <<<"$list"
   skip "Only --full runs these tests:" "${tests[@]}"
 }
