@@ -4,6 +4,8 @@ mod auth;
 mod cli;
 mod commands;
 mod config;
+#[cfg(test)]
+mod documented;
 mod exit;
 mod files;
 mod output;

@@ -1,4 +1,4 @@
-//! `SyncedAvatar`, and the guide to it.
+//! `SyncedAvatar`, and the guides that get a newcomer started with it.
 
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use synced_tests::{
 use crate::{game_servers, scene_rules};
 
 const PAGE: &str = "addons/synced_node/docs/avatars.md";
+const CUP_PAGE: &str = "addons/synced_node/docs/throw_a_cup.md";
 const ROOM_PAGE: &str = "addons/synced_node/docs/meet_in_a_room.md";
 const CUSTOMIZING_PAGE: &str = "addons/synced_node/docs/customizing_avatars.md";
 const AVATARS: &str = "world.get_node(\"SyncedAvatar\")";
@@ -73,6 +74,22 @@ fn assert_wave_is_seen(waver: &mut Player, watcher: &mut Player) -> Outcome {
     ))
 }
 
+fn assert_throw_is_seen(thrower: &mut Player, watcher: &mut Player) -> Outcome {
+    let cup = "world.get_node(\"Cup\").global_position";
+    let distance = format!("{cup}.distance_to({OTHER}.right_hand.global_position)");
+    thrower.until("synced(\"Cup\").get_owner_id() == 0")?;
+    thrower.run("press(\"ui_accept\")")?;
+    watcher.until(&format!(
+        "synced(\"Cup\").get_owner_id() == {OTHER}.player_id and {distance} < 0.01"
+    ))?;
+    thrower.run(
+        "var event := InputEventAction.new()\nevent.action = \"ui_accept\"\n\
+         player.get_viewport().push_input(event)",
+    )?;
+    // A cup that is only dropped lands beside the table, below the hand.
+    watcher.until(&format!("{OTHER}.head.to_local({cup}).z < -0.8"))
+}
+
 #[test]
 fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
     let session = GameSession::begin_dedicated("avatars-guide")?;
@@ -126,7 +143,7 @@ fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outc
 }
 
 #[test]
-fn the_guides_friends_meet_by_an_invite_and_in_a_room() -> Outcome {
+fn the_guides_friends_meet_by_an_invite_and_throw_a_cup_in_a_room() -> Outcome {
     let session = GameSession::begin_dedicated("avatars-friends")?;
     let script = |text| -> Outcome<String> {
         let lines = CodeBlock::find(ROOM_PAGE, text)?
@@ -147,8 +164,19 @@ fn the_guides_friends_meet_by_an_invite_and_in_a_room() -> Outcome {
 
     let room = script("join_or_create_room")?;
     let mut cat = follow_guide(&session, "cat", &room)?;
-    let dan = follow_guide(&session, "dan", &room)?;
-    sees(&mut cat, &["cat", "dan"])?;
+    let mut dan = follow_guide(&session, "dan", &room)?;
+    let cup = CodeBlock::find(CUP_PAGE, "extends RigidBody3D")?.code;
+    for player in [&mut cat, &mut dan] {
+        sees(player, &["cat", "dan"])?;
+        player.run(&format!(
+            "var table: Node = load(\"res://docs/table.tscn\").instantiate()\n\
+             var cup: Node = load(\"res://docs/cup.tscn\").instantiate()\n\
+             world.add_child(table)\nworld.add_child(scripted(cup, {cup:?}))"
+        ))?;
+        player.until("is_settled()")?;
+    }
+    assert_throw_is_seen(&mut cat, &mut dan)?;
+    assert_throw_is_seen(&mut dan, &mut cat)?;
     session.end([cat, dan])
 }
 
@@ -257,6 +285,7 @@ fn with_scene_rules_and_game_servers_an_avatar_survives_a_restart_and_changes_ro
     let mut ben = enter("ben", "day")?;
     sees(&mut ben, &["ann", "ben"])?;
     assert_eq!(ben.get::<String>(&id)?, before);
+    ben.until("world.get_node(\"Camera\").position.distance_to(Vector3(0, 1.6, 0)) > 0.9")?;
     sees(&mut ann, &["ann", "ben"])?;
     let moves = |mover: &mut Player, watcher: &mut Player, x: u8| {
         mover.run(&format!("look_from({x})"))?;
