@@ -98,7 +98,8 @@ suites_find_end_to_end() {
   suites_need "Prometheus (scripts/setup-prometheus)" \
     "$END_TO_END and test(/^monitoring::prometheus_/)" scripts/setup-prometheus
   suites_need "Chromium (scripts/setup-browser)" \
-    "binary_id(synced-tests::dashboard) or ($END_TO_END and test(/^export::the_example_page/))" scripts/setup-browser
+    "binary_id(synced-tests::dashboard) or ($END_TO_END and test(/^(export::the_example_page|manual::the_search)/))" scripts/setup-browser
+  suites_need "Sphinx (scripts/setup-manual)" "$godot and test(/^manual::the_search/)" scripts/setup-manual
   suites_need "Redis (scripts/setup-redis)" "$END_TO_END and test(/^export::/)" scripts/setup-redis
   suites_need "the right to capture packets (CAP_NET_RAW)" \
     "$END_TO_END and test(/^(packets|live_sizes)::/)" available may_capture_packets

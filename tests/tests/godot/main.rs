@@ -33,6 +33,7 @@ mod joining;
 mod leaving;
 mod live;
 mod local_network;
+mod manual;
 mod many_players;
 mod messages;
 mod migration_guide;
