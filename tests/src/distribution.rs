@@ -41,12 +41,6 @@ impl Distribution {
         self.0.iter().sum::<f64>() / self.0.len() as f64
     }
 
-    /// Returns the number of values greater than `value`.
-    #[must_use]
-    pub fn count_above(&self, value: f64) -> usize {
-        self.0.len() - self.0.partition_point(|other| *other <= value)
-    }
-
     /// Returns the number of values.
     #[must_use]
     pub const fn count(&self) -> usize {

@@ -25,6 +25,7 @@
 //! | [`voice`] | a sound server that feeds Godot's microphone and records its output |
 //! | [`apply`] | measures the main-thread time for applying changes |
 //! | [`distribution`] | medians and quantiles |
+//! | [`quotes`] | the figures that the documentation quotes from the benchmark report |
 //! | [`capture`] | captures the packets of a port |
 //! | [`meter`], [`stalls`], [`clock`] | CPU time, load, stalls and the monotonic clock |
 
@@ -55,6 +56,7 @@ pub mod physics;
 pub mod player;
 pub mod ports;
 pub mod process;
+pub mod quotes;
 pub mod redis;
 pub mod relay;
 pub mod server;

@@ -7,7 +7,7 @@
 //! | [`headless`] | compares with renet, without an engine |
 //! | [`motion`], [`recording`] | the workload and metrics of these comparisons |
 //! | [`crowd_godot`] | real Godot clients in a crowd of players without an engine |
-//! | [`etcd`], [`load`] | `scripts/measure-cluster`: compares a cluster with etcd |
+//! | [`etcd`], [`load`] | compares a cluster with etcd |
 
 pub mod crowd_godot;
 pub mod etcd;

@@ -23,8 +23,8 @@ use crate::{
 };
 
 use super::{
-    BuiltInResult, GroundTruth, HANDS, HandsFrame, Measurement, SyncedResult, SystemLoad, Tuning,
-    best_errors, errors_at, longest_pause_msec,
+    BuiltInResult, GroundTruth, HANDS, HandsFrame, Measurement, SyncedResult, Tuning, best_errors,
+    errors_at, longest_pause_msec,
 };
 
 /// The project that the players run.
@@ -126,7 +126,6 @@ impl HandsComparison {
         thread::sleep(round().mul_f64(rounds.into()));
         let after = self.relays().map(Relay::traffic);
         let seconds = began.elapsed().as_secs_f64();
-        let load = SystemLoad::now();
         let mut frames = Vec::new();
         for player in self.recording_players() {
             frames.push(recorded_frames(player)?);
@@ -158,7 +157,6 @@ impl HandsComparison {
                 frames: of_guest.len(),
                 traffic: traffic[2],
             },
-            load,
         })
     }
 

@@ -1,9 +1,6 @@
 //! The result of one measurement under one network condition.
 
-use crate::{
-    meter::load_average,
-    relay::{Network, Traffic},
-};
+use crate::relay::{Network, Traffic};
 
 use super::{Errors, PAUSE_MSEC_MAX};
 
@@ -28,8 +25,6 @@ pub struct Measurement {
     pub built_in: BuiltInResult,
     /// The longest pause between two frames of any player, in milliseconds.
     pub pause_msec: f64,
-    /// How busy the machine was at the end.
-    pub load: SystemLoad,
 }
 
 /// The result of `SyncedNode`.
@@ -107,26 +102,6 @@ impl Measurement {
         Bandwidth {
             bytes_per_second: (up.bytes + down.bytes) as f64 / self.seconds,
             packets_per_second: (up.packets + down.packets) as f64 / self.seconds,
-        }
-    }
-}
-
-/// The machine's load average and core count.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct SystemLoad {
-    /// The one-minute load average, or `None` if it is unavailable.
-    pub minute: Option<f64>,
-    /// The number of cores.
-    pub cores: usize,
-}
-
-impl SystemLoad {
-    /// Reads the current load.
-    #[must_use]
-    pub fn now() -> Self {
-        Self {
-            minute: load_average(),
-            cores: std::thread::available_parallelism().map_or(1, usize::from),
         }
     }
 }

@@ -10,13 +10,12 @@ mod comparison;
 mod errors;
 mod frames;
 mod measurement;
-pub mod report;
 mod truth;
 
 pub use comparison::{HandsComparison, recorded_frames, round};
 pub use errors::{Errors, best_errors, errors_at};
 pub use frames::{HandsFrame, PAUSE_MSEC_MAX, ShownHand, longest_pause_msec};
-pub use measurement::{Bandwidth, BuiltInResult, Measurement, SyncedResult, SystemLoad};
+pub use measurement::{Bandwidth, BuiltInResult, Measurement, SyncedResult};
 pub use truth::GroundTruth;
 
 /// The names of the entries of [`HandsFrame::hands`].

@@ -9,7 +9,6 @@ use crate::{
     apply::frame_times::FrameTimes,
     clock,
     distribution::Distribution,
-    meter::{Surroundings, Watch},
     player::all_run,
     relay::{Network, Traffic},
 };
@@ -68,8 +67,6 @@ pub struct PhysicsMeasurement {
     pub hitch_jumps_mm: [Distribution; 2],
     /// The result of killing the simulating player.
     pub after_kill: AfterKill,
-    /// How busy the machine was.
-    pub surroundings: Surroundings,
 }
 
 /// The disagreement between players once all crates are at rest.
@@ -123,7 +120,6 @@ pub fn measure(
     play: Duration,
     seed: u64,
 ) -> Outcome<PhysicsMeasurement> {
-    let watch = Watch::begin();
     let mut session = CratesSession::begin(sharing, network, seed)?;
     let played = session.record("play", |players| {
         all_run(
@@ -171,7 +167,6 @@ pub fn measure(
             .max_by(|a, b| a.p99_ms.total_cmp(&b.p99_ms)),
         hitch_jumps_mm,
         after_kill,
-        surroundings: watch.end(),
     })
 }
 

@@ -8,14 +8,12 @@
 //! | `crates_session` | the players and their relays |
 //! | [`recording`] | each player's state in each physics tick |
 //! | [`touches`], [`agreement`], [`falls`] | the metrics computed from the recordings |
-//! | [`report`] | formats the results as a table |
 
 pub mod agreement;
 mod crates_session;
 pub mod falls;
 mod measurement;
 pub mod recording;
-pub mod report;
 pub mod touches;
 
 pub use measurement::{AfterKill, PhysicsMeasurement, Rest, measure};

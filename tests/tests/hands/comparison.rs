@@ -1,12 +1,12 @@
 //! Under packet loss, hands are ten times more accurate than with `MultiplayerSynchronizer`, at no
-//! more bandwidth. See `scripts/measure-hands`.
+//! more bandwidth. See `scripts/bench --only hands`.
 
 use std::time::Duration;
 
 use synced_tests::{
     Failure, Outcome,
     distribution::Distribution,
-    hands::{Errors, HandsComparison, Measurement, Tuning, report},
+    hands::{Errors, HandsComparison, Measurement, Tuning},
     relay::Network,
 };
 
@@ -38,7 +38,7 @@ fn with_packet_loss_hands_are_ten_times_more_accurate_than_with_multiplayer_sync
         all.push(comparison.measure(Network::losing(LOST_PERMILLE), settling, ROUNDS)?);
     }
     comparison.end()?;
-    println!("{}", report::markdown(&Tuning::THRIFTY, &all));
+    all.iter().for_each(|it| println!("{it:?}"));
     if all.iter().any(Measurement::is_disturbed) {
         let reason =
             "the machine stalled the players, lowered their frame rate or skewed their clocks";

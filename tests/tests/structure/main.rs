@@ -9,4 +9,5 @@ mod layers;
 mod logic;
 mod modules;
 mod ownership;
+mod quotes;
 mod workspace;

@@ -1,27 +1,38 @@
 //! `scripts/bench`: runs the measurements and writes the report.
 
-use std::{path::PathBuf, process::ExitCode, time::Instant};
+use std::{
+    path::{self, PathBuf},
+    process::ExitCode,
+    time::Instant,
+};
 
 use clap::Parser;
 use synced_comparisons::report::{
     bench::RunLength,
     run::{BenchRun, REPORT, Suite},
+    sections::SOAK,
 };
-use synced_tests::{Outcome, failure, folder};
+use synced_tests::{Failure, Outcome, failure, folder, quotes::PUBLISHED};
 
 /// Measures SyncedNode, compares it with other libraries, and writes a report with charts and raw
 /// data.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Run only the most informative measurements, with few repetitions (about four minutes).
+    /// Run only the most informative measurements, with few repetitions.
     #[arg(long)]
     quick: bool,
+    /// Run the smallest form of each measurement, only to see that it works.
+    #[arg(long, conflicts_with = "quick")]
+    smoke: bool,
     /// Run only these sections.
     #[arg(long, value_name = "SECTION", value_delimiter = ',')]
     only: Vec<String>,
-    /// Also run a 30-minute soak test on five servers, to check that memory use stays flat.
-    #[arg(long)]
-    soak: bool,
+    /// Keep the other sections of the run in the output folder.
+    #[arg(long, requires = "only")]
+    keep: bool,
+    /// Add the results of scripts/soak in this folder to the report.
+    #[arg(long, value_name = "FOLDER")]
+    soak: Option<PathBuf>,
     /// The seed of the simulated networks.
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -31,13 +42,11 @@ struct Arguments {
     /// Regenerate the report from the run in the output folder, without measuring.
     #[arg(long)]
     again: bool,
-    /// Write the report of the run in the output folder into the repository, without measuring.
+    /// Write the report of the run in the output folder into the repository, and update the
+    /// figures that the documentation quotes, without measuring.
     #[arg(long, conflicts_with = "again")]
     publish: bool,
 }
-
-/// The report's folder in the repository.
-const PUBLISHED: &str = "addons/synced_node/docs/benchmarks";
 
 fn main() -> ExitCode {
     failure::exit_code(run(Arguments::parse()))
@@ -48,29 +57,41 @@ fn run(arguments: Arguments) -> Outcome {
         Some(out) => out,
         None => folder::target()?.join("bench"),
     };
-    if arguments.again || arguments.publish {
-        let to = if arguments.publish {
-            folder::repository().join(PUBLISHED)
-        } else {
-            out.clone()
-        };
-        BenchRun::load(&out)?.publish(&to)?;
-        println!("Wrote the report to {}.", to.join(REPORT).display());
-        return Ok(());
-    }
     let began = Instant::now();
     let mut progress = |what: &str| eprintln!("{:4} s  {what}", began.elapsed().as_secs());
-    let suite = Suite {
-        length: if arguments.quick {
-            RunLength::Quick
-        } else {
-            RunLength::Full
+    let mut suite = Suite {
+        length: match (arguments.quick, arguments.smoke) {
+            (true, _) => RunLength::Quick,
+            (_, true) => RunLength::Smallest,
+            _ => RunLength::Full,
         },
         seed: arguments.seed,
         only: arguments.only,
-        soak: arguments.soak,
+        soak: arguments
+            .soak
+            .map(path::absolute)
+            .transpose()
+            .map_err(Failure::of("--soak"))?,
     };
-    let outcome = suite.run(&out, &mut progress);
-    println!("Wrote the report to {}.", out.join(REPORT).display());
-    outcome
+    if !arguments.again && !arguments.publish {
+        let earlier = arguments.keep.then(|| BenchRun::load(&out)).transpose()?;
+        let outcome = suite.run(earlier, &out, &mut progress);
+        progress(&format!("The report is {}.", out.join(REPORT).display()));
+        return outcome;
+    }
+    if suite.soak.is_some() {
+        suite.only = vec![SOAK.to_owned()];
+        suite.run(Some(BenchRun::load(&out)?), &out, &mut |_| {})?;
+    }
+    let run = BenchRun::load(&out)?;
+    if arguments.publish {
+        run.publish()?;
+        println!(
+            "Wrote {PUBLISHED}, and updated the quoted figures. Read the sentences around them."
+        );
+    } else {
+        run.write(&out)?;
+        println!("Wrote {}.", out.join(REPORT).display());
+    }
+    Ok(())
 }

@@ -157,6 +157,9 @@ impl Writer {
                 Ok(control::FirstFrame::SameVersion(ServerMessage::Welcome(welcome))) => {
                     self.welcomed(welcome.player);
                 }
+                Ok(control::FirstFrame::SameVersion(ServerMessage::Leader(_))) => {
+                    self.fail("the server is no longer the leader");
+                }
                 other => self.fail(format!("expected a welcome, got {other:?}")),
             };
         }
@@ -169,8 +172,11 @@ impl Writer {
                 }
             }
             Ok(ServerMessage::Rejected { reason, .. }) => self.fail(reason),
-            Ok(ServerMessage::Snapshot(_)) => {}
-            other => self.fail(format!("unexpected message: {other:?}")),
+            Ok(ServerMessage::Leader(status)) if status.leader != Some(status.from) => {
+                self.fail("the server is no longer the leader");
+            }
+            Ok(_) => {}
+            Err(error) => self.fail(error),
         }
     }
 

@@ -1,6 +1,11 @@
 //! The measurement harness for the report's sections. It interleaves repetitions, and reruns any
 //! repetition that was disturbed by other load on the machine.
 
+use std::{
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
+
 use synced_tests::{
     Outcome,
     meter::{Surroundings, Watch},
@@ -11,11 +16,11 @@ use super::samples::{MeasuredValue, RunSettings, Sample};
 /// How thorough a run is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunLength {
-    /// Everything, five times: about 20 minutes.
+    /// Everything, three times where it is repeated.
     Full,
-    /// The most informative measurements, twice: about four minutes.
+    /// The most informative measurements, twice.
     Quick,
-    /// A smoke test that takes seconds.
+    /// A smoke test, whose figures mean nothing.
     Smallest,
 }
 
@@ -34,6 +39,11 @@ pub struct Bench<'a> {
     /// The seed of the simulated networks.
     seed: u64,
     section: &'static str,
+    began: Instant,
+    /// The time within which repetitions must end.
+    time_max: Duration,
+    /// The folder with the results of the soak test.
+    soak: Option<PathBuf>,
     /// The samples measured so far.
     samples: Vec<Sample>,
     /// Remarks for the section's chapter.
@@ -42,17 +52,21 @@ pub struct Bench<'a> {
 }
 
 impl<'a> Bench<'a> {
-    /// Creates a harness for the named section.
+    /// Creates a harness for the section with this name and time limit.
     pub fn new(
-        section: &'static str,
+        (section, time_max): (&'static str, Duration),
         length: RunLength,
         seed: u64,
+        soak: Option<PathBuf>,
         progress: &'a mut dyn FnMut(&str),
     ) -> Self {
         Self {
             length,
             seed,
             section,
+            began: Instant::now(),
+            time_max,
+            soak,
             samples: Vec::new(),
             remarks: Vec::new(),
             progress,
@@ -70,18 +84,23 @@ impl<'a> Bench<'a> {
 
     /// Measures all `works` once per repetition, rotating their order, so that other load on the
     /// machine affects all of them equally. A disturbed measurement is repeated, and the least
-    /// disturbed attempt is used.
+    /// disturbed attempt is used. Attempts and then repetitions are left out if time is short.
     ///
     /// # Errors
-    /// Returns the first error from `measure`.
+    /// Returns the first error from `measure`, after going on for as long as there is time.
     pub fn repeat<T: Copy>(
         &mut self,
         works: &[T],
         settings: impl Fn(T) -> RunSettings,
         mut measure: impl FnMut(&mut Self, T) -> Outcome<Vec<MeasuredValue>>,
     ) -> Outcome {
-        let repetitions = self.by_length(5, 2, 1);
+        let repetitions = self.by_length(3, 2, 1);
+        let mut outcome = Ok(());
+        let (mut done, all) = (0, repetitions * works.len() as u32);
         for repetition in 1..=repetitions {
+            if repetition > 1 && self.is_out_of_time() {
+                break;
+            }
             let first = (repetition - 1) as usize;
             for index in first..first + works.len() {
                 let work = works[index % works.len()];
@@ -90,15 +109,62 @@ impl<'a> Bench<'a> {
                     "{}: {settings}, {repetition} of {repetitions}",
                     self.section
                 ));
-                let (values, surroundings) = self.undisturbed(|bench| measure(bench, work))?;
-                self.add(&settings, repetition, values, surroundings);
+                done += 1;
+                let due = self.began + self.time_max * done / all;
+                match self.undisturbed(due, |bench| measure(bench, work)) {
+                    Ok((values, surroundings)) => {
+                        self.add(&settings, repetition, values, surroundings)
+                    }
+                    Err(failure) if self.is_out_of_time() => return outcome.and(Err(failure)),
+                    Err(failure) => outcome = outcome.and(Err(failure)),
+                }
             }
         }
+        outcome
+    }
+
+    /// Measures one repetition, however busy the machine is.
+    ///
+    /// # Errors
+    /// Returns the error from `measure`.
+    pub fn once(
+        &mut self,
+        settings: &RunSettings,
+        repetition: u32,
+        measure: impl FnOnce() -> Outcome<Vec<MeasuredValue>>,
+    ) -> Outcome {
+        (self.progress)(&format!("{}: {settings}", self.section));
+        let watch = Watch::begin();
+        let values = measure()?;
+        self.add(settings, repetition, values, watch.end());
         Ok(())
     }
 
+    /// Adds values that another program has measured at another time.
+    pub fn import(&mut self, settings: &RunSettings, values: Vec<MeasuredValue>) {
+        let unknown = Surroundings {
+            load: 0.0,
+            stall_ms_max: 0.0,
+            clock_set_ms: 0.0,
+        };
+        self.add(settings, 1, values, unknown);
+    }
+
+    /// Shows a line to whoever runs the benchmark.
+    pub fn progress(&mut self, text: &str) {
+        (self.progress)(text);
+    }
+
+    /// Whether the section has used up its time.
+    #[must_use]
+    pub fn is_out_of_time(&self) -> bool {
+        self.began.elapsed() > self.time_max
+    }
+
+    /// Starts no further attempt after `due`.
     fn undisturbed<T>(
         &mut self,
+        due: Instant,
         mut measure: impl FnMut(&mut Self) -> Outcome<T>,
     ) -> Outcome<(T, Surroundings)> {
         let mut attempt = |bench: &mut Self| -> Outcome<_> {
@@ -107,7 +173,7 @@ impl<'a> Bench<'a> {
         };
         let mut best = attempt(self)?;
         for _ in 1..ATTEMPTS_MAX {
-            if disturbance(&best.1) <= 1.0 {
+            if disturbance(&best.1) <= 1.0 || Instant::now() > due {
                 break;
             }
             (self.progress)("the machine was busy; repeating");
@@ -147,7 +213,13 @@ impl<'a> Bench<'a> {
         self.seed
     }
 
-    /// Adds a sentence to the section's chapter.
+    /// Returns the folder with the results of the soak test, if one was given.
+    #[must_use]
+    pub fn soak(&self) -> Option<&Path> {
+        self.soak.as_deref()
+    }
+
+    /// Adds Markdown text to the section's chapter.
     pub fn remark(&mut self, text: String) {
         self.remarks.push(text);
     }
@@ -172,7 +244,13 @@ mod tests {
     #[test]
     fn each_repetition_runs_all_workloads_in_rotated_order() {
         let (mut order, mut progress) = (Vec::new(), |_: &str| {});
-        let mut bench = Bench::new("crowd", RunLength::Quick, 1, &mut progress);
+        let mut bench = Bench::new(
+            ("crowd", Duration::from_secs(3_600)),
+            RunLength::Quick,
+            1,
+            None,
+            &mut progress,
+        );
         let settings = |work| RunSettings::new([("players", work)]);
         let measured = bench.repeat(&[1, 2, 3], settings, |_, work| {
             order.push(work);

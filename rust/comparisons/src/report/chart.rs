@@ -46,10 +46,23 @@ pub const COLORS: [RGBColor; 8] = [
     RGBColor(86, 180, 233),
     RGBColor(213, 94, 0),
     RGBColor(120, 120, 120),
-    RGBColor(94, 60, 153),
+    RGBColor(140, 100, 210),
 ];
 
+/// Swaps the background and text colors for readers who prefer a dark theme.
+const DARK_STYLE: &str = "<style>@media (prefers-color-scheme: dark) { \
+[fill='#FFFFFF'] { fill: #1E2129 } [stroke='#FFFFFF'] { stroke: #1E2129 } \
+[fill='#000000'] { fill: #E6E6E6 } [stroke='#000000'] { stroke: #E6E6E6 } \
+text[fill='#D55E00'] { fill: #FF9550 } }</style>";
+
 impl Chart {
+    /// Wraps an SVG document that is black on white, and adapts it to dark themes.
+    #[must_use]
+    pub fn of_svg((file, title): (&'static str, &'static str), svg: &str) -> Self {
+        let svg = svg.replacen('>', &format!(">\n{DARK_STYLE}"), 1);
+        Self { file, title, svg }
+    }
+
     /// Plots the medians against the setting `x` on a logarithmic scale, with one line per subject
     /// and metric. Returns `None` unless `x` has at least two values.
     ///
@@ -93,9 +106,10 @@ impl Chart {
         lines: Vec<NamedLine>,
     ) -> Outcome<Self> {
         let [x_range, y_range] = ranges(&lines);
+        let headroom = if lines.len() > 4 { 1.6 } else { 1.3 };
         let svg = draw(
             [title, x, y],
-            (x_range, 0.0..1.3 * y_range.end),
+            (x_range, 0.0..headroom * y_range.end),
             lines,
             SeriesLabelPosition::UpperRight,
         );
@@ -104,7 +118,7 @@ impl Chart {
 
     fn rendered(file: &'static str, title: &'static str, svg: Drawing) -> Outcome<Self> {
         let svg = svg.map_err(|error| Failure::new(format!("cannot render {file}: {error}")))?;
-        Ok(Self { file, title, svg })
+        Ok(Self::of_svg((file, title), &svg))
     }
 }
 

@@ -6,11 +6,14 @@
 //! | [`sections`] | the measurements and their descriptions |
 //! | [`mod@bench`] | interleaved repetitions |
 //! | [`samples`] | measured values and tables |
-//! | [`target`], [`chart`] | targets and charts |
+//! | [`target`], [`chart`], [`bars`] | targets and charts |
+//! | [`overview`] | the charts with which the report begins |
 //! | [`run`] | runs the sections, and writes the report |
 
+pub mod bars;
 pub mod bench;
 pub mod chart;
+pub mod overview;
 pub mod run;
 pub mod samples;
 pub mod sections;

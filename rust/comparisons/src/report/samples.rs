@@ -59,6 +59,12 @@ impl RunSettings {
         Self(texts.join(";"))
     }
 
+    /// The settings as they are written in `raw.csv`.
+    #[must_use]
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
     /// A setting's value, if it is a number.
     #[must_use]
     pub fn number(&self, key: &str) -> Option<f64> {
@@ -84,6 +90,13 @@ impl MeasuredValue {
             unit,
             value,
         }
+    }
+
+    /// Creates the values of a subject from their figures, units and numbers.
+    #[must_use]
+    pub fn list(subject: &str, values: &[(&'static str, &'static str, f64)]) -> Vec<Self> {
+        let value = |&(figure, unit, value)| Self::new(subject, figure, unit, value);
+        values.iter().map(value).collect()
     }
 
     /// Mean, median and 99th percentile, in milliseconds.
@@ -178,9 +191,14 @@ pub fn table(samples: &[Sample]) -> String {
         let row = samples
             .iter()
             .filter(|sample| (&sample.settings, &*sample.subject) == (settings, subject));
-        let cells = columns.iter().map(|(figure, _)| {
-            let values = find(samples, subject, settings, figure);
-            values.map_or_else(String::new, |values| values.to_string())
+        let cells = columns.iter().map(|column| {
+            let found = row.clone().filter(|it| (&*it.figure, &*it.unit) == *column);
+            let values: Distribution = found.map(|it| it.value).collect();
+            if values.count() == 0 {
+                String::new()
+            } else {
+                values.to_string()
+            }
         });
         let cells: Vec<_> = cells.collect();
         let [mut runs, mut load, mut stall_ms] = [0.0_f64; 3];
@@ -207,7 +225,7 @@ pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
     for settings in distinct(samples.iter().map(|sample| &sample.settings)) {
         let cells = columns.iter().map(|figure| {
             let ratio = ratio(samples, [ours, theirs], settings, figure).median();
-            let is_worse = if *figure == UPDATES {
+            let is_worse = if [UPDATES, WRITES].contains(figure) {
                 ratio < 0.995
             } else {
                 ratio >= 1.005
@@ -228,8 +246,10 @@ pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
     text
 }
 
-/// The only metric for which a higher value is better.
+/// A metric for which a higher value is better.
 pub const UPDATES: &str = "updates";
+/// The other metric for which a higher value is better.
+pub const WRITES: &str = "writes";
 
 /// The ratio of `ours` to `theirs` for one metric, in each repetition that measured both.
 #[must_use]

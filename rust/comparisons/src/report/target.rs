@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::samples::{Sample, find};
 use crate::distribution::Distribution;
 
 /// A metric and its upper limit.
@@ -16,6 +17,37 @@ pub struct FigureTarget {
     pub unit: &'static str,
     /// The upper limit.
     pub at_most: f64,
+}
+
+impl FigureTarget {
+    /// Creates the targets of a section that has only one setting, from the subject, figure, unit
+    /// and upper limit of each.
+    #[must_use]
+    pub fn list(
+        topic: &str,
+        samples: &[Sample],
+        targets: &[(&str, &str, &'static str, f64)],
+    ) -> Vec<Self> {
+        let settings = samples
+            .first()
+            .map(|it| it.settings.clone())
+            .unwrap_or_default();
+        let target = |&(subject, figure, unit, at_most)| Self {
+            what: format!("{topic} ({settings}): {subject}, {figure}"),
+            measured: find(samples, subject, &settings, figure),
+            unit,
+            at_most,
+        };
+        targets.iter().map(target).collect()
+    }
+
+    /// Whether the metric was measured, and is within the limit.
+    #[must_use]
+    pub fn is_met(&self) -> bool {
+        self.measured
+            .as_ref()
+            .is_some_and(|it| it.median() <= self.at_most)
+    }
 }
 
 /// Formats a Markdown table row: description, measured value, target and result.
@@ -33,10 +65,12 @@ impl fmt::Display for FigureTarget {
         };
         write!(f, "| {what} | {measured} {unit} | {target} | ")?;
         let over = 100.0 * (measured.median() / at_most - 1.0);
-        if over > 0.0 {
+        if self.is_met() {
+            f.write_str("met |")
+        } else if over.is_finite() {
             write!(f, "**missed** by {over:.0} % |")
         } else {
-            f.write_str("met |")
+            f.write_str("**missed** |")
         }
     }
 }

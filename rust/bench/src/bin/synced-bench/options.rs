@@ -143,7 +143,7 @@ pub(crate) struct VrCrowdOptions {
         long,
         value_name = "NAMES",
         value_delimiter = ',',
-        default_value = "room,rooms,crowd,talking-crowd,cluster,world,slow-link"
+        default_value = "room,rooms,hall,crowd,talking-crowd,cluster,world,slow-link"
     )]
     pub(crate) only: Vec<VrScenario>,
     /// Run in virtual time, where a busy machine does not affect the errors. CPU time is not
@@ -166,6 +166,8 @@ pub(crate) enum VrScenario {
     Room,
     /// 25 such rooms on one server
     Rooms,
+    /// 100 players in 21 x 21 m, with a budget of 56 kB/s each
+    Hall,
     /// 200 players in 30 x 30 m, with a budget of 56 kB/s each
     Crowd,
     /// The same crowd, in which 20 players talk without a pause

@@ -11,12 +11,13 @@ use super::{
 };
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, find, table},
+    samples::{RunSettings, Sample, table},
     target::FigureTarget,
 };
 
 pub(super) const SECTION: Section = Section {
     name: "anti-entropy",
+    seconds: 60,
     measure,
     chapter,
 };
@@ -76,7 +77,7 @@ distribution. After every return in this chapter, all nodes were compared and fo
 ];
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
-    let (nodes, keys) = bench.by_length(("1000,10000,100000", 15), ("1000,100000", 1), ("1000", 1));
+    let (nodes, keys) = bench.by_length(("1000,10000,100000", 9), ("1000,100000", 1), ("1000", 1));
     let arguments = [("nodes", nodes.to_owned()), ("keys", keys.to_string())];
     let watch = Watch::begin();
     let output = BenchOutput::of_command(Some("anti-entropy"), &arguments, TIME_MAX)?;
@@ -86,16 +87,6 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let settings = samples
-        .first()
-        .map(|it| it.settings.clone())
-        .unwrap_or_default();
-    let targets = ANTI_ENTROPY_TARGETS.map(|(subject, figure, unit, at_most)| FigureTarget {
-        what: format!("Anti-entropy ({settings}): {subject}, {figure}"),
-        measured: find(samples, subject, &settings, figure),
-        unit,
-        at_most,
-    });
     let parts = TABLES.map(|(about, figures)| {
         let is_shown =
             |sample: &&Sample| figures.iter().any(|(figure, _)| sample.figure == *figure);
@@ -105,7 +96,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     Ok(Chapter {
         title: "Anti-entropy",
         text: parts.join("\n"),
-        targets: targets.into(),
+        targets: FigureTarget::list("anti-entropy", samples, &ANTI_ENTROPY_TARGETS),
         ..Chapter::default()
     })
 }

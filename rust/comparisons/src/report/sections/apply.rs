@@ -11,12 +11,13 @@ use synced_tests::{
 use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, find, table},
+    samples::{MeasuredValue, RunSettings, Sample, find, ratio, table},
     target::FigureTarget,
 };
 
 pub(super) const SECTION: Section = Section {
     name: "apply",
+    seconds: 70,
     measure,
     chapter,
 };
@@ -26,7 +27,7 @@ const LOADS: [(Lane, u32, f64); 4] = [
     (Lane::Confirmed, 100, 0.3),
     (Lane::Confirmed, 1_000, 2.0),
     (Lane::Live, 100, 0.3),
-    (Lane::Live, 1_000, 2.0),
+    (Lane::Live, 1_000, 1.0),
 ];
 
 const ABOUT: &str = "\
@@ -39,7 +40,7 @@ list of nodes, which shows the engine's share of the cost.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let loads = bench.by_length(&LOADS[..], &LOADS[..2], &LOADS[..1]);
-    let span = Duration::from_secs(bench.by_length(4, 3, 1));
+    let span = Duration::from_secs(bench.by_length(3, 3, 1));
     bench.repeat(
         loads,
         |(_, updates, _)| settings(updates),
@@ -52,7 +53,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
             let of = |subject: &str, times: &FrameTimes| {
                 MeasuredValue::latencies(subject, [times.mean_ms, times.p50_ms, times.p99_ms])
             };
-            let by_script = format!("{}, by a script", name(lane));
+            let by_script = format!("{} by a script", name(lane));
             Ok([
                 of(name(lane), &figures.times),
                 of(&by_script, &figures.by_script),
@@ -72,10 +73,18 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         unit: "ms",
         at_most,
     });
+    let subjects = ["confirmed", "confirmed by a script"];
+    let to_script = FigureTarget {
+        what: "main thread in Godot, 1000 confirmed updates, p50 relative to a script".to_owned(),
+        measured: Some(ratio(samples, subjects, &settings(1_000), "p50"))
+            .filter(|it| it.count() > 0),
+        unit: "times",
+        at_most: 3.0,
+    };
     Ok(Chapter {
         title: "Main-thread time in Godot",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: targets.into(),
+        targets: targets.into_iter().chain([to_script]).collect(),
         ..Chapter::default()
     })
 }

@@ -5,6 +5,7 @@ use std::{process::Command, time::Duration};
 use serde::Deserialize;
 use serde_json::Value;
 use synced_bench::LatencyHistogram;
+use synced_protocol::latency::LatencySummary;
 use synced_tests::{Failure, Outcome, folder, process::Process, server};
 
 use crate::report::samples::MeasuredValue;
@@ -12,22 +13,6 @@ use crate::report::samples::MeasuredValue;
 /// The JSON output of `synced-bench`.
 #[derive(Debug)]
 pub(super) struct BenchOutput(Value);
-
-/// A process's resident memory over time.
-#[derive(Debug, Deserialize)]
-pub(super) struct ProcessMemory {
-    pub(super) name: String,
-    /// Seconds since the first sample, and bytes.
-    pub(super) samples: Vec<(f64, f64)>,
-    /// `None` if the run was too short.
-    pub(super) trend: Option<MemoryTrend>,
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) struct MemoryTrend {
-    /// The growth in the second half of the run, from a least-squares fit.
-    pub(super) growth_bytes: f64,
-}
 
 const ALL_PLAYERS: &str = "all players";
 /// The latency stages that the players measure, with their JSON pointers in the output.
@@ -59,7 +44,7 @@ impl BenchOutput {
         arguments: &[(&str, String)],
         time_max: Duration,
     ) -> Outcome<Self> {
-        let folder = folder::fresh("report-bench")?;
+        let folder = folder::fresh(&format!("report-{}", subcommand.unwrap_or("crowd")))?;
         let mut command = Command::new(server::bench_program()?);
         command
             .args(subcommand)
@@ -90,7 +75,31 @@ impl BenchOutput {
             let times = LatencyHistogram::deserialize(self.0.pointer(pointer)?).ok()?;
             Some(MeasuredValue::of_histogram(stage, &times))
         });
-        stages.flatten().collect()
+        let mut values: Vec<_> = stages.flatten().collect();
+        let of_servers = |stage: &str| {
+            let summary = LatencySummary::deserialize(&self.0["servers"][stage]).ok();
+            let summary = summary.filter(|it| it.count > 0)?;
+            Some([summary.mean_us, summary.p50_us, summary.p99_us].map(|us| us as f64 / 1e3))
+        };
+        let commit = values
+            .iter()
+            .find(|it| it.subject == "commit" && it.figure == "mean");
+        if let Some((commit, [replication, ..])) = commit.zip(of_servers("replication")) {
+            values.push(MeasuredValue::new(
+                "leader",
+                "mean",
+                "ms",
+                commit.value - replication,
+            ));
+        }
+        for stage in ["replication", "propagation"] {
+            values.extend(
+                of_servers(stage)
+                    .into_iter()
+                    .flat_map(|ms| MeasuredValue::latencies(stage, ms)),
+            );
+        }
+        values
     }
 
     /// CPU time, memory and traffic.
@@ -171,12 +180,6 @@ impl BenchOutput {
             ))
         };
         figures.filter_map(value).collect()
-    }
-
-    /// Memory of each process, with `--soak`.
-    pub(super) fn processes(&self) -> Vec<ProcessMemory> {
-        let processes = self.0.pointer("/soak/processes");
-        processes.map_or_else(Vec::new, |all| Vec::deserialize(all).unwrap_or_default())
     }
 }
 

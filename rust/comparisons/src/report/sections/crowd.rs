@@ -17,6 +17,7 @@ use crate::report::{
 
 pub(super) const SECTION: Section = Section {
     name: "crowd",
+    seconds: 130,
     measure,
     chapter,
 };
@@ -61,7 +62,11 @@ until a live value reaches another player's frame. *frame late* is the schedulin
 players' frames. If it reaches milliseconds, the machine is overloaded, and every latency includes \
 that delay twice.
 
-The reference latency to beat, excluding rendering, is a mean of 16.5 ms and a p99 of 22 ms.";
+The servers measure two parts of these stages, from their start and so including the joins. \
+*replication* is the part of *commit* until a quorum has the entry, and *leader* is the rest, which \
+includes sending it to all players. *propagation* is the time of a live datagram from a player to a \
+server. The design allows 2 ms for capture, 0.5 ms for propagation, 4 ms for the leader, 2 ms for \
+replication and 8 ms for applying: a mean of 16.5 ms, with a p99 of 22 ms, before rendering.";
 
 /// The lanes on which a crowd's players write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -87,7 +92,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         let output = BenchOutput::of(&arguments, TIME_MAX)?;
         if let Some(why) = output.broken() {
             bench.remark(format!(
-                "{players} players were too many for this machine: {why}."
+                "In one repetition, {players} players were too many for this machine: {why}."
             ));
         }
         Ok([output.latencies(), output.costs()].concat())

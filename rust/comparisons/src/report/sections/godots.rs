@@ -15,6 +15,7 @@ use crate::{
 
 pub(super) const SECTION: Section = Section {
     name: "godots",
+    seconds: 40,
     measure,
     chapter,
 };
@@ -26,7 +27,7 @@ of live values is zero. Rows marked *of the crowd* measure writes from the clien
 engine, and rows marked *of the other Godot* measure writes from the other Godot instance.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
-    let span = Duration::from_secs(bench.by_length(5, 3, 1));
+    let span = Duration::from_secs(bench.by_length(4, 3, 1));
     let headless = bench.by_length(98, 98, 3);
     let settings = |headless: usize| RunSettings::new([("players", headless + 2), ("godots", 2)]);
     bench.repeat(&[headless], settings, |_, headless| {

@@ -14,6 +14,7 @@ use crate::{
 
 pub(super) const SECTION: Section = Section {
     name: "headless",
+    seconds: 45,
     measure,
     chapter,
 };

@@ -4,8 +4,13 @@ mod anti_entropy;
 mod apply;
 mod bench_output;
 mod crowd;
+mod etcd;
+mod failover;
 mod godots;
+mod hands;
 mod headless;
+mod physics;
+mod push;
 mod rooms;
 mod rpc;
 mod section;
@@ -13,24 +18,31 @@ mod single;
 mod soak;
 mod synchronizer;
 mod transactions;
+mod voice;
 mod vr_crowd;
 
 pub use section::{Chapter, Section};
 
 /// All sections.
-pub const ALL: [Section; 12] = [
+pub const ALL: [Section; 18] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
+    failover::SECTION,
+    etcd::SECTION,
+    rooms::SECTION,
+    transactions::SECTION,
+    anti_entropy::SECTION,
+    push::SECTION,
     synchronizer::SECTION,
+    hands::SECTION,
+    physics::SECTION,
     rpc::SECTION,
     headless::SECTION,
     apply::SECTION,
-    rooms::SECTION,
-    transactions::SECTION,
     vr_crowd::SECTION,
-    anti_entropy::SECTION,
+    voice::SECTION,
     soak::SECTION,
 ];
-/// The name of the 30-minute section, which runs only on request.
+/// The name of the section that shows a separate run of the soak test.
 pub const SOAK: &str = soak::SECTION.name;

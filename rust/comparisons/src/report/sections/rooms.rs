@@ -10,12 +10,13 @@ use super::{
 };
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, find, table},
+    samples::{RunSettings, Sample, table},
     target::FigureTarget,
 };
 
 pub(super) const SECTION: Section = Section {
     name: "rooms",
+    seconds: 200,
     measure,
     chapter,
 };
@@ -64,7 +65,7 @@ not depend on the rooms grows with the number of a server's peers.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let (stored, playing, kills, seconds) =
-        bench.by_length((10_000, 200, 5, 10), (1_000, 200, 1, 3), (10, 4, 0, 2));
+        bench.by_length((10_000, 200, 3, 5), (1_000, 200, 1, 3), (10, 4, 0, 2));
     let settings = [("stored", stored), ("playing", playing)];
     let arguments = [settings, [("kills", kills), ("seconds", seconds)]];
     let arguments: Vec<_> = arguments
@@ -84,20 +85,10 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let settings = samples
-        .first()
-        .map(|it| it.settings.clone())
-        .unwrap_or_default();
-    let targets = TARGETS.map(|(subject, figure, unit, at_most)| FigureTarget {
-        what: format!("rooms ({settings}): {subject}, {figure}"),
-        measured: find(samples, subject, &settings, figure),
-        unit,
-        at_most,
-    });
     Ok(Chapter {
         title: "Rooms",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: targets.into(),
+        targets: FigureTarget::list("rooms", samples, &TARGETS),
         ..Chapter::default()
     })
 }

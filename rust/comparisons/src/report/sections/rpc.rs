@@ -19,6 +19,7 @@ use crate::report::{
 
 pub(super) const SECTION: Section = Section {
     name: "rpc",
+    seconds: 50,
     measure,
     chapter,
 };
@@ -152,7 +153,7 @@ impl Pair {
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let works = bench.by_length(&WORKS[..], &WORKS[..], &WORKS[..1]);
-    let bursts = bench.by_length(240, 90, 10);
+    let bursts = bench.by_length(70, 40, 10);
     let (mut ours, mut theirs) = (Pair::start(OURS)?, Pair::start(THEIRS)?);
     bench.repeat(works, settings, |_, work| {
         let ((own_ms, own), (other_ms, other)) =

@@ -10,6 +10,8 @@ use crate::report::{bench::Bench, chart::Chart, samples::Sample, target::FigureT
 pub struct Section {
     /// The name used in options and samples.
     pub name: &'static str,
+    /// How long a full run may take on two idle cores. Retries and repetitions end after it.
+    pub seconds: u64,
     /// Runs the measurements.
     pub measure: fn(&mut Bench<'_>) -> Outcome,
     /// Builds the chapter from the samples.

@@ -28,6 +28,7 @@ use crate::report::{
 
 pub(super) const SECTION: Section = Section {
     name: "single",
+    seconds: 10,
     measure,
     chapter,
 };
@@ -36,7 +37,8 @@ const GAME: (&str, &str) = ("report", "1");
 const NUMBER: PropertyId = PropertyId(0);
 const OWN: &str = "own confirmation";
 const OTHER: &str = "replication";
-const TARGET_MS: f64 = 0.5;
+/// The targets for the medians, in milliseconds.
+const TARGETS_MS: [(&str, f64); 2] = [(OWN, 0.3), (OTHER, 0.5)];
 /// The pause between proposals, so that none waits for another.
 const PAUSE: Duration = Duration::from_millis(2);
 /// The number of warm-up proposals.
@@ -68,11 +70,11 @@ fn settings() -> RunSettings {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let targets = [OWN, OTHER].map(|subject| FigureTarget {
+    let targets = TARGETS_MS.map(|(subject, at_most)| FigureTarget {
         what: format!("one server on loopback, latency of {subject}, p50"),
         measured: find(samples, subject, &settings(), "p50"),
         unit: "ms",
-        at_most: TARGET_MS,
+        at_most,
     });
     Ok(Chapter {
         title: "Standalone server latency",

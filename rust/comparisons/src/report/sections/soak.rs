@@ -1,115 +1,81 @@
-//! Memory use during 30 minutes of play on five servers.
+//! The results of a run of `scripts/soak`, which takes too long to be part of the benchmark.
 
-use std::time::Duration;
+use synced_tests::{Failure, Outcome, quotes::read};
 
-use synced_tests::{Outcome, meter::Watch};
-
-use super::{
-    bench_output::BenchOutput,
-    section::{Chapter, Section},
-};
+use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
     chart::Chart,
-    samples::{MeasuredValue, RunSettings, Sample, find, table},
-    target::FigureTarget,
+    samples::{MeasuredValue, RunSettings, Sample, distinct},
 };
 
 pub(super) const SECTION: Section = Section {
     name: "soak",
+    seconds: 0,
     measure,
     chapter,
 };
 
-const PLAYERS: u32 = 20;
-/// High enough that the servers' bounded buffers fill up in the first half.
-const CONFIRMED_HZ: u32 = 6;
-/// The time allowed in addition to the measurement itself.
-const MARGIN: Duration = Duration::from_secs(120);
-/// The number of points in the chart.
-const POINTS: u32 = 10;
-const GROWTH: &str = "growth in the second half";
-/// The growth allowed per process in the second half, for memory that the allocator retains.
-const GROWTH_MB_MAX: f64 = 4.0;
+/// The most points of a line in the chart.
+const POINTS_MAX: usize = 120;
 
 const ABOUT: &str = "\
-Twenty players use five servers for half an hour. Each player writes six confirmed operations of 1 \
-KB and one live operation per second. All players receive every operation, and check for loss and \
-reordering. Memory is the resident set size. Servers retain the log, recent frames and a cache up \
-to their limits, which they reach in the first half of the run. *growth in the second half* is \
-based on a least-squares fit. This section runs only with `--soak`.";
+`scripts/soak` ran separately from the other measurements. The chart shows the resident memory of \
+each process. A server's line drops when it is killed and restarted.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
-    let seconds = bench.by_length(1_800, 1_800, 4);
-    let arguments = [
-        ("soak", String::new()),
-        ("seconds", seconds.to_string()),
-        ("players", PLAYERS.to_string()),
-        ("confirmed-hz", CONFIRMED_HZ.to_string()),
-    ];
-    let watch = Watch::begin();
-    let output = BenchOutput::of(&arguments, Duration::from_secs(seconds.into()) + MARGIN)?;
-    let surroundings = watch.end();
-    if let Some(why) = output.broken() {
-        bench.remark(format!("The soak test failed: {why}."));
+    let folder = bench
+        .soak()
+        .ok_or_else(|| Failure::new("pass --soak FOLDER"))?;
+    let (csv, verdict) = (
+        read(folder.join("samples.csv"))?,
+        read(folder.join("verdict.md"))?,
+    );
+    let memory = csv.lines().filter_map(|line| {
+        let [second, subject, "memory", value] = line.split(',').collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        Some((subject, second.parse::<f64>().ok()?, value.parse().ok()?))
+    });
+    let memory: Vec<_> = memory.collect();
+    if memory.is_empty() {
+        return Err(Failure::new(
+            "the soak test's samples.csv has no memory figures",
+        ));
     }
-    let mut values = output.latencies();
-    for process in output.processes() {
-        let name = &process.name;
-        if let Some(trend) = &process.trend {
-            values.push(MeasuredValue::new(
-                name,
-                GROWTH,
-                "MB",
-                trend.growth_bytes / 1e6,
-            ));
-        }
-        for point in 1..=POINTS {
-            let second = f64::from(seconds * point) / f64::from(POINTS);
-            if let Some((_, bytes)) = process.samples.iter().rfind(|(at_s, _)| *at_s <= second) {
-                let memory = MeasuredValue::new(name, "memory", "MB", bytes / 1e6);
-                bench.add(
-                    &RunSettings::new([("minute", second / 60.0)]),
-                    1,
-                    vec![memory],
-                    surroundings,
-                );
-            }
+    for subject in distinct(memory.iter().map(|it| it.0)) {
+        let points: Vec<_> = memory.iter().filter(|it| it.0 == subject).collect();
+        for (_, second, value) in points.iter().step_by(points.len().div_ceil(POINTS_MAX)) {
+            let values = vec![MeasuredValue::new(subject, "memory", "MB", *value)];
+            bench.import(&RunSettings::new([("second", second)]), values);
         }
     }
-    bench.add(&settings(), 1, values, surroundings);
+    let demoted = verdict.lines().map(|line| match line.strip_prefix('#') {
+        Some(heading) => format!("###{}", heading.trim_start_matches('#')),
+        None => line.to_owned(),
+    });
+    bench.remark(demoted.collect::<Vec<_>>().join("\n"));
     Ok(())
 }
 
-fn settings() -> RunSettings {
-    RunSettings::new([("players", PLAYERS)])
-}
-
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let (by_time, whole): (Vec<_>, Vec<_>) = samples
-        .iter()
-        .cloned()
-        .partition(|sample| sample.figure == "memory");
-    let chart = Chart::new(
-        (
-            "memory-over-time.svg",
-            "Memory of each process over half an hour",
-        ),
-        ("minute", "MB"),
-        &by_time,
-    )?;
-    let growths = whole.iter().filter(|sample| sample.figure == GROWTH);
-    let most = growths.max_by(|one, other| one.value.total_cmp(&other.value));
-    let target = most.map(|most| FigureTarget {
-        what: format!("{PLAYERS} players for half an hour: memory of the process that grows most, {}, {GROWTH}", most.subject),
-        measured: find(&whole, &most.subject, &settings(), GROWTH),
-        unit: "MB",
-        at_most: GROWTH_MB_MAX,
+    let line = |subject: &String| {
+        let own = samples.iter().filter(|it| it.subject == *subject);
+        let points = own.filter_map(|it| Some((it.settings.number("second")? / 60.0, it.value)));
+        (subject.clone(), points.collect())
+    };
+    let subjects = distinct(samples.iter().map(|it| &it.subject));
+    let chart = (!samples.is_empty()).then(|| {
+        Chart::linear(
+            ("memory-over-time.svg", "Memory of each process"),
+            ("minutes", "MB"),
+            subjects.into_iter().map(line).collect(),
+        )
     });
     Ok(Chapter {
         title: "Soak test",
-        text: format!("{ABOUT}\n\n{}", table(&whole)),
-        charts: chart.into_iter().collect(),
-        targets: target.into_iter().collect(),
+        text: ABOUT.to_owned(),
+        charts: chart.into_iter().collect::<Outcome<_>>()?,
+        ..Chapter::default()
     })
 }

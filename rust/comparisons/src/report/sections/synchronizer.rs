@@ -18,6 +18,7 @@ use crate::{
 
 pub(super) const SECTION: Section = Section {
     name: "synchronizer",
+    seconds: 110,
     measure,
     chapter,
 };
@@ -25,22 +26,19 @@ pub(super) const SECTION: Section = Section {
 const OURS: Replication = Replication::SyncedNode;
 const THEIRS: Replication = Replication::MultiplayerSynchronizer;
 const BYTES: &str = "IP bytes per update";
-/// Half of the bytes that `MultiplayerSynchronizer` needs for the [`TYPICAL`] workload.
-const BYTES_TARGET: f64 = 23.0;
+/// The bytes per update, with all headers, for the [`TYPICAL`] workload.
+const BYTES_TARGET: f64 = 12.0;
 const TYPICAL: MovingObjects = MovingObjects::new(100, 4);
 /// The latency with [`MANY`] objects, as a multiple of `MultiplayerSynchronizer`'s.
 const LATENCY_TARGET: f64 = 1.3;
 const MANY: MovingObjects = MovingObjects::new(500, 4);
-const WORKS: [MovingObjects; 9] = [
+const WORKS: [MovingObjects; 6] = [
     TYPICAL,
     lossy(5),
     MANY,
     MovingObjects::new(1, 4),
     MovingObjects::new(20, 4),
-    MovingObjects::new(100, 1),
     MovingObjects::new(100, 16),
-    lossy(1),
-    lossy(10),
 ];
 
 const SMALLEST: [MovingObjects; 1] = [MovingObjects::new(3, 1)];

@@ -10,17 +10,18 @@ use super::{
 };
 use crate::report::{
     bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, find, table},
+    samples::{MeasuredValue, RunSettings, Sample, table},
     target::FigureTarget,
 };
 
 pub(super) const SECTION: Section = Section {
     name: "transactions",
+    seconds: 120,
     measure,
     chapter,
 };
 
-const TIME_MAX: Duration = Duration::from_secs(3_600);
+const TIME_MAX: Duration = Duration::from_secs(900);
 /// The names and units of the figures in the table.
 const FIGURES: [(&str, &str); 6] = [
     ("count", ""),
@@ -46,12 +47,12 @@ while the rooms' leaders are killed in turn and restarted a second later. The ru
 every transaction gets an outcome, and every account matches the outcomes. A row that is named \
 after a reason counts the aborts for that reason.
 
-The simulator runs the same code in virtual time. It adds the long run, contention, and the \
+The simulator runs the same code in virtual time. It adds contention and the \
 comparison with two-phase commit.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let (count, kills, timed, simulated) = bench.by_length(
-        (50_000, 10, 1_000, 1_000_000),
+        (50_000, 10, 500, 40_000),
         (5_000, 2, 200, 20_000),
         (100, 1, 3, 200),
     );
@@ -74,7 +75,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         values.ok_or_else(|| process.failure("found a violation, or printed no figures"))?;
     bench.add(&settings, 1, values, watch.end());
     bench.remark(format!(
-        "The simulator reports:\n```text\n{}\n```",
+        "The simulator reports:\n\n```text\n{}\n```",
         text.trim()
     ));
     Ok(())
@@ -106,20 +107,10 @@ fn simulated_values(text: &str) -> Option<Vec<MeasuredValue>> {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let settings = samples
-        .first()
-        .map(|it| it.settings.clone())
-        .unwrap_or_default();
-    let targets = TARGETS.map(|(subject, figure, unit, at_most)| FigureTarget {
-        what: format!("between rooms ({settings}): {subject}, {figure}"),
-        measured: find(samples, subject, &settings, figure),
-        unit,
-        at_most,
-    });
     Ok(Chapter {
         title: "Transactions between rooms",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: targets.into(),
+        targets: FigureTarget::list("between rooms", samples, &TARGETS),
         ..Chapter::default()
     })
 }

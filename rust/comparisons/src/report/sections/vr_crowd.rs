@@ -11,12 +11,13 @@ use super::{
 };
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, find, table},
+    samples::{RunSettings, Sample, table},
     target::FigureTarget,
 };
 
 pub(super) const SECTION: Section = Section {
     name: "vr-crowd",
+    seconds: 250,
     measure,
     chapter,
 };
@@ -51,7 +52,8 @@ the true motion at the time that is shown. A pixel is 0.7 mm per meter of distan
 0.7 mm. The other players only count bytes.
 
 *room* has 8 players in 5 x 5 m, and *rooms* has 25 such rooms. *crowd* has 200 players in 30 x 30 \
-m, with a `player_bandwidth` of 56 kB/s. These run on one server process, which shares this machine \
+m, with a `player_bandwidth` of 56 kB/s, and *hall* is half of it. An overloaded server lowers that \
+budget. These run on one server process, which shares this machine \
 with all players. *cluster* has 500 players at the same density and budget on five servers. It runs \
 in virtual time with a round trip of 20 ms, so its packet headers are estimated, without QUIC's \
 acknowledgments. In *talking crowd*, 20 players of the crowd talk at 16 kbit/s.
@@ -61,7 +63,7 @@ In *world*, 20 players stand in a world of 10,000 changing nodes that have a vis
 round trip of 50 ms and drops to 1 Mbit/s. Its figures are measured from 2 s after the drop.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
-    let (percent, seconds) = bench.by_length((100, 10), (20, 3), (1, 1));
+    let (percent, seconds) = bench.by_length((100, 4), (20, 3), (1, 1));
     let arguments = [
         ("percent", percent.to_string()),
         ("seconds", seconds.to_string()),
@@ -78,20 +80,10 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let settings = samples
-        .first()
-        .map(|it| it.settings.clone())
-        .unwrap_or_default();
-    let targets = VR_CROWD_TARGETS.map(|(subject, figure, unit, at_most)| FigureTarget {
-        what: format!("VR ({settings}): {subject}, {figure}"),
-        measured: find(samples, subject, &settings, figure),
-        unit,
-        at_most,
-    });
     Ok(Chapter {
         title: "VR crowds",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: targets.into(),
+        targets: FigureTarget::list("VR", samples, &VR_CROWD_TARGETS),
         ..Chapter::default()
     })
 }

@@ -108,6 +108,12 @@ const CROWD: Scenario = Scenario {
     player_bandwidth: Some(56_000),
     ..ROOM
 };
+const HALL: Scenario = Scenario {
+    name: "hall",
+    players: 100,
+    area_m2: 0.5 * CROWD.area_m2,
+    ..CROWD
+};
 const TALKING_CROWD: Scenario = Scenario {
     name: "talking crowd",
     talker_step: Some(10),
@@ -162,6 +168,7 @@ pub(crate) fn measure(options: &Options, run: &VrCrowdOptions) -> BenchResult<Fi
         let costs = play(match scenario {
             VrScenario::Room => ROOM,
             VrScenario::Rooms => ROOMS,
+            VrScenario::Hall => HALL,
             VrScenario::Crowd => CROWD,
             VrScenario::TalkingCrowd => TALKING_CROWD,
             VrScenario::Cluster => CLUSTER,

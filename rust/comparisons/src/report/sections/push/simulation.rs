@@ -25,14 +25,15 @@ use synced_protocol::{
 };
 use synced_testbed::{Purpose, Random};
 
-pub(crate) const LOSS_PERCENTS: [u8; 4] = [0, 1, 5, 20];
-pub(crate) const FIGURES: [&str; 4] = [
-    "Bandwidth, kB/s",
-    "Mean staleness, ms",
-    "Longest staleness, s",
-    "CPU time, ms per second",
+pub(super) const LOSS_PERCENTS: [u8; 4] = [0, 1, 5, 20];
+/// The names and units of the figures.
+pub(super) const FIGURES: [(&str, &str); 4] = [
+    ("Bandwidth", "kB/s"),
+    ("Mean staleness", "ms"),
+    ("Longest staleness", "s"),
+    ("CPU time", "ms per second"),
 ];
-pub(crate) const STRATEGIES: [Strategy; 4] = [
+pub(super) const STRATEGIES: [Strategy; 4] = [
     Strategy {
         name: "Refresh only",
         refresh_ms: 100,
@@ -60,7 +61,6 @@ pub(crate) const STRATEGIES: [Strategy; 4] = [
 ];
 
 const OBJECTS: u32 = 200;
-const SECONDS: u64 = 60;
 /// A refresh without replies is spread over this many steps.
 const REFRESH_STEPS: u32 = 4;
 /// The time before the measurement, in which every object is sent for the first time.
@@ -69,8 +69,8 @@ const FRAME_MS: u64 = 16;
 const ONE_WAY: Micros = Micros::from_millis(30);
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Strategy {
-    pub(crate) name: &'static str,
+pub(super) struct Strategy {
+    pub(super) name: &'static str,
     refresh_ms: u64,
     sends_changes: bool,
     is_acknowledged: bool,
@@ -99,7 +99,7 @@ struct Path {
 impl Strategy {
     /// Returns the [`FIGURES`]. Staleness is the time from a change until the receiver has that
     /// value or a newer one. CPU time is that of both ends, without the transport.
-    pub(crate) fn measure(self, loss_percent: u8) -> [f64; 4] {
+    pub(super) fn measure(self, loss_percent: u8, seconds: u64) -> [f64; 4] {
         let global_data_update_interval = Micros::from_millis(self.refresh_ms);
         let mut sender = ValueSender::new(
             PushConfig {
@@ -121,7 +121,7 @@ impl Strategy {
         let (mut staleness, mut cpu) = (Vec::new(), Duration::ZERO);
         let (mut changes, mut arrivals, mut scratch) = (Vec::new(), Vec::new(), Vec::new());
         let step_ms = self.refresh_ms / u64::from(REFRESH_STEPS);
-        let end = WARM_UP + Micros::from_secs(SECONDS);
+        let end = WARM_UP + Micros::from_secs(seconds);
         for ms in 0..end.0 / 1_000 {
             let now = Micros::from_millis(ms);
             if now == WARM_UP {
@@ -204,10 +204,10 @@ impl Strategy {
         let missing = objects.iter().flat_map(|object| &object.missing);
         staleness.extend(missing.map(|at| end.since(*at).as_secs_f64()));
         [
-            path.bytes as f64 / 1e3 / SECONDS as f64,
+            path.bytes as f64 / 1e3 / seconds as f64,
             staleness.iter().sum::<f64>() * 1e3 / staleness.len() as f64,
             staleness.iter().copied().fold(0.0, f64::max),
-            cpu.as_secs_f64() * 1e3 / SECONDS as f64,
+            cpu.as_secs_f64() * 1e3 / seconds as f64,
         ]
     }
 }

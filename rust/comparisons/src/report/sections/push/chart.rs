@@ -6,12 +6,12 @@ use plotters::{
     prelude::{ChartBuilder, Circle, IntoDrawingArea as _, PathElement, SVGBackend, Text},
     style::{Color as _, WHITE},
 };
-use synced_comparisons::report::chart::{COLORS, FONT};
 
-use crate::simulation::{FIGURES, LOSS_PERCENTS, STRATEGIES};
+use super::simulation::{FIGURES, LOSS_PERCENTS, STRATEGIES};
+use crate::report::chart::{COLORS, FONT};
 
 /// Returns the SVG document. `results` is indexed by strategy, loss and figure.
-pub(crate) fn draw(results: &[[[f64; 4]; 4]; 4]) -> Result<String, Box<dyn Error>> {
+pub(super) fn draw(results: &[[[f64; 4]; 4]; 4]) -> Result<String, Box<dyn Error>> {
     let mut svg = String::new();
     let area = SVGBackend::with_string(&mut svg, (860, 640)).into_drawing_area();
     area.fill(&WHITE)?;
@@ -30,7 +30,10 @@ pub(crate) fn draw(results: &[[[f64; 4]; 4]; 4]) -> Result<String, Box<dyn Error
             .map(|row| row[figure])
             .fold(0.0, f64::max);
         let mut chart = ChartBuilder::on(&panel)
-            .caption(FIGURES[figure], FONT)
+            .caption(
+                format!("{}, {}", FIGURES[figure].0, FIGURES[figure].1),
+                FONT,
+            )
             .margin(12)
             .margin_right(24)
             .x_label_area_size(45)

@@ -5,7 +5,7 @@ use synced_protocol::time::Micros;
 const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 
 /// The time from `since`, a Unix time, to the last log line that contains `text`, modulo one day.
-pub(crate) fn since(log: &str, text: &str, since: Micros) -> Option<Micros> {
+pub(super) fn since(log: &str, text: &str, since: Micros) -> Option<Micros> {
     let line = log.lines().rfind(|line| line.contains(text))?;
     let at = time_of_day(line.split_whitespace().next()?)?;
     Some(Micros((at.0 + DAY - since.0 % DAY) % DAY))
