@@ -65,7 +65,7 @@ func wave() -> void:
 	_wave_seconds_left = WAVE_SECONDS
 
 
-func move(avatar: Node3D, delta: float) -> void:
+func move(avatar: Node3D, delta: float, animate_hands: bool) -> void:
 	var before := avatar.global_position
 	avatar.global_transform = get_floor()
 	if avatar.global_position.distance_to(before) > STEP_MAX:
@@ -76,6 +76,8 @@ func move(avatar: Node3D, delta: float) -> void:
 	var eyes := Vector3.UP * EYE_HEIGHT
 	var gaze := _camera.get_global_transform_interpolated().basis.orthonormalized()
 	avatar.head.transform = Transform3D(_heading(gaze).inverse() * gaze, eyes)
+	if not animate_hands:
+		return
 	var resting := Transform3D(Basis.from_euler(Vector3(1.9, 0.0, 0.0)) * Basis(Vector3.UP, 0.9), eyes + RESTING)
 	avatar.left_hand.transform = Transform3D.FLIP_X * resting * Transform3D.FLIP_X
 	_wave_seconds_left = maxf(_wave_seconds_left - delta, 0.0)

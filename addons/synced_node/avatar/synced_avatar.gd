@@ -25,6 +25,9 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 @export_range(0.0, 10.0, 0.1, "or_greater", "suffix:m") var circle_radius := 0.0
 ## The key that calls [method wave].
 @export var wave_key := KEY_Q
+## Without a headset, the hands rest in front of the player, and wave. Disable this while your own
+## script moves the avatar's [code]left_hand[/code] and [code]right_hand[/code].
+@export var animate_hands := true
 
 @export_group("Appearance")
 ## A [Mesh] or a scene that replaces the head. Its origin is between the eyes, and it faces -Z.
@@ -114,7 +117,7 @@ func _process(delta: float) -> void:
 	if _is_due and not SyncedSession.is_changing_room():
 		_spawn_own()
 	if _is_alive(_own) and _rig.find(follow, get_viewport()):
-		_rig.move(_own, delta)
+		_rig.move(_own, delta, animate_hands)
 
 
 func _unhandled_key_input(event: InputEvent) -> void:
@@ -168,6 +171,9 @@ func _spawn_own() -> void:
 	_is_due = not is_inside_tree() or state == SyncedSession.STATE_RECONNECTING
 	# Connecting ends with a signal that leads here again.
 	if _is_due or state == SyncedSession.STATE_CONNECTING or _is_alive(_own):
+		return
+	# The viewer of a recording is no player.
+	if SyncedSession.is_replaying():
 		return
 	var has_rig := _place_rig()
 	# After a restart of the game, or if it was carried to this room, the avatar already exists.

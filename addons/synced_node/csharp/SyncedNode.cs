@@ -11,6 +11,7 @@ public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
     public Node3D Follow { get => Native.Get("follow").As<Node3D>(); set => Native.Set("follow", value); }
     public double CircleRadius { get => Native.Get("circle_radius").As<double>(); set => Native.Set("circle_radius", value); }
     public Key WaveKey { get => Native.Get("wave_key").As<Key>(); set => Native.Set("wave_key", (long)value); }
+    public bool AnimateHands { get => Native.Get("animate_hands").As<bool>(); set => Native.Set("animate_hands", value); }
     public Resource HeadModel { get => Native.Get("head_model").As<Resource>(); set => Native.Set("head_model", value); }
     public Resource HandModel { get => Native.Get("hand_model").As<Resource>(); set => Native.Set("hand_model", value); }
     public StringName MouthBlendShape { get => Native.Get("mouth_blend_shape").As<StringName>(); set => Native.Set("mouth_blend_shape", value); }
