@@ -5,7 +5,7 @@
 #define CRATES_A_STOREY 10
 #define CRATE_METERS 0.25f
 
-static const char BOARD[] = "Main/Yard/ScoreBoard";
+static const char BOARD[] = "Main/World/ScoreBoard";
 
 const char *on_propose(Mutation *mutation) {
 	if (mutation->type == MUTATION_SET_PROPERTIES && mutation->node == get_node(BOARD))
@@ -14,7 +14,7 @@ const char *on_propose(Mutation *mutation) {
 }
 
 static NodeID crate(int number) {
-	char path[] = "Main/Yard/Tower/Crate000";
+	char path[] = "Main/World/Tower/Crate000";
 	char *end = path + sizeof path - 4;
 	if (number >= 100)
 		*end++ = '0' + number / 100;

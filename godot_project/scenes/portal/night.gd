@@ -20,6 +20,7 @@ var is_shown := false:
 	[$"../Room/Sun", "light_color", Color("7a94d0")],
 	[$"../Yard/Afterglow", "light_color", Color("6a84d0")],
 	[$"../Yard/FrontGlow", "light_color", Color("8aa0d8")],
+	[($"../Yard/Forest" as MultiMeshInstance3D).multimesh.mesh.surface_get_material(0), "albedo_color", Color("a9c4d4")],
 	[_ground, "shader_parameter/light_grass", Color("eef3ff")],
 	[_ground, "shader_parameter/dark_grass", Color("e6edfc")],
 ]

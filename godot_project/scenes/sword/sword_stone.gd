@@ -1,24 +1,21 @@
 class_name SwordStone
-extends Node3D
+extends Pressable
 ## A stone from which players draw swords. The swords are spawned, so they can change rooms.
 
-const GROUP := &"sword_stones"
-const SWORD := "res://scenes/sword/sword.tscn"
 const SWORDS_MAX := 12
-## The sword's pose relative to the hand, with the blade tilted forward.
-const IN_HAND := Transform3D(Basis(Vector3.RIGHT, -0.7), Vector3(0.0, 0.0, 0.02))
 
 @onready var hilt: Node3D = $Hilt
-@onready var _swords: Node3D = $Swords
 @onready var _spawner: SyncedSpawner = $SyncedSpawner
 
 
 func _ready() -> void:
-	add_to_group(GROUP)
+	pressed.connect(put_into)
 
 
-func put_into(hand: Hand) -> void:
-	if SyncedSession.is_joined() and _swords.get_child_count() < SWORDS_MAX:
-		var sword := _spawner.spawn(SWORD, {"global_transform": hand.global_transform * IN_HAND}) as Throwable
-		if sword != null:
-			hand.grab(sword)
+func put_into(hand: Node3D) -> void:
+	if Throwable.held_by(hand) != null or $Swords.get_child_count() >= SWORDS_MAX:
+		return
+	var sword: Throwable = _spawner.spawn(_spawner.spawnable_scenes[0], {global_position = hand.global_position})
+	if sword != null:
+		sword.put_into(hand)
+		Sounds.play(&"steel", hilt.global_position)

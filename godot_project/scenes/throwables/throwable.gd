@@ -2,23 +2,38 @@ class_name Throwable
 extends RigidBody3D
 ## A body that one player at a time can hold. Once released, it moves the same way for all players.
 
-const ALL := &"throwables"
+const GROUP := &"throwables"
 
-## The player who held it last.
-var last_holder := 0
+## The body's pose relative to a hand's grip pose, for [method put_into].
+@export var in_hand := Transform3D.IDENTITY
 
 @onready var synced: SyncedNode = $SyncedNode
 @onready var grab: SyncedGrab = $SyncedGrab
-## Only a spawned scene can change rooms. The objects of the main scene have an owner node.
-@onready var is_spawned := owner == null
+
+
+## Returns what one of this player's hands holds, or null.
+static func held_by(hand: Node3D) -> Throwable:
+	for thing: Throwable in hand.get_tree().get_nodes_in_group(GROUP):
+		if thing.grab.is_held() and thing.grab.get_holder().get_root() == hand:
+			return thing
+	return null
 
 
 func _ready() -> void:
-	add_to_group(ALL)
-	synced.ownership_changed.connect(_on_ownership_changed)
-	grab.grabbed.connect(func(hand: SyncedNode) -> void: (hand.get_root() as Hand).on_grabbed(self))
+	add_to_group(GROUP)
+	grab.grabbed.connect(func(_hand: SyncedNode) -> void: Sounds.play(&"grab", global_position))
 
 
-func _on_ownership_changed(_from_player: int, to_player: int) -> void:
-	if to_player != 0:
-		last_holder = to_player
+## Moves the body into a hand. Returns false if another player has it.
+func put_into(hand: Node3D) -> bool:
+	if not grab.can_grab():
+		return false
+	global_transform = hand.global_transform * in_hand
+	return grab.grab(hand.get_node(^"SyncedNode"))
+
+
+## Releases the body with [param velocity], in meters per second, instead of the hand's velocity.
+func throw(velocity: Vector3) -> void:
+	grab.release()
+	linear_velocity = velocity
+	Sounds.play(&"whoosh", global_position)

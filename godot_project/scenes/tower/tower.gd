@@ -4,7 +4,6 @@ extends Node3D
 ## A round tower of a hundred crates. This script has no networking code: each crate has a
 ## SyncedNode.
 
-const GROUP := &"towers"
 const CRATE := preload("res://scenes/tower/crate.tscn")
 const CRATE_METERS := 0.25
 const STOREYS := 10
@@ -14,7 +13,6 @@ const PAINTS: PackedColorArray = [Color("f3e6cf"), Color("e39a4b"), Color("f3e6c
 
 
 func _enter_tree() -> void:
-	add_to_group(GROUP)
 	for number in STOREYS * CRATES_A_STOREY:
 		var crate: RigidBody3D = CRATE.instantiate()
 		crate.name = "Crate%d" % (number + 1)

@@ -2,30 +2,20 @@ class_name StrokeCanvas
 extends Control
 ## Draws strokes into the whiteboard's texture whenever they change.
 
-const GROUP := &"stroke_canvases"
-const LINE_WIDTH := 7.0
+const LINE_WIDTH := 10.0
 
 var _strokes: Array = []
 
 
-func _ready() -> void:
-	add_to_group(GROUP)
-
-
 func show_strokes(strokes: Array) -> void:
 	_strokes = strokes
-	if RenderingServer.render_loop_enabled:
-		redraw()
-
-
-func redraw() -> void:
 	queue_redraw()
 	(get_parent() as SubViewport).render_target_update_mode = SubViewport.UPDATE_ONCE
 
 
 func _draw() -> void:
 	for stroke: Array in _strokes:
-		_draw_stroke(stroke[0], stroke[1])
+		_draw_stroke(stroke[0].darkened(0.4), stroke[1])
 
 
 func _draw_stroke(color: Color, points: PackedVector2Array) -> void:

@@ -7,11 +7,11 @@ extends Node3D
 ## only if the property's version is unchanged. One of the transactions is rejected and retried on
 ## top of the other, so no stroke is lost.
 
-const GROUP := &"whiteboards"
 const SIZE_METERS := Vector2(1.9, 1.05)
 ## These limits keep the property far below the maximum size of a replicated value.
 const STROKES_MAX := 24
 const POINTS_MAX := 40
+const PEN_METERS := 3.0
 
 ## Each stroke is [code][color, points][/code]. Points range from (0, 0) at the top left to (1, 1).
 var strokes: Array = []:
@@ -22,46 +22,43 @@ var strokes: Array = []:
 @onready var synced: SyncedNode = $SyncedNode
 @onready var _canvas: StrokeCanvas = $SubViewport/StrokeCanvas
 
+var _stroke := PackedVector2Array()
 var _waiting: Array = []
 var _proposal := 0
 
 
 func _ready() -> void:
-	add_to_group(GROUP)
 	SyncedSession.mutation_confirmed.connect(_on_mutation_confirmed)
 	SyncedSession.mutation_rejected.connect(_on_mutation_rejected)
 	_redraw()
 
 
-## Adds a finished stroke, and shows it immediately.
-func add_stroke(color: Color, points: PackedVector2Array) -> void:
-	_waiting.append([color, _thinned(points)])
-	_redraw()
-	_propose()
-
-
-## Shows a stroke that is still being drawn, on this machine only.
-func preview(color: Color, points: PackedVector2Array) -> void:
-	_canvas.show_strokes(strokes + _waiting + [[color, points]])
+## Call this in every frame. While [param is_down], the pen draws where its -Z axis meets the board.
+## Other players see the stroke once it is finished.
+func use_pen(pen: Transform3D, is_down: bool, color: Color) -> void:
+	var point := _board_point(pen) if is_down else Vector2.INF
+	if point != Vector2.INF and (_stroke.is_empty() or _stroke[-1].distance_to(point) > 0.004):
+		_stroke.append(point)
+		_canvas.show_strokes(strokes + _waiting + [[color, _stroke]])
+	elif point == Vector2.INF and not _stroke.is_empty():
+		_waiting.append([color, _thinned(_stroke)])
+		_stroke = PackedVector2Array()
+		_redraw()
+		_propose()
 
 
 func is_settled() -> bool:
 	return _waiting.is_empty()
 
 
-## Returns where a ray hits the board, from (0, 0) to (1, 1), or Vector2.INF if it misses.
-func board_point(from: Vector3, direction: Vector3) -> Vector2:
-	var hit: Variant = Plane(global_basis.z, global_position).intersects_ray(from, direction)
+## Returns where the pen points, from (0, 0) to (1, 1), or Vector2.INF if it misses the board.
+func _board_point(pen: Transform3D) -> Vector2:
+	var hit: Variant = Plane(global_basis.z, global_position).intersects_segment(pen.origin, pen * (Vector3.FORWARD * PEN_METERS))
 	if hit == null:
 		return Vector2.INF
 	var local := to_local(hit)
 	var point := Vector2(local.x, -local.y) / SIZE_METERS + Vector2(0.5, 0.5)
 	return point if Rect2(0, 0, 1, 1).has_point(point) else Vector2.INF
-
-
-func world_point(point: Vector2) -> Vector3:
-	var local := (point - Vector2(0.5, 0.5)) * SIZE_METERS
-	return to_global(Vector3(local.x, -local.y, 0.0))
 
 
 func _propose() -> void:

@@ -107,6 +107,11 @@ impl SoundServer {
         self.control(&format!("set-default-source {name}"))
     }
 
+    /// Makes a Godot command use this server's microphone and loudspeakers.
+    pub fn attach(&self, godot: &mut Command) {
+        self.connect(godot.args(["--audio-driver", "PulseAudio"]));
+    }
+
     /// Starts a player that uses this server, and opens the scene `voices`.
     ///
     /// # Errors
@@ -114,7 +119,7 @@ impl SoundServer {
     pub fn open_player(&self, godot: &Godot, name: &str) -> Outcome<Player> {
         let project = folder::repository().join(player::PROJECT);
         let mut command = godot.headless(&project, &self.folder.join(name))?;
-        self.connect(command.args(["--audio-driver", "PulseAudio"]));
+        self.attach(&mut command);
         let mut player = Player::start_by(command, name, &self.folder)?.ready()?;
         player.run("open(\"voices\")")?;
         Ok(player)

@@ -3,6 +3,7 @@
 use std::{
     fs,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use synced_tests::{
@@ -10,12 +11,13 @@ use synced_tests::{
     godot::Godot,
     player::Player,
     ports::free_udp_port,
-    server::{ServerOptions, SyncedServer},
+    server::{self, ServerOptions, SyncedServer},
 };
 
-const AVATAR: &str = "player.get_node(\"../Main/Portal\").avatar";
-const SWORDS: &str = "player.get_node(\"../Main/SwordStone/Swords\").get_child_count()";
-const CUPS: &str = "player.get_node(\"../Main/Cups\").get_child_count()";
+const GAME: &str = "player.get_node(\"../Main\")";
+const ME: &str = "player.get_node(\"../Main/Player\")";
+const SWORDS: &str = "player.get_node(\"../Main/World/SwordStone/Swords\").get_child_count()";
+const STROKES: &str = "player.get_node(\"../Main/World/Whiteboard\").strokes";
 const SIGN: &str = "player.get_node(\"../Main/Portal/Sign\").text";
 const IS_NIGHT: &str = "player.get_node(\"../Main/Night\").is_shown";
 
@@ -24,45 +26,60 @@ fn a_sword_goes_through_the_portal_and_back_and_refusals_are_shown() -> Outcome 
     let folder = folder::fresh("demo-portal")?;
     let project = project(&folder)?;
     let server = SyncedServer::start(&folder, &ServerOptions::new("SyncedNode Demo", "0.1.0"))?;
-    let connect = ["--connect", &server.url()];
-    let mut ann = start(&project, &folder, "ann", &connect)?;
-    let mut ben = start(&project, &folder, "ben", &connect)?;
+    let created = Command::new(server::program()?)
+        .args([
+            "rooms",
+            "create",
+            "--name",
+            "Winter Night",
+            "--persistent",
+            "--directory",
+        ])
+        .arg(folder.join("server"))
+        .output()
+        .map_err(Failure::of("synced rooms create"))?;
+    assert!(created.status.success(), "{created:?}");
+    let options = format!("{{server_url = {:?}}}", server.url());
+    let create = format!("create_room({options})");
+    let mut ann = start(&project, &folder, "ann", &create)?;
+    let code: String = ann.get("SyncedSession.get_room_code()")?;
+    let join = format!("join_room({code:?}, {options})");
+    let mut ben = start(&project, &folder, "ben", &join)?;
 
-    ann.run("player.get_node(\"../Main/Cups/Mug2\").synced.despawn()")?;
-    ann.until(&format!("{CUPS} == 5"))?;
+    ann.run(&format!(
+        "{STROKES} = [[Color.RED, PackedVector2Array([Vector2.ZERO])]]"
+    ))?;
     draw_sword(&mut ann)?;
     for (is_night, side, left_behind) in [(true, 1.0, 0), (false, -1.0, 1)] {
         ben.until(&format!("{SWORDS} == {}", 1 - left_behind))?;
         walk_through(&mut ann, side)?;
-        ann.until(&format!("{IS_NIGHT} == {is_night} and is_instance_valid({AVATAR}) and {AVATAR}.right_hand.is_holding()"))?;
+        ann.until(&format!("{IS_NIGHT} == {is_night} and {}", is_holding()))?;
         assert_eq!(ann.get::<u32>(SWORDS)?, 1);
-        // The mug is missing only in the first room.
+        // The stroke is only in the first room.
         ann.until(&format!(
-            "is_settled() and {CUPS} == {}",
-            5 + u8::from(is_night)
+            "is_settled() and {STROKES}.size() == {left_behind}"
         ))?;
         ben.until(&format!("{SWORDS} == {left_behind}"))?;
     }
-    ben.quit()?;
+    quit(ben)?;
 
-    ann.run(&format!("{AVATAR}.right_hand.release()\n{AVATAR}.right_hand.grab(player.get_node(\"../Main/Cups/Mug1\"))"))?;
+    ann.run(&format!(
+        "Throwable.held_by({ME}.avatar.right_hand).grab.release()\n\
+         {GAME}.get_node(\"World/Mugs/Mug1\").put_into({ME}.avatar.right_hand)"
+    ))?;
     walk_through(&mut ann, 1.0)?;
     ann.until(&is_told("belongs here"))?;
-    ann.quit()?;
+    quit(ann)?;
     server.stop()?;
 
-    let mut host = start(
-        &project,
-        &folder,
-        "host",
-        &["--port", &free_udp_port()?.to_string()],
-    )?;
-    assert!(host.get::<String>(SIGN)?.contains("closed"));
+    let hosting = format!("host({{port = {}}})", free_udp_port()?);
+    let mut host = start(&project, &folder, "host", &hosting)?;
+    assert_eq!(host.get::<String>(SIGN)?, "Closed");
     draw_sword(&mut host)?;
     walk_through(&mut host, 1.0)?;
     host.until(&is_told("needs a dedicated server"))?;
-    assert!(host.get::<bool>(&format!("{AVATAR}.right_hand.is_holding()"))?);
-    host.quit()
+    assert!(host.get::<bool>(&is_holding())?);
+    quit(host)
 }
 
 /// Copies the demo, and adds the scripts through which a test controls a player.
@@ -78,48 +95,59 @@ fn project(folder: &Path) -> Outcome<PathBuf> {
     Ok(project)
 }
 
-fn start(project: &Path, folder: &Path, name: &str, arguments: &[&str]) -> Outcome<Player> {
+/// `entering` is the call of `SyncedSession` that starts the session.
+fn start(project: &Path, folder: &Path, name: &str, entering: &str) -> Outcome<Player> {
     let mut command = Godot::find()?.headless(project, &folder.join(name))?;
     command.arg("res://player/player.tscn");
     let mut player = Player::start_by(command, name, folder)?.ready()?;
     player.run(&format!(
-        "var game: Node = load(\"res://scenes/main/main.tscn\").instantiate()\n\
-         game._arguments = Arguments.new({arguments:?})\nplayer.add_sibling(game)"
+        "player.add_sibling(load(\"res://scenes/main/main.tscn\").instantiate())\nSyncedSession.{entering}"
     ))?;
-    player.until(&format!("{AVATAR} != null and is_settled()"))?;
+    player.until(&format!(
+        "SyncedSession.is_joined() and {ME}.avatar != null and is_settled()"
+    ))?;
     Ok(player)
+}
+
+fn quit(mut player: Player) -> Outcome {
+    player.run("await Sounds.silence()")?;
+    player.quit()
 }
 
 /// Stands in front of a node, or behind it if `side` is -1, and looks at it.
 fn face(player: &mut Player, node: &str, side: f32) -> Outcome {
     player.run(&format!(
-        "var target: Node3D = player.get_node(\"../Main/{node}\")\n\
-         {AVATAR}.position = target.to_global(Vector3(0.0, 0.0, {side}))\n\
-         {AVATAR}.get_child(-1)._yaw = target.rotation.y + acos({side})\n\
+        "var target: Node3D = {GAME}.get_node({node:?})\n\
+         {ME}.position = target.to_global(Vector3(0.0, 0.0, {side}))\n\
+         {ME}.rotation.y = target.rotation.y + acos({side})\n\
          for frame in 2: await player.get_tree().process_frame"
     ))
 }
 
 fn draw_sword(player: &mut Player) -> Outcome {
-    player.run(&format!("{AVATAR}.get_child(-1)._pitch = -0.6"))?;
-    face(player, "SwordStone", 1.0)?;
+    let controls = format!("{ME}.get_node(\"DesktopControls\")");
+    player.run(&format!("{ME}.camera.rotation.x = -0.6"))?;
+    face(player, "World/SwordStone", 1.0)?;
+    player.until(&format!("{controls}._target is SwordStone"))?;
     // A game without a window cannot capture the mouse, so it ignores clicks.
-    player.run(&format!("{AVATAR}.get_child(-1)._reach_or_press()"))?;
-    player.until(&format!(
-        "{SWORDS} == 1 and {AVATAR}.right_hand.is_holding()"
-    ))
+    player.run(&format!("{controls}._use({ME}.avatar.right_hand)"))?;
+    player.until(&format!("{SWORDS} == 1 and {}", is_holding()))
 }
 
 fn walk_through(player: &mut Player, side: f32) -> Outcome {
     player.until("not SyncedSession.is_changing_room()")?;
     face(player, "Portal", side)?;
     player.run(&format!(
-        "var portal: Portal = player.get_node(\"../Main/Portal\")\nInput.action_press(\"move_forward\")\n\
-         while is_instance_valid(portal.avatar) and portal.to_local(portal.avatar.position).z * {side} > -0.3: await player.get_tree().process_frame\n\
+        "var portal: Portal = {GAME}.get_node(\"Portal\")\nInput.action_press(\"move_forward\")\n\
+         while portal.to_local({ME}.position).z * {side} > -0.3: await player.get_tree().process_frame\n\
          Input.action_release(\"move_forward\")"
     ))
 }
 
+fn is_holding() -> String {
+    format!("{ME}.avatar != null and Throwable.held_by({ME}.avatar.right_hand) != null")
+}
+
 fn is_told(text: &str) -> String {
-    format!("{text:?} in {AVATAR}.get_node(\"Head/Notice\").text")
+    format!("{text:?} in {ME}.get_node(\"Camera/Notice\").text")
 }

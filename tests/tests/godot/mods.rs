@@ -159,7 +159,7 @@ fn the_demos_compiled_mods_match_their_sources() -> Outcome {
     let zig = setup::path("setup-mods")?;
     let project = folder::repository().join("godot_project/mods");
     let folder = folder::fresh("mods-of-the-demo")?;
-    for name in ["lockers", "score", "catapult"] {
+    for name in ["cards", "score"] {
         let read = |file: PathBuf| fs::read(&file).map_err(Failure::of(file.display()));
         let source = read(project.join(name).with_extension("c"))?;
         let source = String::from_utf8_lossy(&source);

@@ -2,10 +2,11 @@
 
 use std::{
     path::{Path, PathBuf},
+    process::Command,
     time::{Duration, Instant},
 };
 
-use synced_tests::{Failure, Outcome, godot::Godot, godot_log, process::Process};
+use synced_tests::{Failure, Outcome, godot_log, process::Process};
 
 use crate::report::Report;
 
@@ -13,13 +14,15 @@ use crate::report::Report;
 #[derive(Debug)]
 pub(crate) struct BotOptions {
     pub(crate) name: String,
+    /// The player's position among the players, from 1.
+    pub(crate) number: u32,
     pub(crate) url: String,
+    /// What the player types into the lobby. Without it, the player creates a room.
+    pub(crate) room: Option<String>,
     pub(crate) seed: u32,
     pub(crate) seconds: u32,
     /// The number of players who throw balls. All of them must have joined before any player stops.
     pub(crate) players: u32,
-    /// Whether the player's hands are synthetic trackers, sampled at 1 kHz.
-    pub(crate) is_synthetic: bool,
     /// Whether the player leaves after throwing the last ball.
     pub(crate) leaves: bool,
 }
@@ -32,6 +35,8 @@ pub(crate) struct Bot {
     report: PathBuf,
     lines_shown: usize,
     has_ended: bool,
+    /// The code of the player's room, which is empty for the default room.
+    code: String,
     joined_at: Option<Instant>,
     reported_at: Option<Instant>,
 }
@@ -46,38 +51,28 @@ pub(crate) struct BotResult {
 }
 
 impl Bot {
-    pub(crate) fn start(
-        godot: &Godot,
-        project: &Path,
-        folder: &Path,
-        options: BotOptions,
-    ) -> Outcome<Self> {
-        let home = folder.join(&options.name);
+    /// `command` starts Godot with the demo project.
+    pub(crate) fn start(mut command: Command, folder: &Path, options: BotOptions) -> Outcome<Self> {
         let report = folder.join(format!("{}.json", options.name));
-        let mut command = godot.headless(project, &home)?;
-        command.args([
-            "--",
-            "--connect",
-            &options.url,
-            "--name",
-            &options.name,
-            "--bot",
-            &options.seconds.to_string(),
-        ]);
-        command.args([
-            "--seed",
-            &options.seed.to_string(),
-            "--players",
-            &options.players.to_string(),
-        ]);
+        command.args(["--", "--server", &options.url, "--name", &options.name]);
+        for (option, number) in [
+            ("--bot", options.seconds),
+            ("--number", options.number),
+            ("--players", options.players),
+            ("--seed", options.seed),
+        ] {
+            command.arg(option).arg(number.to_string());
+        }
         command.arg("--report").arg(&report);
-        let recording = folder.join(format!("{}.recording", options.name));
-        command.arg("--record").arg(recording);
+        if let Some(room) = &options.room {
+            command.args(["--join", room]);
+        }
+        // All players share one microphone.
+        if options.number > 1 {
+            command.arg("--muted");
+        }
         if options.leaves {
             command.arg("--leaves");
-        }
-        if options.is_synthetic {
-            command.arg("--synthetic");
         }
         let process = Process::spawn(
             &options.name,
@@ -90,6 +85,7 @@ impl Bot {
             report,
             lines_shown: 0,
             has_ended: false,
+            code: String::new(),
             joined_at: None,
             reported_at: None,
         })
@@ -99,9 +95,9 @@ impl Bot {
     ///
     /// # Errors
     /// Fails if the process has exited with an error.
-    pub(crate) fn poll(&mut self, shows_progress: bool) -> Outcome {
+    pub(crate) fn poll(&mut self) -> Outcome {
         let status = self.process.try_wait()?;
-        self.print_new_output(shows_progress);
+        self.print_new_output();
         self.has_ended = status.is_some();
         match status {
             Some(status) if !status.success() => {
@@ -117,6 +113,10 @@ impl Bot {
 
     pub(crate) fn is_joined(&self) -> bool {
         self.joined_at.is_some()
+    }
+
+    pub(crate) fn code(&self) -> &str {
+        &self.code
     }
 
     /// Returns the error for a player that has timed out.
@@ -149,22 +149,21 @@ impl Bot {
         })
     }
 
-    fn print_new_output(&mut self, shows_progress: bool) {
+    fn print_new_output(&mut self) {
         let output = self.process.output();
+        let prefix = format!("{}: ", self.name);
         for line in output.lines().skip(self.lines_shown) {
             self.lines_shown += 1;
-            if line.starts_with("joined as player") {
+            let Some(said) = line.strip_prefix(&prefix) else {
+                continue;
+            };
+            if let Some(code) = said.strip_prefix("is in the room") {
+                code.trim().clone_into(&mut self.code);
                 self.joined_at = Some(Instant::now());
-                println!("  {}: {line}", self.name);
-            } else if line.starts_with(&format!("{}: ", self.name)) {
-                let is_progress = line.contains(" s  grabs ");
-                if line.contains("reports digest") {
-                    self.reported_at = Some(Instant::now());
-                }
-                if !is_progress || shows_progress {
-                    println!("  {line}");
-                }
+            } else if said.starts_with("reports") {
+                self.reported_at = Some(Instant::now());
             }
+            println!("  {line}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The demo's server: either standalone, or a cluster of five whose leader is killed.
 
-use std::{net::SocketAddr, path::Path, time::Duration};
+use std::{net::SocketAddr, path::Path, process::Command, time::Duration};
 
 use synced_protocol::time::Micros;
 use synced_tests::{
@@ -8,8 +8,9 @@ use synced_tests::{
     cluster::{ClusterOptions, SyncedCluster},
     counter_workload::{CounterHistory, CounterWorkload},
     folder,
+    process::Process,
     relay::{Network, Relay},
-    server::{ServerOptions, SyncedServer},
+    server::{self, ServerOptions, SyncedServer},
 };
 use synced_transport::clock;
 
@@ -21,7 +22,7 @@ const LOST_PERMILLE: u16 = 20;
 const WRITE_INTERVAL: Duration = Duration::from_millis(4);
 
 /// The game's mods, in the order in which the server runs them.
-const MODS: [&str; 3] = ["lockers", "score", "catapult"];
+const MODS: [&str; 2] = ["cards", "score"];
 
 /// The game's name and version.
 pub(crate) type Game = (String, String);
@@ -119,10 +120,10 @@ impl DemoServer {
     }
 
     /// Returns the end of the sentence that announces the players.
-    pub(crate) fn remark(&self, players: u32) -> String {
+    pub(crate) fn remark(&self) -> String {
         match self {
             Self::Standalone { .. } => format!(
-                ", player-{players} with {} % packet loss in each direction",
+                ", the last one with {} % packet loss in each direction",
                 f64::from(LOST_PERMILLE) / 10.0
             ),
             Self::Cluster { .. } => ", and the leader is killed halfway through".to_owned(),
@@ -145,6 +146,21 @@ impl DemoServer {
             }
             Self::Cluster { cluster, .. } => cluster.url().to_owned(),
         }
+    }
+
+    /// Records the room with this code, or the default room of a cluster, in `folder`.
+    pub(crate) fn record(&self, folder: &Path, code: &str) -> Outcome<Process> {
+        let mut command = match self {
+            Self::Standalone { .. } => {
+                let mut command = Command::new(server::program()?);
+                command.args(["record", "--room", code, "--directory"]);
+                command.arg(folder.join("server"));
+                command
+            }
+            Self::Cluster { cluster, .. } => cluster.command(&["record"])?,
+        };
+        command.arg("--live").arg(folder.join("demo.synrec"));
+        Process::spawn("synced record", &mut command, &folder.join("record.log"))
     }
 
     /// Starts the workload that measures the failover. Does nothing for a standalone server.

@@ -38,5 +38,8 @@ fn run(options: &Options) -> Outcome<bool> {
     for check in &checks {
         println!("{check}");
     }
+    if !played.has_microphone {
+        println!("  -    voice was not checked, because scripts/setup-audio failed (see above)");
+    }
     Ok(checks.iter().all(|check| check.holds))
 }

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::Parser;
 use synced_tests::{Outcome, godot::Godot};
 
-/// Plays a demo session automatically: a server, and Godot players that grab, throw, spawn, draw,
-/// reparent and knock over a tower.
+/// Plays a demo session automatically: a server, and Godot players that meet by room code, talk,
+/// play cards and knock over a tower.
 #[derive(Debug, Parser)]
 #[command(name = "demo")]
 pub(crate) struct Options {
@@ -14,10 +14,10 @@ pub(crate) struct Options {
     #[arg(long, value_name = "PROGRAM")]
     godot: Option<PathBuf>,
     /// Number of players; the last one leaves in mid-throw, and another one joins
-    #[arg(long, value_name = "NUMBER", default_value_t = 3, value_parser = clap::value_parser!(u32).range(2..=16))]
+    #[arg(long, value_name = "NUMBER", default_value_t = 3, value_parser = clap::value_parser!(u32).range(2..=7))]
     pub(crate) players: u32,
-    /// Seconds of play before the players throw balls at the tower
-    #[arg(long, value_name = "NUMBER", default_value_t = 8, value_parser = clap::value_parser!(u32).range(3..=3600))]
+    /// Seconds in which the players compete for mugs and draw, before they play cards
+    #[arg(long, value_name = "NUMBER", default_value_t = 5, value_parser = clap::value_parser!(u32).range(3..=3600))]
     pub(crate) seconds: u32,
     /// Use a cluster of five servers and kill the leader halfway through
     #[arg(long)]

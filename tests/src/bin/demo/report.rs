@@ -13,7 +13,10 @@ pub(crate) struct Report {
     /// The reason if the player's state has not settled.
     pub(crate) problem: String,
     pub(crate) digest: String,
-    pub(crate) cups: u32,
+    /// The code of the player's room.
+    pub(crate) room: String,
+    /// The name of the player who won the round of cards.
+    pub(crate) winner: String,
     pub(crate) strokes: u32,
     /// The number of crates that have moved from their position in the tower.
     pub(crate) fallen_crates: u32,
@@ -22,7 +25,7 @@ pub(crate) struct Report {
     /// The distance that a ball traveled after its thrower had left.
     pub(crate) flown_on_meters: f64,
     pub(crate) actions: BTreeMap<String, u64>,
-    /// The ownership changes of each cup, in the order in which the player saw them.
+    /// The ownership changes of each mug, in the order in which the player saw them.
     pub(crate) ownership_changes: BTreeMap<String, Vec<(u32, u32)>>,
     /// The parent and properties of each node.
     pub(crate) tree: BTreeMap<String, String>,

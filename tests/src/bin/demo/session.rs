@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_tests::{Failure, Outcome, folder, godot::Godot};
+use synced_tests::{Failure, Outcome, folder, godot::Godot, process::Process, voice::SoundServer};
 
 use crate::{
     bots::{Bot, BotOptions, BotResult},
@@ -17,9 +17,10 @@ use crate::{
 };
 
 const PROJECT: &str = "godot_project";
+const NAMES: [&str; 4] = ["Ada", "Ben", "Cleo", "Dev"];
 const POLL: Duration = Duration::from_millis(100);
-/// The timeout for players to start, throw their balls or settle. Allows for a busy machine.
-const WAIT_MAX: Duration = Duration::from_secs(120);
+/// The timeout for players to start, finish their games or settle. Allows for a busy machine.
+const WAIT_MAX: Duration = Duration::from_secs(300);
 
 /// The result of a run.
 #[derive(Debug)]
@@ -28,6 +29,10 @@ pub(crate) struct DemoResult {
     pub(crate) players: Vec<BotResult>,
     /// The player who joined after the tower was hit.
     pub(crate) late: BotResult,
+    /// The code of the room that the first player created. Empty in a cluster.
+    pub(crate) code: String,
+    /// Whether this machine could give the first player a microphone.
+    pub(crate) has_microphone: bool,
     /// The last leader's statistics.
     pub(crate) server: ServerStats,
     /// The result of the failover, if a cluster was used.
@@ -39,6 +44,11 @@ impl DemoResult {
     pub(crate) fn all(&self) -> impl Iterator<Item = &BotResult> {
         self.players.iter().chain([&self.late])
     }
+
+    /// Returns how often all players together performed an action.
+    pub(crate) fn count(&self, action: &str) -> u64 {
+        self.all().map(|player| player.report.count(action)).sum()
+    }
 }
 
 /// Runs the demo. All processes have exited when this returns.
@@ -46,12 +56,15 @@ pub(crate) fn play(options: &Options) -> Outcome<DemoResult> {
     let mut run = DemoRun::open(options)?;
     run.announce();
     let play_time = Duration::from_secs(u64::from(options.seconds));
-    let mut bots: Vec<_> = (1..=options.players)
-        .map(|number| run.start(run.bot_options(number)))
-        .collect::<Outcome<_>>()?;
-    if options.cluster {
-        wait_until(&mut bots, |bots| bots.iter().all(Bot::is_joined))?;
+    let mut bots = vec![run.start(run.bot_options(1))?];
+    wait_until(&mut bots, |bots| bots.iter().all(Bot::is_joined))?;
+    let code = bots.first().map_or("", Bot::code).to_owned();
+    let mut recorder = run.server.record(&run.folder, &code)?;
+    run.code = Some(code.clone());
+    for number in 2..=options.players {
+        bots.push(run.start(run.bot_options(number))?);
     }
+    wait_until(&mut bots, |bots| bots.iter().all(Bot::is_joined))?;
     let began = Instant::now();
     run.server.start_workload()?;
     watch(&mut bots, began + play_time / 2)?;
@@ -68,10 +81,13 @@ pub(crate) fn play(options: &Options) -> Outcome<DemoResult> {
 
     let mut players: Vec<_> = bots.into_iter().map(Bot::end).collect::<Outcome<_>>()?;
     let late = players.pop().ok_or_else(|| Failure::new("nobody played"))?;
+    recorder.stop(WAIT_MAX)?;
     let (server, failover) = run.server.end()?;
     Ok(DemoResult {
         players,
         late,
+        code,
+        has_microphone: run.microphone.is_some(),
         server,
         failover,
     })
@@ -84,6 +100,10 @@ struct DemoRun<'a> {
     project: PathBuf,
     folder: PathBuf,
     server: DemoServer,
+    /// The sound server, and the process that speaks into its microphone.
+    microphone: Option<(SoundServer, Process)>,
+    /// The code of the first player's room, once it is known.
+    code: Option<String>,
 }
 
 impl<'a> DemoRun<'a> {
@@ -97,7 +117,12 @@ impl<'a> DemoRun<'a> {
         } else {
             DemoServer::standalone(&folder, &game, u64::from(options.seed))?
         };
+        let microphone = microphone(&folder)
+            .inspect_err(|failure| println!("The players have no microphone: {failure}"))
+            .ok();
         Ok(Self {
+            microphone,
+            code: None,
             options,
             godot,
             project,
@@ -116,38 +141,54 @@ impl<'a> DemoRun<'a> {
             self.folder.display()
         );
         println!(
-            "{players} players play for {seconds} s{}; then they throw balls at a tower, one leaves in mid-throw, and another one joins.",
-            self.server.remark(*players)
+            "{players} players meet{}. They compete for mugs for {seconds} s, play cards, and throw balls at a tower. One leaves in mid-throw, and another one joins.",
+            self.server.remark()
         );
     }
 
     fn start(&self, options: BotOptions) -> Outcome<Bot> {
-        Bot::start(&self.godot, &self.project, &self.folder, options)
+        let home = self.folder.join(&options.name);
+        let mut command = self.godot.headless(&self.project, &home)?;
+        if let Some((sound, _)) = &self.microphone {
+            sound.attach(&mut command);
+        }
+        Bot::start(command, &self.folder, options)
     }
 
-    /// Every second player has synthetic hands, so that both capture methods are used.
     fn bot_options(&self, number: u32) -> BotOptions {
-        let has_bad_network = number == self.options.players;
+        let is_last = number == self.options.players;
+        let url = self.server.url(is_last);
+        let name = NAMES.get(number as usize - 1);
         BotOptions {
-            name: format!("player-{number}"),
-            url: self.server.url(has_bad_network),
+            name: name.map_or_else(|| format!("Player-{number}"), ToString::to_string),
+            number,
+            // A cluster's players use the default room, because that room's leader is killed.
+            room: if self.options.cluster {
+                Some(url.clone())
+            } else {
+                self.code.clone()
+            },
+            url,
             seed: self.options.seed.wrapping_mul(1_000).wrapping_add(number),
             seconds: self.options.seconds,
             players: self.options.players,
-            is_synthetic: number.is_multiple_of(2),
-            leaves: number == self.options.players,
+            leaves: is_last,
         }
     }
 
     fn late_bot_options(&self) -> BotOptions {
         BotOptions {
-            name: "late-joiner".to_owned(),
             seconds: 0,
-            is_synthetic: false,
-            leaves: false,
             ..self.bot_options(self.options.players + 1)
         }
     }
+}
+
+fn microphone(folder: &Path) -> Outcome<(SoundServer, Process)> {
+    let sound = SoundServer::start(folder)?;
+    sound.plug_in("microphone")?;
+    let speech = sound.speak(WAIT_MAX)?;
+    Ok((sound, speech))
 }
 
 /// Prints the players' output until `deadline`.
@@ -172,8 +213,8 @@ fn wait_until(bots: &mut [Bot], is_reached: impl Fn(&[Bot]) -> bool) -> Outcome 
 }
 
 fn poll(bots: &mut [Bot]) -> Outcome {
-    for (index, bot) in bots.iter_mut().enumerate() {
-        bot.poll(index == 0)?;
+    for bot in bots {
+        bot.poll()?;
     }
     thread::sleep(POLL);
     Ok(())

@@ -9,7 +9,7 @@ const DIFFERENCES_SHOWN: usize = 5;
 const FALLEN_CRATES_MIN: u32 = 50;
 const FLOWN_ON_METERS_MIN: f64 = 1.0;
 
-/// The old and the new owner of a cup.
+/// The old and the new owner of a mug.
 type OwnerChange = (u32, u32);
 
 /// The result of one check.
@@ -33,9 +33,11 @@ impl fmt::Display for PromiseCheck {
 /// Runs all checks. The players' exit status and logs have already been checked.
 pub(crate) fn checks(played: &DemoResult) -> Vec<PromiseCheck> {
     let always = [
+        check_cards(played),
+        check_secrecy(played),
         check_tower(played),
         check_flight(played),
-        check_mods(played),
+        check_score(played),
         check_trees(played),
         check_at_rest(played),
         check_ownership(played),
@@ -43,6 +45,7 @@ pub(crate) fn checks(played: &DemoResult) -> Vec<PromiseCheck> {
     ];
     // A server counts only the players who joined while it was the leader.
     let presence = played.failover.is_none().then(|| check_joins(played));
+    let voice = played.has_microphone.then(|| check_voice(played));
     let failover = played.failover.iter().flat_map(|failover| {
         [
             check_new_leader(failover),
@@ -50,7 +53,12 @@ pub(crate) fn checks(played: &DemoResult) -> Vec<PromiseCheck> {
             check_server_digests(failover),
         ]
     });
-    always.into_iter().chain(presence).chain(failover).collect()
+    presence
+        .into_iter()
+        .chain(voice)
+        .chain(always)
+        .chain(failover)
+        .collect()
 }
 
 fn check_new_leader(failover: &Failover) -> PromiseCheck {
@@ -117,19 +125,55 @@ fn check_tower(played: &DemoResult) -> PromiseCheck {
 
 /// The mod counts crates that are lower than their initial position, which is most of the moved
 /// crates.
-fn check_mods(played: &DemoResult) -> PromiseCheck {
-    let count = |action| {
-        played
-            .all()
-            .map(|player| player.report.count(action))
-            .sum::<u64>()
-    };
-    let [refused, forced] = ["lockers_refused", "lockers_forced"].map(count);
+fn check_score(played: &DemoResult) -> PromiseCheck {
     let score = played.late.report.score;
     PromiseCheck {
-        holds: refused > 0 && forced == 0 && score > 0 && score <= played.late.report.fallen_crates,
+        holds: score > 0 && score <= played.late.report.fallen_crates,
+        text: format!("the server has counted a score of {score}"),
+    }
+}
+
+fn check_cards(played: &DemoResult) -> PromiseCheck {
+    let winner = played
+        .players
+        .first()
+        .map_or("", |first| &first.report.winner);
+    let is_agreed = played
+        .players
+        .iter()
+        .all(|player| player.report.winner == winner);
+    let [cards, cheats, refused] =
+        ["cards_played", "cheats", "cheats_refused"].map(|action| played.count(action));
+    PromiseCheck {
+        holds: !winner.is_empty() && is_agreed && cards > 0 && cheats > 0 && refused == cheats,
         text: format!(
-            "the mods' rules held: {refused} attempts to open another player's locker were rejected and {forced} succeeded, and the score is {score}"
+            "{winner} won a round of cards, and the dealer refused {refused} of {cheats} attempts to cheat"
+        ),
+    }
+}
+
+fn check_secrecy(played: &DemoResult) -> PromiseCheck {
+    let [hidden, seen] = ["hands_hidden", "hands_seen"].map(|action| played.count(action));
+    PromiseCheck {
+        holds: hidden > 0 && seen == 0,
+        text: format!(
+            "no player received another's hand: {seen} of {} looks at one showed its cards",
+            hidden + seen
+        ),
+    }
+}
+
+/// Only the first player speaks. In a short run, the late joiner may arrive during a pause.
+fn check_voice(played: &DemoResult) -> PromiseCheck {
+    let heard: Vec<_> = played
+        .all()
+        .skip(1)
+        .map(|player| player.report.count("voice_frames"))
+        .collect();
+    PromiseCheck {
+        holds: heard.iter().any(|frames| *frames > 0),
+        text: format!(
+            "the first player spoke into a microphone, and the others heard it for {heard:?} frames"
         ),
     }
 }
@@ -155,9 +199,9 @@ fn check_trees(played: &DemoResult) -> PromiseCheck {
         None => PromiseCheck {
             holds: true,
             text: format!(
-                "all {} players see the same tree, including the late joiner: {} cups, {} strokes",
+                "all {} players see the same tree, including the late joiner: {} nodes, {} strokes",
                 played.all().count(),
-                first.report.cups,
+                first.report.tree.len(),
                 first.report.strokes,
             ),
         },
@@ -224,8 +268,8 @@ fn check_at_rest(played: &DemoResult) -> PromiseCheck {
 fn check_ownership(played: &DemoResult) -> PromiseCheck {
     let mut witnesses: BTreeMap<&str, Vec<&[OwnerChange]>> = BTreeMap::new();
     for player in played.all() {
-        for (cup, changes) in &player.report.ownership_changes {
-            witnesses.entry(cup).or_default().push(changes);
+        for (mug, changes) in &player.report.ownership_changes {
+            witnesses.entry(mug).or_default().push(changes);
         }
     }
     let disputed = witnesses
@@ -236,18 +280,15 @@ fn check_ownership(played: &DemoResult) -> PromiseCheck {
         .filter_map(|seen| agreed_chain(seen))
         .map(<[OwnerChange]>::len)
         .sum();
-    let lost: u64 = played
-        .all()
-        .map(|player| player.report.count("grabs_lost"))
-        .sum();
+    let lost = played.count("grabs_lost");
     PromiseCheck {
         holds: disputed.is_none(),
         text: match disputed {
             None => format!(
-                "each cup had one owner at a time, the same for everyone: {changes} changes, {lost} grabs lost to another player"
+                "each mug had one owner at a time, the same for everyone: {changes} changes, {lost} grabs lost to another player"
             ),
-            Some((cup, seen)) => {
-                format!("players disagree on the ownership changes of cup {cup}: {seen:?}")
+            Some((mug, seen)) => {
+                format!("players disagree on the ownership changes of mug {mug}: {seen:?}")
             }
         },
     }
@@ -279,11 +320,16 @@ fn check_divergences(played: &DemoResult) -> PromiseCheck {
 
 fn check_joins(played: &DemoResult) -> PromiseCheck {
     let joined = played.server.core.counters.players_joined;
+    let code = &played.code;
     // Includes the player who left.
     let players = played.all().count() + 1;
     PromiseCheck {
-        holds: joined == players as u64,
-        text: format!("{joined} of {players} players joined exactly once"),
+        holds: joined == players as u64
+            && !code.is_empty()
+            && played.all().all(|player| player.report.room == *code),
+        text: format!(
+            "the first player created the room {code}, and the friends joined by its code: {joined} of {players} players joined exactly once"
+        ),
     }
 }
 

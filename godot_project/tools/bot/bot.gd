@@ -1,0 +1,153 @@
+class_name Bot
+extends Node
+## An automated player for scripts/demo. It enters through the lobby, plays with the other bots,
+## waits until everything is at rest, and writes a report.
+##
+## It is bot [code]--number N[/code] of [code]--players N[/code], and writes to [code]--report FILE[/code].
+## It joins the room [code]--join CODE[/code], or creates one on the [code]--server[/code], or else hosts
+## on [code]--port N[/code]. With [code]--leaves[/code], it leaves in mid-throw. With [code]--bot 0[/code],
+## it only watches.
+
+enum Stage { ARRIVED, AT_TABLE, HAS_PLAYED, AT_TOWER, RESTING, REPORTED }
+
+const BEACON_SEC := 0.1
+const STILL_SEC := 1.5
+const REST_TIMEOUT_SEC := 90.0
+
+var number := Arguments.value("--number", "1").to_int()
+var players := Arguments.value("--players", "1").to_int()
+var counts: Dictionary[String, int] = {}
+var body: BotBody
+var world: World:
+	get:
+		return _main.player.world
+
+var _stage := Stage.ARRIVED
+## The stage that each of the other bots has announced.
+var _stages: Dictionary[int, int] = {}
+var _next_beacon_msec := 0.0
+var _witness := BotWitness.new(self)
+
+@onready var _main: Main = get_parent()
+
+
+func _ready() -> void:
+	seed(Arguments.value("--seed", "1").to_int())
+	SyncedSession.session_failed.connect(_on_session_failed)
+	SyncedSession.message_received.connect(func(sender: int, bytes: PackedByteArray, _channel: int) -> void: _stages[sender] = bytes[0])
+	SyncedSession.player_left.connect(_on_player_left)
+	add_child(_witness)
+	await _enter()
+	body = BotBody.new(self, _main.player)
+	add_child(body)
+	var seconds := Arguments.value("--bot").to_float()
+	if seconds > 0.0:
+		await _play(seconds)
+	if Arguments.has("--leaves"):
+		say("leaves while its ball is in flight")
+		_quit(0)
+		return
+	await meet(Stage.RESTING)
+	var problem := await _await_rest()
+	_write_report(problem)
+	# Leaving earlier would remove an avatar, and change the others' reports.
+	await meet(Stage.REPORTED)
+	_quit(0 if problem.is_empty() else 1)
+
+
+func _process(_delta: float) -> void:
+	if SyncedSession.get_state() == SyncedSession.STATE_JOINED and Time.get_ticks_msec() >= _next_beacon_msec:
+		_next_beacon_msec = Time.get_ticks_msec() + BEACON_SEC * 1000.0
+		SyncedSession.send_message([_stage])
+
+
+## Waits until all bots have reached [param stage].
+func meet(stage: Stage) -> void:
+	_stage = stage
+	await until(func() -> bool: return _stages.values().filter(func(other: int) -> bool: return other >= stage).size() >= players - 1)
+
+
+func until(condition: Callable) -> void:
+	while not condition.call():
+		await get_tree().process_frame
+
+
+## Unlike a timer, this does not slow down with the frame rate on a busy machine.
+func wait(seconds: float) -> void:
+	var end_msec := Time.get_ticks_msec() + seconds * 1000.0
+	await until(func() -> bool: return Time.get_ticks_msec() >= end_msec)
+
+
+func count(action: String) -> void:
+	counts[action] = counts.get(action, 0) + 1
+
+
+func say(text: String) -> void:
+	print("%s: %s" % [SyncedSession.player_name, text])
+
+
+func avatars() -> Array[SyncedAvatar.Body]:
+	return _main.player.avatars.get_avatars()
+
+
+func _enter() -> void:
+	var lobby := _main.menu.lobby
+	await get_tree().process_frame
+	# The relay that loses packets carries one connection at a time, so the room list comes first.
+	await until(func() -> bool: return not lobby.get_node("%Refresh").disabled)
+	if Arguments.has("--join"):
+		lobby.get_node("%Code").text = Arguments.value("--join")
+		lobby.get_node("%Join").pressed.emit()
+	elif Arguments.has("--server"):
+		lobby.get_node("%Create").pressed.emit()
+	else:
+		lobby.host_options.merge({port = Arguments.value("--port", "0").to_int()})
+		lobby.get_node("%Host").pressed.emit()
+	await until(func() -> bool: return SyncedSession.is_joined() and _main.player.avatar != null)
+	say("is in the room %s" % SyncedSession.get_room_code())
+
+
+func _play(seconds: float) -> void:
+	var games := BotGames.new(self)
+	await meet(Stage.ARRIVED)
+	await games.mingle(seconds)
+	await games.play_cards()
+	await games.throw_at_tower()
+
+
+## Returns why the room did not come to rest, or an empty string if it did.
+func _await_rest() -> String:
+	var problem := ""
+	var still_sec := 0.0
+	for _step in int(REST_TIMEOUT_SEC / BEACON_SEC):
+		var digest := SyncedSession.get_digest()
+		await wait(BEACON_SEC)
+		problem = _witness.unrest() if digest == SyncedSession.get_digest() else "the digest is still changing"
+		still_sec = still_sec + BEACON_SEC if problem.is_empty() else 0.0
+		if still_sec >= STILL_SEC:
+			break
+	return problem
+
+
+func _write_report(problem: String) -> void:
+	var report := _witness.report().merged({is_at_rest = problem.is_empty(), problem = problem, actions = counts})
+	say("reports its view")
+	FileAccess.open(Arguments.value("--report", "user://report.json"), FileAccess.WRITE).store_string(JSON.stringify(report, "  "))
+
+
+## A bot that rests leaves only after its report, but its last announcement may not have been sent.
+func _on_player_left(player_id: int) -> void:
+	if _stages.get(player_id) == Stage.RESTING:
+		_stages[player_id] = Stage.REPORTED
+
+
+func _on_session_failed(_code: String, message: String) -> void:
+	printerr("no session: %s" % message)
+	_quit(1)
+
+
+func _quit(exit_code: int) -> void:
+	SyncedSession.leave()
+	await until(func() -> bool: return SyncedSession.get_state() == SyncedSession.STATE_OFFLINE)
+	await Sounds.silence()
+	get_tree().quit(exit_code)
