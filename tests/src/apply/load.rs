@@ -85,8 +85,9 @@ impl ApplyLoad {
     pub(super) fn counted(&self) -> CountedFrames {
         match self.lane {
             _ if self.budget < NO_BUDGET => CountedFrames::Some,
-            Lane::Confirmed | Lane::Spawn => CountedFrames::All,
-            Lane::Live | Lane::Body => CountedFrames::About,
+            // If every frame has a load, each may get the end of one and the start of the next.
+            Lane::Confirmed | Lane::Spawn if self.every > 1 => CountedFrames::All,
+            Lane::Confirmed | Lane::Spawn | Lane::Live | Lane::Body => CountedFrames::About,
         }
     }
 
