@@ -4,7 +4,7 @@ use synced_protocol::{
     id::GroupId,
     limits::MAX_GAME_BYTES,
     message::{Game, Hello, JoinKeyHash, NetworkHash, Refusal, RoomQuery, SignedToken},
-    room::{RoomCode, RoomInfo, RoomRefusal, RoomRequest},
+    room::{RoomCode, RoomInfo, RoomOptions, RoomRefusal, RoomRequest},
     time::Micros,
 };
 
@@ -25,7 +25,8 @@ use crate::{
     rooms::io::ServerIo,
 };
 
-/// How long a server waits for a code to appear in its copy of the directory, which may lag.
+/// How long a server waits for a code to appear in its copy of the directory, before it spends a
+/// log entry to find out whether the copy lags.
 const UNKNOWN_CODE_WAIT: Micros = Micros::from_millis(200);
 /// The time after which a request to the directory is repeated.
 const RESUBMIT_INTERVAL: Micros = Micros::from_millis(200);
@@ -78,6 +79,26 @@ struct Opening {
     /// The reason why no room may be created, if there is one.
     forbidden: Option<RoomRefusal>,
     result: Option<Opened>,
+}
+
+impl Opening {
+    /// A unique request that neither finds nor creates a room.
+    fn of_nothing(code: RoomCode, io: &ServerIo<'_>) -> Result<Self, RoomRefusal> {
+        let server = io.cluster.directory().own_id().0;
+        let unique = u128::from(server) << 96
+            | u128::from(u32::from(code)) << 64
+            | u128::from(io.cluster.session_time(io.now).0);
+        let (key, options) = (JoinKeyHash(unique.to_le_bytes()), RoomOptions::default());
+        let mut request = open_request(key, &io.config.game, RoomSearch::None, options, io)
+            .map_err(RoomRefusal::Invalid)?;
+        request.servers.clear();
+        Ok(Self {
+            key,
+            change: DirectoryChange::Open(Box::new(request)),
+            forbidden: None,
+            result: None,
+        })
+    }
 }
 
 impl Inquiry {
@@ -194,15 +215,30 @@ impl Inquiry {
                 .refund(self.requesters(), Attempt::Guess);
             return Ok(room);
         }
-        let may_lag = io.now < self.started_at + UNKNOWN_CODE_WAIT
-            || io.cluster.directory().leader().is_none();
         if state.was_closed(code) {
-            Err(RoomRefusal::Closed.into())
-        } else if io.cluster.is_clustered() && may_lag {
-            Err(Obstacle::Pending)
-        } else {
-            Err(RoomRefusal::UnknownCode.into())
+            return Err(RoomRefusal::Closed.into());
         }
+        if io.cluster.is_clustered() {
+            self.catch_up(code, io)?;
+        }
+        Err(RoomRefusal::UnknownCode.into())
+    }
+
+    /// Waits until this copy of the directory has every room that existed when the inquiry began. A
+    /// copy can lag for any time, so only a new entry in the log proves that.
+    fn catch_up(&mut self, code: RoomCode, io: &mut ServerIo<'_>) -> Result<(), Obstacle> {
+        if io.now < self.started_at + UNKNOWN_CODE_WAIT {
+            return Err(Obstacle::Pending);
+        }
+        let opening = match &self.opening {
+            Some(opening) => opening,
+            None => self.opening.insert(Opening::of_nothing(code, io)?),
+        };
+        if opening.result.is_some() {
+            return Ok(());
+        }
+        let change = opening.change.clone();
+        Err(self.submit(change, io))
     }
 
     fn find_or_create<'a>(

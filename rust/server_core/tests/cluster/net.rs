@@ -166,6 +166,7 @@ impl Net {
             core: Server::clustered(config, cluster, groups, [9; 32], local).unwrap(),
             sent: Vec::new(),
             lost_kind: None,
+            lost_text: None,
             digests,
         });
     }

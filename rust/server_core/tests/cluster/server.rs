@@ -22,6 +22,8 @@ pub struct TestServer {
     pub digests: Option<Digests>,
     /// The messages of this kind are lost.
     pub lost_kind: Option<u8>,
+    /// The received messages that contain this text are lost.
+    pub lost_text: Option<&'static str>,
 }
 
 impl Logic for TestServer {
@@ -49,6 +51,18 @@ impl Logic for TestServer {
 
 impl PeerLogic for TestServer {
     fn handle_peer(&mut self, now: Micros, event: PeerEvent) {
+        if let (
+            PeerEvent::Frame { bytes, .. }
+            | PeerEvent::Bulk { bytes, .. }
+            | PeerEvent::Datagram { bytes, .. },
+            Some(text),
+        ) = (&event, self.lost_text)
+            && bytes
+                .windows(text.len())
+                .any(|part| part == text.as_bytes())
+        {
+            return;
+        }
         self.core.handle_peer(now, event);
     }
 

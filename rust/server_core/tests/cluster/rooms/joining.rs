@@ -138,6 +138,40 @@ fn each_obstacle_has_its_own_refusal() {
 }
 
 #[test]
+fn a_server_whose_directory_lags_does_not_call_a_valid_code_unknown() {
+    let mut net = cluster(3, |_| ());
+    let behind = (2..=3)
+        .map(server)
+        .find(|id| Some(id.0) != net.stats(*id).directory_leader)
+        .unwrap();
+    // The new room is placed elsewhere.
+    net.request(behind, r#"{"do":"drain"}"#);
+    net.run(SECOND);
+    net.act(behind, |server, _| server.lost_text = Some("Late news"));
+    let options = RoomOptions {
+        name: "Late news".to_owned(),
+        ..replicas(1)
+    };
+    let ann = net.begin_with(in_room("Ann", create(options)), Some(server(1)));
+    net.run_until(SECOND, |net| net.client(ann).home().is_some());
+    let ben = net.begin_with(in_room("Ben", by_code(net.code(ann))), Some(behind));
+    net.run(SECOND);
+    assert_eq!(net.core(behind).stats().rooms.total, 0);
+    net.act(behind, |server, _| server.lost_text = None);
+    net.run_until(Micros::from_secs(4), |net| {
+        net.client(ben).home().is_some() || net.received(ben).ended.is_some()
+    });
+    assert_eq!(net.received(ben).ended, None);
+
+    let mistyped = by_code(RoomCode::from(u32::from(net.code(ann)) + 1));
+    assert_eq!(
+        net.refusal(in_room("Typo", mistyped)),
+        Refusal::Room(RoomRefusal::UnknownCode)
+    );
+    assert_eq!(net.core(server(1)).stats().rooms.total, 1);
+}
+
+#[test]
 fn an_address_cannot_guess_or_create_without_limit() {
     let mut net = cluster(1, |net| net.config.rooms.rooms_per_creator_max = 2);
     let ann = net.enter("Ann", create(RoomOptions::default()));
