@@ -104,6 +104,8 @@ pub const RESUMES: RateLimit = RateLimit::new(2, 10);
 pub const TOKEN_RETRY: Micros = Micros::from_millis(50);
 /// The maximum number of distinct refusals that are logged per minute.
 pub const REFUSALS_LOGGED_MAX: usize = 32;
+/// How long a player may take to notice its redirect, before its connection is closed instead.
+pub const REDIRECT_DELAY_MAX: Micros = Micros::from_secs(1);
 /// How long a server remembers that it redirected a client.
 pub const RECENT_REDIRECTS_TIME: Micros = Micros::from_secs(10);
 /// The maximum number of redirected clients that are remembered.

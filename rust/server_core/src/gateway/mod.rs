@@ -62,8 +62,8 @@ use crate::{
     config::{
         BACKLOG_TURN_INTERVAL, CLAIM_BYTES, CLAIM_FRAME_BYTES, LEADER_QUERIES, LOSS_REPORT_AGE_MAX,
         LOSS_WINDOW, Limits, MEMORY_PER_CHANGE_BYTE, NETWORK_CHANGES, NETWORK_MESSAGES,
-        NETWORK_PACE, NETWORK_STREAMS, NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REFUSALS_LOGGED_MAX,
-        SKETCH_FRAME_BYTES_MIN, STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
+        NETWORK_PACE, NETWORK_STREAMS, NETWORK_STREAMS_DATAGRAM_BYTES_MIN, REDIRECT_DELAY_MAX,
+        REFUSALS_LOGGED_MAX, SKETCH_FRAME_BYTES_MIN, STEP_BYTES_MIN, ServerConfig, TOKEN_RETRY,
     },
     rate_limit::{RateLimiter, RateVerdict},
     secret::Secret,
@@ -131,6 +131,8 @@ pub(crate) struct Connection {
     /// Whether the client has been a watcher. Such a client may mistake a leader update for the
     /// response to its hello, so it is allowed to repeat the hello.
     has_watched: bool,
+    /// When the client lost its player to a redirect, unless it has sent a hello since.
+    released_at: Option<Micros>,
     /// Only the first frame to a client has a preface.
     has_sent_first_frame: bool,
     /// `None` until the client has joined, so that a stranger cannot make the server keep values.
@@ -542,11 +544,20 @@ impl Gateway<'_> {
     }
 
     /// Detaches a connection from its player, but keeps the connection open.
-    pub(crate) fn release(&mut self, id: ConnectionId) {
+    fn release(&mut self, id: ConnectionId) {
         if let Some(client) = self.clients.connections.get_mut(&id) {
             client.backlog.clear();
             self.clients.released.push_back((id, client.state));
             self.clients.pacer.release(id);
+        }
+    }
+
+    /// Detaches a client from its player and redirects the client.
+    pub(crate) fn redirect_player(&mut self, now: Micros, id: ConnectionId, update: Leader) {
+        self.release(id);
+        self.redirect(id, update);
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.released_at = Some(now);
         }
     }
 
@@ -578,6 +589,7 @@ impl Gateway<'_> {
             (&event, self.clients.connections.get_mut(&id))
         {
             (client.observers, client.has_world) = (hello.observers, hello.has_world);
+            client.released_at = None;
         }
         event
     }
@@ -815,6 +827,14 @@ impl Gateway<'_> {
         }
         let datagram = match datagram {
             Datagram::Ping { sent_at, down_loss } => {
+                // Only a client that considers itself served pings. Its redirect is stuck behind
+                // other frames while its grace period runs out, but a close overtakes them.
+                if client
+                    .released_at
+                    .is_some_and(|at| now.since(at) > REDIRECT_DELAY_MAX)
+                {
+                    return Err(CloseCode::TooSlow);
+                }
                 client.loss_report = Some((down_loss, now));
                 return Ok(Some(ClientDatagram::Ping { sent_at }));
             }
@@ -1353,6 +1373,7 @@ impl Connection {
             network: port.network_hash(remote.ip()),
             state: ConnectionState::AwaitingHello,
             has_watched: false,
+            released_at: None,
             has_sent_first_frame: false,
             written: None,
             bytes: TokenBucket::new(limits.bytes, now),

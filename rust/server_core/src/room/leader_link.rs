@@ -123,17 +123,21 @@ impl LeaderLink {
 
     /// Redirects a client that this server cannot serve now.
     pub(super) fn redirect(&self, id: ConnectionId, io: &mut RoomIo<'_>) {
-        if io.cluster.is_leader() && !io.cluster.group().is_vacating(io.cluster) {
-            // The client needs another update as soon as the lease is valid.
-            io.gateway.invalidate_leader();
-        }
-        let update = self.leader_update(io);
+        let update = self.update_for_redirect(io);
         io.gateway.redirect(id, update);
     }
 
     /// Detaches a client from its player and redirects the client.
     pub(super) fn redirect_player(&self, id: ConnectionId, io: &mut RoomIo<'_>) {
-        io.gateway.release(id);
-        self.redirect(id, io);
+        let update = self.update_for_redirect(io);
+        io.gateway.redirect_player(io.now, id, update);
+    }
+
+    fn update_for_redirect(&self, io: &mut RoomIo<'_>) -> Leader {
+        if io.cluster.is_leader() && !io.cluster.group().is_vacating(io.cluster) {
+            // The client needs another update as soon as the lease is valid.
+            io.gateway.invalidate_leader();
+        }
+        self.leader_update(io)
     }
 }

@@ -460,8 +460,7 @@ impl Room {
                     go_to: server,
                     ..self.link.leader_update(io)
                 };
-                io.gateway.release(id);
-                io.gateway.redirect(id, update);
+                io.gateway.redirect_player(io.now, id, update);
             } else {
                 self.link.redirect_player(id, io);
             }

@@ -309,6 +309,19 @@ fn a_drained_server_redirects_its_players_and_accepts_no_new_ones() {
 }
 
 #[test]
+fn a_player_whose_redirect_is_stuck_behind_other_frames_resumes_within_its_grace_period() {
+    let (mut net, _, players) = with_a_player_at_each_follower();
+    let ann = players[0];
+    let home = net.client(ann).home().unwrap();
+    net.client_mut(ann).stall_frames();
+    assert!(net.request(home, r#"{"do":"drain"}"#)["ok"].is_object());
+    net.run_until(Micros::from_secs(2), |net| {
+        net.client(ann).home().is_some_and(|now| now != home)
+    });
+    assert!(net.client(ann).welcome().resumed);
+}
+
+#[test]
 fn a_leader_whose_disk_is_full_redirects_its_players_although_it_knows_the_next_leader() {
     let (mut net, leader, _) = with_a_player_at_each_follower();
     let eve = net.begin_at("Eve", leader);

@@ -94,6 +94,8 @@ pub struct Player {
     pub ignores_sketch_requests: bool,
     session: Session,
     home: Option<(ServerId, ConnectionId)>,
+    /// The connection whose frames no longer arrive.
+    stalled: Option<ConnectionId>,
     is_in_snapshot: bool,
     /// Connections on which the first frame has arrived.
     answered: BTreeSet<ConnectionId>,
@@ -117,6 +119,7 @@ impl Player {
             suspended: None,
             session,
             home: None,
+            stalled: None,
             is_in_snapshot: false,
             answered: BTreeSet::new(),
             injected: VecDeque::new(),
@@ -176,6 +179,11 @@ impl Player {
         let (seq, transaction) = (self.last_seq, Box::new(transaction));
         self.command(now, SessionCommand::Propose { seq, transaction });
         seq
+    }
+
+    /// Stops the frames from the player's server, as a long queue on a slow link does.
+    pub fn stall_frames(&mut self) {
+        self.stalled = self.home.map(|(_, connection)| connection);
     }
 
     /// Sends a message to the player's server, bypassing the client.
@@ -302,6 +310,7 @@ impl Logic for Player {
             self.received.datagram_bytes += bytes.len() as u64;
         }
         match &event {
+            Event::Frame { connection, .. } if self.stalled == Some(*connection) => return,
             Event::Frame { connection, bytes } => {
                 self.record_frame(*connection, bytes);
                 if self.ignores(bytes) {
