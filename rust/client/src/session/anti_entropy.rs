@@ -21,6 +21,13 @@ impl Session {
         self.offered = Some(world);
     }
 
+    /// Whether the session has asked for a repair of its world that has not arrived yet. Until
+    /// then, it may hold outdated units that are no longer in its range.
+    #[must_use]
+    pub const fn awaits_repair(&self) -> bool {
+        self.repairs.is_requested()
+    }
+
     /// Whether a patch may take the place of the next snapshot.
     pub(super) fn has_world(&mut self) -> bool {
         self.repairs.accepts_patch()

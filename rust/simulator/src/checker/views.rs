@@ -42,8 +42,11 @@ pub fn check_evidence(
         return Ok(());
     };
     let index = replica.log_index();
+    // After a resume, the new server may not know a unit at the edge of the range, and sends none
+    // of its changes until the repair. Any other difference is found before the client notices it.
     if let Some(what) = history
         .world_at(index)
+        .filter(|_| !evidence.awaits_repair)
         .and_then(|world| difference(world, player, replica))
     {
         return Err(Violation::new(

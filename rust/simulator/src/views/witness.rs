@@ -26,6 +26,8 @@ pub struct Evidence {
     pub has_skipped: bool,
     /// Whether the client has closed a connection because it could not apply a message.
     pub has_refused: bool,
+    /// Whether the client knows that its replica differs, and has asked for a repair.
+    pub awaits_repair: bool,
 }
 
 /// The evidence of one player, and how far it has been checked.
@@ -93,6 +95,11 @@ impl Witness {
             }
             _ => {}
         }
+    }
+
+    /// Records whether the session waits for a repair.
+    pub const fn set_awaits_repair(&mut self, awaits_repair: bool) {
+        self.evidence.awaits_repair = awaits_repair;
     }
 
     /// Records from where the player looks.

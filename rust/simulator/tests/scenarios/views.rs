@@ -17,6 +17,12 @@ fn players_receive_exactly_their_views_under_all_faults() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
+fn a_unit_at_the_edge_of_the_range_may_be_outdated_until_the_repair_after_a_resume() {
+    assert_eq!(run_with("views", 28, 60, None).violation, None);
+}
+
+#[test]
 fn a_server_that_lags_relays_no_value_that_was_hidden_meanwhile() {
     for seed in 3..=4 {
         assert_eq!(

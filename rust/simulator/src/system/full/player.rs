@@ -92,6 +92,7 @@ impl FullPlayer {
             }
             if let Some(witness) = &mut self.witness {
                 witness.on_event(&event);
+                witness.set_awaits_repair(self.session.awaits_repair());
             }
             match event {
                 SessionEvent::Clock(estimate) => self.clock = Some(estimate),
