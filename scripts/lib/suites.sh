@@ -12,7 +12,8 @@ CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::
   or test(=full_disk::snapshot_has_no_space))'
 # Other tests would disturb these, so each runs once, on its own. Most return Failure::inconclusive
 # on a busy machine.
-QUICK_MEASUREMENTS='binary_id(synced-tests::xr) and test(/^capture::/)'
+QUICK_MEASUREMENTS='(binary_id(synced-tests::xr) and test(/^capture::/))
+  or (binary_id(synced-tests::network) and test(/^soak::nothing/))'
 SLOW_MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset|marks)::/))
   or (binary_id(synced-tests::xr) and test(/^samples::samples_are_fresh/))
   or (binary_id(synced-tests::godot) and test(/^trajectory::the_playout_delay_follows_jitter/))

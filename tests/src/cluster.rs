@@ -443,7 +443,11 @@ impl SyncedCluster {
         self.running.remove(&server).ok_or_else(missing)
     }
 
-    fn all_run(&mut self) -> Outcome {
+    /// Checks that no server has exited by itself.
+    ///
+    /// # Errors
+    /// Fails with the end of that server's log.
+    pub fn all_run(&mut self) -> Outcome {
         for process in self.running.values_mut() {
             if let Some(status) = process.try_wait()? {
                 return Err(process.failure(&format!("exited unexpectedly ({status})")));

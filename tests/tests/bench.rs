@@ -89,10 +89,7 @@ fn every_stage_is_measured_and_every_write_arrives_in_order() {
     for stage in ["leader", "replication", "propagation"] {
         assert!(servers[stage]["count"].as_u64().unwrap() > 0, "{stage}");
     }
-    assert_eq!(
-        (&figures["broken"], &figures["soak"]),
-        (&Value::Null, &Value::Null)
-    );
+    assert_eq!(figures["broken"], Value::Null);
     traffic_adds_up(&figures["traffic"]);
     memory_is_reported(&figures["memory"]);
 }
@@ -167,32 +164,6 @@ fn external_servers_are_measured_and_the_static_world_is_removed() {
     assert!(!text.contains("replication"), "{text}");
     let stats = server.stop_with_stats().unwrap();
     assert_eq!(stats["server"]["nodes"], 0, "{stats}");
-}
-
-#[test]
-fn a_soak_reports_the_memory_of_each_process_over_time() {
-    let folder = folder("a_soak");
-    let output =
-        run(bench(&folder, &[["--servers", "1"], ["--seconds", "6"]]).args(["--soak", "--json"]));
-    assert!(output.status.success(), "{}", error_text(&output));
-    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let processes = figures["soak"]["processes"].as_array().unwrap();
-    let names: Vec<_> = processes
-        .iter()
-        .map(|process| process["name"].as_str().unwrap())
-        .collect();
-    assert_eq!(names, ["server 1", "players 1", "players 2"]);
-    for process in processes {
-        let samples = process["samples"].as_array().unwrap();
-        assert!(samples.len() >= 4, "{process}");
-        assert!(samples.iter().all(|sample| bytes(&sample[1]) > 1_000_000));
-        assert!(process["trend"]["bytes_per_s"].is_f64(), "{process}");
-    }
-    let text = error_text(&output);
-    assert!(
-        text.contains("0 of 0 min") && text.contains("leads"),
-        "{text}"
-    );
 }
 
 #[test]

@@ -159,6 +159,11 @@ impl HeadlessClient {
         self.channel.send_now();
     }
 
+    /// The game's end of the session, for all other commands.
+    pub const fn channel(&mut self) -> &mut SessionChannel {
+        &mut self.channel
+    }
+
     /// Returns the traffic counters of the client's socket.
     #[must_use]
     pub fn transport(&self) -> TransportCounters {

@@ -12,17 +12,16 @@ pub mod crowd;
 mod error;
 mod file_limit;
 pub mod motion;
-mod slope;
 mod spawn;
 mod split;
 mod static_world;
 mod targets;
+pub mod teller;
 mod traffic;
 
 pub use client::HeadlessClient;
 pub use error::{BenchError, BenchResult};
 pub use file_limit::raise_file_limit;
-pub use slope::slope;
 pub use spawn::spawn_own;
 pub use split::split_evenly;
 pub use static_world::{BuiltWorld, StaticWorld};

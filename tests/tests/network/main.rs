@@ -1,5 +1,5 @@
-//! Tests of a real `synced serve` on real sockets, with headless players and with misbehaving
-//! clients.
+//! Tests of real `synced serve` processes on real sockets, with headless players and with
+//! misbehaving clients.
 
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
@@ -12,6 +12,7 @@ mod packets;
 mod raw;
 mod reparent_cost;
 mod scripted;
+mod soak;
 mod strangers;
 
 use synced_protocol::message::JoinKey;

@@ -75,7 +75,7 @@ impl RawClient {
     ) -> Outcome<Self> {
         let endpoint = Endpoint::client((from, 0).into()).map_err(Failure::of("a socket"))?;
         let connecting = endpoint
-            .connect_with(config(identity)?, address, "localhost")
+            .connect_with(config(identity)?, address, &address.ip().to_string())
             .map_err(failure)?;
         let connection = connecting.await.map_err(failure)?;
         let (send, receive) = connection.open_bi().await.map_err(failure)?;

@@ -50,8 +50,6 @@ pub struct Progress {
     pub live_seen: u64,
     /// Errors so far.
     pub broken: ErrorCounts,
-    /// Resident memory of the processes, in bytes; 0 where unknown.
-    pub resident_bytes: u64,
 }
 
 impl Progress {
@@ -67,7 +65,6 @@ impl Progress {
         self.confirmed_seen += other.confirmed_seen;
         self.live_seen += other.live_seen;
         self.broken.merge(&other.broken);
-        self.resident_bytes += other.resident_bytes;
     }
 }
 
@@ -81,20 +78,18 @@ mod tests {
             phase: CrowdPhase::Counted,
             joined: 4,
             sees_min: Some(7),
-            resident_bytes: 10,
             ..Progress::default()
         };
         let behind = Progress {
             phase: CrowdPhase::Gather,
             joined: 3,
             sees_min: Some(5),
-            resident_bytes: 20,
             ..Progress::default()
         };
         let mut both = ahead;
         both.merge(&behind);
         assert_eq!((both.phase, both.sees_min), (CrowdPhase::Gather, Some(5)));
-        assert_eq!((both.joined, both.resident_bytes), (7, 30));
+        assert_eq!(both.joined, 7);
         let mut with_empty = ahead;
         with_empty.merge(&Progress::default());
         assert_eq!(with_empty.sees_min, Some(7));

@@ -235,7 +235,6 @@ impl<'a> CrowdRun<'a> {
             confirmed_seen: result.confirmed.whole.count(),
             live_seen: result.live.count(),
             broken: result.broken,
-            resident_bytes: resident_bytes().unwrap_or_default(),
         }
     }
 

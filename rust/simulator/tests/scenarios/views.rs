@@ -17,9 +17,8 @@ fn players_receive_exactly_their_views_under_all_faults() {
 }
 
 #[test]
-#[ignore = "takes several seconds"]
 fn a_unit_at_the_edge_of_the_range_may_be_outdated_until_the_repair_after_a_resume() {
-    assert_eq!(run_with("views", 28, 60, None).violation, None);
+    assert_eq!(run_with("views", 103, 5, None).violation, None);
 }
 
 #[test]

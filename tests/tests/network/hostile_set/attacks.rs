@@ -16,7 +16,7 @@ use synced_testbed::builders::{below, property};
 use synced_tests::{Failure, Outcome};
 use tokio::time::{Instant, sleep};
 
-use super::stranger::{ADDRESS, FORGED_LINE, Stranger, Talker, run_attack, spawn};
+use super::stranger::{Attack, FORGED_LINE, Stranger, Talker, spawn};
 use crate::{raw::hello, scripted::failure};
 
 /// More connections than the server accepts.
@@ -29,25 +29,27 @@ const LIVE_BYTES: usize = 500;
 const LARGE_BYTES: usize = 15_000;
 const TREE: u32 = 5_000;
 
-pub(super) async fn try_all(stranger: &Stranger) {
-    run_attack("junk at the port", throw_junk(stranger)).await;
-    run_attack("changed bytes in messages", change_bytes(stranger)).await;
-    run_attack("joining and leaving", join_and_leave(stranger)).await;
-    run_attack("refusals", be_refused(stranger)).await;
-    run_attack("hellos", repeat_hello(stranger)).await;
-    run_attack("a tree that moves", move_tree(stranger)).await;
-    run_attack("spawning and despawning", use_up_ids(stranger)).await;
-    run_attack("nodes of scenes", take_scene(stranger)).await;
-    run_attack("a full world", fill_world(stranger)).await;
-    run_attack("streams", stream(stranger, 0)).await;
-    run_attack("streams with future timestamps", stream(stranger, 400_000)).await;
-    run_attack("players who do not read", never_read(stranger)).await;
-    run_attack("connections that watch", watch(stranger)).await;
-}
+pub(crate) const ATTACKS: [Attack; 13] = [
+    ("junk at the port", |it| Box::pin(throw_junk(it))),
+    ("changed bytes in messages", |it| Box::pin(change_bytes(it))),
+    ("joining and leaving", |it| Box::pin(join_and_leave(it))),
+    ("refusals", |it| Box::pin(be_refused(it))),
+    ("hellos", |it| Box::pin(repeat_hello(it))),
+    ("a tree that moves", |it| Box::pin(move_tree(it))),
+    ("spawning and despawning", |it| Box::pin(use_up_ids(it))),
+    ("nodes of scenes", |it| Box::pin(take_scene(it))),
+    ("a full world", |it| Box::pin(fill_world(it))),
+    ("streams", |it| Box::pin(stream(it, 0))),
+    ("streams with future timestamps", |it| {
+        Box::pin(stream(it, 400_000))
+    }),
+    ("players who do not read", |it| Box::pin(never_read(it))),
+    ("connections that watch", |it| Box::pin(watch(it))),
+];
 
 /// Sends random datagrams, half of them with the header of a QUIC Initial packet.
 async fn throw_junk(stranger: &Stranger) -> Outcome {
-    let socket = UdpSocket::bind((ADDRESS, 0)).map_err(Failure::of("a socket"))?;
+    let socket = UdpSocket::bind((stranger.address, 0)).map_err(Failure::of("a socket"))?;
     for seed in 0.. {
         let mut bytes: Vec<u8> = (0..1_200)
             .map(|index| mix(seed << 32 | index) as u8)

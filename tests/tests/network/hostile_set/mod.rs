@@ -1,18 +1,20 @@
 //! Attackers at one IP address run every known attack. Ten honest players stay connected, and their
 //! latency soon returns to normal.
 
-mod attacks;
+pub(crate) mod attacks;
 mod crowd;
-mod stranger;
+pub(crate) mod stranger;
 
-use std::{fs, path::Path, thread};
+use std::{fs, net::Ipv4Addr, path::Path, thread};
 
 use synced_tests::{Failure, Outcome, folder, server::SyncedServer, stalls::Stalls};
 
-use crate::scripted::{failure, server};
+use crate::scripted::server;
+use attacks::ATTACKS;
 use crowd::HonestCrowd;
 use stranger::{FORGED_LINE, Stranger};
 
+const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 /// The allowed growth of the server's memory over the baseline with only honest players, in bytes.
 /// The world and each connection's queues have limits.
 const MEMORY_MAX: u64 = 400 << 20;
@@ -65,15 +67,12 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
 
 /// Runs each kind of attack in turn.
 fn attack(server: &SyncedServer, folder: &Path) -> Outcome {
-    let stranger = Stranger::new(server.address(), folder.join("server"));
+    let stranger = Stranger::new(ADDRESS, server.address(), folder.join("server"));
     let attack = move || {
         stranger::take_low_priority();
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()
-            .map_err(failure)?;
-        runtime.block_on(attacks::try_all(&stranger));
-        runtime.shutdown_background();
+        for attack in ATTACKS {
+            println!("{}", stranger.run(attack)?);
+        }
         Ok(())
     };
     let attacked = thread::spawn(attack).join();

@@ -1,9 +1,11 @@
 //! An attacking client that connects from another local IP address.
 
 use std::{
+    cell::Cell,
     future::Future,
     net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
+    pin::Pin,
     time::Duration,
 };
 
@@ -15,23 +17,30 @@ use synced_protocol::{
 };
 use synced_testbed::builders::scene_instance;
 use synced_tests::{Failure, Outcome};
-use tokio::time::timeout;
+use tokio::{runtime::Builder, task::yield_now, time::timeout};
 
 use crate::{
     raw::{RawClient, Sender},
     scripted::failure,
 };
 
-pub(super) const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 /// The forged log line that a player name contains after a line break.
 pub(super) const FORGED_LINE: &str = "2000-01-01T00:00:00Z ERROR all is lost";
 /// The duration of one attack.
 const ATTACK_TIME: Duration = Duration::from_secs(1);
 const LOW_PRIORITY: i32 = 10;
 
-pub(super) struct Stranger {
+/// The name of an attack, and its code.
+pub(crate) type Attack = (
+    &'static str,
+    fn(&Stranger) -> Pin<Box<dyn Future<Output = Outcome> + '_>>,
+);
+
+pub(crate) struct Stranger {
+    pub(super) address: Ipv4Addr,
     pub(super) server: SocketAddr,
     identity: PathBuf,
+    joins: Cell<u64>,
 }
 
 /// An attacker that has joined and reads everything that the server sends.
@@ -41,16 +50,6 @@ pub(super) struct Talker {
     seq: u64,
 }
 
-/// Runs an attack until its time is up or it ends by itself, for example by being disconnected.
-pub(super) async fn run_attack(name: &str, attack: impl Future<Output = Outcome>) {
-    let ended = match timeout(ATTACK_TIME, attack).await {
-        Ok(Ok(())) => "completed".to_owned(),
-        Ok(Err(error)) => error.to_string(),
-        Err(_) => "ran until its time limit".to_owned(),
-    };
-    println!("{name}: {ended}");
-}
-
 /// Lowers the thread's priority, so that the attacker's own CPU use does not delay the players.
 pub(super) fn take_low_priority() {
     // If this fails, the test only becomes harder to pass.
@@ -58,19 +57,52 @@ pub(super) fn take_low_priority() {
 }
 
 impl Stranger {
-    pub(super) const fn new(server: SocketAddr, identity: PathBuf) -> Self {
-        Self { server, identity }
+    pub(crate) const fn new(address: Ipv4Addr, server: SocketAddr, identity: PathBuf) -> Self {
+        Self {
+            address,
+            server,
+            identity,
+            joins: Cell::new(0),
+        }
+    }
+
+    /// How often the server has accepted this client as a player.
+    pub(crate) const fn joins(&self) -> u64 {
+        self.joins.get()
+    }
+
+    /// Runs an attack until its time is up or it ends by itself, for example by being disconnected.
+    /// Returns a line that tells which it was.
+    pub(crate) fn run(&self, (name, attack): Attack) -> Outcome<String> {
+        let runtime = Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(failure)?;
+        let ended = runtime.block_on(async {
+            let ended = timeout(ATTACK_TIME, attack(self)).await;
+            // Lets the dropped connections send their close.
+            yield_now().await;
+            ended
+        });
+        Ok(match ended {
+            Ok(Ok(())) => format!("{name}: completed"),
+            Ok(Err(error)) => format!("{name}: {error}"),
+            Err(_) => format!("{name}: ran until its time limit"),
+        })
     }
 
     pub(super) async fn connect(&self) -> Outcome<RawClient> {
-        RawClient::connect_from(ADDRESS, self.server, &self.identity).await
+        RawClient::connect_from(self.address, self.server, &self.identity).await
     }
 
     pub(super) async fn join(&self, name: &str) -> Outcome<Talker> {
-        let (raw, answer) = self.connect().await?.say_hello(name).await?;
+        let (mut raw, mut answer) = self.connect().await?.say_hello(name).await?;
+        // The server of a cluster redirects a new player at most once.
+        if matches!(answer, ServerMessage::Leader(_)) {
+            (raw, answer) = self.connect().await?.say_hello(name).await?;
+        }
         let ServerMessage::Welcome(welcome) = answer else {
             return Err(Failure::new(format!("not welcomed: {answer:?}")));
         };
+        self.joins.set(self.joins() + 1);
         Ok(Talker {
             sender: raw.into_sender(),
             welcome,

@@ -81,14 +81,9 @@ impl PlayerProcesses {
         }
     }
 
-    /// The progress of each process.
-    pub(crate) fn each(&self) -> impl Iterator<Item = &Progress> {
-        self.0.iter().map(PlayerProcess::progress)
-    }
-
     /// The combined progress of all processes.
     pub(crate) fn progress(&self) -> Progress {
-        let mut each = self.each();
+        let mut each = self.0.iter().map(PlayerProcess::progress);
         let mut all = each.next().copied().unwrap_or_default();
         each.for_each(|one| all.merge(one));
         all

@@ -6,7 +6,7 @@ use synced_bench::{
     crowd::{CrowdResult, Progress},
 };
 
-use crate::{samples::ServerMemory, servers::ServerFigures, soak::SoakFigures};
+use crate::{samples::ServerMemory, servers::ServerFigures};
 
 /// A game is unplayable above this latency.
 const USABLE_P99_MS: f64 = 1_000.0;
@@ -24,8 +24,6 @@ pub(crate) struct Figures {
     pub(crate) memory: Memory,
     /// `None` if the players did not finish.
     pub(crate) traffic: Option<TrafficFigures>,
-    /// `None` without `--soak`.
-    pub(crate) soak: Option<SoakFigures>,
     /// The failure, or `None` if the measurement succeeded.
     pub(crate) broken: Option<MeasurementFailure>,
 }
@@ -87,7 +85,6 @@ impl Figures {
             servers: None,
             memory: Memory::default(),
             traffic: None,
-            soak: None,
             broken: None,
         }
     }
@@ -113,7 +110,7 @@ impl Figures {
                  the playable limit of {USABLE_P99_MS:.0} ms"
             ));
         }
-        self.soak.as_ref()?.fault()
+        None
     }
 
     /// Checks that the measurement succeeded.

@@ -5,7 +5,6 @@ mod crowd;
 mod figure_list;
 mod figures;
 mod measure;
-mod memory_curve;
 mod options;
 mod player_process;
 mod report;
@@ -14,7 +13,6 @@ mod rooms;
 mod samples;
 mod server_process;
 mod servers;
-mod soak;
 mod temp_folder;
 mod vr_crowd;
 

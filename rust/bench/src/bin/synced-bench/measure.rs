@@ -9,7 +9,6 @@ use crate::{
     figures::{Figures, MeasurementFailure, MemoryFigures, TrafficFigures},
     options::Options,
     servers::Servers,
-    soak::Soak,
     temp_folder::TempFolder,
 };
 
@@ -23,7 +22,6 @@ pub(crate) struct Measurement<'a> {
     /// `None` with `--url`.
     servers: Option<Servers>,
     temp_folder: TempFolder,
-    soak: Option<Soak>,
 }
 
 impl<'a> Measurement<'a> {
@@ -47,7 +45,6 @@ impl<'a> Measurement<'a> {
                 nodes: options.world_nodes as usize,
                 properties: options.world_properties as usize,
             },
-            soak: options.soak.then(|| Soak::new(options.span())),
             options,
             players,
             servers,
@@ -63,7 +60,6 @@ impl<'a> Measurement<'a> {
             let reason = failure.to_string();
             figures.broken = Some(MeasurementFailure { reason, reached });
         }
-        figures.soak = self.soak.take().map(Soak::end);
         self.end_servers(&mut figures);
         figures.judge(reached);
         figures
@@ -78,7 +74,7 @@ impl<'a> Measurement<'a> {
             PlayerProcesses::start(self.options, &self.server, self.players, &self.temp_folder)?;
         processes.play(|processes| {
             *reached = processes.progress();
-            self.poll(processes)
+            self.servers.as_mut().map_or(Ok(()), Servers::poll)
         })?;
         let crowd = processes.into_result()?;
         figures.memory.before = MemoryFigures::new(before, crowd.resident_before_bytes);
@@ -103,17 +99,6 @@ impl<'a> Measurement<'a> {
             return Ok(());
         }
         world.clear(&self.server, &self.game)
-    }
-
-    fn poll(&mut self, processes: &PlayerProcesses) -> BenchResult {
-        if let Some(servers) = &mut self.servers {
-            servers.poll()?;
-        }
-        if let Some(soak) = &mut self.soak {
-            let servers = self.servers.as_ref().and_then(Servers::last);
-            soak.poll(clock::unix_now(), servers, processes);
-        }
-        Ok(())
     }
 
     /// Adds the servers' results for the measured phase, or for the whole run if the players did

@@ -19,7 +19,7 @@ const RATE_HZ_MAX: f64 = 1_000.0;
 /// latencies are exact on one machine, and otherwise as accurate as the machines' clocks.
 ///
 /// Exits with code 11, and skips the remaining player counts, if a player cannot join, is
-/// disconnected or misses an operation, or if memory grows during a soak test.
+/// disconnected or misses an operation.
 #[derive(Debug, Parser)]
 #[command(name = "synced-bench", version, args_override_self = true)]
 pub(crate) struct Options {
@@ -79,10 +79,6 @@ pub(crate) struct Options {
     #[arg(long, value_name = "NUMBER", default_value_t = 10)]
     #[arg(value_parser = value_parser!(u32).range(1..=86_400))]
     pub(crate) seconds: u32,
-    /// Fail if the memory of a process still grows in the second half of the measurement. The first
-    /// half should write about 60 MB, so that logs and caches are full
-    #[arg(long)]
-    pub(crate) soak: bool,
     /// Print the results as JSON, one line per player count
     #[arg(long, global = true)]
     pub(crate) json: bool,

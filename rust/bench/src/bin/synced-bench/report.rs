@@ -1,6 +1,6 @@
 //! Prints the results as text.
 
-use std::{fmt::Display, iter};
+use std::fmt::Display;
 
 use synced_bench::{LatencyHistogram, TrafficRates, crowd::CrowdResult};
 use synced_protocol::latency::LatencySummary;
@@ -8,7 +8,6 @@ use synced_protocol::latency::LatencySummary;
 use crate::{
     figures::{Figures, TrafficFigures},
     servers::ServerFigures,
-    soak::{ProcessFigures, SoakFigures, megabytes},
 };
 
 /// Formats a table of latencies, followed by the resource usage.
@@ -21,7 +20,6 @@ pub(crate) fn of(figures: &Figures) -> String {
     }
     text += &figures.traffic.as_ref().map_or_else(String::new, traffic);
     text += &memory(figures);
-    text += &figures.soak.as_ref().map_or_else(String::new, soak);
     text
 }
 
@@ -203,44 +201,12 @@ fn memory(figures: &Figures) -> String {
     format!("Memory in MB before the first join and at the end: {known}.\n")
 }
 
-fn soak(soak: &SoakFigures) -> String {
-    let header = [
-        "MB",
-        "first",
-        "middle",
-        "last",
-        "per minute in the second half",
-    ];
-    let rows = soak.processes.iter().map(soak_row);
-    iter::once(header.map(str::to_owned))
-        .chain(rows)
-        .map(|[name, first, middle, last, trend]| {
-            format!("{name:<10} {first:>8} {middle:>8} {last:>8}  {trend}\n")
-        })
-        .collect()
-}
-
 fn stage_row([name, mean, p50, p99, count, what]: [impl Display; 6]) -> String {
     format!("{name:<11} {mean:>8} {p50:>8} {p99:>8} {count:>9}  {what}\n")
 }
 
-fn soak_row(process: &ProcessFigures) -> [String; 5] {
-    let samples = &process.curve.samples;
-    let at = |index: usize| {
-        let bytes = samples.get(index).map_or(0, |sample| sample.1);
-        format!("{:.1}", megabytes(bytes as f64))
-    };
-    let trend = process.trend.map(|trend| {
-        let a_minute = megabytes(60.0 * trend.bytes_per_s);
-        format!("{a_minute:+.3}")
-    });
-    [
-        process.curve.name.clone(),
-        at(0),
-        at(samples.len() / 2),
-        at(samples.len().saturating_sub(1)),
-        trend.unwrap_or_default(),
-    ]
+fn megabytes(bytes: f64) -> f64 {
+    bytes / 1e6
 }
 
 fn times_row(name: &str, times: &LatencyHistogram, what: &str) -> [String; 6] {

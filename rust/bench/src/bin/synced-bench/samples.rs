@@ -75,19 +75,8 @@ impl ServerSample {
         })
     }
 
-    /// Each server's memory.
-    pub(crate) fn resident_bytes(&self) -> impl Iterator<Item = (ServerId, u64)> {
-        self.servers
-            .iter()
-            .map(|one| (one.server, one.resident_bytes))
-    }
-
     pub(crate) const fn at(&self) -> Micros {
         self.at
-    }
-
-    pub(crate) const fn leader(&self) -> ServerId {
-        self.leader
     }
 }
 

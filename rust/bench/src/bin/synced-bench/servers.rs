@@ -117,11 +117,6 @@ impl Servers {
         self.take_sample();
     }
 
-    /// The last sample.
-    pub(crate) fn last(&self) -> Option<&ServerSample> {
-        self.samples.last()
-    }
-
     /// The memory in the last sample before `until`.
     pub(crate) fn memory(&self, until: Micros) -> Option<ServerMemory> {
         let mut samples = self.samples.iter().rev();

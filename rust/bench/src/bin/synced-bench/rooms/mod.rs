@@ -2,7 +2,6 @@
 
 mod player;
 mod players;
-mod teller;
 pub(crate) mod transactions;
 
 use std::{thread, time::Duration};

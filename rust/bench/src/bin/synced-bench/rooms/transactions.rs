@@ -6,15 +6,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::{BenchError, BenchResult, HeadlessClient, LatencyHistogram};
+use synced_bench::{
+    BenchError, BenchResult, HeadlessClient, LatencyHistogram,
+    teller::{Answer, ROOMS, Teller},
+};
 use synced_client::SessionConfig;
 use synced_protocol::time::Micros;
 use synced_transport::ClientThread;
 
-use super::{
-    DOWN_TIME, join_or_create,
-    teller::{Answer, ROOMS, Teller},
-};
+use super::{DOWN_TIME, join_or_create};
 use crate::options::{Options, TransactionsOptions};
 use crate::{figure_list::FigureList, room_cluster::RoomCluster};
 

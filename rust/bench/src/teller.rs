@@ -1,6 +1,5 @@
 //! A player who moves coins between its accounts in three rooms.
 
-use synced_bench::{BenchError, BenchResult, HeadlessClient, spawn_own};
 use synced_client::event::SessionEvent;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, ServerId},
@@ -12,22 +11,28 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
+use crate::{BenchError, BenchResult, HeadlessClient, spawn_own};
+
 /// The name of each room, and the coins that a transfer adds to the account in it.
-pub(super) const ROOMS: [(&str, i64); 3] = [("first", -3), ("second", 1), ("third", 2)];
+pub const ROOMS: [(&str, i64); 3] = [("first", -3), ("second", 1), ("third", 2)];
 const PROPERTIES: [&str; 2] = ["coins", "note"];
 const COINS: PropertyId = PropertyId(0);
 const NOTE: PropertyId = PropertyId(1);
 
 /// An answer to a teller's proposal.
-pub(super) enum Answer {
+pub enum Answer {
     /// A transaction in one room is confirmed.
     Confirmed,
+    /// A transfer is certain to commit.
     Decided,
+    /// A transfer has been committed.
     Committed,
+    /// A transfer has been aborted.
     Aborted(Rejection),
 }
 
-pub(super) struct Teller {
+/// A player with an account in each of the [`ROOMS`].
+pub struct Teller {
     client: HeadlessClient,
     player: PlayerId,
     /// The number of the teller's account, which is the same in each room.
@@ -40,12 +45,18 @@ pub(super) struct Teller {
     committed: i64,
 }
 
-fn account_name(account: u32) -> String {
+/// The name of an account's node, whose first property holds the coins.
+#[must_use]
+pub fn account_name(account: u32) -> String {
     format!("Account{account}")
 }
 
 impl Teller {
-    pub(super) fn join(mut client: HeadlessClient, account: u32) -> BenchResult<Self> {
+    /// Waits until the client has joined one of the [`ROOMS`].
+    ///
+    /// # Errors
+    /// Fails if the client cannot join.
+    pub fn join(mut client: HeadlessClient, account: u32) -> BenchResult<Self> {
         let mut leader = ServerId(0);
         let player = client.join(|event| note_leader(&mut leader, &event))?;
         Ok(Self {
@@ -60,21 +71,22 @@ impl Teller {
     }
 
     /// The leader of the teller's room.
-    pub(super) const fn leader(&self) -> ServerId {
+    pub const fn leader(&self) -> ServerId {
         self.leader
     }
 
-    pub(super) const fn is_waiting(&self) -> bool {
+    /// Whether the last proposal has no final answer yet.
+    pub const fn is_waiting(&self) -> bool {
         self.proposed_at.is_some()
     }
 
     /// The number of the teller's transfers that were reported as committed.
-    pub(super) const fn committed(&self) -> i64 {
+    pub const fn committed(&self) -> i64 {
         self.committed
     }
 
     /// Spawns an empty account for each of `count` tellers.
-    pub(super) fn open_accounts(&mut self, count: u32) {
+    pub fn open_accounts(&mut self, count: u32) {
         self.opened = (1..=count)
             .map(|counter| NodeId::spawned(self.player, counter))
             .collect();
@@ -98,7 +110,7 @@ impl Teller {
 
     /// Writes to the first `count` accounts that this teller has opened, which waits for their
     /// locks.
-    pub(super) fn write_notes(&mut self, count: usize) {
+    pub fn write_notes(&mut self, count: usize) {
         let write = |&node| Mutation::SetProperties {
             node,
             properties: vec![(NOTE, Value::Int(self.committed))],
@@ -106,7 +118,8 @@ impl Teller {
         self.propose(self.opened.iter().take(count).map(write).collect());
     }
 
-    pub(super) fn transfer(&mut self) {
+    /// Proposes one transaction that changes the teller's account in all [`ROOMS`].
+    pub fn transfer(&mut self) {
         let parts = ROOMS.map(|(room, coins)| {
             let action = Action::Add {
                 property: PROPERTIES[0].to_owned(),
@@ -135,7 +148,10 @@ impl Teller {
     }
 
     /// Returns the next answer, and the time since its proposal.
-    pub(super) fn poll(&mut self) -> BenchResult<Option<(Answer, Micros)>> {
+    ///
+    /// # Errors
+    /// Fails if the session ends, or a proposal is rejected or answered twice.
+    pub fn poll(&mut self) -> BenchResult<Option<(Answer, Micros)>> {
         while let Some(event) = self.client.next_event() {
             note_leader(&mut self.leader, &event);
             let answer = match event {
@@ -165,7 +181,10 @@ impl Teller {
     }
 
     /// Leaves, and returns the coins in each account that this teller has opened.
-    pub(super) fn leave(self) -> BenchResult<Vec<Option<i64>>> {
+    ///
+    /// # Errors
+    /// Fails if the client cannot leave.
+    pub fn leave(self) -> BenchResult<Vec<Option<i64>>> {
         let network = self.client.leave()?;
         let coins = |node| match network
             .session()
