@@ -71,6 +71,8 @@ public record SyncedLobby(PanelContainer Native)
     public Dictionary ConnectionOptions { get => Native.Get("connection_options").As<Dictionary>(); set => Native.Set("connection_options", value); }
     public bool LocalNetwork { get => Native.Get("local_network").As<bool>(); set => Native.Set("local_network", value); }
     public Dictionary HostOptions { get => Native.Get("host_options").As<Dictionary>(); set => Native.Set("host_options", value); }
+    public bool ShowKeyboard { get => Native.Get("show_keyboard").As<bool>(); set => Native.Set("show_keyboard", value); }
+    public string GetPassword() => Native.Call("get_password").As<string>();
     public void Refresh() => Native.Call("refresh");
     public event System.Action<string> RoomEntered { add => Native.Connect("room_entered", Callable.From(value)); remove => Native.Disconnect("room_entered", Callable.From(value)); }
     public event System.Action RoomExited { add => Native.Connect("room_exited", Callable.From(value)); remove => Native.Disconnect("room_exited", Callable.From(value)); }

@@ -52,6 +52,8 @@ const MESSAGES: Dictionary[String, String] = {
 @export var local_network := true
 ## Options for [method SyncedSession.host], such as [code]lan_name[/code] or [code]port[/code].
 @export var host_options: Dictionary = {}
+## Whether the lobby shows keys to click. Disable it if players have a keyboard.
+@export var show_keyboard := true
 
 var _is_in_room := false
 
@@ -99,8 +101,9 @@ func _exit_tree() -> void:
 ## Fetches the list of public rooms.
 func refresh() -> void:
 	var has_rooms := not local_network or _has_server()
-	for part: Control in [%RoomSettings, %Refresh, %QuickMatch, _keyboard]:
+	for part: Control in [%RoomSettings, %Refresh, %QuickMatch]:
 		part.visible = has_rooms
+	_keyboard.visible = has_rooms and show_keyboard
 	_code.placeholder_text = "Code or invite URL" if has_rooms else "Invite URL"
 	%HostRow.visible = local_network
 	%Internet.visible = ClassDB.class_exists("UPNP")
@@ -114,6 +117,12 @@ func refresh() -> void:
 	var rooms: Array = await SyncedSession.list_rooms(filter, options)
 	%Refresh.disabled = false
 	_show_rows(%Rooms, rooms.map(_room_row))
+
+
+## Returns the password that the player has entered. [method SyncedSession.change_room] needs it to
+## return to the room.
+func get_password() -> String:
+	return _password.text
 
 
 func _has_server() -> bool:
