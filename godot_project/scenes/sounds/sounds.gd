@@ -40,7 +40,7 @@ func silence() -> void:
 	for speaker: AudioStreamPlayer3D in get_children():
 		if speaker.has_stream_playback():
 			playbacks.append(weakref(speaker.get_stream_playback()))
-		speaker.free()
+		speaker.stop()
 	var end_msec := Time.get_ticks_msec() + SILENCE_MSEC
 	while Time.get_ticks_msec() < end_msec and playbacks.any(func(playback: WeakRef) -> bool: return playback.get_ref() != null):
 		await get_tree().process_frame
