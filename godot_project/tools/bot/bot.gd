@@ -47,6 +47,7 @@ func _ready() -> void:
 		say("leaves while its ball is in flight")
 		_quit(0)
 		return
+	body.set_process(false)
 	await meet(Stage.RESTING)
 	var problem := await _await_rest()
 	_write_report(problem)
