@@ -7,7 +7,7 @@ use synced_tests::Outcome;
 
 use super::{
     guest::Guest,
-    load::{FRAME, Load, Work, settle},
+    load::{FRAME, Load, Work, settle, timeout},
     party::persistent,
 };
 
@@ -19,7 +19,8 @@ pub(super) fn transfer(load: &Load) -> Outcome {
     for (account, (room, _)) in (0..).zip(ROOMS) {
         // Unlike a teller, a guest tries again if the directory is slow to create the room.
         let creator = Guest::join(load, &persistent(room, 0))?;
-        let mut teller = Teller::join(load.connect(creator.room())?, account)?;
+        let mut teller = Teller::join(load.connect(creator.room())?, account)
+            .map_err(|error| timeout(&error.to_string()))?;
         creator.leave()?;
         teller.open_accounts(ROOMS.len() as u32);
         tellers.push(teller);
@@ -44,7 +45,9 @@ pub(super) fn transfer(load: &Load) -> Outcome {
 fn await_answers(load: &Load, tellers: &mut [Teller]) -> Outcome {
     settle(|| {
         for teller in &mut *tellers {
-            while let Some((answer, _)) = teller.poll()? {
+            while let Some((answer, _)) =
+                teller.poll().map_err(|error| timeout(&error.to_string()))?
+            {
                 match answer {
                     Answer::Committed => load.count(Work::Transactions, 1),
                     Answer::Aborted(_) => load.count(Work::Aborts, 1),

@@ -16,7 +16,7 @@ use synced_protocol::{
 };
 use synced_tests::{Failure, Outcome};
 
-use super::load::{Load, Work, settle};
+use super::load::{Load, Work, settle, timeout};
 
 /// The first property of a counter or an account.
 pub(super) const NUMBER: PropertyId = PropertyId(0);
@@ -167,6 +167,9 @@ impl Guest {
             ))) if self.player.is_none() => {
                 self.load.count(Work::RepeatedJoins, 1);
                 self.client = self.load.connect(&self.room)?;
+            }
+            SessionEvent::Ended(reason @ (EndReason::Expired | EndReason::Closed(_))) => {
+                return Err(timeout(&format!("an honest session ended: {reason:?}")));
             }
             SessionEvent::Joined(_) | SessionEvent::Rejected { .. } | SessionEvent::Ended(_) => {
                 return Err(Failure::new(format!("an honest player got {event:?}")));
