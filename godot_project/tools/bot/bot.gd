@@ -13,6 +13,7 @@ enum Stage { ARRIVED, AT_TABLE, HAS_PLAYED, AT_TOWER, RESTING, REPORTED }
 const BEACON_SEC := 0.1
 const STILL_SEC := 1.5
 const REST_TIMEOUT_SEC := 90.0
+const STUCK_SEC := 120.0
 
 var number := Arguments.value("--number", "1").to_int()
 var players := Arguments.value("--players", "1").to_int()
@@ -68,15 +69,22 @@ func meet(stage: Stage) -> void:
 	await until(func() -> bool: return _stages.values().filter(func(other: int) -> bool: return other >= stage).size() >= players - 1)
 
 
+## Waits until [param condition] is true. Ends the game with an error if that takes too long.
 func until(condition: Callable) -> void:
+	var callers := get_stack()
+	var end_msec := Time.get_ticks_msec() + STUCK_SEC * 1000.0
 	while not condition.call():
+		if Time.get_ticks_msec() > end_msec:
+			printerr("stuck in %s with the statistics %s" % [callers, SyncedSession.get_stats()])
+			get_tree().quit(1)
 		await get_tree().process_frame
 
 
 ## Unlike a timer, this does not slow down with the frame rate on a busy machine.
 func wait(seconds: float) -> void:
 	var end_msec := Time.get_ticks_msec() + seconds * 1000.0
-	await until(func() -> bool: return Time.get_ticks_msec() >= end_msec)
+	while Time.get_ticks_msec() < end_msec:
+		await get_tree().process_frame
 
 
 func count(action: String) -> void:

@@ -294,6 +294,9 @@ impl Room {
             self.send_players_to(None, io);
         }
         self.log.flush_queue(&self.world, io);
+        if self.log.reacts_on_append(io) {
+            self.as_leader(io, LeaderState::react_to_accepted);
+        }
         if self.is_snapshot_deferred && !self.backup.is_incomplete() {
             self.is_snapshot_deferred = false;
             self.log.start_snapshot(&self.world, io);
@@ -1098,6 +1101,7 @@ impl Room {
         self.log.count_commit();
         let mut joined = None;
         match &mut commit.entry.change {
+            Change::Transaction { .. } if self.log.reacts_on_append(io) => {}
             Change::Transaction {
                 player,
                 transaction,

@@ -140,6 +140,20 @@ fn a_mod_deals_hidden_hands_under_every_leader_and_the_same_run_deals_the_same()
 }
 
 #[test]
+fn a_call_is_answered_once_whenever_the_leader_is_killed() {
+    for delay in (0..3_000).step_by(100).map(Micros) {
+        let mut net = two_players_at_a_table(3);
+        let leader = net.leader().unwrap();
+        net.propose(0, call(table(), "deal", Vec::new()));
+        net.run(delay);
+        net.kill(leader);
+        net.run(Micros::from_millis(700));
+        let hands = net.client(0).world().children(table()).count();
+        assert_eq!(hands, 2, "the leader was killed after {delay:?}");
+    }
+}
+
+#[test]
 fn mods_spawn_a_limited_number_of_scenes() {
     /// Spawns hands at every tick.
     #[derive(Debug, Clone)]

@@ -6,7 +6,7 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, ServerId},
     intent::{Abort, Intent, MessageBody, Outcome, Record, Rights, TransactionMessage},
     limits::LOCK_WAIT_MAX,
-    message::Change,
+    message::{Change, Commit},
     mutation::{Rejection, Transaction},
     replica::LeaderReply,
     room_part::RoomFault,
@@ -227,7 +227,30 @@ impl LeaderState {
         }
     }
 
-    /// Appends the reactions of the game's rules to a committed transaction.
+    /// Appends the reactions of the game's rules to the transactions that were just appended.
+    pub(in crate::room) fn react_to_accepted(&mut self, context: &mut LeaderContext<'_, '_>) {
+        while let Some(Commit { log_index, entry }) = context.log.pop_accepted() {
+            if let Change::Transaction {
+                player,
+                transaction,
+                ..
+            } = entry.change
+            {
+                let author = Rights {
+                    player,
+                    ..Rights::default()
+                };
+                self.react(
+                    &author,
+                    &transaction,
+                    Trigger::Commit(log_index, entry.hlc),
+                    context,
+                );
+            }
+        }
+    }
+
+    /// Appends the reactions of the game's rules to a transaction in the log.
     pub(in crate::room) fn react(
         &mut self,
         author: &Rights,

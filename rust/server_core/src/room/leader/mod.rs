@@ -411,6 +411,7 @@ impl LeaderState {
                     },
                     context,
                 );
+                self.react_to_accepted(context);
             }
             Err(reason) => self.refuse(from, (player, seq), reason, context),
         }

@@ -6,17 +6,20 @@ mod in_flight;
 pub(crate) mod restore;
 pub(crate) mod snapshot;
 
+use std::collections::VecDeque;
+
+use bytes::Bytes;
 use synced_consensus::ProposeError;
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::LogIndex,
+    id::{LogIndex, PlayerId},
     intent::{Intent, Record},
     limits::MAX_MUTATION_BYTES,
     message::{Change, Commit, LogEntry},
     replica::{self, ReplicaError},
     time::Micros,
 };
-use synced_world::World;
+use synced_world::{ApplyOutcome, World};
 
 use self::{change_queue::ChangeQueue, in_flight::InFlight, snapshot::LogSnapshotWriter};
 use super::io::RoomIo;
@@ -46,6 +49,8 @@ pub(super) struct RoomLog {
     /// The world with all uncommitted entries applied. The game's rules and the intents of
     /// transactions between rooms must see those entries. It is kept until the term ends.
     speculative_world: Option<World>,
+    /// Players' transactions that the speculative world has accepted, until the rules react.
+    accepted: VecDeque<Commit>,
     /// The last entry that was returned as committed.
     applied: LogIndex,
     /// The snapshot that is being encoded, its last entry, and the time of its next part.
@@ -61,6 +66,18 @@ impl RoomLog {
     /// Sets whether entries are applied speculatively when they are appended.
     pub(super) fn set_speculative(&mut self, is_speculative: bool) {
         self.is_speculative = is_speculative;
+    }
+
+    /// Whether the rules react to a transaction when it is appended, instead of when it is
+    /// committed. The reaction then reaches the followers together with its cause, and a change of
+    /// leader does not separate them. An in-memory log commits at once, and needs no second world.
+    pub(super) fn reacts_on_append(&self, io: &RoomIo<'_>) -> bool {
+        self.is_speculative && !io.cluster.is_in_memory()
+    }
+
+    /// Returns the next appended transaction to which the rules have yet to react.
+    pub(super) fn pop_accepted(&mut self) -> Option<Commit> {
+        self.accepted.pop_front()
     }
 
     /// Creates the speculative world if there is none. Returns whether the next entry would follow
@@ -139,11 +156,13 @@ impl RoomLog {
             .ok()
             .filter(|data| data.len() <= INTENT_BYTES_MAX)
             .ok_or(AppendError::TooLarge)?;
-        let index = io.cluster.propose(data).map_err(|_| AppendError::Busy)?;
+        let index = self
+            .propose(data, world, io)
+            .map_err(|_| AppendError::Busy)?;
         // The decision waits for the slowest room, and all rooms keep their locks until then.
         let group = io.cluster.id();
         io.cluster.consensus_mut().expedite(group);
-        self.on_appended(index, &entry, world, io);
+        self.on_appended(index, entry, io);
         Ok(index)
     }
 
@@ -162,7 +181,7 @@ impl RoomLog {
             change,
         };
         let data = replica::encode(&entry).map_err(|_| ProposeError::Size);
-        let index = match data.and_then(|data| io.cluster.propose(data)) {
+        let index = match data.and_then(|data| self.propose(data, world, io)) {
             Ok(index) => index,
             Err(error) => {
                 if error == ProposeError::Size {
@@ -171,26 +190,38 @@ impl RoomLog {
                 return Err(entry.change);
             }
         };
-        self.on_appended(index, &entry, world, io);
+        self.on_appended(index, entry, io);
         Ok(())
     }
 
-    fn on_appended(&mut self, index: LogIndex, entry: &LogEntry, world: &World, io: &RoomIo<'_>) {
-        match &mut self.speculative_world {
-            Some(world) => apply_speculatively(world, index, entry),
-            // An in-memory log commits at once, so the rules never see an outdated world.
-            None if self.is_speculative && !io.cluster.is_in_memory() => {
-                _ = self.speculate(world, io)
-            }
-            None => {}
+    fn propose(
+        &mut self,
+        data: Bytes,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Result<LogIndex, ProposeError> {
+        if self.reacts_on_append(io) {
+            self.speculate(world, io);
         }
-        self.in_flight.appended(index, entry.hlc);
+        io.cluster.propose(data)
+    }
+
+    fn on_appended(&mut self, log_index: LogIndex, entry: LogEntry, io: &RoomIo<'_>) {
+        self.in_flight.appended(log_index, entry.hlc);
+        if let Some(world) = &mut self.speculative_world
+            && apply_speculatively(world, log_index, &entry)
+            && matches!(entry.change, Change::Transaction { player, .. } if player != PlayerId::SERVER)
+            && self.reacts_on_append(io)
+        {
+            self.accepted.push_back(Commit { log_index, entry });
+        }
     }
 
     /// Discards all uncommitted changes after a change of leader. The players' servers resend them.
     pub(super) fn forget_uncommitted(&mut self) {
         self.in_flight.clear();
         self.queue.clear();
+        self.accepted.clear();
         self.speculative_world = None;
     }
 
@@ -291,7 +322,10 @@ impl RoomLog {
     }
 }
 
-fn apply_speculatively(world: &mut World, index: LogIndex, entry: &LogEntry) {
-    // An entry that fails here is rejected in the same way when it is committed.
-    let _ = world.apply(index, entry, &mut Vec::new());
+/// Returns whether the entry was applied. If not, it fails in the same way when it is committed.
+fn apply_speculatively(world: &mut World, index: LogIndex, entry: &LogEntry) -> bool {
+    matches!(
+        world.apply(index, entry, &mut Vec::new()),
+        Ok(ApplyOutcome::Applied)
+    )
 }

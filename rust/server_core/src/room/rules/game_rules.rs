@@ -31,8 +31,8 @@ pub trait Rules: fmt::Debug + Send {
         services: &mut dyn Services,
     ) -> Result<(), Rejection>;
 
-    /// Returns the reaction to a committed transaction, or an empty transaction. `world` also
-    /// contains the entries that were appended after it.
+    /// Returns the reaction to a transaction in the log, or an empty transaction. The reaction is
+    /// committed only if the transaction is. `world` may contain entries that were appended later.
     fn react(
         &mut self,
         now: Micros,

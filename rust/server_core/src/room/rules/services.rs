@@ -19,7 +19,7 @@ use crate::{config::MOD_SCENES_MAX, secret::Secret};
 pub(in crate::room) enum Trigger {
     /// A player's proposal, which would follow this entry, and a number that a new attempt changes.
     Proposal(LogIndex, PlayerId, u64),
-    /// A committed entry. Its timestamp keeps a copy of a saved world from repeating the draws.
+    /// An entry of the log. Its timestamp keeps a copy of a saved world from repeating the draws.
     Commit(LogIndex, HlcTimestamp),
     /// A tick at this session time.
     Tick(Micros),
