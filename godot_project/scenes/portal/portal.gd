@@ -7,6 +7,8 @@ const NIGHT_ROOM := "Winter Night"
 const RADIUS := 1.2
 ## A head must be this far behind the ring, so that swaying inside it does not change rooms.
 const DEPTH_METERS := 0.15
+## A longer movement in one frame is a teleport, which passes through nothing.
+const STEP_METERS_MAX := 1.0
 const CLOSED := "The portal is closed.\nIt needs a dedicated server with the room %s." % NIGHT_ROOM
 const NOT_SPAWNED := "This object belongs here.\nTake a sword or a ball."
 
@@ -16,6 +18,7 @@ const NOT_SPAWNED := "This object belongs here.\nTake a sword or a ball."
 ## The room that the player came from.
 var _home := "default"
 var _side := 0.0
+var _head_before := Vector3.ZERO
 
 @onready var _sign: Label3D = $Sign
 @onready var _surface: MeshInstance3D = $Surface
@@ -27,6 +30,9 @@ func _ready() -> void:
 
 func _process(_delta: float) -> void:
 	var head := to_local(player.camera.global_position)
+	if head.distance_to(_head_before) > STEP_METERS_MAX:
+		_side = 0.0
+	_head_before = head
 	if absf(head.z) < DEPTH_METERS:
 		return
 	var has_passed := head.z * _side < 0.0 and absf(head.x) < RADIUS
@@ -37,8 +43,6 @@ func _process(_delta: float) -> void:
 
 func _on_session_joined() -> void:
 	night.is_shown = SyncedSession.get_room_info().get("name") == NIGHT_ROOM
-	if not SyncedSession.is_changing_room():
-		_side = 0.0
 	if not night.is_shown:
 		_home = SyncedSession.get_room_code() if SyncedSession.get_room_code() else "default"
 	_surface.visible = not SyncedSession.is_hosting()
