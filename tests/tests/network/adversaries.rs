@@ -27,7 +27,7 @@ use tokio::{runtime::Builder, task::yield_now};
 
 use crate::{
     bystanders::Bystanders,
-    raw::{RawClient, config, hello},
+    raw::{RawClient, close_code_if_received, config, hello},
     scripted::{failure, server},
 };
 
@@ -151,7 +151,7 @@ impl Adversary {
     }
 
     async fn floods_with_proposals(&self) -> Outcome<CloseCode> {
-        let mut raw = self.join("Flood").await?;
+        let mut raw = self.join("Flood").await?.into_sender();
         for seq in 1..FLOOD {
             let node = NodeId::derived(NodeId::ROOT, "Nothing");
             let proposal = ClientMessage::Propose {
@@ -164,17 +164,16 @@ impl Adversary {
             }
             yield_now().await;
         }
-        Ok(raw
-            .close_code_if_received()
+        Ok(close_code_if_received(&raw.connection)
             .await?
             .unwrap_or(CloseCode::Flooding))
     }
 
     async fn floods_with_datagrams(&self) -> Outcome<CloseCode> {
-        let raw = self.join("Datagram flood").await?;
+        let raw = self.join("Datagram flood").await?.into_sender();
         let datagram = Bytes::copy_from_slice(&encode_ping(Micros(1), Loss::NONE));
         for number in 0..FLOOD {
-            raw.datagram(datagram.clone());
+            let _ = raw.connection.send_datagram(datagram.clone());
             if number.is_multiple_of(100) {
                 tokio::time::sleep(Duration::from_millis(1)).await;
             }
@@ -182,8 +181,7 @@ impl Adversary {
                 break;
             }
         }
-        Ok(raw
-            .close_code_if_received()
+        Ok(close_code_if_received(&raw.connection)
             .await?
             .unwrap_or(CloseCode::Flooding))
     }
@@ -206,8 +204,7 @@ impl Adversary {
                 break;
             }
         }
-        Ok(raw
-            .close_code_if_received()
+        Ok(close_code_if_received(&raw.connection)
             .await?
             .unwrap_or(CloseCode::Flooding))
     }

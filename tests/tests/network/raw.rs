@@ -161,23 +161,23 @@ impl RawClient {
 
     /// Waits for the close, and returns its code.
     pub(crate) async fn close_code(&self) -> Outcome<CloseCode> {
-        self.close_code_if_received()
+        close_code_if_received(&self.connection)
             .await?
             .ok_or_else(|| Failure::new("the server gave no reason"))
     }
+}
 
-    /// Like [`close_code`](Self::close_code), but returns `None` if the close frame was lost. It is
-    /// not retransmitted.
-    pub(crate) async fn close_code_if_received(&self) -> Outcome<Option<CloseCode>> {
-        let closed = timeout(WAIT_TIME_MAX, self.connection.closed()).await;
-        match closed.map_err(|_| Failure::new("the server never closed the connection"))? {
-            ConnectionError::ApplicationClosed(close) => {
-                let code = u32::try_from(close.error_code.into_inner()).map_err(failure)?;
-                Ok(Some(CloseCode::from_code(code)))
-            }
-            ConnectionError::Reset => Ok(None),
-            other => Err(failure(other)),
+/// Waits for the close, and returns its code. Returns `None` if the close frame was lost, because
+/// it is not retransmitted.
+pub(crate) async fn close_code_if_received(connection: &Connection) -> Outcome<Option<CloseCode>> {
+    let closed = timeout(WAIT_TIME_MAX, connection.closed()).await;
+    match closed.map_err(|_| Failure::new("the server never closed the connection"))? {
+        ConnectionError::ApplicationClosed(close) => {
+            let code = u32::try_from(close.error_code.into_inner()).map_err(failure)?;
+            Ok(Some(CloseCode::from_code(code)))
         }
+        ConnectionError::Reset => Ok(None),
+        other => Err(failure(other)),
     }
 }
 

@@ -17,7 +17,10 @@ use synced_tests::{Failure, Outcome};
 use tokio::time::{Instant, sleep};
 
 use super::stranger::{Attack, FORGED_LINE, Stranger, Talker, spawn};
-use crate::{raw::hello, scripted::failure};
+use crate::{
+    raw::{close_code_if_received, hello},
+    scripted::failure,
+};
 
 /// More connections than the server accepts.
 const CONNECTIONS: usize = 1_100;
@@ -109,7 +112,7 @@ async fn be_refused(stranger: &Stranger) -> Outcome {
         hello.game.name.clone_from(&name);
         let frame = control::encode_first(&ClientMessage::Hello(hello)).map_err(failure)?;
         raw.frame(&frame).await?;
-        raw.close_code_if_received().await?;
+        close_code_if_received(&raw.connection).await?;
     }
 }
 
