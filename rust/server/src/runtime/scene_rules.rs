@@ -25,7 +25,7 @@ pub(crate) fn follow(
         let rules = load(path)?;
         tracing::info!(
             "loaded the scene rules of {} synced nodes from {}",
-            rules.len(),
+            rules.node_count(),
             path.display()
         );
         server.follow_scenes(&settings.game(), rules);

@@ -175,7 +175,7 @@ impl SceneRules {
 
     /// Returns the number of synced nodes in opened scenes.
     #[must_use]
-    pub fn len(&self) -> usize {
+    pub fn node_count(&self) -> usize {
         self.declared.len()
     }
 
