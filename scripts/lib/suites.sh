@@ -12,13 +12,23 @@ CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::
   or test(=full_disk::snapshot_has_no_space))'
 # Other tests would disturb these, so each runs once, on its own. Most return Failure::inconclusive
 # on a busy machine.
-QUICK_MEASUREMENTS='(binary_id(synced-tests::xr) and test(/^capture::/))
-  or (binary_id(synced-tests::network) and test(/^soak::nothing/))'
+QUICK_MEASUREMENTS='binary_id(synced-tests::xr) and test(/^capture::/)'
 SLOW_MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset|marks)::/))
   or (binary_id(synced-tests::xr) and test(/^samples::samples_are_fresh/))
   or (binary_id(synced-tests::godot) and test(/^trajectory::the_playout_delay_follows_jitter/))
-  or (binary_id(synced-tests::network) and test(/^hostile_set::/))'
+  or (binary_id(synced-tests::network) and test(/^(hostile_set::|soak::nothing)/))'
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
+# These take from 15 seconds to a minute each, and shorter tests cover the same code.
+LONG='binary_id(synced-tests::cluster_godot)
+  or (binary_id(synced-tests::bench) and test(/^(an_idle_world|every_stage)/))
+  or (binary_id(synced-tests::cluster) and (test(/^(catching_up|disk|membership)::|^linearizable::writes/)
+    or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)))
+  or (binary_id(synced-tests::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations)::/)
+    or test(/^many_players::four_players|^hostile::fuzz::arbitrary/)))
+  or (binary_id(synced-tests::hands) and test(/^packets::/))
+  or (binary_id(synced-tests::xr) and test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/))
+  or (package(synced-consensus) and test(/^failover::a_killed_leader_is_replaced_within/))
+  or (package(synced-server-core) and test(/^load::five_servers/))'
 
 # Most tests wait for frames or packets half of the time.
 PARALLEL=(--test-threads "$((2 * $(nproc)))")
@@ -77,7 +87,7 @@ suites_run_fast() {
     available python3 -c 'import ctypes; assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0'
   suites_need "curl" "package(synced-server) and test(/^api::.*curl/)" available command -v curl
   suites_need "QEMU (scripts/setup-qemu)" "package(synced-mods) and test(/^reference::.*qemu/)" scripts/setup-qemu
-  suites_run "not $END_TO_END" "${PARALLEL[@]}"
+  suites_run "not $END_TO_END and not ($LONG)" "${PARALLEL[@]}"
 }
 
 suites_find_end_to_end() {
@@ -108,7 +118,7 @@ suites_find_end_to_end() {
 
 suites_run_end_to_end() {
   suites_find_end_to_end
-  suites_run "$END_TO_END and not ($MEASUREMENTS)" "${PARALLEL[@]}"
+  suites_run "$END_TO_END and not ($MEASUREMENTS) and not ($LONG)" "${PARALLEL[@]}"
   if [ -n "${GODOT_XR_TOOLS:-}" ]; then suites_run "$XR_TOOLS" --run-ignored only; fi
 }
 
@@ -143,7 +153,7 @@ SLOW="not ($CHILDREN) and not $XR_TOOLS"
 
 suites_skip_slow() {
   local list tests
-  list=$(suites_list "$SLOW" --run-ignored only && suites_list "$SLOW_MEASUREMENTS")
+  list=$(suites_list "$SLOW" --run-ignored only && suites_list "($SLOW_MEASUREMENTS) or ($LONG)")
   mapfile -t tests <<<"$list"
   skip "Only --full runs these tests:" "${tests[@]}"
 }
