@@ -13,6 +13,8 @@ use synced_protocol::{
     time::Micros,
 };
 
+use crate::limits::STRAY_HELLO_TIME_MAX;
+
 /// All connections that were requested and are not closed.
 #[derive(Debug)]
 pub(crate) struct Connections {
@@ -20,6 +22,8 @@ pub(crate) struct Connections {
     /// Closed by this client, but not yet reported as closed by the driver.
     closing: BTreeSet<ConnectionId>,
     last_id: ConnectionId,
+    /// When a connection last ended with a hello unanswered.
+    hello_abandoned_at: Option<Micros>,
 }
 
 impl Default for Connections {
@@ -28,6 +32,7 @@ impl Default for Connections {
             open: BTreeMap::new(),
             closing: BTreeSet::new(),
             last_id: ConnectionId(0),
+            hello_abandoned_at: None,
         }
     }
 }
@@ -100,15 +105,31 @@ impl Connections {
     }
 
     /// Removes a closed connection. Returns `None` if this client closed it.
-    pub(crate) fn remove(&mut self, connection: ConnectionId) -> Option<ServerConnection> {
+    pub(crate) fn remove(
+        &mut self,
+        now: Micros,
+        connection: ConnectionId,
+    ) -> Option<ServerConnection> {
         self.closing.remove(&connection);
-        self.open.remove(&connection)
+        let entry = self.open.remove(&connection)?;
+        if entry.pending_hellos > 0 {
+            self.hello_abandoned_at = Some(now);
+        }
+        Some(entry)
     }
 
     /// Marks a connection as closed by this client. Returns `false` if it was already marked.
-    pub(crate) fn close(&mut self, connection: ConnectionId) -> bool {
-        self.open.remove(&connection);
-        self.closing.insert(connection)
+    pub(crate) fn close(&mut self, now: Micros, connection: ConnectionId) -> bool {
+        let is_new = !self.closing.contains(&connection);
+        self.remove(now, connection);
+        self.closing.insert(connection);
+        is_new
+    }
+
+    /// Whether a server may still handle a hello from a connection that has ended.
+    pub(crate) fn has_stray_hello(&self, now: Micros) -> bool {
+        self.hello_abandoned_at
+            .is_some_and(|at| now < at + STRAY_HELLO_TIME_MAX)
     }
 
     /// The earliest deadline.
@@ -194,9 +215,9 @@ mod tests {
             ),
             (None, Some(first))
         );
-        assert!(connections.close(first));
-        assert!(!connections.close(first));
-        assert!(connections.remove(first).is_none());
+        assert!(connections.close(Micros::ZERO, first));
+        assert!(!connections.close(Micros::ZERO, first));
+        assert!(connections.remove(Micros::ZERO, first).is_none());
         assert_eq!(
             (connections.to(ServerId(3)), connections.poll_deadline()),
             (None, None)

@@ -134,6 +134,10 @@ pub const STANDBY_CONNECTIONS_MAX: usize = 4;
 /// The number of additional connections kept during server discovery, to servers that cannot accept
 /// players yet.
 pub const DISCOVERY_CONNECTIONS_MAX: usize = 2;
+
+/// How long a stalled server may still handle a hello from a connection that the client has given
+/// up. The server's other connections would time out during a longer stall.
+pub const STRAY_HELLO_TIME_MAX: Micros = Micros::from_secs(5);
 /// The initial delay before a failed standby connection is retried. It doubles with each failure.
 pub const STANDBY_RETRY_MIN: Micros = Micros::from_millis(250);
 /// The maximum delay before a failed standby connection is retried.

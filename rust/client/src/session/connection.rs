@@ -59,7 +59,7 @@ impl Session {
     /// Handles a connection that was closed or could not be established.
     pub(super) fn closed(&mut self, connection: ConnectionId, reason: CloseReason) {
         self.connection_failed(connection);
-        self.connections.remove(connection);
+        self.connections.remove(self.now, connection);
         if self.is_current(connection) {
             self.lost(reason);
         }
@@ -150,7 +150,7 @@ impl Session {
     }
 
     pub(super) fn close(&mut self, connection: ConnectionId, code: CloseCode) {
-        if self.connections.close(connection) {
+        if self.connections.close(self.now, connection) {
             self.outputs.push_back(Output::Close { connection, code });
         }
     }
@@ -213,7 +213,12 @@ impl Session {
         }
         // In a cluster, a refusal by one server is not final.
         let is_final = self.is_served() || !self.cluster.has_several_servers();
-        if is_final && !is_retryable(&reason) {
+        // A server that has stalled can handle this client's hellos in the wrong order. A client
+        // that was really replaced has an outdated token, so its next attempt displaces nobody.
+        let may_be_own_hello = self.is_served()
+            && reason == CloseReason::ByPeer(CloseCode::Superseded)
+            && self.connections.has_stray_hello(self.now);
+        if is_final && !is_retryable(&reason) && !may_be_own_hello {
             self.end(EndReason::Closed(reason));
         } else if self.cluster.has_several_servers() {
             self.continue_discovery(reason);

@@ -4,7 +4,11 @@ use crate::common::{
     cup, game, ms,
     scripted::{ME, OTHER, ScriptedServer, TOKEN, commit, resumed, snapshot, spawn_cup, welcome},
 };
-use synced_client::{SessionConfig, event::EndReason, limits::QUEUED_EVENTS_MAX};
+use synced_client::{
+    SessionConfig,
+    event::EndReason,
+    limits::{QUEUED_EVENTS_MAX, STRAY_HELLO_TIME_MAX},
+};
 use synced_protocol::{
     control::{PROTOCOL_VERSION, encode, encode_first},
     id::{ClientSeq, LogIndex, NodeId, PropertyId},
@@ -105,6 +109,21 @@ fn an_untrusted_certificate_and_a_deliberate_close_are_not_retried() {
         script.connect();
         script.close(reason.clone());
         assert_eq!(script.game.ended, Some(EndReason::Closed(reason)));
+    }
+}
+
+#[test]
+fn a_client_that_its_own_late_hello_supersedes_resumes() {
+    let superseded = CloseReason::ByPeer(CloseCode::Superseded);
+    for (delay, is_resumed) in [(ms(1), true), (STRAY_HELLO_TIME_MAX, false)] {
+        let mut script = ScriptedServer::up();
+        // The hello of the first attempt is not answered.
+        script.reconnect();
+        script.reconnect();
+        script.send_first(&resumed(0));
+        script.now = script.now + delay;
+        script.close(superseded.clone());
+        assert_eq!(script.game.ended.is_none(), is_resumed, "after {delay:?}");
     }
 }
 
