@@ -77,7 +77,7 @@ use self::{
 };
 use crate::{
     cluster::{Cluster, RoomMessage, load::Presence, room_group::RoomGroup},
-    config::Limits,
+    config::{Limits, SKIPPED_REJECTIONS_MAX},
     gateway::event::{ClientEvent, ConnectionState, Proposal},
     secret::Secret,
     stats::ServerStats,
@@ -1058,10 +1058,17 @@ impl Room {
                 ClientSeq(seq.0 - 1),
             );
         }
+        let expected = self.proposals.next_expected(player).unwrap_or(seq);
         while first <= seq
             && let Some((skipped, reason)) = self.proposals.pop_skipped(player, seq)
         {
             self.send_rejection(player, skipped, reason, io);
+        }
+        // A player who has just resumed is still resending these, and they will count as
+        // duplicates.
+        let oldest = seq.0.saturating_sub(SKIPPED_REJECTIONS_MAX);
+        for skipped in first.max(expected).0.max(oldest)..seq.0 {
+            self.send_rejection(player, ClientSeq(skipped), Rejection::TooMany, io);
         }
     }
 

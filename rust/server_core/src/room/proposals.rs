@@ -103,6 +103,11 @@ impl Proposals {
         self.players.get_mut(&player)?.pop_rejected()
     }
 
+    /// Returns the number after the last proposal that has arrived on a player's connection.
+    pub(super) fn next_expected(&self, player: PlayerId) -> Option<ClientSeq> {
+        Some(self.players.get(&player)?.received.next())
+    }
+
     /// Handles the commit of proposal `decided`. Returns the next earlier proposal that is missing
     /// from the log, if any.
     pub(super) fn pop_skipped(
