@@ -24,6 +24,8 @@ pub(crate) struct Connections {
     last_id: ConnectionId,
     /// When a connection last ended with a hello unanswered.
     hello_abandoned_at: Option<Micros>,
+    /// Whether the session was superseded, and has not been welcomed since.
+    is_superseded: bool,
 }
 
 impl Default for Connections {
@@ -33,6 +35,7 @@ impl Default for Connections {
             closing: BTreeSet::new(),
             last_id: ConnectionId(0),
             hello_abandoned_at: None,
+            is_superseded: false,
         }
     }
 }
@@ -94,6 +97,7 @@ impl Connections {
             return false;
         };
         entry.pending_hellos -= 1;
+        self.is_superseded = false;
         true
     }
 
@@ -126,10 +130,16 @@ impl Connections {
         is_new
     }
 
-    /// Whether a server may still handle a hello from a connection that has ended.
-    pub(crate) fn has_stray_hello(&self, now: Micros) -> bool {
+    /// Handles the close of a served connection as superseded. Returns whether the cause may be a
+    /// hello of this client, which a stalled server has handled late.
+    pub(crate) fn superseded(&mut self, now: Micros) -> bool {
+        self.is_superseded = true;
         self.hello_abandoned_at
             .is_some_and(|at| now < at + STRAY_HELLO_TIME_MAX)
+    }
+
+    pub(crate) const fn is_superseded(&self) -> bool {
+        self.is_superseded
     }
 
     /// The earliest deadline.

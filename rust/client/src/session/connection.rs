@@ -212,13 +212,17 @@ impl Session {
             self.cluster.lost(server);
         }
         // In a cluster, a refusal by one server is not final.
-        let is_final = self.is_served() || !self.cluster.has_several_servers();
-        // A server that has stalled can handle this client's hellos in the wrong order. A client
-        // that was really replaced has an outdated token, so its next attempt displaces nobody.
-        let may_be_own_hello = self.is_served()
-            && reason == CloseReason::ByPeer(CloseCode::Superseded)
-            && self.connections.has_stray_hello(self.now);
-        if is_final && !is_retryable(&reason) && !may_be_own_hello {
+        let mut is_final = self.is_served() || !self.cluster.has_several_servers();
+        // A client that may have superseded itself tries once more. If another client has replaced
+        // it, its token is outdated, and the attempt displaces nobody.
+        if reason == CloseReason::ByPeer(CloseCode::Superseded) {
+            is_final = if self.is_served() {
+                !self.connections.superseded(self.now)
+            } else {
+                is_final || self.connections.is_superseded()
+            };
+        }
+        if is_final && !is_retryable(&reason) {
             self.end(EndReason::Closed(reason));
         } else if self.cluster.has_several_servers() {
             self.continue_discovery(reason);
