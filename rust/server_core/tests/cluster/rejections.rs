@@ -60,24 +60,35 @@ fn the_next_leader_repeats_undelivered_early_rejections() {
 }
 
 #[test]
-fn a_skipped_proposal_is_rejected_whenever_its_player_moves() {
-    for delay in (200..1_200).step_by(50).map(Micros) {
-        let mut net = net_with_few_proposals(1);
-        let leader = net.wait_for_leader();
-        let followers: Vec<_> = net.alive().into_iter().filter(|id| *id != leader).collect();
-        let ann = net.join_at("Ann", followers[0]);
-        let cup = net.spawn(ann, 1);
-        net.run(Micros::from_millis(20));
-        net.machine_mut(followers[0]).is_muted = true;
-        let skipped = net.propose(ann, set(cup, CONFIRMED, Value::Int(2)));
-        net.run(Micros::from_millis(600));
-        net.propose(ann, set(cup, CONFIRMED, Value::Int(3)));
-        net.run(delay);
-        net.move_to(ann, followers[1]);
-        net.run(Micros::from_millis(50));
-        let reason = net.received(ann).rejected.get(&skipped);
-        assert_eq!(reason, Some(&Rejection::TooMany), "moved after {delay:?}");
-    }
+fn a_proposal_that_is_skipped_before_it_is_resent_is_rejected() {
+    let mut net = net_with_few_proposals(1);
+    let leader = net.wait_for_leader();
+    let mut followers = net.alive().into_iter().filter(|id| *id != leader);
+    let (old, new) = (followers.next().unwrap(), followers.next().unwrap());
+    let ann = net.join_at("Ann", old);
+    let cup = net.spawn(ann, 1);
+    net.run(Micros::from_millis(20));
+    net.machine_mut(old).is_muted = true;
+    let skipped = net.propose(ann, set(cup, CONFIRMED, Value::Int(2)));
+    net.run(Micros::from_millis(600));
+    net.propose(ann, set(cup, CONFIRMED, Value::Int(3)));
+    net.partition(&[new]);
+    net.run(Micros(300));
+
+    // The new server welcomes Ann, and applies the later proposal before she resends anything.
+    net.disconnect(ann);
+    net.client_mut(ann).only_reaches = Some(new);
+    net.reconnect(ann);
+    net.run_until(Micros::from_secs(1), |net| {
+        net.core(new).stats().served == 1
+    });
+    net.suspend(ann);
+    net.heal();
+    net.run(Micros::from_millis(50));
+    net.reconnect(ann);
+    net.run(Micros::from_millis(50));
+    let reason = net.received(ann).rejected.get(&skipped);
+    assert_eq!(reason, Some(&Rejection::TooMany));
 }
 
 #[test]
