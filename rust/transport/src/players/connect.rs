@@ -183,12 +183,13 @@ impl Connector {
             .map_err(|error| connect_failure(address, error, &verifier))?;
         quic::require_datagrams(&connection)
             .map_err(|reason| ConnectFailure::Unreachable(format!("{address}: {reason}")))?;
+        let is_tunneled = socket.map(|socket| socket.allow_migration(connection.clone()));
         Ok(EstablishedConnection {
             connection,
             streams: None,
             endpoint: Some(endpoint),
             slot: None,
-            is_tunneled: socket.map(|socket| socket.allow_migration()),
+            is_tunneled,
         })
     }
 

@@ -7,10 +7,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_protocol::link::{CloseReason, Event};
+use synced_protocol::{
+    link::{CloseReason, Event},
+    time::Micros,
+};
 use synced_transport::{
-    ClientEndpointConfig, Fingerprint, ServerEndpoint, ServerEndpointConfig, TcpConfig,
-    TransportError, limits::TUNNEL_UNUSED_TIMEOUT,
+    ClientEndpointConfig, Fingerprint, NetworkConditioner, NetworkConditions, ServerEndpoint,
+    ServerEndpointConfig, TcpConfig, TransportError, limits::TUNNEL_UNUSED_TIMEOUT,
 };
 
 use crate::support::{
@@ -41,11 +44,15 @@ impl Firewalled {
     }
 
     fn client(&self, fragment: &str) -> ScriptedEndpoint {
+        ScriptedEndpoint::client(self.client_config(fragment))
+    }
+
+    fn client_config(&self, fragment: &str) -> ClientEndpointConfig {
         let address = self.udp.address;
         let url = format!("{address}?tcp={}{fragment}", address.port());
         let mut config = ClientEndpointConfig::new(url.parse().unwrap());
         config.connect_timeout = TEST_TIMEOUT;
-        ScriptedEndpoint::client(config)
+        config
     }
 }
 
@@ -84,6 +91,31 @@ fn a_connection_moves_between_tcp_and_udp_and_loses_no_frame() {
             }
         }
     }
+}
+
+#[test]
+fn a_connection_stays_in_its_tunnel_until_the_server_has_completed_the_handshake() {
+    let site = Firewalled::start(&TcpConfig::default());
+    // Probes bypass the conditioner, so they overtake the client's last handshake packet.
+    let conditioner = NetworkConditioner::new(1);
+    conditioner.set(NetworkConditions {
+        round_trip: Micros::from_millis(200),
+        ..NetworkConditions::default()
+    });
+    let client = ScriptedEndpoint::client(ClientEndpointConfig {
+        conditioner: Some(conditioner),
+        ..site.client_config("")
+    });
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    while site.server.handle.stats().counters().tunnels == 0 {
+        assert!(Instant::now() < deadline, "no tunnel was opened");
+        thread::sleep(Duration::from_millis(1));
+    }
+    site.udp.block(false);
+
+    let connection = client.connected();
+    client.sends(connection, numbered(1));
+    assert_eq!(client.frame(), (connection, numbered(1)));
 }
 
 #[test]

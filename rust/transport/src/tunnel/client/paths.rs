@@ -186,7 +186,7 @@ impl Paths {
         }
     }
 
-    async fn until_silent(&self) {
+    pub(super) async fn until_silent(&self) {
         while let Some(left) = PATH_SILENCE_MAX.checked_sub(self.silence()) {
             time::sleep(left).await;
         }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use quinn::{
-    AsyncUdpSocket, UdpPoller,
+    AsyncUdpSocket, Connection, UdpPoller,
     udp::{RecvMeta, Transmit},
 };
 use tokio::task::JoinSet;
@@ -18,6 +18,7 @@ use super::{
     dialer::{Dialer, OpenTunnel},
     paths::Paths,
 };
+use crate::connection::quic;
 
 /// The socket of one connection. Its tasks end when it is dropped.
 #[derive(Debug)]
@@ -39,12 +40,20 @@ impl FallbackSocket {
         Arc::new(Self { paths, supervisor })
     }
 
-    /// Lets the socket change its path, which QUIC allows only after the handshake. Returns a flag
-    /// that is set while the path is a tunnel.
-    pub(crate) fn allow_migration(&self) -> Arc<AtomicBool> {
+    /// Lets the socket of `connection` change its path. Returns a flag that is set while the path
+    /// is a tunnel.
+    pub(crate) fn allow_migration(&self, connection: Connection) -> Arc<AtomicBool> {
         self.supervisor.get_or_init(|| {
             let (paths, mut task) = (self.paths.clone(), JoinSet::new());
-            task.spawn(async move { paths.supervise().await });
+            task.spawn(async move {
+                // Until its own handshake is complete, a server drops packets from a new address
+                // (RFC 9000 section 9). Leaving a silent path loses nothing.
+                tokio::select! {
+                    () = quic::handshake_confirmed(connection) => {}
+                    () = paths.until_silent() => {}
+                }
+                paths.supervise().await;
+            });
             task
         });
         self.paths.is_tunneled().clone()
