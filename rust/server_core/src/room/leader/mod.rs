@@ -369,7 +369,7 @@ impl LeaderState {
         {
             return self.admit(from, (player, seq), transaction, context);
         }
-        self.waiting.drop_proposals_from(player, seq);
+        self.waiting.drop_resent(from, player, seq);
         self.submit(
             Request::Proposal {
                 from,

@@ -154,9 +154,15 @@ impl WaitList {
         std::mem::take(self).waiters
     }
 
-    /// Drops the proposals that a player's server has begun to send again.
-    pub(super) fn drop_proposals_from(&mut self, proposer: PlayerId, first: ClientSeq) {
-        let is_resent = |request: &Request| matches!(*request, Request::Proposal { player, seq, .. } if player == proposer && seq >= first);
+    /// Drops the proposals that `server` has begun to send again. Those of another server stay,
+    /// because `server` may be the one that the player has left.
+    pub(super) fn drop_resent(&mut self, server: ServerId, proposer: PlayerId, first: ClientSeq) {
+        let is_resent = |request: &Request| match *request {
+            Request::Proposal {
+                from, player, seq, ..
+            } => from == server && player == proposer && seq >= first,
+            _ => false,
+        };
         if self.has_proposals_of(proposer) && self.has(is_resent) {
             self.remove(is_resent);
         }
@@ -192,4 +198,31 @@ impl WaitList {
 
 fn is_vote_on(request: &Request, id: TransactionId) -> bool {
     matches!(request, Request::Vote(request) if request.id == id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_proposal_from_a_players_previous_server_drops_nothing() {
+        let (previous, current, player) = (ServerId(1), ServerId(2), PlayerId(7));
+        let mut list = WaitList::default();
+        for seq in [5, 6, 7].map(ClientSeq) {
+            list.push(Waiter {
+                request: Request::Proposal {
+                    from: current,
+                    player,
+                    seq,
+                    transaction: Transaction::default(),
+                },
+                blocker: None,
+                until: Micros::ZERO,
+            });
+        }
+        list.drop_resent(previous, player, ClientSeq(5));
+        assert_eq!(list.waiters.len(), 3);
+        list.drop_resent(current, player, ClientSeq(6));
+        assert_eq!(list.waiters.len(), 1);
+    }
 }
