@@ -155,6 +155,9 @@ fn the_guides_friends_meet_by_an_invite_and_throw_a_cup_in_a_room() -> Outcome {
     let hosting = script("get_invite_url")?.replace("{address", "{port = 0, address");
     let mut ann = follow_guide(&session, "ann", &hosting)?;
     let invite: String = ann.get("SyncedSession.get_invite_url()")?;
+    // The test must not depend on the machine's network.
+    let (_, port_and_pin) = invite.rsplit_once(':').unwrap();
+    let invite = format!("synced://127.0.0.1:{port_and_pin}");
     let joining = script("connect_to_server")?;
     let joining = joining.replace("synced://192.168.1.20:4870#sha256=…", &invite);
     let mut ben = follow_guide(&session, "ben", &joining)?;
