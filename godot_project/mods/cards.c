@@ -4,6 +4,7 @@
  * neither in a hand nor on top of the pile. */
 #include "synced_mod.h"
 
+#define TABLE "Main/World/CardTable"
 #define SEATS 4
 #define CARDS 52
 #define RANKS 13
@@ -29,36 +30,17 @@ static int64_t get_int(NodeID node, const char *name) {
 	return get_property(node, name, &value) && value.type == TYPE_INT ? value.int_value : NONE;
 }
 
-static void load(void) {
-	table = get_node("Main/World/CardTable");
-	top = get_int(table, "top");
-	turn = get_int(table, "turn");
-	winner = get_int(table, "winner");
-	if (turn < 0 || turn >= SEATS)
-		turn = NONE;
-	for (int i = 0; i < SEATS; i++) {
-		char path[] = "Main/World/CardTable/Seat0";
-		path[sizeof path - 2] += i;
-		Seat *seat = &seats[i];
-		Variant cards;
-		seat->node = get_node(path);
-		seat->player = get_owner(seat->node);
-		if (seat->player && get_property(seat->node, "cards", &cards) && cards.type == TYPE_PACKED_INT32_ARRAY)
-			for (; seat->count < cards.size && seat->count < HAND_MAX; seat->count++)
-				seat->cards[seat->count] = ((const int32_t *)cards.data)[seat->count];
-	}
+static NodeID get_seat(int index) {
+	char path[] = TABLE "/Seat0";
+	path[sizeof path - 2] += index;
+	return get_node(path);
 }
 
-static void store(void) {
-	set_property(table, "top", variant_int(top));
-	set_property(table, "turn", variant_int(turn));
-	set_property(table, "winner", variant_int(winner));
-	for (Seat *seat = seats; seat < seats + SEATS; seat++) {
-		set_property(seat->node, "cards", variant_int32_array(seat->cards, seat->count));
-		set_property(seat->node, "count", variant_int(seat->count));
-		if (seat->player != get_owner(seat->node))
-			give_ownership(seat->node, seat->player);
-	}
+static bool is_part_of_table(NodeID node) {
+	for (int i = 0; i < SEATS; i++)
+		if (node == get_seat(i))
+			return true;
+	return node == get_node(TABLE);
 }
 
 static Seat *seat_of(PlayerID player) {
@@ -114,6 +96,41 @@ static void skip_empty_seats(void) {
 		turn = NONE;
 	else if (turn != NONE && !seats[turn].count)
 		pass_turn();
+}
+
+static void load(void) {
+	table = get_node(TABLE);
+	top = get_int(table, "top");
+	turn = get_int(table, "turn");
+	winner = get_int(table, "winner");
+	if (turn < 0 || turn >= SEATS)
+		turn = NONE;
+	for (int i = 0; i < SEATS; i++) {
+		Seat *seat = &seats[i];
+		Variant cards;
+		seat->node = get_seat(i);
+		/* All calls of one transaction see the same state, so a player can get several seats. */
+		if (!seat_of(get_owner(seat->node)))
+			seat->player = get_owner(seat->node);
+		if (seat->player && get_property(seat->node, "cards", &cards) && cards.type == TYPE_PACKED_INT32_ARRAY)
+			for (; seat->count < cards.size && seat->count < HAND_MAX; seat->count++)
+				seat->cards[seat->count] = ((const int32_t *)cards.data)[seat->count];
+	}
+	skip_empty_seats();
+}
+
+static void store(void) {
+	set_property(table, "top", variant_int(top));
+	set_property(table, "turn", variant_int(turn));
+	set_property(table, "winner", variant_int(winner));
+	for (Seat *seat = seats; seat < seats + SEATS; seat++) {
+		set_property(seat->node, "cards", variant_int32_array(seat->cards, seat->count));
+		set_property(seat->node, "count", variant_int(seat->count));
+		/* An owner may hide its node. */
+		set_public_visibility(seat->node, true);
+		if (seat->player != get_owner(seat->node))
+			give_ownership(seat->node, seat->player);
+	}
 }
 
 static const char *sit(PlayerID player, int64_t index) {
@@ -191,30 +208,28 @@ static const char *apply(const Mutation *call) {
 }
 
 const char *on_propose(Mutation *mutation) {
-	table = get_node("Main/World/CardTable");
-	if (!table || mutation->type == MUTATION_SPAWN || (mutation->node != table && mutation->parent != table))
+	if (mutation->type == MUTATION_SPAWN || !is_part_of_table(mutation->node))
 		return NULL;
+	load();
 	if (mutation->type != MUTATION_CALL || mutation->node != table)
 		return "Only the dealer changes the table.";
-	load();
 	return apply(mutation);
 }
 
 void on_event(const Mutation *mutation) {
-	if (mutation->type != MUTATION_CALL || mutation->node != get_node("Main/World/CardTable"))
+	if (mutation->type != MUTATION_CALL || mutation->node != get_node(TABLE))
 		return;
 	load();
 	if (!apply(mutation))
 		store();
 }
 
-/* A player who leaves the room loses their seat without a call. */
+/* Clears the seats of players who have left the room, or who have another seat. */
 void tick(uint64_t session_time_usec) {
 	(void)session_time_usec;
 	load();
 	for (Seat *seat = seats; seat < seats + SEATS; seat++)
-		if (!seat->player && get_int(seat->node, "count") > 0) {
-			skip_empty_seats();
+		if (!seat->player && (get_owner(seat->node) || get_int(seat->node, "count") > 0)) {
 			store();
 			return;
 		}

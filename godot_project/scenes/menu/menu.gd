@@ -21,8 +21,7 @@ func _ready() -> void:
 		_add_panel()
 	else:
 		_add_flat()
-	# A persistent room stays open while all its players are behind the portal.
-	lobby.room_options = {players_max = 8, persistent = true}
+	lobby.room_options = {players_max = 8}
 	lobby.host_options = {mods = MODS}
 	if Arguments.has("--server"):
 		lobby.connection_options = {server_url = Arguments.value("--server")}

@@ -14,6 +14,7 @@ const NOT_SPAWNED := "This object belongs here.\nTake a sword or a ball."
 
 @export var player: Player
 @export var night: Night
+@export var menu: Menu
 
 ## The room that the player came from.
 var _home := "default"
@@ -42,7 +43,9 @@ func _process(_delta: float) -> void:
 
 
 func _on_session_joined() -> void:
-	night.is_shown = SyncedSession.get_room_info().get("name") == NIGHT_ROOM
+	# Players can give their rooms any name, but only the operator's room is persistent.
+	var room := SyncedSession.get_room_info()
+	night.is_shown = room.get("name") == NIGHT_ROOM and room.get("persistent")
 	if not night.is_shown:
 		_home = SyncedSession.get_room_code() if SyncedSession.get_room_code() else "default"
 	_surface.visible = not SyncedSession.is_hosting()
@@ -60,8 +63,9 @@ func _cross() -> void:
 			player.tell(NOT_SPAWNED)
 			return
 		luggage.append(thing.synced)
+	var options := {password = menu.lobby.get_password()} if night.is_shown else {}
 	# On arrival, each SyncedGrab returns to the same hand of the player's new avatar.
-	if await SyncedSession.change_room(_home if night.is_shown else NIGHT_ROOM, luggage):
+	if await SyncedSession.change_room(_home if night.is_shown else NIGHT_ROOM, luggage, options):
 		Sounds.play(&"portal", player.camera.global_position)
 	elif not night.is_shown and SyncedSession.get_fault() in ["rooms_disabled", "room_not_found"]:
 		player.tell(CLOSED)

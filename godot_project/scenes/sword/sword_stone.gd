@@ -13,9 +13,19 @@ func _ready() -> void:
 
 
 func put_into(hand: Node3D) -> void:
-	if Throwable.held_by(hand) != null or $Swords.get_child_count() >= SWORDS_MAX:
+	if Throwable.held_by(hand) != null:
 		return
+	if $Swords.get_child_count() >= SWORDS_MAX:
+		_despawn_oldest_free_sword()
 	var sword: Throwable = _spawner.spawn(_spawner.spawnable_scenes[0], {global_position = hand.global_position})
 	if sword != null:
 		sword.put_into(hand)
 		Sounds.play(&"steel", hilt.global_position)
+
+
+func _despawn_oldest_free_sword() -> void:
+	for sword: Throwable in $Swords.get_children():
+		if sword.synced.get_owner_id() == 0:
+			sword.synced.request_ownership()
+			sword.synced.despawn()
+			return

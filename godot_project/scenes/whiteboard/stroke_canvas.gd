@@ -14,8 +14,10 @@ func show_strokes(strokes: Array) -> void:
 
 
 func _draw() -> void:
-	for stroke: Array in _strokes:
-		_draw_stroke(stroke[0].darkened(0.4), stroke[1])
+	for stroke: Variant in _strokes:
+		# A modified game can write any value.
+		if stroke is Array and stroke.size() == 2 and stroke[0] is Color and stroke[1] is PackedVector2Array:
+			_draw_stroke(stroke[0].darkened(0.4), stroke[1])
 
 
 func _draw_stroke(color: Color, points: PackedVector2Array) -> void:

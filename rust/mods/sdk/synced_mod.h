@@ -98,7 +98,7 @@ typedef struct Mutation {
 	const char *node_name; /* in the scene tree */
 	PlayerID owner;        /* the node's current owner, or 0 if it is unowned */
 	PlayerID new_owner;
-	NodeID parent; /* the nearest synced ancestor, or 0 */
+	NodeID parent; /* the new synced ancestor of a spawned or reparented node, otherwise 0 */
 	const char *method;
 	uint32_t size; /* the number of properties or arguments */
 	Property *properties;

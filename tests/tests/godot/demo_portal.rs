@@ -14,10 +14,12 @@ use synced_tests::{
     server::{self, ServerOptions, SyncedServer},
 };
 
+const PASSWORD: &str = "open sesame";
 const GAME: &str = "player.get_node(\"../Main\")";
 const ME: &str = "player.get_node(\"../Main/Player\")";
 const SWORDS: &str = "player.get_node(\"../Main/World/SwordStone/Swords\").get_child_count()";
 const STROKES: &str = "player.get_node(\"../Main/World/Whiteboard\").strokes";
+const TABLE: &str = "player.get_node(\"../Main/World/CardTable\")";
 const SIGN: &str = "player.get_node(\"../Main/Portal/Sign\").text";
 const IS_NIGHT: &str = "player.get_node(\"../Main/Night\").is_shown";
 
@@ -25,7 +27,9 @@ const IS_NIGHT: &str = "player.get_node(\"../Main/Night\").is_shown";
 fn a_sword_goes_through_the_portal_and_back_and_refusals_are_shown() -> Outcome {
     let folder = folder::fresh("demo-portal")?;
     let project = project(&folder)?;
-    let server = SyncedServer::start(&folder, &ServerOptions::new("SyncedNode Demo", "0.1.0"))?;
+    let cards = project.join("mods/cards.elf");
+    let options = ServerOptions::new("SyncedNode Demo", "0.1.0").set("mods", cards.display());
+    let server = SyncedServer::start(&folder, &options)?;
     let created = Command::new(server::program()?)
         .args([
             "rooms",
@@ -39,16 +43,21 @@ fn a_sword_goes_through_the_portal_and_back_and_refusals_are_shown() -> Outcome 
         .output()
         .map_err(Failure::of("synced rooms create"))?;
     assert!(created.status.success(), "{created:?}");
-    let options = format!("{{server_url = {:?}}}", server.url());
+    let options = format!(
+        "{{server_url = {:?}, password = {PASSWORD:?}}}",
+        server.url()
+    );
     let create = format!("create_room({options})");
     let mut ann = start(&project, &folder, "ann", &create)?;
     let code: String = ann.get("SyncedSession.get_room_code()")?;
     let join = format!("join_room({code:?}, {options})");
     let mut ben = start(&project, &folder, "ben", &join)?;
 
+    // The stroke is malformed, which must cause no error in any game.
     ann.run(&format!(
-        "{STROKES} = [[Color.RED, PackedVector2Array([Vector2.ZERO])]]"
+        "{STROKES} = [1]\n{GAME}.menu.lobby.get_node(\"%Password\").text = {PASSWORD:?}"
     ))?;
+    cheat_at_cards(&mut ann, &mut ben)?;
     draw_sword(&mut ann)?;
     for (is_night, side, left_behind) in [(true, 1.0, 0), (false, -1.0, 1)] {
         ben.until(&format!("{SWORDS} == {}", 1 - left_behind))?;
@@ -112,6 +121,26 @@ fn start(project: &Path, folder: &Path, name: &str, entering: &str) -> Outcome<P
 fn quit(mut player: Player) -> Outcome {
     player.run("await Sounds.silence()")?;
     player.quit()
+}
+
+/// Tries to take two seats, to hide one, and to drop its cards by giving it up.
+fn cheat_at_cards(cheat: &mut Player, witness: &mut Player) -> Outcome {
+    let owners = format!("{TABLE}.seats.map(func(it): return signi(it.synced.get_owner_id()))");
+    cheat.run(&format!(
+        "var table: SyncedNode = {TABLE}.synced\n\
+         SyncedTransaction.new().call_method(table, \"sit\", [2]).call_method(table, \"sit\", [3]).commit()"
+    ))?;
+    cheat.until(&format!("{owners} == [0, 0, 1, 0]"))?;
+    cheat.run(&format!("{TABLE}.seats[2].synced.release_ownership()"))?;
+    cheat.until(&is_told("Only the dealer"))?;
+    cheat.run(&format!(
+        "{TABLE}.seats[2].synced.public_visibility = false"
+    ))?;
+    witness.until(&format!("not {TABLE}.seats[2].synced.is_in_view()"))?;
+    cheat.run(&format!("{TABLE}.ask(&\"stand_up\")"))?;
+    witness.until(&format!(
+        "{TABLE}.seats[2].synced.is_in_view() and {owners} == [0, 0, 0, 0]"
+    ))
 }
 
 /// Stands in front of a node, or behind it if `side` is -1, and looks at it.
