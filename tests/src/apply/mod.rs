@@ -34,8 +34,6 @@ use writers::Writers;
 const WARM_UP: Duration = Duration::from_secs(2);
 /// The timeout for every player to receive all nodes.
 const GATHER_TIME_MAX: Duration = Duration::from_secs(60);
-/// How long the baseline script sets properties.
-const SPAN_BY_SCRIPT: Duration = Duration::from_secs(1);
 
 /// The result of a measurement.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -88,7 +86,7 @@ pub fn measure(load: &ApplyLoad, span: Duration) -> Outcome<ApplyFigures> {
     let after = counters(&mut godot)?;
     let surroundings = watch.end();
     writers.end()?;
-    let by_script = by_script(&mut godot, load)?;
+    let by_script = by_script(&mut godot, load, span / 3)?;
     session.end([godot])?;
 
     let rows = GaugeFrames::new(&numbers, events_per_load, load.counted())?;
@@ -131,7 +129,7 @@ pub fn measure_own(nodes: u32, span: Duration) -> Outcome<FrameTimes> {
 }
 
 /// Measures the baseline outside the session, which would revert the changes.
-fn by_script(godot: &mut Player, load: &ApplyLoad) -> Outcome<FrameTimes> {
+fn by_script(godot: &mut Player, load: &ApplyLoad, span: Duration) -> Outcome<FrameTimes> {
     let property = written_property(load.lane);
     let values = match load.lane {
         Lane::Confirmed | Lane::Spawn => "[Color.RED, Color.BLUE]",
@@ -144,7 +142,7 @@ fn by_script(godot: &mut Player, load: &ApplyLoad) -> Outcome<FrameTimes> {
     godot.run(&format!(
         "Setter.begin(player, things(), &\"{property}\", {values})"
     ))?;
-    thread::sleep(SPAN_BY_SCRIPT);
+    thread::sleep(span);
     let took_us: Vec<u64> = godot.get("act(\"Setter\").stop()")?;
     FrameTimes::of(took_us).ok_or_else(|| Failure::new("the baseline script measured no frames"))
 }

@@ -96,7 +96,11 @@ impl Writers {
     }
 
     fn write_until(mut self, stop: &AtomicBool) -> Outcome {
-        let interval = Duration::from_secs(1) * self.load.every / self.load.frames_hz;
+        let mut interval = Duration::from_secs(1) * self.load.every / self.load.frames_hz;
+        // In step with the frames, every load might arrive across the end of one.
+        if self.load.every > 1 {
+            interval += interval / 32;
+        }
         let (mut next, mut number) = (Instant::now(), 0);
         while !stop.load(Ordering::Relaxed) {
             if Instant::now() >= next {

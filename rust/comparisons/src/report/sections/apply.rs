@@ -17,7 +17,7 @@ use crate::report::{
 
 pub(super) const SECTION: Section = Section {
     name: "apply",
-    seconds: 70,
+    seconds: 150,
     measure,
     chapter,
 };
@@ -41,6 +41,7 @@ list of nodes, which shows the engine's share of the cost.";
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let loads = bench.by_length(&LOADS[..], &LOADS[..2], &LOADS[..1]);
     let span = Duration::from_secs(bench.by_length(3, 3, 1));
+    let loads_min = bench.by_length(50, 12, 1);
     bench.repeat(
         loads,
         |(_, updates, _)| settings(updates),
@@ -49,6 +50,8 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
                 Lane::Confirmed | Lane::Spawn => ApplyLoad::confirmed(updates),
                 Lane::Live | Lane::Body => ApplyLoad::live(updates),
             };
+            // Large loads arrive only a few times a second, and a percentile needs many.
+            let span = span.max(Duration::from_secs(loads_min) * load.every / load.frames_hz);
             let figures = apply::measure(&load, span)?;
             let of = |subject: &str, times: &FrameTimes| {
                 MeasuredValue::latencies(subject, [times.mean_ms, times.p50_ms, times.p99_ms])
