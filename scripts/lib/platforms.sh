@@ -20,6 +20,7 @@ test_platforms() {
   step "Linux: the oldest C library" platforms_check_glibc "$library"/linux.*/*.so "$servers"/linux*/synced
   step "Android: imported symbols" platforms_check_android "$library/android.arm64/libsynced_node.so"
   step "macOS: versions, signatures and exports" platforms_check_macos "$library/macos/libsynced_node.dylib" "$servers/macos/synced"
+  step "players for the servers" cargo build --locked --package synced-bench --bin synced-bench
   step "Linux x86_64: the server with a mod" platforms_serve "$servers/linux" ./synced
   step "Linux x86_64: two players from the archive" scripts/play-archive "$archive" "$GODOT4_BIN"
   step "exports of the demo project" exports_check "$archive"
@@ -102,7 +103,7 @@ platforms_serve() (
     kill -0 "$server" || { cat output >&2; fail "the server of $PWD does not start (see above)"; }
     sleep 0.2
   done
-  "$here" bench --url "$(sed -n 's/^invite //p' output | tr -d '\r')" --game platforms --players 2 --processes 1 --seconds 2 >&2 &&
+  "$TARGET/debug/synced-bench" --url "$(sed -n 's/^invite //p' output | tr -d '\r')" --game platforms --players 2 --processes 1 --seconds 2 >&2 &&
     grep -q ' mod: ' output || { cat output >&2; fail "the clients or the mod failed with the server in $PWD (see above)"; }
 )
 
