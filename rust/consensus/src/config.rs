@@ -51,8 +51,8 @@ pub struct RaftConfig {
     pub durability: Durability,
     /// The log size since the last snapshot, in bytes, above which a new snapshot is requested.
     /// Each server scales it by a factor of up to two, so that servers do not all take snapshots at
-    /// once. The same amount of compacted entries is retained for lagging followers. More than 16
-    /// groups share 16 times this size.
+    /// once. Compacted entries are retained for lagging followers until the log has this size. More
+    /// than 16 groups share 16 times this size.
     pub log_bytes_kept_max: usize,
     /// The size of uncommitted entries, in bytes, above which proposals are rejected.
     pub entries_in_flight_bytes_max: usize,

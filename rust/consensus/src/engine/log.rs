@@ -5,6 +5,7 @@
 
 use std::{cell::Cell, collections::VecDeque, sync::Arc};
 
+use bytes::Bytes;
 use raft::{
     Error, GetEntriesContext, RaftState, Result, Storage, StorageError,
     eraftpb::{ConfState, Entry, EntryType, HardState, Snapshot},
@@ -125,10 +126,11 @@ impl RaftLog {
         while self.last() >= first.index && !self.entries.is_empty() {
             self.drop_last();
         }
-        let bytes = entries.iter().map(size).sum();
+        let before = self.entries.len();
+        self.entries.extend(entries.iter().map(detached));
+        let bytes = self.entries.range(before..).map(size).sum();
         self.bytes += bytes;
         self.bytes_since_snapshot += bytes;
-        self.entries.extend(entries.iter().map(without_data));
         bytes
     }
 
@@ -145,14 +147,8 @@ impl RaftLog {
         *self = Self::new(snapshot, Vec::new(), std::mem::take(&mut self.hard_state));
     }
 
-    /// Compacts the log up to a local snapshot. Retains at most `kept_max` bytes of the covered
-    /// entries, or [`LAG_FACTOR`] times as much while a follower needs entries after `min_matched`.
-    pub(crate) fn compact(
-        &mut self,
-        snapshot: Arc<LogSnapshot>,
-        kept_max: usize,
-        min_matched: u64,
-    ) {
+    /// Sets a local snapshot. The entries that it covers stay until they are trimmed.
+    pub(crate) fn compact(&mut self, snapshot: Arc<LogSnapshot>) {
         let covered = snapshot.index.0;
         self.snapshot = snapshot;
         self.snapshot_requested.set(false);
@@ -162,12 +158,20 @@ impl RaftLog {
             .rev()
             .take_while(|entry| entry.index > covered);
         self.bytes_since_snapshot = since_snapshot.map(size).sum();
+    }
+
+    /// Whether the log is larger than `kept_max` bytes, and has entries that the snapshot covers.
+    pub(crate) fn has_surplus(&self, kept_max: usize) -> bool {
+        self.bytes > kept_max && self.start.0 < self.snapshot.index.0
+    }
+
+    /// Drops covered entries until the log has `kept_max` bytes. Entries after `min_matched`, which
+    /// a follower needs, stay up to [`LAG_FACTOR`] times that size.
+    pub(crate) fn trim(&mut self, kept_max: usize, min_matched: u64) {
         let lagging_max = kept_max.saturating_mul(LAG_FACTOR);
-        let too_long = |log: &Self| {
-            let bytes = log.bytes - log.bytes_since_snapshot;
-            bytes > lagging_max || (bytes > kept_max && log.start.0 < min_matched)
-        };
-        while self.start.0 < covered && too_long(self) {
+        while self.has_surplus(kept_max)
+            && (self.start.0 < min_matched || self.bytes - self.bytes_since_snapshot > lagging_max)
+        {
             self.drop_first();
         }
     }
@@ -188,14 +192,19 @@ impl RaftLog {
     }
 }
 
-/// Returns a copy of the entry. The `data` of a membership change is cleared, because only the
-/// raft-rs codec needs it.
-fn without_data(entry: &Entry) -> Entry {
-    let mut without_data = entry.clone();
-    if without_data.get_entry_type() != EntryType::EntryNormal {
-        without_data.data.clear();
+/// Returns a copy of the entry that owns only its own bytes. The original is a slice of a larger
+/// buffer, which it would keep allocated. The `data` of a membership change is left out, because
+/// only the raft-rs codec needs it.
+fn detached(entry: &Entry) -> Entry {
+    let data = match entry.get_entry_type() {
+        EntryType::EntryNormal => &entry.data[..],
+        _ => &[],
+    };
+    Entry {
+        data: Bytes::copy_from_slice(data),
+        context: Bytes::copy_from_slice(&entry.context),
+        ..entry.clone()
     }
-    without_data
 }
 
 /// Converts members for raft-rs.
@@ -282,5 +291,62 @@ impl Storage for RaftLog {
         }
         self.snapshot_requested.set(true);
         Err(Error::Store(StorageError::SnapshotTemporarilyUnavailable))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use synced_protocol::id::{LogIndex, Term};
+
+    use super::*;
+
+    const ENTRY_BYTES: usize = 1_000;
+    const KEPT: usize = 10 * ENTRY_BYTES;
+
+    fn snapshot(index: u64) -> Arc<LogSnapshot> {
+        Arc::new(LogSnapshot {
+            index: LogIndex(index),
+            term: Term(1),
+            members: Members::default(),
+            parts: Vec::new(),
+        })
+    }
+
+    /// Returns a log with entries up to `last`, which are slices of `frame`.
+    fn log(last: u64, frame: &Bytes) -> RaftLog {
+        let mut log = RaftLog::new(snapshot(0), Vec::new(), HardState::default());
+        for index in 1..=last {
+            log.append(&[Entry {
+                index,
+                term: 1,
+                data: frame.slice(..ENTRY_BYTES - ENTRY_OVERHEAD_BYTES),
+                ..Entry::default()
+            }]);
+        }
+        log
+    }
+
+    #[test]
+    fn an_entry_does_not_keep_its_frame_allocated() {
+        let frame = Bytes::from(vec![1; 4 * ENTRY_BYTES]);
+        let log = log(1, &frame);
+        assert!(frame.is_unique());
+        assert_eq!(log.bytes, ENTRY_BYTES);
+    }
+
+    #[test]
+    fn covered_entries_make_room_for_newer_ones_unless_a_follower_needs_them() {
+        let frame = Bytes::from(vec![1; ENTRY_BYTES]);
+        let first_kept = |last: u64, min_matched: u64| {
+            let mut log = log(last, &frame);
+            log.compact(snapshot(100));
+            log.trim(KEPT, min_matched);
+            log.first_index().unwrap()
+        };
+        assert_eq!(first_kept(100, u64::MAX), 91);
+        assert_eq!(first_kept(106, u64::MAX), 97);
+        assert_eq!(first_kept(115, u64::MAX), 101);
+        assert_eq!(first_kept(115, 80), 81);
+        assert_eq!(first_kept(115, 0), 61);
     }
 }

@@ -83,6 +83,7 @@ impl Group {
     ) -> Option<WriteId> {
         let entries = ready.take_entries();
         *io.written_bytes += self.engine.mut_store().append(&entries) as u64;
+        self.trim_log(io);
         // Persist the commit index of a membership change. Otherwise a restarted replica would use
         // the previous members, which may no longer exist.
         let mut committed = ready.committed_entries().iter();

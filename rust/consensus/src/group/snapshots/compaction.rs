@@ -65,6 +65,14 @@ impl Group {
             .max(state.min(io.config.log_bytes_kept_max))
     }
 
+    /// Drops covered entries as new ones arrive, so that the log's memory varies little.
+    pub(crate) fn trim_log(&mut self, io: &GroupIo<'_>) {
+        if self.engine.store().has_surplus(io.log_budget.share_bytes) {
+            let (kept_max, min_matched) = (self.log_bytes_kept(io), self.min_matched(io));
+            self.engine.mut_store().trim(kept_max, min_matched);
+        }
+    }
+
     /// Replaces all applied entries by a snapshot.
     pub(crate) fn compact(&mut self, io: &mut GroupIo<'_>) {
         if self.applied > self.engine.store().snapshot().index.0 {
@@ -127,10 +135,8 @@ impl Group {
             parts,
         };
         let snapshot = Arc::new(snapshot);
-        let (kept_max, min_matched) = (self.log_bytes_kept(io), self.min_matched(io));
-        self.engine
-            .mut_store()
-            .compact(Arc::clone(&snapshot), kept_max, min_matched);
+        self.engine.mut_store().compact(Arc::clone(&snapshot));
+        self.trim_log(io);
         if is_compacting {
             self.engine.mut_store().drop_covered();
         }
@@ -139,8 +145,11 @@ impl Group {
     }
 
     /// Returns the last index that every reachable follower has stored, counting snapshots that are
-    /// still being transferred.
+    /// still being transferred. Only a leader has followers.
     fn min_matched(&self, io: &GroupIo<'_>) -> u64 {
+        if !self.is_leader() {
+            return u64::MAX;
+        }
         let is_reachable = |id: u64| {
             let silence = self.silence(io, ReplicaId(id));
             silence.is_some_and(|ticks| ticks < io.config.quorum_silence_ticks)
