@@ -47,14 +47,12 @@ cross_installed() {
 # extension or --bin=synced for the server. SYMBOLS receives the unstripped FILE, which resolves
 # crash addresses to functions and lines (on macOS, only to functions).
 cross_build() {
-  local platform=$1 part=$2 file=$3 symbols=$4 target built=() packages=(--package synced-godot)
+  local platform=$1 part=$2 file=$3 symbols=$4 target built=() package=synced-server profile=dist
   cross_prepare
-  # Both packages are always selected, so that cargo compiles their shared dependencies once. There
-  # is no server for Android.
-  if [ "$platform" != android ]; then packages+=(--package synced-server); fi
+  if [ "$part" = --lib ]; then package=synced-godot profile=addon; fi
   for target in $(cross_targets "$platform"); do
     cross_require_std "$target"
-    (cross_cargo "$target" zigbuild --profile dist "${packages[@]}" "$part") ||
+    (cross_cargo "$target" zigbuild --profile "$profile" --package "$package" "$part") ||
       fail "$(basename "$file") could not be compiled for $platform (see above)"
     built+=("$(cross_built "$target" "$part")")
   done
@@ -68,13 +66,13 @@ cross_build() {
 }
 
 cross_built() {
-  local folder=$CROSS_TARGET/$1/dist
+  local folder=$CROSS_TARGET/$1
   case "$2 $1" in
-    --bin*windows*) echo "$folder/synced.exe" ;;
-    --bin*) echo "$folder/synced" ;;
-    *windows*) echo "$folder/synced_godot.dll" ;;
-    *apple*) echo "$folder/libsynced_godot.dylib" ;;
-    *) echo "$folder/libsynced_godot.so" ;;
+    --bin*windows*) echo "$folder/dist/synced.exe" ;;
+    --bin*) echo "$folder/dist/synced" ;;
+    *windows*) echo "$folder/addon/synced_godot.dll" ;;
+    *apple*) echo "$folder/addon/libsynced_godot.dylib" ;;
+    *) echo "$folder/addon/libsynced_godot.so" ;;
   esac
 }
 
