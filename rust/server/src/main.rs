@@ -24,6 +24,8 @@ use crate::{
 };
 
 fn main() -> ExitCode {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    runtime::allocator::configure();
     #[cfg(windows)]
     runtime::windows_timer::wake_within(1);
     let done = match Cli::parse().command {

@@ -1,6 +1,8 @@
 //! Starts, supervises and stops a server.
 
 pub(crate) mod admin_file;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+pub(crate) mod allocator;
 mod announcement;
 mod api;
 mod ban_file;
