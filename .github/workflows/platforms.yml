@@ -35,12 +35,14 @@ jobs:
           name: addon
           path: |
             target/package/synced_node-*.zip
+            !target/package/synced_node-*-linux-arm64.zip
             !target/package/*-symbols.zip
       - uses: actions/upload-artifact@v4
         with:
           name: servers-and-symbols
           path: |
             target/package/synced-*.zip
+            target/package/synced_node-*-linux-arm64.zip
             target/package/*-symbols.zip
 
   play:

@@ -5,7 +5,7 @@
 
 EXPORTS=$REPOSITORY/target/runs/exports
 
-# exports_check ARCHIVE
+# exports_check ARCHIVE ARCHIVE_FOR_LINUX_ARM64
 exports_check() {
   local libraries=$EXPORTS/addons/synced_node/bin manifest=$EXPORTS/demo/android/build/src/debug/AndroidManifest.xml
   rm -rf "$EXPORTS"
@@ -13,6 +13,7 @@ exports_check() {
   cp -R "$REPOSITORY/godot_project" "$EXPORTS/demo"
   rm -rf "$EXPORTS/demo/.godot"
   platforms_unpack "$1" "$EXPORTS"
+  platforms_unpack "$2" "$EXPORTS"
   "$REPOSITORY/scripts/import-project" "$EXPORTS/demo"
   exports_make_templates "$EXPORTS/data/godot/export_templates/$("$GODOT4_BIN" --version | grep -oE '^[0-9.]+[a-z]+[0-9]*' | tail -n 1)"
   exports_make_android_sdk "$EXPORTS/android-sdk"

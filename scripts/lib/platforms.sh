@@ -5,12 +5,13 @@
 
 ANDROID_PAGE=0x4000
 
-# test_platforms ARCHIVE: ARCHIVE is the addon's archive. The server archives are in the same
+# test_platforms ARCHIVE: ARCHIVE is the addon's archive. The other archives are in the same
 # directory.
 test_platforms() {
-  local archive=$1 unpacked=$REPOSITORY/target/runs/archive library servers platform
+  local archive=$1 arm64=${1%.zip}-linux-arm64.zip unpacked=$REPOSITORY/target/runs/archive library servers platform
   rm -rf "$unpacked"
   platforms_unpack "$archive" "$unpacked"
+  platforms_unpack "$arm64" "$unpacked"
   library=$unpacked/addons/synced_node/bin
   servers=$unpacked/servers
   for platform in windows linux linux-arm64 macos; do
@@ -23,9 +24,9 @@ test_platforms() {
   step "players for the servers" cargo build --locked --package synced-bench --bin synced-bench
   step "Linux x86_64: the server with a mod" platforms_serve "$servers/linux" ./synced
   step "Linux x86_64: two players from the archive" scripts/play-archive "$archive" "$GODOT4_BIN"
-  step "exports of the demo project" exports_check "$archive"
+  step "exports of the demo project" exports_check "$archive" "$arm64"
   optional_step "C#: the classes and the documentation's code" csharp_check
-  optional_step "Linux arm64: two players from the archive, under qemu" platforms_play_arm64 "$archive"
+  optional_step "Linux arm64: two players from the archive, under qemu" platforms_play_arm64 "$arm64"
   optional_step "Linux arm64: the server with a mod, and the sandbox's tests, under qemu" platforms_serve_arm64 "$servers/linux-arm64"
   optional_step "Windows: the library, QUIC and the sandbox in Wine" platforms_try_windows "$library/windows.x86_64/synced_node.dll"
   optional_step "Windows: the server with a mod, in Wine" platforms_serve_windows "$servers/windows"
