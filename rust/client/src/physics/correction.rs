@@ -1,7 +1,7 @@
 //! Smoothly corrects the local simulation of a body toward the authoritative simulation.
 
 use glam::{Quat, Vec3};
-use synced_protocol::{time::Micros, value::BodyState};
+use synced_protocol::{curve::rotation, time::Micros, value::BodyState};
 
 /// The time constant of a correction. About a third of the error remains after this time.
 const SMOOTHING: Micros = Micros::from_millis(80);
@@ -224,7 +224,7 @@ pub fn extrapolated(state: &BodyState, after: Micros) -> BodyState {
     let seconds = after.as_secs_f64() as f32;
     let offset = BodyOffset {
         distance: Vec3::from(state.linear_velocity) * seconds,
-        rotation: Quat::from_scaled_axis(Vec3::from(state.angular_velocity) * seconds),
+        rotation: rotation::exp(Vec3::from(state.angular_velocity) * seconds),
     };
     offset.applied_to(state)
 }
@@ -248,6 +248,15 @@ mod tests {
         let mut correction = BodyCorrection::default();
         correction.aim(here, there);
         std::iter::from_fn(|| correction.step(TICK)).collect()
+    }
+
+    #[test]
+    fn a_spin_that_has_almost_decayed_does_not_rotate_the_body() {
+        let state = BodyState {
+            angular_velocity: [3e-21, 5e-21, 0.0],
+            ..at(0.0, 0.0)
+        };
+        assert_eq!(extrapolated(&state, TICK).rotation, state.rotation);
     }
 
     #[test]
