@@ -73,7 +73,8 @@ fn cannot_bind(listen: &SocketAddr, source: &io::Error, f: &mut fmt::Formatter<'
     }
     write!(
         f,
-        "UDP port {} is already in use (listening on {listen}); stop the other program or choose another port",
+        "UDP port {} is already in use (listening on {listen}); \
+         stop the other server or hosting game, or choose another port",
         listen.port()
     )
 }
