@@ -139,6 +139,7 @@ impl<S: SystemUnderTest> Players<S> {
         let Some(logic) = &mut slot.logic else {
             return Ok(());
         };
+        let _span = ::tracing::error_span!("player", number = slot.number, us = now.0).entered();
         logic.handle(slot.clock.read(now), event);
         while let Some(output) = logic.poll_output() {
             if let Output::Frame { connection, bytes } = &output

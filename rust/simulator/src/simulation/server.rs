@@ -279,6 +279,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         }
         let now = env.now();
         hash_input(&mut env.report, now, self.host);
+        let _span = ::tracing::error_span!("server", id = self.host.0, us = now.0).entered();
         match (&mut self.logic, input) {
             (Some(logic), Input::Peer(event)) => logic.handle_peer(self.clock.read(now), event),
             (Some(logic), Input::Player(event)) => logic.handle(self.clock.read(now), event),
