@@ -11,6 +11,8 @@ use synced_protocol::{
 #[derive(Debug, Default)]
 pub(crate) struct ClusterView {
     term: Term,
+    /// The latest term in which a leader was reported.
+    led_term: Term,
     leader: Option<ServerId>,
     servers: Vec<ServerEntry>,
     /// Whether the list has changed since it was polled.
@@ -42,12 +44,21 @@ impl ClusterView {
         let leader = self.resolve_leader(message);
         let changed = (message.term, leader) != (self.term, self.leader);
         (self.term, self.leader) = (message.term, leader);
+        if message.leader.is_some() {
+            self.led_term = message.term;
+        }
         self.learn_servers(&message.servers);
         if changed {
             LeaderUpdate::Changed
         } else {
             LeaderUpdate::Unchanged
         }
+    }
+
+    /// Returns to `term`, unless a later term had a leader. A candidate that fails before it has
+    /// stored its new term leaves the other servers in the previous one.
+    pub(crate) fn forget_election_after(&mut self, term: Term) {
+        self.term = self.term.min(term.max(self.led_term));
     }
 
     /// Handles the servers that a server without a replica of the room names. Its term may be old,

@@ -45,7 +45,6 @@ impl Session {
             entry.pending_hellos = entry.pending_hellos.saturating_add(1);
             entry.deadline = None;
         }
-        self.replayed_until = LogIndex::ZERO;
         self.upstream.limit_rate(self.now, None);
         self.messenger.limit_rate(self.now, None);
         let deadline = self.now + self.answer_timeout();

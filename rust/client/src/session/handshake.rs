@@ -4,6 +4,7 @@ use bytes::Bytes;
 use synced_protocol::{
     control::{FirstFrame, PROTOCOL_VERSION, decode},
     hlc::HlcTimestamp,
+    id::LogIndex,
     identity::is_seq_base,
     link::{CloseCode, CloseReason, ConnectionId},
     message::{Leader, Refusal, ServerMessage, Welcome},
@@ -88,10 +89,8 @@ impl Session {
     }
 
     /// Handles a second welcome. This happens when an unprompted `Leader` message was mistaken for
-    /// the response to the first hello, so a second hello was sent. The stream restarts at the
-    /// second hello's cursor, although the replica has advanced since then.
+    /// the response to the first hello, so a second hello was sent.
     fn welcomed_again(&mut self, connection: ConnectionId, welcome: Welcome) {
-        self.replayed_until = self.log_index();
         let reason = CloseReason::ByUs(CloseCode::Done);
         self.discovery.failed(self.now, reason);
         self.welcomed(connection, welcome);
@@ -102,6 +101,7 @@ impl Session {
             self.protocol_error();
             return;
         }
+        self.cluster.forget_election_after(welcome.leader.term);
         if self.learn_leader(connection, &welcome.leader) == LeaderUpdate::Stale {
             self.decline(connection);
             return;
@@ -143,8 +143,12 @@ impl Session {
             self.send_message(connection, &request);
         }
         if welcome.resumed {
+            // The stream begins at the hello's cursor. The replica may have advanced since then,
+            // after a welcome for another hello.
+            self.replayed_until = self.log_index();
             self.session_up(connection, &welcome);
         } else {
+            self.replayed_until = LogIndex::ZERO;
             self.load_room(&welcome);
             self.phase = Phase::Joining(Box::new(Joining {
                 unverified: None,

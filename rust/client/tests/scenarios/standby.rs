@@ -132,6 +132,18 @@ impl ScriptedCluster {
     }
 }
 
+/// The welcome of a resumed player by a server at log index 22.
+fn resumed_at(leader: Leader) -> ServerMessage {
+    let ServerMessage::Welcome(welcome) = resumed(0) else {
+        panic!()
+    };
+    ServerMessage::Welcome(Welcome {
+        leader,
+        log_index: LogIndex(22),
+        ..welcome
+    })
+}
+
 fn requested_connections(script: &ScriptedServer) -> Vec<(ConnectionId, Target)> {
     let outputs = script.outputs.iter();
     let requested_connections = outputs.filter_map(|output| match output {
@@ -296,13 +308,21 @@ fn a_welcome_from_an_old_term_is_declined() {
         !cluster.sent_hello(third),
         "the second server also accepts players"
     );
-    let leader = leader_message(2, 4, Some(2));
-    let ServerMessage::Welcome(stale) = resumed(0) else {
-        panic!()
-    };
-    cluster.send(second, &ServerMessage::Welcome(Welcome { leader, ..stale }));
+    cluster.send(second, &resumed_at(leader_message(2, 4, Some(2))));
     assert_eq!(cluster.closed().last(), Some(&(second, CloseCode::Done)));
     assert_eq!(cluster.script.game.leaders.len(), 1);
+}
+
+#[test]
+fn a_welcome_is_accepted_although_a_candidate_has_announced_a_later_term() {
+    let mut cluster = ScriptedCluster::up();
+    let [second, third] = cluster.standbys;
+    cluster.lose_leader(second, leader_message(2, 4, Some(2)));
+    assert!(cluster.sent_hello(second));
+    cluster.send(third, &ServerMessage::Leader(leader_message(3, 5, None)));
+    cluster.send(second, &resumed_at(leader_message(2, 4, Some(2))));
+    assert_eq!(cluster.closed(), []);
+    assert_eq!(cluster.script.game.leaders.len(), 2);
 }
 
 #[test]
@@ -407,14 +427,7 @@ fn two_welcomes_are_accepted_after_two_hellos_on_one_connection() {
     cluster.script.now = cluster.script.now + ms(10);
     cluster.script.event(Event::Woken);
     assert!(cluster.sent_hello(second));
-    let ServerMessage::Welcome(welcome) = resumed(0) else {
-        panic!()
-    };
-    let welcome = ServerMessage::Welcome(Welcome {
-        leader: leader_message(2, 6, Some(2)),
-        log_index: LogIndex(22),
-        ..welcome
-    });
+    let welcome = resumed_at(leader_message(2, 6, Some(2)));
     for answer in [
         &welcome,
         &commit(21, spawn_cup(1)),
@@ -435,6 +448,37 @@ fn two_welcomes_are_accepted_after_two_hellos_on_one_connection() {
         Some(&malformed),
         "no hello was pending"
     );
+}
+
+#[test]
+fn a_late_welcome_may_repeat_the_commits_of_another_server() {
+    let mut cluster = ScriptedCluster::up();
+    let [second, third] = cluster.standbys;
+    cluster.lose_leader(second, leader_message(2, 4, Some(2)));
+    assert!(cluster.sent_hello(second));
+    // The second server sent this message before it received the hello.
+    cluster.send(second, &ServerMessage::Leader(leader_message(2, 5, None)));
+    let led_by_third = |from| leader_message(from, 5, Some(3));
+    cluster.send(third, &ServerMessage::Leader(led_by_third(3)));
+    cluster.script.now = cluster.script.now + ms(10);
+    cluster.script.event(Event::Woken);
+    assert!(cluster.sent_hello(third));
+    for (connection, message) in [
+        (third, resumed_at(led_by_third(3))),
+        (third, commit(21, spawn_cup(1))),
+        (third, ServerMessage::Leader(led_by_third(3))),
+        (second, resumed_at(led_by_third(2))),
+        (second, commit(21, spawn_cup(1))),
+        (
+            second,
+            commit(22, transaction(OTHER, 2, give(authored_cup().node, OTHER))),
+        ),
+    ] {
+        cluster.send(connection, &message);
+    }
+    let commits = cluster.script.game.commits.iter();
+    let committed: Vec<_> = commits.map(|end| end.log_index.0).collect();
+    assert_eq!(committed, [10, 21, 22]);
 }
 
 #[test]
