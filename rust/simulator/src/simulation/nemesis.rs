@@ -392,6 +392,7 @@ pub(super) fn end_all_faults<S: SystemUnderTest>(
     network.conditions_mut().delay_mean = Micros::ZERO;
     for host in hosts {
         cluster.server_mut(host).set_disk_delay(Micros::ZERO);
+        cluster.server_mut(host).correct_wall_clock(env.now());
         resume(env, cluster, host, u32::MAX)?;
         if cluster.server(host).is_enabled() && !cluster.server(host).is_running() {
             cluster.restart(env, host)?;

@@ -58,6 +58,8 @@ pub(super) struct SimulatedServer<S: SystemUnderTest> {
     /// Whether an entry of a new term was stored since the last check.
     began_term: bool,
     crash_point: Option<CrashPoint>,
+    /// Whether an output was dropped at the crash point, which makes the crash inevitable.
+    has_dropped_output: bool,
     /// The response to the operator's last request.
     response: Bytes,
     is_stopping: bool,
@@ -86,6 +88,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
             is_upgraded: false,
             began_term: false,
             crash_point: None,
+            has_dropped_output: false,
             response: Bytes::new(),
             is_stopping: false,
             is_enabled: host.0 <= plan.cluster.servers,
@@ -198,7 +201,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         for group in groups.iter().filter(|group| group.group == GROUP) {
             env.log.stored(self.replica, &group.entries);
         }
-        let wall_offset = (EPOCH + env.now()).shifted(self.wall_error_us) - now;
+        let wall_offset = self.wall(env.now()) - now;
         let logic = env.system.server(ServerBoot {
             consensus,
             groups,
@@ -238,6 +241,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         self.inbox.clear();
         self.deadline = None;
         self.crash_point = None;
+        self.has_dropped_output = false;
         env.scheduler.set_timer(self.host, None);
         env.transport.crash(&mut env.scheduler, self.host);
     }
@@ -324,6 +328,18 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         self.update_timer(scheduler);
     }
 
+    /// Undoes the jumps of the wall clock, as NTP or an operator does.
+    pub(super) fn correct_wall_clock(&mut self, now: Micros) {
+        let wall = self.wall(now);
+        if let Some(logic) = &mut self.logic {
+            S::notice_wall_clock(logic, self.clock.read(now), wall);
+        }
+    }
+
+    fn wall(&self, now: Micros) -> Micros {
+        (EPOCH + now).shifted(self.wall_error_us)
+    }
+
     pub(super) fn set_drift(&mut self, scheduler: &mut Scheduler, drift_ppm: i64) {
         self.clock.set_drift(scheduler.now(), drift_ppm);
         self.deadline = None;
@@ -357,7 +373,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     pub(super) fn reached_crash_point(&mut self, env: &Environment<S>) -> Option<CrashPoint> {
         let mut point = self.crash_point.filter(|_| env.injects_faults())?;
         let position = S::consensus(self.logic()?).position(point.group)?;
-        if position.last_led.is_none() {
+        if position.last_led.is_none() && !self.has_dropped_output {
             self.crash_point = None;
             return None;
         }
@@ -369,8 +385,11 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
 
     /// Returns whether the server crashes before it sends anything else to a peer, or to players.
     fn is_silenced(&mut self, env: &Environment<S>, peer: Option<HostId>) -> bool {
-        self.reached_crash_point(env)
-            .is_some_and(|point| !peer.map_or(point.sends, |peer| point.reaches(peer)))
+        let is_silenced = self
+            .reached_crash_point(env)
+            .is_some_and(|point| !peer.map_or(point.sends, |peer| point.reaches(peer)));
+        self.has_dropped_output |= is_silenced;
+        is_silenced
     }
 
     fn peer_output(
@@ -407,7 +426,8 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         let position = self
             .logic()
             .and_then(|logic| S::consensus(logic).position(write.group));
-        if position.is_some_and(|position| position.last_led.is_some()) {
+        if position.is_some_and(|position| position.last_led.is_some()) && !self.has_dropped_output
+        {
             let point = CrashPoint::choose(
                 &write,
                 &env.config.plan.crashes,

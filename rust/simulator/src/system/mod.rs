@@ -70,6 +70,8 @@ pub trait SystemUnderTest {
     }
     /// A server's session time, if the system has one.
     fn session_time(server: &Self::Server, now: Micros) -> Option<Micros>;
+    /// Tells a server the time of its wall clock, if the system uses it.
+    fn notice_wall_clock(_server: &mut Self::Server, _now: Micros, _wall: Micros) {}
     /// Returns whether a server accepts players at local time `now`.
     fn serves(server: &Self::Server, now: Micros) -> bool {
         Self::consensus(server).holds_lease(GROUP, now)

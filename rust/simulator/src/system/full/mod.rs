@@ -134,6 +134,10 @@ impl SystemUnderTest for FullSystem {
         Some(server.session_time(now))
     }
 
+    fn notice_wall_clock(server: &mut Self::Server, now: Micros, wall: Micros) {
+        server.notice_wall_clock(now, wall);
+    }
+
     fn serves(server: &Self::Server, now: Micros) -> bool {
         server.serves(now)
     }

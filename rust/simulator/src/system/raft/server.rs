@@ -117,10 +117,8 @@ impl RaftServer {
         while let Some((_, event)) = self.consensus.poll_event() {
             match event {
                 RaftEvent::Committed { index, data, .. } => self.committed(index, &data),
-                RaftEvent::Restored { index, parts } => {
-                    let state = parts.first().and_then(|part| ListState::decode(part));
-                    self.state = state.unwrap_or_default();
-                    self.applied = index;
+                RaftEvent::Restored { parts, .. } => {
+                    (self.applied, self.state) = decode_snapshot(&parts).unwrap_or_default();
                 }
                 RaftEvent::Leading { .. } => self.leads = true,
                 RaftEvent::Following { .. } => {
@@ -131,7 +129,7 @@ impl RaftServer {
                 }
                 RaftEvent::MembersChanged(_) | RaftEvent::SnapshotOffered { .. } => {}
                 RaftEvent::SnapshotWanted => {
-                    let parts = vec![self.state.encode()];
+                    let parts = encode_snapshot(self.applied, &self.state);
                     self.consensus.snapshot(GROUP, self.applied, parts);
                 }
             }
@@ -204,6 +202,20 @@ impl RaftServer {
             });
         }
     }
+}
+
+/// A snapshot includes the index of the last command, because Raft's index of the snapshot may be
+/// that of a later entry of its own, which differs between servers.
+fn encode_snapshot(applied: LogIndex, state: &ListState) -> Vec<Bytes> {
+    vec![applied.0.to_le_bytes().to_vec().into(), state.encode()]
+}
+
+fn decode_snapshot(parts: &[Bytes]) -> Option<(LogIndex, ListState)> {
+    let [applied, state] = parts else {
+        return None;
+    };
+    let applied = LogIndex(u64::from_le_bytes(*applied.first_chunk()?));
+    Some((applied, ListState::decode(state)?))
 }
 
 impl Logic for RaftServer {
