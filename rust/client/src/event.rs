@@ -198,7 +198,8 @@ pub enum SessionEvent {
     },
 
     /// The client missed more commits than the server buffers. The preceding commit contained their
-    /// combined result, but their calls are lost.
+    /// combined result, but their calls are lost. The event also reports a call on a node that
+    /// the replica lacks until a pending repair arrives.
     CommitsSkipped,
     /// One of this player's proposals was decided while the client was disconnected, and its
     /// outcome is unknown. If it was confirmed, the preceding events already include its changes.

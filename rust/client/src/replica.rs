@@ -50,6 +50,14 @@ impl UpdateParts {
     }
 }
 
+/// Whether the replica could deliver the calls of an update.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Calls {
+    Delivered,
+    /// A call to this player was dropped, because the replica lacks its node.
+    Dropped,
+}
+
 /// Applies an update behind its `earlier` frames, and emits its events for the player `me`. The
 /// effects remain in `effects` for other components.
 ///
@@ -61,10 +69,11 @@ pub(crate) fn apply(
     areas: &mut Areas,
     effects: &mut Vec<Effect>,
     events: &mut EventQueue,
-) -> Result<(), Diverged> {
+) -> Result<Calls, Diverged> {
     effects.clear();
     world.begin_update(update.log_index);
 
+    let mut calls = Calls::Delivered;
     for change in earlier.into_changes().chain(update.changes) {
         match (change, update.cause) {
             (ViewChange::Recall { copy, first, count }, Cause::Range) => {
@@ -85,6 +94,17 @@ pub(crate) fn apply(
                 if let (ViewChange::Leave(unit), Cause::Range) = (&change, cause) {
                     areas.keep(world, *unit);
                 }
+                if let ViewChange::Call {
+                    node,
+                    caller,
+                    receivers,
+                    ..
+                } = &change
+                    && receivers.include(me, *caller)
+                    && world.node(*node).is_none()
+                {
+                    calls = Calls::Dropped;
+                }
                 apply_change(world, change, me, effects, events)?;
             }
         }
@@ -93,7 +113,7 @@ pub(crate) fn apply(
         areas.entered(*node);
     }
     areas.end_update();
-    Ok(())
+    Ok(calls)
 }
 
 fn apply_change(

@@ -131,20 +131,23 @@ impl Session {
         let Some(world) = &mut self.replica else {
             return false;
         };
-        if replica::apply(
+        let Ok(calls) = replica::apply(
             world,
             update,
             me,
             &mut self.areas,
             &mut self.effects,
             &mut self.events,
-        )
-        .is_err()
-        {
+        ) else {
             return false;
-        }
+        };
         self.after_commit(&end);
         self.emit(SessionEvent::CommitEnd(end));
+        // After a failover, the new server may assume that the replica has a node at the edge of
+        // the range. The repair brings the node, but not its calls.
+        if calls == replica::Calls::Dropped && self.repairs.is_requested() {
+            self.emit(SessionEvent::CommitsSkipped);
+        }
         true
     }
 

@@ -14,6 +14,7 @@ use synced_protocol::{
     link::{CloseCode, CloseReason, Event},
     message::{NodeEntry, Resume, ServerMessage, SnapshotPart, Welcome},
     mutation::{Limit, Mutation, Receivers, Rejection},
+    sketch::Occasion,
     time::Micros,
     value::Value,
 };
@@ -194,4 +195,26 @@ fn an_oversized_proposal_is_rejected_locally_without_a_sequence_gap() {
         script.game.decisions[&ClientSeq(2)],
         Decision::Rejected(Rejection::TooMany)
     );
+}
+
+#[test]
+fn a_call_that_arrives_before_the_repair_of_its_node_is_reported_as_skipped() {
+    let call = |log_index| {
+        let call = Mutation::Call {
+            node: authored_cup().node,
+            method: "ring".into(),
+            arguments: Vec::new(),
+            receivers: Receivers::Everyone,
+        };
+        commit(log_index, transaction(OTHER, log_index, call))
+    };
+    let mut script = ScriptedServer::up();
+    script.send(&call(11));
+    assert_eq!(script.game.skips, 0, "the node is merely out of range");
+    script.send(&ServerMessage::Digest {
+        digest: 1,
+        occasion: Occasion::Resume,
+    });
+    script.send(&call(12));
+    assert_eq!((script.game.skips, script.closed_with()), (1, None));
 }

@@ -88,7 +88,7 @@ pub(super) fn server_changed(session: &SessionHandle, server: ServerId) {
 pub(super) fn changes_skipped(session: &SessionHandle) {
     if !session.has_listeners("changes_skipped") {
         godot_warn!(
-            "SyncedSession: this client missed more changes while disconnected than the server buffers. Nodes and properties are up to date, but the RPCs from that time are lost. Connect changes_skipped to handle this"
+            "SyncedSession: this client missed changes while it reconnected. Nodes and properties are brought up to date, but the RPCs from that time are lost. Connect changes_skipped to handle this"
         );
     }
     session.emit("changes_skipped", &[]);

@@ -202,7 +202,8 @@ impl SyncedSession {
 
     /// Emitted when this player reconnects after missing more changes than the server buffers
     /// (16,384 changes or 8 MB). Nodes, owners and properties are up to date, but the calls made in
-    /// the meantime are skipped, as they are for a late joiner.
+    /// the meantime are skipped, as they are for a late joiner. Also emitted if, directly after a
+    /// change of servers, a call precedes a node at the edge of its visibility radius.
     #[signal]
     pub(crate) fn changes_skipped();
 
