@@ -134,6 +134,8 @@ cross_cargo() {
   shift 2
   name=$(echo "$target" | tr '[:lower:]-' '[:upper:]_')
   flags="--remap-path-prefix=$REPOSITORY=/synced-node --remap-path-prefix=$CROSS_TARGET=/synced-node/target/platforms --remap-path-prefix=${CARGO_HOME:-$HOME/.cargo}=/cargo"
+  # The assertions of libopus contain the names of its files.
+  export "CFLAGS_${target//-/_}=-ffile-prefix-map=${CARGO_HOME:-$HOME/.cargo}=/cargo"
   # With ZIG_PATH, cargo-zigbuild would prefer any installed version of the ziglang Python package.
   export PATH=$CROSS/bin:$PATH CARGO_ZIGBUILD_ZIG_COMMAND=$ZIG ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache
   export CARGO_INCREMENTAL=0 CARGO_TARGET_DIR=$CROSS_TARGET CARGO_PROFILE_DIST_STRIP=none
