@@ -145,7 +145,9 @@ fn without_host_rights_the_first_player_declares_distant_nodes_and_a_2d_camera_f
     let mut ann = session.join("ann", "views")?;
     ann.until("misses(\"Post\") and misses(\"Post/Sign\") and is_settled()")?;
     let mut ben = session.open("ben", "views")?;
-    ben.run("world.get_node(\"Camera\").free()\nvar camera := Camera2D.new(); camera.position.x = 9200; world.add_child(camera); await seconds(0.1)\n\
+    // Godot's group calls skip a node that has the address of one freed in the same frame. Such a
+    // camera would never become current, so the new one is created first.
+    ben.run("var camera := Camera2D.new(); camera.position.x = 9200; world.get_node(\"Camera\").free(); world.add_child(camera); await seconds(0.1)\n\
     SyncedSession.session_joined.connect(func(_id): world.set_meta(\"at_join\", sees(\"Post/Sign\") and misses(\"Marker\")))")?;
     session.connect(&mut ben)?;
     assert!(ben.get::<bool>("world.get_meta(\"at_join\")")?);
