@@ -22,8 +22,9 @@ use super::{Sharing, recording::Recording};
 /// The project that the players run.
 const PROJECT: &str = "tests/godot/physics";
 const PLAYERS: [&str; 4] = ["ann", "ben", "cid", "dot"];
-/// The timeout for all crates to come to rest.
-const REST_TIME_MAX: Duration = Duration::from_secs(60);
+/// The timeout for all crates to come to rest. A tower that was touched can sway for more than a
+/// minute before Godot Physics lets it sleep.
+const REST_TIME_MAX: Duration = Duration::from_secs(240);
 
 /// The players and their relays. With `MultiplayerSynchronizer`, the first player hosts and has no
 /// relay.
