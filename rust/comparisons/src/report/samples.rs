@@ -77,7 +77,7 @@ impl RunSettings {
 /// Formats the settings for readers, as in `players 100, servers 5`.
 impl fmt::Display for RunSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0.replace('=', " ").replace(';', ", "))
+        f.write_str(&self.0.replace(['=', '_'], " ").replace(';', ", "))
     }
 }
 
