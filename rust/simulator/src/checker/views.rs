@@ -47,7 +47,7 @@ pub fn check_evidence(
     if let Some(what) = history
         .world_at(index)
         .filter(|_| !evidence.awaits_repair)
-        .and_then(|world| difference(world, player, replica))
+        .and_then(|world| difference(world, player, replica, evidence.replayed_until))
     {
         return Err(Violation::new(
             Invariant::SameState,
@@ -74,7 +74,7 @@ pub fn unfinished_view(
         should_be_in_range(world, witness, node)
             .is_some_and(|should| should != replica.node(node.id()).is_some())
     });
-    difference(world, player, replica)
+    difference(world, player, replica, LogIndex::ZERO)
         .or(calls.err().map(|violation| violation.what))
         .or(misplaced.map(|node| format!("the range of {player} is wrong about {}", node.id())))
 }
@@ -146,9 +146,18 @@ fn check_calls(
 
 /// Compares a replica with the filtered world. The replica decides which nodes are in range,
 /// because that depends on the timing of the network.
-fn difference(world: &World, player: PlayerId, replica: &World) -> Option<String> {
+fn difference(
+    world: &World,
+    player: PlayerId,
+    replica: &World,
+    replayed_until: LogIndex,
+) -> Option<String> {
+    // A replay does not know which units the client holds, and can bring the root of a unit without
+    // the rest. The digest that follows the replay then starts a repair.
+    let is_replaying = world.log_index() <= replayed_until;
     let expected = world.view(|node| match unit_of(world, node) {
         Some(unit) if replica.node(unit).is_none() => Sight::Hidden,
+        Some(_) if is_replaying && replica.node(node).is_none() => Sight::Hidden,
         _ => world.sight(player, node),
     });
     (expected.digest() != replica.digest()).then(|| {

@@ -2,8 +2,10 @@
 
 use synced_client::event::SessionEvent;
 use synced_protocol::{
+    control::{FirstFrame, decode, decode_first},
     id::{LogIndex, PlayerId},
     link::{CloseCode, Event, Output},
+    message::ServerMessage,
     value::Value,
     view::Observers,
 };
@@ -28,6 +30,8 @@ pub struct Evidence {
     pub has_refused: bool,
     /// Whether the client knows that its replica differs, and has asked for a repair.
     pub awaits_repair: bool,
+    /// The last commit that a server has replayed after a resume.
+    pub replayed_until: LogIndex,
 }
 
 /// The evidence of one player, and how far it has been checked.
@@ -56,6 +60,13 @@ impl Witness {
             self.evidence
                 .markers
                 .extend(Marker::find_all(bytes).map(|marker| (marker, is_datagram)));
+        }
+        if let Event::Frame { bytes, .. } = event
+            && let Ok(FirstFrame::SameVersion(ServerMessage::Welcome(welcome))) =
+                decode_first(bytes).or_else(|_| decode(bytes).map(FirstFrame::SameVersion))
+            && welcome.resumed
+        {
+            self.evidence.replayed_until = self.evidence.replayed_until.max(welcome.log_index);
         }
     }
 
@@ -116,6 +127,7 @@ impl Witness {
         }
         let next = Evidence {
             player: self.evidence.player,
+            replayed_until: self.evidence.replayed_until,
             ..Evidence::default()
         };
         (
