@@ -139,12 +139,13 @@ fn decide(in_progress: usize, unvalidated_max: usize, validated: bool) -> Incomi
 mod tests {
     use std::time::Duration;
 
+    use quinn::EndpointConfig;
     use tokio::sync::{mpsc, oneshot};
 
     use super::*;
     use crate::{
         ServedCertificate, ServerIdentity, Trust, connection::policy::PEER_POLICY,
-        players::quic_config, tls::trust::TrustPolicy,
+        players::quic_config, socket::bound::BoundSocket, tls::trust::TrustPolicy,
     };
 
     #[tokio::test]
@@ -152,7 +153,9 @@ mod tests {
         let listen = "127.0.0.1:0".parse().unwrap();
         let certificate = ServedCertificate::new(&ServerIdentity::self_signed().unwrap());
         let config = quic_config::server_config(certificate, true, false).unwrap();
-        let server = Endpoint::server(config, listen).unwrap();
+        let socket = || BoundSocket::at(listen, None).unwrap();
+        let server = socket().server_endpoint(EndpointConfig::default(), config, Ok);
+        let server = server.unwrap();
         let address = server.local_addr().unwrap();
         let slots = ConnectionSlots::new(limits::PEER_CONNECTIONS_MAX);
         let (started, mut starts) = mpsc::unbounded_channel();
@@ -172,7 +175,7 @@ mod tests {
         let trust = TrustPolicy::new(&Trust::default(), None).unwrap();
         let config =
             quic_config::client_config(trust.verifier(address.ip()).unwrap(), true).unwrap();
-        let client = Endpoint::client(listen).unwrap();
+        let client = socket().client_endpoint(EndpointConfig::default()).unwrap();
         let (mut attempts, mut handshakes) = (Vec::new(), VecDeque::new());
         for _ in 0..2 * limits::PEER_CONNECTIONS_MAX {
             let attempt = client.connect_with(config.clone(), address, "localhost");
