@@ -14,9 +14,17 @@ pub struct Simulator {
     /// The last log index before the player's interaction began. Zero if the body moves without any
     /// interaction.
     pub since: LogIndex,
-    /// The simulating player, or [`PlayerId::SERVER`] if the body is at rest and nobody simulates
-    /// it.
+    /// The simulating player, or [`PlayerId::SERVER`] if nobody simulates the body.
     pub player: PlayerId,
+}
+
+impl Simulator {
+    /// Marks a body whose simulator or owner left before it came to rest. Its confirmed pose may be
+    /// in mid-air, so a player has to resume the simulation. A resting body has the default value.
+    pub const INTERRUPTED: Self = Self {
+        since: LogIndex(1),
+        player: PlayerId::SERVER,
+    };
 }
 
 /// The grounds on which a player claims simulation authority. They determine whether the claim
@@ -54,6 +62,7 @@ impl SimulationClaim {
         };
         match self {
             Self::Touch { since: begun } => since(begun),
+            Self::Contact { since: begun } if current == Simulator::INTERRUPTED => since(begun),
             Self::Contact { since: begun } => since(begun).max(current),
             Self::Takeover { from } if from == current.player => Simulator { player, ..current },
             Self::Takeover { .. } => current,
@@ -96,6 +105,12 @@ mod tests {
         ] {
             assert_eq!(claim(contact, current) != current, taken, "{current:?}");
         }
+    }
+
+    #[test]
+    fn any_contact_takes_an_interrupted_body() {
+        let contact = SimulationClaim::Contact { since: LogIndex(0) };
+        assert_eq!(claim(contact, Simulator::INTERRUPTED), simulator(0, 2));
     }
 
     #[test]

@@ -156,6 +156,28 @@ fn a_thrown_ball_keeps_flying_when_its_thrower_is_killed() -> Outcome {
 }
 
 #[test]
+fn a_ball_that_the_last_player_threw_or_held_falls_for_the_next_one() -> Outcome {
+    let session = GameSession::begin_dedicated("physics-interrupted")?;
+    let has_fallen = |x| format!("thing(\"Ball\").position.distance_to(Vector3({x}, 0, 0)) < 0.5");
+    let mut ann = session.join("ann", "tower")?;
+    hold_still(&mut ann, "Vector3(-6, 3, 0)")?;
+    ann.run("thing(\"Ball\").freeze = false")?;
+    throw(&mut ann, "Vector3(-6, 3, 0)", "Vector3(0, 90, 0)")?;
+    ann.until("thing(\"Ball\").position.y > 4.0 and synced(\"Ball\").get_owner_id() == 0")?;
+    ann.quit()?;
+    let mut ben = session.join("ben", "tower")?;
+    ben.until(&has_fallen(-6))?;
+    hold_still(&mut ben, "Vector3(-9, 3, 0)")?;
+    ben.quit()?;
+    let mut both = session.join_all(["cid", "dan"], "tower")?;
+    for player in &mut both {
+        player.until(&has_fallen(-9))?;
+    }
+    wait_for_identical_rest(&mut both)?;
+    session.end(both)
+}
+
+#[test]
 fn a_thrown_ball_falls_no_matter_which_player_pauses() -> Outcome {
     let session = GameSession::begin("physics-paused")?;
     let mut both = session.join_all(["ann", "ben"], "tower")?;
@@ -455,6 +477,18 @@ fn throw(player: &mut Player, from: &str, velocity: &str) -> Outcome {
     player.run(&format!(
         "synced(\"Ball\").request_ownership(); thing(\"Ball\").position = {from}; thing(\"Ball\").linear_velocity = {velocity}; \
          synced(\"Ball\").release_ownership()"
+    ))
+}
+
+/// Holds the ball at a position until that pose is confirmed.
+fn hold_still(player: &mut Player, position: &str) -> Outcome {
+    player.run(&format!(
+        "var ball: SyncedNode = synced(\"Ball\")
+ball.request_ownership(); thing(\"Ball\").freeze = true
+while ball.is_pending(): await player.get_tree().process_frame
+var version := ball.get_property_version(\"transform\")
+thing(\"Ball\").position = {position}
+while ball.get_property_version(\"transform\") == version: await player.get_tree().process_frame"
     ))
 }
 

@@ -7,6 +7,7 @@ use synced_client::event::SpawnedNode;
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     mutation::ParentRef,
+    simulation::Simulator,
     value::Value,
 };
 use synced_transport::clock;
@@ -336,7 +337,7 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
         state.replicated_mut().confirm(id);
         state.replicated_mut().set_audience(id, audience);
         state.replicated_mut().set_location(id, location);
-        if simulator.player != PlayerId::SERVER {
+        if simulator != Simulator::default() {
             state.set_simulator(id, simulator, clock::now());
         }
         let node = state.replicated().get(id);

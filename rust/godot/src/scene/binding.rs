@@ -1,7 +1,10 @@
 //! Binds `SyncedNode`s in the scene to nodes of the session.
 
 use godot::{classes::Node, prelude::*};
-use synced_protocol::id::{LogIndex, NodeId, PlayerId};
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId},
+    simulation::Simulator,
+};
 use synced_transport::clock;
 
 use super::{
@@ -323,7 +326,7 @@ fn attach(
     let is_held = replicated.owner() != PlayerId::SERVER;
     let is_governed = parts.roster.governs(me, replicated.spawn().policy);
     let is_at_rest =
-        replicated.is_confirmed() && (is_held || replicated.simulator().player == PlayerId::SERVER);
+        replicated.is_confirmed() && (is_held || replicated.simulator() == Simulator::default());
     // The simulator's updates were not tracked while the node was outside the scene, so restart the
     // simulator's timeout.
     parts

@@ -382,6 +382,10 @@ impl World {
                 }
                 Some(false) => {
                     transaction::change_owner(&mut self.tree, node, PlayerId::SERVER, effects)?;
+                    if self.tree.get(node)?.is_body() {
+                        let to = Simulator::INTERRUPTED;
+                        transaction::change_simulator(&mut self.tree, node, to, effects)?;
+                    }
                 }
                 // The node was already despawned with an ancestor.
                 None => {}
@@ -449,7 +453,7 @@ impl World {
     ) -> Result<(), Rejection> {
         for node in self.nodes_where(|node| node.simulator().player == player && stops(self, node))
         {
-            transaction::change_simulator(&mut self.tree, node, Simulator::default(), effects)?;
+            transaction::change_simulator(&mut self.tree, node, Simulator::INTERRUPTED, effects)?;
         }
         self.tree.commit();
         Ok(())

@@ -7,7 +7,6 @@ use synced_protocol::{
     limits::MAX_FRAME_BYTES,
     message::NetworkHash,
     replica::PlayerRecord,
-    simulation::Simulator,
     time::Micros,
 };
 
@@ -124,7 +123,6 @@ impl World {
             part.log_index = log_index;
             for node in &mut part.nodes {
                 node.versions.fill(log_index);
-                node.simulator = Simulator::default();
             }
             reader.add(part)?;
         }

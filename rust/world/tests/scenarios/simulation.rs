@@ -6,7 +6,7 @@ use synced_protocol::{
     simulation::{SimulationClaim, Simulator},
     value::Value,
 };
-use synced_world::{ApplyOutcome::Applied, Effect};
+use synced_world::{ApplyOutcome::Applied, Effect, World};
 
 use crate::common::{
     A, B, HOST, OWNED, SERVER, Session, authored, despawn, give, property, set, spawn,
@@ -156,14 +156,23 @@ fn a_grab_takes_a_body_from_its_simulator() {
 }
 
 #[test]
-fn nobody_simulates_the_bodies_of_a_player_who_left() {
+fn a_body_is_interrupted_from_its_players_departure_until_it_rests() {
     let (mut session, node) = with_crate(OWNED);
-    session.must(A, simulate(node));
-    assert_eq!(session.leave(A), Ok(Applied));
-    assert_eq!(simulator(&session, node), SERVER);
-    session.must(B, give(node, B));
-    assert_eq!(session.leave(B), Ok(Applied));
-    assert_eq!(simulator(&session, node), SERVER);
+    let of = |world: &World| world.node(node).unwrap().simulator();
+    for (player, taking) in [(A, simulate(node)), (B, give(node, B))] {
+        session.must(player, taking);
+        let restored = session.world.clone().continuing(&session.world).unwrap();
+        assert_eq!(of(&restored), Simulator::INTERRUPTED);
+        assert_eq!(session.leave(player), Ok(Applied));
+        assert_eq!(of(&session.world), Simulator::INTERRUPTED);
+    }
+    session.must(
+        HOST,
+        claim(node, SimulationClaim::Takeover { from: SERVER }),
+    );
+    session.must(HOST, move_to(node));
+    assert_eq!(session.leave(HOST), Ok(Applied));
+    assert_eq!(of(&session.world), Simulator::default());
 }
 
 #[test]

@@ -5,10 +5,14 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
+    mutation::Access,
     time::Micros,
 };
 
-use crate::{scene::view, state::SessionState};
+use crate::{
+    scene::view,
+    state::{SceneNode, SessionState, SharedBody},
+};
 
 /// The width of the edge of a view, in meters. It is at most half of the radius.
 const EDGE_WIDTH: f32 = 2.0;
@@ -25,24 +29,8 @@ pub(super) enum Remedy {
 pub(super) fn remedy(state: &SessionState, id: NodeId, now: Micros) -> Option<Remedy> {
     let node = state.scene().alive(id)?;
     let body = node.body()?;
-    let (radius, is_private) =
-        state
-            .replicated()
-            .ancestry(id)
-            .fold((None, false), |(radius, is_private), above| {
-                let visibility = above.visibility();
-                (
-                    visibility.radius().or(radius),
-                    is_private || !visibility.is_public,
-                )
-            });
-    let is_at_edge = radius.is_some_and(|radius| {
-        !view::is_complete(state)
-            && !state
-                .view()
-                .is_near(node.root(), radius - EDGE_WIDTH.min(radius / 2.0))
-    });
-    if is_at_edge && body.has_slipped(now) {
+    let (radius, is_private) = restrictions(state, id);
+    if is_at_edge(state, node, radius) && body.has_slipped(now) {
         return Some(Remedy::PutBack);
     }
     // Without host rights, the first player may not see the body, so everyone who does steps in.
@@ -50,4 +38,34 @@ pub(super) fn remedy(state: &SessionState, id: NodeId, now: Micros) -> Option<Re
         (radius.is_some() || is_private) && state.roster().acting_host() == PlayerId::SERVER;
     let is_first = state.roster().simulators().next() == Some(state.connection().me());
     (is_first || is_unattended || body.is_pushed_here(now)).then_some(Remedy::Simulate)
+}
+
+/// Returns an interrupted body if this player may simulate it, and sees what could support it.
+pub(super) fn resumable(state: &SessionState, id: NodeId) -> Option<&SharedBody> {
+    let node = state.scene().alive(id)?;
+    let may_simulate = node.config().policy.write == Access::Owner || state.may_write(id);
+    let (radius, _) = restrictions(state, id);
+    node.body()
+        .filter(|_| may_simulate && !is_at_edge(state, node, radius))
+}
+
+/// Returns the radius within which a node is visible, and whether the node is private.
+fn restrictions(state: &SessionState, id: NodeId) -> (Option<f32>, bool) {
+    let ancestry = state.replicated().ancestry(id);
+    ancestry.fold((None, false), |(radius, is_private), above| {
+        let visibility = above.visibility();
+        (
+            visibility.radius().or(radius),
+            is_private || !visibility.is_public,
+        )
+    })
+}
+
+fn is_at_edge(state: &SessionState, node: &SceneNode, radius: Option<f32>) -> bool {
+    radius.is_some_and(|radius| {
+        !view::is_complete(state)
+            && !state
+                .view()
+                .is_near(node.root(), radius - EDGE_WIDTH.min(radius / 2.0))
+    })
 }

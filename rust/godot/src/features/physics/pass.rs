@@ -43,6 +43,8 @@ pub(crate) struct PhysicsPass {
     claims: Vec<(NodeId, SimulationClaim)>,
     /// Bodies that move although nobody simulates them.
     abandoned: Vec<NodeId>,
+    /// Bodies whose interrupted simulation is this player's to resume.
+    interrupted: Vec<NodeId>,
     /// This player's bodies that have come to rest.
     rested: Vec<NodeId>,
     /// Bodies that must be moved to their confirmed pose.
@@ -166,7 +168,15 @@ impl PhysicsPass {
                     }
                     true
                 }
-                BodyRole::Free => is_abandoned,
+                BodyRole::Free => {
+                    if ownership.is_interrupted() && body.is_simulated() && !body.is_held_still() {
+                        let silence = now.since(body.role_changed_at());
+                        if takes_over(me, PlayerId::SERVER, silence, parts.roster.simulators()) {
+                            self.interrupted.push(id);
+                        }
+                    }
+                    is_abandoned
+                }
                 BodyRole::Own | BodyRole::Owned(_) => continue,
             };
             self.touch
@@ -183,17 +193,22 @@ impl PhysicsPass {
         }
     }
 
-    /// Claims the bodies that this player touches, and abandoned bodies.
+    /// Claims the bodies that this player touches, and abandoned and interrupted bodies.
     fn claim(&mut self, state: &mut SessionState, now: Micros) {
+        let takeover = SimulationClaim::Takeover {
+            from: PlayerId::SERVER,
+        };
         self.touch.claim(state, now, &mut self.claims);
+        for id in self.interrupted.drain(..) {
+            if let Some(body) = edge::resumable(state, id) {
+                // The body may be asleep at a confirmed pose in mid-air.
+                body.engine_body().set_sleeping(false);
+                self.claims.push((id, takeover));
+            }
+        }
         for id in self.abandoned.drain(..) {
             match edge::remedy(state, id, now) {
-                Some(Remedy::Simulate) => self.claims.push((
-                    id,
-                    SimulationClaim::Takeover {
-                        from: PlayerId::SERVER,
-                    },
-                )),
+                Some(Remedy::Simulate) => self.claims.push((id, takeover)),
                 Some(Remedy::PutBack) if self.claims.iter().all(|(claimed, _)| *claimed != id) => {
                     if let Some(body) = state.scene_mut().get_mut(id).and_then(SceneNode::body_mut)
                     {

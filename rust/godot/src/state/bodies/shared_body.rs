@@ -44,6 +44,8 @@ pub(crate) struct SharedBody {
     /// The live property whose stream carries the body's state.
     property: PropertyId,
     role: BodyRole,
+    /// The local time at which the role last changed.
+    role_changed_at: Micros,
     is_vehicle: bool,
     /// Whether the body is frozen locally because another player holds it.
     is_frozen_here: bool,
@@ -151,6 +153,7 @@ impl SharedBody {
         Some(Self {
             property: PropertyId(u8::try_from(property?).ok()?),
             role: BodyRole::Free,
+            role_changed_at: Micros::ZERO,
             is_vehicle: root.is_class("VehicleBody3D"),
             is_frozen_here: false,
             is_taken: false,
@@ -234,6 +237,10 @@ impl SharedBody {
 
     pub(crate) const fn lost_at(&self) -> Micros {
         self.lost_at
+    }
+
+    pub(crate) const fn role_changed_at(&self) -> Micros {
+        self.role_changed_at
     }
 
     pub(crate) fn contacts(&self, contacts: &mut Vec<InstanceId>) {
@@ -474,6 +481,7 @@ impl SharedBody {
 
     fn change_role(&mut self, role: BodyRole, now: Micros) {
         let before = std::mem::replace(&mut self.role, role);
+        self.role_changed_at = now;
         if before == BodyRole::Own {
             self.lost_at = now;
             self.mark = TeleportMark::default();

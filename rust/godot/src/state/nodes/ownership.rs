@@ -165,6 +165,11 @@ impl NodeOwnership {
             && matches!(policy.transfer, Transfer::WhenFree | Transfer::Always)
     }
 
+    /// Whether the unowned body is waiting for a player to resume its simulation.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.simulator() == Simulator::INTERRUPTED
+    }
+
     /// Whether a node's policy lets this player write it.
     pub(crate) fn may_write(&self, policy: Policy, me: Myself<'_>) -> bool {
         let is_free = self.owner == PlayerId::SERVER;
