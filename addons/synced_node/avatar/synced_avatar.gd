@@ -20,7 +20,8 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 ## current camera.
 @export var follow: Node3D
 ## If not [code]0[/code], the players start on a circle of this radius and face its center, which is
-## where the scene has the camera or the [XROrigin3D]. That node is moved. Leave it at
+## where the scene has the camera or the [XROrigin3D]. That node is moved. The place follows from the
+## player's id, so a newcomer does not take the place of a player who has left. Leave it at
 ## [code]0[/code] if your game places its players.
 @export_range(0.0, 10.0, 0.1, "or_greater", "suffix:m") var circle_radius := 0.0
 ## The key that calls [method wave].

@@ -87,7 +87,9 @@ fn assert_throw_is_seen(thrower: &mut Player, watcher: &mut Player) -> Outcome {
          player.get_viewport().push_input(event)",
     )?;
     // A cup that is only dropped lands beside the table, below the hand.
-    watcher.until(&format!("{OTHER}.head.to_local({cup}).z < -0.8"))
+    watcher.until(&format!(
+        "{OTHER}.head.to_local({cup}).z < -0.8 and {cup}.y > 1.0 and world.get_node(\"Cup\").sleeping"
+    ))
 }
 
 #[test]
@@ -172,7 +174,7 @@ fn the_guides_friends_meet_by_an_invite_and_throw_a_cup_in_a_room() -> Outcome {
     for player in [&mut cat, &mut dan] {
         sees(player, &["cat", "dan"])?;
         player.run(&format!(
-            "var table: Node = load(\"res://docs/table.tscn\").instantiate()\n\
+            "var table: Node = load(\"res://addons/synced_node/tutorial/table.tscn\").instantiate()\n\
              var cup: Node = load(\"res://docs/cup.tscn\").instantiate()\n\
              world.add_child(table)\nworld.add_child(scripted(cup, {cup:?}))"
         ))?;
