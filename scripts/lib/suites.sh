@@ -5,28 +5,28 @@
 # All crates except synced-comparisons, which only --full compiles.
 TESTED=(--workspace --exclude synced-comparisons --locked)
 
-END_TO_END='package(synced-tests)'
-XR_TOOLS='binary_id(synced-tests::xr_tools)'
+END_TO_END='(package(synced-e2e) or package(synced-harness))'
+XR_TOOLS='binary_id(synced-e2e::xr_tools)'
 # These #[ignore] tests are helpers that other tests start as child processes.
 CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::log_is_full)
   or test(=full_disk::snapshot_has_no_space))'
 # Other tests would disturb these, so each runs once, on its own. Most return Failure::inconclusive
 # on a busy machine.
-QUICK_MEASUREMENTS='binary_id(synced-tests::xr) and test(/^capture::/)'
-SLOW_MEASUREMENTS='(binary_id(synced-tests::hands) and test(/^(comparison|headset|marks)::/))
-  or (binary_id(synced-tests::xr) and test(/^samples::samples_are_fresh/))
-  or (binary_id(synced-tests::godot) and test(/^trajectory::the_playout_delay_follows_jitter/))
-  or (binary_id(synced-tests::network) and test(/^(hostile_set::|soak::nothing)/))'
+QUICK_MEASUREMENTS='binary_id(synced-e2e::xr) and test(/^capture::/)'
+SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|marks)::/))
+  or (binary_id(synced-e2e::xr) and test(/^samples::samples_are_fresh/))
+  or (binary_id(synced-e2e::godot) and test(/^trajectory::the_playout_delay_follows_jitter/))
+  or (binary_id(synced-e2e::network) and test(/^(hostile_set::|soak::nothing)/))'
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
 # These take from 15 seconds to a minute each, and shorter tests cover the same code.
-LONG='binary_id(synced-tests::cluster_godot)
-  or (binary_id(synced-tests::bench) and test(/^(an_idle_world|every_stage)/))
-  or (binary_id(synced-tests::cluster) and (test(/^(catching_up|disk|membership)::|^linearizable::writes/)
+LONG='binary_id(synced-e2e::cluster_godot)
+  or (binary_id(synced-e2e::bench) and test(/^(an_idle_world|every_stage)/))
+  or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership)::|^linearizable::writes/)
     or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)))
-  or (binary_id(synced-tests::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations)::/)
+  or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations)::/)
     or test(/^many_players::four_players|^hostile::fuzz::arbitrary/)))
-  or (binary_id(synced-tests::hands) and test(/^packets::/))
-  or (binary_id(synced-tests::xr) and test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/))
+  or (binary_id(synced-e2e::hands) and test(/^packets::/))
+  or (binary_id(synced-e2e::xr) and test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/))
   or (package(synced-consensus) and test(/^failover::a_killed_leader_is_replaced_within/))
   or (package(synced-server-core) and test(/^load::five_servers/))'
 
@@ -91,11 +91,11 @@ suites_run_fast() {
 }
 
 suites_find_end_to_end() {
-  local godot='binary_id(synced-tests::godot)' hands='binary_id(synced-tests::hands)'
+  local godot='binary_id(synced-e2e::godot)' hands='binary_id(synced-e2e::hands)'
   suites_need "Godot XR Tools (set GODOT_XR_TOOLS to its addons/godot-xr-tools)" "$XR_TOOLS" \
     available test -n "${GODOT_XR_TOOLS:-}"
   suites_need "a display and an OpenXR runtime (scripts/setup-display)" \
-    "binary_id(synced-tests::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^first_guide::/))" \
+    "binary_id(synced-e2e::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^first_guide::/))" \
     scripts/setup-display
   suites_need "a sound server (scripts/setup-audio)" \
     "$godot and test(/^(voice::|avatars::talking)/)" scripts/setup-audio
@@ -109,7 +109,7 @@ suites_find_end_to_end() {
   suites_need "Prometheus (scripts/setup-prometheus)" \
     "$END_TO_END and test(/^monitoring::prometheus_/)" scripts/setup-prometheus
   suites_need "Chromium (scripts/setup-browser)" \
-    "binary_id(synced-tests::dashboard) or ($END_TO_END and test(/^(export::the_example_page|manual::the_search)/))" scripts/setup-browser
+    "binary_id(synced-e2e::dashboard) or ($END_TO_END and test(/^(export::the_example_page|manual::the_search)/))" scripts/setup-browser
   suites_need "Sphinx (scripts/setup-manual)" "$godot and test(/^manual::the_search/)" scripts/setup-manual
   suites_need "Redis (scripts/setup-redis)" "$END_TO_END and test(/^export::/)" scripts/setup-redis
   suites_need "the right to capture packets (CAP_NET_RAW)" \

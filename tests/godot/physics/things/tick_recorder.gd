@@ -1,7 +1,7 @@
 class_name TickRecorder
 extends Node
 ## Records the crates' positions and speeds and this player's contacts in each physics tick, and the
-## main-thread time of replication in each frame. Writes a file that tests/src/physics/recording.rs
+## main-thread time of replication in each frame. Writes a file that tests/harness/src/physics/recording.rs
 ## reads.
 
 ## The maximum gap between two colliding bodies. A hand penetrates the bodies that it touches.

@@ -1,0 +1,149 @@
+//! SyncedNode's client and transport without an engine. The server is `synced serve`.
+
+use std::{collections::BTreeMap, sync::Arc, thread, time::Duration};
+
+use synced_bench::spawn_own;
+use synced_client::{SessionConfig, clock, event::SessionEvent};
+use synced_harness::{
+    Failure, Outcome,
+    clock::Nanos,
+    folder,
+    headless::HeadlessPlayer,
+    meter::CpuTime,
+    relay::{Network, Relay},
+    server::{ServerOptions, SyncedServer},
+};
+use synced_protocol::{
+    id::{NodeId, PropertyId},
+    mutation::{Lane, Mutation, PropertySpec, Transaction},
+    value::Value,
+};
+use synced_transport::ClientThread;
+
+use super::{
+    message,
+    session::{PoseClient, RelaySession},
+};
+use crate::motion::MovingObjects;
+
+const GAME: (&str, &str) = ("peers", "1");
+const POSE: PropertyId = PropertyId(0);
+const NODES_PER_TRANSACTION: usize = 32;
+const SPAWN_TIME_MAX: Duration = Duration::from_secs(20);
+
+pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
+    let options = ServerOptions::new(GAME.0, GAME.1);
+    let server = SyncedServer::start(&folder::fresh("measure-headless")?, &options)?;
+    let relay = Relay::start(server.address(), Network::default(), 1)?;
+    let mut mover = HeadlessPlayer::join(&server.url(), config("mover"))?;
+    let nodes = Arc::new(spawn_objects(&mut mover, work.objects)?);
+    let thread = ClientThread::start().map_err(|error| Failure::new(error.to_string()))?;
+    let clients = (0..work.clients).map(|number| {
+        // Only the first client is measured.
+        let by = if number == 0 {
+            relay.address()
+        } else {
+            server.address()
+        };
+        let player = HeadlessPlayer::join_in(
+            &thread,
+            &server.url_by(by),
+            config(&format!("client{number}")),
+        )?;
+        let nodes = nodes.clone();
+        Ok(Box::new(Client { player, nodes }) as Box<dyn PoseClient>)
+    });
+    let clients = clients.collect::<Outcome<_>>()?;
+    // Wait out the initial burst of clock synchronization.
+    thread::sleep(Duration::from_micros(clock::BURST.0));
+    Ok(RelaySession {
+        mover: Box::new(Client {
+            player: mover,
+            nodes,
+        }),
+        clients,
+        relay,
+        server_cpu: Box::new(move || CpuTime::of_process(server.process_id())),
+    })
+}
+
+fn config(name: &str) -> SessionConfig {
+    HeadlessPlayer::config(GAME.0, GAME.1, name)
+}
+
+/// Spawns a node for each object, and waits until all are confirmed. Returns each node's object
+/// number.
+fn spawn_objects(mover: &mut HeadlessPlayer, objects: u32) -> Outcome<BTreeMap<NodeId, u32>> {
+    let first = NodeId::spawned(mover.player(), 1);
+    let nodes: BTreeMap<_, _> = (first.0..).map(NodeId).zip(0..objects).collect();
+    let spawns: Vec<_> = nodes
+        .keys()
+        .map(|node| {
+            let pose = PropertySpec {
+                path: ".:pose".to_owned(),
+                lane: Lane::Live,
+                value: Value::PackedByteArray(message::pose().to_vec()),
+            };
+            Mutation::Spawn(spawn_own(*node, mover.player(), "Peers", vec![pose]))
+        })
+        .collect();
+    let mut last = None;
+    for steps in spawns.chunks(NODES_PER_TRANSACTION) {
+        last = Some(mover.propose(Transaction {
+            guards: Vec::new(),
+            steps: steps.to_vec(),
+        }));
+    }
+    let confirmed = |event| match event {
+        SessionEvent::CommitEnd(end) if end.own == last => Some(Ok(())),
+        SessionEvent::Rejected { reason, .. } => Some(Err(Failure::new(format!(
+            "a node was rejected: {reason:?}"
+        )))),
+        _ => None,
+    };
+    mover.wait_for("all nodes were confirmed", SPAWN_TIME_MAX, confirmed)??;
+    Ok(nodes)
+}
+
+struct Client {
+    player: HeadlessPlayer,
+    /// Each node's object number.
+    nodes: Arc<BTreeMap<NodeId, u32>>,
+}
+
+impl PoseClient for Client {
+    fn send(&mut self, _objects: u32) -> Outcome {
+        for node in self.nodes.keys() {
+            let value = Value::PackedByteArray(message::pose().to_vec());
+            self.player.set_live(*node, POSE, value);
+        }
+        self.player.flush();
+        Ok(())
+    }
+
+    fn receive(&mut self, received: &mut dyn FnMut(u32, Nanos)) -> Outcome {
+        while let Some(event) = self.player.next_event() {
+            match event {
+                SessionEvent::LiveValue {
+                    node,
+                    value: Value::PackedByteArray(pose),
+                    ..
+                } => {
+                    if let (Some(object), Some(sent)) =
+                        (self.nodes.get(&node), message::sent_at(&pose))
+                    {
+                        received(*object, sent);
+                    }
+                }
+                SessionEvent::Ended(reason) => {
+                    return Err(Failure::new(format!("disconnected: {reason:?}")));
+                }
+                SessionEvent::Reconnecting { reason, .. } => {
+                    return Err(Failure::new(format!("a connection was lost: {reason:?}")));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}

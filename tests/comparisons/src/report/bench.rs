@@ -1,0 +1,269 @@
+//! The measurement harness for the report's sections. It interleaves repetitions, and reruns any
+//! repetition that was disturbed by other load on the machine.
+
+use std::{
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
+
+use synced_harness::{
+    Outcome,
+    meter::{Surroundings, Watch},
+};
+
+use super::samples::{MeasuredValue, RunSettings, Sample};
+
+/// How thorough a run is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RunLength {
+    /// Everything, three times where it is repeated.
+    Full,
+    /// The most informative measurements, twice.
+    Quick,
+    /// A smoke test, whose figures mean nothing.
+    Smallest,
+}
+
+/// The maximum number of attempts per repetition if the measurement is disturbed.
+const ATTEMPTS_MAX: u32 = 3;
+/// The longest scheduling delay of an idle thread in an undisturbed measurement.
+const STALL_MS_MAX: f64 = 30.0;
+/// The largest step of the system clock that is tolerated while timestamps from several processes
+/// are compared.
+const CLOCK_SET_MS_MAX: f64 = 2.0;
+
+/// Measures one section.
+pub struct Bench<'a> {
+    /// How thorough the run is.
+    length: RunLength,
+    /// The seed of the simulated networks.
+    seed: u64,
+    section: &'static str,
+    began: Instant,
+    /// The time within which repetitions must end.
+    time_max: Duration,
+    /// The folder with the results of the soak test.
+    soak: Option<PathBuf>,
+    /// The samples measured so far.
+    samples: Vec<Sample>,
+    /// Remarks for the section's chapter.
+    remarks: Vec<String>,
+    progress: &'a mut dyn FnMut(&str),
+}
+
+impl<'a> Bench<'a> {
+    /// Creates a harness for the section with this name and time limit.
+    pub fn new(
+        (section, time_max): (&'static str, Duration),
+        length: RunLength,
+        seed: u64,
+        soak: Option<PathBuf>,
+        progress: &'a mut dyn FnMut(&str),
+    ) -> Self {
+        Self {
+            length,
+            seed,
+            section,
+            began: Instant::now(),
+            time_max,
+            soak,
+            samples: Vec::new(),
+            remarks: Vec::new(),
+            progress,
+        }
+    }
+
+    /// Selects one of three values according to the run length.
+    pub const fn by_length<T: Copy>(&self, full: T, quick: T, smallest: T) -> T {
+        match self.length {
+            RunLength::Full => full,
+            RunLength::Quick => quick,
+            RunLength::Smallest => smallest,
+        }
+    }
+
+    /// Measures all `works` once per repetition, rotating their order, so that other load on the
+    /// machine affects all of them equally. A disturbed measurement is repeated, and the least
+    /// disturbed attempt is used. Attempts and then repetitions are left out if time is short.
+    ///
+    /// # Errors
+    /// Returns the first error from `measure`, after going on for as long as there is time.
+    pub fn repeat<T: Copy>(
+        &mut self,
+        works: &[T],
+        settings: impl Fn(T) -> RunSettings,
+        mut measure: impl FnMut(&mut Self, T) -> Outcome<Vec<MeasuredValue>>,
+    ) -> Outcome {
+        let repetitions = self.by_length(3, 2, 1);
+        let mut outcome = Ok(());
+        let (mut done, all) = (0, repetitions * works.len() as u32);
+        for repetition in 1..=repetitions {
+            if repetition > 1 && self.is_out_of_time() {
+                break;
+            }
+            let first = (repetition - 1) as usize;
+            for index in first..first + works.len() {
+                let work = works[index % works.len()];
+                let settings = settings(work);
+                (self.progress)(&format!(
+                    "{}: {settings}, {repetition} of {repetitions}",
+                    self.section
+                ));
+                done += 1;
+                let due = self.began + self.time_max * done / all;
+                match self.undisturbed(due, |bench| measure(bench, work)) {
+                    Ok((values, surroundings)) => {
+                        self.add(&settings, repetition, values, surroundings)
+                    }
+                    Err(failure) if self.is_out_of_time() => return outcome.and(Err(failure)),
+                    Err(failure) => outcome = outcome.and(Err(failure)),
+                }
+            }
+        }
+        outcome
+    }
+
+    /// Measures one repetition, however busy the machine is.
+    ///
+    /// # Errors
+    /// Returns the error from `measure`.
+    pub fn once(
+        &mut self,
+        settings: &RunSettings,
+        repetition: u32,
+        measure: impl FnOnce() -> Outcome<Vec<MeasuredValue>>,
+    ) -> Outcome {
+        (self.progress)(&format!("{}: {settings}", self.section));
+        let watch = Watch::begin();
+        let values = measure()?;
+        self.add(settings, repetition, values, watch.end());
+        Ok(())
+    }
+
+    /// Adds values that another program has measured at another time.
+    pub fn import(&mut self, settings: &RunSettings, values: Vec<MeasuredValue>) {
+        let unknown = Surroundings {
+            load: 0.0,
+            stall_ms_max: 0.0,
+            clock_set_ms: 0.0,
+        };
+        self.add(settings, 1, values, unknown);
+    }
+
+    /// Shows a line to whoever runs the benchmark.
+    pub fn progress(&mut self, text: &str) {
+        (self.progress)(text);
+    }
+
+    /// Whether the section has used up its time.
+    #[must_use]
+    pub fn is_out_of_time(&self) -> bool {
+        self.began.elapsed() > self.time_max
+    }
+
+    /// Starts no further attempt after `due`.
+    fn undisturbed<T>(
+        &mut self,
+        due: Instant,
+        mut measure: impl FnMut(&mut Self) -> Outcome<T>,
+    ) -> Outcome<(T, Surroundings)> {
+        let mut attempt = |bench: &mut Self| -> Outcome<_> {
+            let watch = Watch::begin();
+            Ok((measure(bench)?, watch.end()))
+        };
+        let mut best = attempt(self)?;
+        for _ in 1..ATTEMPTS_MAX {
+            if disturbance(&best.1) <= 1.0 || Instant::now() > due {
+                break;
+            }
+            (self.progress)("the machine was busy; repeating");
+            let next = attempt(self)?;
+            if disturbance(&next.1) < disturbance(&best.1) {
+                best = next;
+            }
+        }
+        Ok(best)
+    }
+
+    /// Adds one repetition. Non-finite values count as not measured.
+    pub fn add(
+        &mut self,
+        settings: &RunSettings,
+        repetition: u32,
+        values: Vec<MeasuredValue>,
+        surroundings: Surroundings,
+    ) {
+        let measured = values.into_iter().filter(|value| value.value.is_finite());
+        self.samples.extend(measured.map(|value| Sample {
+            section: self.section.to_owned(),
+            subject: value.subject,
+            settings: settings.clone(),
+            figure: value.figure.to_owned(),
+            unit: value.unit.to_owned(),
+            repetition,
+            value: value.value,
+            load: surroundings.load,
+            stall_ms: surroundings.stall_ms_max,
+        }));
+    }
+
+    /// Returns the seed of the simulated networks.
+    #[must_use]
+    pub const fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    /// Returns the folder with the results of the soak test, if one was given.
+    #[must_use]
+    pub fn soak(&self) -> Option<&Path> {
+        self.soak.as_deref()
+    }
+
+    /// Adds Markdown text to the section's chapter.
+    pub fn remark(&mut self, text: String) {
+        self.remarks.push(text);
+    }
+
+    /// Returns the samples and the remarks.
+    #[must_use]
+    pub fn finish(self) -> (Vec<Sample>, Vec<String>) {
+        (self.samples, self.remarks)
+    }
+}
+
+/// The disturbance as a fraction of the tolerated maximum. A value above 1 is too high.
+fn disturbance(surroundings: &Surroundings) -> f64 {
+    let stall = surroundings.stall_ms_max / STALL_MS_MAX;
+    stall.max(surroundings.clock_set_ms / CLOCK_SET_MS_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_repetition_runs_all_workloads_in_rotated_order() {
+        let (mut order, mut progress) = (Vec::new(), |_: &str| {});
+        let mut bench = Bench::new(
+            ("crowd", Duration::from_secs(3_600)),
+            RunLength::Quick,
+            1,
+            None,
+            &mut progress,
+        );
+        let settings = |work| RunSettings::new([("players", work)]);
+        let measured = bench.repeat(&[1, 2, 3], settings, |_, work| {
+            order.push(work);
+            Ok(vec![MeasuredValue::new(
+                "live",
+                "mean",
+                "ms",
+                f64::from(work),
+            )])
+        });
+        measured.unwrap();
+        order.dedup(); // of attempts on a busy machine
+        assert_eq!(order, [1, 2, 3, 2, 3, 1]);
+        assert_eq!(bench.samples.len(), 6);
+    }
+}

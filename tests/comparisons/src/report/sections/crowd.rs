@@ -1,0 +1,172 @@
+//! A crowd of players on five servers: latency by stage, and resource use.
+
+use std::time::Duration;
+
+use synced_harness::Outcome;
+
+use super::{
+    bench_output::BenchOutput,
+    section::{Chapter, Section},
+};
+use crate::report::{
+    bench::Bench,
+    chart::Chart,
+    samples::{RunSettings, Sample, find, table},
+    target::FigureTarget,
+};
+
+pub(super) const SECTION: Section = Section {
+    name: "crowd",
+    seconds: 130,
+    measure,
+    chapter,
+};
+
+/// The number of players that the targets apply to.
+const PLAYERS: u32 = 100;
+/// The latency targets from one player's write to another player, in milliseconds, excluding
+/// rendering.
+const TARGETS_MS: [(&str, f64); 2] = [("mean", 8.0), ("p99", 16.0)];
+/// The cases that are checked against the targets: the players' writes, the measured lane, and a
+/// description.
+const MEASURED: [(Writes, &str, &str); 4] = [
+    (
+        Writes::Both,
+        "confirmed",
+        "confirmed operations, mixed load",
+    ),
+    (Writes::Both, "live", "live values, mixed load"),
+    (Writes::Confirmed, "confirmed", "confirmed operations only"),
+    (Writes::Live, "live", "live values only"),
+];
+const CROWDS: [(u32, Writes); 5] = [
+    (PLAYERS, Writes::Both),
+    (PLAYERS, Writes::Confirmed),
+    (PLAYERS, Writes::Live),
+    (20, Writes::Both),
+    (50, Writes::Both),
+];
+const TIME_MAX: Duration = Duration::from_secs(60);
+
+const ABOUT: &str = "\
+Once per second, every player writes a 1 KB confirmed operation and a 1 KB live operation in the \
+same frame, and all other players receive them. Rows marked *alone* use only one of the two lanes. \
+The players are SyncedNode clients without an engine, running at 90 fps on the same machine as the \
+five servers.
+
+The latency of a confirmed operation has three stages. *order* lasts until the operation is in the \
+leader's log, including the wait for the end of the writer's frame. *commit* lasts until the \
+commit arrives at another player, and *apply* until that player's next frame reads it. *confirmed* \
+is the total. *own* is the time until the writer receives the confirmation, and *live* is the time \
+until a live value reaches another player's frame. *frame late* is the scheduling delay of the \
+players' frames. If it reaches milliseconds, the machine is overloaded, and every latency includes \
+that delay twice.
+
+The servers measure two parts of these stages, from their start and so including the joins. \
+*replication* is the part of *commit* until a quorum has the entry, and *leader* is the rest, which \
+includes sending it to all players. *propagation* is the time of a live datagram from a player to a \
+server. The design allows 2 ms for capture, 0.5 ms for propagation, 4 ms for the leader, 2 ms for \
+replication and 8 ms for applying: a mean of 16.5 ms, with a p99 of 22 ms, before rendering.";
+
+/// The lanes on which a crowd's players write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Writes {
+    Both,
+    Confirmed,
+    Live,
+}
+
+fn measure(bench: &mut Bench<'_>) -> Outcome {
+    let crowds = bench.by_length(&CROWDS[..], &CROWDS[..2], &[(3, Writes::Both)]);
+    let seconds = bench.by_length(3, 3, 1);
+    bench.repeat(crowds, settings, |bench, (players, writes)| {
+        let mut arguments = vec![
+            ("players", players.to_string()),
+            ("seconds", seconds.to_string()),
+        ];
+        match writes {
+            Writes::Both => {}
+            Writes::Confirmed => arguments.push(("live-hz", "0".to_owned())),
+            Writes::Live => arguments.push(("confirmed-hz", "0".to_owned())),
+        }
+        let output = BenchOutput::of(&arguments, TIME_MAX)?;
+        if let Some(why) = output.broken() {
+            bench.remark(format!(
+                "In one repetition, {players} players were too many for this machine: {why}."
+            ));
+        }
+        Ok([output.latencies(), output.costs()].concat())
+    })
+}
+
+fn settings((players, writes): (u32, Writes)) -> RunSettings {
+    let alone = match writes {
+        Writes::Both => None,
+        Writes::Confirmed => Some(("alone", "confirmed".to_owned())),
+        Writes::Live => Some(("alone", "live".to_owned())),
+    };
+    RunSettings::new([("players", players.to_string())].into_iter().chain(alone))
+}
+
+fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
+    let (latencies, costs): (Vec<_>, Vec<_>) = samples
+        .iter()
+        .cloned()
+        .partition(|sample| sample.unit == "ms");
+    let both = |sample: &&Sample| {
+        let is_both = sample
+            .settings
+            .number("players")
+            .map(|players| settings((players as u32, Writes::Both)));
+        is_both.as_ref() == Some(&sample.settings)
+            && ["confirmed", "live"].contains(&&*sample.subject)
+            && sample.figure != "p50"
+    };
+    let drawn: Vec<_> = latencies.iter().filter(both).cloned().collect();
+    let chart = Chart::new(
+        ("latency-by-players.svg", "Latency by the number of players"),
+        ("players", "milliseconds"),
+        &drawn,
+    )?;
+    Ok(Chapter {
+        title: "Load test on five servers",
+        text: format!("{ABOUT}\n\n{}\n{}", table(&latencies), table(&costs)),
+        charts: chart.into_iter().collect(),
+        targets: targets(samples),
+    })
+}
+
+fn targets(samples: &[Sample]) -> Vec<FigureTarget> {
+    let targets = MEASURED.into_iter().flat_map(|(writes, lane, what)| {
+        TARGETS_MS.map(|(figure, at_most)| FigureTarget {
+            what: format!(
+                "{PLAYERS} players, {what}: latency of a 1 KB write to another player, {figure}"
+            ),
+            measured: find(samples, lane, &settings((PLAYERS, writes)), figure),
+            unit: "ms",
+            at_most,
+        })
+    });
+    targets.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::samples::tests::measured;
+
+    #[test]
+    fn each_lane_is_checked_against_its_targets_both_combined_and_separately() {
+        let [both, alone] =
+            [Writes::Both, Writes::Confirmed].map(|writes| settings((PLAYERS, writes)));
+        let samples = measured(&[
+            ("live", &both, "mean", 4.0),
+            ("confirmed", &both, "mean", 33.0),
+            ("confirmed", &alone, "mean", 7.0),
+        ]);
+        let targets: Vec<_> = targets(&samples).iter().map(ToString::to_string).collect();
+        let is_met = |index: usize| targets[index].ends_with("| met |");
+        assert_eq!([0, 2, 4].map(is_met), [false, true, true]);
+        assert!(targets[6].ends_with("| not measured |"));
+    }
+}

@@ -1,0 +1,107 @@
+//! Networked physics, compared with `MultiplayerSynchronizer`.
+
+use std::time::Duration;
+
+use synced_harness::{
+    Outcome,
+    physics::{self, PhysicsMeasurement, Sharing},
+    relay::Network,
+};
+
+use super::section::{Chapter, Section};
+use crate::report::{
+    bench::Bench,
+    samples::{MeasuredValue, RunSettings, Sample, table},
+    target::FigureTarget,
+};
+
+pub(super) const SECTION: Section = Section {
+    name: "physics",
+    seconds: 100,
+    measure,
+    chapter,
+};
+
+const OURS: &str = Sharing::SyncedNode.name();
+const TARGETS: [(&str, &str, &str, f64); 7] = [
+    (OURS, "reaction", "ticks", 0.0),
+    (OURS, "largest jump", "mm", 100.0),
+    (OURS, "different at rest", "crates", 0.0),
+    (OURS, "in play", "kbit/s", 256.0),
+    (OURS, "in the air", "kbit/s", 256.0),
+    (OURS, "main thread p50", "ms", 0.5),
+    (OURS, "stop after a kill", "ms", 0.0),
+];
+
+const ABOUT: &str = "\
+Four players push over towers of 200 crates, at a round trip of 60 ms and 5% packet loss. With \
+`MultiplayerSynchronizer`, the host simulates everything. *reaction* is the median time until a \
+crate reacts to a player's own touch, and *largest jump* is that of such a crate. *apart* is the \
+distance between two players' positions of a moving crate. The bandwidth is that of the busiest link \
+and direction, *in play* and while all crates are *in the air*, which is also when the *main thread* \
+is timed. Then a player who simulates falling crates hitches for 100 ms, and is finally killed.";
+
+fn measure(bench: &mut Bench<'_>) -> Outcome {
+    let (play, seed) = (Duration::from_secs(bench.by_length(10, 5, 3)), bench.seed());
+    let network = Network {
+        delay: Duration::from_millis(30),
+        ..Network::losing(50)
+    };
+    for sharing in [Sharing::SyncedNode, Sharing::MultiplayerSynchronizer] {
+        bench.once(&RunSettings::new([("crates", 200)]), 1, || {
+            Ok(values(&physics::measure(sharing, network, play, seed)?))
+        })?;
+    }
+    Ok(())
+}
+
+fn values(it: &PhysicsMeasurement) -> Vec<MeasuredValue> {
+    let busier = |[up, down]: [f64; 2]| up.max(down);
+    MeasuredValue::list(
+        it.sharing.name(),
+        &[
+            ("reaction", "ticks", it.answer_ticks.median()),
+            ("largest jump", "mm", it.jumps_mm.quantile(1.0)),
+            ("apart p99", "mm", it.apart_mm.quantile(0.99)),
+            (
+                "largest jump on the host",
+                "mm",
+                it.host_jumps_mm.quantile(1.0),
+            ),
+            ("apart at rest", "mm", it.rest.apart_mm),
+            ("different at rest", "crates", it.rest.differing as f64),
+            ("in play", "kbit/s", busier(it.play_kbits)),
+            ("in the air", "kbit/s", busier(it.burst_kbits)),
+            (
+                "main thread p50",
+                "ms",
+                it.main_thread.map_or(f64::NAN, |times| times.p50_ms),
+            ),
+            (
+                "jump of a falling crate",
+                "mm",
+                it.hitch_jumps_mm[0].quantile(1.0),
+            ),
+            (
+                "jump after a hitch",
+                "mm",
+                it.hitch_jumps_mm[1].quantile(1.0),
+            ),
+            ("stop after a kill", "ms", it.after_kill.stop_msec),
+            (
+                "apart after a kill p99",
+                "mm",
+                it.after_kill.apart_mm.quantile(0.99),
+            ),
+        ],
+    )
+}
+
+fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
+    Ok(Chapter {
+        title: "Physics",
+        text: format!("{ABOUT}\n\n{}", table(samples)),
+        targets: FigureTarget::list("physics", samples, &TARGETS),
+        ..Chapter::default()
+    })
+}

@@ -1,0 +1,94 @@
+//! Many rooms on five servers.
+
+use std::time::Duration;
+
+use synced_harness::{Outcome, meter::Watch};
+
+use super::{
+    bench_output::BenchOutput,
+    section::{Chapter, Section},
+};
+use crate::report::{
+    bench::Bench,
+    samples::{RunSettings, Sample, table},
+    target::FigureTarget,
+};
+
+pub(super) const SECTION: Section = Section {
+    name: "rooms",
+    seconds: 200,
+    measure,
+    chapter,
+};
+
+const TIME_MAX: Duration = Duration::from_secs(900);
+/// The names and units of the figures in the table.
+const FIGURES: [(&str, &str); 7] = [
+    ("p50", "ms"),
+    ("p99", "ms"),
+    ("CPU", "cores"),
+    ("memory", "MB"),
+    ("memory", "kB"),
+    ("estimated capacity", "rooms"),
+    ("ratio", ""),
+];
+/// The subject, figure, unit and upper limit of each target.
+const TARGETS: [(&str, &str, &str, f64); 7] = [
+    ("empty rooms", "CPU", "cores", 0.15),
+    ("a loaded replica", "memory", "kB", 100.0),
+    ("ten idle players", "CPU", "cores", 0.15),
+    ("create and join", "p99", "ms", 50.0),
+    (
+        "pause in rooms that the killed server led",
+        "p99",
+        "ms",
+        50.0,
+    ),
+    ("beside a flooded room / rooms in play", "ratio", "", 2.0),
+    ("these servers / three times the servers", "ratio", "", 0.4),
+];
+
+const ABOUT: &str = "\
+Five server processes and all players share this machine. *stored* persistent rooms are created at \
+100 per second. After a restart, a tenth of them are joined and left again, and stay loaded: these \
+are the *empty rooms*. CPU time and memory are totals of all servers.
+
+Each of the *playing* rooms has one player, who makes five confirmed writes per second and checks \
+that each is confirmed once and in order. In the flooded room, four players write 500 times 1 KB \
+per second each, and the ratio compares the p99 of the other rooms. For a *pause*, all players \
+write at the instant at which a server is killed, so it includes the time to work off that burst.
+
+Fifteen servers are not run, because they would compete for this machine's cores. The *estimated \
+capacity* is computed from the CPU time that five servers need for a quarter of the rooms and for \
+all of them. It assumes one core per server, evenly spread rooms, and that all CPU time that does \
+not depend on the rooms grows with the number of a server's peers.";
+
+fn measure(bench: &mut Bench<'_>) -> Outcome {
+    let (stored, playing, kills, seconds) =
+        bench.by_length((10_000, 200, 3, 5), (1_000, 200, 1, 3), (10, 4, 0, 2));
+    let settings = [("stored", stored), ("playing", playing)];
+    let arguments = [settings, [("kills", kills), ("seconds", seconds)]];
+    let arguments: Vec<_> = arguments
+        .as_flattened()
+        .iter()
+        .map(|(flag, value)| (*flag, value.to_string()))
+        .collect();
+    let watch = Watch::begin();
+    let output = BenchOutput::of_command(Some("rooms"), &arguments, TIME_MAX)?;
+    bench.add(
+        &RunSettings::new(settings),
+        1,
+        output.figures(&FIGURES),
+        watch.end(),
+    );
+    Ok(())
+}
+
+fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
+    Ok(Chapter {
+        title: "Rooms",
+        text: format!("{ABOUT}\n\n{}", table(samples)),
+        targets: FigureTarget::list("rooms", samples, &TARGETS),
+        ..Chapter::default()
+    })
+}

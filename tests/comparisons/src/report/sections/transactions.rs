@@ -1,0 +1,131 @@
+//! Transactions between rooms, on five servers and in the simulator.
+
+use std::{process::Command, time::Duration};
+
+use synced_harness::{Outcome, folder, meter::Watch, process::Process, server};
+
+use super::{
+    bench_output::BenchOutput,
+    section::{Chapter, Section},
+};
+use crate::report::{
+    bench::Bench,
+    samples::{MeasuredValue, RunSettings, Sample, table},
+    target::FigureTarget,
+};
+
+pub(super) const SECTION: Section = Section {
+    name: "transactions",
+    seconds: 120,
+    measure,
+    chapter,
+};
+
+const TIME_MAX: Duration = Duration::from_secs(900);
+/// The names and units of the figures in the table.
+const FIGURES: [(&str, &str); 6] = [
+    ("count", ""),
+    ("share", "%"),
+    ("rate", "1/s"),
+    ("p50", "ms"),
+    ("p99", "ms"),
+    ("ratio", ""),
+];
+/// The subject, figure, unit and upper limit of each target.
+const TARGETS: [(&str, &str, &str, f64); 4] = [
+    ("aborted", "share", "%", 0.02),
+    ("not committed in the simulator", "share", "%", 0.001),
+    ("simulated decision / one room", "ratio", "", 1.5),
+    ("simulated decision / two-phase commit", "ratio", "", 0.6),
+];
+
+const ABOUT: &str = "\
+Five server processes and twelve players share this machine. Each transaction moves coins between \
+a player's own accounts in three rooms, so there is no contention. First, single transactions are \
+timed from the player's proposal to the answer. Then all players make one transaction after another, \
+while the rooms' leaders are killed in turn and restarted a second later. The run fails unless \
+every transaction gets an outcome, and every account matches the outcomes. A row that is named \
+after a reason counts the aborts for that reason.
+
+The simulator runs the same code in virtual time. It adds contention and the \
+comparison with two-phase commit.";
+
+fn measure(bench: &mut Bench<'_>) -> Outcome {
+    let (count, kills, timed, simulated) = bench.by_length(
+        (50_000, 10, 500, 40_000),
+        (5_000, 2, 200, 20_000),
+        (100, 1, 3, 200),
+    );
+    let settings = RunSettings::new([("transactions", count), ("simulated", simulated)]);
+    let arguments = [("count", count), ("kills", kills), ("timed", timed)]
+        .map(|(flag, value)| (flag, value.to_string()));
+    let watch = Watch::begin();
+    let output = BenchOutput::of_command(Some("transactions"), &arguments, TIME_MAX)?;
+    bench.add(&settings, 1, output.figures(&FIGURES), watch.end());
+
+    let watch = Watch::begin();
+    let mut command = Command::new(server::simulator_program()?);
+    command.args(["transactions", &format!("--count={simulated}")]);
+    let log = folder::fresh("report-simulator")?.join("simulator.log");
+    let mut process = Process::spawn("simulator", &mut command, &log)?;
+    let status = process.wait(TIME_MAX)?;
+    let text = process.output();
+    let values = simulated_values(&text).filter(|_| status.success());
+    let values =
+        values.ok_or_else(|| process.failure("found a violation, or printed no figures"))?;
+    bench.add(&settings, 1, values, watch.end());
+    bench.remark(format!(
+        "The simulator reports:\n\n```text\n{}\n```",
+        text.trim()
+    ));
+    Ok(())
+}
+
+/// Returns the figures of the simulator's output that have a target.
+fn simulated_values(text: &str) -> Option<Vec<MeasuredValue>> {
+    let after = |label| -> Option<f64> {
+        text.split_once(label)?
+            .1
+            .split([' ', ','])
+            .next()?
+            .parse()
+            .ok()
+    };
+    let values = [
+        100.0 * (1.0 - after(", committed ")? / after("proposed ")?),
+        after("p50 of the decision: ")?,
+        after(" times one room, ")?,
+    ];
+    let values = TARGETS[1..].iter().zip(values);
+    Some(
+        values
+            .map(|((subject, figure, unit, _), value)| {
+                MeasuredValue::new(subject, figure, unit, value)
+            })
+            .collect(),
+    )
+}
+
+fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
+    Ok(Chapter {
+        title: "Transactions between rooms",
+        text: format!("{ABOUT}\n\n{}", table(samples)),
+        targets: FigureTarget::list("between rooms", samples, &TARGETS),
+        ..Chapter::default()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_run_and_the_ratios_are_read_from_the_simulator() {
+        let text = "  proposed 200, committed 150 (75.0000 %), aborted 50\n\
+            0.1: proposed 10, committed 1 (10.0000 %)\n\
+            p50 of the decision: 1.25 times one room, 0.50 of two-phase";
+        let values = simulated_values(text).unwrap();
+        assert!(values.iter().map(|it| it.value).eq([25.0, 1.25, 0.5]));
+        assert_eq!(simulated_values("seed 1: coins were lost"), None);
+    }
+}

@@ -1,0 +1,244 @@
+//! Measures voice chat from a real Godot's microphone to another's loudspeaker.
+
+use std::{
+    fs,
+    path::Path,
+    thread,
+    time::{Duration, Instant},
+};
+
+use synced_harness::{
+    Failure, Outcome,
+    distribution::Distribution,
+    game_session::GameSession,
+    meter::CpuTime,
+    player::Player,
+    relay::{Network, Relay},
+    setup,
+    voice::{Recording, SoundServer},
+};
+
+use super::section::{Chapter, Section};
+use crate::report::{
+    bench::Bench,
+    samples::{MeasuredValue, RunSettings, Sample, table},
+    target::FigureTarget,
+};
+
+pub(super) const SECTION: Section = Section {
+    name: "voice",
+    seconds: 150,
+    measure,
+    chapter,
+};
+
+const FPS: u32 = 90;
+const DELAY: &str = "mouth to ear";
+const TARGETS: [(&str, &str, &str, f64); 5] = [
+    ("loss and jitter", "PESQ lost", "", 0.7),
+    ("no loss", "above Godot's loop", "ms", 60.0),
+    ("talking", "upload", "IP kB/s", 5.0),
+    ("eight speakers", "voice thread", "%", 5.0),
+    ("eight speakers", "added main-thread time", "ms", 0.2),
+];
+
+const ABOUT: &str = "\
+Recorded speech goes into one Godot's microphone and comes out of another's loudspeaker, through a \
+PulseAudio server without hardware, at the default bitrate. *Godot's own loop* plays the microphone \
+in the same process, without SyncedNode. *loss and jitter* is 5% and 30 ms. PESQ scores the quality \
+from 1 to 4.6. The delay after a *stall* is measured one second after a frame of 300 ms. *upload* is \
+all that the speaker sends. The *voice thread* is in percent of one core, and the main thread's time \
+is per frame, compared with eight silent players.";
+
+/// The time that the jitter buffer gets to adapt before a measurement.
+const SETTLING: Duration = Duration::from_secs(4);
+/// The span of speech from which one delay is computed.
+const STEP: Duration = Duration::from_secs(2);
+const STALL: Duration = Duration::from_millis(300);
+
+/// The games and their sound server.
+struct Studio {
+    session: GameSession,
+    sound: SoundServer,
+}
+
+struct Pair {
+    speaker: Player,
+    listener: Player,
+    /// Between the speaker and the server.
+    relay: Relay,
+}
+
+fn measure(bench: &mut Bench<'_>) -> Outcome {
+    let python = setup::path("setup-pesq")?;
+    // PESQ scores pieces of 8 s.
+    let span = Duration::from_secs(bench.by_length(17, 9, 9));
+    let session = GameSession::begin_dedicated("report-voice")?;
+    let sound = SoundServer::start(session.folder())?;
+    sound.plug_in("microphone")?;
+    let (studio, settings) = (Studio { session, sound }, RunSettings::new([("fps", FPS)]));
+    let mut pair = studio.pair()?;
+    bench.once(&settings, 1, || studio.quality(&mut pair, span, &python))?;
+    bench.once(&settings, 1, || studio.bandwidth(&pair.relay))?;
+    bench.once(&settings, 1, || studio.stall(&mut pair))?;
+    bench.once(&settings, 1, || studio.cost(&mut pair.listener))
+}
+
+fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
+    Ok(Chapter {
+        title: "Voice",
+        text: format!("{ABOUT}\n\n{}", table(samples)),
+        targets: FigureTarget::list("voice", samples, &TARGETS),
+        ..Chapter::default()
+    })
+}
+
+impl Studio {
+    fn open(&self, name: &str) -> Outcome<Player> {
+        let mut player = self.sound.open_player(self.session.godot(), name)?;
+        player.run(&format!("world.enable_input(); Engine.max_fps = {FPS}"))?;
+        Ok(player)
+    }
+
+    fn pair(&self) -> Outcome<Pair> {
+        let (mut speaker, mut listener) = (self.open("speaker")?, self.open("listener")?);
+        let relay = Relay::start(self.session.server().address(), Network::default(), 1)?;
+        self.session.connect_by(relay.address(), &mut speaker)?;
+        self.session.connect(&mut listener)?;
+        speaker.run("SyncedSession.voice_speakers_max = 0; world.add_voice()")?;
+        listener.until("world.voices().size() == 1")?;
+        Ok(Pair {
+            speaker,
+            listener,
+            relay,
+        })
+    }
+
+    /// Records `span` of speech, once it has been running for a while.
+    fn record(&self, name: &str, span: Duration) -> Outcome<Recording> {
+        let _speech = self.sound.speak(SETTLING + span + STEP)?;
+        thread::sleep(SETTLING);
+        let recorder = self.sound.record(name)?;
+        thread::sleep(span);
+        recorder.finish()
+    }
+
+    fn quality(
+        &self,
+        pair: &mut Pair,
+        span: Duration,
+        python: &Path,
+    ) -> Outcome<Vec<MeasuredValue>> {
+        pair.speaker.run("world.voice().microphone_muted = true")?;
+        let mut looper = self.open("looper")?;
+        looper.run("await seconds(1.0); world.loop_microphone()")?;
+        let looped = self.record("loop", span)?;
+        looper.kill()?;
+        pair.speaker.run("world.voice().microphone_muted = false")?;
+        let clean = self.record("clean", span)?;
+        pair.relay
+            .set_network(Network::losing(50).with_jitter(Duration::from_millis(30)));
+        let lossy = self.record("lossy", span)?;
+        pair.relay.set_network(Network::default());
+
+        let mut values = Vec::new();
+        let mut score = |subject, recording: Recording| -> Outcome<_> {
+            let steps = 0..(span.as_secs() / STEP.as_secs()) as u32;
+            let delays: Distribution = steps
+                .filter_map(|step| recording.delay_ms(STEP * step))
+                .collect();
+            let (pesq, ms) = (recording.pesq(python)?, delays.median());
+            values.extend(MeasuredValue::list(
+                subject,
+                &[("PESQ", "", pesq), (DELAY, "ms", ms)],
+            ));
+            Ok((pesq, ms))
+        };
+        let (_, loop_ms) = score("Godot's own loop", looped)?;
+        let (clean, clean_ms) = score("no loss", clean)?;
+        let (lossy, _) = score("loss and jitter", lossy)?;
+        values.extend([
+            MeasuredValue::new("loss and jitter", "PESQ lost", "", clean - lossy),
+            MeasuredValue::new("no loss", "above Godot's loop", "ms", clean_ms - loop_ms),
+        ]);
+        Ok(values)
+    }
+
+    fn bandwidth(&self, relay: &Relay) -> Outcome<Vec<MeasuredValue>> {
+        let rate = |subject, span| {
+            thread::sleep(STEP);
+            let (before, start) = (relay.traffic(), Instant::now());
+            thread::sleep(span);
+            let rate =
+                relay.traffic().since(before).up.bytes as f64 / start.elapsed().as_secs_f64();
+            MeasuredValue::new(subject, "upload", "IP kB/s", rate / 1e3)
+        };
+        let silent = rate("silent", STEP);
+        let _speech = self.sound.speak(6 * STEP)?;
+        Ok(vec![silent, rate("talking", 4 * STEP)])
+    }
+
+    fn stall(&self, pair: &mut Pair) -> Outcome<Vec<MeasuredValue>> {
+        let mut values = Vec::new();
+        for (name, player) in [
+            ("speaker", &mut pair.speaker),
+            ("listener", &mut pair.listener),
+        ] {
+            let _speech = self.sound.speak(SETTLING + 6 * STEP)?;
+            thread::sleep(SETTLING);
+            let recorder = self.sound.record(&format!("stalled-{name}"))?;
+            // Lets the stall begin in the middle of a phrase.
+            let stalled_at = STEP + Duration::from_millis(700);
+            thread::sleep(stalled_at);
+            player.run(&format!("OS.delay_msec({})", STALL.as_millis()))?;
+            thread::sleep(2 * STEP + STALL);
+            let ms = recorder.finish()?.delay_ms(stalled_at + STALL + STEP / 2);
+            let subject = format!("stall of the {name}");
+            values.extend(ms.map(|ms| MeasuredValue::new(&subject, DELAY, "ms", ms)));
+        }
+        Ok(values)
+    }
+
+    fn cost(&self, listener: &mut Player) -> Outcome<Vec<MeasuredValue>> {
+        listener.run("SyncedSession.voice_speakers_max = 8")?;
+        let mut others = Vec::new();
+        for index in 1..8 {
+            let mut other = self.open(&format!("speaker{index}"))?;
+            self.session.connect(&mut other)?;
+            // These only provide the frames, so they are made cheap.
+            other.run("SyncedSession.voice_speakers_max = 0; Engine.max_fps = 30")?;
+            other.run("world.add_voice().noise_suppression = false")?;
+            others.push(other);
+        }
+        listener.until("world.voices().size() == 8")?;
+        thread::sleep(SETTLING);
+        let (_, silent_ms) = listening_cost(listener)?;
+        let _speech = self.sound.speak(Duration::from_secs(120))?;
+        listener.until("world.speakers() == 8")?;
+        let (percent, ms) = listening_cost(listener)?;
+        Ok(MeasuredValue::list(
+            "eight speakers",
+            &[
+                ("voice thread", "%", percent),
+                ("added main-thread time", "ms", ms - silent_ms),
+            ],
+        ))
+    }
+}
+
+/// Returns the voice thread's percentage of a core, and the extension's milliseconds per frame.
+fn listening_cost(listener: &mut Player) -> Outcome<(f64, f64)> {
+    let process = listener.process_id();
+    let (before, start) = (voice_thread_time(process)?, Instant::now());
+    let times: Vec<f64> = listener.get(&format!("await world.frame_times({})", 5 * FPS))?;
+    let percent = voice_thread_time(process)?.percent_since(before, start.elapsed());
+    Ok((percent, Distribution::from_iter(times).median()))
+}
+
+fn voice_thread_time(process: u32) -> Outcome<CpuTime> {
+    let tasks = fs::read_dir(format!("/proc/{process}/task")).map_err(Failure::of("threads"))?;
+    let mut tasks = tasks.flatten().map(|task| task.path());
+    let is_voice = |name: String| name.trim() == "synced-voice";
+    let task = tasks.find(|task| fs::read_to_string(task.join("comm")).is_ok_and(is_voice));
+    CpuTime::of_task(&task.ok_or_else(|| Failure::new("the listener has no voice thread"))?)
+}

@@ -1,0 +1,168 @@
+//! The HTTP API of a cluster, over HTTP/3 on the port for players.
+
+use std::{thread, time::Instant};
+
+use serde_json::{Value, json};
+use synced_api::{Client, ClientError, limits::BODY_BYTES_MAX};
+use synced_harness::{Outcome, cluster::SyncedCluster, folder, headless::HeadlessPlayer};
+use synced_protocol::room::{Password, RoomRequest};
+use synced_transport::{
+    cluster::{Credentials, OPERATOR_FILES},
+    http::{connect, describe_close},
+    limits::STREAM_WINDOW_BYTES,
+};
+use tokio::runtime::{Builder, Runtime};
+use ureq::http::Request;
+
+use crate::{CLUSTER_COMMAND_TIME, GAME, options};
+
+/// Calls the ports for players. They ask for no certificate, so the credentials only verify the
+/// servers.
+struct Api {
+    runtime: Runtime,
+    credentials: Credentials,
+    addresses: Vec<String>,
+    token: String,
+}
+
+impl Api {
+    fn start(test: &str, servers: u16) -> Outcome<(SyncedCluster, Self)> {
+        let options = options().servers(servers).set("api_public", true);
+        let cluster = SyncedCluster::start(&folder::fresh(test)?, &options)?;
+        let hosts = cluster
+            .url()
+            .trim_start_matches("synced://")
+            .split('#')
+            .next();
+        let api = Self {
+            runtime: Builder::new_current_thread().enable_all().build().unwrap(),
+            credentials: Credentials::load(cluster.directory(), OPERATOR_FILES).unwrap(),
+            addresses: hosts.unwrap().split(',').map(str::to_owned).collect(),
+            token: cluster.run_command(&["api-token"])?.trim().to_owned(),
+        };
+        Ok((cluster, api))
+    }
+
+    /// Returns the status, and the response or its error message.
+    fn call(&self, server: usize, request: &str, body: &Value) -> (u16, Value) {
+        let (method, path) = request.split_once(' ').unwrap();
+        let request = Request::builder()
+            .method(method)
+            .uri(path)
+            .header("authorization", format!("Bearer {}", self.token))
+            .header("idempotency-key", "match 1")
+            .body(body.to_string().into());
+        let client = Client::new(self.credentials.clone(), CLUSTER_COMMAND_TIME);
+        let response = client.call(
+            &self.addresses[server - 1],
+            request.unwrap(),
+            CLUSTER_COMMAND_TIME,
+        );
+        match self.runtime.block_on(response) {
+            Ok((status, json)) => (status.as_u16(), json),
+            Err(ClientError::Status { status, message }) => (status.as_u16(), message.into()),
+            Err(error) => (0, error.to_string().into()),
+        }
+    }
+
+    /// Repeats a request until it succeeds with a response that is `wanted`.
+    fn until(
+        &self,
+        server: usize,
+        request: &str,
+        body: &Value,
+        wanted: impl Fn(&Value) -> bool,
+    ) -> Value {
+        let start = Instant::now();
+        loop {
+            let (status, json) = self.call(server, request, body);
+            if (200..300).contains(&status) && wanted(&json) {
+                return json;
+            }
+            assert!(
+                start.elapsed() < CLUSTER_COMMAND_TIME,
+                "{request}: {status} {json}"
+            );
+            thread::sleep(std::time::Duration::from_millis(50));
+        }
+    }
+}
+
+#[test]
+fn any_server_answers_for_the_whole_cluster() -> Outcome {
+    let (mut cluster, api) = Api::start("cluster-api", 3)?;
+    let (none, any) = (json!({}), |_: &Value| true);
+    let new = json!({"replicas": 1, "persistent": true});
+    let [code, again] =
+        [1, 2].map(|server| api.until(server, "POST /v1/rooms", &new, any)["code"].take());
+    assert_eq!(code, again);
+    let code = code.as_str().unwrap();
+    let room = format!("/v1/rooms/{code}");
+    api.until(1, &format!("POST {room}/move"), &json!({"to": [3]}), |it| {
+        it["servers"] == json!([3])
+    });
+    let mut config = HeadlessPlayer::config(GAME.0, GAME.1, "Ann");
+    config.room = RoomRequest::Code {
+        code: code.parse().unwrap(),
+        password: Password::default(),
+    };
+    let _player = HeadlessPlayer::join(cluster.url(), config)?;
+
+    // Server 1 has no replica of the room.
+    api.until(1, &format!("GET {room}"), &none, |it| {
+        it["leader"] == 3 && it["players"] == 1
+    });
+    api.until(1, "GET /v1/players", &none, |it| {
+        it["players"][0]["server"] == 3 && it["players"][0]["room"] == code
+    });
+    api.until(1, &format!("POST {room}/backup"), &none, |it| {
+        it["room"]["code"] == code
+    });
+    let ban = json!({"who": {"address": "192.0.2.1"}, "ban_s": 600});
+    api.until(1, "POST /v1/kick", &ban, |it| it["failures"] == json!([]));
+    api.until(2, "GET /v1/server", &none, |it| {
+        it["bans"][0]["who"] == "192.0.2.1"
+    });
+
+    cluster.kill(2)?;
+    api.until(1, "GET /v1/servers", &none, |it| {
+        let servers = &it["servers"];
+        servers[1]["error"].is_string() && servers[2]["status"]["server"]["served"] == 1
+    });
+    api.until(1, "GET /v1/bans", &none, |it| {
+        it["failures"][0]["server"] == 2
+    });
+    cluster.run(2)?;
+    api.until(1, "GET /v1/bans", &none, |it| it["failures"] == json!([]));
+    api.until(2, &format!("DELETE {room}"), &none, any);
+    assert_eq!(api.call(2, &format!("GET {room}"), &none).0, 404);
+    cluster.end()
+}
+
+#[test]
+fn the_port_for_players_needs_a_token_and_ends_an_endless_frame() -> Outcome {
+    let (cluster, mut api) = Api::start("cluster-api-strangers", 1)?;
+    api.runtime.block_on(async {
+        let connection = connect(&api.addresses[0], &api.credentials, CLUSTER_COMMAND_TIME);
+        let connection = connection.await.unwrap();
+        let (mut stream, _response) = connection.open_bi().await.unwrap();
+        // A HEADERS frame of a gigabyte.
+        stream
+            .write_all(&[0x01, 0xbf, 0xff, 0xff, 0xff])
+            .await
+            .unwrap();
+        let endless = vec![0; STREAM_WINDOW_BYTES as usize];
+        assert!(stream.write_all(&endless).await.is_err());
+        assert_eq!(
+            describe_close(&connection).unwrap(),
+            "too much data without a token"
+        );
+    });
+    // With its headers, this request exceeds the window that a stranger gets.
+    let large = json!("x".repeat(BODY_BYTES_MAX - 2));
+    assert_eq!(api.call(1, "POST /v1/kick", &large).0, 400);
+    assert_eq!(api.call(1, "GET /v1/server", &json!({})).0, 200);
+    api.token.clear();
+    assert_eq!(api.call(1, "GET /v1/server", &json!({})).0, 401);
+    cluster.end()
+}

@@ -1,0 +1,106 @@
+//! A server returns after the others have compacted their logs.
+
+use synced_client::event::SessionEvent;
+use synced_harness::{
+    Outcome, cluster::SyncedCluster, counter_workload::spawn, folder, headless::HeadlessPlayer,
+};
+use synced_protocol::{
+    id::{NodeId, PropertyId},
+    mutation::{Mutation, Transaction},
+    value::Value,
+};
+use synced_testbed::builders::{set, steps};
+
+use crate::{
+    CLUSTER_COMMAND_TIME, GAME, WRITE_INTERVAL, all_caught_up, assert_same_worlds, follower,
+    options,
+};
+
+const ALL: [u16; 3] = [1, 2, 3];
+
+/// Proposes a transaction and waits for its decision. A rate limit may reject it.
+fn decide(player: &mut HeadlessPlayer, transaction: impl Into<Transaction>) -> Outcome {
+    let own = player.propose(transaction);
+    player.wait_for("a decision", CLUSTER_COMMAND_TIME, |event| match event {
+        SessionEvent::CommitEnd(end) => (end.own == Some(own)).then_some(()),
+        SessionEvent::OutcomeUnknown { seq } => (seq == own).then_some(()),
+        SessionEvent::Rejected { .. } => {
+            std::thread::sleep(WRITE_INTERVAL);
+            Some(())
+        }
+        _ => None,
+    })
+}
+
+#[test]
+fn a_server_behind_the_compacted_log_reconciles_instead_of_downloading() -> Outcome {
+    let mut cluster = SyncedCluster::start(
+        &folder::fresh("cluster-catching-up")?,
+        &options().servers(3),
+    )?;
+    let mut player = HeadlessPlayer::join(
+        cluster.url(),
+        HeadlessPlayer::config(GAME.0, GAME.1, "writer"),
+    )?;
+    let id = player.player();
+    for first in (1..=1_000).step_by(50) {
+        let spawns = steps(
+            (first..first + 50)
+                .map(|counter| Mutation::Spawn(spawn(NodeId::spawned(id, counter), &player))),
+        );
+        decide(&mut player, spawns)?;
+    }
+    all_caught_up(&mut cluster, &ALL)?;
+    let late = follower(&mut cluster)?;
+    cluster.stop(late)?;
+
+    // A server compacts after at least 9 MiB, and keeps only the last 8 MiB of entries.
+    let running = cluster.running();
+    let is_compacted = |status: &serde_json::Value| {
+        running
+            .iter()
+            .all(|it| SyncedCluster::answer(status, *it)["snapshot"].as_u64() > Some(1))
+    };
+    for round in 0.. {
+        if is_compacted(&cluster.status()?) {
+            break;
+        }
+        assert!(round < 200, "the logs were not compacted");
+        for number in 0..100 {
+            let text = Value::String(format!("{number:16000}"));
+            decide(
+                &mut player,
+                set(NodeId::spawned(id, 1), PropertyId(0), text),
+            )?;
+        }
+    }
+
+    cluster.run(late)?;
+    all_caught_up(&mut cluster, &ALL)?;
+    let status = cluster.status()?;
+    assert_eq!(
+        SyncedCluster::answer(&status, late)["snapshots_received"],
+        0
+    );
+    cluster.stop(late)?;
+    let stats = cluster.stats(late)?;
+    assert_eq!(stats["server"]["counters"]["snapshots_reconciled"], 1);
+    assert_eq!(stats["server"]["counters"]["replica_mismatches"], 0);
+
+    // The result is on its disk.
+    cluster.run(late)?;
+    all_caught_up(&mut cluster, &ALL)?;
+    let status = cluster.status()?;
+    assert_eq!(
+        SyncedCluster::answer(&status, late)["snapshots_received"],
+        0
+    );
+    cluster.stop(late)?;
+    assert_eq!(
+        cluster.stats(late)?["server"]["counters"]["snapshots_reconciled"],
+        0
+    );
+    player.leave()?;
+    cluster.run(late)?;
+    assert_same_worlds(cluster)
+}

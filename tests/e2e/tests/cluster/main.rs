@@ -1,0 +1,149 @@
+//! Tests a local cluster of five real servers, with headless clients that keep playing through
+//! every fault.
+//!
+//! Confirmed writes must survive, and other players must see them exactly once and in order.
+//! [`CounterWorkload`] checks this. No test asserts a duration. The files of each test's last run
+//! are in `target/runs`.
+
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
+
+mod api;
+mod backup;
+mod catching_up;
+mod disk;
+mod export;
+mod failover;
+mod linearizable;
+mod membership;
+mod monitoring;
+mod operator;
+mod partition;
+mod recording;
+mod recover;
+mod refusals;
+mod restarts;
+mod room_recovery;
+mod spawn_workload;
+
+use std::{
+    collections::BTreeSet,
+    thread,
+    time::{Duration, Instant},
+};
+
+use serde_json::Value;
+use synced_harness::{
+    Failure, Outcome,
+    cluster::{ClusterOptions, SyncedCluster},
+    counter_workload::CounterWorkload,
+    folder,
+};
+
+const GAME: (&str, &str) = ("Cluster tests", "1");
+/// The interval between two writes of a player.
+const WRITE_INTERVAL: Duration = Duration::from_millis(5);
+/// The timeout for a command or a log line. Allows for a busy machine.
+const CLUSTER_COMMAND_TIME: Duration = Duration::from_secs(60);
+/// The resume grace period. It is long, because on a busy machine players may be slow to find the
+/// next leader.
+const RESUME_GRACE_MSEC: u32 = 60_000;
+/// The number of confirmed writes that demonstrates progress.
+const WRITES: u64 = 200;
+
+fn start_five(test: &str) -> Outcome<SyncedCluster> {
+    SyncedCluster::start(&folder::fresh(&format!("cluster-{test}"))?, &options())
+}
+
+fn options() -> ClusterOptions {
+    ClusterOptions::new(GAME.0, GAME.1).set("resume_grace_ms", RESUME_GRACE_MSEC)
+}
+
+/// Starts the workload with players who know all servers.
+fn start_workload(cluster: &SyncedCluster) -> Outcome<CounterWorkload> {
+    CounterWorkload::begin([cluster.url(), cluster.url()], GAME, WRITE_INTERVAL)
+}
+
+/// Polls a condition until it holds.
+fn until(what: &str, mut holds: impl FnMut() -> Outcome<bool>) -> Outcome {
+    let deadline = Instant::now() + CLUSTER_COMMAND_TIME;
+    while !holds()? {
+        if Instant::now() > deadline {
+            return Err(Failure::new(format!("timed out waiting until {what}")));
+        }
+        thread::sleep(Duration::from_millis(20));
+    }
+    Ok(())
+}
+
+/// Returns a running follower.
+fn follower(cluster: &mut SyncedCluster) -> Outcome<u16> {
+    let leader = cluster.leader()?;
+    let found = cluster
+        .running()
+        .into_iter()
+        .find(|server| *server != leader);
+    Ok(found.unwrap())
+}
+
+/// Waits until exactly these servers are voters and each has applied all committed entries.
+fn all_caught_up(cluster: &mut SyncedCluster, servers: &[u16]) -> Outcome {
+    let wanted: BTreeSet<_> = servers.iter().copied().collect();
+    cluster.until("all servers have caught up", |status| {
+        let leader = SyncedCluster::leader_of(status)?;
+        let is_complete = voters(SyncedCluster::answer(status, leader)) == wanted;
+        (is_complete && have_applied_all(status, servers)?).then_some(())
+    })
+}
+
+/// Returns whether each of these servers has applied all committed entries, or `None` if there is
+/// no leader.
+fn have_applied_all(status: &Value, servers: &[u16]) -> Option<bool> {
+    let leader = SyncedCluster::leader_of(status)?;
+    let committed = SyncedCluster::answer(status, leader)["committed"].as_u64()?;
+    let applied = |server: &u16| SyncedCluster::answer(status, *server)["applied"].as_u64();
+    let mut servers = servers.iter();
+    Some(servers.all(|server| applied(server) >= Some(committed)))
+}
+
+/// The voters that one server reports; empty during a membership change.
+fn voters(status: &Value) -> BTreeSet<u16> {
+    let voters = status["voters"]
+        .as_array()
+        .filter(|_| status["changing"] == false);
+    let numbers = voters.into_iter().flatten().filter_map(Value::as_u64);
+    numbers
+        .map(|number| u16::try_from(number).unwrap())
+        .collect()
+}
+
+/// Stops all servers, and checks that their final worlds are the same.
+fn assert_same_worlds(mut cluster: SyncedCluster) -> Outcome {
+    let running = cluster.running();
+    cluster.until("all running servers have caught up", |status| {
+        let indexes = running
+            .iter()
+            .map(|server| SyncedCluster::log_index(status, *server));
+        let indexes: BTreeSet<_> = indexes.collect();
+        (have_applied_all(status, &running)? && indexes.len() == 1).then_some(())
+    })?;
+    let folders: Vec<_> = running
+        .iter()
+        .map(|server| cluster.folder(*server))
+        .collect();
+    cluster.end()?;
+    let digests = folders.iter().map(|folder| {
+        let stats = std::fs::read(folder.join("stats.json")).unwrap();
+        let stats: Value = serde_json::from_slice(&stats).unwrap();
+        (
+            stats["server"]["log_index"].to_string(),
+            stats["server"]["digest"].to_string(),
+        )
+    });
+    let digests: BTreeSet<_> = digests.collect();
+    assert_eq!(
+        digests.len(),
+        1,
+        "the servers have different worlds: {digests:?}"
+    );
+    Ok(())
+}

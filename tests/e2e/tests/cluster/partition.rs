@@ -1,0 +1,167 @@
+//! Network partitions, with each server on a separate emulated host.
+
+use std::{thread, time::Duration};
+
+use synced_harness::{
+    Outcome,
+    cluster::SyncedCluster,
+    counter_workload::CounterWorkload,
+    folder,
+    headless::HeadlessPlayer,
+    lan::{HERE, Lan, LanCluster},
+};
+
+use crate::{GAME, WRITES, assert_same_worlds, options, start_workload};
+
+const ALL: [u8; 5] = [1, 2, 3, 4, 5];
+/// The packet loss among the remaining servers.
+const LOSS_PERCENT: u8 = 20;
+/// Long enough for an incorrect confirmation or join to appear.
+const OBSERVED: Duration = Duration::from_secs(1);
+
+/// Five servers on separate hosts. The workload's players run outside the emulated network.
+struct PartitionedCluster {
+    cluster: SyncedCluster,
+    lan: Lan,
+    workload: CounterWorkload,
+    leader: u8,
+}
+
+impl PartitionedCluster {
+    fn begin(test: &str) -> Outcome<Self> {
+        let folder = folder::fresh(&format!("cluster-{test}"))?;
+        let LanCluster { mut cluster, lan } = LanCluster::start(&folder, options())?;
+        let workload = start_workload(&cluster)?;
+        workload.wait_for_more(WRITES)?;
+        Ok(Self {
+            leader: host(cluster.leader()?),
+            cluster,
+            lan,
+            workload,
+        })
+    }
+
+    /// All servers except the first leader.
+    fn others(&self) -> Vec<u8> {
+        all_but(&[self.leader])
+    }
+
+    /// Waits until one of these servers is the leader and returns its term.
+    fn wait_for_leader(&mut self, some: &[u8]) -> Outcome<u64> {
+        self.cluster
+            .until("another server is the leader", |status| {
+                let leader = SyncedCluster::leader_of(status)?;
+                let term = SyncedCluster::answer(status, leader)["term"].as_u64();
+                term.filter(|_| some.contains(&host(leader)))
+            })
+    }
+
+    /// Heals the network, waits for the old leader to rejoin, and checks that no server lost a
+    /// confirmed write.
+    fn end(mut self, since: u64) -> Outcome {
+        self.lan.heal()?;
+        let before = u16::from(self.leader);
+        self.cluster
+            .until("the old leader has rejoined", |status| {
+                SyncedCluster::takes_part(status, before, since).then_some(())
+            })?;
+        self.same_worlds()
+    }
+
+    /// Checks the players' history, and that all servers have the same world.
+    fn same_worlds(self) -> Outcome {
+        self.workload.wait_for_more(WRITES)?;
+        self.workload.end()?.check()?;
+        assert_same_worlds(self.cluster)
+    }
+}
+
+fn host(server: u16) -> u8 {
+    u8::try_from(server).unwrap()
+}
+
+fn all_but(some: &[u8]) -> Vec<u8> {
+    ALL.into_iter().filter(|one| !some.contains(one)).collect()
+}
+
+/// Applies a fault between the leader and the other servers. Asserts that a new leader is elected
+/// and the players make progress.
+fn assert_leader_is_replaced(
+    test: &str,
+    fault: impl Fn(&mut Lan, u8, &[u8]) -> Outcome,
+) -> Outcome {
+    let mut partitioned = PartitionedCluster::begin(test)?;
+    let others = partitioned.others();
+    fault(&mut partitioned.lan, partitioned.leader, &others)?;
+    let since = partitioned.wait_for_leader(&others)?;
+    partitioned.workload.wait_for_more(WRITES)?;
+    partitioned.end(since)
+}
+
+#[test]
+fn a_leader_reachable_only_by_players_is_replaced() -> Outcome {
+    assert_leader_is_replaced("leader-cut-off", |lan, leader, others| {
+        lan.partition(&[&[leader], others])
+    })
+}
+
+#[test]
+fn an_unreachable_leader_is_replaced() -> Outcome {
+    assert_leader_is_replaced("leader-gone", |lan, leader, others| {
+        lan.partition(&[&[leader], &[others, &[HERE]].concat()])
+    })
+}
+
+#[test]
+fn a_leader_that_receives_nothing_from_servers_is_replaced() -> Outcome {
+    assert_leader_is_replaced("leader-deaf", |lan, leader, others| {
+        lan.cut(others, &[leader])
+    })
+}
+
+#[test]
+fn a_leader_whose_messages_reach_no_server_is_replaced() -> Outcome {
+    assert_leader_is_replaced("leader-mute", |lan, leader, others| {
+        lan.cut(&[leader], others)
+    })
+}
+
+#[test]
+fn three_of_five_servers_make_progress_despite_packet_loss() -> Outcome {
+    let mut partitioned = PartitionedCluster::begin("minority-and-loss")?;
+    let minority = [partitioned.leader, partitioned.others()[0]];
+    let majority = all_but(&minority);
+    partitioned.lan.partition(&[&minority, &majority])?;
+    partitioned.lan.drop_packets(&majority, LOSS_PERCENT)?;
+    let since = partitioned.wait_for_leader(&majority)?;
+    partitioned.workload.wait_for_more(WRITES)?;
+    partitioned.end(since)
+}
+
+#[test]
+fn without_a_majority_nothing_is_confirmed_and_nobody_can_join() -> Outcome {
+    let mut partitioned = PartitionedCluster::begin("no-majority")?;
+    partitioned.lan.partition(&[&[1, 2], &[3, 4], &[5]])?;
+    partitioned.cluster.until("no leader", |status| {
+        status["leader"].is_null().then_some(())
+    })?;
+    let confirmed = partitioned.workload.confirmed();
+    // A joining player receives a snapshot, which could be stale without a majority.
+    let newcomer = thread::spawn({
+        let url = partitioned.cluster.url().to_owned();
+        move || HeadlessPlayer::join(&url, HeadlessPlayer::config(GAME.0, GAME.1, "newcomer"))
+    });
+    thread::sleep(OBSERVED);
+    assert_eq!(
+        partitioned.workload.confirmed(),
+        confirmed,
+        "confirmed without a majority"
+    );
+    assert!(
+        !newcomer.is_finished(),
+        "a player joined without a majority"
+    );
+    partitioned.lan.heal()?;
+    newcomer.join().unwrap()?.leave()?;
+    partitioned.same_worlds()
+}

@@ -1,0 +1,106 @@
+//! The dashboard in a real Chromium, with a real server and real players.
+
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
+
+mod access;
+mod actions;
+mod cluster;
+mod pages;
+
+use std::{path::PathBuf, time::Duration};
+
+use synced_bench::spawn_own;
+use synced_e2e::browser::Browser;
+use synced_harness::{
+    Outcome, folder,
+    headless::HeadlessPlayer,
+    server::{ServerOptions, SyncedServer},
+};
+use synced_protocol::{
+    id::NodeId,
+    mutation::{Lane, Mutation, PropertySpec},
+    value::Value,
+};
+
+const GAME: (&str, &str) = ("dashboard", "1");
+/// The timeout for a player's event. Allows for a busy machine.
+const TIME_MAX: Duration = Duration::from_secs(60);
+
+/// A server with its dashboard.
+struct Site {
+    folder: PathBuf,
+    server: SyncedServer,
+    /// The scheme, the host and the port.
+    origin: String,
+    token: String,
+}
+
+impl Site {
+    fn start(test: &str) -> Outcome<Self> {
+        Self::start_with(test, |options| options)
+    }
+
+    fn start_with(test: &str, adjust: fn(ServerOptions) -> ServerOptions) -> Outcome<Self> {
+        let folder = folder::fresh(&format!("dashboard-{test}"))?;
+        let options = ServerOptions::new(GAME.0, GAME.1);
+        let mut server = SyncedServer::start(&folder, &adjust(options.flag("--dashboard")))?;
+        let link = server.process().printed("dashboard ")?;
+        let (origin, token) = link.split_once("/#token=").unwrap();
+        Ok(Self {
+            folder,
+            server,
+            origin: origin.to_owned(),
+            token: token.to_owned(),
+        })
+    }
+
+    /// Opens the printed link, and then a page such as `players`.
+    fn open(&self, page: &str) -> Outcome<Browser> {
+        let mut browser = Browser::start(&self.folder, &[])?;
+        browser.open(&format!("{}/#token={}", self.origin, self.token))?;
+        browser.until_text("#servers", "leader")?;
+        go_to(&mut browser, page)?;
+        Ok(browser)
+    }
+
+    fn join(&self, name: &str) -> Outcome<HeadlessPlayer> {
+        join(&self.server.url(), name)
+    }
+}
+
+fn join(url: &str, name: &str) -> Outcome<HeadlessPlayer> {
+    HeadlessPlayer::join(url, HeadlessPlayer::config(GAME.0, GAME.1, name))
+}
+
+fn go_to(browser: &mut Browser, page: &str) -> Outcome {
+    browser.get(&format!("void (location.hash = '#/{page}')"))
+}
+
+/// Spawns a player's node number `counter`, with the property `label`.
+fn spawn(player: &mut HeadlessPlayer, counter: u32, name: &str, label: Value) -> NodeId {
+    let (node, path) = (
+        NodeId::spawned(player.player(), counter),
+        ".:label".to_owned(),
+    );
+    let properties = vec![PropertySpec {
+        path,
+        lane: Lane::Confirmed,
+        value: label,
+    }];
+    player.propose(Mutation::Spawn(spawn_own(
+        node,
+        player.player(),
+        name,
+        properties,
+    )));
+    node
+}
+
+fn text(text: &str) -> Value {
+    Value::String(text.to_owned())
+}
+
+#[track_caller]
+fn assert_no_errors(browser: &Browser) {
+    assert!(browser.errors().is_empty(), "{:#?}", browser.errors());
+}

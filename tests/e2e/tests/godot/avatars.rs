@@ -1,0 +1,315 @@
+//! `SyncedAvatar`, and the guides that get a newcomer started with it.
+
+use std::time::Duration;
+
+use synced_harness::{
+    Outcome,
+    code_blocks::CodeBlock,
+    folder,
+    game_session::{GameSession, game_server},
+    player::Player,
+    ports::free_udp_port,
+    voice::SoundServer,
+};
+
+use crate::{game_servers, scene_rules};
+
+const PAGE: &str = "addons/synced_node/docs/avatars.md";
+const CUP_PAGE: &str = "addons/synced_node/docs/throw_a_cup.md";
+const ROOM_PAGE: &str = "addons/synced_node/docs/meet_in_a_room.md";
+const CUSTOMIZING_PAGE: &str = "addons/synced_node/docs/customizing_avatars.md";
+const AVATARS: &str = "world.get_node(\"SyncedAvatar\")";
+const OWN: &str = "world.get_node(\"SyncedAvatar\").get_avatar()";
+/// The other one of two avatars.
+const OTHER: &str =
+    "world.get_node(\"SyncedAvatar\").get_avatars().filter(func(it): return not it.is_local())[0]";
+
+/// Waits until the player has exactly the avatars with these names, its own among them.
+fn sees(player: &mut Player, names: &[&str]) -> Outcome {
+    player.until(&format!(
+        "{OWN} != null and {AVATARS}.get_child_count() == {} and {names:?}.all(func(name): \
+         return {AVATARS}.get_avatars().any(func(it): return it.visible and it.name_tag.text == name))",
+        names.len()
+    ))
+}
+
+/// Starts a player with the guide's scene, and with this script on its root.
+fn follow_guide(session: &GameSession, name: &str, script: &str) -> Outcome<Player> {
+    run_guide(session, session.open(name, "nothing")?, script)
+}
+
+/// Replaces a player's scene with the guide's, behind a bad network.
+fn run_guide(session: &GameSession, mut player: Player, script: &str) -> Outcome<Player> {
+    assert!(script.lines().filter(|line| !line.is_empty()).count() <= 5);
+    player.run(&format!(
+        "world.free()\n\
+         SyncedSession.set_network_conditions({{round_trip_msec = 80, jitter_msec = 10, loss_percent = 5}})\n\
+         ProjectSettings.set_setting(\"synced_node/rooms/server_url\", {:?})\n\
+         player.add_child(scripted(load(\"res://things/avatars.tscn\").instantiate(), {script:?}))",
+        session.server().url()
+    ))?;
+    player.until("SyncedSession.is_joined()")?;
+    Ok(player)
+}
+
+/// Returns the guide's first script, with a port of its own.
+fn first_script() -> Outcome<String> {
+    let start = format!("quick_start({{port = {}}})", free_udp_port()?);
+    Ok(CodeBlock::find(PAGE, "quick_start")?
+        .code
+        .replace("quick_start()", &start))
+}
+
+fn assert_wave_is_seen(waver: &mut Player, watcher: &mut Player) -> Outcome {
+    let is_raised = format!("{OTHER}.right_hand.global_position.y > 1.5");
+    watcher.until(&format!("not {is_raised}"))?;
+    // The key is held, so that a slow watcher cannot miss the wave.
+    waver.run(
+        "var key := InputEventKey.new()\nkey.keycode = KEY_Q\nkey.pressed = true\n\
+         var held := Timer.new()\nheld.timeout.connect(player.get_viewport().push_input.bind(key))\n\
+         world.add_child(held)\nheld.start(0.1)",
+    )?;
+    watcher.until(&format!(
+        "{is_raised} and world.get_node(\"Camera\").is_position_in_frustum({OTHER}.right_hand.global_position)"
+    ))
+}
+
+fn assert_throw_is_seen(thrower: &mut Player, watcher: &mut Player) -> Outcome {
+    let cup = "world.get_node(\"Cup\").global_position";
+    let distance = format!("{cup}.distance_to({OTHER}.right_hand.global_position)");
+    thrower.until("synced(\"Cup\").get_owner_id() == 0")?;
+    thrower.run("press(\"ui_accept\")")?;
+    watcher.until(&format!(
+        "synced(\"Cup\").get_owner_id() == {OTHER}.player_id and {distance} < 0.01"
+    ))?;
+    thrower.run(
+        "var event := InputEventAction.new()\nevent.action = \"ui_accept\"\n\
+         player.get_viewport().push_input(event)",
+    )?;
+    // A cup that is only dropped lands beside the table, below the hand.
+    watcher.until(&format!(
+        "{OTHER}.head.to_local({cup}).z < -0.8 and {cup}.y > 1.0 and world.get_node(\"Cup\").sleeping"
+    ))
+}
+
+#[test]
+fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
+    let session = GameSession::begin_dedicated("avatars-guide")?;
+    let script = first_script()?;
+    let mut ann = follow_guide(&session, "ann", &script)?;
+    let mut ben = follow_guide(&session, "ben", &script)?;
+    for player in [&mut ann, &mut ben] {
+        sees(player, &["ann", "ben"])?;
+        player.until(&format!(
+            "not {OWN}.head.get_node(\"Model\").visible and {OTHER}.head.get_node(\"Model\").visible \
+             and {OWN}.color != {OTHER}.color \
+             and {OWN}.head.to_local({OTHER}.head.global_position).distance_to(Vector3(0, 0, -2)) < 0.01"
+        ))?;
+    }
+    assert_wave_is_seen(&mut ann, &mut ben)?;
+    assert_wave_is_seen(&mut ben, &mut ann)?;
+    ben.quit()?;
+    sees(&mut ann, &["ann"])?;
+    session.end([ann])
+}
+
+#[test]
+fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outcome {
+    let session = GameSession::begin_dedicated("avatars-talk")?;
+    let sound = SoundServer::start(session.folder())?;
+    sound.plug_in("microphone")?;
+    let script = first_script()?;
+    let start = |name| {
+        let mut player = sound.open_player(session.godot(), name)?;
+        player.run("world.enable_input()")?;
+        run_guide(&session, player, &script)
+    };
+    let (mut ann, mut ben) = (start("ann")?, start("ben")?);
+    let _speech = sound.speak(Duration::from_secs(180))?;
+    let mouth = format!("{OTHER}.head.find_child(\"Mouth\", true, false).scale.y");
+    for player in [&mut ann, &mut ben] {
+        sees(player, &["ann", "ben"])?;
+        player.until(&format!(
+            "{mouth} > 2 and AudioServer.get_bus_peak_volume_left_db(0, 0) > -40"
+        ))?;
+    }
+    let mute =
+        CodeBlock::find(CUSTOMIZING_PAGE, "_on_mute_toggled")?.script("res://docs/context.gd");
+    ben.run(&format!("scripted(world, {mute:?})._on_mute_toggled(true)"))?;
+    assert!(ben.get::<bool>(&format!("{OWN}.voice.microphone_muted"))?);
+    ann.until(&format!("{mouth} < 1.01"))?;
+    ben.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
+    sees(&mut ben, &["ben"])?;
+    assert!(ben.get::<bool>(&format!("{OWN}.voice.microphone_muted"))?);
+    session.end([ben, ann])
+}
+
+#[test]
+fn the_guides_friends_meet_by_an_invite_and_throw_a_cup_in_a_room() -> Outcome {
+    let session = GameSession::begin_dedicated("avatars-friends")?;
+    let script = |text| -> Outcome<String> {
+        let lines = CodeBlock::find(ROOM_PAGE, text)?
+            .code
+            .replace('\n', "\n    ");
+        let script = CodeBlock::find(PAGE, "use_xr")?.code;
+        Ok(script.replace("SyncedSession.quick_start()", lines.trim_end()))
+    };
+    let hosting = script("get_invite_url")?.replace("{address", "{port = 0, address");
+    let mut ann = follow_guide(&session, "ann", &hosting)?;
+    let invite: String = ann.get("SyncedSession.get_invite_url()")?;
+    // The test must not depend on the machine's network.
+    let (_, port_and_pin) = invite.rsplit_once(':').unwrap();
+    let invite = format!("synced://127.0.0.1:{port_and_pin}");
+    let joining = script("connect_to_server")?;
+    let joining = joining.replace("synced://192.168.1.20:4870#sha256=…", &invite);
+    let mut ben = follow_guide(&session, "ben", &joining)?;
+    sees(&mut ben, &["ann", "ben"])?;
+    ben.quit()?;
+    ann.quit()?;
+
+    let room = script("join_or_create_room")?;
+    let mut cat = follow_guide(&session, "cat", &room)?;
+    let mut dan = follow_guide(&session, "dan", &room)?;
+    let cup = CodeBlock::find(CUP_PAGE, "extends RigidBody3D")?.code;
+    for player in [&mut cat, &mut dan] {
+        sees(player, &["cat", "dan"])?;
+        player.run(&format!(
+            "var table: Node = load(\"res://addons/synced_node/tutorial/table.tscn\").instantiate()\n\
+             var cup: Node = load(\"res://docs/cup.tscn\").instantiate()\n\
+             world.add_child(table)\nworld.add_child(scripted(cup, {cup:?}))"
+        ))?;
+        player.until("is_settled()")?;
+    }
+    assert_throw_is_seen(&mut cat, &mut dan)?;
+    assert_throw_is_seen(&mut dan, &mut cat)?;
+    session.end([cat, dan])
+}
+
+#[test]
+fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outcome {
+    let session = GameSession::begin("avatars-follow")?;
+    let mut ann = session.open("ann", "avatars")?;
+    let hats = CodeBlock::find(CUSTOMIZING_PAGE, "add_hat")?.code;
+    ann.run(&format!(
+        "{AVATARS}.head_model = BoxMesh.new()\n{AVATARS}.hand_model = load(\"res://things/nothing.tscn\")\n\
+         scripted(world, {hats:?})._ready()"
+    ))?;
+    session.connect(&mut ann)?;
+    let mut ben = session.join("ben", "avatars")?;
+    sees(&mut ann, &["ann", "ben"])?;
+    ann.until(&format!(
+        "{OTHER}.head.get_child(-1) is CSGCylinder3D and {OTHER}.left_hand.has_node(\"Model/Nothing\") \
+         and {OTHER}.head.get_node(\"Model\").get_child(0).mesh is BoxMesh \
+         and {OTHER}.head.get_node(\"Model\").get_child(0).get_active_material(0).albedo_color == {OTHER}.color"
+    ))?;
+
+    let is_at = |part: &str, position: &str| {
+        format!("{OTHER}.{part}.global_position.distance_to(Vector3({position})) < 0.02")
+    };
+    ben.run(
+        "world.get_node(\"Camera\").look_at_from_position(Vector3(3, 2, 0), Vector3(0, -1, 0))",
+    )?;
+    ann.until(&format!(
+        "{} and {OTHER}.head.global_basis.z.angle_to(Vector3(1, 1, 0)) < 0.02",
+        is_at("head", "3, 2, 0")
+    ))?;
+
+    ben.run(
+        "for name: String in [\"head\", \"left_hand\"]:\n\
+         \tvar tracker := XRControllerTracker.new()\n\
+         \ttracker.name = name\n\
+         \tvar pose := Transform3D(Basis(), Vector3(0, 1.2 if name == \"head\" else 0.7, -0.5))\n\
+         \ttracker.set_pose(\"default\", pose, Vector3.ZERO, Vector3.ZERO, XRPose.XR_TRACKING_CONFIDENCE_HIGH)\n\
+         \tXRServer.add_tracker(tracker)\n\
+         var origin := XROrigin3D.new()\n\
+         origin.transform = Transform3D(Basis(Vector3.UP, PI / 2), Vector3(-2, 0, 0))\n\
+         origin.add_child(XRCamera3D.new())\n\
+         world.add_child(origin)\n\
+         origin.get_child(0).make_current()",
+    )?;
+    ann.until(&is_at("head", "-2.5, 1.2, 0"))?;
+    ann.until(&is_at("left_hand", "-2.5, 0.7, 0"))?;
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_player_has_one_avatar_alone_in_a_session_and_after_a_scene_change() -> Outcome {
+    let session = GameSession::begin("avatars-one")?;
+    let mut ann = session.join("ann", "avatars")?;
+    let mut ben = session.open("ben", "avatars")?;
+    sees(&mut ben, &["ben"])?;
+    session.connect(&mut ben)?;
+    for change in [
+        "pass".to_owned(),
+        format!("{AVATARS}.spawn({AVATARS}.body_scene)"),
+        format!("{AVATARS}.despawn_all()"),
+        "world.free()\nopen(\"avatars\")".to_owned(),
+    ] {
+        ben.run(&change)?;
+        ben.until("is_settled()")?;
+        sees(&mut ben, &["ann", "ben"])?;
+        let id: String = ben.get(&format!("str({OWN}.synced.get_synced_id())"))?;
+        ann.until(&format!("SyncedSession.get_node_by_id({id}) != null"))?;
+        sees(&mut ann, &["ann", "ben"])?;
+    }
+    ben.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
+    sees(&mut ben, &["ben"])?;
+    ben.run("SyncedSession.play_offline()\nawait SyncedSession.session_joined")?;
+    sees(&mut ben, &["ben"])?;
+    ben.quit()?;
+    session.end([ann])
+}
+
+#[test]
+fn with_scene_rules_and_game_servers_an_avatar_survives_a_restart_and_changes_rooms() -> Outcome {
+    let folder = folder::fresh("avatars-export")?;
+    let rules = folder.join("scene_rules.json");
+    scene_rules::export(&folder, &rules)?;
+    let game = game_servers::running("avatars", "avatars_server")?;
+    let options = game_server()
+        .set("scene_rules_file", rules.display())
+        .set("game_server", game_servers::setting(&game))
+        .set("resume_grace_ms", 120_000);
+    let session = GameSession::begin_with("avatars-rooms", &options)?;
+    let enter = |name: &str, room: &str| -> Outcome<Player> {
+        let mut player = session.open(name, "avatars")?;
+        player.run(&format!(
+            "await SyncedSession.join_or_create_room({room:?}, {{server_url = {:?}, identity = {name:?}}})",
+            session.server().url()
+        ))?;
+        player
+            .until("SyncedSession.get_host_id() not in SyncedSession.get_players().keys() + [0]")?;
+        Ok(player)
+    };
+    let (mut ann, mut cat) = (enter("ann", "day")?, enter("cat", "night")?);
+    let mut ben = enter("ben", "day")?;
+    sees(&mut ben, &["ann", "ben"])?;
+    let id = format!("str({OWN}.synced.get_synced_id())");
+    let before: String = ben.get(&id)?;
+    ben.kill()?;
+    let mut ben = enter("ben", "day")?;
+    sees(&mut ben, &["ann", "ben"])?;
+    assert_eq!(ben.get::<String>(&id)?, before);
+    ben.until("world.get_node(\"Camera\").position.distance_to(Vector3(0, 1.6, 0)) > 0.9")?;
+    sees(&mut ann, &["ann", "ben"])?;
+    let moves = |mover: &mut Player, watcher: &mut Player, x: u8| {
+        mover.run(&format!("look_from({x})"))?;
+        watcher.until(&format!(
+            "absf({OTHER}.head.global_position.x - {x}) < 0.02"
+        ))
+    };
+    moves(&mut ben, &mut ann, 3)?;
+
+    ben.run(&format!(
+        "await SyncedSession.change_room(\"night\", [{OWN}.synced])"
+    ))?;
+    sees(&mut ann, &["ann"])?;
+    sees(&mut ben, &["ben", "cat"])?;
+    sees(&mut cat, &["ben", "cat"])?;
+    moves(&mut ben, &mut cat, 4)?;
+    ben.run("await SyncedSession.change_room(\"day\", [])")?;
+    sees(&mut cat, &["cat"])?;
+    sees(&mut ben, &["ann", "ben"])?;
+    sees(&mut ann, &["ann", "ben"])?;
+    session.end([ann, ben, cat])
+}

@@ -1,0 +1,69 @@
+//! The addon in the editor.
+
+use std::{fs, os::unix::fs::symlink, process::Command, time::Duration};
+
+use synced_harness::{
+    Failure, Outcome, folder,
+    godot::{Godot, LAUNCHER_VARIABLE},
+    godot_log,
+    process::Process,
+};
+
+/// The timeout for the editor to run its tests and exit.
+const EDITOR_TIME_MAX: Duration = Duration::from_secs(180);
+
+/// The project's test plugin runs its tests once the editor has started, and then quits the editor.
+#[test]
+fn the_plugin_loads_with_working_pickers_and_configuration_warnings() -> Outcome {
+    let folder = folder::fresh("editor")?;
+    let project = folder::repository().join("tests/godot/editor");
+    let mut command = Godot::find()?.headless(&project, &folder.join("home"))?;
+    command.args(["--editor", "--verbose"]);
+    let mut editor = Process::spawn("the editor", &mut command, &folder.join("editor.log"))?;
+    let status = editor.wait(EDITOR_TIME_MAX)?;
+    let output = editor.output();
+    let faults = godot_log::faults(&output, &[]);
+    let is_complete = output.contains("editor tests: passed");
+    if status.success() && is_complete && faults.is_empty() {
+        return Ok(());
+    }
+    let failed: Vec<_> = output
+        .lines()
+        .filter(|line| line.starts_with("FAIL "))
+        .collect();
+    let text = [failed.join("\n"), faults.join("\n")].join("\n");
+    Err(
+        Failure::new(format!("the editor's tests ended with {status}"))
+            .with("failures, errors and leaks", &text),
+    )
+}
+
+#[test]
+fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
+    let folder = folder::fresh("editor-without-library")?;
+    let addon = folder.join("addons/synced_node");
+    folder::make(&addon)?;
+    let failed = || Failure::of(format!("cannot create {}", addon.display()));
+    for entry in fs::read_dir(folder::repository().join("addons/synced_node")).map_err(failed())? {
+        let entry = entry.map_err(failed())?;
+        if entry.file_name() != "bin" {
+            symlink(entry.path(), addon.join(entry.file_name())).map_err(failed())?;
+        }
+    }
+    let settings = "config_version=5\n[editor_plugins]\n\
+        enabled=PackedStringArray(\"res://addons/synced_node/plugin.cfg\")\n";
+    fs::write(folder.join("project.godot"), settings).map_err(failed())?;
+    let launcher = std::env::var_os(LAUNCHER_VARIABLE)
+        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
+    let mut command = Command::new(launcher);
+    command
+        .args(["--headless", "--editor", "--path"])
+        .arg(&folder)
+        .env("XDG_CONFIG_HOME", folder.join(".config"));
+    let mut editor = Process::spawn("the editor", &mut command, &folder.join("editor.log"))?;
+    editor.wait_for_line("the missing library", EDITOR_TIME_MAX, |line| {
+        let is_reported = line.contains("SyncedNode is not loaded: the library for linux.debug.")
+            && line.contains("It belongs at res://addons/synced_node/bin/linux.");
+        is_reported.then_some(())
+    })
+}

@@ -1,0 +1,136 @@
+//! The example of the guide to game logic, with a game server and two players at 80 ms.
+
+use std::fs;
+
+use synced_harness::{
+    Failure, Outcome,
+    code_blocks::CodeBlock,
+    folder,
+    game_session::{GameSession, game_server},
+    godot::Godot,
+    player::Player,
+    print_uncaptured,
+};
+
+use crate::game_servers;
+
+const PAGE: &str = "addons/synced_node/docs/game_logic.md";
+/// The guide's main scene. Its camera lowers the detail of the target for the shooter, and its roof
+/// is the only wall.
+const SCENE: &str = r#"[gd_scene format=3]
+[ext_resource type="Script" path="arena.gd" id="1"]
+[sub_resource type="BoxShape3D" id="roof"]
+size = Vector3(20, 0.2, 20)
+[node name="Arena" type="Node3D"]
+script = ExtResource("1")
+[node name="SyncedNode" type="SyncedNode" parent="."]
+confirmed_properties = PackedStringArray("scores")
+write_access = 2
+[node name="SyncedSpawner" type="SyncedSpawner" parent="."]
+spawnable_scenes = PackedStringArray("res://things/duelist.tscn")
+[node name="Camera" type="Camera3D" parent="."]
+[node name="Roof" type="StaticBody3D" parent="."]
+position = Vector3(0, 1, 0)
+[node name="Shape" type="CollisionShape3D" parent="Roof"]
+shape = SubResource("roof")
+"#;
+const ARENA: &str = "player.get_node(\"/root/Arena\")";
+const DUELIST: &str = "player.get_node(\"/root/Arena/Duelist\")";
+
+#[test]
+fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Outcome {
+    let files = folder::fresh("game-logic-files")?;
+    let scene = files.join("arena.tscn");
+    let mut command = Godot::find()?.headless(
+        &folder::repository().join("tests/godot/e2e"),
+        &files.join("home"),
+    )?;
+    command.arg(&scene);
+    let options = game_server()
+        .set("host_rights", true)
+        .set("game_server", game_servers::setting(&command));
+    let session = GameSession::begin_with("game-logic", &options)?;
+    let script = CodeBlock::find(PAGE, "func claim_hit")?
+        .code
+        .replace("synced://127.0.0.1:4870", &session.server().url())
+        .replace("res://avatar.tscn", "res://things/duelist.tscn");
+    fs::write(files.join("arena.gd"), script).map_err(Failure::of("arena.gd"))?;
+    fs::write(&scene, SCENE).map_err(Failure::of("arena.tscn"))?;
+
+    let join = |name: &str, is_target: bool| -> Outcome<Player> {
+        let mut player = session.open(name, "nothing")?;
+        player.run(&format!(
+            "SyncedSession.set_network_conditions({{round_trip_msec = 80, loss_percent = 2}})\n\
+             player.add_sibling(load({scene:?}).instantiate())\n\
+             var duelist := Duelist.new()\nduelist.name = \"Duelist\"\nduelist.is_target = {is_target}\n\
+             {ARENA}.add_child(duelist)"
+        ))?;
+        Ok(player)
+    };
+    let (mut ann, mut ben) = (join("ann", false)?, join("ben", true)?);
+    ann.until(&format!(
+        "{DUELIST}.is_ready() and {DUELIST}.other().position.length() > 2"
+    ))?;
+
+    let honest = shoot_until(&mut ann, "get_parent().fire()", "hit", 3)?;
+    let behind: f64 = ann.get(&format!("{DUELIST}.now_usec() - {DUELIST}.seen_usec()"))?;
+    print_uncaptured(&format!(
+        "the target was shown {:.0} ms late: {honest:?}",
+        behind / 1e3
+    ))?;
+    // The same aim, without rewinding the target.
+    shoot_until(&mut ann, "claim(other(), now_usec())", "missed", 3)?;
+
+    // This shot would hit if the server rewound as far as it is told to.
+    ann.run(&format!("{DUELIST}.aim_back_usec = 700_000"))?;
+    let forged = "claim(other(), seen_usec() - aim_back_usec)";
+    assert_refused(&mut ann, forged, "too late")?;
+    ann.run(&format!("{DUELIST}.aim_back_usec = 0"))?;
+
+    let at_herself = "claim(own(\"heads\"), now_usec())";
+    assert_refused(&mut ann, at_herself, "not a target")?;
+    // First the hand rises above the roof, and then the head follows it.
+    for (part, verdict) in [("hands", "out of reach"), ("heads", "missed")] {
+        ann.run(&format!(
+            "await player.create_tween().tween_property({DUELIST}.own({part:?}), \"position:y\", 2.0, 0.2).finished"
+        ))?;
+        assert_refused(&mut ann, "claim(other(), seen_usec())", verdict)?;
+    }
+
+    let id: u32 = ann.get("me")?;
+    let hits: u32 = ann.get(&format!("{DUELIST}.hits"))?;
+    // An assignment would not even leave this game.
+    ann.run(&format!("SyncedTransaction.new().set_property({ARENA}.get_node(\"SyncedNode\"), \"scores\", {{me: 99}}).commit()"))?;
+    ann.until("journal.all(\"mutation_rejected\").any(func(it: Array) -> bool: return it[1] == \"server_only\")")?;
+    for player in [&mut ann, &mut ben] {
+        player.until(&format!("{ARENA}.scores == {{{id}: {hits}}}"))?;
+    }
+    session.end([ann, ben])
+}
+
+/// Repeats an expression of the duelist until it gets a verdict several times in a
+/// row. Returns all of its verdicts.
+fn shoot_until(
+    player: &mut Player,
+    shot: &str,
+    verdict: &str,
+    times: usize,
+) -> Outcome<Vec<String>> {
+    player.run(&format!(
+        "{DUELIST}.shoot_until({shot:?}, {verdict:?}, {times})"
+    ))?;
+    player.until(&format!("not {DUELIST}.is_shooting"))?;
+    let verdicts: Vec<String> = player.get(&format!("{DUELIST}.verdicts"))?;
+    let streak = verdicts.iter().rev().take_while(|it| *it == verdict);
+    assert!(streak.count() >= times, "{shot}: {verdicts:?}");
+    Ok(verdicts)
+}
+
+fn assert_refused(player: &mut Player, shot: &str, verdict: &str) -> Outcome {
+    let verdicts = shoot_until(player, shot, verdict, 1)?;
+    assert!(
+        verdicts.iter().all(|it| it != "hit"),
+        "{shot}: {verdicts:?}"
+    );
+    Ok(())
+}

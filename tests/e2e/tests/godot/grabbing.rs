@@ -1,0 +1,351 @@
+//! `SyncedGrab`: hands grab, hold and throw.
+
+use synced_harness::{
+    Outcome, folder,
+    game_session::{GameSession, open_players, wait_for_same_tree},
+    godot::Godot,
+    player::{Player, all_run},
+};
+
+type Point = (f64, f64, f64);
+
+/// The allowed relative error of a throw's velocity.
+const THROW_SHARE: f64 = 0.02;
+/// A displayed position: the time in microseconds, x and y.
+type ShownPosition = (i64, f64, f64);
+
+/// The part of a flight that is compared: until the body hits the ground.
+const FLIGHT_USEC: i64 = 400_000;
+/// The allowed position error, which is the distance that the body flies in one physics tick.
+const SEEN_METERS: f64 = 0.1;
+/// How often two players grab the same cup.
+const CONTESTS: usize = 6;
+
+#[test]
+fn a_cup_is_grabbed_at_once_thrown_at_hand_velocity_and_released_at_rest() -> Outcome {
+    let session = GameSession::begin("grab")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
+    spawn_hand(&mut ann)?;
+    ann.run("grab(\"Cup\").grab(hand().synced)")?;
+    assert!(
+        ann.get::<bool>("grab(\"Cup\").is_held() and grab(\"Cup\").get_holder() == hand().synced")?
+    );
+    ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
+    assert_follows_the_hand(&mut ann)?;
+    ben.until("synced(\"Cup\").get_owner_id() == 1 and not grab(\"Cup\").can_grab()")?;
+
+    remove_the_shelf(&mut ben)?;
+    let_go_and_check_the_throw(&mut ann)?;
+    for player in [&mut ann, &mut ben] {
+        player.until("synced(\"Cup\").get_owner_id() == 0 and grab(\"Cup\").can_grab()")?;
+        player.until("thing(\"Cup\").sleeping and thing(\"Cup\").position.y < 0.5")?;
+    }
+    let mut both = [ann, ben];
+    wait_for_same_tree(&mut both)?;
+    session.end(both)
+}
+
+#[test]
+fn a_held_body_stays_in_the_air_for_late_joiners_until_its_owners_scene_ends() -> Outcome {
+    let session = GameSession::begin_dedicated("grab-late")?;
+    let mut ann = session.join("ann", "tower")?;
+    ann.run("synced(\"Ball\").request_ownership(); thing(\"Ball\").freeze = true; thing(\"Ball\").position.y = 3.0; await seconds(1)")?;
+    let mut ben = session.join("ben", "tower")?;
+    ben.until("thing(\"Ball\").position.y == 3.0")?;
+    ben.run("thing(\"Ball\").sleeping = false; await seconds(1)")?;
+    assert!(ben.get::<bool>(
+        "thing(\"Ball\").position.y == 3.0 and synced(\"Ball\").get_owner_id() == 1"
+    )?);
+    ann.run("world.queue_free()")?;
+    ben.until("synced(\"Ball\").get_owner_id() == 0 and thing(\"Ball\").position.y < 1.0")?;
+    session.end([ann, ben])
+}
+
+#[test]
+fn others_see_a_thrown_body_at_its_position_for_the_playout_time() -> Outcome {
+    let session = GameSession::begin("grab-seen")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
+    spawn_hand(&mut ann)?;
+    ann.run("grab(\"Cup\").grab(hand().synced)")?;
+    ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
+    for player in [&mut ann, &mut ben] {
+        player.run("Flight.begin(player, thing(\"Cup\"))")?;
+    }
+    // Release at the top of the circle, where the hand moves to the left.
+    ann.run(
+        "while (hand().position - Circle.CENTRE).normalized().dot(Vector3.UP) < 0.97:
+	await player.get_tree().process_frame
+grab(\"Cup\").release()
+player.set_meta(&\"let_go_usec\", SyncedSession.get_session_time_usec())",
+    )?;
+    let let_go_usec: i64 = ann.get("player.get_meta(&\"let_go_usec\")")?;
+    for player in [&mut ann, &mut ben] {
+        player.until(&format!(
+            "act(\"Flight\").shown.any(func(it): return it[0] > {let_go_usec} + {FLIGHT_USEC})"
+        ))?;
+    }
+    let [flown, seen] = [&mut ann, &mut ben].map(|player| {
+        let shown: Outcome<Vec<ShownPosition>> = player.get("act(\"Flight\").shown");
+        shown.map(|mut shown| {
+            shown.retain(|(usec, ..)| (0..FLIGHT_USEC).contains(&(usec - let_go_usec)));
+            shown
+        })
+    });
+    let (flown, seen) = (flown?, seen?);
+    let mut off: Vec<f64> = seen
+        .iter()
+        .filter_map(|position| meters_off(position, &flown))
+        .collect();
+    off.sort_by(f64::total_cmp);
+    assert!(off.len() > 5, "{seen:?} of {flown:?}");
+    let middle = off[off.len() / 2];
+    assert!(middle < SEEN_METERS, "{off:?}");
+    session.end([ann, ben])
+}
+
+#[test]
+fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
+    let session = GameSession::begin("grab-contest")?;
+    let mut both = session.join_all(["ann", "ben"], "cups")?;
+    for player in &mut both {
+        spawn_hand(player)?;
+    }
+    for contest in 1..=CONTESTS {
+        all_run(&mut both, "grab(\"Cup\").grab(own_hand().synced)")?;
+        let results = "journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() + journal.of_grab(grab(\"Cup\"), \"grab_denied\").size()";
+        for player in &mut both {
+            player.until(&format!("{results} == {contest}"))?;
+        }
+        let held: Vec<bool> = both
+            .iter_mut()
+            .map(|player| player.get("grab(\"Cup\").is_held()"))
+            .collect::<Outcome<_>>()?;
+        assert_eq!(
+            held.iter().filter(|held| **held).count(),
+            1,
+            "{held:?} hold it"
+        );
+        let winner = usize::from(held[1]);
+        let owner = winner + 1;
+        let loser = &mut both[1 - winner];
+        assert_eq!(
+            loser.get::<Vec<u32>>("journal.of_grab(grab(\"Cup\"), \"grab_denied\")[-1]")?,
+            [owner as u32]
+        );
+        loser.until("is_frozen(\"Cup\")")?;
+        // Reset the cup's position, because each throw would move it farther away.
+        both[winner].run("grab(\"Cup\").release(); var cup := thing(\"Cup\"); cup.linear_velocity = Vector3.ZERO; cup.angular_velocity = Vector3.ZERO; cup.position = Vector3(0.9, 0.5, 0.0)")?;
+        for player in &mut both {
+            player.until("synced(\"Cup\").get_owner_id() == 0")?;
+        }
+    }
+    wait_for_same_tree(&mut both)?;
+    session.end(both)
+}
+
+#[test]
+fn without_a_session_a_hand_follows_its_tracker_and_can_throw() -> Outcome {
+    let folder = folder::fresh("grab-alone")?;
+    let mut ann = open_players(&Godot::find()?, &folder, &["ann"], "cups")?.swap_remove(0);
+    ann.run("Circle.write_trace(\"user://circle.trace\"); world.add_child(load(\"res://things/circling_hand.tscn\").instantiate()); thing(\"CirclingHand\").label = \"hand\"")?;
+    ann.until("hand().position.x < 0.5")?;
+    ann.run("grab(\"Cup\").grab(hand().synced)")?;
+    ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
+    assert_follows_the_hand(&mut ann)?;
+    let_go_and_check_the_throw(&mut ann)?;
+    ann.until("thing(\"Cup\").sleeping and thing(\"Cup\").position.y < 0.5")?;
+    ann.quit()
+}
+
+#[test]
+fn a_throw_adds_the_walking_speed() -> Outcome {
+    let folder = folder::fresh("grab-walking")?;
+    let mut ann = open_players(&Godot::find()?, &folder, &["ann"], "cups")?.swap_remove(0);
+    ann.run("Circle.write_trace(\"user://circle.trace\"); thing(\"Cart\").add_child(load(\"res://things/circling_hand.tscn\").instantiate()); thing(\"Cart/CirclingHand\").label = \"hand\"")?;
+    ann.until("hand().position.x < 0.5")?;
+    ann.run("grab(\"Cup\").grab(hand().synced); Mover.begin(player, [thing(\"Cart\")] as Array[Node3D], 5.0); await seconds(0.5)")?;
+    ann.run("player.set_meta(&\"truth\", Circle.velocity_at(thing(\"Cart\").to_local(thing(\"Cup\").global_position))); grab(\"Cup\").release()")?;
+    let [linear, _]: [Point; 2] = ann.get(RELEASED)?;
+    let by_hand: Point = ann.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
+    let walk = (linear.0 - by_hand.0, linear.1 - by_hand.1);
+    // Frame times vary, so the walking speed is 1 m/s only on average.
+    assert!((walk.0 - 1.0).abs() < 0.5 && walk.1.abs() < 0.1, "{walk:?}");
+    ann.quit()
+}
+
+#[test]
+fn a_stealable_node_is_taken_out_of_the_hand_with_a_signal() -> Outcome {
+    let session = GameSession::begin("grab-taken")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
+    for player in [&mut ann, &mut ben] {
+        spawn_hand(player)?;
+    }
+    ann.run("grab(\"Prize\").grab(own_hand().synced)")?;
+    ann.until("journal.of_grab(grab(\"Prize\"), \"grab_confirmed\").size() == 1")?;
+    ben.until("synced(\"Prize\").get_owner_id() == 1 and grab(\"Prize\").can_grab()")?;
+    ben.run("grab(\"Prize\").grab(own_hand().synced)")?;
+    ben.until("journal.of_grab(grab(\"Prize\"), \"grab_confirmed\").size() == 1")?;
+    ann.until("journal.of_grab(grab(\"Prize\"), \"grab_denied\") == [[2]]")?;
+    assert!(!ann.get::<bool>("grab(\"Prize\").is_held()")?);
+    assert!(ben.get::<bool>("grab(\"Prize\").is_held()")?);
+    ann.until("is_frozen(\"Prize\")")?;
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_node_can_be_grabbed_again_while_its_release_is_pending() -> Outcome {
+    let session = GameSession::begin("grab-again")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
+    spawn_hand(&mut ann)?;
+    ann.run("grab(\"Cup\").grab(hand().synced)")?;
+    ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
+    ann.run("grab(\"Cup\").release(); synced(\"Cup\").release_ownership(); grab(\"Cup\").grab(hand().synced)")?;
+    ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 2")?;
+    assert_follows_the_hand(&mut ann)?;
+    let owners = "journal.of(synced(\"Cup\"), \"ownership_changed\")";
+    ben.until(&format!("{owners} == [[0, 1], [1, 0], [0, 1]]"))?;
+    // Ben leaves first. He lacks the trace of Ann's hand, so starting its tracker would log an
+    // error.
+    session.end([ben, ann])
+}
+
+#[test]
+fn a_node_without_physics_stays_where_it_is_released() -> Outcome {
+    let session = GameSession::begin("grab-no-body")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
+    spawn_hand(&mut ann)?;
+    ann.run("grab(\"Lantern\").grab(own_hand().synced); await seconds(0.3); grab(\"Lantern\").release()")?;
+    for player in [&mut ann, &mut ben] {
+        player.until("synced(\"Lantern\").get_owner_id() == 0 and grab(\"Lantern\").can_grab()")?;
+    }
+    let left: Point = ann.get("as_numbers([thing(\"Lantern\").position])[0]")?;
+    assert_ne!(left, (0.0, 0.0, 0.0));
+    let mut both = [ann, ben];
+    wait_for_same_tree(&mut both)?;
+    for player in &mut both {
+        assert_eq!(
+            player.get::<Point>("as_numbers([thing(\"Lantern\").position])[0]")?,
+            left
+        );
+    }
+    session.end(both)
+}
+
+#[test]
+fn a_node_that_grows_in_a_hand_keeps_its_new_scale() -> Outcome {
+    let session = GameSession::begin("grab-scale")?;
+    let mut ann = session.join("ann", "cups")?;
+    spawn_hand(&mut ann)?;
+    ann.run(
+        r#"grab("Lantern").grab(own_hand().synced); await seconds(0.1)
+thing("Lantern").scale = Vector3(2, 3, 4); await seconds(0.2)"#,
+    )?;
+    assert!(ann.get::<bool>(r#"thing("Lantern").scale.distance_to(Vector3(2, 3, 4)) < 0.001"#)?);
+    session.end([ann])
+}
+
+#[test]
+fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
+    let session = GameSession::begin("grab-by-grip")?;
+    let mut ann = session.join("ann", "cups")?;
+    // Disable gravity, or the cup would land before the hand reaches it.
+    ann.run("thing(\"Cup\").gravity_scale = 0.0; thing(\"Cup\").linear_velocity = Vector3.ZERO; thing(\"Cup\").position = Vector3(0.9, 1.2, 0)")?;
+    ann.run("grab(\"Cup\").auto_grab = true")?;
+    spawn_hand(&mut ann)?;
+    ann.until("journal.of_grab(grab(\"Cup\"), \"released\").size() == 1")?;
+    assert!(ann.get::<bool>("journal.of_grab(grab(\"Cup\"), \"grabbed\")[0] == [hand().synced]")?);
+    let [linear, angular]: [Point; 2] = ann.get(RELEASED)?;
+    // The grip opens at the left end of the circle, where the hand moves down.
+    assert!(linear.1 < -1.5 && linear.0.abs() < 1.5, "{linear:?}");
+    assert!(
+        (angular.2 - std::f64::consts::TAU).abs() < 0.2,
+        "{angular:?}"
+    );
+    session.end([ann])
+}
+
+#[test]
+fn a_held_cup_can_switch_hands_and_falls_when_the_holding_hand_is_removed() -> Outcome {
+    let session = GameSession::begin("grab-passed-over")?;
+    let mut ann = session.join("ann", "cups")?;
+    for _ in 0..2 {
+        spawn_hand(&mut ann)?;
+    }
+    ann.run("grab(\"Cup\").grab(hands()[0].synced)")?;
+    ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
+    ann.run("grab(\"Cup\").grab(hands()[1].synced)")?;
+    assert!(ann.get::<bool>("grab(\"Cup\").get_holder() == hands()[1].synced")?);
+    remove_the_shelf(&mut ann)?;
+    ann.run("hands()[1].synced.despawn()")?;
+    ann.until("journal.of_grab(grab(\"Cup\"), \"released\").size() == 1")?;
+    assert!(!ann.get::<bool>("grab(\"Cup\").is_held()")?);
+    ann.until("synced(\"Cup\").get_owner_id() == 0 and thing(\"Cup\").position.y < 0.5")?;
+    session.end([ann])
+}
+
+const RELEASED: &str =
+    "journal.of_grab(grab(\"Cup\"), \"released\")[-1].map(func(it): return as_numbers([it])[0])";
+
+/// Spawns a player's hand, which moves in a circle.
+fn spawn_hand(player: &mut Player) -> Outcome {
+    player.run("Circle.write_trace(\"user://circle.trace\"); spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand of %d\" % me})")?;
+    player.until("own_hand().position.x > 0.1")
+}
+
+/// Checks that the cup stays fixed to the hand for some frames.
+fn assert_follows_the_hand(player: &mut Player) -> Outcome {
+    player.run("await seconds(0.1)")?;
+    let drift: f64 = player.get(
+        "await (func():
+	var grip = func(): return hand().global_transform.affine_inverse() * thing(\"Cup\").global_transform
+	var first = grip.call()
+	var drift := 0.0
+	for frame in 20:
+		await player.get_tree().process_frame
+		drift = maxf(drift, grip.call().origin.distance_to(first.origin))
+	return drift).call()",
+    )?;
+    assert!(drift < 1e-4, "the cup slipped by {drift} m");
+    Ok(())
+}
+
+/// Makes sure that the cup reaches the floor. From some points of the circle, it would fall back
+/// onto its shelf.
+fn remove_the_shelf(player: &mut Player) -> Outcome {
+    player.run("world.get_node(\"Shelf\").collision_layer = 0")
+}
+
+fn let_go_and_check_the_throw(player: &mut Player) -> Outcome {
+    remove_the_shelf(player)?;
+    player.run("var cup := thing(\"Cup\"); player.set_meta(&\"truth\", Circle.velocity_at(cup.global_position)); grab(\"Cup\").release(); player.set_meta(&\"flies\", cup.linear_velocity)")?;
+    let [linear, angular]: [Point; 2] = player.get(RELEASED)?;
+    let truth: Point = player.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
+    let flies: Point = player.get("as_numbers([player.get_meta(&\"flies\")])[0]")?;
+    assert_eq!(
+        flies, linear,
+        "the body's velocity differs from the signaled one"
+    );
+    assert_near(linear, truth);
+    assert_near(angular, (0.0, 0.0, std::f64::consts::TAU));
+    Ok(())
+}
+
+fn assert_near(found: Point, truth: Point) {
+    let length = |point: Point| point.0.hypot(point.1).hypot(point.2);
+    let off = length((found.0 - truth.0, found.1 - truth.1, found.2 - truth.2));
+    assert!(
+        off < THROW_SHARE * length(truth),
+        "{found:?} is not {truth:?}"
+    );
+}
+
+/// Returns the distance between a position and the interpolated path at the same time, or `None` if
+/// the path does not cover that time.
+fn meters_off(&(at, x, y): &ShownPosition, flown: &[ShownPosition]) -> Option<f64> {
+    let pair = flown
+        .windows(2)
+        .find(|pair| (pair[0].0..pair[1].0).contains(&at))?;
+    let share = (at - pair[0].0) as f64 / (pair[1].0 - pair[0].0) as f64;
+    let between = |from: f64, to: f64| from + (to - from) * share;
+    Some((x - between(pair[0].1, pair[1].1)).hypot(y - between(pair[0].2, pair[1].2)))
+}

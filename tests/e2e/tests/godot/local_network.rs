@@ -1,0 +1,221 @@
+//! Finding games by multicast DNS and mapping ports by UPnP, with each player on a host of its own.
+
+use std::{net::Ipv4Addr, path::Path, process::Command};
+
+use serde_json::{Value, json};
+use synced_harness::{
+    Failure, Outcome, folder,
+    game_session::{GAME_NAME, GAME_VERSION},
+    lan::{Lan, UpnpRouter},
+    player::Player,
+    process::Process,
+    server,
+};
+use synced_protocol::control::PROTOCOL_VERSION;
+
+const ROWS: &str = "world.part(\"LanGames\").get_children()";
+const NAMES: &str = "Array(SyncedSession.get_lan_games()).map(func(game): return game.name)";
+const ROUTER: u8 = 4;
+/// miniupnpd and Godot take the networks that are reserved for documentation for private ones.
+const PUBLIC: Ipv4Addr = Ipv4Addr::new(11, 0, 0, 1);
+const ALLOW: &str = "allow 0-65535 0.0.0.0/0 0-65535";
+
+/// Starts a player on each of the first hosts, and opens a scene.
+fn players<const N: usize>(
+    lan: &Lan,
+    folder: &Path,
+    names: [&str; N],
+    scene: &str,
+) -> Outcome<[Player; N]> {
+    let mut starting = Vec::new();
+    for (host, name) in (1..).zip(names) {
+        let route = format!("route add default via {}", lan.address(ROUTER));
+        lan.configure(host, "ip", &route)?;
+        starting.push(Player::start_on(lan, host, name, folder)?);
+    }
+    let mut players = Vec::new();
+    for player in starting {
+        let mut player = player.ready()?;
+        player.run(&format!("open({scene:?})"))?;
+        players.push(player);
+    }
+    players
+        .try_into()
+        .map_err(|_| Failure::new("a player is missing"))
+}
+
+fn click_row(player: &mut Player, name: &str) -> Outcome {
+    let rows = format!("{ROWS}.filter(func(row): return row.text.ends_with({name:?}))");
+    player.until(&format!("{rows}.size() == 1"))?;
+    player.run(&format!("await world.click_control({rows}[0])"))
+}
+
+#[test]
+fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome {
+    let (folder, lan) = (folder::fresh("local-network-lobby")?, Lan::new(3)?);
+    let [mut ann, mut ben] = players(&lan, &folder, ["ann", "ben"], "lobby")?;
+    ben.run("world.device = \"controller\"")?;
+    ann.run("world.part(\"Password\").text = \"secret\"\nawait world.click([\"Host\"])")?;
+    ann.until("\"cannot have a password\" in world.part(\"Status\").text")?;
+    ann.run("world.part(\"Password\").clear()\nawait world.click([\"Host\"])")?;
+    click_row(&mut ben, "ann")?;
+    ben.until("world.part(\"Players\").text == \"ann, ben\"")?;
+    ben.run("await world.click([\"Leave\"])")?;
+    ben.until(&format!("{ROWS}.size() == 1 and {NAMES} == [\"ann\"]"))?;
+    ann.run("await world.click([\"Leave\"])")?;
+    ben.until(&format!("{ROWS}.is_empty()"))?;
+
+    // This server would admit the token, so its refusal shows that the lobby has not sent it.
+    let synced = |arguments: &[&str]| {
+        let mut command = Command::new(server::program()?);
+        command.args(arguments);
+        let mut command = lan.on(3, &command);
+        command.current_dir(&folder);
+        Ok::<_, Failure>(command)
+    };
+    let signed = synced(&["token", "--player", "ben"])?.output();
+    let token = signed.map_err(Failure::of("synced token"))?.stdout;
+    let token = String::from_utf8_lossy(&token);
+    let game = ["--game", GAME_NAME, "--game-version", GAME_VERSION];
+    let mut serve = synced(&[
+        "serve",
+        "--lan-name",
+        "Cellar",
+        "--tokens",
+        "synced-tokens/public.pem",
+    ])?;
+    let _server = Process::spawn("synced serve", serve.args(game), &folder.join("server.log"))?;
+    ben.run(&format!(
+        "world.lobby.connection_options = {{token = {token:?}}}"
+    ))?;
+    click_row(&mut ben, "Cellar")?;
+    ben.until("SyncedSession.get_fault() == \"token_missing\"")?;
+    ben.run("SyncedSession.connect_to_server(SyncedSession.get_lan_games()[0].url, world.lobby.connection_options)")?;
+    ben.until("SyncedSession.is_joined()")?;
+    ann.quit()?;
+    ben.quit()
+}
+
+#[test]
+fn forged_announcements_are_filtered_bounded_and_pinned() -> Outcome {
+    let (folder, lan) = (folder::fresh("local-network-forged")?, Lan::new(2)?);
+    let [mut ann, mut eve] = players(&lan, &folder, ["ann", "eve"], "lobby")?;
+    eve.run(
+        "world.free()\nworld = load(\"res://things/forger.gd\").new()\nworld.name = \"World\"\n\
+         player.add_child(world)\nSyncedSession.host({address = \"0.0.0.0\"})",
+    )?;
+    let near = lan.address(2).to_string();
+    let valid = json!({"game": GAME_NAME, "version": GAME_VERSION, "protocol": PROTOCOL_VERSION});
+    let forge = |address: &str, texts: Value| {
+        format!("world.announce({address:?}, {texts}.merged({valid}))\n")
+    };
+    let long = format!("\u{202e}Long\n{}", "g".repeat(200));
+    let forged = [
+        forge("8.8.8.8", json!({"name": "On the internet"})),
+        forge("192.168.77.1", json!({"name": "In another subnet"})),
+        forge("127.0.0.1", json!({"name": "On the victim's machine"})),
+        forge(&lan.address(255).to_string(), json!({"name": "Broadcast"})),
+        forge(&near, json!({"name": "No pin", "sha256": ""})),
+        forge(&near, json!({"name": "Another game", "game": "Chess"})),
+        "world.damage()\n".to_owned(),
+        forge(&near, json!({"name": "Old game", "version": "0"})),
+        forge(&near, json!({"name": "Old addon", "protocol": 1})),
+        forge(&near, json!({"name": long})),
+        forge(&near, json!({"name": "Wrong pin"})),
+    ];
+    eve.run(&forged.concat().replace('\u{202e}', "\\u202e"))?;
+    let cut = format!("Long{}", "g".repeat(60));
+    let names = json!(["Old game", "Old addon", cut, "Wrong pin"]);
+    ann.until(&format!("{names}.all(func(name): return name in {NAMES})"))?;
+    assert_eq!(ann.get::<Vec<String>>(NAMES)?.len(), 4);
+    let closed = format!("{ROWS}.filter(func(row): return row.disabled).size()");
+    assert_eq!(ann.get::<usize>(&closed)?, 2);
+    ann.run(&format!(
+        "{ROWS}.filter(func(row): return \"Wrong pin\" in row.text)[0].pressed.emit()"
+    ))?;
+    ann.until("\"certificate\" in world.part(\"Status\").text")?;
+
+    let flood = forge(&near, json!({"name": "Flood"}));
+    eve.run(&format!("for count in 100:\n\t{flood}"))?;
+    ann.until(&format!("{ROWS}.size() >= 64"))?;
+    assert_eq!(ann.get::<Vec<String>>(NAMES)?.len(), 64);
+    ann.quit()?;
+    eve.quit()
+}
+
+#[test]
+fn a_router_lets_a_friend_in_while_the_game_hosts() -> Outcome {
+    let (folder, lan) = (folder::fresh("local-network-router")?, Lan::new(4)?);
+    let [mut ann, mut ben, mut cat] = players(&lan, &folder, ["ann", "ben", "cat"], "lobby")?;
+    lan.put_outside(2, ROUTER, PUBLIC)?;
+    let router = UpnpRouter::start(&lan, ROUTER, None, ALLOW, &folder)?;
+    let is_forwarded = || {
+        let rules = lan.configure(ROUTER, "nft", "list ruleset")?;
+        Ok::<_, Failure>(rules.contains("dnat"))
+    };
+
+    // Another game in the home takes the router's first port.
+    for host in [&mut cat, &mut ann] {
+        host.run("await world.click([\"Internet\", \"Host\"])")?;
+        host.until("world.part(\"InviteRow\").visible")?;
+    }
+    cat.quit()?;
+    let url: String = ann.get("world.part(\"Invite\").text")?;
+    assert!(
+        url.starts_with(&format!("synced://{PUBLIC}:4871#sha256=")),
+        "{url}"
+    );
+    ben.run(&format!(
+        "await world.click([\"Code\"])\nworld.type({url:?})\nawait world.click([\"Join\"])"
+    ))?;
+    ben.until("SyncedSession.get_players().size() == 2")?;
+    ben.quit()?;
+
+    ann.run("SyncedPortMapping.open(3)")?;
+    // The first request, the one with the short lease, and its renewal.
+    router.wait_for_log("AddPortMapping: ext port 4871", 3)?;
+    ann.run("await world.click([\"Leave\"])")?;
+    router.wait_for_log("DeletePortMapping: external port: 4871", 1)?;
+
+    ann.run("await world.click([\"Host\"])")?;
+    ann.until("world.part(\"InviteRow\").visible")?;
+    assert!(is_forwarded()?);
+    ann.quit_expecting(&["Couldn't add port mapping"])?;
+    assert!(!is_forwarded()?);
+    Ok(())
+}
+
+#[test]
+fn the_lobby_says_why_a_router_does_not_help() -> Outcome {
+    let (folder, lan) = (folder::fresh("local-network-refusals")?, Lan::new(4)?);
+    let [mut ann] = players(&lan, &folder, ["ann"], "lobby")?;
+    lan.put_outside(2, ROUTER, Ipv4Addr::new(100, 64, 0, 1))?;
+    ann.run("await world.click([\"Internet\"])")?;
+    ann.run(
+        r#"var lease = load("res://addons/synced_node/port_mapping/lease.gd").new("synced://0.0.0.0:1")
+var thread := Thread.new()
+thread.start(lease.acquire.bind(3))
+lease.cancel()
+player.set_meta(&"search", thread.wait_to_finish())"#,
+    )?;
+    assert_eq!(
+        ann.get::<String>("player.get_meta(&\"search\")")?,
+        "canceled"
+    );
+    let mut is_told = |cause: &str| {
+        ann.run("await world.click([\"Host\"])")?;
+        ann.until("\"a room on a server\" in world.part(\"InviteNote\").text")?;
+        let note: String = ann.get("world.part(\"InviteNote\").text")?;
+        assert!(note.contains(cause), "{note}");
+        ann.run("await world.click([\"Leave\"])")?;
+        ann.until("world.part(\"Menu\").visible")
+    };
+    is_told("No router answers")?;
+    let router = UpnpRouter::start(&lan, ROUTER, None, ALLOW, &folder)?;
+    is_told("carrier-grade NAT")?;
+    drop(router);
+    let deny = "deny 0-65535 0.0.0.0/0 0-65535";
+    let _router = UpnpRouter::start(&lan, ROUTER, Some(PUBLIC), deny, &folder)?;
+    is_told("refuses")?;
+    ann.quit_expecting(&["Couldn't add port mapping"])
+}

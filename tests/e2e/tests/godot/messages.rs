@@ -1,0 +1,210 @@
+//! Messages, unreliable calls, and what `SyncedMultiplayerPeer` does beyond ENet's behavior.
+
+use synced_client::OutgoingMessage;
+use synced_harness::{
+    Outcome,
+    game_session::{GAME_NAME, GAME_VERSION, GameSession, game_server},
+    headless::HeadlessPlayer,
+    player::Player,
+};
+use synced_protocol::{
+    control,
+    id::NodeId,
+    messaging::{Channel, Delivery, Recipients, Service},
+    services::{PeerControl, UnreliableCall},
+    value::Value,
+};
+
+/// Records each message, and whether its sender was known.
+const LISTEN: &str = "var got := []; world.set_meta(\"got\", got)
+SyncedSession.message_received.connect(func(id: int, bytes: PackedByteArray, channel: int) -> void:
+\tgot.append([id, bytes.size(), channel, journal.all(\"player_joined\").any(func(it): return it[0] == id)]))";
+const GOT: &str = "world.get_meta(\"got\")";
+
+#[test]
+fn messages_and_unreliable_calls_reach_only_their_receivers() -> Outcome {
+    let session = GameSession::begin_dedicated("messages")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
+    let mut cat = session.open("cat", "things")?;
+    for player in [&mut ann, &mut ben, &mut cat] {
+        player.run(LISTEN)?;
+    }
+    cat.run("SyncedSession.session_joined.connect(func(_id): SyncedSession.send_message([]))")?;
+    session.connect(&mut cat)?;
+    ben.until(&format!("{GOT} == [[3, 0, 0, true]]"))?;
+    ann.until(&format!("{GOT} == [[3, 0, 0, true]]"))?;
+    ann.run("SyncedSession.send_message_to([1, 2, 2], range(100000), 2, 9); SyncedSession.send_message([1], 2, 9)")?;
+    ben.until(&format!(
+        "{GOT}.slice(1) == [[1, 100000, 9, true], [1, 1, 9, true]]"
+    ))?;
+    cat.until(&format!("{GOT} == [[1, 1, 9, true]]"))?;
+    for call in [
+        "_to([9], [])",
+        "([], 3)",
+        "([], 2, 256)",
+        "(range(300000), 0)",
+    ] {
+        assert!(ann.get::<bool>(&format!(
+            "SyncedSession.send_message{call} == ERR_INVALID_PARAMETER"
+        ))?);
+    }
+
+    let tap = |player: &mut Player, node: &str| {
+        player.get::<i64>(&format!("synced({node:?}).call_synced(\"tap\", [5])"))
+    };
+    let tapped = |node: &str| format!("thing({node:?}).rung == [[5, 1]]");
+    assert_eq!(tap(&mut ann, "Cup1")?, -1);
+    assert!(ann.get::<bool>(&tapped("Cup1"))?);
+    ben.until(&tapped("Cup1"))?;
+    // Only the server knows who sees a private node, even one that is about to become private.
+    ann.run("synced(\"Cup2\").request_ownership()")?;
+    ann.until("is_settled()")?;
+    ann.run(
+        "synced(\"Cup2\").public_visibility = false; synced(\"Cup2\").set_visibility_for(2, true)
+world.set_meta(\"sent\", synced(\"Cup2\").call_synced(\"tap\", [5]))",
+    )?;
+    assert!(ann.get::<i64>("world.get_meta(\"sent\")")? > 0);
+    ben.until(&tapped("Cup2"))?;
+    assert!(tap(&mut ann, "Cup2")? > 0);
+    ben.until("thing(\"Cup2\").rung.size() == 2")?;
+
+    let mut eve = attacker(&session)?;
+    for (node, method, count) in [
+        ("Rules", "tap", 1),
+        ("Cup2", "tap", 1),
+        ("Cup3", "ring", 1),
+        ("Cup3", "free", 0),
+        ("Cup3", "tap", 17),
+        ("Cup4", "tap", 1),
+    ] {
+        let id: String = ben.get(&format!("str(synced({node:?}).get_synced_id())"))?;
+        let call = UnreliableCall {
+            node: NodeId(id.parse::<i64>().unwrap().cast_unsigned()),
+            method: method.to_owned(),
+            arguments: vec![Value::Nil; count],
+        };
+        send(&mut eve, Service::Call, &control::encode(&call).unwrap());
+    }
+    ben.until("thing(\"Cup4\").rung == [[null, 4]]")?;
+    assert_eq!(
+        ben.get::<[u32; 3]>(
+            "[\"Rules\", \"Cup2\", \"Cup3\"].map(func(it): return thing(it).rung.size())"
+        )?,
+        [0, 2, 0]
+    );
+
+    let refused = [
+        "because the method's @rpc is reliable",
+        "\"free\" by player 4 was ignored",
+    ];
+    for player in [&mut ann, &mut cat] {
+        player.until("thing(\"Cup4\").rung.size() == 1")?;
+    }
+    ben.quit_expecting(&refused)?;
+    cat.quit_expecting(&refused)?;
+    let invalid = [
+        "player 9 is not",
+        "3 is not a transfer mode",
+        "channel 256",
+        "300000 bytes exceed",
+    ];
+    ann.quit_expecting(&[&refused[..], &invalid].concat())?;
+    session.end([])
+}
+
+#[test]
+fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outcome {
+    let server = game_server().set("resume_grace_ms", 300_000);
+    let session = GameSession::begin_with("peer-host", &server)?;
+    let has_peers = |count: u32| format!("world.api.get_peers().size() == {count}");
+    let mut ann = session.open("ann", "game")?;
+    ann.run("world.use_session()")?;
+    assert!(
+        ann.get::<bool>("world.take() == [\"status 2, server true\"]")?,
+        "a peer is alone without a session"
+    );
+    session.connect(&mut ann)?;
+    let mut ben = session.join("ben", "game")?;
+    ben.run("world.use_session(); world.api.server_disconnected.connect(world.use_session)")?;
+    ben.until(&has_peers(1))?;
+
+    // A restarted peer 1 is a new server.
+    ann.kill()?;
+    ben.until("SyncedSession.is_host()")?;
+    assert!(ben.get::<bool>(&has_peers(1))?);
+    let mut ann = session.join("ann", "game")?;
+    ben.until("world.has(\"server_disconnected\") and world.api.is_server()")?;
+    ann.run("world.use_session(); world.api.server_disconnected.connect(world.use_session)")?;
+    ben.until(&has_peers(1))?;
+    let ids = "[world.api.get_peers()[0], world.api.multiplayer_peer.get_player_id(world.api.get_peers()[0]), world.api.multiplayer_peer.get_peer_id(2)]";
+    assert_eq!(ben.get::<[i32; 3]>(ids)?, [i32::MAX, 1, 1]);
+    ann.until(&has_peers(1))?;
+    ann.run("world.take()")?;
+
+    // The role moves while peer 1 is unreachable, and a late joiner still finds peer 1.
+    ben.freeze()?;
+    ann.until("SyncedSession.is_host()")?;
+    ben.unfreeze()?;
+    let mut cat = session.join("cat", "game")?;
+    let mut eve = attacker(&session)?;
+    let server = PeerControl::Server(eve.player());
+    for control in [
+        server,
+        PeerControl::Closed,
+        PeerControl::Welcome(1),
+        PeerControl::Bye(1),
+    ] {
+        send(&mut eve, Service::Peer, &control.to_bytes());
+    }
+    // The bytes of `send_bytes()`, on the first link.
+    send(&mut eve, Service::Peer, &[1, 3, 9]);
+    for player in [&mut ann, &mut cat] {
+        player.run(LISTEN)?;
+    }
+    send(&mut eve, Service::Script, &[]);
+    cat.until(&format!("{GOT}.size() == 1"))?;
+    ann.until(&format!("{GOT}.size() == 1"))?;
+    cat.run("world.use_session()")?;
+    cat.until(&has_peers(2))?;
+    assert_eq!(
+        cat.get::<u32>("world.api.multiplayer_peer.get_player_id(1)")?,
+        2
+    );
+    ann.until(&has_peers(2))?;
+    assert_eq!(
+        ann.get::<Vec<String>>("world.take()")?,
+        ["peer_connected <3>"]
+    );
+
+    // What comes through Godot's multiplayer does not pass for the call of a mod.
+    ann.run("world.api.peer_packet.connect(func(_id, _bytes): world.set_meta(\"sender\", SyncedSession.get_remote_sender_id()))")?;
+    cat.run("world.api.send_bytes([1])")?;
+    ann.until("world.has_meta(\"sender\")")?;
+    let senders = "[world.get_meta(\"sender\"), SyncedSession.get_remote_sender_id()]";
+    assert_eq!(ann.get::<[i32; 2]>(senders)?, [-1, 0]);
+
+    // A peer that is dropped inside its own signal is closed.
+    cat.run("world.api.peer_disconnected.connect(func(_id): world.api.multiplayer_peer = null)")?;
+    ben.quit()?;
+    ann.until("world.api.is_server()")?;
+    cat.until("world.api.multiplayer_peer == null")?;
+    cat.run("world.use_session()")?;
+    ann.until(&has_peers(1))?;
+    cat.run("world.api.multiplayer_peer = null")?;
+    ann.until(&has_peers(0))?;
+    session.end([cat, ann])
+}
+
+fn attacker(session: &GameSession) -> Outcome<HeadlessPlayer> {
+    let config = HeadlessPlayer::config(GAME_NAME, GAME_VERSION, "eve");
+    HeadlessPlayer::join(&session.server().url(), config)
+}
+
+fn send(player: &mut HeadlessPlayer, service: Service, bytes: &[u8]) {
+    player.send_message(OutgoingMessage {
+        to: Recipients::Others,
+        channel: Channel { service, number: 0 },
+        delivery: Delivery::Reliable,
+        bytes: bytes.to_vec().into(),
+    });
+}

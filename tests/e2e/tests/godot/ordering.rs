@@ -1,0 +1,192 @@
+//! Every player sees writes, calls, spawns and ownership changes in the order of the script.
+
+use synced_harness::{Failure, Outcome, game_session::GameSession, player::Player};
+
+const PURSE: &str = "\"res://things/purse.tscn\"";
+
+#[test]
+fn a_call_sees_the_writes_and_spawns_before_it_and_none_after_it() -> Outcome {
+    let session = GameSession::begin("order-calls")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    ben.run(&format!(
+        "var count := func() -> void: synced(\"First\").call_synced(\"count\")
+synced(\"First\").request_ownership(); synced(\"Second\").request_ownership()
+for coins in [1, 2]: purse(\"First\").coins = coins; count.call()
+purse(\"Second\").coins = 3; count.call()
+var new: Purse = spawner().spawn({PURSE}, {{coins = 4}}); count.call()
+new.coins = 5; SyncedTransaction.new().call_method(synced(\"First\"), \"count\").commit()
+new.coins = 6; new.queue_free()
+await player.get_tree().process_frame
+await player.get_tree().process_frame
+count.call(); purse(\"First\").coins = 7"
+    ))?;
+    ann.until("purse(\"First\").coins == 7")?;
+    let seen: Vec<Vec<u32>> = ann.get("purse(\"First\").calls")?;
+    let expected: [&[u32]; 6] = [
+        &[1, 100],
+        &[2, 100],
+        &[2, 3],
+        &[2, 3, 4],
+        &[2, 3, 5],
+        &[2, 3],
+    ];
+    assert_eq!(seen, expected);
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_write_to_one_node_arrives_before_the_next_operation_on_another() -> Outcome {
+    let session = GameSession::begin("order-signals")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    ben.run("synced(\"First\").request_ownership()")?;
+    ann.until("synced(\"First\").get_owner_id() == 2")?;
+    ann.run(
+        "var first := purse(\"First\")
+for sent in [spawner().spawned, spawner().despawned, synced(\"Door\").ownership_changed, thing(\"Door\").tree_entered]:
+\tsent.connect(func(..._arguments: Array) -> void: first.calls.append(first.coins))
+first.calls.append(first.coins)",
+    )?;
+    ben.run(&format!(
+        "var first := purse(\"First\")
+first.coins = 1; var new: Purse = spawner().spawn({PURSE})
+first.coins = 2; synced(\"Door\").request_ownership()
+first.coins = 3; synced(\"Door\").reparent_synced(purse(\"Second\"))
+first.coins = 4; synced(\"Second/Door\").release_ownership()
+first.coins = 5; new.synced.despawn()
+first.coins = 6"
+    ))?;
+    ann.until("purse(\"First\").coins == 6")?;
+    assert_eq!(
+        ann.get::<Vec<u32>>("purse(\"First\").calls")?,
+        [100, 1, 2, 3, 4, 5]
+    );
+    session.end([ann, ben])
+}
+
+#[test]
+fn one_shot_effects_play_once_for_every_player() -> Outcome {
+    const TURNS: u32 = 3;
+    let session = GameSession::begin("order-effects")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
+    for player in [&mut ann, &mut ben] {
+        player.run(
+            "for access in [SyncedNode.ACCESS_OWNER, SyncedNode.ACCESS_ANYONE]:
+\tvar effects := Effects.new(access); effects.name = \"Effects%d\" % access; world.add_child(effects)
+await seconds(0.2)",
+        )?;
+        player.until("is_settled()")?;
+    }
+    // At this low frame rate, the effects end on the other machine long before this player reports
+    // their end.
+    ben.run("Engine.max_fps = 11; synced(\"Effects0\").request_ownership()")?;
+    for turn in 1..=TURNS {
+        ben.run("for effects in world.get_children(): effects.start()")?;
+        for player in [&mut ann, &mut ben] {
+            wait_for_end(player, turn)?;
+        }
+    }
+    ann.run("await seconds(0.8)")?;
+    for player in [&mut ann, &mut ben] {
+        let starts: Vec<u32> =
+            player.get("world.get_children().map(func(it): return it.starts)")?;
+        assert_eq!(starts, [TURNS; 2]);
+        assert_eq!(
+            player.get::<u32>("journal.count(\"mutation_rejected\")")?,
+            0
+        );
+        assert!(player.get::<bool>("journal.of_nodes(\"write_rejected\").is_empty()")?);
+    }
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_late_transition_to_a_queued_animation_does_not_stop_a_newer_animation() -> Outcome {
+    let session = GameSession::begin("order-successor")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
+    let animation = r#"world.get_node("Actor/AnimationPlayer")"#;
+    for player in [&mut ann, &mut ben] {
+        player.run(&format!(
+            r#"add_synced("Actor", animated(Node3D.new(), ["attack", "idle", "jump"]), {{
+	confirmed_properties = ["AnimationPlayer:current_animation"], write_access = SyncedNode.ACCESS_ANYONE}})
+{animation}.animation_set_next("attack", "idle"); await seconds(0.1)"#
+        ))?;
+        player.until("is_settled()")?;
+    }
+    ann.run(&format!(r#"{animation}.play("attack")"#))?;
+    ben.until(&format!(r#"{animation}.current_animation == "attack""#))?;
+    // Ben's attack animation ends in a frame that began before Ann's jump was confirmed.
+    let file = session.folder().join("ann-has-jumped");
+    ben.run(&format!(
+        r#"var stall := func() -> void:
+	while not FileAccess.file_exists({file:?}): OS.delay_msec(5)
+	{animation}.advance(11.0)
+var hook := Timer.new(); hook.timeout.connect(stall, CONNECT_ONE_SHOT); world.add_child(hook); hook.start(0.001)"#
+    ))?;
+    ann.run(&format!(r#"{animation}.play("jump"); await seconds(0.1)"#))?;
+    ann.until("is_settled()")?;
+    std::fs::write(&file, "").map_err(Failure::of(file.display()))?;
+    ben.run("await seconds(0.1)")?;
+    ben.until("is_settled()")?;
+    for player in [&mut ben, &mut ann] {
+        player.until(&format!(r#"{animation}.current_animation == "jump""#))?;
+    }
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_write_just_before_another_player_takes_the_node_causes_no_error() -> Outcome {
+    let session = GameSession::begin("order-snatch")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
+    ann.run("synced(\"Cup1\").request_ownership()")?;
+    ben.until("synced(\"Cup1\").get_owner_id() == 1")?;
+    // `process_frame` is emitted before the frame's events are applied, so the last write comes
+    // before the loss of ownership.
+    ann.run(
+        "var cup := thing(\"Cup1\")
+var write := func() -> void:
+\twhile cup.synced.is_owner():
+\t\tcup.value = Engine.get_process_frames(); cup.position.x += 0.01
+\t\tawait cup.get_tree().process_frame
+cup.set_meta(\"write\", [self, write]); write.call()
+await seconds(0.2)
+SyncedTransaction.new().transfer_ownership(cup.synced, 2).commit()
+await cup.synced.ownership_changed
+await seconds(1.0)
+cup.remove_meta(\"write\")",
+    )?;
+    ann.until("is_settled()")?;
+    let value: u64 = ben.get("thing(\"Cup1\").value")?;
+    assert_eq!(ann.get::<u64>("thing(\"Cup1\").value")?, value);
+    session.end([ann, ben])
+}
+
+fn wait_for_end(player: &mut Player, turn: u32) -> Outcome {
+    player.until(&format!(
+        "world.get_children().all(func(it): return it.starts >= {turn} and it.has_ended())"
+    ))?;
+    player.run("await seconds(0.2)")?;
+    player.until("is_settled()")
+}
+
+#[test]
+fn a_call_arrives_after_earlier_pooling_and_teleports() -> Outcome {
+    let session = GameSession::begin("order-pool")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
+    ann.run(
+        "var door := thing(\"Door\"); var first := purse(\"First\")
+synced(\"Second\").ownership_changed.connect(func(_from, _to): first.calls.append([door.position.x as int]))",
+    )?;
+    ben.run(&format!(
+        "var count := func() -> void: synced(\"First\").call_synced(\"count\")
+synced(\"Door\").request_ownership()
+var pooled: Purse = spawner().spawn({PURSE}, {{coins = 4}}); await seconds(0.3)
+world.remove_child(pooled); count.call(); await seconds(0.3)
+world.add_child(pooled); pooled.coins = 5; count.call()
+thing(\"Door\").position.x = 50; synced(\"Door\").teleport(); synced(\"Second\").request_ownership()"
+    ))?;
+    ann.until("purse(\"First\").calls.size() == 3")?;
+    let seen: Vec<Vec<u32>> = ann.get("purse(\"First\").calls")?;
+    let expected: [&[u32]; 3] = [&[100, 100], &[100, 100, 5], &[50]];
+    assert_eq!(seen, expected);
+    session.end([ann, ben])
+}

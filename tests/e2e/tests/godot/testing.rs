@@ -1,0 +1,251 @@
+//! Runs a game's own tests as the testing guide describes: with the addon's test runner, in a
+//! project that has never been opened.
+
+use std::{
+    fs,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+    process::Command,
+    time::Duration,
+};
+
+use synced_harness::{
+    Failure, Outcome, code_blocks::CodeBlock, folder, godot::LAUNCHER_VARIABLE,
+    ports::free_udp_port, process::Process,
+};
+
+/// The timeout for the import and two tests. Allows for a busy machine.
+const TIME_MAX: Duration = Duration::from_secs(180);
+const ONE: &str = "--players=1";
+const PAGE: &str = "addons/synced_node/docs/testing.md";
+const PROJECT: &str = "config_version=5\n[application]\nconfig/name=\"Tested game\"\n";
+const SCENE: &str = r#"[gd_scene format=3]
+[ext_resource type="Script" path="res://icon.gd" id="1"]
+[node name="Main" type="Node2D"]
+[node name="Icon" type="Sprite2D" parent="."]
+script = ExtResource("1")
+[node name="SyncedNode" type="SyncedNode" parent="Icon"]
+live_properties = PackedStringArray("position")
+ownership_transfer = 1
+"#;
+
+const MENU: &str = r#"[gd_scene format=3]
+[ext_resource type="Script" path="res://menu.gd" id="1"]
+[node name="Menu" type="Control"]
+script = ExtResource("1")
+[node name="Host" type="Button" parent="."]
+[node name="Join" type="Button" parent="."]
+[connection signal="pressed" from="Host" to="." method="host"]
+[connection signal="pressed" from="Join" to="." method="join"]
+"#;
+
+#[test]
+fn the_runner_runs_a_games_tests_and_its_exit_code_reports_failure() -> Outcome {
+    let folder = folder::fresh("testing")?;
+    let project = folder.join("project");
+    let test = CodeBlock::find(PAGE, "_test()")?.code;
+    let game = CodeBlock::find(
+        "addons/synced_node/docs/first_synced_node.md",
+        "extends Sprite2D",
+    )?
+    .code;
+    let menu_test = CodeBlock::find(PAGE, "menu.tscn")?.code;
+    let port = free_udp_port()?;
+    let start = format!("quick_start({{port = {port}}})");
+    let menu = format!(
+        "extends Control\n\
+         func host() -> void: SyncedSession.host({{port = {port}}})\n\
+         func join() -> void: SyncedSession.connect_to_server(\"synced://127.0.0.1:{port}\")\n"
+    );
+    let files = [
+        ("project.godot", PROJECT),
+        ("main.tscn", SCENE),
+        ("icon.gd", &game.replace("quick_start()", &start)),
+        ("menu.tscn", MENU),
+        ("menu.gd", &menu),
+        ("tests/menu_test.gd", &menu_test),
+        ("tests/icon_test.gd", &test),
+        (
+            "tests/wrong_test.gd",
+            &test
+                .replace("== Vector2(40, 50)", "== Vector2(1, 1)")
+                .replace("50)))", "50)), 1.0)"),
+        ),
+    ];
+    write_project(&project, &files)?;
+    for test in ["res://tests/icon_test.gd", "res://tests/menu_test.gd"] {
+        run(&project, &[test], 0, "1 of 1 tests passed")?;
+    }
+    run(
+        &project,
+        &["res://tests/wrong_test.gd"],
+        1,
+        "FAIL the icon is where player 2 put it",
+    )
+}
+
+#[test]
+fn a_failed_check_fails_the_run() -> Outcome {
+    let project = empty_project("check")?;
+    let last = "func _test():\n\tawait meet()\n\tcheck('last', player == 1)";
+    must_fail(&project, last, &[], "player 2 failed a check")?;
+    let then_quit = "func _test():\n\tcheck('first', false)\n\tget_tree().quit(0)";
+    must_fail(&project, then_quit, &[ONE], "player 1 failed a check")?;
+    let not_awaited = "func _test():\n\tuntil('never', func(): return false)";
+    must_fail(&project, not_awaited, &[ONE], "Write `await`")
+}
+
+#[test]
+fn a_script_error_fails_the_run() -> Outcome {
+    let project = empty_project("error")?;
+    for script in [
+        "func _test():\n\tawait meet()\n\tscene.get_name()",
+        "func _test(): pass\nfunc _exit_tree(): push_error('late')",
+        "func _test(): this does not parse",
+    ] {
+        must_fail(&project, script, &[ONE], "printed an error")?;
+    }
+    let autoload =
+        "extends Node\nfunc _init():\n\tif OS.has_environment('SYNCED_TEST'): push_error('early')";
+    let settings = format!("{PROJECT}[autoload]\nEarly=\"*res://early.gd\"\n");
+    write(&project, "early.gd", autoload)?;
+    write(&project, "project.godot", &settings)?;
+    must_fail(&project, "func _test(): pass", &[ONE], "printed an error")
+}
+
+#[test]
+fn a_crash_or_an_early_exit_fails_the_run() -> Outcome {
+    let project = empty_project("crash")?;
+    // The player is killed after the test has completed, so only the exit status reveals the crash.
+    let killed = "func _test(): pass\nfunc _exit_tree(): OS.kill(OS.get_process_id())";
+    must_fail(&project, killed, &[ONE], "player 1 crashed")?;
+    let quits = "func _test():\n\tget_tree().quit(0)\n\tawait renamed";
+    must_fail(&project, quits, &[ONE], "quit before the end of the test")
+}
+
+#[test]
+fn a_timeout_fails_the_run() -> Outcome {
+    let hangs = "func _test(): await renamed";
+    let options = [ONE, "--timeout=1"];
+    must_fail(&empty_project("timeout")?, hangs, &options, "timed out")
+}
+
+#[test]
+fn a_run_that_checks_nothing_fails() -> Outcome {
+    let project = empty_project("nothing")?;
+    must_fail(
+        &project,
+        "func _tset(): pass",
+        &[ONE],
+        "has no _test() method",
+    )?;
+    let passes = "func _test(): pass";
+    must_fail(&project, passes, &["--players=0"], "at least 1")?;
+    must_fail(&project, passes, &["--player=3"], "Unknown option --player")
+}
+
+/// A test that checks the network conditions: the 300 ms setting applies only to the guest, and the
+/// options apply to both players.
+const CONDITIONS_TEST: &str = "extends 'res://addons/synced_node/testing/player_test.gd'
+func _test():
+	await open('res://empty.tscn')
+	check('fps', Engine.max_fps == 72)
+	check('conditions', SyncedSession.get_network_conditions() == {round_trip_msec = 300.0, jitter_msec = 1.0,
+		loss_percent = 0.5, bandwidth_kbps = 9000.0, outage_msec = 2.0, outage_interval_msec = 50000.0})
+	if player == 2:
+		await until('latency', func(): return SyncedSession.get_round_trip_msec() >= 300.0, 30.0)
+	else:
+		await until('no latency', func(): return SyncedSession.get_round_trip_msec() < 300.0, 30.0)
+";
+
+#[test]
+fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
+    let project = empty_project("conditions")?;
+    let settings = format!(
+        "{PROJECT}[synced_node]\nnetwork_conditions/round_trip_msec=300\nnetwork_conditions/loss_percent=100\n"
+    );
+    write(&project, "project.godot", &settings)?;
+    let scene = "[gd_scene format=3]\n[node name=\"Main\" type=\"Node\"]\n";
+    write(&project, "empty.tscn", scene)?;
+    write(&project, "tests/conditions_test.gd", CONDITIONS_TEST)?;
+    let arguments = [
+        "--fps=72",
+        "--jitter=1",
+        "--loss=0.5",
+        "--bandwidth=9000",
+        "--outage=2",
+        "--outage-interval=50000",
+        "res://tests/conditions_test.gd",
+    ];
+    run(&project, &arguments, 0, "1 of 1 tests passed")?;
+    let passes = "func _test(): pass";
+    must_fail(&project, passes, &["--round-trip=80ms"], "without a unit")?;
+    must_fail(
+        &project,
+        passes,
+        &[ONE, "--round-trip=-1"],
+        "from 0 to 2000",
+    )
+}
+
+fn empty_project(name: &str) -> Outcome<PathBuf> {
+    let project = folder::fresh(&format!("testing-{name}"))?.join("project");
+    // With the extension listed, the runner does not import the project, which saves seconds.
+    folder::make(&project.join(".godot"))?;
+    let extension = "res://addons/synced_node/synced_node.gdextension";
+    let files = [
+        ("project.godot", PROJECT),
+        (".godot/extension_list.cfg", extension),
+    ];
+    write_project(&project, &files)?;
+    Ok(project)
+}
+
+fn write_project(project: &Path, files: &[(&str, &str)]) -> Outcome {
+    folder::make(&project.join("tests"))?;
+    folder::make(&project.join("addons"))?;
+    for (file, text) in files {
+        write(project, file, text)?;
+    }
+    let addon = folder::repository().join("addons/synced_node");
+    symlink(addon, project.join("addons/synced_node")).map_err(Failure::of("the addon"))
+}
+
+fn write(project: &Path, file: &str, text: &str) -> Outcome {
+    fs::write(project.join(file), text).map_err(Failure::of(file))
+}
+
+/// Runs a test with these `functions`, and requires exit code 1 and `reason` in the output.
+fn must_fail(project: &Path, functions: &str, options: &[&str], reason: &str) -> Outcome {
+    let script =
+        format!("extends \"res://addons/synced_node/testing/player_test.gd\"\n{functions}\n");
+    write(project, "tests/failing_test.gd", &script)?;
+    let arguments = [options, &["res://tests/failing_test.gd"]].concat();
+    run(project, &arguments, 1, reason)
+}
+
+fn run(project: &Path, arguments: &[&str], code: i32, expected: &str) -> Outcome {
+    let launcher = std::env::var_os(LAUNCHER_VARIABLE)
+        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
+    let mut command = Command::new(&launcher);
+    command
+        .args([
+            "--headless",
+            "--script",
+            "res://addons/synced_node/testing/run.gd",
+            "--",
+        ])
+        .args(arguments)
+        .current_dir(project)
+        .env("GODOT", &launcher)
+        .env("XDG_DATA_HOME", project.join("../data"));
+    let log = project.join(format!("../exit-{code}.log"));
+    let mut runner = Process::spawn("the runner", &mut command, &log)?;
+    let status = runner.wait(TIME_MAX)?;
+    if status.code() == Some(code) && runner.output().contains(expected) {
+        return Ok(());
+    }
+    Err(runner.failure(&format!(
+        "exited with {status}, but expected code {code} and \"{expected}\""
+    )))
+}

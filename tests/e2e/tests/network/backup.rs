@@ -1,0 +1,59 @@
+//! Backs up a running server and restores the world from the backup.
+
+use std::{path::Path, process::Command};
+
+use synced_harness::{
+    Failure, Outcome, folder,
+    server::{SyncedServer, program},
+};
+use synced_protocol::{id::PropertyId, mutation::Lane, value::Value};
+
+use crate::scripted::{ScriptedPlayer, server};
+
+/// Enough nodes that the backup does not fit in one response.
+const NODES: usize = 60;
+const NODE_BYTES: usize = 10_000;
+
+#[test]
+fn a_restored_world_has_every_write_confirmed_before_the_backup() -> Outcome {
+    let folder = folder::fresh("backup")?;
+    let (file, world) = (folder.join("backup"), folder.join("world"));
+    let first = SyncedServer::start(&folder, &server())?;
+    let mut ann = ScriptedPlayer::join(&first, "Ann")?;
+    let large = Value::PackedByteArray(vec![7; NODE_BYTES]);
+    let spawn = |_| ann.spawn(vec![(Lane::Confirmed, large.clone())]);
+    let nodes: Vec<_> = (0..NODES).map(spawn).collect();
+    ann.set(nodes[0], PropertyId(0), Value::Int(1));
+    ann.until("all confirmed", |seen| seen.confirmed.len() == NODES + 1)?;
+    let data = folder.join("server");
+    synced("backup", &file, "--directory", &data)?;
+    ann.set(nodes[0], PropertyId(0), Value::Int(2));
+    ann.until("confirmed", |seen| seen.confirmed.len() == NODES + 2)?;
+    ann.leave()?;
+    first.stop()?;
+
+    synced("restore", &file, "--world-dir", &world)?;
+    let second = SyncedServer::start(&folder, &server().set("world_dir", world.display()))?;
+    let ben = ScriptedPlayer::join(&second, "Ben")?;
+    for (index, node) in nodes.iter().enumerate() {
+        let expected = if index == 0 { &Value::Int(1) } else { &large };
+        assert_eq!(
+            ben.seen.values[&(*node, PropertyId(0))],
+            std::slice::from_ref(expected)
+        );
+    }
+    ben.leave()?;
+    second.stop()
+}
+
+fn synced(command: &str, file: &Path, flag: &str, folder: &Path) -> Outcome {
+    let mut synced = Command::new(program()?);
+    let status = synced.arg(command).arg(file).arg(flag).arg(folder).status();
+    let status = status.map_err(Failure::of("synced"))?;
+    if status.success() {
+        return Ok(());
+    }
+    Err(Failure::new(format!(
+        "synced {command} ended with {status}"
+    )))
+}

@@ -1,0 +1,114 @@
+//! Attackers at one IP address run every known attack. Ten honest players stay connected, and their
+//! latency soon returns to normal.
+
+pub(crate) mod attacks;
+mod crowd;
+pub(crate) mod stranger;
+
+use std::{fs, net::Ipv4Addr, path::Path, thread};
+
+use synced_harness::{Failure, Outcome, folder, server::SyncedServer, stalls::Stalls};
+
+use crate::scripted::server;
+use attacks::ATTACKS;
+use crowd::HonestCrowd;
+use stranger::{FORGED_LINE, Stranger};
+
+const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
+/// The allowed growth of the server's memory over the baseline with only honest players, in bytes.
+/// The world and each connection's queues have limits.
+const MEMORY_MAX: u64 = 400 << 20;
+/// The limit for log lines of one kind. Further lines are suppressed.
+const LOG_LINES_MAX: usize = 1_500;
+
+/// All processes share this machine's CPU, so the baseline latency is measured while the same
+/// attackers target another server. Latency is counted in the players' frames.
+#[test]
+fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Outcome {
+    let folder = folder::fresh("hostile-set")?;
+    let start = |name: &str| {
+        folder::make(&folder.join(name))?;
+        SyncedServer::start(&folder.join(name), &server())
+    };
+    let (target, other) = (start("target")?, start("other")?);
+    let crowd = HonestCrowd::join(&target)?;
+    crowd.frames_until_confirmed(|| Ok(()))?;
+    let memory = resident_bytes(&target)?;
+    // The first attack uses up the attackers' quotas and may delay other players. Only the second
+    // attack is checked.
+    let attack_target = || attack(&target, &folder.join("target"));
+    let first = crowd.frames_until_confirmed(attack_target)?;
+    let elsewhere = crowd.frames_until_confirmed(|| attack(&other, &folder.join("other")))?;
+    let stalls = Stalls::watch(crowd::FRAME);
+    let here = crowd.frames_until_confirmed(attack_target)?;
+    let longest_stall = stalls.end().iter().map(|stall| stall.late).max();
+    println!(
+        "99 % were confirmed within {elsewhere} frames while another server was attacked, {first} and {here} under attack"
+    );
+    let grown = resident_bytes(&target)?.saturating_sub(memory);
+    println!("the server's memory has grown by {} MB", grown >> 20);
+    assert!(grown < MEMORY_MAX, "{grown} bytes more");
+    crowd.leave()?;
+    let throttled = target.stats()?["server"]["counters"]["datagrams_throttled"].as_u64();
+    target.stop()?;
+    other.stop()?;
+    check_log(&folder.join("target/server.log"), throttled > Some(0))?;
+    let excess = crowd::FRAME * u32::try_from(here.saturating_sub(2 * elsewhere)).unwrap();
+    if let Some(stall) = longest_stall.filter(|stall| !excess.is_zero() && *stall >= excess) {
+        let reason = format!("the machine stalled for {stall:?}");
+        return Err(Failure::inconclusive(reason));
+    }
+    assert!(
+        excess.is_zero(),
+        "the attacks delay honest players: {here} frames instead of {elsewhere}"
+    );
+    Ok(())
+}
+
+/// Runs each kind of attack in turn.
+fn attack(server: &SyncedServer, folder: &Path) -> Outcome {
+    let stranger = Stranger::new(ADDRESS, server.address(), folder.join("server"));
+    let attack = move || {
+        stranger::take_low_priority();
+        for attack in ATTACKS {
+            println!("{}", stranger.run(attack)?);
+        }
+        Ok(())
+    };
+    let attacked = thread::spawn(attack).join();
+    attacked.map_err(|_| Failure::new("an attack panicked"))?
+}
+
+fn resident_bytes(server: &SyncedServer) -> Outcome<u64> {
+    server.stats()?["resident_bytes"]
+        .as_u64()
+        .ok_or_else(|| Failure::new("the server reports no memory usage"))
+}
+
+/// Checks the server's log. On a busy machine, the attackers may be too slow to exceed their quota
+/// of live data.
+fn check_log(file: &Path, streams_too_much: bool) -> Outcome {
+    let log = fs::read_to_string(file).map_err(Failure::of(file.display()))?;
+    let is_forged = |line: &&str| line.starts_with(FORGED_LINE);
+    assert_eq!(log.lines().find(is_forged), None);
+    assert!(
+        !log.contains('\u{1b}'),
+        "the log contains a terminal escape sequence"
+    );
+    for (limit, lines_max) in [
+        ("exceeds its quota of changes", 5),
+        ("exceeds its quota of live data", 5),
+        ("player joined", LOG_LINES_MAX),
+        ("connection closed", LOG_LINES_MAX),
+        ("connection lost", LOG_LINES_MAX),
+    ] {
+        let lines = log.lines().filter(|line| line.contains(limit)).count();
+        println!("{lines} lines: {limit}");
+        let is_reached = streams_too_much || !limit.ends_with("live data");
+        assert!(
+            (is_reached.into()..=lines_max).contains(&lines),
+            "{lines} lines: {limit}"
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,130 @@
+//! Transactions that are cheap to send must not be expensive for the server.
+
+use std::{fs, time::Duration};
+
+use synced_client::event::SessionEvent;
+use synced_harness::{
+    Outcome,
+    counter_workload::{self, CounterWorkload},
+    folder,
+    headless::HeadlessPlayer,
+    server::SyncedServer,
+};
+use synced_protocol::{
+    id::NodeId,
+    limits::MAX_TRANSACTION_STEPS,
+    mutation::{Access, Mutation, Policy, Spawn, Transaction, Transfer},
+};
+use synced_testbed::builders::{below, steps};
+
+use crate::scripted::{game, server};
+
+/// The number of children of the reparented node.
+const TREE: u32 = 20_000;
+const PLAYERS: usize = 10;
+const TRANSACTIONS_EACH: usize = 5;
+const WRITE_INTERVAL: Duration = Duration::from_millis(10);
+/// Long enough for a server that processes all transactions before it responds.
+const ANSWER_TIME_MAX: Duration = Duration::from_secs(120);
+
+/// Each transaction reparents the tree as often as possible and then fails, so no player gets an
+/// event.
+#[test]
+fn reparenting_a_large_tree_repeatedly_costs_less_than_spawning_it() -> Outcome {
+    let server = SyncedServer::start(&folder::fresh("costly")?, &server())?;
+    let game = game();
+    let config = |name: &str| HeadlessPlayer::config(&game.name, &game.version, name);
+    let url = server.url();
+    let mut movers = (0..PLAYERS)
+        .map(|index| HeadlessPlayer::join(&url, config(&format!("mover {index}"))))
+        .collect::<Outcome<Vec<_>>>()?;
+    let innocent =
+        CounterWorkload::begin([&url, &url], (&game.name, &game.version), WRITE_INTERVAL)?;
+
+    let before = processor_time(&server);
+    let tree = grow(&mut movers[0])?;
+    let making = processor_time(&server) - before;
+
+    let before = processor_time(&server);
+    for mover in &mut movers {
+        for _ in 0..TRANSACTIONS_EACH {
+            mover.propose(moves(tree));
+        }
+    }
+    for mover in &mut movers {
+        let mut answers = 0;
+        mover.wait_for("every answer", ANSWER_TIME_MAX, |event| {
+            answers += usize::from(matches!(event, SessionEvent::Rejected { .. }));
+            (answers == TRANSACTIONS_EACH).then_some(())
+        })?;
+    }
+    let moving = processor_time(&server) - before;
+
+    println!("making the tree took {making} ticks, moving it {moving}");
+    assert!(moving < making, "the moves were not limited");
+    innocent.end()?.check()?;
+    movers
+        .into_iter()
+        .try_for_each(|mover| mover.leave().map(drop))?;
+    server.stop()
+}
+
+/// Spawns a node with many children, and waits for the confirmation.
+fn grow(player: &mut HeadlessPlayer) -> Outcome<NodeId> {
+    let root = NodeId::spawned(player.player(), 1);
+    player.propose(Mutation::Spawn(spawn(root, NodeId::ROOT, player)));
+    let mut last = None;
+    for first in (2..=TREE).step_by(MAX_TRANSACTION_STEPS) {
+        let counters = first..TREE.min(first + MAX_TRANSACTION_STEPS as u32);
+        let spawns = counters.map(|counter| {
+            let node = NodeId::spawned(player.player(), counter);
+            Mutation::Spawn(spawn(node, root, player))
+        });
+        last = Some(player.propose(steps(spawns)));
+    }
+    player.wait_for(
+        "the tree is confirmed",
+        ANSWER_TIME_MAX,
+        |event| match event {
+            SessionEvent::CommitEnd(end) if end.own == last => Some(()),
+            _ => None,
+        },
+    )?;
+    Ok(root)
+}
+
+fn spawn(node: NodeId, parent: NodeId, owner: &HeadlessPlayer) -> Spawn {
+    Spawn {
+        parent: below(parent, ""),
+        policy: Policy {
+            write: Access::Anyone,
+            transfer: Transfer::Always,
+            ..Policy::default()
+        },
+        properties: Vec::new(),
+        ..counter_workload::spawn(node, owner)
+    }
+}
+
+fn moves(tree: NodeId) -> Transaction {
+    let to = |index| Mutation::Reparent {
+        node: tree,
+        parent: below(NodeId::ROOT, &format!("Place{index}")),
+    };
+    let missing = NodeId::derived(NodeId::ROOT, "Nothing");
+    let fails = Mutation::Despawn { node: missing };
+    steps((1..MAX_TRANSACTION_STEPS).map(to).chain([fails]))
+}
+
+/// Returns the server's CPU time in clock ticks.
+fn processor_time(server: &SyncedServer) -> u64 {
+    let stat = fs::read_to_string(format!("/proc/{}/stat", server.process_id())).unwrap();
+    // The process name, which may contain anything, ends with the last bracket; user and system
+    // time are the 12th and 13th field after it.
+    let fields = stat.rsplit_once(')').unwrap().1.split_whitespace();
+    fields
+        .skip(11)
+        .take(2)
+        .map(|ticks| ticks.parse::<u64>().unwrap())
+        .sum()
+}

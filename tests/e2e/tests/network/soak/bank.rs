@@ -1,0 +1,71 @@
+//! Tellers who move coins between three rooms. The coins of each transfer add up to zero.
+
+use std::{thread, time::Instant};
+
+use synced_bench::teller::{Answer, ROOMS, Teller, account_name};
+use synced_harness::Outcome;
+
+use super::{
+    guest::Guest,
+    load::{FRAME, Load, Work, settle, timeout},
+    party::persistent,
+};
+
+const AUDIT_SECONDS: u64 = 10;
+const PAUSE_FRAMES: u32 = 8;
+
+pub(super) fn transfer(load: &Load) -> Outcome {
+    let mut tellers = Vec::new();
+    for (account, (room, _)) in (0..).zip(ROOMS) {
+        // Unlike a teller, a guest tries again if the directory is slow to create the room.
+        let creator = Guest::join(load, &persistent(room, 0))?;
+        let mut teller = Teller::join(load.connect(creator.room())?, account)
+            .map_err(|error| timeout(&error.to_string()))?;
+        creator.leave()?;
+        teller.open_accounts(ROOMS.len() as u32);
+        tellers.push(teller);
+    }
+    await_answers(load, &mut tellers)?;
+    let mut audit_at = load.after(AUDIT_SECONDS);
+    while load.goes_on() {
+        tellers.iter_mut().for_each(Teller::transfer);
+        await_answers(load, &mut tellers)?;
+        if Instant::now() >= audit_at {
+            audit(load, &tellers)?;
+            audit_at = load.after(AUDIT_SECONDS);
+        }
+        thread::sleep(FRAME * PAUSE_FRAMES);
+    }
+    audit(load, &tellers)?;
+    tellers
+        .into_iter()
+        .try_for_each(|it| Ok(it.leave().map(drop)?))
+}
+
+fn await_answers(load: &Load, tellers: &mut [Teller]) -> Outcome {
+    settle(|| {
+        for teller in &mut *tellers {
+            while let Some((answer, _)) =
+                teller.poll().map_err(|error| timeout(&error.to_string()))?
+            {
+                match answer {
+                    Answer::Committed => load.count(Work::Transactions, 1),
+                    Answer::Aborted(_) => load.count(Work::Aborts, 1),
+                    Answer::Confirmed | Answer::Decided => {}
+                }
+            }
+        }
+        let waiting = tellers.iter().position(Teller::is_waiting);
+        Ok(waiting.map(|index| format!("a transaction in room {} has no outcome", ROOMS[index].0)))
+    })
+}
+
+/// Checks that each account reflects exactly the committed transfers, so that the total is zero.
+fn audit(load: &Load, tellers: &[Teller]) -> Outcome {
+    ROOMS.into_iter().try_for_each(|(room, coins)| {
+        let accounts = (0..).zip(tellers);
+        let accounts =
+            accounts.map(|(account, it)| (account_name(account), it.committed() * coins));
+        Guest::audit(load, &persistent(room, 0), &accounts.collect::<Vec<_>>())
+    })
+}

@@ -1,0 +1,160 @@
+//! Pickables that hands pick up, throw and catch, and objects that move with a handle.
+
+use synced_harness::{Outcome, player::all_run};
+
+use crate::room::Room;
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn a_ball_that_one_player_throws_is_caught_in_flight_by_another() -> Outcome {
+    let room = Room::open("throw")?;
+    let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
+    ann.run("await world.take(\"Ball\")")?;
+    ann.until("synced(\"Ball\").is_owner() and world.holds(\"Ball\")")?;
+    ben.until("synced(\"Ball\").get_owner_id() == 1 and not world.pickable(\"Ball\").enabled")?;
+    ann.run("await world.move_to(Vector3(0, 1.5, 0.8))")?;
+    ben.run("await world.move_to(Vector3(0, 2.9, 0.8)); world.catch(\"Ball\")")?;
+    ann.run("await world.throw_up(4.0)")?;
+    ben.until("synced(\"Ball\").is_owner() and world.holds(\"Ball\")")?;
+    ann.until("synced(\"Ball\").get_owner_id() == 2 and not world.holds(\"Ball\")")?;
+    let owners = "journal.of(synced(\"Ball\"), \"ownership_changed\") == [[0, 1], [1, 0], [0, 2]]";
+    ann.until(owners)?;
+    let in_ben_hand =
+        "world.pickable(\"Ball\").global_position.distance_to(Vector3(0, 2.9, 0.8)) < 0.4";
+    ann.until(in_ben_hand)?;
+    room.close(vec![ann, ben])
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn when_two_hands_grab_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome {
+    let room = Room::open("contest")?;
+    let mut both = [room.join("ann")?, room.join("ben")?];
+    all_run(&mut both, "await world.reach(\"Ball\")")?;
+    all_run(&mut both, "await world.press_grip()")?;
+    for player in &mut both {
+        player
+            .until("synced(\"Ball\").get_owner_id() != 0 and not synced(\"Ball\").is_pending()")?;
+        player.until("world.holds(\"Ball\") == synced(\"Ball\").is_owner()")?;
+        player.until("world.pickable(\"Ball\").enabled == synced(\"Ball\").is_owner()")?;
+    }
+    let mut denied = 0;
+    for player in &mut both {
+        let owner: u32 = player.get("synced(\"Ball\").get_owner_id()")?;
+        let is_owner: bool = player.get("synced(\"Ball\").is_owner()")?;
+        if !is_owner {
+            denied += 1;
+            let denied: Vec<(String, u32)> = player.get("world.denied")?;
+            assert_eq!(denied, [("Ball".to_owned(), owner)]);
+        }
+    }
+    assert_eq!(denied, 1);
+    room.close(both.into())
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn a_late_joiner_cannot_take_an_object_that_a_hand_holds() -> Outcome {
+    let room = Room::open("held")?;
+    let mut ann = room.join("ann")?;
+    ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
+    ann.until("synced(\"Ball\").is_owner() and not synced(\"Ball\").is_pending()")?;
+    ann.run("await seconds(0.5)")?;
+    let mut ben = room.join("ben")?;
+    // Ben's hand touches the ball, and must not push it away.
+    ben.run(
+        "await world.move_to(Vector3(0.3, 1.8, 0.6)); await world.press_grip(); await seconds(0.5)",
+    )?;
+    assert!(ben.get::<bool>("not world.holds(\"Ball\") and world.denied.is_empty()")?);
+    assert!(ann.get::<bool>("world.holds(\"Ball\") and synced(\"Ball\").is_owner()")?);
+    let is_in_hand =
+        "world.pickable(\"Ball\").global_position.distance_to(Vector3(0.3, 1.75, 0.6)) < 0.001";
+    for player in [&mut ann, &mut ben] {
+        player.until(is_in_hand)?;
+    }
+    room.close(vec![ann, ben])
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn a_ranged_pickup_moves_to_the_hand_for_everyone() -> Outcome {
+    let room = Room::open("afar")?;
+    let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
+    ann.run("await world.move_to(Vector3(0, 1.4, -1.2)); await world.point_at(\"FarBall\"); await world.press_grip()")?;
+    ann.until("synced(\"FarBall\").is_owner() and world.pickup.picked_up_ranged")?;
+    for player in [&mut ann, &mut ben] {
+        player.until(
+            "world.pickable(\"FarBall\").global_position.distance_to(Vector3(0, 1.4, -1.2)) < 0.01",
+        )?;
+    }
+    room.close(vec![ann, ben])
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn when_two_hands_pull_one_ball_from_afar_exactly_one_gets_it() -> Outcome {
+    let room = Room::open("afar-contest")?;
+    let mut both = [room.join("ann")?, room.join("ben")?];
+    all_run(
+        &mut both,
+        "await world.move_to(Vector3(0.3 * me, 1.4, -1.2)); await world.point_at(\"FarBall\")",
+    )?;
+    all_run(&mut both, "await world.press_grip()")?;
+    let mut denied = 0;
+    for player in &mut both {
+        player.until("synced(\"FarBall\").get_owner_id() != 0 and world.holds(\"FarBall\") == synced(\"FarBall\").is_owner()")?;
+        denied += player.get::<usize>("world.denied.size()")?;
+        let owner: u32 = player.get("synced(\"FarBall\").get_owner_id()")?;
+        player.until(&format!("world.pickable(\"FarBall\").global_position.distance_to(Vector3(0.3 * {owner}, 1.4, -1.2)) < 0.01"))?;
+    }
+    assert_eq!(denied, 1);
+    room.close(both.into())
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn a_pulled_lever_moves_for_everyone_and_is_released_afterwards() -> Outcome {
+    let room = Room::open("lever")?;
+    let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
+    ann.run("await world.take(\"Lever/Hinge/HandleOrigin/Handle\"); await world.move_to(Vector3(0, 0.9, 3.4)); await world.release_grip()")?;
+    for player in [&mut ann, &mut ben] {
+        player.until("synced(\"Lever/Hinge\").get_owner_id() == 0 and synced(\"Lever/Hinge\").get_root().hinge_position > 10.0")?;
+    }
+    let [there, here]: [f64; 2] = [&mut ann, &mut ben].map(|player| {
+        player
+            .get("world.get_node(\"Lever/Hinge\").hinge_position")
+            .unwrap_or(0.0)
+    });
+    assert!((there - here).abs() < 1e-3, "{there} is not {here}");
+    room.close(vec![ann, ben])
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn a_lever_that_enters_the_scene_later_is_shared_too() -> Outcome {
+    let room = Room::open("late-lever")?;
+    let mut both = [room.join("ann")?, room.join("ben")?];
+    all_run(&mut both, "world.add_lever(\"Late\", Vector3(0, 0.5, 5))")?;
+    let [ann, ben] = &mut both;
+    ann.run("await world.take(\"Late/Hinge/HandleOrigin/Handle\"); await world.move_to(Vector3(0, 0.9, 5.4))")?;
+    ben.until("world.get_node(\"Late/Hinge\").hinge_position > 10.0")?;
+    room.close(both.into())
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn a_pickable_in_a_spawned_scene_is_shared_and_can_be_consumed() -> Outcome {
+    let room = Room::open("spawned")?;
+    let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
+    ann.run("spawner().spawn(\"res://things/box.tscn\", {\"position\": Vector3(3, 1, 3)}, false)")?;
+    ben.until("world.has_node(\"Box_1_2/Ball/SyncedNode\") and world.pickable(\"Box_1_2/Ball\").global_position.y < 0.1")?;
+    ben.run("await world.take(\"Box_1_2/Ball\")")?;
+    ann.until("synced(\"Box_1_2/Ball\").get_owner_id() == 2 and not world.pickable(\"Box_1_2/Ball\").enabled")?;
+    // XR Tools logs an error if an object is freed within half a second of being held.
+    ben.run("await world.release_grip(); await seconds(1)")?;
+    ben.run("synced(\"Box_1_2/Ball\").request_ownership(); synced(\"Box_1_2/Ball\").despawn()")?;
+    for player in [&mut ann, &mut ben] {
+        player.until("not world.has_node(\"Box_1_2/Ball\")")?;
+    }
+    room.close(vec![ann, ben])
+}

@@ -1,0 +1,67 @@
+//! Shared code of the end-to-end tests: real server processes, real Godot processes and emulated
+//! networks.
+//!
+//! | Module | Role |
+//! |---|---|
+//! | [`process`] | a child process with a log file, with a timeout on every wait |
+//! | [`ports`], [`folder`] | free ports; each test's files, which are kept after a failure |
+//! | [`terminal`] | runs the shell commands of the documentation |
+//! | [`setup`] | runs the scripts that download the tests' prerequisites |
+//! | [`server`], [`cluster`] | a `synced serve` process; five of them as a cluster |
+//! | [`relay`] | a UDP relay that emulates a bad network |
+//! | [`lan`] | a network of several hosts on this machine, with partitions |
+//! | [`headless`] | a player without an engine |
+//! | [`counter_workload`], [`linearizability`] | workloads that verify a cluster's confirmations |
+//! | [`godot`], [`player`], [`control`] | a Godot process, and the player that a test controls |
+//! | [`game_session`] | a server and its Godot players |
+//! | [`conditions`] | the network, frame rate, physics settings and hosting of a scenario |
+//! | [`godot_log`] | finds errors and leaks in Godot's log |
+//! | [`motion`] | synthetic hand motions with exact poses |
+//! | [`monado`], [`feeder`] | a simulated OpenXR runtime and its input |
+//! | [`hands`] | compares hand replication with `MultiplayerSynchronizer` |
+//! | [`physics`] | compares physics replication with `MultiplayerSynchronizer` |
+//! | [`voice`] | a sound server that feeds Godot's microphone and records its output |
+//! | [`apply`] | measures the main-thread time for applying changes |
+//! | [`distribution`] | medians and quantiles |
+//! | [`quotes`] | the figures that the documentation quotes from the benchmark report |
+//! | [`capture`] | captures the packets of a port |
+//! | [`meter`], [`stalls`], [`clock`] | CPU time, load, stalls and the monotonic clock |
+
+pub mod apply;
+pub mod capture;
+pub mod clock;
+pub mod cluster;
+pub mod code_blocks;
+pub mod conditions;
+pub mod control;
+pub mod counter_workload;
+pub mod display;
+pub mod distribution;
+pub mod failure;
+pub mod feeder;
+pub mod folder;
+pub mod game_session;
+pub mod godot;
+pub mod godot_log;
+pub mod hands;
+pub mod headless;
+pub mod lan;
+pub mod linearizability;
+pub mod meter;
+pub mod monado;
+pub mod physics;
+pub mod player;
+pub mod ports;
+pub mod process;
+pub mod quotes;
+pub mod relay;
+pub mod server;
+pub mod setup;
+pub mod stalls;
+pub mod terminal;
+pub mod voice;
+pub mod xr_tools;
+
+pub use failure::{Failure, Outcome, print_uncaptured};
+
+pub use synced_bench::motion;
