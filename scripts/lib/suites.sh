@@ -5,7 +5,7 @@
 # All crates except synced-comparisons, which only --full compiles.
 TESTED=(--workspace --exclude synced-comparisons --locked)
 
-END_TO_END='(package(synced-e2e) or package(synced-harness))'
+END_TO_END='(package(synced-e2e) or package(synced-harness) or binary_id(synced-bench::program))'
 XR_TOOLS='binary_id(synced-e2e::xr_tools)'
 # These #[ignore] tests are helpers that other tests start as child processes.
 CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::log_is_full)
@@ -20,7 +20,7 @@ SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
 # These take from 15 seconds to a minute each, and shorter tests cover the same code.
 LONG='binary_id(synced-e2e::cluster_godot)
-  or (binary_id(synced-e2e::bench) and test(/^(an_idle_world|every_stage)/))
+  or (binary_id(synced-bench::program) and test(/^(an_idle_world|every_stage)/))
   or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership)::|^linearizable::writes/)
     or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)))
   or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations)::/)

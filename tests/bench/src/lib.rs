@@ -6,27 +6,11 @@
 //!
 //! The micro-benchmarks are in `work`, and `scripts/count-instructions` runs them.
 
-mod client;
 mod clock;
 pub mod crowd;
-mod error;
-mod file_limit;
-pub mod motion;
-mod spawn;
-mod split;
-mod static_world;
 mod targets;
-pub mod teller;
-mod traffic;
 
-pub use client::HeadlessClient;
-pub use error::{BenchError, BenchResult};
-pub use file_limit::raise_file_limit;
-pub use spawn::spawn_own;
-pub use split::split_evenly;
-pub use static_world::{BuiltWorld, StaticWorld};
 pub use targets::{ANTI_ENTROPY_TARGETS, VR_CROWD_TARGETS};
-pub use traffic::{IP_UDP_HEADER_BYTES, Traffic, TrafficRates};
 
 /// A latency histogram with a precision of 0.1 %.
 pub type LatencyHistogram = synced_protocol::latency::LatencyHistogram<3>;

@@ -6,9 +6,7 @@
 use std::{path::Path, process::Command, time::Duration};
 
 use serde::Deserialize;
-use synced_bench::{LatencyHistogram, crowd::CrowdResult, split_evenly};
-use synced_protocol::time::Micros;
-
+use synced_bench::{LatencyHistogram, crowd::CrowdResult};
 use synced_harness::{
     Failure, Outcome,
     cluster::{ClusterOptions, SyncedCluster},
@@ -18,7 +16,9 @@ use synced_harness::{
     player::Player,
     process::Process,
     server,
+    split::split_evenly,
 };
+use synced_protocol::time::Micros;
 
 /// The size of an operation in bytes. Must match `crowd_player.gd`.
 const OPERATION_BYTES: usize = 1_024;

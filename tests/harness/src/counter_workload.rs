@@ -10,7 +10,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::spawn_own;
 use synced_client::{
     SessionConfig,
     event::{EndReason, SessionEvent},
@@ -23,7 +22,7 @@ use synced_protocol::{
     value::Value,
 };
 
-use crate::{Failure, Outcome, headless::HeadlessPlayer};
+use crate::{Failure, Outcome, headless::HeadlessPlayer, spawn::spawn_own};
 
 /// The timeout for the last confirmations. Allows for a busy machine.
 const SETTLE_TIME_MAX: Duration = Duration::from_secs(30);

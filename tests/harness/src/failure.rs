@@ -1,12 +1,10 @@
-//! The error type of the tests and the demo: a human-readable message.
+//! The error type of the tests, the benchmarks and the demo: a human-readable message.
 
 use std::{
     fmt,
     io::{self, Write},
     process::ExitCode,
 };
-
-use synced_bench::BenchError;
 
 /// An error message of one or more lines.
 #[derive(Clone, PartialEq, Eq)]
@@ -36,8 +34,8 @@ pub fn print_uncaptured(text: &str) -> Outcome {
 
 impl Failure {
     /// Creates a failure with this message.
-    pub fn new(text: impl Into<String>) -> Self {
-        Self(text.into())
+    pub fn new(text: impl fmt::Display) -> Self {
+        Self(text.to_string())
     }
 
     /// Creates the failure for a measurement that machine load has invalidated. The test does not
@@ -73,9 +71,3 @@ impl fmt::Debug for Failure {
 }
 
 impl std::error::Error for Failure {}
-
-impl From<BenchError> for Failure {
-    fn from(error: BenchError) -> Self {
-        Self::new(error.to_string())
-    }
-}

@@ -5,7 +5,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::{BenchError, HeadlessClient};
 use synced_client::{NetworkSession, OutgoingMessage, SessionConfig, event::SessionEvent};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
@@ -15,7 +14,7 @@ use synced_protocol::{
 };
 use synced_transport::{ClientThread, ServerAddress, clock};
 
-use crate::{Failure, Outcome};
+use crate::{Failure, Outcome, client::HeadlessClient};
 
 /// The polling interval.
 const POLL: Duration = Duration::from_micros(200);
@@ -62,7 +61,7 @@ impl HeadlessPlayer {
         url: &str,
         config: SessionConfig,
         on_event: impl FnMut(SessionEvent),
-        begin: impl FnOnce(&ServerAddress, SessionConfig) -> Result<HeadlessClient, BenchError>,
+        begin: impl FnOnce(&ServerAddress, SessionConfig) -> Outcome<HeadlessClient>,
     ) -> Outcome<Self> {
         let name = config.player_name.clone();
         let address = url
@@ -160,6 +159,6 @@ impl HeadlessPlayer {
     /// # Errors
     /// Fails on timeout or if the network thread panicked.
     pub fn leave(self) -> Outcome<NetworkSession> {
-        Ok(self.network.leave()?)
+        self.network.leave()
     }
 }

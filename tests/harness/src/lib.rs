@@ -16,7 +16,6 @@
 //! | [`game_session`] | a server and its Godot players |
 //! | [`conditions`] | the network, frame rate, physics settings and hosting of a scenario |
 //! | [`godot_log`] | finds errors and leaks in Godot's log |
-//! | [`motion`] | synthetic hand motions with exact poses |
 //! | [`monado`], [`feeder`] | a simulated OpenXR runtime and its input |
 //! | [`hands`] | compares hand replication with `MultiplayerSynchronizer` |
 //! | [`physics`] | compares physics replication with `MultiplayerSynchronizer` |
@@ -29,6 +28,7 @@
 
 pub mod apply;
 pub mod capture;
+pub mod client;
 pub mod clock;
 pub mod cluster;
 pub mod code_blocks;
@@ -39,6 +39,7 @@ pub mod display;
 pub mod distribution;
 pub mod failure;
 pub mod feeder;
+pub mod file_limit;
 pub mod folder;
 pub mod game_session;
 pub mod godot;
@@ -57,11 +58,14 @@ pub mod quotes;
 pub mod relay;
 pub mod server;
 pub mod setup;
+pub mod spawn;
+pub mod split;
 pub mod stalls;
+pub mod static_world;
+pub mod teller;
 pub mod terminal;
+pub mod traffic;
 pub mod voice;
 pub mod xr_tools;
 
 pub use failure::{Failure, Outcome, print_uncaptured};
-
-pub use synced_bench::motion;

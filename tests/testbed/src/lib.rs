@@ -12,6 +12,7 @@ mod event_loop;
 mod event_queue;
 mod link;
 mod members;
+pub mod motion;
 mod path;
 mod random;
 mod updates;

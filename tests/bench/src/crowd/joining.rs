@@ -1,10 +1,10 @@
 //! Joins a few players at a time, with retries, so that joined players keep their frame rate and
 //! the servers are not flooded.
 
+use synced_harness::{Failure, Outcome};
 use synced_transport::ClientThread;
 
 use super::player::{CrowdPlayer, JoiningPlayer};
-use crate::{BenchError, BenchResult};
 
 /// How many players of one process join at once.
 const CONCURRENT_JOINS_MAX: usize = 4;
@@ -28,12 +28,12 @@ struct JoinAttempt {
     attempts: u32,
 }
 
-impl<F: Fn(&ClientThread, usize) -> BenchResult<JoiningPlayer>> JoinQueue<F> {
-    pub(super) fn new(players: usize, start_player: F) -> BenchResult<Self> {
+impl<F: Fn(&ClientThread, usize) -> Outcome<JoiningPlayer>> JoinQueue<F> {
+    pub(super) fn new(players: usize, start_player: F) -> Outcome<Self> {
         Ok(Self {
             players,
             start_player,
-            network: ClientThread::start().map_err(BenchError::new)?,
+            network: ClientThread::start().map_err(Failure::new)?,
             started: 0,
             attempts: Vec::new(),
             retries: 0,
@@ -41,7 +41,7 @@ impl<F: Fn(&ClientThread, usize) -> BenchResult<JoiningPlayer>> JoinQueue<F> {
     }
 
     /// Starts the next joins, and moves players who have joined to `joined`.
-    pub(super) fn poll(&mut self, joined: &mut Vec<CrowdPlayer>) -> BenchResult {
+    pub(super) fn poll(&mut self, joined: &mut Vec<CrowdPlayer>) -> Outcome {
         while self.started < self.players && self.attempts.len() < CONCURRENT_JOINS_MAX {
             self.attempts.push(JoinAttempt {
                 player: self.start(self.started)?,
@@ -66,7 +66,7 @@ impl<F: Fn(&ClientThread, usize) -> BenchResult<JoiningPlayer>> JoinQueue<F> {
         self.retries
     }
 
-    fn retry(&mut self, index: usize) -> BenchResult {
+    fn retry(&mut self, index: usize) -> Outcome {
         let player = self.start(self.attempts[index].number)?;
         let attempt = &mut self.attempts[index];
         attempt.player = player;
@@ -75,7 +75,7 @@ impl<F: Fn(&ClientThread, usize) -> BenchResult<JoiningPlayer>> JoinQueue<F> {
         Ok(())
     }
 
-    fn start(&self, number: usize) -> BenchResult<JoiningPlayer> {
+    fn start(&self, number: usize) -> Outcome<JoiningPlayer> {
         (self.start_player)(&self.network, number)
     }
 }

@@ -6,6 +6,7 @@ use synced_client::{
     SessionConfig,
     event::{CommitEnd, SessionEvent},
 };
+use synced_harness::{Outcome, client::HeadlessClient, spawn::spawn_own, traffic::Traffic};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
     mutation::{Lane, Mutation, Origin, PropertySpec, Spawn},
@@ -18,7 +19,7 @@ use super::{
     CrowdPhase, CrowdResult, Workload,
     workload::{OPERATION_BYTES_MIN, Operation, WriteSchedule},
 };
-use crate::{BenchResult, HeadlessClient, Traffic, clock::MachineClock, spawn_own};
+use crate::clock::MachineClock;
 
 const CONFIRMED: PropertyId = PropertyId(0);
 /// The first property that carries live operations.
@@ -76,7 +77,7 @@ impl JoiningPlayer {
         session: SessionConfig,
         workload: Workload,
         phase: f64,
-    ) -> BenchResult<Self> {
+    ) -> Outcome<Self> {
         Ok(Self {
             client: HeadlessClient::start_in(thread, server, session)?,
             view: SessionView::default(),
@@ -86,7 +87,7 @@ impl JoiningPlayer {
     }
 
     /// Reads all events; `None` while the player is not in the session.
-    pub(super) fn poll_join(&mut self) -> BenchResult<Option<PlayerId>> {
+    pub(super) fn poll_join(&mut self) -> Outcome<Option<PlayerId>> {
         let view = &mut self.view;
         self.client.poll_join(|event| view.apply(&event))
     }
@@ -138,7 +139,7 @@ impl CrowdPlayer {
         clock: MachineClock,
         phase: CrowdPhase,
         result: &mut CrowdResult,
-    ) -> BenchResult {
+    ) -> Outcome {
         while let Some(event) = self.client.next_event() {
             self.handle(event, clock, phase, result)?;
         }
@@ -154,7 +155,7 @@ impl CrowdPlayer {
         self.client.begin_leave();
     }
 
-    pub(super) fn leave(self, result: &mut CrowdResult) -> BenchResult {
+    pub(super) fn leave(self, result: &mut CrowdResult) -> Outcome {
         // A rejected spawn also counts as decided, although it is not an operation.
         result.broken.undecided += self.confirmed.made().saturating_sub(self.decided);
         self.client.leave().map(drop)
@@ -193,7 +194,7 @@ impl CrowdPlayer {
         clock: MachineClock,
         phase: CrowdPhase,
         result: &mut CrowdResult,
-    ) -> BenchResult {
+    ) -> Outcome {
         match event {
             SessionEvent::CommitEnd(end) => self.handle_commit(end, clock, phase, result),
             SessionEvent::LiveValue {

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use synced_harness::traffic::Traffic;
 use synced_protocol::time::Micros;
 
-use crate::{LatencyHistogram, Traffic};
+use crate::LatencyHistogram;
 
 /// The measurements of one process, or of several merged.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -6,6 +6,7 @@ use std::{
 };
 
 use synced_client::SessionConfig;
+use synced_harness::{Failure, Outcome, file_limit::raise_file_limit, traffic::Traffic};
 use synced_protocol::message::Game;
 use synced_transport::{
     ClientThread, ServerAddress,
@@ -19,7 +20,7 @@ use super::{
     result::CrowdResult,
     workload::Workload,
 };
-use crate::{BenchError, BenchResult, Traffic, clock::MachineClock, raise_file_limit};
+use crate::clock::MachineClock;
 
 /// Joining fails if no player sees a new player within this time.
 const JOIN_STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -56,10 +57,7 @@ impl Crowd {
     ///
     /// # Errors
     /// Fails if a player cannot join or is disconnected, if joining stalls, or if `report` fails.
-    pub fn run(
-        &self,
-        mut report: impl FnMut(&Progress) -> BenchResult,
-    ) -> BenchResult<CrowdResult> {
+    pub fn run(&self, mut report: impl FnMut(&Progress) -> Outcome) -> Outcome<CrowdResult> {
         let mut run = CrowdRun::new(self, &mut report);
         run.join()?;
         run.play(CrowdPhase::WarmUp, self.warm_up)?;
@@ -68,7 +66,7 @@ impl Crowd {
         run.leave()
     }
 
-    fn start_player(&self, network: &ClientThread, number: usize) -> BenchResult<JoiningPlayer> {
+    fn start_player(&self, network: &ClientThread, number: usize) -> Outcome<JoiningPlayer> {
         // Spreads the writes of all players evenly over the interval.
         let phase = number as f64 / self.players as f64;
         let session = SessionConfig::new(self.game.clone(), format!("player {number}"));
@@ -84,12 +82,12 @@ struct CrowdRun<'a> {
     next_group: usize,
     next_frame_at: Instant,
     result: CrowdResult,
-    report: &'a mut dyn FnMut(&Progress) -> BenchResult,
+    report: &'a mut dyn FnMut(&Progress) -> Outcome,
     next_report_at: Instant,
 }
 
 impl<'a> CrowdRun<'a> {
-    fn new(crowd: &'a Crowd, report: &'a mut dyn FnMut(&Progress) -> BenchResult) -> Self {
+    fn new(crowd: &'a Crowd, report: &'a mut dyn FnMut(&Progress) -> Outcome) -> Self {
         Self {
             crowd,
             clock: MachineClock::read(),
@@ -104,7 +102,7 @@ impl<'a> CrowdRun<'a> {
     }
 
     /// Joins all players, and runs frames until every player sees all others.
-    fn join(&mut self) -> BenchResult {
+    fn join(&mut self) -> Outcome {
         self.result.resident_before_bytes = resident_bytes().unwrap_or_default();
         self.result.joined_from_us = self.clock.now().0;
         raise_file_limit(self.crowd.players)?;
@@ -138,8 +136,8 @@ impl<'a> CrowdRun<'a> {
                 .all(|player| player.players_seen() >= expected)
     }
 
-    fn join_timeout(&self) -> BenchError {
-        BenchError::new(format_args!(
+    fn join_timeout(&self) -> Failure {
+        Failure::new(format_args!(
             "joining stalled: {} of this process's {} players have joined, the slowest sees {} \
              of {} players, and there was no progress for {} s",
             self.players.len(),
@@ -154,7 +152,7 @@ impl<'a> CrowdRun<'a> {
         self.players.iter().map(CrowdPlayer::players_seen).min()
     }
 
-    fn play(&mut self, phase: CrowdPhase, span: Duration) -> BenchResult {
+    fn play(&mut self, phase: CrowdPhase, span: Duration) -> Outcome {
         let end = Instant::now() + span;
         while Instant::now() < end {
             self.run_frames(phase)?;
@@ -162,7 +160,7 @@ impl<'a> CrowdRun<'a> {
         Ok(())
     }
 
-    fn measure(&mut self) -> BenchResult {
+    fn measure(&mut self) -> Outcome {
         self.result.counted_from_us = self.clock.now().0;
         let (cpu_before_s, traffic_before) = (cpu_s().unwrap_or_default(), self.traffic());
         self.play(CrowdPhase::Counted, self.crowd.span)?;
@@ -173,7 +171,7 @@ impl<'a> CrowdRun<'a> {
     }
 
     /// Runs frames until every player has received all operations.
-    fn cool_down(&mut self) -> BenchResult {
+    fn cool_down(&mut self) -> Outcome {
         self.players.iter_mut().for_each(CrowdPlayer::write_last);
         let deadline = Instant::now() + COOL_DOWN_TIMEOUT;
         while self.unseen() > 0 && Instant::now() < deadline {
@@ -193,7 +191,7 @@ impl<'a> CrowdRun<'a> {
 
     /// Runs the next group's frames when they are due. A group that is more than a frame late drops
     /// frames, like a slow game.
-    fn run_frames(&mut self, phase: CrowdPhase) -> BenchResult {
+    fn run_frames(&mut self, phase: CrowdPhase) -> Outcome {
         let frame = Duration::from_secs_f64(1.0 / self.crowd.frames_hz);
         thread::sleep(self.next_frame_at.saturating_duration_since(Instant::now()));
         let late = self.next_frame_at.elapsed();
@@ -216,7 +214,7 @@ impl<'a> CrowdRun<'a> {
         self.report_progress(phase)
     }
 
-    fn report_progress(&mut self, phase: CrowdPhase) -> BenchResult {
+    fn report_progress(&mut self, phase: CrowdPhase) -> Outcome {
         if Instant::now() < self.next_report_at {
             return Ok(());
         }
@@ -246,7 +244,7 @@ impl<'a> CrowdRun<'a> {
         all
     }
 
-    fn leave(mut self) -> BenchResult<CrowdResult> {
+    fn leave(mut self) -> Outcome<CrowdResult> {
         self.players.iter_mut().for_each(CrowdPlayer::begin_leave);
         for player in self.players {
             player.leave(&mut self.result)?;

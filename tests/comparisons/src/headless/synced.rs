@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, sync::Arc, thread, time::Duration};
 
-use synced_bench::spawn_own;
 use synced_client::{SessionConfig, clock, event::SessionEvent};
 use synced_harness::{
     Failure, Outcome,
@@ -12,6 +11,7 @@ use synced_harness::{
     meter::CpuTime,
     relay::{Network, Relay},
     server::{ServerOptions, SyncedServer},
+    spawn::spawn_own,
 };
 use synced_protocol::{
     id::{NodeId, PropertyId},

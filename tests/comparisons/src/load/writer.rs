@@ -3,8 +3,7 @@
 use std::{collections::VecDeque, time::Duration};
 
 use bytes::Bytes;
-use synced_bench::spawn_own;
-use synced_protocol::update::Cause;
+use synced_harness::{Failure, Outcome, spawn::spawn_own};
 use synced_protocol::{
     control,
     hlc::HlcTimestamp,
@@ -14,11 +13,10 @@ use synced_protocol::{
     mutation::{Lane, Mutation, PropertySpec, Transaction},
     room::RoomRequest,
     time::Micros,
+    update::Cause,
     value::Value,
 };
 use synced_transport::{ClientEndpoint, ClientEndpointConfig, TransportError, Waker, clock};
-
-use synced_harness::{Failure, Outcome};
 
 use super::{Pace, WriteFigures, WriteLoad};
 

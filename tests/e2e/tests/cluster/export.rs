@@ -10,12 +10,11 @@ use std::{
 
 use redis::Commands;
 use serde_json::{Value as Json, json};
-use synced_bench::spawn_own;
 use synced_client::event::SessionEvent;
 use synced_e2e::{browser::Browser, redis::Redis};
 use synced_harness::{
     Failure, Outcome, cluster::SyncedCluster, code_blocks::CodeBlock, folder,
-    headless::HeadlessPlayer, process::Process, terminal,
+    headless::HeadlessPlayer, process::Process, spawn::spawn_own, terminal,
 };
 use synced_protocol::{
     id::{NodeId, PropertyId},

@@ -9,12 +9,12 @@ mod pages;
 
 use std::{path::PathBuf, time::Duration};
 
-use synced_bench::spawn_own;
 use synced_e2e::browser::Browser;
 use synced_harness::{
     Outcome, folder,
     headless::HeadlessPlayer,
     server::{ServerOptions, SyncedServer},
+    spawn::spawn_own,
 };
 use synced_protocol::{
     id::NodeId,

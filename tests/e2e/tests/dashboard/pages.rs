@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use synced_bench::StaticWorld;
 use synced_harness::{
     Outcome,
     headless::HeadlessPlayer,
     relay::{Network, Relay},
+    static_world::StaticWorld,
 };
 use synced_protocol::{
     id::PropertyId,

@@ -6,12 +6,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::IP_UDP_HEADER_BYTES;
 use synced_harness::{
     Outcome,
     capture::{CapturedPacket, PacketCapture},
     folder,
     server::SyncedServer,
+    traffic::IP_UDP_HEADER_BYTES,
 };
 use synced_protocol::{
     id::{NodeId, PropertyId},

@@ -38,6 +38,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "synced-bench",
         &[
+            "synced-harness",
             "synced-client",
             "synced-server-core",
             "synced-consensus",
@@ -118,7 +119,6 @@ const EVERYTHING: &[&str] = &[
     "synced-transport",
     "synced-storage",
     "synced-testbed",
-    "synced-bench",
     "synced-server",
     "synced-godot",
 ];

@@ -6,8 +6,8 @@ use glam::{DQuat, DVec3};
 use synced_harness::{
     Outcome,
     feeder::{FedPose, Motions},
-    motion::{HandState, Motion},
 };
+use synced_testbed::motion::{HandState, Motion};
 
 use crate::fixture::XrFixture;
 

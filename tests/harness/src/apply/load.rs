@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use synced_bench::split_evenly;
 use synced_protocol::{limits::MAX_TRANSACTION_STEPS, mutation::Lane};
 
 use super::frame_times::CountedFrames;
+use crate::split::split_evenly;
 
 /// An apply budget that no load can exhaust.
 const NO_BUDGET: Duration = Duration::from_secs(1);

@@ -9,7 +9,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::{HeadlessClient, split_evenly};
 use synced_client::{
     SessionConfig,
     event::{SessionEvent, SpawnedNode},
@@ -27,8 +26,10 @@ use synced_transport::clock;
 use super::load::{ApplyLoad, written_property};
 use crate::{
     Failure, Outcome,
+    client::HeadlessClient,
     game_session::{GAME_NAME, GAME_VERSION},
     headless::HeadlessPlayer,
+    split::split_evenly,
 };
 
 /// How often the writers poll for events.

@@ -4,8 +4,7 @@
 use std::io::{self, Read};
 
 use glam::{DQuat, DVec3};
-
-use crate::motion::HandState;
+use synced_testbed::motion::HandState;
 
 /// The length of a frame.
 pub(super) const FRAME_BYTES: usize = 376;
@@ -147,7 +146,7 @@ impl FloatWriter<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::motion::{Motion, RIGHT_HOME};
+    use synced_testbed::motion::{Motion, RIGHT_HOME};
 
     fn frame() -> DriverFrame {
         let mut greeting = vec![7; 2 * FRAME_BYTES];

@@ -11,13 +11,12 @@ use std::{
 };
 
 use glam::DVec3;
+use synced_testbed::motion::{HEAD_HOME, LEFT_HOME, Motion, RIGHT_HOME};
 
 use crate::{
     Failure, Outcome,
     clock::{self, Nanos},
-    motion::{HEAD_HOME, LEFT_HOME, Motion, RIGHT_HOME},
 };
-
 use driver_frame::DriverFrame;
 
 pub use driver_frame::HandControls;

@@ -10,21 +10,20 @@ use std::{
 };
 
 use glam::DVec3;
-
-use crate::{
-    Failure, Outcome, folder,
-    game_session::game_server,
-    godot::Godot,
-    motion::{LEFT_HOME, Motion, RIGHT_HOME, write_trace},
-    player::Player,
-    ports::free_udp_port,
-    relay::{Network, Relay, Traffic},
-    server::SyncedServer,
-};
+use synced_testbed::motion::{LEFT_HOME, Motion, RIGHT_HOME, write_trace};
 
 use super::{
     BuiltInResult, GroundTruth, HANDS, HandsFrame, Measurement, SyncedResult, Tuning, best_errors,
     errors_at, longest_pause_msec,
+};
+use crate::{
+    Failure, Outcome, folder,
+    game_session::game_server,
+    godot::Godot,
+    player::Player,
+    ports::free_udp_port,
+    relay::{Network, Relay, Traffic},
+    server::SyncedServer,
 };
 
 /// The project that the players run.

@@ -94,7 +94,7 @@ mod tests {
     use glam::DVec3;
 
     use super::*;
-    use crate::motion::{LEFT_HOME, Motion, RIGHT_HOME};
+    use synced_testbed::motion::{LEFT_HOME, Motion, RIGHT_HOME};
 
     const BEGUN: f64 = 1.7e15;
 

@@ -1,11 +1,9 @@
 //! The ground truth: the true pose of a hand at any time.
 
 use glam::DVec3;
+use synced_testbed::motion::{HandState, Motion};
 
-use crate::{
-    Failure, Outcome,
-    motion::{HandState, Motion},
-};
+use crate::{Failure, Outcome};
 
 /// The step of the search for the start of a motion, in microseconds.
 const STEP_USEC: f64 = 1_000.0;
@@ -104,7 +102,7 @@ impl GroundTruth {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::motion::{LEFT_HOME, RIGHT_HOME};
+    use synced_testbed::motion::{LEFT_HOME, RIGHT_HOME};
 
     const BEGUN: f64 = 1.7e15;
 

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use synced_bench::IP_UDP_HEADER_BYTES;
+use crate::traffic::IP_UDP_HEADER_BYTES;
 
 /// The traffic that one side sent through a relay, including lost packets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

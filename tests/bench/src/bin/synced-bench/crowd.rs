@@ -2,11 +2,8 @@
 
 use std::{thread, time::Duration};
 
-use synced_bench::{
-    BenchError, BenchResult,
-    crowd::{Crowd, CrowdResult, Progress, Workload},
-    split_evenly,
-};
+use synced_bench::crowd::{Crowd, CrowdResult, Progress, Workload};
+use synced_harness::{Failure, Outcome, split::split_evenly};
 use synced_transport::ServerAddress;
 
 use crate::{
@@ -21,10 +18,10 @@ const WARM_UP: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(100);
 
 /// Runs players in this process, and prints their progress and results as JSON.
-pub(crate) fn run_players(options: &Options, expected: usize) -> BenchResult {
+pub(crate) fn run_players(options: &Options, expected: usize) -> Outcome {
     let url = options.url.clone();
     let crowd = Crowd {
-        server: url.ok_or_else(|| BenchError::new("--url is required"))?,
+        server: url.ok_or_else(|| Failure::new("--url is required"))?,
         game: options.game(),
         players: options
             .players
@@ -54,7 +51,7 @@ impl PlayerProcesses {
         url: &ServerAddress,
         players: usize,
         temp_folder: &TempFolder,
-    ) -> BenchResult<Self> {
+    ) -> Outcome<Self> {
         let shares = split_evenly(players, options.processes as usize).enumerate();
         let processes = shares.map(|(number, share)| {
             let arguments = arguments(options, url, share.len(), players);
@@ -67,7 +64,7 @@ impl PlayerProcesses {
     ///
     /// # Errors
     /// Fails as soon as a process or `on_poll` fails.
-    pub(crate) fn play(&mut self, mut on_poll: impl FnMut(&Self) -> BenchResult) -> BenchResult {
+    pub(crate) fn play(&mut self, mut on_poll: impl FnMut(&Self) -> Outcome) -> Outcome {
         loop {
             let mut is_running = false;
             for part in &mut self.0 {
@@ -93,7 +90,7 @@ impl PlayerProcesses {
     ///
     /// # Errors
     /// Fails if a process printed no result.
-    pub(crate) fn into_result(self) -> BenchResult<CrowdResult> {
+    pub(crate) fn into_result(self) -> Outcome<CrowdResult> {
         let mut all = CrowdResult::default();
         for part in self.0 {
             all.merge(&part.into_result()?);

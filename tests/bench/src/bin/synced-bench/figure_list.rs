@@ -1,7 +1,8 @@
 //! The results of the subcommands of `synced-bench`.
 
 use serde::Serialize;
-use synced_bench::{BenchError, BenchResult, LatencyHistogram};
+use synced_bench::LatencyHistogram;
+use synced_harness::{Failure, Outcome};
 
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct FigureList {
@@ -58,9 +59,9 @@ impl FigureList {
     }
 
     /// Returns one line of JSON, or one line of text per figure.
-    pub(crate) fn format(&self, as_json: bool) -> BenchResult<String> {
+    pub(crate) fn format(&self, as_json: bool) -> Outcome<String> {
         if as_json {
-            return serde_json::to_string(self).map_err(BenchError::new);
+            return serde_json::to_string(self).map_err(Failure::new);
         }
         let line = |it: &Figure| {
             let target = it.at_most.map_or_else(String::new, |at_most| {

@@ -1,10 +1,8 @@
 //! The results of one measurement.
 
 use serde::Serialize;
-use synced_bench::{
-    BenchError, BenchResult, StaticWorld, TrafficRates,
-    crowd::{CrowdResult, Progress},
-};
+use synced_bench::crowd::{CrowdResult, Progress};
+use synced_harness::{Failure, Outcome, static_world::StaticWorld, traffic::TrafficRates};
 
 use crate::{samples::ServerMemory, servers::ServerFigures};
 
@@ -117,7 +115,7 @@ impl Figures {
     ///
     /// # Errors
     /// Returns the reason for the failure.
-    pub(crate) fn check(&self) -> BenchResult {
+    pub(crate) fn check(&self) -> Outcome {
         let Some(MeasurementFailure { reason, reached }) = &self.broken else {
             return Ok(());
         };
@@ -126,7 +124,7 @@ impl Figures {
             Some(_) => String::new(),
             None => format!(", {} in the session, {}", reached.joined, reached.phase),
         };
-        Err(BenchError::new(format_args!(
+        Err(Failure::new(format_args!(
             "{players} players{reached}: {reason}"
         )))
     }

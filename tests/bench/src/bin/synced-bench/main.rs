@@ -22,7 +22,7 @@ use std::{
 };
 
 use clap::Parser as _;
-use synced_bench::{BenchError, BenchResult};
+use synced_harness::{Failure, Outcome};
 
 use crate::{
     measure::Measurement,
@@ -40,7 +40,7 @@ fn main() -> ExitCode {
 }
 
 /// Measures each player count and prints the results. Stops after the first failed measurement.
-fn run(options: &Options) -> BenchResult<ExitCode> {
+fn run(options: &Options) -> Outcome<ExitCode> {
     if let Some(command) = &options.command {
         let figures = match command {
             Command::Rooms(rooms) => rooms::measure(options, rooms),
@@ -49,7 +49,7 @@ fn run(options: &Options) -> BenchResult<ExitCode> {
             Command::AntiEntropy(run) => anti_entropy::measure(options, run),
         };
         let text = figures?.format(options.json)?;
-        writeln!(io::stdout(), "{text}").map_err(BenchError::new)?;
+        writeln!(io::stdout(), "{text}").map_err(Failure::new)?;
         return Ok(ExitCode::SUCCESS);
     }
     if let Some(total) = options.total_players {
@@ -59,11 +59,11 @@ fn run(options: &Options) -> BenchResult<ExitCode> {
     for players in &options.players {
         let figures = Measurement::prepare(options, *players as usize)?.take();
         let text = if options.json {
-            serde_json::to_string(&figures).map_err(BenchError::new)?
+            serde_json::to_string(&figures).map_err(Failure::new)?
         } else {
             report::of(&figures)
         };
-        writeln!(io::stdout(), "{text}").map_err(BenchError::new)?;
+        writeln!(io::stdout(), "{text}").map_err(Failure::new)?;
         if let Err(error) = figures.check() {
             eprintln!("synced-bench: {error}");
             return Ok(ExitCode::from(EXIT_MEASUREMENT_FAILED));

@@ -1,6 +1,10 @@
 //! Runs one measurement, from the creation of the world to the results.
 
-use synced_bench::{BenchResult, BuiltWorld, StaticWorld, crowd::Progress};
+use synced_bench::crowd::Progress;
+use synced_harness::{
+    Outcome,
+    static_world::{BuiltWorld, StaticWorld},
+};
 use synced_protocol::{message::Game, time::Micros};
 use synced_transport::{ServerAddress, clock};
 
@@ -29,7 +33,7 @@ impl<'a> Measurement<'a> {
     ///
     /// # Errors
     /// Fails if the cluster does not start.
-    pub(crate) fn prepare(options: &'a Options, players: usize) -> BenchResult<Self> {
+    pub(crate) fn prepare(options: &'a Options, players: usize) -> Outcome<Self> {
         let temp_folder = TempFolder::new()?;
         let (url, servers) = match &options.url {
             Some(url) => (url.clone(), None),
@@ -65,7 +69,7 @@ impl<'a> Measurement<'a> {
         figures
     }
 
-    fn play(&mut self, figures: &mut Figures, reached: &mut Progress) -> BenchResult {
+    fn play(&mut self, figures: &mut Figures, reached: &mut Progress) -> Outcome {
         let world = self.build()?;
         let servers = self.servers.as_ref();
         let before = servers.and_then(|servers| servers.memory(clock::unix_now()));
@@ -82,7 +86,7 @@ impl<'a> Measurement<'a> {
         world.map_or(Ok(()), |world| self.clear(world))
     }
 
-    fn build(&mut self) -> BenchResult<Option<BuiltWorld>> {
+    fn build(&mut self) -> Outcome<Option<BuiltWorld>> {
         if self.world.nodes == 0 {
             return Ok(None);
         }
@@ -94,7 +98,7 @@ impl<'a> Measurement<'a> {
     }
 
     /// Removes the static world from external servers.
-    fn clear(&self, world: BuiltWorld) -> BenchResult {
+    fn clear(&self, world: BuiltWorld) -> Outcome {
         if self.servers.is_some() {
             return Ok(());
         }

@@ -9,10 +9,8 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use synced_bench::{
-    BenchError, BenchResult,
-    crowd::{CrowdResult, Progress},
-};
+use synced_bench::crowd::{CrowdResult, Progress};
+use synced_harness::{Failure, Outcome};
 
 use crate::temp_folder::TempFolder;
 
@@ -29,9 +27,9 @@ impl ProcessMessage {
     ///
     /// # Errors
     /// Fails if standard output is closed.
-    pub(crate) fn print(&self) -> BenchResult {
-        let line = serde_json::to_string(self).map_err(BenchError::new)?;
-        writeln!(io::stdout(), "{line}").map_err(BenchError::new)
+    pub(crate) fn print(&self) -> Outcome {
+        let line = serde_json::to_string(self).map_err(Failure::new)?;
+        writeln!(io::stdout(), "{line}").map_err(Failure::new)
     }
 }
 
@@ -52,18 +50,18 @@ impl PlayerProcess {
         arguments: &[String],
         number: usize,
         temp_folder: &TempFolder,
-    ) -> BenchResult<Self> {
-        let program = env::current_exe().map_err(BenchError::new)?;
+    ) -> Outcome<Self> {
+        let program = env::current_exe().map_err(Failure::new)?;
         let stdout_path = temp_folder.path().join(format!("players-{number}.json"));
         let stderr_path = temp_folder.path().join(format!("players-{number}.log"));
         let process = Command::new(program)
             .args(arguments)
-            .stdout(File::create(&stdout_path).map_err(BenchError::new)?)
-            .stderr(File::create(&stderr_path).map_err(BenchError::new)?)
+            .stdout(File::create(&stdout_path).map_err(Failure::new)?)
+            .stderr(File::create(&stderr_path).map_err(Failure::new)?)
             .spawn();
         Ok(Self {
-            process: process.map_err(BenchError::new)?,
-            stdout: File::open(&stdout_path).map_err(BenchError::new)?,
+            process: process.map_err(Failure::new)?,
+            stdout: File::open(&stdout_path).map_err(Failure::new)?,
             stderr_path,
             rest: String::new(),
             progress: Progress::default(),
@@ -79,13 +77,13 @@ impl PlayerProcess {
     ///
     /// # Errors
     /// Returns the process's error output if the process failed.
-    pub(crate) fn poll(&mut self) -> BenchResult<bool> {
-        let ended = self.process.try_wait().map_err(BenchError::new)?;
+    pub(crate) fn poll(&mut self) -> Outcome<bool> {
+        let ended = self.process.try_wait().map_err(Failure::new)?;
         self.read()?;
         match ended {
             None => Ok(true),
             Some(status) if status.success() => Ok(false),
-            Some(status) => Err(BenchError::new(self.error_message(status))),
+            Some(status) => Err(Failure::new(self.error_message(status))),
         }
     }
 
@@ -93,17 +91,17 @@ impl PlayerProcess {
     ///
     /// # Errors
     /// Fails if the process printed no result.
-    pub(crate) fn into_result(mut self) -> BenchResult<CrowdResult> {
+    pub(crate) fn into_result(mut self) -> Outcome<CrowdResult> {
         let result = self.result.take();
-        result.ok_or_else(|| BenchError::new("a player process exited without a result"))
+        result.ok_or_else(|| Failure::new("a player process exited without a result"))
     }
 
-    fn read(&mut self) -> BenchResult {
+    fn read(&mut self) -> Outcome {
         self.stdout
             .read_to_string(&mut self.rest)
-            .map_err(BenchError::new)?;
+            .map_err(Failure::new)?;
         while let Some((line, rest)) = self.rest.split_once('\n') {
-            match serde_json::from_str(line).map_err(BenchError::new)? {
+            match serde_json::from_str(line).map_err(Failure::new)? {
                 ProcessMessage::Progress(progress) => self.progress = progress,
                 ProcessMessage::Result(result) => self.result = Some(*result),
             }

@@ -2,7 +2,8 @@
 
 use std::fmt::Display;
 
-use synced_bench::{LatencyHistogram, TrafficRates, crowd::CrowdResult};
+use synced_bench::{LatencyHistogram, crowd::CrowdResult};
+use synced_harness::traffic::TrafficRates;
 use synced_protocol::latency::LatencySummary;
 
 use crate::{

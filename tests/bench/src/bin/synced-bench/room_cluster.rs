@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::{BenchError, BenchResult};
+use synced_harness::{Failure, Outcome};
 use synced_protocol::id::ServerId;
 use synced_transport::ServerAddress;
 
@@ -54,7 +54,7 @@ impl Usage {
 }
 
 impl RoomCluster {
-    pub(crate) fn start(options: &Options) -> BenchResult<Self> {
+    pub(crate) fn start(options: &Options) -> Outcome<Self> {
         Self::start_with(options, options.servers, Vec::new())
     }
 
@@ -62,7 +62,7 @@ impl RoomCluster {
         options: &Options,
         servers: u16,
         settings: Vec<(&'static str, String)>,
-    ) -> BenchResult<Self> {
+    ) -> Outcome<Self> {
         let (program, folder) = (server_program(options)?, TempFolder::new()?);
         let url = init_cluster(&program, &folder.path().join("servers"), servers, options)?;
         let mut cluster = Self {
@@ -77,7 +77,7 @@ impl RoomCluster {
         Ok(cluster)
     }
 
-    fn start_all(&mut self, servers: u16) -> BenchResult {
+    fn start_all(&mut self, servers: u16) -> Outcome {
         self.processes.clear();
         self.processes = (1..=servers)
             .map(|id| self.spawn(ServerId(id)))
@@ -88,7 +88,7 @@ impl RoomCluster {
         .map(drop)
     }
 
-    fn spawn(&self, server: ServerId) -> BenchResult<ServerProcess> {
+    fn spawn(&self, server: ServerId) -> Outcome<ServerProcess> {
         let variables = [
             (
                 "SYNCED_ROOMS_UNLOAD_AFTER_MS",
@@ -117,26 +117,26 @@ impl RoomCluster {
     }
 
     /// Starts a server that was killed.
-    pub(crate) fn restart(&mut self, server: ServerId) -> BenchResult {
+    pub(crate) fn restart(&mut self, server: ServerId) -> Outcome {
         self.processes[usize::from(server.0) - 1] = self.spawn(server)?;
         Ok(())
     }
 
     /// Restarts all servers, which from then on keep empty rooms in memory.
-    pub(crate) fn restart_without_unloading(&mut self) -> BenchResult {
+    pub(crate) fn restart_without_unloading(&mut self) -> Outcome {
         self.unload_after_ms = UNLOAD_NEVER_MS;
         self.start_all(self.size())
     }
 
     /// Waits until at most the default room is loaded.
-    pub(crate) fn await_unloading(&mut self) -> BenchResult {
+    pub(crate) fn await_unloading(&mut self) -> Outcome {
         self.wait_until("the empty rooms were not unloaded", |stats| {
             stats.iter().all(|it| it.core.rooms.loaded <= 1)
         })
         .map(drop)
     }
 
-    pub(crate) fn usage(&mut self) -> BenchResult<Usage> {
+    pub(crate) fn usage(&mut self) -> Outcome<Usage> {
         let stats = self.wait_until("a server wrote no statistics", |_| true)?;
         Ok(Usage {
             times_s: stats.iter().map(|it| (it.uptime_s, it.cpu_s)).collect(),
@@ -150,7 +150,7 @@ impl RoomCluster {
         &mut self,
         failure: &str,
         is_met: impl Fn(&[ServerStats]) -> bool,
-    ) -> BenchResult<Vec<ServerStats>> {
+    ) -> Outcome<Vec<ServerStats>> {
         let deadline = Instant::now() + WAIT_MAX;
         while Instant::now() < deadline {
             self.processes
@@ -162,7 +162,7 @@ impl RoomCluster {
             }
             thread::sleep(POLL);
         }
-        Err(BenchError::new(format_args!(
+        Err(Failure::new(format_args!(
             "{failure} within {} s",
             WAIT_MAX.as_secs()
         )))

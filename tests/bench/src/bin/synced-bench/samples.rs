@@ -1,7 +1,7 @@
 //! Regular samples of the servers' statistics, and the load in a time span.
 
 use serde::Serialize;
-use synced_bench::{Traffic, TrafficRates};
+use synced_harness::traffic::{Traffic, TrafficRates};
 use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::server_process::{ServerStats, find_leader};

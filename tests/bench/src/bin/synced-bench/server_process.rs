@@ -8,7 +8,7 @@ use std::{
 };
 
 use serde::Deserialize;
-use synced_bench::{BenchError, BenchResult};
+use synced_harness::{Failure, Outcome};
 use synced_protocol::{id::ServerId, latency::LatencySummary};
 use synced_transport::TransportCounters;
 
@@ -93,7 +93,7 @@ impl ServerProcess {
         cluster: &Path,
         server: ServerId,
         variables: &[(&str, String)],
-    ) -> BenchResult<Self> {
+    ) -> Outcome<Self> {
         let folder = cluster.join(format!("server-{}", server.0));
         // A restarted server must not be mistaken for its previous process.
         let _ = fs::remove_file(folder.join("stats.json"));
@@ -111,12 +111,12 @@ impl ServerProcess {
             .arg(folder.join("server.toml"))
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
-            .stderr(File::create(folder.join("log")).map_err(BenchError::new)?)
+            .stderr(File::create(folder.join("log")).map_err(Failure::new)?)
             .spawn();
         Ok(Self {
             server,
             folder,
-            process: process.map_err(BenchError::new)?,
+            process: process.map_err(Failure::new)?,
         })
     }
 
@@ -137,12 +137,12 @@ impl ServerProcess {
 
     /// # Errors
     /// Fails with the last line of the server's log if the server has exited.
-    pub(crate) fn check_running(&mut self) -> BenchResult {
-        let Some(status) = self.process.try_wait().map_err(BenchError::new)? else {
+    pub(crate) fn check_running(&mut self) -> Outcome {
+        let Some(status) = self.process.try_wait().map_err(Failure::new)? else {
             return Ok(());
         };
         let log = fs::read_to_string(self.folder.join("log")).unwrap_or_default();
-        Err(BenchError::new(format_args!(
+        Err(Failure::new(format_args!(
             "{} exited unexpectedly ({status}); last log line: {}",
             self.server,
             log.lines().last().unwrap_or("none")

@@ -9,7 +9,7 @@ use std::{
 };
 
 use serde::Serialize;
-use synced_bench::{BenchError, BenchResult};
+use synced_harness::{Failure, Outcome};
 use synced_protocol::{id::ServerId, latency::LatencySummary, time::Micros};
 use synced_transport::{ServerAddress, clock, limits::CONNECTIONS_MAX};
 
@@ -69,7 +69,7 @@ impl Servers {
         options: &Options,
         players: usize,
         temp_folder: &TempFolder,
-    ) -> BenchResult<Self> {
+    ) -> Outcome<Self> {
         let (program, folder) = (server_program(options)?, temp_folder.path().join(FOLDER));
         let url = init_cluster(&program, &folder, options.servers, options)?;
         let variables = limits_for(players);
@@ -84,7 +84,7 @@ impl Servers {
             servers.check()?;
             if Instant::now() > deadline {
                 let seconds = START_TIME_MAX.as_secs();
-                return Err(BenchError::new(format_args!(
+                return Err(Failure::new(format_args!(
                     "no leader was elected within {seconds} s"
                 )));
             }
@@ -101,7 +101,7 @@ impl Servers {
     ///
     /// # Errors
     /// Fails with the last line of a server's log if that server has exited.
-    pub(crate) fn poll(&mut self) -> BenchResult {
+    pub(crate) fn poll(&mut self) -> Outcome {
         self.check()?;
         let now = clock::unix_now();
         let is_due = |last: &ServerSample| now.since(last.at()) >= CHECK_INTERVAL;
@@ -159,18 +159,18 @@ impl Servers {
         has_leader
     }
 
-    fn check(&mut self) -> BenchResult {
+    fn check(&mut self) -> Outcome {
         self.processes
             .iter_mut()
             .try_for_each(ServerProcess::check_running)
     }
 }
 
-pub(crate) fn server_program(options: &Options) -> BenchResult<PathBuf> {
+pub(crate) fn server_program(options: &Options) -> Outcome<PathBuf> {
     if let Some(program) = &options.server_program {
         return Ok(program.clone());
     }
-    let own = env::current_exe().map_err(BenchError::new)?;
+    let own = env::current_exe().map_err(Failure::new)?;
     Ok(own.with_file_name(format!("synced{}", env::consts::EXE_SUFFIX)))
 }
 
@@ -180,7 +180,7 @@ pub(crate) fn init_cluster(
     folder: &Path,
     servers: u16,
     options: &Options,
-) -> BenchResult<ServerAddress> {
+) -> Outcome<ServerAddress> {
     let output = Command::new(program)
         .args(["cluster", "init", "--base-port=0"])
         .arg(format!("--servers={servers}"))
@@ -190,7 +190,7 @@ pub(crate) fn init_cluster(
         .arg(folder)
         .output();
     let output = output.map_err(|error| {
-        BenchError::new(format_args!(
+        Failure::new(format_args!(
             "cannot run {}: {error}; build synced-server with the same profile, or pass \
              --server-program",
             program.display()
@@ -198,10 +198,8 @@ pub(crate) fn init_cluster(
     })?;
     let stdout = String::from_utf8_lossy(&output.stdout);
     match stdout.lines().find_map(|line| line.strip_prefix("invite ")) {
-        Some(url) => url.parse().map_err(BenchError::new),
-        None => Err(BenchError::new(
-            String::from_utf8_lossy(&output.stderr).trim(),
-        )),
+        Some(url) => url.parse().map_err(Failure::new),
+        None => Err(Failure::new(String::from_utf8_lossy(&output.stderr).trim())),
     }
 }
 

@@ -6,7 +6,7 @@ use std::{
     process,
 };
 
-use synced_bench::{BenchError, BenchResult};
+use synced_harness::{Failure, Outcome};
 
 /// A folder that is deleted on drop.
 pub(crate) struct TempFolder {
@@ -14,10 +14,10 @@ pub(crate) struct TempFolder {
 }
 
 impl TempFolder {
-    pub(crate) fn new() -> BenchResult<Self> {
+    pub(crate) fn new() -> Outcome<Self> {
         let path = env::temp_dir().join(format!("synced-bench-{}", process::id()));
         fs::create_dir_all(&path).map_err(|error| {
-            BenchError::new(format_args!("cannot create {}: {error}", path.display()))
+            Failure::new(format_args!("cannot create {}: {error}", path.display()))
         })?;
         Ok(Self { path })
     }

@@ -5,12 +5,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::{LatencyHistogram, spawn_own};
+use synced_bench::LatencyHistogram;
 use synced_client::event::SessionEvent;
 use synced_harness::{
     Failure, Outcome, folder,
     headless::HeadlessPlayer,
     server::{ServerOptions, SyncedServer},
+    spawn::spawn_own,
 };
 use synced_protocol::{
     id::{NodeId, PropertyId},

@@ -2,8 +2,10 @@
 
 use std::{thread, time::Instant};
 
-use synced_bench::teller::{Answer, ROOMS, Teller, account_name};
-use synced_harness::Outcome;
+use synced_harness::{
+    Outcome,
+    teller::{Answer, ROOMS, Teller, account_name},
+};
 
 use super::{
     guest::Guest,

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use synced_bench::HeadlessClient;
 use synced_client::{
     SessionChannel,
     event::{EndReason, SessionEvent},
 };
-use synced_harness::{Failure, Outcome};
+use synced_harness::{Failure, Outcome, client::HeadlessClient};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     message::Refusal,

@@ -9,9 +9,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::HeadlessClient;
 use synced_client::SessionConfig;
-use synced_harness::{Failure, Outcome, meter::load_average};
+use synced_harness::{Failure, Outcome, client::HeadlessClient, meter::load_average};
 use synced_protocol::{room::RoomRequest, voice::FRAME_DURATION};
 use synced_transport::{ClientThread, ServerAddress};
 

@@ -17,10 +17,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::raise_file_limit;
 use synced_harness::{
     Outcome,
     cluster::{ClusterOptions, SyncedCluster},
+    file_limit::raise_file_limit,
     folder, print_uncaptured,
 };
 

@@ -4,13 +4,12 @@ use std::{thread, time::Instant};
 
 use glam::Vec3;
 use rtrb::{Producer, RingBuffer};
-use synced_bench::{spawn_own, teller};
 use synced_client::{
     TrackerFeed,
     limits::TRACKER_BACKLOG_MAX,
     voice::{Spoken, VoicePort},
 };
-use synced_harness::Outcome;
+use synced_harness::{Outcome, spawn::spawn_own, teller};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, mix},
     input::InputFrame,

@@ -6,7 +6,8 @@
 mod stage;
 mod visitor;
 
-use synced_bench::{ANTI_ENTROPY_TARGETS, BenchError, BenchResult, StaticWorld};
+use synced_bench::ANTI_ENTROPY_TARGETS;
+use synced_harness::{Failure, Outcome, static_world::StaticWorld};
 use synced_protocol::sketch::Epsilon;
 use synced_world::{Node, World};
 
@@ -32,9 +33,9 @@ const MISS_CHANGES: usize = 500;
 ///
 /// # Errors
 /// Fails if a player cannot join or is disconnected, or if its world is wrong after a return.
-pub(crate) fn measure(options: &Options, run: &AntiEntropyOptions) -> BenchResult<FigureList> {
+pub(crate) fn measure(options: &Options, run: &AntiEntropyOptions) -> Outcome<FigureList> {
     if options.url.is_some() {
-        return Err(BenchError::new(
+        return Err(Failure::new(
             "anti-entropy starts its own servers: remove --url",
         ));
     }
@@ -67,8 +68,8 @@ const fn build(nodes: usize) -> Work {
 /// Fails like `visit`, or if the player does not end up with the values that `last` left behind.
 fn return_after(
     last: &mut Visit,
-    visit: impl FnOnce(Option<World>) -> BenchResult<Visit>,
-) -> BenchResult<JoinCost> {
+    visit: impl FnOnce(Option<World>) -> Outcome<Visit>,
+) -> Outcome<JoinCost> {
     let next = visit(Some(last.found.clone()))?;
     if !next
         .found
@@ -76,7 +77,7 @@ fn return_after(
         .map(Node::entry)
         .eq(last.left.nodes().map(Node::entry))
     {
-        return Err(BenchError::new("a player who returned has a wrong world"));
+        return Err(Failure::new("a player who returned has a wrong world"));
     }
     *last = next;
     Ok(last.cost.clone())
@@ -88,7 +89,7 @@ fn measure_returns(
     nodes: usize,
     keys: u32,
     figures: &mut FigureList,
-) -> BenchResult {
+) -> Outcome {
     let mut stage = VirtualStage::start(options, Epsilon::DEFAULT)?;
     stage.visit(None, build(nodes))?;
     let mut last = stage.visit(None, Work::Change(FEW))?;
@@ -146,7 +147,7 @@ fn measure_misses(
     one_in: u8,
     returns: u32,
     figures: &mut FigureList,
-) -> BenchResult {
+) -> Outcome {
     let probability = 1.0 / f64::from(one_in);
     let mut stage = VirtualStage::start(options, Epsilon::new(probability).unwrap_or_default())?;
     stage.visit(None, build(MISS_NODES))?;
@@ -184,7 +185,7 @@ fn measure_misses(
     Ok(())
 }
 
-fn measure_sockets(options: &Options, nodes: usize, figures: &mut FigureList) -> BenchResult {
+fn measure_sockets(options: &Options, nodes: usize, figures: &mut FigureList) -> Outcome {
     let mut stage = RealStage::start(options)?;
     stage.visit(None, build(nodes))?;
     let mut last = stage.visit(None, Work::Change(nodes / 100))?;

@@ -6,8 +6,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::{BenchError, BenchResult, IP_UDP_HEADER_BYTES, Traffic};
 use synced_client::{Session, SessionConfig};
+use synced_harness::{
+    Failure, Outcome,
+    traffic::{IP_UDP_HEADER_BYTES, Traffic},
+};
 use synced_protocol::{
     link::Logic,
     message::{Game, JoinKey},
@@ -48,7 +51,7 @@ pub(super) struct VirtualStage {
 }
 
 impl VirtualStage {
-    pub(super) fn start(options: &Options, epsilon: Epsilon) -> BenchResult<Self> {
+    pub(super) fn start(options: &Options, epsilon: Epsilon) -> Outcome<Self> {
         let conditions = NetworkConditions {
             delay: DELAY,
             ..NetworkConditions::CALM
@@ -58,7 +61,7 @@ impl VirtualStage {
             epsilon,
             ..ServerConfig::new(options.game())
         };
-        let server = Server::new(config, [7; 32]).map_err(BenchError::new)?;
+        let server = Server::new(config, [7; 32]).map_err(Failure::new)?;
         let id = event_loop.add_server(Vec::new());
         event_loop.start_with(id, |_, _| server);
         Ok(Self {
@@ -72,7 +75,7 @@ impl VirtualStage {
         self.event_loop.run(SKETCH_LIFETIME + PAUSE);
     }
 
-    pub(super) fn visit(&mut self, offered: Option<World>, work: Work) -> BenchResult<Visit> {
+    pub(super) fn visit(&mut self, offered: Option<World>, work: Work) -> Outcome<Visit> {
         let event_loop = &mut self.event_loop;
         let session = new_session(&self.game, event_loop.clients().len(), offered);
         let client = event_loop.add_client(
@@ -108,7 +111,7 @@ pub(super) struct RealStage {
 }
 
 impl RealStage {
-    pub(super) fn start(options: &Options) -> BenchResult<Self> {
+    pub(super) fn start(options: &Options) -> Outcome<Self> {
         Ok(Self {
             cluster: RoomCluster::start_with(options, 1, Vec::new())?,
             game: options.game(),
@@ -116,15 +119,15 @@ impl RealStage {
         })
     }
 
-    pub(super) fn visit(&mut self, offered: Option<World>, work: Work) -> BenchResult<Visit> {
+    pub(super) fn visit(&mut self, offered: Option<World>, work: Work) -> Outcome<Visit> {
         self.visits += 1;
         let config = ClientEndpointConfig::new(self.cluster.url().clone());
-        let endpoint = ClientEndpoint::new(config).map_err(BenchError::new)?;
+        let endpoint = ClientEndpoint::new(config).map_err(Failure::new)?;
         let session = new_session(&self.game, self.visits, offered);
         let (visitor, stats) = (Visitor::new(session, work), endpoint.stats());
         let network = endpoint
             .spawn(visitor, Waker::new())
-            .map_err(BenchError::new)?;
+            .map_err(Failure::new)?;
         let deadline = Instant::now() + Duration::from_micros(VISIT_TIME_MAX.0);
         while !network.is_finished() && Instant::now() < deadline {
             thread::sleep(POLL);
@@ -132,7 +135,7 @@ impl RealStage {
         if !network.is_finished() {
             network.stop();
         }
-        let mut visit = network.join().map_err(BenchError::new)?.take_visit()?;
+        let mut visit = network.join().map_err(Failure::new)?.take_visit()?;
         let traffic = Traffic::from(stats.counters());
         let packets = traffic.datagrams_sent + traffic.datagrams_received;
         visit.cost.ip_bytes =

@@ -2,12 +2,12 @@
 
 use std::collections::VecDeque;
 
-use synced_bench::{BenchError, BenchResult, StaticWorld};
 use synced_client::{
     Session,
     command::SessionCommand,
     event::{CommitEnd, EndReason, SessionEvent},
 };
+use synced_harness::{Failure, Outcome, static_world::StaticWorld};
 use synced_protocol::{
     control::decode,
     id::{ClientSeq, PlayerId, PropertyId},
@@ -115,15 +115,15 @@ impl Visitor {
 
     /// # Errors
     /// Fails unless the visitor has joined, done its work and left.
-    pub(super) fn take_visit(&mut self) -> BenchResult<Visit> {
+    pub(super) fn take_visit(&mut self) -> Outcome<Visit> {
         match (self.failure.take(), self.found.take(), self.session.world()) {
-            (Some(failure), ..) => Err(BenchError::new(failure)),
+            (Some(failure), ..) => Err(Failure::new(failure)),
             (None, Some(found), Some(left)) if self.session.is_finished() => Ok(Visit {
                 cost: self.cost.clone(),
                 found,
                 left: left.clone(),
             }),
-            _ => Err(BenchError::new("a player did not finish its visit in time")),
+            _ => Err(Failure::new("a player did not finish its visit in time")),
         }
     }
 

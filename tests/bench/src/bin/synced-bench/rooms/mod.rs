@@ -6,7 +6,8 @@ pub(crate) mod transactions;
 
 use std::{thread, time::Duration};
 
-use synced_bench::{BenchError, BenchResult, LatencyHistogram};
+use synced_bench::LatencyHistogram;
+use synced_harness::{Failure, Outcome};
 use synced_protocol::{
     id::ServerId,
     room::{Password, RoomOptions, RoomRequest},
@@ -41,11 +42,9 @@ const GROWTH: f64 = 3.0;
 ///
 /// # Errors
 /// Fails if a server exits, a player cannot join, or a write is lost, doubled or reordered.
-pub(crate) fn measure(options: &Options, rooms: &RoomsOptions) -> BenchResult<FigureList> {
+pub(crate) fn measure(options: &Options, rooms: &RoomsOptions) -> Outcome<FigureList> {
     if options.url.is_some() {
-        return Err(BenchError::new(
-            "rooms starts its own servers: remove --url",
-        ));
+        return Err(Failure::new("rooms starts its own servers: remove --url"));
     }
     let mut figures = FigureList::default();
 
@@ -91,7 +90,7 @@ fn join_or_create(name: &str) -> RoomRequest {
 }
 
 impl Run<'_> {
-    fn storage(&mut self) -> BenchResult {
+    fn storage(&mut self) -> Outcome {
         let stored = self.options.stored as usize;
         let (codes, times) = self.players.visit(vec![create(true); stored])?;
         self.figures.add_times("create and join", &times);
@@ -125,7 +124,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn idle(&mut self) -> BenchResult {
+    fn idle(&mut self) -> Outcome {
         self.players
             .join(vec![join_or_create("idle"); IDLE_PLAYERS], Writing::NONE)?;
         self.players.play(SETTLING_TIME)?;
@@ -134,7 +133,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn play(&mut self) -> BenchResult {
+    fn play(&mut self) -> Outcome {
         let rooms = self.options.playing as usize;
         let (few_cores, _) = self.add_rooms(rooms / 4)?;
         let (cores, calm) = self.add_rooms(rooms - rooms / 4)?;
@@ -174,14 +173,14 @@ impl Run<'_> {
         self.kill_servers()
     }
 
-    fn add_rooms(&mut self, count: usize) -> BenchResult<(f64, LatencyHistogram)> {
+    fn add_rooms(&mut self, count: usize) -> Outcome<(f64, LatencyHistogram)> {
         self.players.join(vec![create(false); count], PLAYING)?;
         self.players.play(SETTLING_TIME)?;
         self.measure()
     }
 
     /// Returns the servers' total CPU load in cores, and the times to confirm writes in play.
-    fn measure(&mut self) -> BenchResult<(f64, LatencyHistogram)> {
+    fn measure(&mut self) -> Outcome<(f64, LatencyHistogram)> {
         let before = self.cluster.usage()?;
         let times = self
             .players
@@ -191,7 +190,7 @@ impl Run<'_> {
 
     /// Kills one server after another. Every player writes at that instant, so the time until its
     /// confirmation is the pause in its room.
-    fn kill_servers(&mut self) -> BenchResult {
+    fn kill_servers(&mut self) -> Outcome {
         if self.cluster.size() < 3 {
             return Ok(());
         }

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use synced_bench::{BenchError, BenchResult, HeadlessClient, spawn_own};
 use synced_client::event::SessionEvent;
+use synced_harness::{Failure, Outcome, client::HeadlessClient, spawn::spawn_own};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId, ServerId},
     mutation::{Lane, Mutation, PropertySpec},
@@ -101,7 +101,7 @@ impl RoomPlayer {
     }
 
     /// Handles all events and makes the write that is due. `on_confirmed` receives the latencies.
-    pub(super) fn run_frame(&mut self, mut on_confirmed: impl FnMut(Micros)) -> BenchResult {
+    pub(super) fn run_frame(&mut self, mut on_confirmed: impl FnMut(Micros)) -> Outcome {
         while let Some(event) = self.client.next_event() {
             match event {
                 SessionEvent::Room(room) => self.code = Some(room.code),
@@ -117,7 +117,7 @@ impl RoomPlayer {
                     }
                 }
                 SessionEvent::Rejected { .. } | SessionEvent::OutcomeUnknown { .. } => {
-                    return Err(BenchError::new(format_args!(
+                    return Err(Failure::new(format_args!(
                         "a write was not confirmed: {event:?}"
                     )));
                 }
@@ -167,10 +167,10 @@ impl RoomPlayer {
         seq
     }
 
-    fn confirm(&mut self, seq: ClientSeq, at: Micros) -> BenchResult<Micros> {
+    fn confirm(&mut self, seq: ClientSeq, at: Micros) -> Outcome<Micros> {
         let Some((_, written_at)) = self.pending.pop_front().filter(|(next, _)| *next == seq)
         else {
-            return Err(BenchError::new(format_args!(
+            return Err(Failure::new(format_args!(
                 "write {seq:?} was confirmed twice or out of order"
             )));
         };

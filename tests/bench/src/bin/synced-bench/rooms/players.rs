@@ -6,8 +6,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::{BenchError, BenchResult, HeadlessClient, LatencyHistogram, raise_file_limit};
+use synced_bench::LatencyHistogram;
 use synced_client::SessionConfig;
+use synced_harness::{Failure, Outcome, client::HeadlessClient, file_limit::raise_file_limit};
 use synced_protocol::{
     message::Game,
     room::{RoomCode, RoomRequest},
@@ -33,16 +34,16 @@ pub(super) struct RoomPlayers {
     join_interval: Duration,
 }
 
-fn timed_out(what: &str) -> BenchError {
-    BenchError::new(format_args!("{what} within {} s", WAIT_MAX.as_secs()))
+fn timed_out(what: &str) -> Failure {
+    Failure::new(format_args!("{what} within {} s", WAIT_MAX.as_secs()))
 }
 
 impl RoomPlayers {
-    pub(super) fn new(url: ServerAddress, game: Game, joins_hz: u32) -> BenchResult<Self> {
+    pub(super) fn new(url: ServerAddress, game: Game, joins_hz: u32) -> Outcome<Self> {
         Ok(Self {
             players: Vec::new(),
 
-            network: ClientThread::start().map_err(BenchError::new)?,
+            network: ClientThread::start().map_err(Failure::new)?,
             url,
             game,
             join_interval: Duration::from_secs(1) / joins_hz,
@@ -50,7 +51,7 @@ impl RoomPlayers {
     }
 
     /// Adds one player per request.
-    pub(super) fn join(&mut self, requests: Vec<RoomRequest>, writing: Writing) -> BenchResult {
+    pub(super) fn join(&mut self, requests: Vec<RoomRequest>, writing: Writing) -> Outcome {
         raise_file_limit(self.players.len() + requests.len())?;
         self.arrive(requests, writing, |players, player| {
             players.push(player);
@@ -62,7 +63,7 @@ impl RoomPlayers {
     pub(super) fn visit(
         &mut self,
         requests: Vec<RoomRequest>,
-    ) -> BenchResult<(Vec<RoomCode>, LatencyHistogram)> {
+    ) -> Outcome<(Vec<RoomCode>, LatencyHistogram)> {
         raise_file_limit(JOINING_MAX + LEAVING_MAX)?;
         let (mut codes, mut times, mut leaving) =
             (Vec::new(), LatencyHistogram::default(), VecDeque::new());
@@ -90,8 +91,8 @@ impl RoomPlayers {
         &mut self,
         requests: Vec<RoomRequest>,
         writing: Writing,
-        mut on_arrived: impl FnMut(&mut Vec<RoomPlayer>, RoomPlayer) -> BenchResult,
-    ) -> BenchResult {
+        mut on_arrived: impl FnMut(&mut Vec<RoomPlayer>, RoomPlayer) -> Outcome,
+    ) -> Outcome {
         let (mut requests, mut joining) = (VecDeque::from(requests), Vec::new());
         let (mut next_join, mut deadline) = (Instant::now(), Instant::now() + WAIT_MAX);
         while !requests.is_empty() || !joining.is_empty() {
@@ -117,7 +118,7 @@ impl RoomPlayers {
         Ok(())
     }
 
-    fn start(&self, room: RoomRequest, writing: Writing) -> BenchResult<RoomPlayer> {
+    fn start(&self, room: RoomRequest, writing: Writing) -> Outcome<RoomPlayer> {
         let mut config = SessionConfig::new(self.game.clone(), "player");
         config.room = room;
         // On a busy machine, a slow join is a result rather than a failure.
@@ -127,7 +128,7 @@ impl RoomPlayers {
         Ok(RoomPlayer::new(client, started_at, writing))
     }
 
-    fn run_frame(&mut self, mut on_confirmed: impl FnMut(Writing, Micros)) -> BenchResult {
+    fn run_frame(&mut self, mut on_confirmed: impl FnMut(Writing, Micros)) -> Outcome {
         for player in &mut self.players {
             let writing = player.writing();
             player.run_frame(|time| on_confirmed(writing, time))?;
@@ -136,7 +137,7 @@ impl RoomPlayers {
         Ok(())
     }
 
-    pub(super) fn play(&mut self, span: Duration) -> BenchResult {
+    pub(super) fn play(&mut self, span: Duration) -> Outcome {
         self.play_and_time(span, Writing::NONE).map(drop)
     }
 
@@ -145,7 +146,7 @@ impl RoomPlayers {
         &mut self,
         span: Duration,
         timed: Writing,
-    ) -> BenchResult<LatencyHistogram> {
+    ) -> Outcome<LatencyHistogram> {
         let (end, mut times) = (Instant::now() + span, LatencyHistogram::default());
         while Instant::now() < end {
             self.run_frame(|writing, time| {
@@ -157,7 +158,7 @@ impl RoomPlayers {
         Ok(times)
     }
 
-    fn play_until_confirmed(&mut self, is_done: impl Fn(&[RoomPlayer]) -> bool) -> BenchResult {
+    fn play_until_confirmed(&mut self, is_done: impl Fn(&[RoomPlayer]) -> bool) -> Outcome {
         let deadline = Instant::now() + WAIT_MAX;
         while !is_done(&self.players) {
             if Instant::now() > deadline {
@@ -169,7 +170,7 @@ impl RoomPlayers {
     }
 
     /// Makes all players write at once, plays for at least `span`, and returns their pauses.
-    pub(super) fn probe(&mut self, span: Duration) -> BenchResult<Vec<Pause>> {
+    pub(super) fn probe(&mut self, span: Duration) -> Outcome<Vec<Pause>> {
         self.players.iter_mut().for_each(RoomPlayer::start_probe);
         self.play(span)?;
         self.play_until_confirmed(|players| players.iter().all(|it| it.pause().is_some()))?;
@@ -177,7 +178,7 @@ impl RoomPlayers {
     }
 
     /// Removes all but the first `kept` players, once their writes are confirmed.
-    pub(super) fn leave_from(&mut self, kept: usize) -> BenchResult {
+    pub(super) fn leave_from(&mut self, kept: usize) -> Outcome {
         self.players[kept..]
             .iter_mut()
             .for_each(RoomPlayer::stop_writing);
@@ -193,7 +194,7 @@ impl RoomPlayers {
             .try_for_each(|client| client.leave().map(drop))
     }
 
-    pub(super) fn leave(&mut self) -> BenchResult {
+    pub(super) fn leave(&mut self) -> Outcome {
         self.leave_from(0)
     }
 }

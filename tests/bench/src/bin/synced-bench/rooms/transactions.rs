@@ -6,17 +6,22 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::{
-    BenchError, BenchResult, HeadlessClient, LatencyHistogram,
+use synced_bench::LatencyHistogram;
+use synced_client::SessionConfig;
+use synced_harness::{
+    Failure, Outcome,
+    client::HeadlessClient,
     teller::{Answer, ROOMS, Teller},
 };
-use synced_client::SessionConfig;
 use synced_protocol::time::Micros;
 use synced_transport::ClientThread;
 
 use super::{DOWN_TIME, join_or_create};
-use crate::options::{Options, TransactionsOptions};
-use crate::{figure_list::FigureList, room_cluster::RoomCluster};
+use crate::{
+    figure_list::FigureList,
+    options::{Options, TransactionsOptions},
+    room_cluster::RoomCluster,
+};
 
 /// The tellers, spread evenly over the rooms. The first one in each room opens its accounts.
 const TELLERS: u32 = 12;
@@ -33,14 +38,14 @@ const PAUSE: Duration = Duration::from_millis(5);
 ///
 /// # Errors
 /// Fails if a server exits, a transaction gets no outcome, or an account differs from the outcomes.
-pub(crate) fn measure(options: &Options, run: &TransactionsOptions) -> BenchResult<FigureList> {
+pub(crate) fn measure(options: &Options, run: &TransactionsOptions) -> Outcome<FigureList> {
     if options.url.is_some() || options.servers < 3 {
-        return Err(BenchError::new(
+        return Err(Failure::new(
             "transactions starts its own servers and kills them: remove --url, and use at least three",
         ));
     }
     let cluster = RoomCluster::start(options)?;
-    let network = ClientThread::start().map_err(BenchError::new)?;
+    let network = ClientThread::start().map_err(Failure::new)?;
     let join = |account: u32| {
         let mut config = SessionConfig::new(options.game(), "teller");
         config.room = join_or_create(ROOMS[account as usize % ROOMS.len()].0);
@@ -50,7 +55,7 @@ pub(crate) fn measure(options: &Options, run: &TransactionsOptions) -> BenchResu
             account,
         )
     };
-    let tellers = (0..TELLERS).map(join).collect::<BenchResult<_>>()?;
+    let tellers = (0..TELLERS).map(join).collect::<Outcome<_>>()?;
     let mut bank = Bank {
         tellers,
         cluster,
@@ -75,7 +80,7 @@ impl Bank {
         self.tellers.iter().filter(|it| it.is_waiting()).count()
     }
 
-    fn run_frame(&mut self, mut on_answer: impl FnMut(Answer, Micros)) -> BenchResult {
+    fn run_frame(&mut self, mut on_answer: impl FnMut(Answer, Micros)) -> Outcome {
         thread::sleep(POLL);
         for teller in &mut self.tellers {
             while let Some((answer, time)) = teller.poll()? {
@@ -84,7 +89,7 @@ impl Bank {
             }
         }
         if self.answered_at.elapsed() > WAIT_MAX {
-            return Err(BenchError::new(format_args!(
+            return Err(Failure::new(format_args!(
                 "the outcome of {} transactions is unknown after {} s",
                 self.waiting(),
                 WAIT_MAX.as_secs()
@@ -93,20 +98,20 @@ impl Bank {
         Ok(())
     }
 
-    fn await_answers(&mut self, mut on_answer: impl FnMut(Answer, Micros)) -> BenchResult {
+    fn await_answers(&mut self, mut on_answer: impl FnMut(Answer, Micros)) -> Outcome {
         while self.waiting() > 0 {
             self.run_frame(&mut on_answer)?;
         }
         Ok(())
     }
 
-    fn in_each_room(&mut self, propose: impl Fn(&mut Teller)) -> BenchResult {
+    fn in_each_room(&mut self, propose: impl Fn(&mut Teller)) -> Outcome {
         self.tellers[..ROOMS.len()].iter_mut().for_each(propose);
         self.await_answers(|_, _| {})
     }
 
     /// Times both kinds of transactions in turn, so that they meet the same conditions.
-    fn time(&mut self, count: u32) -> BenchResult {
+    fn time(&mut self, count: u32) -> Outcome {
         let [mut confirmed, mut decided, mut committed] = <[LatencyHistogram; 3]>::default();
         for round in 0..count as usize {
             for propose in [Teller::transfer, |teller: &mut Teller| {
@@ -131,7 +136,7 @@ impl Bank {
     }
 
     /// Keeps all tellers busy, and kills the leader of one room after another.
-    fn transfer_with_kills(&mut self, run: &TransactionsOptions) -> BenchResult {
+    fn transfer_with_kills(&mut self, run: &TransactionsOptions) -> Outcome {
         let (mut started, mut committed, mut kills) = (0, 0_u32, 0_u32);
         let (mut aborted, mut down) = (BTreeMap::<_, u32>::new(), None);
         let began = Instant::now();
@@ -192,14 +197,14 @@ impl Bank {
     }
 
     /// Checks that each account reflects exactly its committed transfers, so that the sum is zero.
-    fn audit(mut self) -> BenchResult<FigureList> {
+    fn audit(mut self) -> Outcome<FigureList> {
         self.in_each_room(|teller| teller.write_notes(TELLERS as usize))?;
         let committed: Vec<_> = self.tellers.iter().map(Teller::committed).collect();
         for (teller, (room, coins)) in self.tellers.drain(..).zip(ROOMS) {
             let expected: Vec<_> = committed.iter().map(|count| Some(count * coins)).collect();
             let found = teller.leave()?;
             if found != expected {
-                return Err(BenchError::new(format_args!(
+                return Err(Failure::new(format_args!(
                     "the accounts in room {room} hold {found:?}, but the committed transactions add up to {expected:?}"
                 )));
             }

@@ -2,7 +2,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use synced_bench::IP_UDP_HEADER_BYTES;
+use synced_harness::traffic::IP_UDP_HEADER_BYTES;
 use synced_protocol::{limits::MAX_UDP_PAYLOAD_BYTES, time::Micros};
 
 use super::errors::PoseErrors;

@@ -14,13 +14,13 @@ mod voice;
 
 use std::sync::Arc;
 
-use synced_bench::{BenchError, BenchResult, LatencyHistogram, VR_CROWD_TARGETS};
+use synced_bench::{LatencyHistogram, VR_CROWD_TARGETS};
 use synced_client::SessionConfig;
+use synced_harness::{Failure, Outcome};
 use synced_protocol::{
     room::{RoomOptions, RoomRequest},
     time::Micros,
 };
-
 use synced_transport::{NetworkConditioner, NetworkConditions};
 
 use self::{
@@ -151,9 +151,9 @@ const SLOW_LINK: Scenario = Scenario {
 ///
 /// # Errors
 /// Fails if a server exits, or if a player cannot join or is disconnected.
-pub(crate) fn measure(options: &Options, run: &VrCrowdOptions) -> BenchResult<FigureList> {
+pub(crate) fn measure(options: &Options, run: &VrCrowdOptions) -> Outcome<FigureList> {
     if options.url.is_some() {
-        return Err(BenchError::new(
+        return Err(Failure::new(
             "vr-crowd starts its own servers: remove --url",
         ));
     }
@@ -163,7 +163,7 @@ pub(crate) fn measure(options: &Options, run: &VrCrowdOptions) -> BenchResult<Fi
             let played = scenario
                 .reduced(run.percent)
                 .play(options, run, &mut figures);
-            played.map_err(|error| BenchError::new(format_args!("{}: {error}", scenario.name)))
+            played.map_err(|error| Failure::new(format_args!("{}: {error}", scenario.name)))
         };
         let costs = play(match scenario {
             VrScenario::Room => ROOM,
@@ -226,7 +226,7 @@ impl Scenario {
         options: &Options,
         run: &VrCrowdOptions,
         figures: &mut FigureList,
-    ) -> BenchResult<Costs> {
+    ) -> Outcome<Costs> {
         let Self {
             name,
             servers,
@@ -327,7 +327,7 @@ impl Scenario {
         costs
     }
 
-    fn gather(self, options: &Options, stage: &mut dyn Stage, board: &Arc<Board>) -> BenchResult {
+    fn gather(self, options: &Options, stage: &mut dyn Stage, board: &Arc<Board>) -> Outcome {
         // An odd step spreads the viewers over the threads and over the places in a room.
         let viewer_step = (self.rooms * self.players / VIEWERS) | 1;
         let sample_interval =
@@ -390,11 +390,11 @@ impl Scenario {
 ///
 /// # Errors
 /// Fails with the first failure of any player, or on a timeout.
-fn await_players(stage: &mut dyn Stage, board: &Board, joining: usize) -> BenchResult {
+fn await_players(stage: &mut dyn Stage, board: &Board, joining: usize) -> Outcome {
     for _ in 0..JOIN_TIME_MAX.0 / POLL.0 {
         let records = board.records();
         if let Some(failure) = records.iter().find_map(|it| it.failure.as_ref()) {
-            return Err(BenchError::new(failure));
+            return Err(Failure::new(failure));
         }
         if records.iter().filter(|it| !it.is_ready).count() <= joining {
             return Ok(());
@@ -402,7 +402,7 @@ fn await_players(stage: &mut dyn Stage, board: &Board, joining: usize) -> BenchR
         drop(records);
         stage.run(POLL);
     }
-    Err(BenchError::new(format_args!(
+    Err(Failure::new(format_args!(
         "a player was not ready within {} s",
         JOIN_TIME_MAX.as_secs_f64()
     )))

@@ -3,9 +3,11 @@
 use std::f64::consts::TAU;
 
 use glam::{DQuat, DVec3};
-use synced_bench::motion::{HEAD_HOME, HandState, LEFT_HOME, Motion, RIGHT_HOME};
 use synced_protocol::time::Micros;
-use synced_testbed::{Purpose, Random};
+use synced_testbed::{
+    Purpose, Random,
+    motion::{HEAD_HOME, HandState, LEFT_HOME, Motion, RIGHT_HOME},
+};
 
 /// The trackers of a person: the head, then both hands.
 pub(super) const TRACKERS: usize = 3;

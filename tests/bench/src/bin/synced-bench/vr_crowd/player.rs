@@ -3,13 +3,13 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use rtrb::{Producer, RingBuffer};
-use synced_bench::spawn_own;
 use synced_client::{
     Session, SessionConfig, TrackerFeed,
     command::SessionCommand,
     event::{CommitEnd, SessionEvent},
     limits::TRACKER_BACKLOG_MAX,
 };
+use synced_harness::spawn::spawn_own;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, mix},
     input::{Controls, InputFrame},

@@ -2,8 +2,12 @@
 
 use std::{net::Ipv4Addr, thread, time::Duration};
 
-use synced_bench::{BenchError, BenchResult, Traffic, TrafficRates, raise_file_limit};
 use synced_consensus::RaftConfig;
+use synced_harness::{
+    Failure, Outcome,
+    file_limit::raise_file_limit,
+    traffic::{Traffic, TrafficRates},
+};
 use synced_protocol::{id::ReplicaId, time::Micros};
 use synced_server_core::{ClusterConfig, Server, ServerConfig};
 use synced_testbed::{EventLoop, NetworkConditions, Timeouts, initial_group};
@@ -40,7 +44,7 @@ pub(super) struct ServerSetup {
 pub(super) trait Stage {
     /// Returns the approximate session time.
     fn session_time(&self) -> Micros;
-    fn add(&mut self, player: VrPlayer) -> BenchResult;
+    fn add(&mut self, player: VrPlayer) -> Outcome;
     fn run(&mut self, span: Micros);
     /// Runs for `span`, and adds the figures that only this stage has. Returns each player's
     /// received bytes per second, with IP headers.
@@ -49,7 +53,7 @@ pub(super) trait Stage {
         span: Micros,
         subject: &str,
         figures: &mut FigureList,
-    ) -> BenchResult<Vec<f64>>;
+    ) -> Outcome<Vec<f64>>;
 }
 
 pub(super) struct RealStage {
@@ -65,7 +69,7 @@ impl RealStage {
         options: &Options,
         setup: ServerSetup,
         first_link: Option<NetworkConditioner>,
-    ) -> BenchResult<Self> {
+    ) -> Outcome<Self> {
         raise_file_limit(setup.players)?;
         let mut settings = limits_for(setup.players).to_vec();
         settings.extend(
@@ -77,7 +81,7 @@ impl RealStage {
         Ok(Self {
             players: Vec::new(),
             first_link,
-            threads: threads.map_err(BenchError::new)?,
+            threads: threads.map_err(Failure::new)?,
             cluster: RoomCluster::start_with(options, setup.servers, settings)?,
         })
     }
@@ -95,14 +99,14 @@ impl Stage for RealStage {
         clock::unix_now()
     }
 
-    fn add(&mut self, player: VrPlayer) -> BenchResult {
+    fn add(&mut self, player: VrPlayer) -> Outcome {
         let thread = &self.threads[self.players.len() % CLIENT_THREADS];
         let endpoint = ClientEndpoint::new(ClientEndpointConfig {
             conditioner: self.first_link.take(),
             ..ClientEndpointConfig::new(self.cluster.url().clone())
         });
         let handle = endpoint.and_then(|endpoint| endpoint.spawn_in(thread, player, Waker::new()));
-        self.players.push(handle.map_err(BenchError::new)?);
+        self.players.push(handle.map_err(Failure::new)?);
         Ok(())
     }
 
@@ -115,7 +119,7 @@ impl Stage for RealStage {
         span: Micros,
         subject: &str,
         figures: &mut FigureList,
-    ) -> BenchResult<Vec<f64>> {
+    ) -> Outcome<Vec<f64>> {
         let cpu_s = || process_usage::cpu_s().unwrap_or(f64::NAN);
         let (usage, traffic, own_cpu_s, began_at) =
             (self.cluster.usage()?, self.traffic(), cpu_s(), clock::now());
@@ -164,7 +168,7 @@ impl Stage for RealStage {
 pub(super) struct VirtualStage(EventLoop<Server, VrPlayer>);
 
 impl VirtualStage {
-    pub(super) fn start(options: &Options, setup: ServerSetup) -> BenchResult<Self> {
+    pub(super) fn start(options: &Options, setup: ServerSetup) -> Outcome<Self> {
         let mut event_loop = EventLoop::new(
             1,
             NetworkConditions {
@@ -192,7 +196,7 @@ impl VirtualStage {
                 [7; 32],
                 event_loop.local(id),
             )
-            .map_err(BenchError::new)?;
+            .map_err(Failure::new)?;
             event_loop.start_with(id, |_, _| server);
         }
         event_loop.run(ELECTION_TIME);
@@ -205,7 +209,7 @@ impl Stage for VirtualStage {
         self.0.now()
     }
 
-    fn add(&mut self, player: VrPlayer) -> BenchResult {
+    fn add(&mut self, player: VrPlayer) -> Outcome {
         self.0.add_client(player, Ipv4Addr::LOCALHOST, Micros::ZERO);
         Ok(())
     }
@@ -214,7 +218,7 @@ impl Stage for VirtualStage {
         self.0.run(span);
     }
 
-    fn measure(&mut self, span: Micros, _: &str, _: &mut FigureList) -> BenchResult<Vec<f64>> {
+    fn measure(&mut self, span: Micros, _: &str, _: &mut FigureList) -> Outcome<Vec<f64>> {
         let before: Vec<_> = self.0.clients().map(VrPlayer::received_bytes).collect();
         self.run(span);
         let pairs = self.0.clients().zip(before);

@@ -24,7 +24,7 @@ use synced_transport::{
     TransportError, TransportStats, Waker, clock,
 };
 
-use crate::{BenchError, BenchResult};
+use crate::{Failure, Outcome};
 
 /// Timeout for joining, and for leaving.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -48,7 +48,7 @@ impl HeadlessClient {
     ///
     /// # Errors
     /// Fails if the socket or the thread cannot be created.
-    pub fn start(server: &ServerAddress, config: SessionConfig) -> BenchResult<Self> {
+    pub fn start(server: &ServerAddress, config: SessionConfig) -> Outcome<Self> {
         Self::start_by(server, config, ClientEndpoint::spawn)
     }
 
@@ -60,7 +60,7 @@ impl HeadlessClient {
         thread: &ClientThread,
         server: &ServerAddress,
         config: SessionConfig,
-    ) -> BenchResult<Self> {
+    ) -> Outcome<Self> {
         let spawn =
             |endpoint: ClientEndpoint, session, waker| endpoint.spawn_in(thread, session, waker);
         Self::start_by(server, config, spawn)
@@ -74,9 +74,9 @@ impl HeadlessClient {
             NetworkSession,
             Waker,
         ) -> Result<NetworkThread, TransportError>,
-    ) -> BenchResult<Self> {
+    ) -> Outcome<Self> {
         let name = config.player_name.clone();
-        let failed = |error: &dyn fmt::Display| BenchError::new(format_args!("{name}: {error}"));
+        let failed = |error: &dyn fmt::Display| Failure::new(format_args!("{name}: {error}"));
         let endpoint = ClientEndpoint::new(ClientEndpointConfig::new(server.clone()));
         let endpoint = endpoint.map_err(|error| failed(&error))?;
         let stats = endpoint.stats();
@@ -102,7 +102,7 @@ impl HeadlessClient {
     ///
     /// # Errors
     /// Fails if the session ends first, or on a timeout.
-    pub fn join(&mut self, mut on_event: impl FnMut(SessionEvent)) -> BenchResult<PlayerId> {
+    pub fn join(&mut self, mut on_event: impl FnMut(SessionEvent)) -> Outcome<PlayerId> {
         loop {
             if let Some(player) = self.poll_join(&mut on_event)? {
                 return Ok(player);
@@ -118,7 +118,7 @@ impl HeadlessClient {
     pub fn poll_join(
         &mut self,
         mut on_event: impl FnMut(SessionEvent),
-    ) -> BenchResult<Option<PlayerId>> {
+    ) -> Outcome<Option<PlayerId>> {
         while let Some(event) = self.channel.next_event() {
             match event {
                 SessionEvent::Joined(joined) => return Ok(Some(joined.player)),
@@ -172,8 +172,8 @@ impl HeadlessClient {
 
     /// The error for a session that ended.
     #[must_use]
-    pub fn ended(&self, reason: &EndReason) -> BenchError {
-        BenchError::new(format_args!("{}: the session ended: {reason:?}", self.name))
+    pub fn ended(&self, reason: &EndReason) -> Failure {
+        Failure::new(format_args!("{}: the session ended: {reason:?}", self.name))
     }
 
     /// Leaves without waiting for the server.
@@ -189,7 +189,7 @@ impl HeadlessClient {
     ///
     /// # Errors
     /// Fails if the network thread panicked or does not exit in time.
-    pub fn leave(mut self) -> BenchResult<NetworkSession> {
+    pub fn leave(mut self) -> Outcome<NetworkSession> {
         self.begin_leave();
         let deadline = Instant::now() + TIMEOUT;
         while !self.network.is_finished() {
@@ -204,11 +204,11 @@ impl HeadlessClient {
         let Self { name, network, .. } = self;
         network
             .join()
-            .map_err(|error| BenchError::new(format_args!("{name}: {error}")))
+            .map_err(|error| Failure::new(format_args!("{name}: {error}")))
     }
 
-    fn timed_out(&self, what: &str) -> BenchError {
-        BenchError::new(format_args!(
+    fn timed_out(&self, what: &str) -> Failure {
+        Failure::new(format_args!(
             "{} {what} after {} s",
             self.name,
             TIMEOUT.as_secs()

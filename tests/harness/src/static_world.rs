@@ -21,7 +21,7 @@ use synced_protocol::{
 };
 use synced_transport::ServerAddress;
 
-use crate::{BenchError, BenchResult, HeadlessClient, spawn_own};
+use crate::{Failure, Outcome, client::HeadlessClient, spawn::spawn_own};
 
 /// The maximum encoded size of a node without properties, and of each property.
 const NODE_BYTES_MAX: usize = 128;
@@ -59,7 +59,7 @@ impl StaticWorld {
     ///
     /// # Errors
     /// Fails if the player cannot join, or if a transaction is rejected or times out.
-    pub fn build(self, server: &ServerAddress, game: &Game) -> BenchResult<BuiltWorld> {
+    pub fn build(self, server: &ServerAddress, game: &Game) -> Outcome<BuiltWorld> {
         let mut builder = Builder::join(server, game)?;
         let me = builder.id;
         for steps in self.spawns(me) {
@@ -129,7 +129,7 @@ impl BuiltWorld {
     ///
     /// # Errors
     /// Fails like [`StaticWorld::build`].
-    pub fn clear(self, server: &ServerAddress, game: &Game) -> BenchResult {
+    pub fn clear(self, server: &ServerAddress, game: &Game) -> Outcome {
         let mut builder = Builder::join(server, game)?;
         builder.propose(vec![Mutation::Despawn { node: self.parent }])?;
         builder.finish()
@@ -148,7 +148,7 @@ struct Builder {
 }
 
 impl Builder {
-    fn join(server: &ServerAddress, game: &Game) -> BenchResult<Self> {
+    fn join(server: &ServerAddress, game: &Game) -> Outcome<Self> {
         let mut client =
             HeadlessClient::start(server, SessionConfig::new(game.clone(), "builder"))?;
         Ok(Self {
@@ -158,7 +158,7 @@ impl Builder {
         })
     }
 
-    fn propose(&mut self, steps: Vec<Mutation>) -> BenchResult {
+    fn propose(&mut self, steps: Vec<Mutation>) -> Outcome {
         self.client.propose(Transaction {
             guards: Vec::new(),
             steps,
@@ -169,13 +169,13 @@ impl Builder {
         self.wait_for(IN_FLIGHT_MAX)
     }
 
-    fn finish(mut self) -> BenchResult {
+    fn finish(mut self) -> Outcome {
         self.wait_for(0)?;
         self.client.leave().map(drop)
     }
 
     /// Waits until at most `in_flight` proposals are unresolved.
-    fn wait_for(&mut self, in_flight: usize) -> BenchResult {
+    fn wait_for(&mut self, in_flight: usize) -> Outcome {
         let mut deadline = Instant::now() + COMMIT_TIMEOUT;
         loop {
             let before = self.in_flight;
@@ -189,22 +189,22 @@ impl Builder {
             if Instant::now() > deadline {
                 let seconds = COMMIT_TIMEOUT.as_secs();
                 let text = format!("the static nodes were not confirmed within {seconds} s");
-                return Err(BenchError::new(text));
+                return Err(Failure::new(text));
             }
             thread::sleep(POLL_INTERVAL);
         }
     }
 
-    fn read(&mut self) -> BenchResult {
+    fn read(&mut self) -> Outcome {
         while let Some(event) = self.client.next_event() {
             match event {
                 SessionEvent::CommitEnd(CommitEnd { own: Some(_), .. }) => self.in_flight -= 1,
                 SessionEvent::Rejected { reason, .. } => {
                     let text = format!("the static nodes were rejected: {reason}");
-                    return Err(BenchError::new(text));
+                    return Err(Failure::new(text));
                 }
                 SessionEvent::OutcomeUnknown { .. } => {
-                    return Err(BenchError::new(
+                    return Err(Failure::new(
                         "the connection was lost before the static nodes were confirmed",
                     ));
                 }

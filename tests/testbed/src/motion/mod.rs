@@ -4,7 +4,7 @@
 //! polynomial (`Swing`), so velocities are exact derivatives instead of finite differences.
 //!
 //! ```
-//! use synced_bench::motion::{Motion, RIGHT_HOME};
+//! use synced_testbed::motion::{Motion, RIGHT_HOME};
 //! let throw = Motion::throw(RIGHT_HOME);
 //! let release = throw.releases()[0];
 //! assert!(throw.at(release).linear_velocity.length() > 1.5);
@@ -16,8 +16,8 @@ mod swing;
 mod trace;
 
 use glam::{DQuat, DVec3, EulerRot};
-use synced_testbed::{Purpose, Random};
 
+use crate::{Purpose, Random};
 use hand_state::Rig;
 use noise::Noise;
 use swing::Swing;

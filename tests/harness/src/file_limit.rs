@@ -1,6 +1,6 @@
 //! Raises the limit of open files (`RLIMIT_NOFILE`) for a process with many players.
 
-use crate::{BenchError, BenchResult};
+use crate::{Failure, Outcome};
 
 /// File descriptors per player: one socket per server, plus those for polling and waking the
 /// thread. That makes eight, and server discovery needs more.
@@ -12,13 +12,13 @@ const FILES_PER_PROCESS: u64 = 64;
 ///
 /// # Errors
 /// Fails if the hard limit is too low. The message explains how to fix that.
-pub fn raise_file_limit(players: usize) -> BenchResult {
+pub fn raise_file_limit(players: usize) -> Outcome {
     let needed = FILES_PER_PROCESS + players as u64 * FILES_PER_PLAYER;
     let allowed = raise_limit(needed);
     if allowed >= needed {
         return Ok(());
     }
-    Err(BenchError::new(format_args!(
+    Err(Failure::new(format_args!(
         "{players} players need up to {needed} file descriptors, but this process may open \
          {allowed}: raise the limit (`ulimit -Hn`), or use more processes"
     )))

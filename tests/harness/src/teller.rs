@@ -3,7 +3,7 @@
 use synced_client::event::SessionEvent;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, ServerId},
-    intent::Outcome,
+    intent,
     mutation::{Access, Lane, Mutation, PropertySpec, Rejection, Transaction},
     room_part::{Action, Operation, RoomPart},
     time::Micros,
@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use crate::{BenchError, BenchResult, HeadlessClient, spawn_own};
+use crate::{Failure, Outcome, client::HeadlessClient, spawn::spawn_own};
 
 /// The name of each room, and the coins that a transfer adds to the account in it.
 pub const ROOMS: [(&str, i64); 3] = [("first", -3), ("second", 1), ("third", 2)];
@@ -56,7 +56,7 @@ impl Teller {
     ///
     /// # Errors
     /// Fails if the client cannot join.
-    pub fn join(mut client: HeadlessClient, account: u32) -> BenchResult<Self> {
+    pub fn join(mut client: HeadlessClient, account: u32) -> Outcome<Self> {
         let mut leader = ServerId(0);
         let player = client.join(|event| note_leader(&mut leader, &event))?;
         Ok(Self {
@@ -151,18 +151,18 @@ impl Teller {
     ///
     /// # Errors
     /// Fails if the session ends, or a proposal is rejected or answered twice.
-    pub fn poll(&mut self) -> BenchResult<Option<(Answer, Micros)>> {
+    pub fn poll(&mut self) -> Outcome<Option<(Answer, Micros)>> {
         while let Some(event) = self.client.next_event() {
             note_leader(&mut self.leader, &event);
             let answer = match event {
                 SessionEvent::CommitEnd(end) if end.own.is_some() => Answer::Confirmed,
                 SessionEvent::Decided { .. } => Answer::Decided,
                 SessionEvent::Outcome { outcome, .. } => match *outcome {
-                    Outcome::Committed { .. } => Answer::Committed,
-                    Outcome::Aborted(abort) => Answer::Aborted(abort.reason),
+                    intent::Outcome::Committed { .. } => Answer::Committed,
+                    intent::Outcome::Aborted(abort) => Answer::Aborted(abort.reason),
                 },
                 SessionEvent::Rejected { .. } | SessionEvent::OutcomeUnknown { .. } => {
-                    return Err(BenchError::new(format_args!(
+                    return Err(Failure::new(format_args!(
                         "a write was not confirmed: {event:?}"
                     )));
                 }
@@ -171,7 +171,7 @@ impl Teller {
             };
             let proposed_at = self
                 .proposed_at
-                .ok_or_else(|| BenchError::new("a proposal was answered twice"))?;
+                .ok_or_else(|| Failure::new("a proposal was answered twice"))?;
             self.proposed_at
                 .take_if(|_| !matches!(answer, Answer::Decided));
             self.committed += i64::from(matches!(answer, Answer::Committed));
@@ -184,7 +184,7 @@ impl Teller {
     ///
     /// # Errors
     /// Fails if the client cannot leave.
-    pub fn leave(self) -> BenchResult<Vec<Option<i64>>> {
+    pub fn leave(self) -> Outcome<Vec<Option<i64>>> {
         let network = self.client.leave()?;
         let coins = |node| match network
             .session()
