@@ -9,6 +9,7 @@ from markdown_it import MarkdownIt
 from mdit_py_plugins.anchors import anchors_plugin
 
 REPOSITORY = Path(__file__).resolve().parents[3]
+PAGES = ["*.md", "godot_project/*.md", "rust/*/*.md", "scripts/lib/*/*.md", "tests/*/*.md"]
 PARSER = MarkdownIt("commonmark").enable("table").use(anchors_plugin, max_level=6)
 
 
@@ -35,7 +36,7 @@ def is_broken(page, target):
     return not file.exists()
 
 
-pages = [*REPOSITORY.glob("*.md"), *REPOSITORY.glob("*/README.md"), *REPOSITORY.glob("tests/*/README.md")]
+pages = [page for pattern in PAGES for page in REPOSITORY.glob(pattern)]
 broken = [
     f"{page.relative_to(REPOSITORY)}: broken link to {target}"
     for page in sorted(pages)
