@@ -72,4 +72,4 @@ jobs:
           curl --fail --location --output godot.zip \
             "https://github.com/godotengine/godot/releases/download/$RELEASE/Godot_v${RELEASE}_${{ matrix.download }}.zip"
           unzip -q godot.zip -d godot
-          scripts/play-archive synced_node-*.zip "$PWD"/godot/${{ matrix.executable }}
+          scripts/lib/play-archive synced_node-*.zip "$PWD"/godot/${{ matrix.executable }}

@@ -19,11 +19,18 @@ compiled_restore() {
   echo "$GODOT_API" >"$TARGET/godot-api"
 }
 
-# compiled_keep PROFILE: copies this clone's compiled dependencies (debug or demo) to the cache,
-# unless they are already cached.
+# Builds the server, the extension and the demo's runner together, so that shared crates compile
+# once. The server's default features would add a sixth to the time, and the demo uses none of them.
+compiled_build_demo() {
+  cargo build --locked --no-default-features --package synced-server --package synced-godot --package synced-harness --lib --bins
+  extension_install "$TARGET/debug/libsynced_godot.so"
+  compiled_keep
+}
+
+# Copies this clone's compiled dependencies to the cache, unless they are already cached.
 compiled_keep() {
-  if [ -z "$(comm -23 <(compiled_list "$TARGET/$1") <(compiled_list "$COMPILED/$1"))" ]; then return; fi
-  with_lock "$CACHE/compiled.lock" compiled_copy "$1"
+  if [ -z "$(comm -23 <(compiled_list "$TARGET/debug") <(compiled_list "$COMPILED/debug"))" ]; then return; fi
+  with_lock "$CACHE/compiled.lock" compiled_copy
 }
 
 # Prints one line per dependency and build configuration.
@@ -32,7 +39,7 @@ compiled_list() {
 }
 
 compiled_copy() {
-  local from=$TARGET/$1 work=$CACHE/.making-compiled
+  local from=$TARGET/debug work=$CACHE/.making-compiled
   rm -rf "$work"
   mkdir -p "$work/deps"
   cp -a --reflink=auto "$from"/{.fingerprint,build} "$work"
@@ -42,6 +49,6 @@ compiled_copy() {
   # Removes the artifacts of other compilers and other descriptions of the API.
   find "$CACHE" -maxdepth 1 -name 'compiled-*' ! -path "$COMPILED" -exec rm -rf {} +
   mkdir -p "$COMPILED"
-  rm -rf "${COMPILED:?}/$1"
-  mv "$work" "$COMPILED/$1"
+  rm -rf "${COMPILED:?}/debug"
+  mv "$work" "$COMPILED/debug"
 }

@@ -47,7 +47,7 @@ cross_installed() {
 # extension or --bin=synced for the server. SYMBOLS receives the unstripped FILE, which resolves
 # crash addresses to functions and lines (on macOS, only to functions).
 cross_build() {
-  local platform=$1 part=$2 file=$3 symbols=$4 target built=() package=synced-server profile=dist
+  local platform=$1 part=$2 file=$3 symbols=$4 target built=() package=synced-server profile=release
   cross_prepare
   if [ "$part" = --lib ]; then package=synced-godot profile=addon; fi
   for target in $(cross_targets "$platform"); do
@@ -68,8 +68,8 @@ cross_build() {
 cross_built() {
   local folder=$CROSS_TARGET/$1
   case "$2 $1" in
-    --bin*windows*) echo "$folder/dist/synced.exe" ;;
-    --bin*) echo "$folder/dist/synced" ;;
+    --bin*windows*) echo "$folder/release/synced.exe" ;;
+    --bin*) echo "$folder/release/synced" ;;
     *windows*) echo "$folder/addon/synced_godot.dll" ;;
     *apple*) echo "$folder/addon/libsynced_godot.dylib" ;;
     *) echo "$folder/addon/libsynced_godot.so" ;;

@@ -14,7 +14,7 @@ exports_check() {
   rm -rf "$EXPORTS/demo/.godot"
   platforms_unpack "$1" "$EXPORTS"
   platforms_unpack "$2" "$EXPORTS"
-  "$REPOSITORY/scripts/import-project" "$EXPORTS/demo"
+  "$REPOSITORY/scripts/lib/import-project" "$EXPORTS/demo"
   exports_make_templates "$EXPORTS/data/godot/export_templates/$("$GODOT4_BIN" --version | grep -oE '^[0-9.]+[a-z]+[0-9]*' | tail -n 1)"
   exports_make_android_sdk "$EXPORTS/android-sdk"
 

@@ -30,7 +30,7 @@ godot_fetch() {
   godot_log=$(mktemp)
   # shellcheck disable=SC2064
   trap "rm -f '$godot_log'" EXIT
-  { godot_launcher && { "$REPOSITORY/scripts/setup-display" || [ $? -eq "$EXIT_UNAVAILABLE" ]; }; } >"$godot_log" 2>&1 &
+  { godot_launcher && { "$REPOSITORY/scripts/setup" display || [ $? -eq "$EXIT_UNAVAILABLE" ]; }; } >"$godot_log" 2>&1 &
   godot_fetching=$!
 }
 

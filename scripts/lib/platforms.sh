@@ -23,7 +23,7 @@ test_platforms() {
   step "macOS: versions, signatures and exports" platforms_check_macos "$library/macos/libsynced_node.dylib" "$servers/macos/synced"
   step "players for the servers" cargo build --locked --package synced-bench --bin synced-bench
   step "Linux x86_64: the server with a mod" platforms_serve "$servers/linux" ./synced
-  step "Linux x86_64: two players from the archive" scripts/play-archive "$archive" "$GODOT4_BIN"
+  step "Linux x86_64: two players from the archive" scripts/lib/play-archive "$archive" "$GODOT4_BIN"
   step "exports of the demo project" exports_check "$archive" "$arm64"
   optional_step "C#: the classes and the documentation's code" csharp_check
   optional_step "Linux arm64: two players from the archive, under qemu" platforms_play_arm64 "$arm64"
@@ -82,7 +82,7 @@ platforms_check_macos_file() {
 platforms_play_arm64() {
   local set
   set=$(arm64_set) || exit
-  scripts/play-archive "$1" "$set/godot"
+  scripts/lib/play-archive "$1" "$set/godot"
 }
 
 # platforms_serve FOLDER STARTER...: runs the server in FOLDER with a mod, and checks that the mod
@@ -112,7 +112,7 @@ platforms_serve_arm64() {
   local set
   set=$(arm64_set) || exit
   platforms_serve "$1" "$set/run" ./synced
-  (CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER=$set/run cross_cargo aarch64-unknown-linux-gnu test --profile dist --package synced-mods \
+  (CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER=$set/run cross_cargo aarch64-unknown-linux-gnu test --release --package synced-mods \
     --test sandbox --test jit) || fail "the mod sandbox tests failed on arm64 (see above)"
 }
 
@@ -129,6 +129,6 @@ platforms_try_windows() {
   wine=$(wine_path) || exit
   ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache "$ZIG" cc -g -fno-sanitize=all -target x86_64-windows-gnu "$CROSS_FILES/load.c" -o "$loader"
   "$wine" "$loader" "Z:\\machine${1//\//\\}" >&2 || fail "the library for Windows does not load (see above)"
-  (CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER=$wine cross_cargo x86_64-pc-windows-gnu test --profile dist --package synced-transport --package synced-mods \
+  (CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER=$wine cross_cargo x86_64-pc-windows-gnu test --release --package synced-transport --package synced-mods \
     --lib --test sandbox --test jit) || fail "the tests of QUIC or of the sandbox do not pass in Wine (see above)"
 }

@@ -86,7 +86,7 @@ suites_run_fast() {
     "package(synced-server) and test(/^mods::a_signed_mod_is_interpreted_with_a_warning/)" \
     available python3 -c 'import ctypes; assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0'
   suites_need "curl" "package(synced-server) and test(/^api::.*curl/)" available command -v curl
-  suites_need "QEMU (scripts/setup-qemu)" "package(synced-mods) and test(/^reference::.*qemu/)" scripts/setup-qemu
+  suites_need "QEMU (scripts/setup qemu)" "package(synced-mods) and test(/^reference::.*qemu/)" scripts/setup qemu
   suites_run "not $END_TO_END and not ($LONG)" "${PARALLEL[@]}"
 }
 
@@ -94,24 +94,24 @@ suites_find_end_to_end() {
   local godot='binary_id(synced-e2e::godot)' hands='binary_id(synced-e2e::hands)'
   suites_need "Godot XR Tools (set GODOT_XR_TOOLS to its addons/godot-xr-tools)" "$XR_TOOLS" \
     available test -n "${GODOT_XR_TOOLS:-}"
-  suites_need "a display and an OpenXR runtime (scripts/setup-display)" \
+  suites_need "a display and an OpenXR runtime (scripts/setup display)" \
     "binary_id(synced-e2e::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^first_guide::/))" \
-    scripts/setup-display
-  suites_need "a sound server (scripts/setup-audio)" \
-    "$godot and test(/^(voice::|avatars::talking)/)" scripts/setup-audio
-  suites_need "a compiler for mods (scripts/setup-mods)" \
-    "$godot and test(/^(mods|vault_guide)::/)" scripts/setup-mods
+    scripts/setup display
+  suites_need "a sound server (scripts/setup audio)" \
+    "$godot and test(/^(voice::|avatars::talking)/)" scripts/setup audio
+  suites_need "a compiler for mods (scripts/setup mods)" \
+    "$godot and test(/^(mods|vault_guide)::/)" scripts/setup mods
   suites_need "the Rust target riscv64imac-unknown-none-elf" \
     "$godot and test(/^mods::.*_in_rust$/)" available has_rust_for_mods
-  suites_need "network namespaces (scripts/setup-network)" \
-    "$END_TO_END and test(/^(partition::|lan::tests::|local_network::)/)" scripts/setup-network
-  suites_need "a UPnP router (scripts/setup-upnp)" "$godot and test(/^local_network::.*router/)" scripts/setup-upnp
-  suites_need "Prometheus (scripts/setup-prometheus)" \
-    "$END_TO_END and test(/^monitoring::prometheus_/)" scripts/setup-prometheus
-  suites_need "Chromium (scripts/setup-browser)" \
-    "binary_id(synced-e2e::dashboard) or ($END_TO_END and test(/^(export::the_example_page|manual::the_search)/))" scripts/setup-browser
-  suites_need "Sphinx (scripts/setup-manual)" "$godot and test(/^manual::the_search/)" scripts/setup-manual
-  suites_need "Redis (scripts/setup-redis)" "$END_TO_END and test(/^export::/)" scripts/setup-redis
+  suites_need "network namespaces (scripts/setup network)" \
+    "$END_TO_END and test(/^(partition::|lan::tests::|local_network::)/)" scripts/setup network
+  suites_need "a UPnP router (scripts/setup upnp)" "$godot and test(/^local_network::.*router/)" scripts/setup upnp
+  suites_need "Prometheus (scripts/setup prometheus)" \
+    "$END_TO_END and test(/^monitoring::prometheus_/)" scripts/setup prometheus
+  suites_need "Chromium (scripts/setup browser)" \
+    "binary_id(synced-e2e::dashboard) or ($END_TO_END and test(/^(export::the_example_page|manual::the_search)/))" scripts/setup browser
+  suites_need "Sphinx (scripts/setup manual)" "$godot and test(/^manual::the_search/)" scripts/setup manual
+  suites_need "Redis (scripts/setup redis)" "$END_TO_END and test(/^export::/)" scripts/setup redis
   suites_need "the right to capture packets (CAP_NET_RAW)" \
     "$END_TO_END and test(/^(packets|live_sizes)::/)" available may_capture_packets
 }
@@ -162,6 +162,6 @@ suites_skip_slow() {
 # optimized build.
 suites_run_slow() {
   local options=(--profile slow --run-ignored only)
-  cargo nextest run --locked --package synced-server-core --cargo-profile dist "${options[@]}"
+  cargo nextest run --locked --package synced-server-core --release "${options[@]}"
   suites_run "$SLOW and not package(synced-server-core)" "${options[@]}" --no-tests warn
 }

@@ -45,7 +45,7 @@ pub struct Browser {
 }
 
 impl Browser {
-    /// Starts the browser of `scripts/setup-browser` with further command-line options. Its profile
+    /// Starts the browser of `scripts/setup browser` with further command-line options. Its profile
     /// and its log go to `folder`.
     ///
     /// # Errors
@@ -61,7 +61,7 @@ impl Browser {
             .then_some("--no-sandbox");
         let child = Command::new("sh")
             .args(["-c", REDIRECTION])
-            .arg(setup::path("setup-browser")?)
+            .arg(setup::path("browser")?)
             .args(OPTIONS)
             .args(sandbox)
             .args(options)

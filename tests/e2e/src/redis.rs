@@ -34,7 +34,7 @@ impl Redis {
     pub fn start(folder: &Path) -> Outcome<Self> {
         let [low, high, ..] = std::process::id().to_le_bytes();
         let mut redis = Self {
-            program: setup::path("setup-redis")?,
+            program: setup::path("redis")?,
             folder: folder.to_owned(),
             host: format!("127.63.{high}.{low}"),
             port: ports::free_tcp_port()?,

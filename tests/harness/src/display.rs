@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use crate::{Outcome, setup};
 
-/// Runs `scripts/setup-display`, which downloads the display if necessary, and returns its folder.
+/// Runs `scripts/setup display`, which downloads the display if necessary, and returns its folder.
 ///
 /// # Errors
 /// Fails if the download fails.
 pub fn find() -> Outcome<PathBuf> {
-    setup::path("setup-display")
+    setup::path("display")
 }
 
 /// Returns the path of the tool that moves the mouse. `display` is the folder that [`find`]

@@ -32,7 +32,7 @@ pub fn target() -> Outcome<PathBuf> {
 pub fn profile() -> Outcome<PathBuf> {
     let program = env::current_exe().map_err(Failure::of("the running program"))?;
     let profile = program.ancestors().skip(1).find(|folder| {
-        ["debug", "demo", "release", "dist"]
+        ["debug", "release"]
             .iter()
             .any(|name| folder.ends_with(name))
     });

@@ -153,9 +153,9 @@ impl Godot {
             .join(format!("import-{name}"));
         folder::make(&folder)?;
         let log = folder.join("log");
-        let mut command = Command::new(folder::repository().join("scripts/import-project"));
+        let mut command = Command::new(folder::repository().join("scripts/lib/import-project"));
         command.arg(project).env(LAUNCHER_VARIABLE, &self.launcher);
-        let mut process = Process::spawn("scripts/import-project", &mut command, &log)?;
+        let mut process = Process::spawn("scripts/lib/import-project", &mut command, &log)?;
         if process.wait(IMPORT_TIME_MAX)?.success() {
             Ok(())
         } else {

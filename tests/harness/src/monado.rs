@@ -150,9 +150,9 @@ pub fn start_onlooker(godot: &Godot, name: &str, folder: &Path) -> Outcome<Start
 }
 
 fn serve(home: &Path, port: u16, log: &Path) -> Outcome<Process> {
-    let mut command = Command::new(folder::repository().join("scripts/run-monado"));
+    let mut command = Command::new(folder::repository().join("scripts/lib/run-monado"));
     command.arg(home).arg(port.to_string());
-    let mut service = Process::spawn("scripts/run-monado", &mut command, log)?;
+    let mut service = Process::spawn("scripts/lib/run-monado", &mut command, log)?;
     let is_up = service.wait_for_line("it listened", START_TIME_MAX, |line| {
         let is_up = line.contains("Listening on port");
         (is_up || line.contains("Leaving thread")).then_some(is_up)

@@ -1,4 +1,4 @@
-//! Runs the scripts that download the tests' prerequisites.
+//! Runs `scripts/setup`, which downloads the tests' prerequisites.
 //!
 //! A test fails if a prerequisite is missing. `scripts/lib/suites.sh` lists the tests of each
 //! prerequisite, so that `scripts/test` can skip them on such a machine and report that.
@@ -13,21 +13,22 @@ use std::{
 
 use crate::{Failure, Outcome, folder, process::Process};
 
-/// The timeout for a script, which may have to download its prerequisite.
+/// The timeout for the script, which may have to download the prerequisite.
 const TIME_MAX: Duration = Duration::from_secs(900);
-/// The number of scripts that this process has run.
+/// How often this process has run the script.
 static RUNS: AtomicU32 = AtomicU32::new(0);
 
-/// Runs a script from the repository's `scripts` folder and returns the path that it prints.
+/// Installs a prerequisite that `scripts/setup --help` lists, and returns its path.
 ///
 /// # Errors
 /// Fails if the script fails, for example because this machine cannot provide the prerequisite.
-pub fn path(script: &str) -> Outcome<PathBuf> {
-    // Several threads and processes may run the same script at once.
+pub fn path(name: &str) -> Outcome<PathBuf> {
+    // Several threads and processes may run the script at once.
     let number = RUNS.fetch_add(1, Ordering::Relaxed);
-    let logs = folder::fresh(&format!("{script}-{}-{number}", process::id()))?;
-    let mut command = Command::new(folder::repository().join("scripts").join(script));
-    let mut process = Process::spawn(script, &mut command, &logs.join("log"))?;
+    let logs = folder::fresh(&format!("setup-{name}-{}-{number}", process::id()))?;
+    let mut command = Command::new(folder::repository().join("scripts/setup"));
+    let title = format!("scripts/setup {name}");
+    let mut process = Process::spawn(&title, command.arg(name), &logs.join("log"))?;
     let status = process.wait(TIME_MAX)?;
     match process.output().lines().last() {
         Some(path) if status.success() => {

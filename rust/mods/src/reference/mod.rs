@@ -97,8 +97,8 @@ fn elf(program: &Program) -> Vec<u8> {
 
 #[test]
 fn the_interpreter_and_the_jit_agree_with_qemu() {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts/setup-qemu");
-    let setup = Command::new(script).output().unwrap();
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts/setup");
+    let setup = Command::new(script).arg("qemu").output().unwrap();
     assert!(
         setup.status.success(),
         "{}",

@@ -101,7 +101,7 @@ fn a_cluster_forms_on_empty_disks_and_survives_replacements_that_wait_for_readin
 
 #[test]
 fn prometheus_finds_data_for_every_panel_and_alert() -> Outcome {
-    let program = setup::path("setup-prometheus")?;
+    let program = setup::path("prometheus")?;
     let folder = folder::fresh("cluster-prometheus")?;
     let mut cluster = SyncedCluster::start(&folder, &with_api(&folder).servers(3))?;
     let workload = start_workload(&cluster)?;
@@ -192,7 +192,7 @@ fn prometheus_fires_every_alert_in_its_unit_test() -> Outcome {
             "{alert} has no test"
         );
     }
-    let promtool = setup::path("setup-prometheus")?.with_file_name("promtool");
+    let promtool = setup::path("prometheus")?.with_file_name("promtool");
     let output = Command::new(promtool)
         .args(["test", "rules"])
         .arg(cases)

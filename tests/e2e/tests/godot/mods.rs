@@ -66,7 +66,7 @@ void tick(uint64_t session_time_usec) {
 
 #[test]
 fn the_guides_mod_is_enforced_until_it_is_replaced() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-in-c")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
     let mut session = begin("mods", &rules)?;
@@ -84,7 +84,7 @@ fn the_guides_mod_is_enforced_until_it_is_replaced() -> Outcome {
 
 #[test]
 fn the_same_rules_hold_in_rust() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-in-rust")?;
     let rules = build(&zig, &folder.join("rules.rs"), &code("rust", "on_propose")?)?;
     let session = begin("mods-of-rust", &rules)?;
@@ -95,7 +95,7 @@ fn the_same_rules_hold_in_rust() -> Outcome {
 
 #[test]
 fn a_hosting_game_runs_mods_in_order_and_prints_their_output() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-hosted")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
     let lenient = build(&zig, &folder.join("lenient.c"), LENIENT)?;
@@ -125,7 +125,7 @@ fn a_hosting_game_runs_mods_in_order_and_prints_their_output() -> Outcome {
 
 #[test]
 fn a_player_running_the_same_mod_predicts_the_servers_decision() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-predicting")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
     let mut session = begin("mods-predicted", &rules)?;
@@ -156,7 +156,7 @@ fn a_player_running_the_same_mod_predicts_the_servers_decision() -> Outcome {
 
 #[test]
 fn the_demos_compiled_mods_match_their_sources() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let project = folder::repository().join("godot_project/mods");
     let folder = folder::fresh("mods-of-the-demo")?;
     for name in ["cards", "score"] {
@@ -175,7 +175,7 @@ fn the_demos_compiled_mods_match_their_sources() -> Outcome {
 
 #[test]
 fn a_mod_can_trigger_a_celebration_and_dim_the_lamp_without_a_proposal() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-that-act")?;
     let source = code("c", "on_event")?.replace("Main/Lamp", "Player/World/Lamp");
     let rules = build(&zig, &folder.join("rules.c"), &source)?;
@@ -194,7 +194,7 @@ fn a_mod_can_trigger_a_celebration_and_dim_the_lamp_without_a_proposal() -> Outc
 
 #[test]
 fn a_tick_that_always_fails_is_logged_once() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-without-end")?;
     let rules = build(&zig, &folder.join("rules.c"), ENDLESS_TICK)?;
     let mut session = begin("mods-endless", &rules)?;
@@ -211,7 +211,7 @@ fn a_tick_that_always_fails_is_logged_once() -> Outcome {
 
 #[test]
 fn a_mod_can_be_tested_against_a_stored_session() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-tested")?;
     let world = folder.join("world");
     let options = game_server().set("world_dir", world.display());
@@ -248,7 +248,7 @@ fn a_mod_can_be_tested_against_a_stored_session() -> Outcome {
 
 #[test]
 fn a_running_mod_is_recompiled_when_its_source_changes() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-running")?;
     let source = folder.join("rules.c");
     let write = |text: &str| fs::write(&source, text).map_err(Failure::of(source.display()));
@@ -275,7 +275,7 @@ fn a_running_mod_is_recompiled_when_its_source_changes() -> Outcome {
 
 #[test]
 fn the_guides_dealer_deals_hidden_hands_and_a_draw_is_not_predicted() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-dealing")?;
     let cards = build(&zig, &folder.join("cards.c"), &code("c", "shuffle")?)?;
     let copy = folder::repository().join("rust/server_core/tests/cluster/cards.elf");
@@ -325,7 +325,7 @@ fn the_guides_dealer_deals_hidden_hands_and_a_draw_is_not_predicted() -> Outcome
 
 #[test]
 fn a_hosting_game_runs_the_dealer_in_rust() -> Outcome {
-    let zig = setup::path("setup-mods")?;
+    let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-dealing-hosted")?;
     let cards = build(&zig, &folder.join("cards.rs"), &code("rust", "shuffle")?)?;
     let scenes = folder.join("scene_rules.json");

@@ -21,7 +21,7 @@ fn coins_move_through_the_protected_vault_and_a_sword_changes_rooms() -> Outcome
     let folder = folder::fresh("vault-guide-files")?;
     let source = CodeBlock::in_language(PAGE, "c", "PLAYER_VISITOR")?.code;
     let rules = mods::build(
-        &setup::path("setup-mods")?,
+        &setup::path("mods")?,
         &folder.join("vault.c"),
         &source,
     )?;

@@ -48,7 +48,7 @@ impl Lan {
     /// # Errors
     /// Fails if this machine or user cannot create network namespaces.
     pub fn new(hosts: u8) -> Outcome<Self> {
-        let tools = setup::path("setup-network")?;
+        let tools = setup::path("network")?;
         let (process, made) = (process::id(), NETWORKS_MADE.fetch_add(1, Ordering::Relaxed));
         let namespaces = Namespaces {
             tools,

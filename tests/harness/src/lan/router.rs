@@ -66,7 +66,7 @@ impl UpnpRouter {
             "ext_ifname=wan\nlistening_ip=eth0\n{claim}ipv6_disable=yes\nsecure_mode=yes\n\
              uuid=3d3cec3a-8cf0-11e0-98ee-001a6bd2d07b\n{rule}\n"
         );
-        let mut command = Command::new(setup::path("setup-upnp")?);
+        let mut command = Command::new(setup::path("upnp")?);
         command
             .arg("-d")
             .arg("-f")

@@ -59,7 +59,7 @@ impl SoundServer {
     /// # Errors
     /// Fails if PulseAudio is unavailable or does not start.
     pub fn start(folder: &Path) -> Outcome<Self> {
-        let programs = setup::path("setup-audio")?;
+        let programs = setup::path("audio")?;
         let name = crc32fast::hash(folder.as_os_str().as_encoded_bytes());
         let sockets = env::temp_dir().join(format!("synced-{}-{name:x}", process::id()));
         folder::make(&sockets)?;

@@ -59,7 +59,7 @@ does. etcd does more for each write: it keeps a history of revisions in a databa
 The second table shows the ratio of SyncedNode's figures to etcd's. Ratios in **bold** favor etcd.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
-    let program = setup::path("setup-etcd")?;
+    let program = setup::path("etcd")?;
     let span = Duration::from_millis(bench.by_length(2_500, 1_000, 300));
     let loads = LOADS.map(|(value_bytes, pace)| WriteLoad {
         value_bytes,

@@ -70,7 +70,7 @@ struct Pair {
 }
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
-    let python = setup::path("setup-pesq")?;
+    let python = setup::path("pesq")?;
     // PESQ scores pieces of 8 s.
     let span = Duration::from_secs(bench.by_length(17, 9, 9));
     let session = GameSession::begin_dedicated("report-voice")?;

@@ -39,7 +39,7 @@ fn run(options: &Options) -> Outcome<bool> {
         println!("{check}");
     }
     if !played.has_microphone {
-        println!("  -    voice was not checked, because scripts/setup-audio failed (see above)");
+        println!("  -    voice was not checked, because scripts/setup audio failed (see above)");
     }
     Ok(checks.iter().all(|check| check.holds))
 }

@@ -5,6 +5,17 @@
 NETWORK_RECIPE=1
 NETWORK_MEGABYTES=200
 
+# Prints the directory of the programs. Exits with EXIT_UNAVAILABLE if this user cannot use them.
+network_tools() {
+  local folder
+  folder=$(network_set)
+  if ! network_is_allowed "$folder"; then
+    say "this user may not create network namespaces, or the kernel does not support them"
+    exit "$EXIT_UNAVAILABLE"
+  fi
+  printf '%s\n' "$folder"
+}
+
 # Prints the directory of the set. Exits with EXIT_UNAVAILABLE if it cannot be installed.
 network_set() {
   # shellcheck disable=SC2034

@@ -5,6 +5,17 @@ BROWSER_RECIPE=1
 BROWSER_MEGABYTES=1200
 BROWSER_PROGRAM=tree/usr/lib/chromium/chromium-headless-shell
 
+# Prints the path of a Chromium. Exits with EXIT_UNAVAILABLE if there is none.
+browser_path() {
+  local folder
+  if [ -n "${SYNCED_NODE_BROWSER:-}" ]; then
+    command -v "$SYNCED_NODE_BROWSER" || fail "SYNCED_NODE_BROWSER names $SYNCED_NODE_BROWSER, which is not a program"
+  elif ! browser_on_path; then
+    folder=$(browser_set)
+    printf '%s\n' "$folder/chromium"
+  fi
+}
+
 # Some distributions install a script under these names that only tells how to get the browser.
 browser_on_path() {
   local name
