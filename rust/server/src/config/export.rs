@@ -1,13 +1,21 @@
 //! The `[export]` section: where the confirmed changes of rooms are sent.
 
-use std::{fmt, str::FromStr};
-
 use serde::Deserialize;
 
-use super::values::{BoundedInt, FilePath, Text, deserialize_from_text};
+#[cfg(feature = "redis")]
+use super::redis_url::RedisUrl;
+use super::values::{BoundedInt, FilePath, Text};
+
+/// A server without Redis only notices that the URL is set, and refuses to start.
+#[cfg(not(feature = "redis"))]
+type RedisUrl = serde::de::IgnoredAny;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(
+    not(feature = "redis"),
+    expect(dead_code, reason = "every build accepts the same configuration file")
+)]
 pub(crate) struct ExportSettings {
     pub(crate) dir: Option<FilePath>,
     pub(crate) redis: Option<RedisUrl>,
@@ -19,31 +27,5 @@ pub(crate) struct ExportSettings {
 impl ExportSettings {
     pub(crate) const fn is_enabled(&self) -> bool {
         self.dir.is_some() || self.redis.is_some()
-    }
-}
-
-/// The address of a Redis server. It may contain a password, so messages show only the host.
-#[derive(Clone)]
-pub(crate) struct RedisUrl {
-    pub(crate) client: redis::Client,
-}
-
-deserialize_from_text!([] RedisUrl);
-
-impl FromStr for RedisUrl {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, &'static str> {
-        Ok(Self {
-            client: redis::Client::open(text).map_err(
-                |_| "must be a URL such as redis://localhost or rediss://user:password@host:6380/0",
-            )?,
-        })
-    }
-}
-
-impl fmt::Debug for RedisUrl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.client.get_connection_info().addr())
     }
 }

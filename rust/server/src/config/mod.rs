@@ -4,8 +4,11 @@ pub(crate) mod api;
 pub(crate) mod checks;
 pub(crate) mod cluster;
 pub(crate) mod export;
+mod features;
 pub(crate) mod game_server;
 pub(crate) mod layers;
+#[cfg(feature = "redis")]
+pub(crate) mod redis_url;
 pub(crate) mod rooms;
 pub(crate) mod server_list;
 pub(crate) mod settings;
@@ -49,6 +52,7 @@ impl Config {
     /// # Errors
     /// Fails if a setting is missing or conflicts with another. The message suggests a fix.
     pub(crate) fn new(settings: Settings) -> Result<Self, Failure> {
+        features::check(&settings)?;
         Ok(Self {
             certificate: certificate(&settings)?,
             server: settings.server_config()?,

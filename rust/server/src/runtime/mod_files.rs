@@ -90,7 +90,7 @@ impl ModFiles {
             Some(keys) => keys.check(path, &program),
             None => Err("--mod-key is not set".to_owned()),
         };
-        match trusted.map(|()| game_mod.jit_compile()) {
+        match trusted.map(|()| jit_compile(&mut game_mod)) {
             Ok(Ok(())) => tracing::info!(
                 "the mod {} is JIT-compiled, since its signature is valid",
                 path.display()
@@ -105,4 +105,14 @@ impl ModFiles {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         Ok(ModRules::new(name.into_owned(), game_mod))
     }
+}
+
+#[cfg(feature = "jit")]
+fn jit_compile(game_mod: &mut Mod) -> Result<(), String> {
+    game_mod.jit_compile()
+}
+
+#[cfg(not(feature = "jit"))]
+fn jit_compile(_: &mut Mod) -> Result<(), String> {
+    Err("this server was built without the feature `jit`".to_owned())
 }

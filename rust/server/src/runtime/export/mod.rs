@@ -6,6 +6,7 @@
 
 mod files;
 mod metrics;
+#[cfg(feature = "redis")]
 mod redis;
 mod shared_history;
 mod sink;
@@ -21,8 +22,8 @@ use synced_api::Monitor;
 use synced_events::{FeedEvent, History};
 
 use self::{
-    files::FileSink, metrics::ExportMetrics, redis::RedisSink, shared_history::SharedHistory,
-    sink::Sink, worker::Worker,
+    files::FileSink, metrics::ExportMetrics, shared_history::SharedHistory, sink::Sink,
+    worker::Worker,
 };
 use crate::{config::export::ExportSettings, exit::Failure};
 
@@ -49,8 +50,9 @@ impl Export {
         if let Some(folder) = &settings.dir {
             sinks.push(Box::new(FileSink::open(&folder.0)?));
         }
+        #[cfg(feature = "redis")]
         if let Some(url) = &settings.redis {
-            sinks.push(Box::new(RedisSink::new(url.clone(), settings)));
+            sinks.push(Box::new(redis::RedisSink::new(url.clone(), settings)));
         }
         if sinks.is_empty() {
             return Ok(None);

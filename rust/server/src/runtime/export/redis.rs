@@ -17,7 +17,7 @@ use synced_protocol::id::NodeId;
 use synced_world::{Node, World};
 
 use super::sink::{Sink, SinkError};
-use crate::config::export::{ExportSettings, RedisUrl};
+use crate::config::{export::ExportSettings, redis_url::RedisUrl};
 
 /// The timeout for connecting.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
