@@ -147,7 +147,7 @@ pub use address::{
     server_address::ServerAddress,
     tcp_route::TcpRoute,
 };
-pub use conditioner::{conditions::NetworkConditions, control::NetworkConditioner};
+pub use conditioner::{conditions::NetworkConditions, control::NetworkConditioner, link::Link};
 pub use disk::{Disk, DiskReports, WriteOutcome};
 pub use driver::{
     signals::{StopSignal, Waker},

@@ -133,6 +133,7 @@ impl Values {
             round_trip: micros(round_trip),
             jitter: micros(jitter),
             loss: loss / 100.0,
+            loss_burst_packets: 0,
             bits_per_second: (bandwidth * 1e3).ceil() as u64,
             outage: micros(outage),
             outage_interval: micros(interval),

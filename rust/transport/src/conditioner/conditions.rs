@@ -12,6 +12,9 @@ pub struct NetworkConditions {
     pub jitter: Micros,
     /// The probability that a packet is lost, from 0 to 1, in each direction.
     pub loss: f64,
+    /// The mean number of consecutive packets that are lost together (Gilbert, 1960). It does not
+    /// change the share of lost packets. With zero, each packet is lost independently.
+    pub loss_burst_packets: u16,
     /// The bandwidth of each direction in bits per second, including IP and UDP headers. Zero means
     /// unlimited.
     pub bits_per_second: u64,
@@ -23,14 +26,36 @@ pub struct NetworkConditions {
 }
 
 impl NetworkConditions {
+    /// A network that only loses packets, each with this probability from 0 to 1.
+    #[must_use]
+    pub fn losing(loss: f64) -> Self {
+        Self {
+            loss,
+            ..Self::default()
+        }
+    }
+
+    /// The same network with another round-trip time.
+    #[must_use]
+    pub const fn with_round_trip(self, round_trip: Micros) -> Self {
+        Self { round_trip, ..self }
+    }
+
+    /// The same network with another jitter.
+    #[must_use]
+    pub const fn with_jitter(self, jitter: Micros) -> Self {
+        Self { jitter, ..self }
+    }
+
     /// Whether packets pass unchanged.
     #[must_use]
     pub fn is_perfect(&self) -> bool {
-        let ignoring_interval = Self {
+        let effective = Self {
+            loss_burst_packets: 0,
             outage_interval: Micros::ZERO,
             ..*self
         };
-        ignoring_interval == Self::default()
+        effective == Self::default()
     }
 }
 

@@ -14,7 +14,7 @@ const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// The packets in flight in one direction. `H` is the socket's metadata for a packet.
 #[derive(Debug)]
-pub(super) struct Link<H> {
+pub struct Link<H> {
     random_state: u64,
     /// Ordered by arrival time, then by send order.
     packets: BTreeMap<(Micros, u64), (H, Vec<u8>)>,
@@ -22,34 +22,40 @@ pub(super) struct Link<H> {
     queued_bytes: usize,
     /// The time at which the last accepted packet finishes transmitting at the limited bandwidth.
     busy_until: Micros,
+    is_in_loss_burst: bool,
 }
 
 impl<H> Link<H> {
-    pub(super) const fn new(seed: u64) -> Self {
+    /// Creates an empty link. The same seed loses and delays the same packets.
+    #[must_use]
+    pub const fn new(seed: u64) -> Self {
         Self {
             random_state: mix(seed),
             packets: BTreeMap::new(),
             packet_count: 0,
             queued_bytes: 0,
             busy_until: Micros::ZERO,
+            is_in_loss_burst: false,
         }
     }
 
-    /// Queues a packet, unless it is randomly lost or a queue is full.
-    pub(super) fn push(
+    /// Queues a packet. Returns `false` if the packet is randomly lost or a queue is full.
+    pub fn push(
         &mut self,
         now: Micros,
         conditions: &NetworkConditions,
         header: H,
         payload: &[u8],
-    ) {
+    ) -> bool {
         let (loss_roll, jitter_roll) = (self.random(), self.random());
         let bytes = payload.len() + HEADER_BYTES;
-        if loss_roll < conditions.loss || self.queued_bytes + bytes > CONDITIONER_QUEUE_BYTES_MAX {
-            return;
+        if self.is_lost(conditions, loss_roll)
+            || self.queued_bytes + bytes > CONDITIONER_QUEUE_BYTES_MAX
+        {
+            return false;
         }
         let Some(sent_at) = self.transmit(now, bytes, conditions.bits_per_second) else {
-            return;
+            return false;
         };
         let jitter = (conditions.jitter.0 as f64 * jitter_roll) as u64;
         let arrives_at = sent_at + Micros(conditions.round_trip.0 / 2) + Micros(jitter);
@@ -57,19 +63,39 @@ impl<H> Link<H> {
         self.queued_bytes += bytes;
         self.packets
             .insert((arrives_at, self.packet_count), (header, payload.to_vec()));
+        true
     }
 
     /// Returns the arrival time of the next packet, or `None` if no packet is in flight.
-    pub(super) fn next_arrival(&self) -> Option<Micros> {
+    #[must_use]
+    pub fn next_arrival(&self) -> Option<Micros> {
         self.packets.first_key_value().map(|((at, _), _)| *at)
     }
 
     /// The next packet that has arrived by `now`.
-    pub(super) fn pop(&mut self, now: Micros) -> Option<(H, Vec<u8>)> {
+    pub fn pop(&mut self, now: Micros) -> Option<(H, Vec<u8>)> {
         let first = self.packets.first_entry()?;
         let packet = (first.key().0 <= now).then(|| first.remove())?;
         self.queued_bytes -= packet.1.len() + HEADER_BYTES;
         Some(packet)
+    }
+
+    /// Decides the loss of a packet from a uniformly distributed `roll`.
+    fn is_lost(&mut self, conditions: &NetworkConditions, roll: f64) -> bool {
+        let loss = conditions.loss;
+        let probability = if conditions.loss_burst_packets == 0 || loss <= 0.0 || loss >= 1.0 {
+            loss
+        } else {
+            // A two-state Markov chain that spends the share `loss` of its steps in a burst.
+            let burst_ends = 1.0 / f64::from(conditions.loss_burst_packets);
+            if self.is_in_loss_burst {
+                1.0 - burst_ends
+            } else {
+                burst_ends * loss / (1.0 - loss)
+            }
+        };
+        self.is_in_loss_burst = roll < probability;
+        self.is_in_loss_burst
     }
 
     /// Returns the time at which a packet finishes transmitting, or `None` if the backlog is too
@@ -144,15 +170,28 @@ mod tests {
 
     #[test]
     fn the_loss_rate_is_as_configured_and_reproducible_from_the_seed() {
-        let losing = |loss| NetworkConditions {
-            loss,
-            ..NetworkConditions::default()
-        };
+        let losing = NetworkConditions::losing;
         let arrivals = play(1, losing(0.1), 4_000);
         assert!((3_520..3_680).contains(&arrivals.len()));
         assert_eq!(arrivals, play(1, losing(0.1), 4_000));
         assert_ne!(arrivals, play(2, losing(0.1), 4_000));
         assert_eq!(play(1, losing(1.0), 4_000), []);
+    }
+
+    #[test]
+    fn bursts_have_the_configured_length_and_loss_rate() {
+        let bursts = |loss| NetworkConditions {
+            loss_burst_packets: 5,
+            ..NetworkConditions::losing(loss)
+        };
+        let arrivals = play(1, bursts(0.1), 4_000);
+        let lost = 4_000 - arrivals.len();
+        assert!((320..480).contains(&lost), "{lost}");
+        let pairs = arrivals.windows(2);
+        let gaps = pairs.filter(|pair| pair[1].0 - pair[0].0 > Micros::from_millis(1));
+        let length = lost / gaps.count();
+        assert!((4..=6).contains(&length), "{length}");
+        assert_eq!(play(1, bursts(1.0), 4_000), []);
     }
 
     #[test]

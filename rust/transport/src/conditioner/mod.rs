@@ -5,5 +5,5 @@
 
 pub(crate) mod conditions;
 pub(crate) mod control;
-mod link;
+pub(crate) mod link;
 pub(crate) mod socket;

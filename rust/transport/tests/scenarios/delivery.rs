@@ -1,12 +1,13 @@
 //! Frames and datagrams between a client and a server.
 
-use crate::support::{
-    ConnectedPair, ScriptedEndpoint, client_config, numbered, relay::UdpRelay, server_config,
-};
 use bytes::Bytes;
 use synced_protocol::{
     limits::{MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_UDP_PAYLOAD_BYTES},
     link::Event,
+};
+
+use crate::support::{
+    ConnectedPair, ScriptedEndpoint, client_config, numbered, relay_to, server_config,
 };
 
 const FRAMES: u32 = 10_000;
@@ -131,8 +132,8 @@ fn no_packet_exceeds_the_maximum_udp_payload() {
         let mut config = server_config();
         config.segmentation_offload = segmentation_offload;
         let (server, address) = ScriptedEndpoint::echo_server(config);
-        let relay = UdpRelay::to(address);
-        let mut config = client_config(relay.address);
+        let relay = relay_to(address);
+        let mut config = client_config(relay.address());
         config.segmentation_offload = segmentation_offload;
         let client = ScriptedEndpoint::client(config);
         let connection = client.connected();
@@ -146,8 +147,8 @@ fn no_packet_exceeds_the_maximum_udp_payload() {
         }
         client.join();
         server.join();
-        let (packets, largest_bytes) = relay.packet_stats();
-        assert!(packets > 1000, "{packets}");
-        assert_eq!(largest_bytes, MAX_UDP_PAYLOAD_BYTES);
+        let traffic = relay.traffic();
+        assert!(traffic.packets() > 1000, "{traffic:?}");
+        assert_eq!(traffic.largest_payload_bytes(), MAX_UDP_PAYLOAD_BYTES);
     }
 }

@@ -6,11 +6,12 @@ use std::{
     time::Duration,
 };
 
-use crate::support::{
-    ConnectedPair, ScriptedEndpoint, client_config, loopback, relay::UdpRelay, server_config,
-};
 use synced_protocol::link::{CloseCode, CloseReason, ConnectionId, Event, Target};
 use synced_transport::{ClientThread, ServerEndpoint, ServerEndpointConfig, TransportError};
+
+use crate::support::{
+    ConnectedPair, ScriptedEndpoint, client_config, loopback, relay_to, server_config,
+};
 
 fn unused_address() -> SocketAddr {
     UdpSocket::bind(loopback()).unwrap().local_addr().unwrap()
@@ -343,8 +344,8 @@ fn a_restarted_server_ends_old_connections_by_stateless_reset() {
     let config = server_config();
     let [(_before, address), (_after, again)] =
         [(); 2].map(|()| ScriptedEndpoint::server(config.clone()));
-    let relay = UdpRelay::to(address);
-    let client = ScriptedEndpoint::client(client_config(relay.address));
+    let relay = relay_to(address);
+    let client = ScriptedEndpoint::client(client_config(relay.address()));
     client.connected();
     relay.forward_to(again);
     let CloseReason::Unreachable(why) = client.closed_reason() else {
@@ -357,8 +358,8 @@ fn a_restarted_server_ends_old_connections_by_stateless_reset() {
 fn another_server_cannot_reset_a_connection() {
     let [(_before, address), (_other, elsewhere)] =
         [(); 2].map(|()| ScriptedEndpoint::server(server_config()));
-    let relay = UdpRelay::to(address);
-    let client = ScriptedEndpoint::client(client_config(relay.address));
+    let relay = relay_to(address);
+    let client = ScriptedEndpoint::client(client_config(relay.address()));
     client.connected();
     relay.forward_to(elsewhere);
     assert_eq!(client.closed_reason(), CloseReason::TimedOut);
@@ -367,11 +368,11 @@ fn another_server_cannot_reset_a_connection() {
 #[test]
 fn a_broken_path_times_out_on_both_sides() {
     let (server, address) = ScriptedEndpoint::server(server_config());
-    let relay = UdpRelay::to(address);
-    let client = ScriptedEndpoint::client(client_config(relay.address));
+    let relay = relay_to(address);
+    let client = ScriptedEndpoint::client(client_config(relay.address()));
     client.connected();
     server.connected();
-    relay.cut();
+    drop(relay);
     assert_eq!(server.closed_reason(), CloseReason::TimedOut);
     assert_eq!(client.closed_reason(), CloseReason::TimedOut);
 }

@@ -2,17 +2,19 @@
 
 use std::net::{SocketAddr, UdpSocket};
 
-use crate::support::{
-    cluster::{ScriptedServer, TestCluster, connect_pair},
-    disk::MemoryDisk,
-    loopback,
-    relay::UdpRelay,
-};
 use synced_protocol::{
     id::ServerId,
     peer::{PeerAddress, PeerEvent},
 };
-use synced_transport::{ClusterEndpoint, PeerEndpointConfig, ServerEndpointConfig, TransportError};
+use synced_transport::{
+    ClusterEndpoint, NetworkConditions, PeerEndpointConfig, ServerEndpointConfig, TransportError,
+};
+
+use crate::support::{
+    cluster::{ScriptedServer, TestCluster, connect_pair},
+    disk::MemoryDisk,
+    loopback, relay_to,
+};
 
 const ONE: ServerId = ServerId(1);
 const TWO: ServerId = ServerId(2);
@@ -107,11 +109,11 @@ fn a_restarted_server_reconnects_to_the_others() {
 fn a_broken_path_times_out_and_another_address_is_used() {
     let cluster = TestCluster::new();
     let (one, two) = (cluster.start(1), cluster.start(2));
-    let relay = UdpRelay::to(two.peer_addr);
+    let relay = relay_to(two.peer_addr);
     two.connects_to_peers(&[one.address()]);
-    one.connects_to_peers(&[two.address_at(relay.address)]);
+    one.connects_to_peers(&[two.address_at(relay.address())]);
     assert_eq!((one.up(), two.up()), (TWO, ONE));
-    relay.cut();
+    drop(relay);
     assert_eq!((one.down(), two.down()), (TWO, ONE));
     one.connects_to_peers(&[two.address()]);
     assert_eq!((one.up(), two.up()), (TWO, ONE));
@@ -121,14 +123,14 @@ fn a_broken_path_times_out_and_another_address_is_used() {
 fn servers_reconnect_after_each_network_partition() {
     let cluster = TestCluster::new();
     let (one, two) = (cluster.start(1), cluster.start(2));
-    let relay = UdpRelay::to(two.peer_addr);
+    let relay = relay_to(two.peer_addr);
     two.connects_to_peers(&[one.address()]);
-    one.connects_to_peers(&[two.address_at(relay.address)]);
+    one.connects_to_peers(&[two.address_at(relay.address())]);
     assert_eq!((one.up(), two.up()), (TWO, ONE));
     for _ in 0..3 {
-        relay.block(true);
+        relay.set_network(NetworkConditions::losing(1.0));
         assert_eq!((one.down(), two.down()), (TWO, ONE));
-        relay.block(false);
+        relay.set_network(NetworkConditions::default());
         assert_eq!((one.up(), two.up()), (TWO, ONE));
         one.sends(TWO, "there you are");
         assert_eq!(two.frame(), "there you are");
@@ -141,9 +143,9 @@ fn a_killed_server_that_restarts_at_its_address_is_reconnected() {
     let (one, config) = (cluster.start(1), cluster.peer_config(2));
     let [before, back] =
         [(); 2].map(|()| ScriptedServer::start(config.clone(), MemoryDisk::default()));
-    let relay = UdpRelay::to(before.peer_addr);
+    let relay = relay_to(before.peer_addr);
     before.connects_to_peers(&[one.address()]);
-    one.connects_to_peers(&[before.address_at(relay.address)]);
+    one.connects_to_peers(&[before.address_at(relay.address())]);
     assert_eq!(one.up(), TWO);
     back.connects_to_peers(&[one.address()]);
     relay.forward_to(back.peer_addr);

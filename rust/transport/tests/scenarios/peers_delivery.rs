@@ -1,17 +1,18 @@
 //! Frames, bulk frames and datagrams between servers.
 
-use crate::support::{
-    ServerEvent,
-    cluster::{ScriptedServer, TestCluster, connect_pair},
-    disk::MemoryDisk,
-    numbered,
-    relay::UdpRelay,
-};
 use bytes::Bytes;
 use synced_protocol::{
     id::ServerId,
     limits::{MAX_DATAGRAM_BYTES, MAX_PEER_FRAME_BYTES, MAX_UDP_PAYLOAD_BYTES},
     peer::{PeerEvent, PeerOutput},
+};
+use synced_transport::NetworkConditions;
+
+use crate::support::{
+    ServerEvent,
+    cluster::{ScriptedServer, TestCluster, connect_pair},
+    disk::MemoryDisk,
+    numbered, relay_to,
 };
 
 const ONE: ServerId = ServerId(1);
@@ -104,11 +105,11 @@ fn a_burst_of_datagrams_between_servers_is_not_dropped() {
 fn small_frames_share_packets() {
     let cluster = TestCluster::new();
     let (one, two) = (cluster.start(1), cluster.start(2));
-    let relay = UdpRelay::to(two.peer_addr);
+    let relay = relay_to(two.peer_addr);
     two.connects_to_peers(&[one.address()]);
-    one.connects_to_peers(&[two.address_at(relay.address)]);
+    one.connects_to_peers(&[two.address_at(relay.address())]);
     assert_eq!((one.up(), two.up()), (TWO, ONE));
-    let (before, _) = relay.packet_stats();
+    let before = relay.traffic().packets();
     let frame = Bytes::from_static(b"twenty bytes, more..");
     one.outputs_all((0..200).map(|_| PeerOutput::Frame {
         server: TWO,
@@ -117,7 +118,7 @@ fn small_frames_share_packets() {
     for _ in 0..200 {
         assert_eq!(two.frame(), frame);
     }
-    let (after, _) = relay.packet_stats();
+    let after = relay.traffic().packets();
     // The frames need four packets; the others are acknowledgements and keep-alives.
     assert!(after - before < 50, "{} packets", after - before);
 }
@@ -181,11 +182,11 @@ fn both_streams_are_delivered_before_a_close() {
 fn lost_packets_lose_no_frames() {
     let cluster = TestCluster::new();
     let (one, two) = (cluster.start(1), cluster.start(2));
-    let relay = UdpRelay::to(two.peer_addr);
+    let relay = relay_to(two.peer_addr);
     two.connects_to_peers(&[one.address()]);
-    one.connects_to_peers(&[two.address_at(relay.address)]);
+    one.connects_to_peers(&[two.address_at(relay.address())]);
     assert_eq!((one.up(), two.up()), (TWO, ONE));
-    relay.drop_one_in(7);
+    relay.set_network(NetworkConditions::losing(1.0 / 7.0));
     for number in 0..2000 {
         one.sends(TWO, numbered(number));
         two.sends_bulk(ONE, numbered(number));
@@ -206,9 +207,9 @@ fn no_packet_between_servers_exceeds_the_maximum_udp_payload() {
             ScriptedServer::start(config, MemoryDisk::default())
         };
         let (one, two) = (start(1), start(2));
-        let relay = UdpRelay::to(two.peer_addr);
+        let relay = relay_to(two.peer_addr);
         two.connects_to_peers(&[one.address()]);
-        one.connects_to_peers(&[two.address_at(relay.address)]);
+        one.connects_to_peers(&[two.address_at(relay.address())]);
         assert_eq!((one.up(), two.up()), (TWO, ONE));
         for (from, to) in [(&one, &two), (&two, &one)] {
             from.sends_datagram(to.id, vec![1; MAX_DATAGRAM_BYTES]);
@@ -222,9 +223,9 @@ fn no_packet_between_servers_exceeds_the_maximum_udp_payload() {
         }
         one.join();
         two.join();
-        let (packets, largest_bytes) = relay.packet_stats();
-        assert!(packets > 1000, "{packets}");
-        assert_eq!(largest_bytes, MAX_UDP_PAYLOAD_BYTES);
+        let traffic = relay.traffic();
+        assert!(traffic.packets() > 1000, "{traffic:?}");
+        assert_eq!(traffic.largest_payload_bytes(), MAX_UDP_PAYLOAD_BYTES);
     }
 }
 

@@ -7,6 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use synced_harness::relay::Relay;
 use synced_protocol::{
     link::{CloseReason, Event},
     time::Micros,
@@ -16,30 +17,28 @@ use synced_transport::{
     ServerEndpointConfig, TcpConfig, TransportError, limits::TUNNEL_UNUSED_TIMEOUT,
 };
 
-use crate::support::{
-    ScriptedEndpoint, TEST_TIMEOUT, loopback, numbered, relay::UdpRelay, server_config,
-};
+use crate::support::{ScriptedEndpoint, TEST_TIMEOUT, loopback, numbered, relay_to, server_config};
 
 /// An echo server whose UDP port is behind a relay, and whose TCP port has the relay's number.
 struct Firewalled {
     server: ScriptedEndpoint,
-    udp: UdpRelay,
+    udp: Relay,
 }
 
 impl Firewalled {
     fn start(tcp: &TcpConfig) -> Self {
-        let udp = std::iter::repeat_with(|| UdpRelay::to(loopback()))
-            .find(|relay| TcpListener::bind(relay.address).is_ok())
+        let udp = std::iter::repeat_with(|| relay_to(loopback()))
+            .find(|relay| TcpListener::bind(relay.address()).is_ok())
             .unwrap();
         let (server, address) = ScriptedEndpoint::echo_server(ServerEndpointConfig {
             tcp: Some(TcpConfig {
-                listen: Some(udp.address),
+                listen: Some(udp.address()),
                 ..tcp.clone()
             }),
             ..server_config()
         });
         udp.forward_to(address);
-        udp.block(true);
+        udp.set_network(NetworkConditions::losing(1.0));
         Self { server, udp }
     }
 
@@ -48,7 +47,7 @@ impl Firewalled {
     }
 
     fn client_config(&self, fragment: &str) -> ClientEndpointConfig {
-        let address = self.udp.address;
+        let address = self.udp.address();
         let url = format!("{address}?tcp={}{fragment}", address.port());
         let mut config = ClientEndpointConfig::new(url.parse().unwrap());
         config.connect_timeout = TEST_TIMEOUT;
@@ -68,7 +67,12 @@ fn a_connection_moves_between_tcp_and_udp_and_loses_no_frame() {
 
     let (stats, mut sent, mut echoed) = (client.handle.stats(), 0, 0);
     for is_blocked in [true, false, true] {
-        site.udp.block(is_blocked);
+        site.udp
+            .set_network(NetworkConditions::losing(if is_blocked {
+                1.0
+            } else {
+                0.0
+            }));
         let (deadline, mut wanted, mut has_datagram) = (Instant::now() + TEST_TIMEOUT, None, false);
         while wanted.is_none_or(|wanted| echoed < wanted) || !has_datagram {
             assert!(Instant::now() < deadline, "blocked: {is_blocked}");
@@ -111,7 +115,7 @@ fn a_connection_stays_in_its_tunnel_until_the_server_has_completed_the_handshake
         assert!(Instant::now() < deadline, "no tunnel was opened");
         thread::sleep(Duration::from_millis(1));
     }
-    site.udp.block(false);
+    site.udp.set_network(NetworkConditions::default());
 
     let connection = client.connected();
     client.sends(connection, numbered(1));
@@ -160,11 +164,11 @@ fn each_client_of_a_trusted_proxy_has_its_own_quota() {
         trusted_proxies: vec!["127.0.0.1".parse().unwrap()],
         ..TcpConfig::default()
     });
-    let from = |ip: &str| request(site.udp.address, &format!("X-Forwarded-For: {ip}\r\n"));
+    let from = |ip: &str| request(site.udp.address(), &format!("X-Forwarded-For: {ip}\r\n"));
     let greedy: Vec<_> = (0..100).map(|_| from("192.0.2.1")).collect();
     assert_eq!((&*greedy[0].0, &*greedy[99].0), ("101", "503"));
     assert_eq!(from("192.0.2.2").0, "101");
-    assert_eq!(request(site.udp.address, "Origin: null\r\n").0, "403");
+    assert_eq!(request(site.udp.address(), "Origin: null\r\n").0, "403");
 }
 
 #[test]

@@ -17,12 +17,8 @@ use renet_netcode::{
     ClientAuthentication, ConnectToken, NETCODE_KEY_BYTES, NetcodeClientTransport,
     NetcodeServerTransport, ServerAuthentication, ServerConfig, generate_random_bytes,
 };
-use synced_harness::{
-    Failure, Outcome,
-    clock::Nanos,
-    meter::CpuTime,
-    relay::{Network, Relay},
-};
+use synced_harness::{Failure, Outcome, clock::Nanos, meter::CpuTime, relay::Relay};
+use synced_transport::NetworkConditions;
 
 use super::{
     message,
@@ -51,7 +47,7 @@ impl Drop for StopOnDrop {
 pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
     let socket = socket()?;
     let address = socket.local_addr().map_err(of)?;
-    let relay = Relay::start(address, Network::default(), 1)?;
+    let relay = Relay::start(address, NetworkConditions::default(), 1)?;
     let key = generate_random_bytes();
     let config = ServerConfig {
         current_time: unix_time(),

@@ -9,7 +9,7 @@ use synced_harness::{
     folder,
     headless::HeadlessPlayer,
     meter::CpuTime,
-    relay::{Network, Relay},
+    relay::Relay,
     server::{ServerOptions, SyncedServer},
     spawn::spawn_own,
 };
@@ -18,7 +18,7 @@ use synced_protocol::{
     mutation::{Lane, Mutation, PropertySpec, Transaction},
     value::Value,
 };
-use synced_transport::ClientThread;
+use synced_transport::{ClientThread, NetworkConditions};
 
 use super::{
     message,
@@ -34,7 +34,7 @@ const SPAWN_TIME_MAX: Duration = Duration::from_secs(20);
 pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
     let options = ServerOptions::new(GAME.0, GAME.1);
     let server = SyncedServer::start(&folder::fresh("measure-headless")?, &options)?;
-    let relay = Relay::start(server.address(), Network::default(), 1)?;
+    let relay = Relay::start(server.address(), NetworkConditions::default(), 1)?;
     let mut mover = HeadlessPlayer::join(&server.url(), config("mover"))?;
     let nodes = Arc::new(spawn_objects(&mut mover, work.objects)?);
     let thread = ClientThread::start().map_err(|error| Failure::new(error.to_string()))?;

@@ -16,8 +16,9 @@ use synced_harness::{
     godot::Godot,
     meter::CpuTime,
     player::{Player, all_run},
-    relay::{Network, Relay},
+    relay::Relay,
 };
+use synced_transport::NetworkConditions;
 
 use crate::{
     motion::MovingObjects,
@@ -101,10 +102,12 @@ impl GodotPlayers {
         };
         session.open_scenes()?;
         let relay = session.connect(self.seed)?;
-        relay.set_network(Network::losing(10 * work.loss_percent));
+        relay.set_network(NetworkConditions::losing(
+            f64::from(work.loss_percent) / 100.0,
+        ));
         thread::sleep(self.settling);
         let measured = session.measure(&relay, self.span);
-        relay.set_network(Network::default());
+        relay.set_network(NetworkConditions::default());
         session.close()?;
         measured
     }
@@ -141,7 +144,7 @@ impl GodotSession<'_> {
 
     fn connect(&mut self, seed: u64) -> Outcome<Relay> {
         let host = self.by.host(self.host, self.work.clients)?;
-        let relay = Relay::start(host.udp, Network::default(), seed)?;
+        let relay = Relay::start(host.udp, NetworkConditions::default(), seed)?;
         for (index, client) in self.clients.iter_mut().enumerate() {
             let by = if index == 0 {
                 relay.address()

@@ -1,28 +1,20 @@
 //! What the pages show.
 
-use std::time::Duration;
-
-use synced_harness::{
-    Outcome,
-    headless::HeadlessPlayer,
-    relay::{Network, Relay},
-    static_world::StaticWorld,
-};
+use synced_harness::{Outcome, headless::HeadlessPlayer, relay::Relay, static_world::StaticWorld};
 use synced_protocol::{
     id::PropertyId,
     mutation::{Mutation, ParentRef},
+    time::Micros,
     value::Value,
 };
+use synced_transport::NetworkConditions;
 
 use crate::{GAME, Site, assert_no_errors, go_to, join, spawn, text};
 
 #[test]
 fn players_are_measured_until_the_server_is_gone() -> Outcome {
     let site = Site::start("players")?;
-    let network = Network {
-        delay: Duration::from_millis(40),
-        ..Network::losing(100)
-    };
+    let network = NetworkConditions::losing(0.1).with_round_trip(Micros::from_millis(80));
     let relay = Relay::start(site.server.address(), network, 1)?;
     let _ann = join(&site.server.url_by(relay.address()), "Ann")?;
     let mut browser = site.open("players")?;

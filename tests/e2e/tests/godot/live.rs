@@ -3,11 +3,12 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
-    relay::{Network, Relay},
+    relay::Relay,
 };
+use synced_transport::NetworkConditions;
 
 /// The packet loss in each direction, per mille.
-const LOST_PERMILLE: u16 = 50;
+const LOSS: f64 = 0.05;
 /// The quantization error of a moving node, in meters. A node at rest has none.
 const PRECISION_M: f64 = 1e-4;
 
@@ -106,7 +107,7 @@ fn streams_recover_from_packet_loss_and_no_confirmed_write_is_lost() -> Outcome 
     let session = GameSession::begin_dedicated("lossy")?;
     let relay = Relay::start(
         session.server().address(),
-        Network::losing(LOST_PERMILLE),
+        NetworkConditions::losing(LOSS),
         1,
     )?;
     let mut ann = session.join("ann", "things")?;

@@ -6,8 +6,10 @@ use synced_harness::{
     Outcome,
     game_session::{GameSession, open_players, wait_for_same_tree},
     player::{Player, all_run},
-    relay::{Network, Relay},
+    relay::Relay,
 };
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 const PLAY_SEC: u32 = 30;
 /// A busy machine slows down frames, which prolongs the run.
@@ -44,10 +46,7 @@ fn four_players_who_change_everything_at_random_see_the_same_tree() -> Outcome {
 #[test]
 fn high_latency_players_who_keep_rebuilding_the_tree_converge() -> Outcome {
     let session = GameSession::begin("many-builders")?;
-    let network = Network {
-        delay: Duration::from_millis(40),
-        ..Network::default()
-    };
+    let network = NetworkConditions::default().with_round_trip(Micros::from_millis(80));
     let names = ["ann", "ben", "cid"];
     let mut players = open_players(session.godot(), session.folder(), &names, "things")?;
     let mut relays = Vec::new();

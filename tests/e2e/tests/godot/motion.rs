@@ -1,13 +1,15 @@
 //! How motion reaches other players: teleports, angles, physics ticks, interpolation and pushes.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use synced_harness::{
     Outcome,
     game_session::GameSession,
     player::{Player, all_run},
-    relay::{Network, Relay},
+    relay::Relay,
 };
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 /// Typical headset settings, with which frames and physics ticks do not coincide.
 const HEADSET: &str = "Engine.max_fps = 72; player.get_tree().physics_interpolation = true";
@@ -285,10 +287,7 @@ world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0
 #[test]
 fn impulses_of_a_distant_player_move_bodies_for_everyone() -> Outcome {
     let session = GameSession::begin_dedicated("motion-pushes")?;
-    let distant = Network {
-        delay: Duration::from_millis(40),
-        ..Network::losing(0)
-    };
+    let distant = NetworkConditions::default().with_round_trip(Micros::from_millis(80));
     let relay = Relay::start(session.server().address(), distant, 1)?;
     let mut both = open_stage(
         &session,

@@ -1,17 +1,16 @@
 //! One script over `ENetMultiplayerPeer` and over `SyncedMultiplayerPeer` gives equal records.
 
-use std::{
-    net::{Ipv4Addr, SocketAddr},
-    time::Duration,
-};
+use std::net::{Ipv4Addr, SocketAddr};
 
 use synced_harness::{
     Failure, Outcome,
     game_session::{GameSession, open_players},
     player::Player,
     ports::free_udp_port,
-    relay::{Network, Relay},
+    relay::Relay,
 };
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 const NAMES: [&str; 3] = ["host", "ann", "ben"];
 const HOST: usize = 0;
@@ -128,7 +127,7 @@ fn play(
     server: SocketAddr,
     join: impl Fn(SocketAddr) -> String,
 ) -> Outcome<Vec<String>> {
-    let lossy = Network::losing(50).with_jitter(Duration::from_millis(20));
+    let lossy = NetworkConditions::losing(0.05).with_jitter(Micros::from_millis(20));
     let relays = [
         Relay::start(server, lossy, 1)?,
         Relay::start(server, lossy, 2)?,
@@ -219,7 +218,7 @@ fn play(
 
     // ENet does not repeat its goodbye, and few messages of fifty datagrams would arrive.
     for relay in &relays {
-        relay.set_network(Network::default());
+        relay.set_network(NetworkConditions::default());
     }
     run.say(HOST, "unreliable", Some(ANN), 50_000)?;
     run.run(BEN, "world.closes_in_signal = true")?;

@@ -4,13 +4,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, de::DeserializeOwned};
 use synced_harness::{
-    Outcome,
-    distribution::Distribution,
-    game_session::GameSession,
-    player::Player,
-    relay::{Network, Relay},
+    Outcome, distribution::Distribution, game_session::GameSession, player::Player, relay::Relay,
     stalls::Stalls,
 };
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 type Vector = [f64; 3];
 
@@ -129,7 +127,7 @@ fn playout_time_never_goes_back_and_the_delay_stays_within_bounds() -> Outcome {
 #[test]
 fn the_playout_delay_follows_jitter_up_and_down_without_jumps() -> Outcome {
     let session = GameSession::begin("jitter")?;
-    let relay = Relay::start(session.server().address(), Network::default(), 1)?;
+    let relay = Relay::start(session.server().address(), NetworkConditions::default(), 1)?;
     let mut ann = session.join("ann", "things")?;
     let mut ben = session.open("ben", "things")?;
     session.connect_by(relay.address(), &mut ben)?;
@@ -141,13 +139,14 @@ fn the_playout_delay_follows_jitter_up_and_down_without_jumps() -> Outcome {
 
     let stalls = Stalls::watch(STALL_MIN);
     record(&mut [&mut ben], 0)?;
-    relay.set_network(Network::losing(50).with_jitter(Duration::from_millis(JITTER_MSEC)));
+    relay
+        .set_network(NetworkConditions::losing(0.05).with_jitter(Micros::from_millis(JITTER_MSEC)));
     ben.until(&format!("{delay} > {calm} + 0.015"))?;
     // Wait until the delay is higher than a busy machine alone could cause. Otherwise it might not
     // drop again.
     ben.run("await seconds(5.0)")?;
     let rough: f64 = ben.get(delay)?;
-    relay.set_network(Network::default());
+    relay.set_network(NetworkConditions::default());
     ben.until(&format!("{delay} < {rough} - 0.01"))?;
 
     let shown: Vec<Shown> = recorded(&mut ben, "shown")?;

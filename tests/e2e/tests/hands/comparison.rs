@@ -7,8 +7,8 @@ use synced_harness::{
     Failure, Outcome,
     distribution::Distribution,
     hands::{Errors, HandsComparison, Measurement, Tuning},
-    relay::Network,
 };
+use synced_transport::NetworkConditions;
 
 const SECONDS: f64 = 200.0;
 const SETTLING: Duration = Duration::from_secs(4);
@@ -17,7 +17,7 @@ const ROUNDS: u32 = 2;
 /// burst of losses can determine the 99th percentile of one measurement.
 const MEASUREMENTS: usize = 3;
 /// The packet loss in each direction, per mille.
-const LOST_PERMILLE: u16 = 50;
+const LOSS: f64 = 0.05;
 /// How many times smaller the 99th percentile of errors must be with packet loss.
 const TIMES_CLOSER: f64 = 10.0;
 /// On a busy machine `MultiplayerSynchronizer` sends less, because it sends once per frame.
@@ -31,11 +31,11 @@ const FRAMES_PER_SECOND_MIN: f64 = 20.0;
 fn with_packet_loss_hands_are_ten_times_more_accurate_than_with_multiplayer_synchronizer() -> Outcome
 {
     let mut comparison = HandsComparison::begin("hands", &Tuning::THRIFTY, SECONDS, 1)?;
-    let good = comparison.measure(Network::default(), SETTLING, 1)?;
+    let good = comparison.measure(NetworkConditions::default(), SETTLING, 1)?;
     let mut all = vec![good];
     for index in 0..MEASUREMENTS {
         let settling = if index == 0 { SETTLING } else { Duration::ZERO };
-        all.push(comparison.measure(Network::losing(LOST_PERMILLE), settling, ROUNDS)?);
+        all.push(comparison.measure(NetworkConditions::losing(LOSS), settling, ROUNDS)?);
     }
     comparison.end()?;
     all.iter().for_each(|it| println!("{it:?}"));
@@ -78,7 +78,7 @@ fn assert_comparable(measurement: &Measurement) {
         built_in.errors.mean_mm > 0.05,
         "did its hands move? {measurement:?}"
     );
-    let is_lossy = measurement.network != Network::default();
+    let is_lossy = measurement.network != NetworkConditions::default();
     for traffic in [synced.sender, synced.receiver, built_in.traffic] {
         assert_eq!(
             traffic.up.lost + traffic.down.lost > 0,

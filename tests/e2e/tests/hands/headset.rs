@@ -14,14 +14,15 @@ use synced_harness::{
     },
     monado::{MonadoRuntime, start_onlooker},
     player::Player,
-    relay::{Network, Relay},
+    relay::Relay,
     server::SyncedServer,
 };
+use synced_transport::NetworkConditions;
 
 const SECONDS: f64 = 600.0;
 const SETTLING: Duration = Duration::from_secs(5);
 /// The packet loss in each direction, per mille.
-const LOST_PERMILLE: u16 = 50;
+const LOSS: f64 = 0.05;
 /// The runtime receives poses at 1 kHz and is sampled at 1 kHz, so a pose is up to 2 ms old, or 4
 /// mm at top speed. Any further error comes from the network and the machine.
 const MEAN_MM_MAX: f64 = 4.0;
@@ -33,7 +34,7 @@ fn a_headsets_hands_are_displayed_accurately_despite_packet_loss() -> Outcome {
     let folder = folder::fresh("hands-headset")?;
     let godot = Godot::find()?;
     let server = SyncedServer::start(&folder, &game_server())?;
-    let network = Network::losing(LOST_PERMILLE);
+    let network = NetworkConditions::losing(LOSS);
     let relays = [1, 2].map(|seed| Relay::start(server.address(), network, seed));
     let [ann_relay, ben_relay] = relays;
     let (ann_relay, ben_relay) = (ann_relay?, ben_relay?);

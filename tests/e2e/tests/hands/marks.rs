@@ -11,12 +11,12 @@ use synced_harness::{
     Failure, Outcome,
     hands::{GroundTruth, HANDS, HandsComparison, Tuning},
     player::Player,
-    relay::Network,
 };
+use synced_transport::NetworkConditions;
 
 const SECONDS: f64 = 40.0;
 /// The packet loss each way, per mille.
-const LOST_PERMILLE: u16 = 50;
+const LOSS: f64 = 0.05;
 const SETTLING: Duration = Duration::from_secs(3);
 /// How long after an event its samples are read. Players keep samples for two seconds.
 const LOOKED_AFTER_USEC: f64 = 700_000.0;
@@ -45,7 +45,7 @@ struct Mark {
 #[test]
 fn releases_and_hits_are_seen_exactly_despite_packet_loss() -> Outcome {
     let mut comparison = HandsComparison::begin("hands-marks", &Tuning::DEFAULT, SECONDS, 7)?;
-    comparison.set_network(Network::losing(LOST_PERMILLE));
+    comparison.set_network(NetworkConditions::losing(LOSS));
     thread::sleep(SETTLING);
     let truths = comparison.receiver().1.clone();
     let releases = marks(&truths, |truth| truth.motion().releases());

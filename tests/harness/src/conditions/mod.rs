@@ -6,18 +6,21 @@
 
 pub mod matrix;
 
-use std::{env, fmt, process::Command, str::FromStr, time::Duration};
+use std::{env, fmt, process::Command, str::FromStr};
 
-use crate::{Failure, Outcome, relay::Network};
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
+
+use crate::{Failure, Outcome};
 
 /// The environment variable with the conditions, as words separated by commas: `lag`, `72fps` (or
 /// another rate), `godot-physics`, `interpolation` and `hosted`.
 pub const CONDITIONS_VARIABLE: &str = "SYNCED_NODE_CONDITIONS";
 
 /// The round-trip time between a player and the server with `lag`.
-const ROUND_TRIP: Duration = Duration::from_millis(80);
+const ROUND_TRIP: Micros = Micros::from_millis(80);
 /// The packet loss in each direction with `lag`.
-const LOSS_PERMILLE: u16 = 20;
+const LOSS: f64 = 0.02;
 /// Godot reads additional feature tags from this variable. The players' projects override their
 /// physics settings for the tags `godot_physics` and `physics_interpolation`.
 const FEATURES_VARIABLE: &str = "GODOT_EDITOR_CUSTOM_FEATURES";
@@ -49,11 +52,9 @@ impl Conditions {
 
     /// The network between a player and the server; `None` for a direct connection.
     #[must_use]
-    pub fn network(self) -> Option<Network> {
-        self.has_lag.then(|| Network {
-            delay: ROUND_TRIP / 2,
-            ..Network::losing(LOSS_PERMILLE)
-        })
+    pub fn network(self) -> Option<NetworkConditions> {
+        self.has_lag
+            .then(|| NetworkConditions::losing(LOSS).with_round_trip(ROUND_TRIP))
     }
 
     /// Adds the engine's options to a Godot command that has no user arguments yet.

@@ -11,6 +11,7 @@ use std::{
 
 use glam::DVec3;
 use synced_testbed::motion::{LEFT_HOME, Motion, RIGHT_HOME, write_trace};
+use synced_transport::NetworkConditions;
 
 use super::{
     BuiltInResult, GroundTruth, HANDS, HandsFrame, Measurement, SyncedResult, Tuning, best_errors,
@@ -22,7 +23,7 @@ use crate::{
     godot::Godot,
     player::Player,
     ports::free_udp_port,
-    relay::{Network, Relay, Traffic},
+    relay::{Relay, Traffic},
     server::SyncedServer,
 };
 
@@ -68,7 +69,8 @@ impl HandsComparison {
         let server =
             SyncedServer::start(&folder, &game_server().set("segmentation_offload", false))?;
         let [sender, receiver, host, guest] = players(&godot, &folder)?;
-        let start_relay = |to: SocketAddr, seed: u64| Relay::start(to, Network::default(), seed);
+        let start_relay =
+            |to: SocketAddr, seed: u64| Relay::start(to, NetworkConditions::default(), seed);
         let sender = RelayedPlayer {
             player: sender,
             relay: start_relay(server.address(), seed)?,
@@ -109,7 +111,7 @@ impl HandsComparison {
     /// Fails if a player does not answer.
     pub fn measure(
         &mut self,
-        network: Network,
+        network: NetworkConditions,
         settling: Duration,
         rounds: u32,
     ) -> Outcome<Measurement> {
@@ -180,7 +182,7 @@ impl HandsComparison {
     }
 
     /// Changes the network conditions of all relays.
-    pub fn set_network(&self, network: Network) {
+    pub fn set_network(&self, network: NetworkConditions) {
         for relay in self.relays() {
             relay.set_network(network);
         }
@@ -191,7 +193,7 @@ impl HandsComparison {
     /// # Errors
     /// Fails if a process does not exit cleanly.
     pub fn end(mut self) -> Outcome {
-        self.set_network(Network::default());
+        self.set_network(NetworkConditions::default());
         self.guest.player.run("world.leave()")?;
         self.host.run("world.leave()")?;
         let Self {

@@ -1,8 +1,10 @@
 //! The result of one measurement under one network condition.
 
-use crate::relay::{Network, Traffic};
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 use super::{Errors, PAUSE_MSEC_MAX};
+use crate::relay::Traffic;
 
 /// The minimum acceptable frame rate. Players should render, and the built-in sender should send,
 /// at 60 Hz.
@@ -16,7 +18,7 @@ const CLOCK_OFF_MSEC_MAX: f64 = 0.2;
 #[derive(Debug, Clone, Copy)]
 pub struct Measurement {
     /// The network conditions.
-    pub network: Network,
+    pub network: NetworkConditions,
     /// The duration in seconds.
     pub seconds: f64,
     /// The result of `SyncedNode`.
@@ -75,7 +77,7 @@ impl Measurement {
         let frames_hz = self.built_in.frames as f64 / self.seconds;
         let is_skewed = self.synced.clock_off_msec.abs() > CLOCK_OFF_MSEC_MAX;
         self.pause_msec > PAUSE_MSEC_MAX
-            || (is_skewed && self.network.jitter.is_zero())
+            || (is_skewed && self.network.jitter == Micros::ZERO)
             || frames_hz < FRAMES_HZ_MIN
             || self.built_in_bandwidth().packets_per_second < FRAMES_HZ_MIN
     }

@@ -7,17 +7,18 @@ use std::{
     time::{Duration, Instant},
 };
 
+use synced_transport::NetworkConditions;
+
+use super::{Sharing, recording::Recording};
 use crate::{
     Failure, Outcome, folder,
     game_session::game_server,
     godot::Godot,
     player::{Player, all_run},
     ports::free_udp_port,
-    relay::{Network, Relay, Traffic},
+    relay::{Relay, Traffic},
     server::SyncedServer,
 };
-
-use super::{Sharing, recording::Recording};
 
 /// The project that the players run.
 const PROJECT: &str = "tests/godot/physics";
@@ -50,7 +51,7 @@ pub(super) struct Recorded {
 impl CratesSession {
     /// Starts the players under the given network conditions. The seed determines their actions and
     /// the packet loss.
-    pub(super) fn begin(sharing: Sharing, network: Network, seed: u64) -> Outcome<Self> {
+    pub(super) fn begin(sharing: Sharing, network: NetworkConditions, seed: u64) -> Outcome<Self> {
         let folder = folder::fresh(&format!("measure-physics-{}", sharing.scene()))?;
         let godot = Godot::find()?;
         let project = folder::repository().join(PROJECT);
@@ -167,7 +168,7 @@ impl CratesSession {
     pub(super) fn end(self) -> Outcome {
         self.relays
             .iter()
-            .for_each(|relay| relay.set_network(Network::default()));
+            .for_each(|relay| relay.set_network(NetworkConditions::default()));
         let Some(server) = self.server else {
             return self.players.into_iter().try_for_each(Player::kill);
         };
@@ -181,7 +182,7 @@ impl CratesSession {
 }
 
 fn add_relay(relays: &mut Vec<Relay>, to: SocketAddr, seed: u64) -> Outcome<SocketAddr> {
-    let relay = Relay::start(to, Network::default(), seed + relays.len() as u64)?;
+    let relay = Relay::start(to, NetworkConditions::default(), seed + relays.len() as u64)?;
     let address = relay.address();
     relays.push(relay);
     Ok(address)

@@ -3,15 +3,7 @@
 use std::time::Duration;
 
 use glam::DVec3;
-
-use crate::{
-    Outcome,
-    apply::frame_times::FrameTimes,
-    clock,
-    distribution::Distribution,
-    player::all_run,
-    relay::{Network, Traffic},
-};
+use synced_transport::NetworkConditions;
 
 use super::{
     Sharing,
@@ -20,6 +12,10 @@ use super::{
     falls::longest_stop_msec,
     recording::Recording,
     touches::{answers, jump_mm, jumps},
+};
+use crate::{
+    Outcome, apply::frame_times::FrameTimes, clock, distribution::Distribution, player::all_run,
+    relay::Traffic,
 };
 
 /// How long the crates are recorded after being thrown into the air, in seconds.
@@ -116,7 +112,7 @@ fn origin(transform: &[f64; 12]) -> DVec3 {
 /// Fails if a process does not start or the crates do not come to rest.
 pub fn measure(
     sharing: Sharing,
-    network: Network,
+    network: NetworkConditions,
     play: Duration,
     seed: u64,
 ) -> Outcome<PhysicsMeasurement> {

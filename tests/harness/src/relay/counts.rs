@@ -1,7 +1,5 @@
 //! Packet and byte counters of a relay.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-
 use crate::traffic::IP_UDP_HEADER_BYTES;
 
 /// The traffic that one side sent through a relay, including lost packets.
@@ -29,31 +27,44 @@ impl PacketCounts {
             largest_bytes: self.largest_bytes,
         }
     }
-}
 
-#[derive(Debug, Default)]
-pub(super) struct PacketCounters {
-    packets: AtomicU64,
-    bytes: AtomicU64,
-    lost: AtomicU64,
-    largest_bytes: AtomicU64,
-}
-
-impl PacketCounters {
-    pub(super) fn count(&self, payload_bytes: usize, is_lost: bool) {
+    pub(super) fn add(&mut self, payload_bytes: usize) {
         let bytes = payload_bytes as u64 + IP_UDP_HEADER_BYTES;
-        self.packets.fetch_add(1, Ordering::Relaxed);
-        self.bytes.fetch_add(bytes, Ordering::Relaxed);
-        self.lost.fetch_add(is_lost.into(), Ordering::Relaxed);
-        self.largest_bytes.fetch_max(bytes, Ordering::Relaxed);
+        self.packets += 1;
+        self.bytes += bytes;
+        self.largest_bytes = self.largest_bytes.max(bytes);
+    }
+}
+
+/// The traffic through a relay, by direction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Traffic {
+    /// Sent by the client.
+    pub up: PacketCounts,
+    /// Sent by the server.
+    pub down: PacketCounts,
+}
+
+impl Traffic {
+    /// The traffic since an earlier reading.
+    #[must_use]
+    pub const fn since(self, earlier: Self) -> Self {
+        Self {
+            up: self.up.since(earlier.up),
+            down: self.down.since(earlier.down),
+        }
     }
 
-    pub(super) fn read(&self) -> PacketCounts {
-        PacketCounts {
-            packets: self.packets.load(Ordering::Relaxed),
-            bytes: self.bytes.load(Ordering::Relaxed),
-            lost: self.lost.load(Ordering::Relaxed),
-            largest_bytes: self.largest_bytes.load(Ordering::Relaxed),
-        }
+    /// The number of packets in both directions.
+    #[must_use]
+    pub const fn packets(self) -> u64 {
+        self.up.packets + self.down.packets
+    }
+
+    /// The size of the largest UDP payload in either direction, in bytes.
+    #[must_use]
+    pub fn largest_payload_bytes(self) -> usize {
+        let largest = self.up.largest_bytes.max(self.down.largest_bytes);
+        largest.saturating_sub(IP_UDP_HEADER_BYTES) as usize
     }
 }

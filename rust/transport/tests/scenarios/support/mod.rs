@@ -5,7 +5,6 @@ pub(crate) mod cluster;
 pub(crate) mod disk;
 pub(crate) mod peer;
 pub(crate) mod raw;
-pub(crate) mod relay;
 #[path = "../../../src/testing.rs"]
 pub(crate) mod testing;
 
@@ -21,14 +20,15 @@ use std::{
 };
 
 use bytes::Bytes;
+use synced_harness::relay::Relay;
 use synced_protocol::{
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
     peer::{PeerEvent, PeerLogic, PeerOutput},
     time::Micros,
 };
 use synced_transport::{
-    ClientEndpoint, ClientEndpointConfig, ClientThread, DriverHandle, ServerAddress,
-    ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Waker,
+    ClientEndpoint, ClientEndpointConfig, ClientThread, DriverHandle, NetworkConditions,
+    ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Waker,
 };
 
 /// A test fails if it waits longer than this.
@@ -332,4 +332,9 @@ pub(crate) fn numbered(number: u32) -> Bytes {
     let mut frame = vec![0; length];
     frame[..4].copy_from_slice(&number.to_le_bytes());
     frame.into()
+}
+
+/// Starts a relay to `server` that loses and delays nothing at first.
+pub(crate) fn relay_to(server: SocketAddr) -> Relay {
+    Relay::start(server, NetworkConditions::default(), 1).unwrap()
 }

@@ -5,8 +5,9 @@ use std::time::Duration;
 use synced_harness::{
     Outcome,
     hands::{Bandwidth, Errors, HandsComparison, Measurement, Tuning, round},
-    relay::Network,
 };
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 use super::section::{Chapter, Section};
 use crate::report::{
@@ -49,7 +50,8 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         let mut comparison =
             HandsComparison::begin(&name, &tuning, span.as_secs_f64(), bench.seed())?;
         for &(loss, jitter) in networks {
-            let network = Network::losing(10 * loss).with_jitter(Duration::from_millis(jitter));
+            let network = NetworkConditions::losing(f64::from(loss) / 100.0)
+                .with_jitter(Micros::from_millis(jitter));
             for repetition in 1..=repetitions {
                 let settling = if repetition == 1 {
                     SETTLING

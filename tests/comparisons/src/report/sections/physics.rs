@@ -5,8 +5,9 @@ use std::time::Duration;
 use synced_harness::{
     Outcome,
     physics::{self, PhysicsMeasurement, Sharing},
-    relay::Network,
 };
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 use super::section::{Chapter, Section};
 use crate::report::{
@@ -43,10 +44,7 @@ is timed. Then a player who simulates falling crates hitches for 100 ms, and is 
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let (play, seed) = (Duration::from_secs(bench.by_length(10, 5, 3)), bench.seed());
-    let network = Network {
-        delay: Duration::from_millis(30),
-        ..Network::losing(50)
-    };
+    let network = NetworkConditions::losing(0.05).with_round_trip(Micros::from_millis(60));
     for sharing in [Sharing::SyncedNode, Sharing::MultiplayerSynchronizer] {
         bench.once(&RunSettings::new([("crates", 200)]), 1, || {
             Ok(values(&physics::measure(sharing, network, play, seed)?))

@@ -3,12 +3,9 @@
 use std::net::Ipv4Addr;
 
 use synced_harness::{
-    Failure, Outcome, folder,
-    godot::Godot,
-    player::Player,
-    ports::free_udp_port,
-    relay::{Network, Relay},
+    Failure, Outcome, folder, godot::Godot, player::Player, ports::free_udp_port, relay::Relay,
 };
+use synced_transport::NetworkConditions;
 
 use super::section::{Chapter, Section};
 use crate::report::{
@@ -78,7 +75,11 @@ impl Pair {
             Ok(player)
         };
         let (mut host, mut guest, port) = (open("host")?, open("guest")?, free_udp_port()?);
-        let relay = Relay::start((Ipv4Addr::LOCALHOST, port).into(), Network::default(), 0)?;
+        let relay = Relay::start(
+            (Ipv4Addr::LOCALHOST, port).into(),
+            NetworkConditions::default(),
+            0,
+        )?;
         let by = relay.address();
         let assign = "world.multiplayer.multiplayer_peer =";
         if name == OURS {

@@ -13,10 +13,12 @@ use synced_harness::{
     game_session::GameSession,
     meter::CpuTime,
     player::Player,
-    relay::{Network, Relay},
+    relay::Relay,
     setup,
     voice::{Recording, SoundServer},
 };
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 use super::section::{Chapter, Section};
 use crate::report::{
@@ -102,7 +104,11 @@ impl Studio {
 
     fn pair(&self) -> Outcome<Pair> {
         let (mut speaker, mut listener) = (self.open("speaker")?, self.open("listener")?);
-        let relay = Relay::start(self.session.server().address(), Network::default(), 1)?;
+        let relay = Relay::start(
+            self.session.server().address(),
+            NetworkConditions::default(),
+            1,
+        )?;
         self.session.connect_by(relay.address(), &mut speaker)?;
         self.session.connect(&mut listener)?;
         speaker.run("SyncedSession.voice_speakers_max = 0; world.add_voice()")?;
@@ -137,9 +143,9 @@ impl Studio {
         pair.speaker.run("world.voice().microphone_muted = false")?;
         let clean = self.record("clean", span)?;
         pair.relay
-            .set_network(Network::losing(50).with_jitter(Duration::from_millis(30)));
+            .set_network(NetworkConditions::losing(0.05).with_jitter(Micros::from_millis(30)));
         let lossy = self.record("lossy", span)?;
-        pair.relay.set_network(Network::default());
+        pair.relay.set_network(NetworkConditions::default());
 
         let mut values = Vec::new();
         let mut score = |subject, recording: Recording| -> Outcome<_> {

@@ -8,16 +8,16 @@ use synced_harness::{
     counter_workload::{CounterHistory, CounterWorkload},
     folder,
     process::Process,
-    relay::{Network, Relay},
+    relay::Relay,
     server::{self, ServerOptions, SyncedServer},
 };
 use synced_protocol::time::Micros;
-use synced_transport::clock;
+use synced_transport::{NetworkConditions, clock};
 
 use crate::report::ServerStats;
 
 /// The packet loss in each direction, per mille, for the last of the initial players.
-const LOST_PERMILLE: u16 = 20;
+const LOSS: f64 = 0.02;
 /// The write interval of the workload that measures the failover.
 const WRITE_INTERVAL: Duration = Duration::from_millis(4);
 
@@ -85,7 +85,7 @@ impl DemoServer {
     pub(crate) fn standalone(folder: &Path, (name, version): &Game, seed: u64) -> Outcome<Self> {
         let options = ServerOptions::new(name, version).set("mods", mods());
         let server = SyncedServer::start(folder, &options)?;
-        let bad_network = Relay::start(server.address(), Network::losing(LOST_PERMILLE), seed)?;
+        let bad_network = Relay::start(server.address(), NetworkConditions::losing(LOSS), seed)?;
         Ok(Self::Standalone {
             server,
             bad_network,
@@ -124,7 +124,7 @@ impl DemoServer {
         match self {
             Self::Standalone { .. } => format!(
                 ", the last one with {} % packet loss in each direction",
-                f64::from(LOST_PERMILLE) / 10.0
+                100.0 * LOSS
             ),
             Self::Cluster { .. } => ", and the leader is killed halfway through".to_owned(),
         }
