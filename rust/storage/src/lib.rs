@@ -15,8 +15,8 @@
 //! };
 //! use synced_storage::{Store, StoreIdentity};
 //!
-//! let folder = std::env::temp_dir().join(format!("synced-{}", std::process::id()));
-//! # let _ = std::fs::remove_dir_all(&folder);
+//! # let temporary = tempfile::tempdir().unwrap();
+//! # let folder = temporary.path().join("data");
 //! let identity = StoreIdentity {
 //!     cluster: "tables".to_owned(),
 //!     server: ServerId(1),
@@ -37,7 +37,6 @@
 //!     lifecycle: None,
 //! })?;
 //! opened.store.close()?;
-//! # std::fs::remove_dir_all(&folder).unwrap();
 //! # Ok::<(), synced_storage::StorageError>(())
 //! ```
 //!

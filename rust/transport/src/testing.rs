@@ -1,14 +1,6 @@
 //! Helpers for this crate's tests.
 
-use std::{
-    env, fs,
-    path::{Path, PathBuf},
-    process,
-    sync::{
-        atomic::{AtomicU32, Ordering},
-        mpsc,
-    },
-};
+use std::sync::mpsc;
 
 use synced_protocol::{
     link::{Event, Logic, Output},
@@ -44,28 +36,5 @@ impl Logic for EventRecorder {
 
     fn is_finished(&self) -> bool {
         false
-    }
-}
-
-/// A temporary folder, removed when dropped.
-pub(crate) struct TempDir(PathBuf);
-
-impl TempDir {
-    pub(crate) fn new() -> Self {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let count = COUNT.fetch_add(1, Ordering::Relaxed);
-        let path = env::temp_dir().join(format!("synced-transport-{}-{count}", process::id()));
-        fs::create_dir(&path).unwrap();
-        Self(path)
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for TempDir {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }

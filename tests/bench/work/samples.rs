@@ -1,9 +1,5 @@
 //! Samples of a moving hand, and the datagrams that carry them.
 
-#[allow(dead_code, reason = "one motion is enough")]
-#[path = "../../../rust/protocol/tests/trajectory/motion.rs"]
-mod motion;
-
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
@@ -11,6 +7,7 @@ use synced_protocol::{
     live::{Fit, LiveWriter, relay_header},
     time::Micros,
 };
+use synced_testbed::motion::{Curve, add_noise};
 
 use super::fixtures::EPOCH;
 
@@ -22,8 +19,8 @@ const START: Micros = Micros(EPOCH.0 - 1_000_000);
 /// Returns the samples, with sensor noise, of the batch sent at `sent_at`.
 pub(crate) fn hand(sent_at: Micros) -> Vec<InputFrame> {
     let begin = sent_at - Micros::from_millis(SAMPLES as u64);
-    let mut samples = motion::WAVE.samples(begin.since(START).as_secs_f64(), SAMPLES, begin);
-    motion::add_noise(&mut samples);
+    let mut samples = Curve::Wave.captured(begin.since(START).as_secs_f64(), SAMPLES, begin);
+    add_noise(&mut samples, 1);
     samples
 }
 

@@ -2,9 +2,11 @@
 
 use std::{
     env, fs, io,
-    os::unix::fs::symlink,
+    os::unix::fs::{PermissionsExt, symlink},
     path::{Path, PathBuf},
 };
+
+use tempfile::TempDir;
 
 use crate::{Failure, Outcome};
 
@@ -57,6 +59,19 @@ pub fn fresh(name: &str) -> Outcome<PathBuf> {
     }
     make(&folder)?;
     Ok(folder)
+}
+
+/// Creates a folder for Unix sockets, which only this user can enter. Its path is short, because
+/// socket paths have a length limit. The folder is removed when dropped.
+///
+/// # Errors
+/// Fails if the folder cannot be created.
+pub fn for_sockets() -> Outcome<TempDir> {
+    tempfile::Builder::new()
+        .prefix("synced-")
+        .permissions(fs::Permissions::from_mode(0o700))
+        .tempdir()
+        .map_err(Failure::of("cannot create a temporary folder"))
 }
 
 /// Creates a folder and its parents.

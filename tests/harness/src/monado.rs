@@ -1,14 +1,13 @@
 //! Runs the Monado OpenXR runtime without a headset, and starts players that use it.
 
 use std::{
-    env,
-    fs::{self, DirBuilder},
-    os::unix::fs::DirBuilderExt,
+    fs,
     path::{Path, PathBuf},
     process::Command,
-    sync::atomic::{AtomicU32, Ordering},
     time::Duration,
 };
+
+use tempfile::TempDir;
 
 use crate::{
     Failure, Outcome, display,
@@ -41,12 +40,11 @@ pub struct Monado {
     runtime: MonadoRuntime,
     /// The folder for the service's logs.
     folder: PathBuf,
-    /// The folder of the service's socket. The path is short because socket paths have a length
-    /// limit.
-    home: PathBuf,
     port: u16,
     starts: u32,
     service: Process,
+    /// The folder of the service's socket.
+    home: TempDir,
 }
 
 impl MonadoRuntime {
@@ -63,11 +61,11 @@ impl MonadoRuntime {
     /// # Errors
     /// Fails if the service does not start.
     pub fn start(&self, folder: &Path) -> Outcome<Monado> {
-        let home = fresh_home()?;
+        let home = folder::for_sockets()?;
         let mut failure = Failure::new("no port");
         for _ in 0..TRIES {
             let port = free_tcp_port()?;
-            match serve(&home, port, &folder.join("monado.log")) {
+            match serve(home.path(), port, &folder.join("monado.log")) {
                 Ok(service) => {
                     return Ok(Monado {
                         runtime: self.clone(),
@@ -104,7 +102,7 @@ impl Monado {
         let wrapper = folder::repository().join("scripts/with-display");
         let project = folder::repository().join(PROJECT);
         let mut command = godot.with_headset(Some(&wrapper), &project, &folder.join(name))?;
-        command.env("XDG_RUNTIME_DIR", &self.home).env(
+        command.env("XDG_RUNTIME_DIR", self.home.path()).env(
             "XR_RUNTIME_JSON",
             self.runtime.folder.join("openxr_runtime.json"),
         );
@@ -127,15 +125,8 @@ impl Monado {
         self.service.kill()?;
         self.starts += 1;
         let log = self.folder.join(format!("monado-{}.log", self.starts));
-        self.service = serve(&self.home, self.port, &log)?;
+        self.service = serve(self.home.path(), self.port, &log)?;
         Ok(())
-    }
-}
-
-impl Drop for Monado {
-    fn drop(&mut self) {
-        let _ = self.service.kill();
-        let _ = fs::remove_dir_all(&self.home);
     }
 }
 
@@ -162,13 +153,4 @@ fn serve(home: &Path, port: u16, log: &Path) -> Outcome<Process> {
     } else {
         Err(service.failure(&format!("{PORT_TAKEN} {port}")))
     }
-}
-
-fn fresh_home() -> Outcome<PathBuf> {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let count = COUNT.fetch_add(1, Ordering::Relaxed);
-    let home = env::temp_dir().join(format!("synced-node-xr.{}.{count}", std::process::id()));
-    let made = DirBuilder::new().mode(0o700).create(&home);
-    made.map_err(Failure::of(format!("cannot create {}", home.display())))?;
-    Ok(home)
 }

@@ -64,6 +64,14 @@ impl Random {
         from.get(self.index(from.len()))
     }
 
+    /// A copy of an item of a list.
+    ///
+    /// # Panics
+    /// Panics if the list is empty.
+    pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {
+        from[self.index(from.len())]
+    }
+
     /// Returns `true` with this probability.
     pub fn chance(&mut self, probability: f64) -> bool {
         probability > 0.0 && self.unit() < probability

@@ -2,11 +2,14 @@
 
 use synced_client::playout::{Trajectory, fit_velocity};
 use synced_protocol::{input::Precision, time::Micros};
-use synced_testbed::NetworkConditions;
+use synced_testbed::{
+    NetworkConditions,
+    motion::{Curve, START, THROW_RELEASE},
+};
 
 use crate::{
     common::{ms, network::EPOCH_OFFSET},
-    motion::{Motion, START, THROW_RELEASE_S, at_ms},
+    measures::at_ms,
     tracked_hand::{ANN, BOB, TrackedHand, bursts_of_two, path},
 };
 
@@ -19,7 +22,7 @@ fn bursts_of_two_lost_datagrams_in_either_direction_lose_no_sample() {
         } else {
             scene.net.set_filter_down(bursts_of_two());
         }
-        scene.play(Motion::Circle, Micros::from_secs(4));
+        scene.play(Curve::Orbit, Micros::from_secs(4));
         assert_eq!(scene.received(), 4_000);
     }
 }
@@ -29,7 +32,7 @@ fn a_thinned_trajectory_keeps_its_precision_with_bursts_of_two_losses() {
     // Thinning and quantization may each cause the maximum error.
     let max = Precision::Fine.position_error_m_max() * 2.2;
     let most_angle = Precision::Fine.orientation_error_rad_max() * 2.2;
-    for motion in [Motion::Circle, Motion::Throw, Motion::Drum] {
+    for motion in [Curve::Orbit, Curve::Throw, Curve::Drum] {
         for pace in [4, 10] {
             let mut scene = TrackedHand::new_at(path(0, 0), 1, true, ms(pace));
             scene.net.set_filter(bursts_of_two());
@@ -45,7 +48,7 @@ fn a_thinned_trajectory_keeps_its_precision_with_bursts_of_two_losses() {
 
 /// Returns the 99th percentile of the errors, in millimeters and degrees, and the largest jump in
 /// millimeters that the hand's own motion does not explain.
-fn errors(motion: Motion, path: NetworkConditions) -> (f32, f32, f32) {
+fn errors(motion: Curve, path: NetworkConditions) -> (f32, f32, f32) {
     let mut scene = TrackedHand::new(path, 7, true);
     scene.play(motion, Micros::from_secs(6));
     let (metres, radians) = scene.screen.p99();
@@ -55,7 +58,7 @@ fn errors(motion: Motion, path: NetworkConditions) -> (f32, f32, f32) {
 
 #[test]
 fn without_jitter_the_error_is_below_0_15_mm_at_any_loss() {
-    for motion in [Motion::Circle, Motion::Throw, Motion::Drum] {
+    for motion in [Curve::Orbit, Curve::Throw, Curve::Drum] {
         let (calm, calm_angle, _) = errors(motion, path(0, 0));
         assert!(calm < 0.15, "{motion:?}: {calm} mm");
         assert!(calm_angle < 0.05, "{motion:?}: {calm_angle} degrees");
@@ -69,7 +72,7 @@ fn without_jitter_the_error_is_below_0_15_mm_at_any_loss() {
 
 #[test]
 fn with_20_ms_of_jitter_the_error_is_below_the_distance_moved_in_1_ms() {
-    for motion in [Motion::Circle, Motion::Throw, Motion::Drum] {
+    for motion in [Curve::Orbit, Curve::Throw, Curve::Drum] {
         for loss_percent in [0, 5, 10] {
             let (millimetres, degrees, leap) = errors(motion, path(loss_percent, 20));
             let max = motion.speed_max();
@@ -83,7 +86,7 @@ fn with_20_ms_of_jitter_the_error_is_below_the_distance_moved_in_1_ms() {
 #[test]
 fn with_5_percent_loss_in_each_direction_one_in_300_samples_is_missing() {
     let mut scene = TrackedHand::new(path(5, 0), 3, false);
-    scene.play(Motion::Circle, Micros::from_secs(6));
+    scene.play(Curve::Orbit, Micros::from_secs(6));
     assert!(scene.received() >= 5_980, "{}", scene.received());
     let stats = &scene.net.client(ANN).game.stats.live;
     assert!(stats.redundancy <= 3, "{stats:?}");
@@ -96,7 +99,7 @@ fn with_5_percent_loss_in_each_direction_one_in_300_samples_is_missing() {
 fn the_playout_delay_follows_the_jitter_of_the_network() {
     let delay_after = |scene: &mut TrackedHand, jitter_ms, span| {
         scene.net.client_conditions_mut().jitter = ms(jitter_ms);
-        scene.play(Motion::Circle, span);
+        scene.play(Curve::Orbit, span);
         let stats = &scene.net.client(BOB).game.stats.live;
         Micros(stats.playout_delay_us_max)
     };
@@ -112,7 +115,7 @@ fn the_playout_delay_follows_the_jitter_of_the_network() {
 
 /// Plays a motion over two links with 5% loss each. Returns the end of the receiver's trajectory,
 /// and a conversion from session time to motion time.
-fn seen_by_another(motion: Motion, span: Micros) -> (Trajectory, impl Fn(Micros) -> Micros) {
+fn seen_by_another(motion: Curve, span: Micros) -> (Trajectory, impl Fn(Micros) -> Micros) {
     let mut scene = TrackedHand::new(path(5, 0), 11, true);
     let begun = scene.net.now();
     scene.play(motion, span);
@@ -127,13 +130,13 @@ fn seen_by_another(motion: Motion, span: Micros) -> (Trajectory, impl Fn(Micros)
 
 #[test]
 fn another_player_sees_the_velocity_of_a_throw_within_two_percent() {
-    let (trajectory, in_motion) = seen_by_another(Motion::Throw, ms(2_400));
-    let release = ms(2_000) + Micros((f64::from(THROW_RELEASE_S) * 1e6) as u64);
+    let (trajectory, in_motion) = seen_by_another(Curve::Throw, ms(2_400));
+    let release = ms(2_000) + THROW_RELEASE;
     let mut all = trajectory.range(Micros::ZERO, Micros(u64::MAX));
     let newest = all
         .rfind(|frame| in_motion(frame.sampled_at) <= START + release)
         .unwrap();
-    let truth = Motion::Throw.at(in_motion(newest.sampled_at));
+    let truth = Curve::Throw.at(in_motion(newest.sampled_at));
     assert!(truth.linear_velocity.length() > 4.9);
     let window = ms(50);
     let before = trajectory.range(newest.sampled_at - window, newest.sampled_at);
@@ -149,7 +152,7 @@ fn another_player_sees_the_velocity_of_a_throw_within_two_percent() {
 
 #[test]
 fn another_player_sees_a_drum_hit_within_two_milliseconds() {
-    let (trajectory, in_motion) = seen_by_another(Motion::Drum, ms(2_400));
+    let (trajectory, in_motion) = seen_by_another(Curve::Drum, ms(2_400));
     let newest = trajectory.newest().unwrap().sampled_at;
     let height = |at: Micros| trajectory.sample_at(at).unwrap().position.y;
     // The hits are 100 ms after each quarter of a second.

@@ -6,7 +6,7 @@
 mod common;
 
 mod end_to_end;
-mod motion;
+mod measures;
 mod pose_smoother;
 mod tracked_hand;
 mod trajectory;

@@ -4,17 +4,13 @@ use glam::Vec3;
 use proptest::prelude::*;
 use synced_client::playout::{PoseSmoother, SMOOTHED_M_MAX, SMOOTHING, Trajectory};
 use synced_protocol::{id::mix, input::InputFrame, time::Micros};
+use synced_testbed::motion::{Curve, START};
 
-use crate::motion::{MOTIONS, Motion, START, angle_between, at_ms};
+use crate::measures::{angle_between, at_ms};
 
 /// Returns the arrivals of a motion's samples. Batches of four are sent every 4 ms, with up to
 /// `jitter_ms` of jitter, and some are lost.
-fn arrivals(
-    motion: Motion,
-    jitter_ms: u64,
-    loss_percent: u64,
-    seed: u64,
-) -> Vec<(u64, InputFrame)> {
+fn arrivals(motion: Curve, jitter_ms: u64, loss_percent: u64, seed: u64) -> Vec<(u64, InputFrame)> {
     let random = |index: u64| mix(seed.wrapping_mul(1_000_003).wrapping_add(index));
     let mut arrivals = Vec::new();
     for batch in 0..250_u64 {
@@ -33,7 +29,7 @@ fn arrivals(
 
 /// Shows a motion frame by frame; returns each pair of consecutive frames.
 fn shown(
-    motion: Motion,
+    motion: Curve,
     path: (u64, u64, u64),
     frame_us: u64,
     delay_us: u64,
@@ -64,7 +60,7 @@ proptest! {
         motion in 0..4_usize, jitter_ms in 0..30_u64, loss_percent in 0..40_u64, seed: u64,
         frame_us in 1_000..20_000_u64, delay_us in 0..30_000_u64,
     ) {
-        let motion = MOTIONS[motion];
+        let motion = Curve::LIVELY[motion];
         for [before, after] in shown(motion, (jitter_ms, loss_percent, seed), frame_us, delay_us) {
             let seconds = frame_us as f32 * 1e-6;
             // The extrapolation error is at most 35 ms of motion at full speed. Each frame corrects
@@ -79,8 +75,8 @@ proptest! {
 
 #[test]
 fn samples_that_arrive_in_time_are_shown_unchanged() {
-    for [_, frame] in shown(Motion::Circle, (0, 0, 1), 11_111, 12_000) {
-        let truth = Motion::Circle.at(frame.sampled_at);
+    for [_, frame] in shown(Curve::Orbit, (0, 0, 1), 11_111, 12_000) {
+        let truth = Curve::Orbit.at(frame.sampled_at);
         assert!(frame.position.distance(truth.position) < 1e-6);
         assert!(angle_between(frame.orientation, truth.orientation) < 1e-5);
     }
@@ -95,7 +91,7 @@ struct StalledHand {
 impl StalledHand {
     fn new() -> Self {
         let mut trajectory = Trajectory::new();
-        for frame in Motion::Circle.samples(START, at_ms(100), Micros::from_millis(1)) {
+        for frame in Curve::Orbit.samples(START, at_ms(100), Micros::from_millis(1)) {
             trajectory.insert(frame);
         }
         let mut smoother = PoseSmoother::new();
@@ -114,7 +110,7 @@ impl StalledHand {
 }
 
 fn elsewhere(ms: u64, metres: f32, is_jump: bool) -> InputFrame {
-    let truth = Motion::Circle.at(at_ms(ms));
+    let truth = Curve::Orbit.at(at_ms(ms));
     InputFrame {
         position: truth.position + Vec3::Y * metres,
         is_jump,

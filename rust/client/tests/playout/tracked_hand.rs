@@ -6,14 +6,17 @@ use synced_client::{
     playout::{DelaySlew, PoseSmoother, Trajectory},
 };
 use synced_protocol::{id::NodeId, input::InputFrame, mutation::Mutation, time::Micros};
-use synced_testbed::NetworkConditions;
+use synced_testbed::{
+    NetworkConditions,
+    motion::{Curve, START},
+};
 
 use crate::{
     common::{
         cup, game, is_live, ms,
         network::{EPOCH_OFFSET, Filter, Network},
     },
-    motion::{Motion, START, angle_between},
+    measures::angle_between,
 };
 
 pub(crate) const ANN: usize = 0;
@@ -75,7 +78,7 @@ impl TrackedHand {
     }
 
     /// Moves and displays the hand. Errors in the first second are ignored.
-    pub(crate) fn play(&mut self, motion: Motion, span: Micros) {
+    pub(crate) fn play(&mut self, motion: Curve, span: Micros) {
         let begun = self.net.now();
         let mut frame_at = begun;
         for index in 1..=span.0 / 1_000 {
@@ -95,7 +98,7 @@ impl TrackedHand {
         self.net.run_for(Micros::from_secs(1));
     }
 
-    fn show(&mut self, motion: Motion, begun: Micros) {
+    fn show(&mut self, motion: Curve, begun: Micros) {
         let local = self.net.client_time(BOB);
         let game = &mut self.net.client_mut(BOB).game;
         let session = local.shifted(game.clock.offset_us);
@@ -136,7 +139,7 @@ impl Screen {
     fn show(
         &mut self,
         session: Micros,
-        motion: Motion,
+        motion: Curve,
         counts: bool,
         truth_at: impl Fn(Micros) -> InputFrame,
     ) {

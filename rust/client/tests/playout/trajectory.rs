@@ -9,8 +9,9 @@ use synced_protocol::{
     input::{Controls, InputFrame},
     time::Micros,
 };
+use synced_testbed::motion::{Curve, START};
 
-use crate::motion::{MOTIONS, Motion, START, angle_between, at_ms};
+use crate::measures::{angle_between, at_ms};
 
 fn thrown(ms: u64) -> InputFrame {
     InputFrame {
@@ -19,7 +20,7 @@ fn thrown(ms: u64) -> InputFrame {
             trigger: ms as f32 / 1e4,
             ..Controls::default()
         },
-        ..Motion::Ballistic.at(at_ms(ms))
+        ..Curve::Ballistic.at(at_ms(ms))
     }
 }
 
@@ -60,13 +61,13 @@ fn a_throw_is_interpolated_to_a_tenth_of_a_millimetre_over_90_ms() {
 fn a_drum_hit_is_interpolated_to_a_centimetre_at_100_hz_and_0_4_mm_at_1_khz() {
     let worst = |interval| {
         let mut trajectory = Trajectory::new();
-        for frame in Motion::Drum.samples(START, at_ms(500), interval) {
+        for frame in Curve::Drum.samples(START, at_ms(500), interval) {
             trajectory.insert(frame);
         }
         let errors = (0..5_000).map(|index| {
             let at = START + Micros(index * 100);
             let shown = trajectory.sample_at(at).unwrap();
-            shown.position.distance(Motion::Drum.at(at).position)
+            shown.position.distance(Curve::Drum.at(at).position)
         });
         errors.fold(0.0, f32::max)
     };
@@ -222,7 +223,7 @@ proptest! {
 
     #[test]
     fn a_trajectory_is_continuous_between_samples(motion in 0..4_usize, interval_ms in 1..40_u64, from_ms in 0..500_u64) {
-        let motion = MOTIONS[motion];
+        let motion = Curve::LIVELY[motion];
         let mut trajectory = Trajectory::new();
         for frame in motion.samples(START, at_ms(700), Micros::from_millis(interval_ms)) {
             trajectory.insert(frame);

@@ -6,25 +6,21 @@ use synced_protocol::{
     input::{InputFrame, Precision, decode_batch, encode_batch},
     time::Micros,
 };
+use synced_testbed::motion::{Curve, START, THROW_RELEASE, add_noise};
 
-use crate::motion::{Motion, START, THROW_RELEASE_S, at_ms, noise};
+use crate::measures::at_ms;
 
 const WINDOW: Micros = Micros::from_millis(50);
-const POSITION_NOISE_M: f32 = 3e-4;
-const ORIENTATION_NOISE_RAD: f32 = 1.7e-3;
 
 fn release() -> Micros {
-    START + Micros((f64::from(THROW_RELEASE_S) * 1e6) as u64)
+    START + THROW_RELEASE
 }
 
 /// A throw at 1 kHz up to its release, with sensor noise and without velocities.
 fn noisy_throw(seed: u64) -> Vec<InputFrame> {
-    let mut frames = Motion::Throw.samples(START, release(), Micros::from_millis(1));
-    for (index, frame) in frames.iter_mut().enumerate() {
-        let seed = seed * 10_000 + index as u64;
-        frame.position += noise(seed) * POSITION_NOISE_M;
-        let rotation = noise(seed + 5_000) * ORIENTATION_NOISE_RAD;
-        frame.orientation = Quat::from_scaled_axis(rotation) * frame.orientation;
+    let mut frames = Curve::Throw.samples(START, release(), Micros::from_millis(1));
+    add_noise(&mut frames, seed);
+    for frame in &mut frames {
         frame.linear_velocity = Vec3::NAN;
         frame.angular_velocity = Vec3::NAN;
     }
@@ -40,7 +36,7 @@ fn p99(error: impl Fn(u64) -> f32) -> f32 {
 
 #[test]
 fn the_velocity_of_a_throw_is_fitted_within_two_percent_despite_noise() {
-    let truth = Motion::Throw.at(release());
+    let truth = Curve::Throw.at(release());
     let found = |seed| fit_velocity(&noisy_throw(seed), WINDOW).unwrap();
     let linear = p99(|seed| found(seed).linear.distance(truth.linear_velocity));
     let angular = p99(|seed| found(seed).angular.distance(truth.angular_velocity));
@@ -55,7 +51,7 @@ fn the_velocity_of_a_throw_is_fitted_within_two_percent_despite_noise() {
 #[test]
 fn without_noise_the_error_is_half_a_percent_at_any_sample_rate() {
     for interval in [1, 4, 8].map(Micros::from_millis) {
-        let frames = Motion::Throw.samples(START, at_ms(600), interval);
+        let frames = Curve::Throw.samples(START, at_ms(600), interval);
         for end in (60_000 / interval.0) as usize..frames.len() {
             let found = fit_velocity(&frames[..=end], WINDOW).unwrap();
             let truth = frames[end];
@@ -69,9 +65,9 @@ fn without_noise_the_error_is_half_a_percent_at_any_sample_rate() {
 
 #[test]
 fn samples_before_the_window_or_before_a_jump_are_ignored() {
-    let truth = Motion::Circle.at(at_ms(200));
+    let truth = Curve::Orbit.at(at_ms(200));
     let far = |frame: &mut InputFrame| frame.position += Vec3::X * 100.0;
-    let mut frames = Motion::Circle.samples(START, at_ms(200), Micros::from_millis(1));
+    let mut frames = Curve::Orbit.samples(START, at_ms(200), Micros::from_millis(1));
     frames[..150].iter_mut().for_each(far);
     let found = fit_velocity(&frames, WINDOW).unwrap();
     assert!(found.linear.distance(truth.linear_velocity) < 0.01);
@@ -83,7 +79,7 @@ fn samples_before_the_window_or_before_a_jump_are_ignored() {
 
 #[test]
 fn the_fit_uses_a_lower_degree_for_few_samples_and_the_velocity_of_a_single_one() {
-    let frames = Motion::Ballistic.samples(START, at_ms(40), Micros::from_millis(10));
+    let frames = Curve::Ballistic.samples(START, at_ms(40), Micros::from_millis(10));
     let truth = frames[4].linear_velocity;
     for count in 2..=5 {
         let found = fit_velocity(&frames[5 - count..], WINDOW).unwrap();
@@ -106,7 +102,7 @@ fn a_range_of_a_trajectory_can_be_fitted_directly() {
 }
 
 /// A motion's samples as another player receives them: one per batch, quantized.
-fn quantised(motion: Motion, until: Micros, interval: Micros) -> Vec<InputFrame> {
+fn quantised(motion: Curve, until: Micros, interval: Micros) -> Vec<InputFrame> {
     let all = motion.samples(until - Micros::from_millis(60), until, interval);
     let mut received = Vec::new();
     for frame in all {
@@ -121,8 +117,8 @@ fn quantised(motion: Motion, until: Micros, interval: Micros) -> Vec<InputFrame>
 fn thinned_and_quantised_samples_give_the_velocity_within_two_percent() {
     for interval in [4, 10, 20].map(Micros::from_millis) {
         for ms in 100..1_000 {
-            let truth = Motion::Throw.at(at_ms(ms));
-            let frames = quantised(Motion::Throw, at_ms(ms), interval);
+            let truth = Curve::Throw.at(at_ms(ms));
+            let frames = quantised(Curve::Throw, at_ms(ms), interval);
             let found = fit_velocity(&frames, WINDOW).unwrap();
             let off = found.linear.distance(truth.linear_velocity);
             assert!(off < 0.02 * 5.0, "{off} m/s every {interval:?}");

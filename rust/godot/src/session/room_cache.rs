@@ -253,8 +253,8 @@ mod tests {
     #[test]
     fn concurrent_writers_leave_whole_files_and_the_least_recently_used_go_first() -> io::Result<()>
     {
-        let folder = std::env::temp_dir().join(format!("synced-room-cache-{}", std::process::id()));
-        fs::create_dir_all(&folder)?;
+        let temporary = tempfile::tempdir()?;
+        let folder = temporary.path().to_owned();
         let shared = &folder.join("shared.room");
         let write = |byte: u8| {
             (0..50).all(|_| {

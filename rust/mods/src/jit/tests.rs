@@ -1,6 +1,6 @@
 //! Random programs behave identically when interpreted and when JIT-compiled.
 
-use synced_protocol::id::mix;
+use synced_testbed::{Purpose, Random};
 
 use super::CompiledProgram;
 use crate::{
@@ -26,37 +26,29 @@ const VARIABLES_END: usize = VARIABLES + 3 * 4096;
 /// `ret`, at the end of each program.
 const RETURN: u32 = 0x0000_8067;
 
-/// A deterministic random number generator.
-struct Random(u64);
+/// Generates instructions and the values of registers.
+struct Generator(Random);
 
-impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = mix(self.0.wrapping_add(1));
-        self.0
-    }
-
-    fn below(&mut self, end: u64) -> u64 {
-        (self.next() >> 8) % end
-    }
-
-    fn of<T: Copy>(&mut self, choices: &[T]) -> T {
-        choices[self.below(choices.len() as u64) as usize]
+impl Generator {
+    const fn new(seed: u64) -> Self {
+        Self(Random::new(seed, Purpose::Logic))
     }
 
     /// Excludes registers 8 to 15, which hold addresses.
     fn destination(&mut self) -> u32 {
-        self.of(&[0, 1, 3, 4, 5, 6, 7, 16, 17, 18, 19, 20, 21, 22, 23, 24])
+        self.0
+            .pick(&[0, 1, 3, 4, 5, 6, 7, 16, 17, 18, 19, 20, 21, 22, 23, 24])
     }
 
     fn source(&mut self) -> u32 {
-        self.below(32) as u32
+        self.0.below(32) as u32
     }
 
     fn base(&mut self) -> u32 {
-        if self.below(30) == 0 {
+        if self.0.below(30) == 0 {
             self.source()
         } else {
-            8 + self.below(8) as u32
+            8 + self.0.below(8) as u32
         }
     }
 
@@ -68,7 +60,7 @@ impl Random {
             let first = Instruction::decode(low, high);
             let continues =
                 continues(&first) && (first.bytes == 4 || continues(&Instruction::decode(high, 0)));
-            if continues || self.below(200) == 0 {
+            if continues || self.0.below(200) == 0 {
                 return word;
             }
         }
@@ -77,12 +69,12 @@ impl Random {
     /// An instruction of a common kind, with random operands.
     fn word(&mut self) -> u32 {
         let (destination, first, second) = (self.destination(), self.source(), self.source());
-        let function = self.below(8) as u32;
-        let number = (self.next() as u32) << 20;
+        let function = self.0.below(8) as u32;
+        let number = (self.0.next_u64() as u32) << 20;
         let operands = second << 20 | first << 15 | function << 12 | destination << 7;
-        match self.below(16) {
-            0..=2 => operands | self.of(&[0, 1, 0x20, 1]) << 25 | 0x33,
-            3 | 4 => operands | self.of(&[0, 1, 0x20, 1]) << 25 | 0x3b,
+        match self.0.below(16) {
+            0..=2 => operands | self.0.pick(&[0, 1, 0x20, 1]) << 25 | 0x33,
+            3 | 4 => operands | self.0.pick(&[0, 1, 0x20, 1]) << 25 | 0x3b,
             5 => number | first << 15 | function << 12 | destination << 7 | 0x13,
             6 => number & 0x41f << 20 | first << 15 | function << 12 | destination << 7 | 0x1b,
             7 | 8 => {
@@ -90,13 +82,13 @@ impl Random {
                 number | self.base() << 15 | function << 12 | destination << 7 | 0x03
             }
             9 | 10 => {
-                let (number, kind) = (self.small(), self.below(4) as u32);
+                let (number, kind) = (self.small(), self.0.below(4) as u32);
                 let (high, low) = (number >> 5 & 0x7f, number & 0x1f);
                 high << 25 | second << 20 | self.base() << 15 | kind << 12 | low << 7 | 0x23
             }
             11 | 12 => {
                 // A branch of up to 60 bytes forwards or backwards.
-                let offset = (self.below(60) as u32 & !1).wrapping_sub(24);
+                let offset = (self.0.below(60) as u32 & !1).wrapping_sub(24);
                 (offset >> 12 & 1) << 31
                     | (offset >> 5 & 0x3f) << 25
                     | second << 20
@@ -112,24 +104,24 @@ impl Random {
     }
 
     fn small(&mut self) -> u32 {
-        let usual = self.of(&[0, 4, 8, 8, 16, 24, 0xff8]);
-        let unusual = self.of(&[1, 2, 0xfff, 0x7f8]);
-        self.of(&[usual, usual, usual, unusual])
+        let usual = self.0.pick(&[0, 4, 8, 8, 16, 24, 0xff8]);
+        let unusual = self.0.pick(&[1, 2, 0xfff, 0x7f8]);
+        self.0.pick(&[usual, usual, usual, unusual])
     }
 
     fn compressed(&mut self) -> u32 {
-        let bits = self.next() as u32 & 0xffff;
+        let bits = self.0.next_u64() as u32 & 0xffff;
         if bits & 3 == 3 { bits & !2 } else { bits }
     }
 
     /// A less common instruction: a call, a jump, `auipc`, an atomic, a host call or a random word.
     fn uncommon(&mut self) -> u32 {
         let (base, destination) = (self.base(), self.destination());
-        match self.below(8) {
+        match self.0.below(8) {
             0 => 0x73,
             1 | 2 => {
-                let function = self.below(32) as u32;
-                let size = 2 + self.below(2) as u32;
+                let function = self.0.below(32) as u32;
+                let size = 2 + self.0.below(2) as u32;
                 function << 27
                     | self.source() << 20
                     | base << 15
@@ -140,23 +132,23 @@ impl Random {
             3 => destination << 7 | 0x17,
             4 | 5 => {
                 // A forward jump of up to 62 bytes, with or without a link.
-                let offset = self.below(32) as u32;
-                offset << 21 | self.of(&[0, 1, 1]) << 7 | 0x6f
+                let offset = self.0.below(32) as u32;
+                offset << 21 | self.0.pick(&[0, 1, 1]) << 7 | 0x6f
             }
             // A jump to the address left by the last call or `auipc`.
             6 => {
-                let offset = self.of(&[0, 0, 0, 24]);
-                let (link, base) = (self.of(&[0, 1]), self.of(&[1, 1, destination]));
+                let offset = self.0.pick(&[0, 0, 0, 24]);
+                let (link, base) = (self.0.pick(&[0, 1]), self.0.pick(&[1, 1, destination]));
                 offset << 20 | base << 15 | link << 7 | 0x67
             }
-            _ => self.next() as u32,
+            _ => self.0.next_u64() as u32,
         }
     }
 
     /// A register value: an address near the end of a segment, an edge case, or a random number.
     fn value(&mut self) -> u64 {
-        match self.below(3) {
-            0 => self.of(&[
+        match self.0.below(3) {
+            0 => self.0.pick(&[
                 0,
                 1,
                 u64::MAX,
@@ -166,14 +158,14 @@ impl Random {
                 1 << 31,
                 u64::MAX << 31,
             ]),
-            1 => self.next() >> self.below(64),
+            1 => self.0.next_u64() >> self.0.below(64),
             _ => self.address(),
         }
     }
 
     fn address(&mut self) -> u64 {
-        let near = if self.below(20) > 0 {
-            self.of(&[
+        let near = if self.0.below(20) > 0 {
+            self.0.pick(&[
                 STACK_ADDRESSES.end - 4096,
                 STACK_ADDRESSES.end - 64,
                 VARIABLES + 64,
@@ -182,9 +174,10 @@ impl Random {
                 MESSAGE_ADDRESSES.start + 64,
             ])
         } else {
-            self.of(&[VARIABLES_END - 16, CONSTANTS + 32, MEMORY_BYTES])
+            self.0
+                .pick(&[VARIABLES_END - 16, CONSTANTS + 32, MEMORY_BYTES])
         };
-        let offset = self.of(&[0, 0, 0, 8, 16, 4, 1, 7]);
+        let offset = self.0.pick(&[0, 0, 0, 8, 16, 4, 1, 7]);
         near as u64 - offset
     }
 }
@@ -245,9 +238,9 @@ struct Program {
 
 impl Program {
     fn new(seed: u64) -> Self {
-        let mut random = Random(seed << 20);
+        let mut generator = Generator::new(seed << 20);
         let mut bytes: Vec<u8> = (0..INSTRUCTIONS)
-            .flat_map(|_| random.instruction().to_le_bytes())
+            .flat_map(|_| generator.instruction().to_le_bytes())
             .collect();
         bytes.extend([RETURN; 2].iter().flat_map(|word| word.to_le_bytes()));
         let part = |start: usize, end, is_writable| MemoryPart {
@@ -270,9 +263,9 @@ impl Program {
         self.memory.reset();
         self.memory
             .open_message(MESSAGE_ADDRESSES.start, MESSAGE_ADDRESSES.start + 100);
-        let mut random = Random(seed);
-        let fuel = random.of(&[40, 400, 2_000, 2_000]);
-        let fuel = random.below(fuel);
+        let mut generator = Generator::new(seed);
+        let fuel = generator.0.pick(&[40, 400, 2_000, 2_000]);
+        let fuel = generator.0.below(fuel);
         let mut interpreter = Interpreter::new(&self.code, &mut self.memory, 0, fuel);
         for (register, value) in interpreter
             .state_and_memory()
@@ -283,8 +276,8 @@ impl Program {
             .skip(3)
         {
             *value = match register {
-                8..16 => random.address(),
-                3..32 => random.value(),
+                8..16 => generator.address(),
+                3..32 => generator.value(),
                 _ => 0,
             };
         }

@@ -3,7 +3,7 @@
 //! A program first runs every encoding in a loop over all pairs of edge operands. Then it runs
 //! random encodings that work on each other's results.
 
-use synced_protocol::id::mix;
+use synced_testbed::{Purpose, Random};
 
 use super::encodings::{Encoding, Form, all_encodings, with_offset};
 
@@ -78,7 +78,7 @@ impl Program {
     pub(super) fn new(seed: u64) -> Self {
         let first = 16 + (seed % 14) as u32;
         let generator = Generator {
-            random: seed << 32,
+            random: Random::new(seed, Purpose::Logic),
             code: Vec::new(),
             tested: Vec::new(),
             data: first,
@@ -128,7 +128,7 @@ impl Program {
 }
 
 struct Generator {
-    random: u64,
+    random: Random,
     code: Vec<u8>,
     tested: Vec<(&'static str, u32)>,
     /// The registers that no tested instruction writes. They differ between programs.
@@ -173,7 +173,8 @@ impl Generator {
             }
             self.emit(ECALL);
         }
-        let random = std::iter::repeat_with(|| self.next().cast_signed() >> self.below(64));
+        let random =
+            std::iter::repeat_with(|| self.random.next_u64().cast_signed() >> self.below(64));
         let data = EDGES
             .into_iter()
             .chain(random)
@@ -247,7 +248,7 @@ impl Generator {
 
     fn word(&mut self, encoding: &Encoding) -> u32 {
         loop {
-            let mut free = self.next() as u32;
+            let mut free = self.random.next_u64() as u32;
             if let Some(edge) = [0, 0x7ff, 0x800, 0xfff].get(self.below(12) as usize) {
                 free = free & 0xf_ffff | edge << 20;
             }
@@ -410,12 +411,7 @@ impl Generator {
         register != 0 && !self.is_reserved(register)
     }
 
-    const fn next(&mut self) -> u64 {
-        self.random += 1;
-        mix(self.random)
-    }
-
     const fn below(&mut self, end: u32) -> u32 {
-        (self.next() % end as u64) as u32
+        self.random.below(end as u64) as u32
     }
 }

@@ -3,12 +3,7 @@
 mod encodings;
 mod generator;
 
-use std::{
-    env, fs,
-    os::unix::fs::PermissionsExt as _,
-    path::Path,
-    process::{self, Command},
-};
+use std::{env, fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 
 use self::{
     encodings::{Encoding, all_encodings},
@@ -51,7 +46,8 @@ fn run_in_sandbox(program: &Program, is_compiled: bool) -> Result<Vec<u8>, Strin
 }
 
 fn run_in_qemu(qemu: &str, program: &Program) -> Vec<u8> {
-    let file = env::temp_dir().join(format!("synced-mods-reference-{}", process::id()));
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("program");
     fs::write(&file, elf(program)).unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o700)).unwrap();
     let output = Command::new(qemu)
@@ -60,13 +56,7 @@ fn run_in_qemu(qemu: &str, program: &Program) -> Vec<u8> {
         .output()
         .unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        output.status.success(),
-        "{}: {} {errors}",
-        file.display(),
-        output.status
-    );
-    fs::remove_file(file).unwrap();
+    assert!(output.status.success(), "{} {errors}", output.status);
     output.stdout
 }
 

@@ -2,6 +2,7 @@
 
 use synced_mods::{Rehearsal, Verdict};
 use synced_protocol::{id::mix, mutation::Mutation, value::Value};
+use synced_testbed::{Purpose, Random};
 
 use crate::{
     guest,
@@ -51,23 +52,9 @@ const fn on_registers(
     (variant << 25) | (second << 20) | (first << 15) | (function << 12) | (destination << 7) | kind
 }
 
-/// A deterministic random number generator.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, end: usize) -> usize {
-        self.0 = mix(self.0 + 1);
-        (self.0 >> 8) as usize % end
-    }
-
-    fn of<T: Copy>(&mut self, choices: &[T]) -> T {
-        choices[self.below(choices.len())]
-    }
-}
-
 /// A random computation that writes its result into the proposed score.
 fn program(seed: u64) -> Vec<u32> {
-    let mut random = Random(seed);
+    let mut random = Random::new(seed, Purpose::Logic);
     let operations: Vec<_> = OPERATIONS
         .iter()
         .flat_map(|(kind, variant, functions)| functions.iter().map(|it| (*kind, *variant, *it)))
@@ -75,16 +62,16 @@ fn program(seed: u64) -> Vec<u32> {
     let mut code = li(MULTIPLIER, mix(1) | 1);
     for register in REGISTERS {
         let number = if random.below(2) == 0 {
-            random.of(&EDGES).cast_unsigned()
+            random.pick(&EDGES).cast_unsigned()
         } else {
-            mix(random.0)
+            random.next_u64()
         };
         code.extend(li(register, number));
     }
     for _ in 0..INSTRUCTIONS {
-        let [destination, first, second] = [(); 3].map(|()| random.of(&REGISTERS));
+        let [destination, first, second] = [(); 3].map(|()| random.pick(&REGISTERS));
         code.push(on_registers(
-            random.of(&operations),
+            random.pick(&operations),
             destination,
             first,
             second,

@@ -5,16 +5,15 @@ use synced_protocol::{
     input::{MAX_BATCH_FRAMES, Precision, decode_batch, encode_batch},
     time::Micros,
 };
-
-use crate::motion::{self, MOVING};
+use synced_testbed::motion::{Curve, add_noise};
 
 const ORIGIN: Micros = Micros::from_secs(1_000_000);
 
 #[test]
 fn a_batch_is_encoded_and_decoded_without_allocation() {
-    for motion in MOVING {
-        let mut frames = motion.samples(0.0, MAX_BATCH_FRAMES, ORIGIN);
-        motion::add_noise(&mut frames);
+    for motion in Curve::GENTLE {
+        let mut frames = motion.captured(0.0, MAX_BATCH_FRAMES, ORIGIN);
+        add_noise(&mut frames, 1);
         let sent_at = ORIGIN + Micros::from_secs(1);
         let mut bytes = Vec::new();
         encode_batch(&frames, Precision::Exact, sent_at, &mut bytes);

@@ -3,7 +3,6 @@
 #![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod allocations;
-mod motion;
 mod precision;
 mod reference_decoder;
 mod size;

@@ -6,8 +6,7 @@ use synced_protocol::{
     input::{Controls, InputFrame, MAX_BATCH_FRAMES, Precision, decode_batch, encode_batch},
     time::Micros,
 };
-
-use crate::motion::{self, MOVING, REST};
+use synced_testbed::motion::{Curve, add_noise};
 
 const SENT_AT: Micros = Micros::from_secs(1_000_000);
 
@@ -129,16 +128,16 @@ proptest! {
 
     #[test]
     fn moving_hands_are_within_the_bounds(
-        motion in prop::sample::select(&MOVING[..]),
+        motion in prop::sample::select(&Curve::GENTLE[..]),
         begin in 0.0..10.0,
         count in 1..=MAX_BATCH_FRAMES,
         step in 1..20_usize,
         is_noisy in any::<bool>(),
         precision in any_precision(),
     ) {
-        let mut frames = motion.samples(begin, count * step, SENT_AT - Micros::from_secs(2));
+        let mut frames = motion.captured(begin, count * step, SENT_AT - Micros::from_secs(2));
         if is_noisy {
-            motion::add_noise(&mut frames);
+            add_noise(&mut frames, 1);
         }
         let frames: Vec<_> = frames.into_iter().step_by(step).collect();
         for (sent, got) in frames.iter().zip(decoded(&frames, precision, SENT_AT)) {
@@ -172,7 +171,7 @@ proptest! {
 
 #[test]
 fn a_sample_has_the_same_time_in_every_datagram_that_repeats_it() {
-    let frames = REST.samples(0.0, 40, SENT_AT - Micros(50_003));
+    let frames = Curve::Rest.captured(0.0, 40, SENT_AT - Micros(50_003));
     for precision in [Precision::Exact, Precision::Fine, Precision::Coarse] {
         let [once, again] = [Micros(0), Micros(7_777)]
             .map(|later| decoded(&frames, precision, SENT_AT + later))

@@ -7,8 +7,7 @@ use synced_protocol::{
     input::{MAX_BATCH_FRAMES, Precision, decode_batch, encode_batch},
     time::Micros,
 };
-
-use crate::motion::{self, MOVING};
+use synced_testbed::motion::{Curve, add_noise};
 
 /// For each precision: the tick length, the step sizes of position, linear velocity and angular
 /// velocity, N, and the bit width of the ratios.
@@ -253,7 +252,7 @@ fn rotated(orientation: DQuat, r: DVec3) -> DQuat {
 proptest! {
     #[test]
     fn the_reference_decoder_agrees_with_the_codec(
-        motion in prop::sample::select(&MOVING[..]),
+        motion in prop::sample::select(&Curve::GENTLE[..]),
         begin in 0.0..10.0,
         count in 1..=MAX_BATCH_FRAMES,
         step in 1..9_usize,
@@ -262,9 +261,9 @@ proptest! {
     ) {
         let precision = [Precision::Exact, Precision::Fine, Precision::Coarse][code];
         let sent_at = Micros::from_secs(1_000_001);
-        let mut frames = motion.samples(begin, count * step, Micros::from_secs(1_000_000));
+        let mut frames = motion.captured(begin, count * step, Micros::from_secs(1_000_000));
         if is_noisy {
-            motion::add_noise(&mut frames);
+            add_noise(&mut frames, 1);
         }
         for (index, frame) in frames.iter_mut().enumerate() {
             frame.controls.buttons = (index / 16) as u16;

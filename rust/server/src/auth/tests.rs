@@ -1,12 +1,13 @@
 //! Tests with tokens from other issuers, and with invalid tokens.
 
-use std::{fs, path::PathBuf, time::Duration};
+use std::{fs, time::Duration};
 
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode, get_current_timestamp};
 use rcgen::{KeyPair, PKCS_ED25519};
 use serde_json::{Value, json};
 use synced_protocol::{message::TokenFault, time::Micros};
 use synced_server_core::{Grant, TokenVerdict, TokenVerifier as _};
+use tempfile::{NamedTempFile, TempPath};
 
 use super::{keys, ring_provider, verifier::JwtVerifier};
 use crate::config::settings::TokenRules;
@@ -18,13 +19,13 @@ const OTHERS: &str = include_str!("signed_by_others.json");
 /// A key pair whose public half is in a file.
 struct Issuer {
     keys: KeyPair,
-    file: PathBuf,
+    file: TempPath,
 }
 
 impl Issuer {
-    fn new(test: &str) -> Self {
+    fn new() -> Self {
         ring_provider::install();
-        let file = std::env::temp_dir().join(format!("synced-{}-{test}.pem", std::process::id()));
+        let file = NamedTempFile::new().unwrap().into_temp_path();
         let keys = KeyPair::generate_for(&PKCS_ED25519).unwrap();
         fs::write(&file, keys.public_key_pem()).unwrap();
         Self { keys, file }
@@ -52,12 +53,6 @@ impl Issuer {
     }
 }
 
-impl Drop for Issuer {
-    fn drop(&mut self) {
-        let _ = fs::remove_file(&self.file);
-    }
-}
-
 fn grant(verdict: TokenVerdict) -> Grant {
     match verdict {
         TokenVerdict::Valid(grant) => *grant,
@@ -74,7 +69,7 @@ fn fault(verdict: TokenVerdict) -> TokenFault {
 
 #[test]
 fn tokens_of_each_algorithm_verify_only_with_their_own_key() {
-    let issuer = Issuer::new("others");
+    let issuer = Issuer::new();
     fs::write(&issuer.file, OTHERS).unwrap();
     let mut verifier = issuer.verifier(None);
     let others: Value = serde_json::from_str(OTHERS).unwrap();
@@ -114,7 +109,7 @@ fn symmetric_and_encryption_keys_are_skipped() {
 
 #[test]
 fn a_token_cannot_choose_its_algorithm() {
-    let issuer = Issuer::new("algorithm");
+    let issuer = Issuer::new();
     let mut verifier = issuer.verifier(None);
     let token = issuer.token(60, json!({}));
     let claims = token.split('.').nth(1).unwrap();
@@ -127,7 +122,7 @@ fn a_token_cannot_choose_its_algorithm() {
 
 #[test]
 fn each_invalid_token_reports_its_fault() {
-    let issuer = Issuer::new("faults");
+    let issuer = Issuer::new();
     let mut verifier = issuer.verifier(None);
     let valid = issuer.token(60, json!({"name": "Anna", "roles": ["admin", "referee"]}));
     let granted = grant(verifier.verify(&valid));
@@ -164,7 +159,7 @@ fn each_invalid_token_reports_its_fault() {
 
 #[test]
 fn a_configured_audience_is_required() {
-    let issuer = Issuer::new("audience");
+    let issuer = Issuer::new();
     let mut verifier = issuer.verifier(Some("lobby 1"));
     for audience in [json!("lobby 1"), json!(["other", "lobby 1"])] {
         grant(verifier.verify(&issuer.token(60, json!({"aud": audience}))));
@@ -177,7 +172,7 @@ fn a_configured_audience_is_required() {
 
 #[test]
 fn the_account_hash_depends_on_the_subject() {
-    let issuer = Issuer::new("account");
+    let issuer = Issuer::new();
     let mut verifier = issuer.verifier(None);
     let mut account = |sub: &str| {
         let granted = grant(verifier.verify(&issuer.token(60, json!({"sub": sub}))));
@@ -189,9 +184,9 @@ fn the_account_hash_depends_on_the_subject() {
 
 #[test]
 fn replaced_keys_are_reloaded_in_the_background() {
-    let issuer = Issuer::new("replaced");
+    let issuer = Issuer::new();
     let mut verifier = issuer.verifier(None);
-    let next = Issuer::new("next");
+    let next = Issuer::new();
     let token = next.token(60, json!({}));
     assert_eq!(fault(verifier.verify(&token)), TokenFault::Invalid);
     fs::copy(&next.file, &issuer.file).unwrap();
@@ -211,7 +206,7 @@ fn replaced_keys_are_reloaded_in_the_background() {
 
 #[test]
 fn unusable_key_files_are_rejected_with_advice() {
-    let issuer = Issuer::new("unusable");
+    let issuer = Issuer::new();
     let private = keys::parse(&issuer.keys.serialize_pem()).unwrap_err();
     assert!(private.contains("private key"), "{private}");
     for text in ["", "nonsense", "{\"keys\": []}", "{}"] {

@@ -148,17 +148,17 @@ fn new_replica(config: &ClusterConfig, unix_now: Micros) -> (StoreIdentity, Stor
 
 #[cfg(test)]
 mod tests {
-    use std::{env, fs, path::PathBuf};
+    use std::fs;
 
     use synced_protocol::{id::ServerId, store::Durability};
+    use tempfile::TempDir;
 
     use super::*;
     use crate::config::settings::Settings;
 
-    /// Returns the configuration of server 1 of 3, with a folder for this test.
-    fn config(test: &str) -> ClusterConfig {
-        let folder: PathBuf = env::temp_dir().join(format!("synced-{}-{test}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
+    /// Returns the configuration of server 1 of 3, with its data below `folder`.
+    fn config(folder: &TempDir) -> ClusterConfig {
+        let folder = folder.path().join("data");
         let section = "[cluster]\nid = \"x\"\nserver = 1\nservers = [\"1 a:1 a:2\", \"2 b:1 b:2\", \"3 c:1 c:2\"]";
         let settings = format!("data_dir = {folder:?}\n{section}");
         let settings = Settings::parse(&settings).unwrap();
@@ -179,7 +179,8 @@ mod tests {
 
     #[test]
     fn a_server_without_data_starts_as_a_new_replica() {
-        let config = config("without");
+        let folder = TempDir::new().unwrap();
+        let config = config(&folder);
         let opened = open(&config, Micros::from_secs(77)).unwrap();
         assert_eq!(opened.identity.replica(), ReplicaId::new(ServerId(1), 77));
         let members = &opened.groups[0].snapshot.members;
@@ -188,15 +189,14 @@ mod tests {
         opened.store.close().unwrap();
         let again = open(&config, Micros::from_secs(78)).unwrap();
         assert_eq!(again.identity.incarnation, 77);
-        fs::remove_dir_all(config.store_dir).unwrap();
     }
 
     #[test]
     fn a_server_without_data_is_an_initial_server_only_shortly_before_the_bootstrap_time() {
-        let until = Micros::from_secs(10_000);
+        let (folder, until) = (TempDir::new().unwrap(), Micros::from_secs(10_000));
         let config = ClusterConfig {
             bootstrap_until: Some(until),
-            ..config("bootstrap")
+            ..config(&folder)
         };
         let early = open(&config, Micros::from_secs(6_399)).unwrap_err();
         assert!(early.to_string().contains("at most an hour"), "{early}");
@@ -211,22 +211,22 @@ mod tests {
 
     #[test]
     fn data_of_another_server_is_refused() {
-        let config = config("another");
+        let folder = TempDir::new().unwrap();
+        let config = config(&folder);
         create(&config, |identity| identity.server = ServerId(2));
         let text = refusal(&config);
         assert!(
             text.contains("server 2 of cluster x") && text.contains("set data_dir"),
             "{text}"
         );
-        fs::remove_dir_all(config.store_dir).unwrap();
     }
 
     #[test]
     fn data_with_a_different_durability_setting_is_refused() {
-        let config = config("durability");
+        let folder = TempDir::new().unwrap();
+        let config = config(&folder);
         create(&config, |identity| identity.durability = Durability::Disk);
         let text = refusal(&config);
         assert!(text.contains("durability = \"quorum-disk\""), "{text}");
-        fs::remove_dir_all(config.store_dir).unwrap();
     }
 }

@@ -13,7 +13,7 @@ use synced_storage::{LastStop, StorageError, Store, WRITE_BYTES_MAX};
 
 #[test]
 fn a_new_store_has_its_members_at_index_zero() {
-    let folder = Folder::on_disk("created");
+    let folder = Folder::on_disk();
     let opened = created(&folder, Durability::Memory);
     assert_eq!(opened.groups, History::new(0).state());
     assert_eq!(opened.last_stop, LastStop::Orderly);
@@ -24,7 +24,7 @@ fn a_new_store_has_its_members_at_index_zero() {
 #[test]
 fn any_write_sequence_is_recovered_after_a_close_or_a_kill() {
     for seed in 0..40 {
-        let folder = Folder::in_memory("histories");
+        let folder = Folder::in_memory();
         let durability = [Durability::Memory, Durability::Disk][usize::from(seed % 4 == 0)];
         let mut store = created(&folder, durability).store;
         let mut history = History::new(seed);
@@ -49,7 +49,7 @@ fn any_write_sequence_is_recovered_after_a_close_or_a_kill() {
 #[test]
 fn any_write_sequence_is_recovered_with_background_snapshots() {
     for seed in 0..10 {
-        let folder = Folder::in_memory("side-by-side");
+        let folder = Folder::in_memory();
         let mut store = created(&folder, Durability::Memory).store;
         let background = store.background();
         let background = thread::spawn(move || background.run(|_, _| {}));
@@ -75,7 +75,7 @@ fn only_a_cleanly_closed_or_disk_durable_store_opens_after_a_power_loss() {
         (Durability::Disk, false, Some(LastStop::PowerLost)),
         (Durability::Disk, true, Some(LastStop::Orderly)),
     ] {
-        let folder = Folder::in_memory("rebooted");
+        let folder = Folder::in_memory();
         let store = created(&folder, durability).store;
         if is_closed {
             store.close().unwrap();
@@ -95,7 +95,7 @@ fn only_a_cleanly_closed_or_disk_durable_store_opens_after_a_power_loss() {
 
 #[test]
 fn a_write_allocates_nothing() {
-    let folder = Folder::in_memory("steady");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let _background = store.background();
     let writes: Vec<_> = (1..=250)
@@ -114,7 +114,7 @@ fn a_write_allocates_nothing() {
 
 #[test]
 fn a_folder_in_use_cannot_be_opened() {
-    let folder = Folder::on_disk("locked");
+    let folder = Folder::on_disk();
     let mut first = created(&folder, Durability::Memory);
     let background = first.store.background();
     let is_in_use = |error| matches!(error, StorageError::InUse { .. });
@@ -130,7 +130,7 @@ fn a_folder_in_use_cannot_be_opened() {
 
 #[test]
 fn a_store_is_created_once_and_an_empty_folder_needs_a_new_replica() {
-    let folder = Folder::on_disk("once");
+    let folder = Folder::on_disk();
     let empty = Store::open(folder.path()).unwrap_err();
     assert!(matches!(empty, StorageError::NotCreated { .. }));
     assert!(empty.needs_new_replica());
@@ -142,7 +142,7 @@ fn a_store_is_created_once_and_an_empty_folder_needs_a_new_replica() {
 
 #[test]
 fn a_recreated_store_is_empty_and_has_a_higher_incarnation() {
-    let folder = Folder::on_disk("recreated");
+    let folder = Folder::on_disk();
     let mut store = created(&folder, Durability::Memory).store;
     let mut history = History::new(1);
     (0..20).for_each(|_| store.write(&history.next()).unwrap());
@@ -162,7 +162,7 @@ fn a_recreated_store_is_empty_and_has_a_higher_incarnation() {
 
 #[test]
 fn a_half_created_folder_counts_as_empty() {
-    let folder = Folder::on_disk("halfway");
+    let folder = Folder::on_disk();
     drop(created(&folder, Durability::Memory));
     fs::rename(folder.replica(), folder.path().join("incomplete")).unwrap();
     let error = Store::open(folder.path()).unwrap_err();
@@ -172,7 +172,7 @@ fn a_half_created_folder_counts_as_empty() {
 
 #[test]
 fn a_folder_with_a_different_layout_is_refused() {
-    let folder = Folder::on_disk("layout");
+    let folder = Folder::on_disk();
     fs::write(folder.path().join("identity"), "{\"layout\":1}\n").unwrap();
     let (memory, folder) = (identity(Durability::Memory), folder.path());
     for refused in [
@@ -190,7 +190,7 @@ fn a_folder_with_a_different_layout_is_refused() {
 
 #[test]
 fn a_write_that_does_not_continue_the_log_fails_the_store() {
-    let folder = Folder::on_disk("refused");
+    let folder = Folder::on_disk();
     let mut store = created(&folder, Durability::Memory).store;
     let gap = append(GROUPS[0], vec![entry(2, 1, "too far")]);
     let refused = store.write(&gap).unwrap_err();
@@ -204,7 +204,7 @@ fn a_write_that_does_not_continue_the_log_fails_the_store() {
 
 #[test]
 fn a_write_beyond_the_limit_is_refused() {
-    let folder = Folder::in_memory("too-large");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let data = bytes::Bytes::from(vec![7; WRITE_BYTES_MAX / 64]);
     let entries = (1..=64).map(|index| entry(index, 1, data.clone()));

@@ -13,7 +13,7 @@ const SAMPLES: u64 = 120;
 
 /// A folder's files and expected contents while the server runs.
 fn running(seed: u64) -> (Image, Vec<StoredGroup>) {
-    let folder = Folder::in_memory("running");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let mut history = History::new(seed);
     // Write at least two segments.
@@ -28,7 +28,7 @@ fn running(seed: u64) -> (Image, Vec<StoredGroup>) {
 /// A folder's files and expected contents after a clean shutdown.
 fn stopped(seed: u64) -> (Image, Vec<StoredGroup>) {
     let (image, state) = running(seed);
-    let folder = Folder::in_memory("stopped");
+    let folder = Folder::in_memory();
     folder.restore(&image);
     Store::open(folder.path()).unwrap().store.close().unwrap();
     (folder.image(), state)
@@ -71,7 +71,7 @@ fn damage(
     random: &mut History,
     mut change: impl FnMut(&mut Vec<u8>, usize, &mut History),
 ) -> BTreeMap<String, Tally> {
-    let folder = Folder::in_memory("damaged");
+    let folder = Folder::in_memory();
     let mut tallies = BTreeMap::new();
     for (name, bytes) in image.iter().filter(|(_, bytes)| !bytes.is_empty()) {
         let tally: &mut Tally = tallies.entry(name.clone()).or_default();
@@ -134,7 +134,7 @@ fn random_bytes_in_a_file_are_detected() {
 #[test]
 fn the_error_names_a_missing_file() {
     let (image, state) = running(5);
-    let folder = Folder::in_memory("missing");
+    let folder = Folder::in_memory();
     for name in image.keys() {
         let mut damaged = image.clone();
         damaged.remove(name);
@@ -153,7 +153,7 @@ fn the_error_names_a_missing_file() {
 #[test]
 fn swapped_files_are_detected() {
     let (image, state) = running(7);
-    let folder = Folder::in_memory("swapped");
+    let folder = Folder::in_memory();
     let mut tally = Tally::default();
     let names: Vec<_> = image.keys().filter(|name| name.contains('-')).collect();
     for pair in names.windows(2) {
@@ -167,7 +167,7 @@ fn swapped_files_are_detected() {
 
 #[test]
 fn a_stale_file_is_not_mistaken_for_the_current_one() {
-    let folder = Folder::in_memory("stale");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let mut history = History::new(6);
     let mut images = Vec::new();
@@ -199,7 +199,7 @@ fn a_stale_file_is_not_mistaken_for_the_current_one() {
 
 #[test]
 fn a_torn_write_that_was_not_acknowledged_is_dropped() {
-    let folder = Folder::in_memory("torn");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let mut history = History::new(8);
     for _ in 0..60 {
@@ -208,7 +208,7 @@ fn a_torn_write_that_was_not_acknowledged_is_dropped() {
         let (after, whole) = (folder.image(), history.state());
         let name = segments(&after).pop().unwrap().clone();
         let (shorter, longer) = (before.0.get(&name).map_or(0, Vec::len), after[&name].len());
-        let torn = Folder::in_memory("cut-off");
+        let torn = Folder::in_memory();
         for len in (shorter..longer).step_by(97).chain([longer]) {
             // Nothing has been deleted yet, and the mark is from before the write.
             let mut files = after.clone();

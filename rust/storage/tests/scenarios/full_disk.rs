@@ -22,7 +22,7 @@ const FOLDER_VARIABLE: &str = "SYNCED_STORAGE_TEST_DISK";
 const MOUNT: &str = "mount -t tmpfs -o size=8m none \"$0\" && exec \"$@\"";
 
 fn in_small_disk(child: &str) {
-    let folder = Folder::on_disk("small-disk");
+    let folder = Folder::on_disk();
     let unshared = ["--user", "--map-root-user", "--mount"];
     let output = Command::new("unshare")
         .args(unshared)

@@ -103,7 +103,7 @@ fn check(folder: &Folder, history: &mut History, done: u64) -> u64 {
 }
 
 fn kill_again_and_again(durability: Durability, kills: u64) {
-    let folder = Folder::on_disk("killed");
+    let folder = Folder::on_disk();
     drop(created(&folder, durability));
     let mut random = History::new(12);
     let mut history = History::new(SEED);
@@ -128,7 +128,7 @@ fn without_hard_states(mut groups: Vec<StoredGroup>) -> Vec<StoredGroup> {
 
 #[test]
 fn a_kill_at_any_time_loses_no_earlier_write() {
-    let folder = Folder::on_disk("killed-soon");
+    let folder = Folder::on_disk();
     drop(created(&folder, Durability::Memory));
     let mut history = History::new(SEED);
     let mut done = 0;

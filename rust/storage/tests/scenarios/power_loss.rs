@@ -7,7 +7,7 @@ use synced_storage::Store;
 
 /// The files and the expected content after each write.
 fn run(seed: u64) -> Vec<(Image, Vec<StoredGroup>)> {
-    let folder = Folder::in_memory("power-loss");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Disk).store;
     // In half of the runs, no compacting snapshot is written before the power loss.
     let _background = seed.is_multiple_of(2).then(|| store.background());
@@ -64,7 +64,7 @@ fn with_torn_write(
 
 #[test]
 fn acknowledged_writes_survive_any_mix_of_stale_files_after_a_power_loss() {
-    let folder = Folder::in_memory("after-power-loss");
+    let folder = Folder::in_memory();
     let mut changed = 0;
     for seed in 0..12 {
         let images = run(seed);

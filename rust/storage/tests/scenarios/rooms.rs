@@ -55,7 +55,7 @@ fn load_after(mut store: Store, writes: &[StoreWrite]) -> Result<StoredGroup, St
 
 #[test]
 fn new_rooms_need_no_files_and_few_segments() {
-    let folder = Folder::in_memory("many");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let _background = store.background();
     let creations: Vec<_> = (2..10_002).map(|id| creation(GroupId(id))).collect();
@@ -66,7 +66,7 @@ fn new_rooms_need_no_files_and_few_segments() {
         "{:?}",
         image.keys()
     );
-    let killed = Folder::in_memory("many-killed");
+    let killed = Folder::in_memory();
     killed.restore(&image);
     let found = found_in(&killed)
         .into_iter()
@@ -78,7 +78,7 @@ fn new_rooms_need_no_files_and_few_segments() {
 #[test]
 fn an_unloaded_room_is_loaded_from_memory_or_from_its_file() {
     for is_reopened in [false, true] {
-        let folder = Folder::in_memory("unloaded");
+        let folder = Folder::in_memory();
         let mut store = created(&folder, Durability::Memory).store;
         let loaded = if is_reopened {
             store.write_all(&unloading()).unwrap();
@@ -102,7 +102,7 @@ fn an_unloaded_room_is_loaded_from_memory_or_from_its_file() {
 
 #[test]
 fn a_room_whose_snapshot_was_not_written_opens_with_its_log() {
-    let folder = Folder::in_memory("half-unloaded");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let background = store.background();
     store.write_all(&unloading()).unwrap();
@@ -113,7 +113,7 @@ fn a_room_whose_snapshot_was_not_written_opens_with_its_log() {
 
 #[test]
 fn a_damaged_room_fails_only_its_own_load() {
-    let folder = Folder::in_memory("damaged-room");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let before = folder.image();
     store.write_all(&unloading()[..3]).unwrap();

@@ -20,7 +20,7 @@ struct Run {
 
 impl Run {
     fn new(seed: u64) -> Self {
-        let folder = Folder::in_memory("run");
+        let folder = Folder::in_memory();
         let mut store = created(&folder, Durability::Memory).store;
         // In half of the runs, there is a background worker that never runs, so nothing is synced
         // or compacted.
@@ -87,7 +87,7 @@ fn salvaged(folder: &Folder, image: &Image) -> Salvage {
 
 #[test]
 fn synced_writes_are_salvaged() {
-    let folder = Folder::in_memory("salvaged");
+    let folder = Folder::in_memory();
     let mut beyond = 0;
     for seed in 0..8 {
         let run = Run::new(seed);
@@ -115,7 +115,7 @@ fn synced_writes_are_salvaged() {
 
 #[test]
 fn salvage_reports_whether_the_server_could_restart_normally() {
-    let folder = Folder::in_memory("standing");
+    let folder = Folder::in_memory();
     let run = Run::new(3);
     let image = run.images.last().unwrap();
     let killed = salvaged(&folder, image);
@@ -136,7 +136,7 @@ fn salvage_reports_whether_the_server_could_restart_normally() {
 
 #[test]
 fn salvage_names_the_file_if_corruption_is_not_from_a_power_loss() {
-    let folder = Folder::in_memory("damaged");
+    let folder = Folder::in_memory();
     let run = Run::new(5);
     let image = rebooted(run.images.last().unwrap().clone());
     let mut random = History::new(5);
@@ -158,7 +158,7 @@ fn salvage_names_the_file_if_corruption_is_not_from_a_power_loss() {
 
 #[test]
 fn a_folder_in_use_or_without_a_store_is_not_read() {
-    let folder = Folder::in_memory("in-use");
+    let folder = Folder::in_memory();
     let nothing = Store::salvage(folder.path()).unwrap_err();
     assert!(
         matches!(nothing, StorageError::NotCreated { .. }),
@@ -183,7 +183,7 @@ fn recreated(folder: &Folder) -> OpenedStore {
 
 #[test]
 fn previous_data_survives_repeated_recreation() {
-    let folder = Folder::in_memory("put-aside");
+    let folder = Folder::in_memory();
     let run = Run::new(7);
     folder.restore(&rebooted(run.images.last().unwrap().clone()));
     for life in 0..3 {
@@ -200,7 +200,7 @@ fn previous_data_survives_repeated_recreation() {
 
 #[test]
 fn previous_data_is_deleted_once_the_new_replica_has_caught_up() {
-    let folder = Folder::in_memory("superseded");
+    let folder = Folder::in_memory();
     folder.restore(&rebooted(Run::new(9).images.last().unwrap().clone()));
     let mut history = History::new(10);
     let mut store = recreated(&folder).store;
@@ -217,7 +217,7 @@ fn previous_data_is_deleted_once_the_new_replica_has_caught_up() {
 
 #[test]
 fn a_store_created_from_a_survivor_contains_the_survivors_log() {
-    let folder = Folder::in_memory("from-survivor");
+    let folder = Folder::in_memory();
     let mut history = History::new(11);
     (0..60).for_each(|_| drop(history.next()));
     let mut identity = identity(Durability::Memory);

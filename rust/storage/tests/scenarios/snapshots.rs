@@ -25,7 +25,7 @@ fn indices(group: &StoredGroup) -> (u64, Vec<u64>) {
 
 #[test]
 fn writes_continue_while_snapshots_are_written() {
-    let folder = Folder::in_memory("standstill");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let background = store.background();
     for group in GROUPS {
@@ -33,7 +33,7 @@ fn writes_continue_while_snapshots_are_written() {
         store.write(&compaction(group, 4)).unwrap();
         store.write(&one_entry(group, 6)).unwrap();
     }
-    let killed = Folder::in_memory("killed");
+    let killed = Folder::in_memory();
     killed.restore(&folder.image());
     let whole_logs = found_in(&killed);
     assert!(
@@ -56,7 +56,7 @@ fn writes_continue_while_snapshots_are_written() {
 
 #[test]
 fn only_the_latest_queued_snapshot_is_written() {
-    let folder = Folder::in_memory("faster");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let background = store.background();
     (1..=5).for_each(|index| store.write(&one_entry(GROUPS[0], index)).unwrap());
@@ -69,7 +69,7 @@ fn only_the_latest_queued_snapshot_is_written() {
     while !applied.contains(&4) {
         store.write(&nothing(GROUPS[1])).unwrap();
         // The store is locked, so a copy is read. The background thread may delete files meanwhile.
-        let copy = Folder::in_memory("faster-copy");
+        let copy = Folder::in_memory();
         fs::create_dir_all(copy.replica()).unwrap();
         for file in fs::read_dir(folder.replica()).unwrap().flatten() {
             let _ = fs::copy(file.path(), copy.replica().join(file.file_name()));
@@ -91,7 +91,7 @@ fn only_the_latest_queued_snapshot_is_written() {
 
 #[test]
 fn a_snapshot_that_fails_in_the_background_fails_every_later_write() {
-    let folder = Folder::in_memory("failing");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let background = store.background();
     (1..=5).for_each(|index| store.write(&one_entry(GROUPS[0], index)).unwrap());
@@ -115,7 +115,7 @@ fn a_snapshot_that_fails_in_the_background_fails_every_later_write() {
 
 #[test]
 fn compaction_reclaims_space() {
-    let folder = Folder::in_memory("space");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     for round in 1..=30 {
         let entries = (round - 1) * 500 + 1..=round * 500;
@@ -132,7 +132,7 @@ fn compaction_reclaims_space() {
 
 #[test]
 fn a_segment_is_kept_while_any_group_needs_it() {
-    let folder = Folder::in_memory("needed");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let [busy, quiet] = GROUPS;
     store.write(&one_entry(quiet, 1)).unwrap();
@@ -157,7 +157,7 @@ fn a_segment_is_kept_while_any_group_needs_it() {
 
 #[test]
 fn a_quiet_group_does_not_keep_segments_forever() {
-    let folder = Folder::in_memory("quiet");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let [busy, quiet] = GROUPS;
     store.write(&one_entry(quiet, 1)).unwrap();
@@ -172,7 +172,7 @@ fn a_quiet_group_does_not_keep_segments_forever() {
 
 #[test]
 fn groups_are_added_and_removed_while_the_store_is_open() {
-    let folder = Folder::in_memory("groups");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let early = store.write(&nothing(GroupId(5))).unwrap_err();
     assert!(early.to_string().contains("group 5"), "{early}");
@@ -206,7 +206,7 @@ fn groups_are_added_and_removed_while_the_store_is_open() {
 
 #[test]
 fn a_group_that_is_removed_while_its_snapshot_is_written_stays_removed() {
-    let folder = Folder::in_memory("removed");
+    let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
     let background = store.background();
     store.write(&one_entry(GROUPS[0], 1)).unwrap();

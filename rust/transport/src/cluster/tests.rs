@@ -4,14 +4,14 @@ use std::{
 };
 
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use synced_protocol::id::ServerId;
+use tempfile::TempDir;
 
 use super::*;
 use crate::{
     Fingerprint, ServerIdentity, Trust,
-    testing::TempDir,
     tls::trust::{TrustPolicy, verify_chain},
 };
-use synced_protocol::id::ServerId;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -120,7 +120,7 @@ fn players_reject_an_operators_certificate() {
 
 #[test]
 fn authority_and_credentials_can_be_saved_and_loaded() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let made = CertificateAuthority::create(dir.path(), &"cups".parse().unwrap()).unwrap();
     let authority = CertificateAuthority::load(dir.path()).unwrap();
     assert_eq!(authority.fingerprint(), made.fingerprint());
@@ -142,7 +142,7 @@ fn authority_and_credentials_can_be_saved_and_loaded() {
 
 #[test]
 fn with_the_authority_as_root_a_certificate_is_valid_for_its_hosts_only() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let authority = CertificateAuthority::create(dir.path(), &"cups".parse().unwrap()).unwrap();
     let roots = Trust::Roots(dir.path().join(AUTHORITY_FILE));
     let policy = TrustPolicy::new(&roots, None).unwrap();
@@ -155,7 +155,7 @@ fn with_the_authority_as_root_a_certificate_is_valid_for_its_hosts_only() {
 
 #[test]
 fn existing_files_are_not_overwritten() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let authority = CertificateAuthority::create(dir.path(), &"cups".parse().unwrap()).unwrap();
     let again = CertificateAuthority::create(dir.path(), authority.cluster()).unwrap_err();
     assert!(again.to_string().contains(AUTHORITY_FILE), "{again}");
@@ -173,7 +173,7 @@ fn existing_files_are_not_overwritten() {
 #[test]
 fn the_keys_can_be_read_by_their_owner_only() {
     use std::os::unix::fs::PermissionsExt;
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let authority = CertificateAuthority::create(dir.path(), &"cups".parse().unwrap()).unwrap();
     server(&authority).write(dir.path(), SERVER_FILES).unwrap();
     for file in [AUTHORITY_KEY_FILE, SERVER_FILES.key] {
@@ -193,7 +193,7 @@ fn authority_load_errors_name_the_file() {
         (AUTHORITY_FILE, &authority_pem(&authority("cups"))),
         (AUTHORITY_KEY_FILE, "nonsense"),
     ] {
-        let dir = TempDir::new();
+        let dir = TempDir::new().unwrap();
         CertificateAuthority::create(dir.path(), &"cups".parse().unwrap()).unwrap();
         fs::write(dir.path().join(file), content).unwrap();
         let error = CertificateAuthority::load(dir.path())
@@ -216,7 +216,7 @@ fn credential_load_errors_name_the_file() {
         (expired, "expired"),
         (foreign, "cannot be used"),
     ] {
-        let dir = TempDir::new();
+        let dir = TempDir::new().unwrap();
         issued.write(dir.path(), SERVER_FILES).unwrap();
         let error = Credentials::load(dir.path(), SERVER_FILES)
             .unwrap_err()

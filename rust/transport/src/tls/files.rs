@@ -49,12 +49,13 @@ fn publish(draft: &Path, path: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use tempfile::TempDir;
+
     use super::*;
-    use crate::testing::TempDir;
 
     #[test]
     fn an_existing_file_is_not_replaced() {
-        let dir = TempDir::new();
+        let dir = TempDir::new().unwrap();
         let key = dir.path().join("key.pem");
         write_new(&key, "first").unwrap();
         write_new(&key, "second").unwrap();

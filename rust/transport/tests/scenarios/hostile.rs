@@ -2,11 +2,6 @@
 
 use std::time::Duration;
 
-use crate::support::{
-    ScriptedEndpoint, client_config,
-    raw::{RawClient, close_code, dial, keep_alive, send_garbage, server_in},
-    testing::TempDir,
-};
 use bytes::Bytes;
 use quinn::{ConnectionError, TransportConfig, VarInt};
 use synced_protocol::{
@@ -14,6 +9,12 @@ use synced_protocol::{
     link::{CloseCode, CloseReason, Event},
 };
 use synced_transport::limits::SEND_QUEUE_BYTES_MAX;
+use tempfile::TempDir;
+
+use crate::support::{
+    ScriptedEndpoint, client_config,
+    raw::{RawClient, close_code, dial, keep_alive, send_garbage, server_in},
+};
 
 fn framed(bytes: &[u8]) -> Vec<u8> {
     let mut stream = u32::try_from(bytes.len()).unwrap().to_le_bytes().to_vec();
@@ -138,7 +139,7 @@ async fn neither_a_second_nor_a_unidirectional_stream_can_be_opened() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_peer_without_datagrams_is_refused() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let (server, address) = server_in(dir.path());
     let mut transport = TransportConfig::default();
     transport.datagram_receive_buffer_size(None);
@@ -151,7 +152,7 @@ async fn a_peer_without_datagrams_is_refused() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn another_alpn_protocol_is_refused_at_the_handshake() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let (server, address) = server_in(dir.path());
     let dialed = dial(dir.path(), address, "h3", TransportConfig::default()).await;
     assert!(matches!(dialed, Err(ConnectionError::ConnectionClosed(_))));
@@ -243,7 +244,7 @@ async fn a_client_that_does_not_read_delays_a_stop_until_the_flush_timeout() {
 
 #[test]
 fn packets_that_are_not_quic_are_ignored() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let (_server, address) = server_in(dir.path());
     send_garbage(address);
     let client = ScriptedEndpoint::client(client_config(address));

@@ -2,12 +2,14 @@
 
 use std::net::SocketAddr;
 
-use crate::support::{ScriptedEndpoint, client_config, server_config, testing::TempDir};
 use synced_protocol::link::CloseReason;
 use synced_transport::{
     CERTIFICATE_FILE, ClientEndpoint, ClientEndpointConfig, Fingerprint, ServerEndpointConfig,
     ServerIdentity, TransportError, Trust,
 };
+use tempfile::TempDir;
+
+use crate::support::{ScriptedEndpoint, client_config, server_config};
 
 fn client(server: SocketAddr, trust: Trust) -> ScriptedEndpoint {
     ScriptedEndpoint::client(ClientEndpointConfig {
@@ -61,7 +63,7 @@ fn a_server_on_loopback_is_trusted_unless_roots_are_required() {
 
 #[test]
 fn a_certificate_of_a_trusted_root_is_accepted_for_its_names_only() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let identity = ServerIdentity::load_or_create(dir.path()).unwrap();
     let fingerprint = identity.fingerprint();
     let listen = "[::]:0".parse().unwrap();

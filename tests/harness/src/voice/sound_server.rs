@@ -4,11 +4,13 @@
 //! games' output on its right. A recording of it therefore has both on the same clock.
 
 use std::{
-    env, fs,
+    fs,
     path::{Path, PathBuf},
-    process::{self, Command},
+    process::Command,
     time::Duration,
 };
+
+use tempfile::TempDir;
 
 use super::recording::{self, Recording};
 use crate::{
@@ -41,9 +43,8 @@ const RIGHT: &str = "channels=1 channel_map=mono master_channel_map=front-right 
 pub struct SoundServer {
     programs: PathBuf,
     folder: PathBuf,
-    /// In the temporary folder, because the path of a socket must be short.
-    sockets: PathBuf,
     _process: Process,
+    sockets: TempDir,
 }
 
 /// A recording in progress.
@@ -54,24 +55,22 @@ pub struct Recorder {
 }
 
 impl SoundServer {
-    /// Starts a server whose files are in `folder`, which must have a name of its own.
+    /// Starts a server whose files are in `folder`.
     ///
     /// # Errors
     /// Fails if PulseAudio is unavailable or does not start.
     pub fn start(folder: &Path) -> Outcome<Self> {
         let programs = setup::path("audio")?;
-        let name = crc32fast::hash(folder.as_os_str().as_encoded_bytes());
-        let sockets = env::temp_dir().join(format!("synced-{}-{name:x}", process::id()));
-        folder::make(&sockets)?;
-        let socket = sockets.join("socket");
+        let sockets = folder::for_sockets()?;
+        let socket = sockets.path().join("socket");
         let mut command = Command::new(programs.join("pulseaudio"));
         command
             .args(["-n", "--use-pid-file=no", "--exit-idle-time=-1"])
             .args(["--log-level=info", "--log-target=stderr", "--realtime=no"])
             .arg("--dl-search-path")
             .arg(programs.join("modules"))
-            .env("HOME", &sockets)
-            .env("XDG_RUNTIME_DIR", &sockets);
+            .env("HOME", sockets.path())
+            .env("XDG_RUNTIME_DIR", sockets.path());
         for module in [
             "null-sink sink_name=air rate=48000 norewinds=1".to_owned(),
             format!("remap-sink sink_name=mouth master=air {LEFT}"),
@@ -179,14 +178,8 @@ impl SoundServer {
 
     fn connect<'a>(&self, command: &'a mut Command) -> &'a mut Command {
         command
-            .env("PULSE_SERVER", self.sockets.join("socket"))
-            .env("PULSE_COOKIE", self.sockets.join("cookie"))
-    }
-}
-
-impl Drop for SoundServer {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.sockets);
+            .env("PULSE_SERVER", self.sockets.path().join("socket"))
+            .env("PULSE_COOKIE", self.sockets.path().join("cookie"))
     }
 }
 

@@ -1,6 +1,7 @@
 //! A hand's pose and velocities, and the arm model that produces them.
 
 use glam::{DQuat, DVec3};
+use synced_protocol::{input::InputFrame, time::Micros};
 
 /// A hand's pose and velocities at one moment, all in the same space.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -13,6 +14,21 @@ pub struct HandState {
     pub linear_velocity: DVec3,
     /// In radians per second about each axis of the space.
     pub angular_velocity: DVec3,
+}
+
+impl HandState {
+    /// Returns the sample of a controller in this state, without pressed buttons.
+    #[must_use]
+    pub fn frame(&self, sampled_at: Micros) -> InputFrame {
+        InputFrame {
+            sampled_at,
+            position: self.position.as_vec3(),
+            orientation: self.orientation.as_quat(),
+            linear_velocity: self.linear_velocity.as_vec3(),
+            angular_velocity: self.angular_velocity.as_vec3(),
+            ..InputFrame::default()
+        }
+    }
 }
 
 /// An arm that swings about an elbow, with a hand fixed to it.

@@ -2,6 +2,7 @@
 //!
 //! A motion models a hand on an arm that swings about an elbow (`Rig`). The angle is a piecewise
 //! polynomial (`Swing`), so velocities are exact derivatives instead of finite differences.
+//! A [`Curve`] is an endless motion from a formula, for the tests of the codec and the playout.
 //!
 //! ```
 //! use synced_testbed::motion::{Motion, RIGHT_HOME};
@@ -10,6 +11,7 @@
 //! assert!(throw.at(release).linear_velocity.length() > 1.5);
 //! ```
 
+mod curve;
 mod hand_state;
 mod noise;
 mod swing;
@@ -22,8 +24,9 @@ use hand_state::Rig;
 use noise::Noise;
 use swing::Swing;
 
+pub use curve::{Curve, START, THROW_RELEASE};
 pub use hand_state::HandState;
-pub use noise::{NOISE_ANGLE_RAD, NOISE_POSITION_M};
+pub use noise::{NOISE_ANGLE_RAD, NOISE_POSITION_M, add_noise};
 pub use trace::write_trace;
 
 /// The largest speed of any motion, in m/s.

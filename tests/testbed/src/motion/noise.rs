@@ -1,9 +1,10 @@
-//! Sensor noise of a hand at rest.
+//! Sensor noise.
 
 use glam::{DQuat, DVec3};
-use synced_protocol::id::mix;
+use synced_protocol::{id::mix, input::InputFrame};
 
 use super::hand_state::HandState;
+use crate::{Purpose, Random};
 
 /// The RMS position noise, in meters.
 pub const NOISE_POSITION_M: f64 = 0.3e-3;
@@ -13,6 +14,20 @@ pub const NOISE_ANGLE_RAD: f64 = 0.1 * std::f64::consts::PI / 180.0;
 const RATE_HZ: f64 = 1_000.0;
 /// The number of uniform values summed to approximate a bounded normal distribution.
 const SUMMANDS: u64 = 4;
+
+/// Adds normally distributed noise to samples: [`NOISE_POSITION_M`] and [`NOISE_ANGLE_RAD`] on each
+/// axis, which is more than a resting [`Motion`](super::Motion) has on all axes together.
+pub fn add_noise(samples: &mut [InputFrame], seed: u64) {
+    let mut random = Random::new(seed, Purpose::Players);
+    // The sum of twelve uniform values has variance 1.
+    let mut normal = || (0..12).map(|_| random.unit()).sum::<f64>() - 6.0;
+    let mut vector = || DVec3::new(normal(), normal(), normal());
+    for sample in samples {
+        sample.position += (vector() * NOISE_POSITION_M).as_vec3();
+        let turn = DQuat::from_scaled_axis(vector() * NOISE_ANGLE_RAD);
+        sample.orientation = turn.as_quat() * sample.orientation;
+    }
+}
 
 /// Noise that is the same for the same seed and time.
 #[derive(Debug, Clone, Copy)]

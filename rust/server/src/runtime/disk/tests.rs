@@ -1,6 +1,6 @@
 use std::{
     fs,
-    path::{Path, PathBuf},
+    path::Path,
     sync::{
         Arc, Mutex,
         mpsc::{self, Receiver},
@@ -12,15 +12,16 @@ use synced_protocol::{
     store::{Durability, EntryKind, LogSnapshot, Members, RaftEntry, StoredGroup, WriteId},
 };
 use synced_storage::{LastStop, StoreIdentity};
+use tempfile::TempDir;
 
 use super::{disk_writer::INLINE_BYTES_MAX, write_queue::WAITING_BYTES_MAX, *};
 
-struct Folder(PathBuf);
+/// The temporary folder of a store.
+struct Folder(TempDir);
 
 impl Folder {
-    fn created(name: &str, durability: Durability) -> Self {
-        let name = format!("synced-disk-{name}-{}", std::process::id());
-        let folder = Self(std::env::temp_dir().join(name));
+    fn created(durability: Durability) -> Self {
+        let folder = Self(TempDir::new().unwrap());
         let identity = StoreIdentity {
             cluster: "a cluster".to_owned(),
             server: ServerId(1),
@@ -28,12 +29,12 @@ impl Folder {
             durability,
         };
         let group = StoredGroup::new(GroupId(0), Members::default());
-        Store::create(&folder.0, &identity, &[group]).unwrap();
+        Store::create(folder.path(), &identity, &[group]).unwrap();
         folder
     }
 
     fn path(&self) -> &Path {
-        &self.0
+        self.0.path()
     }
 
     fn disk(&self) -> StoreDisk {
@@ -46,12 +47,6 @@ impl Folder {
         let mut disk = self.disk();
         disk.start(move |ended| drop(reports.send(ended)), |_, _| {});
         (disk, reported)
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 
@@ -95,7 +90,7 @@ fn found(folder: &Folder) -> (usize, LastStop) {
 
 #[test]
 fn memory_writes_complete_inline_and_the_store_closes_cleanly() {
-    let folder = Folder::created("inline", Durability::Memory);
+    let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
     for index in 1..=50 {
         assert_eq!(disk.write(append(index, 100)), Ok(WriteOutcome::Already));
@@ -107,7 +102,7 @@ fn memory_writes_complete_inline_and_the_store_closes_cleanly() {
 
 #[test]
 fn a_large_write_does_not_block_the_driver_and_later_ones_stay_in_order() {
-    let folder = Folder::created("large", Durability::Memory);
+    let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
     assert_eq!(disk.write(append(1, 100)), Ok(WriteOutcome::Already));
     assert_eq!(
@@ -129,7 +124,7 @@ fn a_large_write_does_not_block_the_driver_and_later_ones_stay_in_order() {
 
 #[test]
 fn a_large_write_that_fails_is_reported_and_nothing_is_written_after_it() {
-    let folder = Folder::created("large-failing", Durability::Memory);
+    let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
     assert_eq!(
         disk.write(append(7, INLINE_BYTES_MAX)),
@@ -149,7 +144,7 @@ fn a_large_write_that_fails_is_reported_and_nothing_is_written_after_it() {
 
 #[test]
 fn compaction_does_not_block_inline_writes() {
-    let folder = Folder::created("compaction", Durability::Memory);
+    let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
     for index in 1..=9 {
         assert_eq!(disk.write(append(index, 100)), Ok(WriteOutcome::Already));
@@ -164,7 +159,7 @@ fn compaction_does_not_block_inline_writes() {
 
 #[test]
 fn disk_writes_are_reported_in_order_and_flushed_on_close() {
-    let folder = Folder::created("queued", Durability::Disk);
+    let folder = Folder::created(Durability::Disk);
     let (mut disk, reported) = folder.begun();
     for index in 1..=200 {
         assert_eq!(disk.write(append(index, 100)), Ok(WriteOutcome::Later));
@@ -178,11 +173,11 @@ fn disk_writes_are_reported_in_order_and_flushed_on_close() {
 
 #[test]
 fn reported_writes_survive_a_kill() {
-    let folder = Folder::created("broken-off", Durability::Disk);
+    let folder = Folder::created(Durability::Disk);
     let (mut disk, reported) = folder.begun();
     disk.write(append(1, 100)).unwrap();
     assert_eq!(reported.recv().unwrap(), Ok(WriteId(1)));
-    let copy = Folder(folder.path().with_extension("copy"));
+    let copy = Folder(TempDir::new().unwrap());
     let replica = copy.path().join("replica-0");
     fs::create_dir_all(&replica).unwrap();
     for file in fs::read_dir(folder.path().join("replica-0")).unwrap() {
@@ -196,7 +191,7 @@ fn reported_writes_survive_a_kill() {
 #[test]
 fn a_write_that_fails_is_reported_and_nothing_is_written_after_it() {
     for durability in [Durability::Memory, Durability::Disk] {
-        let folder = Folder::created("failing", durability);
+        let folder = Folder::created(durability);
         let (mut disk, reported) = folder.begun();
         let gap = disk.write(append(7, 100));
         let failed = match durability {
@@ -212,7 +207,7 @@ fn a_write_that_fails_is_reported_and_nothing_is_written_after_it() {
 
 #[test]
 fn a_background_failure_is_reported_without_another_write() {
-    let folder = Folder::created("background", Durability::Memory);
+    let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
     assert_eq!(disk.write(append(1, 100)), Ok(WriteOutcome::Already));
     for number in 0..20 {
@@ -228,7 +223,7 @@ fn a_background_failure_is_reported_without_another_write() {
 
 #[test]
 fn queued_bytes_are_bounded() {
-    let folder = Folder::created("heavy", Durability::Disk);
+    let folder = Folder::created(Durability::Disk);
     let (sender, never) = mpsc::channel::<()>();
     let never = Arc::new(Mutex::new(never));
     let mut disk = folder.disk();

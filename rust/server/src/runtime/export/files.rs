@@ -197,13 +197,12 @@ fn line_start(file: &mut File, mut end: u64) -> io::Result<u64> {
 
 #[cfg(test)]
 mod tests {
-    use std::{env, process};
-
     use super::*;
 
     #[test]
     fn the_cursor_is_that_of_the_last_whole_line() {
-        let folder = env::temp_dir().join(format!("synced-export-{}", process::id()));
+        let temporary = tempfile::tempdir().unwrap();
+        let folder = temporary.path().join("export");
         let mut sink = FileSink::open(&folder).unwrap();
         FileSink::open(&folder).unwrap_err();
         let room = RoomName(None);
@@ -232,7 +231,5 @@ mod tests {
                 .to_string()
                 .contains("00000002.jsonl")
         );
-        drop(sink);
-        fs::remove_dir_all(folder).unwrap();
     }
 }

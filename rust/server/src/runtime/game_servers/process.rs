@@ -161,7 +161,7 @@ fn log_output(mut output: impl BufRead, room: &str, has_heartbeat: &AtomicBool) 
 
 #[cfg(all(test, unix))]
 mod tests {
-    use std::{fs, process};
+    use std::fs;
 
     use synced_protocol::message::ResumeToken;
 
@@ -169,7 +169,8 @@ mod tests {
 
     #[test]
     fn the_children_of_a_script_end_with_it() {
-        let pipe = env::temp_dir().join(format!("synced-game-server-{}", process::id()));
+        let folder = tempfile::tempdir().unwrap();
+        let pipe = folder.path().join("pipe");
         assert!(
             Command::new("mkfifo")
                 .arg(&pipe)
@@ -188,7 +189,6 @@ mod tests {
         let process = Process::start(&script.parse().unwrap(), ticket, "").unwrap();
         // Opening waits for the child.
         let output = fs::File::open(&pipe).unwrap();
-        fs::remove_file(&pipe).unwrap();
         drop(process);
         assert_eq!(io::read_to_string(output).unwrap(), "");
     }

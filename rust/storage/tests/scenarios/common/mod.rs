@@ -9,10 +9,7 @@ use std::{
     fs,
     ops::Range,
     path::{Path, PathBuf},
-    sync::{
-        Arc,
-        atomic::{AtomicU32, Ordering},
-    },
+    sync::Arc,
 };
 
 use bytes::Bytes;
@@ -26,44 +23,31 @@ use synced_protocol::{
 };
 use synced_storage::{OpenedStore, Store, StoreIdentity};
 use synced_testbed::{GroupImage, Purpose, Random};
+use tempfile::TempDir;
 
 pub(crate) const GROUPS: [GroupId; 2] = [GroupId::DEFAULT_ROOM, GroupId::DIRECTORY];
 
-/// A temporary folder in memory or on disk.
-pub(crate) struct Folder(PathBuf);
+/// The temporary folder of a store, in memory or on disk.
+pub(crate) struct Folder(TempDir);
 
 impl Folder {
     /// For tests that depend on a real disk.
-    pub(crate) fn on_disk(name: &str) -> Self {
-        Self::below(&std::env::temp_dir(), name)
+    pub(crate) fn on_disk() -> Self {
+        Self(TempDir::new().unwrap())
     }
 
     /// For tests that open thousands of stores, each of which syncs.
-    pub(crate) fn in_memory(name: &str) -> Self {
-        let shared_memory = Path::new("/dev/shm");
-        if shared_memory.is_dir() {
-            Self::below(shared_memory, name)
-        } else {
-            Self::on_disk(name)
-        }
-    }
-
-    fn below(parent: &Path, name: &str) -> Self {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let count = COUNT.fetch_add(1, Ordering::Relaxed);
-        let name = format!("synced-storage-{name}-{}-{count}", std::process::id());
-        let folder = parent.join(name);
-        fs::create_dir_all(&folder).unwrap();
-        Self(folder)
+    pub(crate) fn in_memory() -> Self {
+        TempDir::new_in("/dev/shm").map_or_else(|_| Self::on_disk(), Self)
     }
 
     pub(crate) fn path(&self) -> &Path {
-        &self.0
+        self.0.path()
     }
 
     /// The folder of the first replica, where [`create`] puts the files.
     pub(crate) fn replica(&self) -> PathBuf {
-        self.0.join("replica-0")
+        self.path().join("replica-0")
     }
 
     /// The contents of the first replica's files, as a process killed now would leave them.
@@ -78,7 +62,7 @@ impl Folder {
 
     /// Replaces all files.
     pub(crate) fn restore(&self, image: &Image) {
-        fs::remove_dir_all(&self.0).unwrap();
+        fs::remove_dir_all(self.path()).unwrap();
         fs::create_dir_all(self.replica()).unwrap();
         for (name, bytes) in image {
             fs::write(self.replica().join(name), bytes).unwrap();
@@ -110,12 +94,6 @@ pub(crate) fn rebooted(mut image: Image) -> Image {
         mark[..4].copy_from_slice(&checksum.to_le_bytes());
     }
     image
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
 }
 
 pub(crate) fn identity(durability: Durability) -> StoreIdentity {

@@ -1,5 +1,6 @@
+use tempfile::TempDir;
+
 use super::*;
-use crate::testing::TempDir;
 
 #[test]
 fn two_new_identities_differ() {
@@ -12,7 +13,7 @@ fn two_new_identities_differ() {
 
 #[test]
 fn an_identity_is_created_once_and_then_loaded() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let nested = dir.path().join("not").join("there yet");
     let made = ServerIdentity::load_or_create(&nested).unwrap();
     let found = ServerIdentity::load_or_create(&nested).unwrap();
@@ -21,7 +22,7 @@ fn an_identity_is_created_once_and_then_loaded() {
 
 #[test]
 fn nothing_but_the_two_files_is_left_in_the_folder() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     ServerIdentity::load_or_create(dir.path()).unwrap();
     let mut names: Vec<_> = fs::read_dir(dir.path())
         .unwrap()
@@ -35,7 +36,7 @@ fn nothing_but_the_two_files_is_left_in_the_folder() {
 #[test]
 fn the_key_can_be_read_by_its_owner_only() {
     use std::os::unix::fs::PermissionsExt;
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     ServerIdentity::load_or_create(dir.path()).unwrap();
     let mode = fs::metadata(dir.path().join(KEY_FILE))
         .unwrap()
@@ -46,7 +47,7 @@ fn the_key_can_be_read_by_its_owner_only() {
 
 #[test]
 fn an_interrupted_creation_is_completed() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     ServerIdentity::load_or_create(dir.path()).unwrap();
     let key = read(&dir.path().join(KEY_FILE)).unwrap();
     fs::remove_file(dir.path().join(CERTIFICATE_FILE)).unwrap();
@@ -56,7 +57,7 @@ fn an_interrupted_creation_is_completed() {
 
 #[test]
 fn derived_secrets_survive_a_restart_and_differ_by_purpose() {
-    let (dir, other) = (TempDir::new(), TempDir::new());
+    let (dir, other) = (TempDir::new().unwrap(), TempDir::new().unwrap());
     let secret = |dir: &TempDir, purpose| {
         let identity = ServerIdentity::load_or_create(dir.path()).unwrap();
         identity.key_derivation().derive(purpose)
@@ -68,7 +69,7 @@ fn derived_secrets_survive_a_restart_and_differ_by_purpose() {
 
 #[test]
 fn a_certificate_without_its_key_is_an_error_that_names_both() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     ServerIdentity::load_or_create(dir.path()).unwrap();
     fs::remove_file(dir.path().join(KEY_FILE)).unwrap();
     let error = ServerIdentity::load_or_create(dir.path())
@@ -88,7 +89,7 @@ fn a_corrupt_file_is_an_error_that_names_it() {
             "nonsense",
             "-----BEGIN CERTIFICATE-----\n!!\n-----END CERTIFICATE-----\n",
         ] {
-            let dir = TempDir::new();
+            let dir = TempDir::new().unwrap();
             ServerIdentity::load_or_create(dir.path()).unwrap();
             fs::write(dir.path().join(file), content).unwrap();
             let error = ServerIdentity::load_or_create(dir.path())
@@ -101,7 +102,7 @@ fn a_corrupt_file_is_an_error_that_names_it() {
 
 #[test]
 fn a_key_of_another_certificate_is_rejected() {
-    let (a, b) = (TempDir::new(), TempDir::new());
+    let (a, b) = (TempDir::new().unwrap(), TempDir::new().unwrap());
     ServerIdentity::load_or_create(a.path()).unwrap();
     ServerIdentity::load_or_create(b.path()).unwrap();
     let result = ServerIdentity::load(&a.path().join(CERTIFICATE_FILE), &b.path().join(KEY_FILE));
@@ -110,7 +111,7 @@ fn a_key_of_another_certificate_is_rejected() {
 
 #[test]
 fn a_folder_that_cannot_be_created_is_an_error_that_names_it() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let file = dir.path().join("file");
     fs::write(&file, "").unwrap();
     let error = ServerIdentity::load_or_create(&file.join("identity"))

@@ -1,7 +1,9 @@
 use std::fs;
 
+use tempfile::TempDir;
+
 use super::*;
-use crate::{ServerIdentity, testing::TempDir};
+use crate::ServerIdentity;
 
 fn accepts(policy: &TrustPolicy, ip: &str) -> AcceptedCertificates {
     Arc::into_inner(policy.verifier(ip.parse().unwrap()).unwrap())
@@ -67,7 +69,7 @@ fn an_untrusted_certificate_error_explains_how_to_pin_it() {
 
 #[test]
 fn only_certificates_of_the_given_roots_are_accepted() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let rooted = ServerIdentity::load_or_create(dir.path()).unwrap();
     let roots = dir.path().join(identity::CERTIFICATE_FILE);
     let policy = TrustPolicy::new(&Trust::Roots(roots), None).unwrap();
@@ -78,7 +80,7 @@ fn only_certificates_of_the_given_roots_are_accepted() {
 /// Each of Android's files holds one PEM certificate and a text dump of its fields.
 #[test]
 fn roots_are_read_from_the_first_existing_android_folder() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let root = ServerIdentity::load_or_create(dir.path()).unwrap();
     let pem = fs::read_to_string(dir.path().join(identity::CERTIFICATE_FILE)).unwrap();
     let folder = dir.path().join("cacerts");
@@ -92,7 +94,7 @@ fn roots_are_read_from_the_first_existing_android_folder() {
 
 #[test]
 fn a_root_file_that_cannot_be_used_is_an_error_that_names_it() {
-    let dir = TempDir::new();
+    let dir = TempDir::new().unwrap();
     let path = dir.path().join("roots.pem");
     let wrong = |path: &PathBuf| {
         TrustPolicy::new(&Trust::Roots(path.clone()), None)

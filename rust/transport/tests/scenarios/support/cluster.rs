@@ -18,10 +18,10 @@ use synced_transport::{
         SERVER_FILES,
     },
 };
+use tempfile::TempDir;
 
 use super::{
     Reply, Script, ScriptedEndpoint, ServerEvent, TEST_TIMEOUT, disk::MemoryDisk, loopback,
-    testing::TempDir,
 };
 
 /// The certificate authority of a cluster, and the files that it issues.
@@ -36,7 +36,7 @@ impl TestCluster {
     }
 
     pub(crate) fn called(name: &str) -> Self {
-        let dir = TempDir::new();
+        let dir = TempDir::new().unwrap();
         Self {
             authority: CertificateAuthority::create(dir.path(), &name.parse().unwrap()).unwrap(),
             dir,

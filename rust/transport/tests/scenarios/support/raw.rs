@@ -15,9 +15,10 @@ use synced_protocol::link::CloseCode;
 use synced_transport::{
     CERTIFICATE_FILE, ServerIdentity, cluster::CertificateFiles, crypto_provider,
 };
+use tempfile::TempDir;
 use tokio::task::JoinHandle;
 
-use super::{ScriptedEndpoint, loopback, testing::TempDir};
+use super::{ScriptedEndpoint, loopback};
 
 /// A server, and a raw client that is connected to it.
 pub(crate) struct RawClient {
@@ -31,7 +32,7 @@ pub(crate) struct RawClient {
 
 impl RawClient {
     pub(crate) async fn connect() -> Self {
-        let dir = TempDir::new();
+        let dir = TempDir::new().unwrap();
         let (server, address) = server_in(dir.path());
         let dialed = dial(dir.path(), address, "synced", TransportConfig::default()).await;
         let (endpoint, connection) = dialed.unwrap();

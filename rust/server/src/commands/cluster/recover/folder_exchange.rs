@@ -123,23 +123,16 @@ fn rename_if_exists(from: &Path, to: &Path) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
-    use std::env;
+    use tempfile::TempDir;
 
     use super::*;
 
-    struct Folder(PathBuf);
-
-    impl Drop for Folder {
-        fn drop(&mut self) {
-            let _ = fs::remove_dir_all(&self.0);
-        }
-    }
-
     /// Creates the old and new folders of three servers, with some already moved.
-    fn interrupted(old_moved: usize, new_moved: usize) -> (Folder, Vec<PathBuf>) {
-        let name = format!("synced-swap-{old_moved}-{new_moved}-{}", std::process::id());
-        let folder = Folder(env::temp_dir().join(name));
-        let data_folders: Vec<_> = (0..3).map(|n| folder.0.join(format!("{n}/data"))).collect();
+    fn interrupted(old_moved: usize, new_moved: usize) -> (TempDir, Vec<PathBuf>) {
+        let folder = TempDir::new().unwrap();
+        let data_folders: Vec<_> = (0..3)
+            .map(|n| folder.path().join(format!("{n}/data")))
+            .collect();
         for (number, data) in data_folders.iter().enumerate() {
             let put = |path: PathBuf, content: &str| {
                 fs::create_dir_all(&path).unwrap();
