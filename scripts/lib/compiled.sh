@@ -22,7 +22,9 @@ compiled_restore() {
 # Builds the server, the extension and the demo's runner together, so that shared crates compile
 # once. The server's default features would add a sixth to the time, and the demo uses none of them.
 compiled_build_demo() {
-  cargo build --locked --no-default-features --package synced-server --package synced-godot --package synced-harness --lib --bins
+  # Incremental compilation slows down a first build, and scripts/test does not use it either.
+  CARGO_INCREMENTAL=0 cargo build --locked --no-default-features \
+    --package synced-server --package synced-godot --package synced-harness --lib --bin synced --bin demo
   extension_install "$TARGET/debug/libsynced_godot.so"
   compiled_keep
 }

@@ -1,7 +1,6 @@
 //! Runs the Monado OpenXR runtime without a headset, and starts players that use it.
 
 use std::{
-    fs,
     path::{Path, PathBuf},
     process::Command,
     time::Duration,
