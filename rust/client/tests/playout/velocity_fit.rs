@@ -1,6 +1,6 @@
 //! Tests the velocity of a throw, fitted to noisy samples.
 
-use glam::{Quat, Vec3};
+use glam::Vec3;
 use synced_client::playout::{Trajectory, fit_velocity};
 use synced_protocol::{
     input::{InputFrame, Precision, decode_batch, encode_batch},

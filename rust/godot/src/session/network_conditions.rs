@@ -197,6 +197,7 @@ mod tests {
             round_trip: Micros(80_000),
             jitter: Micros(5_000),
             loss: 0.02,
+            loss_burst_packets: 0,
             bits_per_second: 500_000,
             outage: Micros::from_secs(1),
             outage_interval: Micros::from_secs(9),

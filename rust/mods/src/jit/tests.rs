@@ -1,5 +1,6 @@
 //! Random programs behave identically when interpreted and when JIT-compiled.
 
+use synced_protocol::id::mix;
 use synced_testbed::{Purpose, Random};
 
 use super::CompiledProgram;

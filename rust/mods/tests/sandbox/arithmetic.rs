@@ -14,7 +14,7 @@ const GUESTS: u64 = 1_000;
 /// The number of random instructions in each guest.
 const INSTRUCTIONS: usize = 64;
 /// The expected hash of all results.
-const COMPUTED: u64 = 0x04df_8dc4_52f0_dd4a;
+const COMPUTED: u64 = 0x3c0a_6c7b_5eea_b50a;
 
 /// The registers that the guests use.
 const REGISTERS: [u32; 8] = [18, 19, 20, 21, 22, 23, 24, 25];

@@ -120,7 +120,7 @@ impl Writers {
             thread::sleep(POLL);
         }
         let leave = |writer: LoadWriter| writer.player.leave().map(drop);
-        Ok(self.writers.into_iter().try_for_each(leave)?)
+        self.writers.into_iter().try_for_each(leave)
     }
 
     fn listen(&mut self) -> Outcome {
@@ -193,7 +193,7 @@ impl LoadWriter {
                 SessionEvent::Rejected { reason, .. } => {
                     return Err(Failure::new(format!("a write was rejected: {reason:?}")));
                 }
-                SessionEvent::Ended(reason) => return Err(self.player.ended(&reason).into()),
+                SessionEvent::Ended(reason) => return Err(self.player.ended(&reason)),
                 _ => {}
             }
         }

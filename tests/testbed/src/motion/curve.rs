@@ -1,7 +1,7 @@
 //! Endless hand motions, each given by a formula.
 //!
 //! A [`Motion`](super::Motion) turns about one axis at a time and pauses between its parts. These
-//! curves never pause, and several turn about all axes, so they are harder to encode and to predict.
+//! curves never pause, and several turn about all axes, so they are harder to encode and predict.
 
 use std::f64::consts::{FRAC_PI_2, TAU};
 

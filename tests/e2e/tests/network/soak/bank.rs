@@ -39,9 +39,7 @@ pub(super) fn transfer(load: &Load) -> Outcome {
         thread::sleep(FRAME * PAUSE_FRAMES);
     }
     audit(load, &tellers)?;
-    tellers
-        .into_iter()
-        .try_for_each(|it| Ok(it.leave().map(drop)?))
+    tellers.into_iter().try_for_each(|it| it.leave().map(drop))
 }
 
 fn await_answers(load: &Load, tellers: &mut [Teller]) -> Outcome {

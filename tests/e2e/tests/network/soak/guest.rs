@@ -118,7 +118,7 @@ impl Guest {
     }
 
     pub(super) fn leave(self) -> Outcome {
-        Ok(self.client.leave().map(drop)?)
+        self.client.leave().map(drop)
     }
 
     fn check(&mut self, event: SessionEvent) -> Outcome {

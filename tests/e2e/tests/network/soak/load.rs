@@ -117,11 +117,7 @@ impl Load {
         let mut config = SessionConfig::new(game(), "honest");
         config.room = room.clone();
         config.retry.first_connect = true;
-        Ok(HeadlessClient::start_in(
-            &self.network,
-            &self.address,
-            config,
-        )?)
+        HeadlessClient::start_in(&self.network, &self.address, config)
     }
 
     /// The end of a phase that lasts this long in a real soak, and no time in a single round.
