@@ -23,15 +23,19 @@ godot_export() {
   say "$GODOT4_BIN"
 }
 
-# godot_fetch: downloads Godot and the display set in the background, if they are missing.
-# godot_await reports any error and exports Godot's path. A missing display is reported only when
-# the caller needs one.
+# godot_fetch: downloads Godot, the display and the sound server in the background, if they are
+# missing. godot_await reports any error and exports Godot's path. A missing display or sound server
+# is reported only when the caller needs one.
 godot_fetch() {
   godot_log=$(mktemp)
   # shellcheck disable=SC2064
   trap "rm -f '$godot_log'" EXIT
-  { godot_launcher && { "$REPOSITORY/scripts/setup" display || [ $? -eq "$EXIT_UNAVAILABLE" ]; }; } >"$godot_log" 2>&1 &
+  { godot_launcher && godot_fetch_optional display && godot_fetch_optional audio; } >"$godot_log" 2>&1 &
   godot_fetching=$!
+}
+
+godot_fetch_optional() {
+  "$REPOSITORY/scripts/setup" "$1" || [ $? -eq "$EXIT_UNAVAILABLE" ]
 }
 
 godot_await() {

@@ -98,10 +98,11 @@ func _draw_a_flower() -> void:
 
 
 func _take_turn(seat: Seat) -> void:
-	await _bot.wait(0.1)
+	# A round can take dozens of turns. The film shows only the last ones, which keep a person's pace.
+	var is_endgame := _table.seats.any(func(other: Seat) -> bool: return other.count == 1)
 	var hand := seat.cards.duplicate()
 	var playable := seat.fan.get_children().filter(func(card: Card) -> bool: return card.is_playable)
-	await _press(playable[0] if playable else _table.deck)
+	await _press(playable[0] if playable else _table.deck, 0.35 if is_endgame else 0.06)
 	_bot.count("cards_played" if playable else "cards_drawn")
 	await _bot.until(func() -> bool: return seat.cards != hand)
 
@@ -121,8 +122,8 @@ func _cheat() -> void:
 			_bot.count("cheats_refused")
 
 
-func _press(target: Pressable) -> void:
-	await _body.reach(target.global_position + Vector3.UP * 0.14, 0.25)
+func _press(target: Pressable, seconds := 0.25) -> void:
+	await _body.reach(target.global_position + Vector3.UP * 0.14, seconds)
 	target.pressed.emit(_body.hand)
 	_body.relax()
 
