@@ -3,20 +3,24 @@
 //!
 //! | Module | Role |
 //! |---|---|
+//! | [`failure`] | the error type |
 //! | [`process`] | a child process with a log file, with a timeout on every wait |
 //! | [`ports`], [`folder`] | free ports; each test's files, which are kept after a failure |
-//! | [`terminal`] | runs the shell commands of the documentation |
+//! | [`code_blocks`], [`terminal`] | finds the documentation's examples; runs its shell commands |
 //! | [`setup`] | runs the scripts that download the tests' prerequisites |
 //! | [`server`], [`cluster`] | a `synced serve` process; five of them as a cluster |
 //! | [`relay`] | a UDP relay that emulates a bad network |
 //! | [`lan`] | a network of several hosts on this machine, with partitions |
-//! | [`headless`] | a player without an engine |
-//! | [`counter_workload`], [`linearizability`] | workloads that verify a cluster's confirmations |
+//! | [`bot`] | a player without an engine, which checks the order of its confirmations |
+//! | [`workload`] | bots that write on a background thread |
+//! | [`linearizability`] | records concurrent writes, and checks their history |
+//! | [`split`], [`traffic`] | divides work among bots; the traffic of their sockets |
 //! | [`godot`], [`player`], [`control`] | a Godot process, and the player that a test controls |
 //! | [`game_session`] | a server and its Godot players |
 //! | [`conditions`] | the network, frame rate, physics settings and hosting of a scenario |
 //! | [`godot_log`] | finds errors and leaks in Godot's log |
 //! | [`monado`], [`feeder`] | a simulated OpenXR runtime and its input |
+//! | [`display`], [`xr_tools`] | runs Godot with a window, or with Godot XR Tools |
 //! | [`hands`] | compares hand replication with `MultiplayerSynchronizer` |
 //! | [`physics`] | compares physics replication with `MultiplayerSynchronizer` |
 //! | [`voice`] | a sound server that feeds Godot's microphone and records its output |
@@ -27,25 +31,22 @@
 //! | [`meter`], [`stalls`], [`clock`] | CPU time, load, stalls and the monotonic clock |
 
 pub mod apply;
+pub mod bot;
 pub mod capture;
-pub mod client;
 pub mod clock;
 pub mod cluster;
 pub mod code_blocks;
 pub mod conditions;
 pub mod control;
-pub mod counter_workload;
 pub mod display;
 pub mod distribution;
 pub mod failure;
 pub mod feeder;
-pub mod file_limit;
 pub mod folder;
 pub mod game_session;
 pub mod godot;
 pub mod godot_log;
 pub mod hands;
-pub mod headless;
 pub mod lan;
 pub mod linearizability;
 pub mod meter;
@@ -58,14 +59,12 @@ pub mod quotes;
 pub mod relay;
 pub mod server;
 pub mod setup;
-pub mod spawn;
 pub mod split;
 pub mod stalls;
-pub mod static_world;
-pub mod teller;
 pub mod terminal;
 pub mod traffic;
 pub mod voice;
+pub mod workload;
 pub mod xr_tools;
 
 pub use failure::{Failure, Outcome, print_uncaptured};

@@ -18,9 +18,9 @@ use crate::{
     support::{
         Server,
         api::Api,
-        error_text, folder, openapi,
-        player::{PlayerEvent, connect},
-        run, synced,
+        error_text, folder,
+        joining::{ann, join},
+        openapi, run, synced,
     },
 };
 
@@ -372,8 +372,7 @@ fn public_server(folder: &Path) -> (Server, Api, String) {
 fn the_curl_examples_of_the_guide_work() {
     let folder = folder("api_guide");
     let (server, api, port) = public_server(&folder);
-    let (_player, events) = connect(&server.invitation, "", "");
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let _player = join(&server.invitation, ann()).unwrap();
     let description = api.get("/v1/openapi.json");
     let players = &description["components"]["schemas"]["PlayerList"];
     assert_eq!(

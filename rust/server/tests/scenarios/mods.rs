@@ -4,7 +4,7 @@ use std::{fs, path::Path, thread, time::Duration};
 
 use crate::support::{
     Server, error_text, folder,
-    player::{PlayerEvent, connect},
+    joining::{ann, join},
     run, synced,
 };
 
@@ -55,8 +55,7 @@ fn signed_mods_are_jit_compiled_and_others_are_interpreted() {
     command.args(["--mod", "rules.elf", "--mod-key", "own/public.pem"]);
     command.stderr(fs::File::create(folder.join("log")).unwrap());
     let server = Server::listening(command);
-    let (_player, events) = connect(&server.invitation, "", "");
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let _player = join(&server.invitation, ann()).unwrap();
     wait_for_log(&folder, &["rules.elf is JIT-compiled"], 1);
     wait_for_log(&folder, &["rules.elf: A score is at most 100."], 1);
 

@@ -2,16 +2,13 @@
 
 use std::{fs, net::UdpSocket, os::unix::fs::PermissionsExt as _, path::Path};
 
-use synced_protocol::{
-    link::{CloseCode, CloseReason},
-    message::Refusal,
-    short_text::Reason,
-};
+use synced_client::event::EndReason;
+use synced_protocol::{message::Refusal, short_text::Reason};
 
 use crate::{
     support::{
         Server, error_text, folder,
-        player::{PlayerEvent, connect},
+        joining::{ann, join, with_token},
         run, synced,
     },
     tokens::token,
@@ -35,8 +32,7 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
         "world",
     ];
     let server = Server::start(&folder, &flags);
-    let (_player, events) = connect(&server.invitation, "", &anna);
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let mut player = join(&server.invitation, with_token(&anna)).unwrap();
     let (status, code) = ask(&folder, &["status", "--players"]);
     assert!(
         status.contains("players: 1;") && status.contains("1       anna  127.0.0.1  guest"),
@@ -48,23 +44,23 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     let (text, _) = ask(&folder, &kick);
     assert_eq!(text, "kicked and banned: player 1 (anna)\n");
     let removed = || {
-        PlayerEvent::Refused(Refusal::Removed {
+        EndReason::Refused(Refusal::Removed {
             reason: Reason::new("Be kind."),
             minutes: 30,
         })
     };
-    let closed = PlayerEvent::Closed(CloseReason::ByPeer(CloseCode::Refused));
-    assert_eq!([events.recv(), events.recv()], [Ok(removed()), Ok(closed)]);
+    assert_eq!(player.wait_for_end(), Ok(removed()));
     server.stop();
 
     let server = Server::start(&folder, &flags);
-    let (_player, events) = connect(&server.invitation, "", &anna);
-    assert_eq!(events.recv(), Ok(removed()));
+    assert_eq!(
+        join(&server.invitation, with_token(&anna)).err(),
+        Some(removed())
+    );
     let (status, _) = ask(&folder, &["status"]);
     assert!(status.contains("anna         30  Be kind."), "{status}");
     ask(&folder, &["unban", "anna"]);
-    let (_player, events) = connect(&server.invitation, "", &anna);
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let _player = join(&server.invitation, with_token(&anna)).unwrap();
     server.stop();
 }
 
@@ -94,8 +90,7 @@ fn failed_admin_commands_explain_the_reason() {
     assert!(text.contains("synced cluster init"), "{text}");
     assert_eq!(code, Some(3));
     let server = Server::start(&folder, &[]);
-    let (_player, events) = connect(&server.invitation, "", "");
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let _player = join(&server.invitation, ann()).unwrap();
     for (arguments, reason) in [
         (&["kick", "Ben"][..], "Ben is not in the session"),
         (&["kick", "Ann", "--ban", "1h"], "omit --ban"),
@@ -131,8 +126,7 @@ fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reaso
     // With SIGXFSZ ignored, a write beyond the file size limit fails as on a full disk.
     let shell = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"];
     let server = Server::listening(crate::support::wrapped(&shell, &synced(&folder, &serve)));
-    let (_player, events) = connect(&server.invitation, "", "");
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let _player = join(&server.invitation, ann()).unwrap();
     assert_eq!(ask(&folder, &["status"]).1, Some(0));
     let nothing = Rlimit {
         current: Some(0),
@@ -168,8 +162,7 @@ fn admin_requests_need_the_private_credentials_of_the_current_run() {
     let (address, _) = current.split_once('\n').unwrap();
     assert!(address.starts_with("127.0.0.1:"), "{address}");
     assert!(UdpSocket::bind(address).is_err(), "the endpoint uses UDP");
-    let (_player, events) = connect(&server.invitation, "", "");
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let _player = join(&server.invitation, ann()).unwrap();
 
     let (_, stale_credentials) = earlier.split_once('\n').unwrap();
     fs::create_dir(folder.join("stranger")).unwrap();

@@ -3,6 +3,7 @@
 use std::{fs, path::Path, thread, time::Duration};
 
 use serde_json::{Value, json};
+use synced_client::{SessionConfig, event::EndReason};
 use synced_protocol::{
     control::PROTOCOL_VERSION,
     message::Refusal,
@@ -13,7 +14,7 @@ use crate::{
     operating::ask,
     support::{
         Server, folder,
-        player::{PlayerEvent, join},
+        joining::{in_room, join, with_token, with_version},
     },
     tokens::token,
 };
@@ -32,8 +33,8 @@ fn by_code(code: &str, password: &str) -> RoomRequest {
     }
 }
 
-fn refused(refusal: RoomRefusal) -> PlayerEvent {
-    PlayerEvent::Refused(Refusal::Room(refusal))
+fn refused(refusal: RoomRefusal) -> Option<EndReason> {
+    Some(EndReason::Refused(Refusal::Room(refusal)))
 }
 
 #[test]
@@ -44,8 +45,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
         &folder,
         "rooms create --name Den --persistent --password pw --property level=3",
     );
-    let (_player, events) = join(&server.invitation, "", "", by_code(&code, "pw"));
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let _player = join(&server.invitation, in_room(by_code(&code, "pw"))).unwrap();
     let status = done(&folder, "status --players");
     assert!(
         status.contains("rooms: 1,") && status.ends_with(&code),
@@ -77,8 +77,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     );
 
     let server = Server::start(&folder, &["--world-dir", "world"]);
-    let (_player, events) = join(&server.invitation, "", "", by_code(&code, "new"));
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let _player = join(&server.invitation, in_room(by_code(&code, "new"))).unwrap();
     let rooms: Value = serde_json::from_str(&done(&folder, "rooms list --json")).unwrap();
     assert_eq!(
         (&rooms[0]["name"], &rooms[0]["properties"]),
@@ -101,8 +100,7 @@ fn an_unloaded_room_comes_back_when_a_player_joins() {
     let server = Server::start(&folder, flags);
     let code = done(&folder, "rooms create --persistent");
     for player in 1..=2 {
-        let (_player, events) = join(&server.invitation, "", "", by_code(&code, ""));
-        assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+        let _player = join(&server.invitation, in_room(by_code(&code, ""))).unwrap();
         done(&folder, &format!("kick {player} --room {code}"));
         let is_unloaded = |_| {
             thread::sleep(Duration::from_millis(50));
@@ -141,9 +139,18 @@ fn a_room_is_open_only_to_its_game_and_to_tokens_that_allow_it() {
         &folder,
         "rooms create --code CCCCCC --game cups --game-version 2",
     );
+    let end_of = |version, token: &str, room| {
+        let (game, token) = (with_version(version).game, with_token(token).token);
+        let config = SessionConfig {
+            game,
+            token,
+            ..in_room(room)
+        };
+        join(&server.invitation, config).err()
+    };
     let create = || RoomRequest::Create(Box::default());
     for (version, token, room, expected) in [
-        ("", &guest, by_code("BBBBBB", ""), PlayerEvent::Welcome),
+        ("", &guest, by_code("BBBBBB", ""), None),
         (
             "2",
             &guest,
@@ -151,13 +158,12 @@ fn a_room_is_open_only_to_its_game_and_to_tokens_that_allow_it() {
             refused(RoomRefusal::NotAllowed),
         ),
         ("", &guest, create(), refused(RoomRefusal::NotAllowed)),
-        ("", &builder, create(), PlayerEvent::Welcome),
-        ("2", &any, by_code("CCCCCC", ""), PlayerEvent::Welcome),
+        ("", &builder, create(), None),
+        ("2", &any, by_code("CCCCCC", ""), None),
     ] {
-        let (_player, events) = join(&server.invitation, version, token, room.clone());
-        assert_eq!(events.recv(), Ok(expected), "{room:?}");
+        assert_eq!(end_of(version, token, room.clone()), expected, "{room:?}");
     }
-    let (_player, events) = join(&server.invitation, "", &any, by_code("CCCCCC", ""));
-    assert!(matches!(events.recv(), Ok(PlayerEvent::Refused(_))));
+    let end = end_of("", &any, by_code("CCCCCC", ""));
+    assert!(matches!(end, Some(EndReason::Refused(_))));
     server.stop();
 }

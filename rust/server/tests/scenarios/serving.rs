@@ -2,18 +2,20 @@
 
 use std::{fs, net::UdpSocket, path::Path};
 
-use crate::support::{
-    Server, error_text, folder,
-    player::{PlayerEvent, connect},
-    run, synced,
-};
 use rustix::process::Signal;
 use serde_json::Value;
+use synced_client::event::EndReason;
 use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::{Game, Refusal},
 };
 use synced_transport::{CERTIFICATE_FILE, KEY_FILE, ServerIdentity};
+
+use crate::support::{
+    Server, error_text, folder,
+    joining::{ann, join, with_version},
+    run, synced,
+};
 
 fn stats(file: &Path) -> Value {
     serde_json::from_slice(&fs::read(file).unwrap()).unwrap()
@@ -23,11 +25,10 @@ fn stats(file: &Path) -> Value {
 fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
     let folder = folder("a_player_joins");
     let server = Server::start(&folder, &["--stats-file", "stats.json"]);
-    let (_player, events) = connect(&server.invitation, "", "");
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let mut player = join(&server.invitation, ann()).unwrap();
     server.stop();
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);
-    assert_eq!(events.recv(), Ok(PlayerEvent::Closed(stopping)));
+    assert_eq!(player.wait_for_end(), Ok(EndReason::Closed(stopping)));
     let stats = stats(&folder.join("stats.json"));
     assert_eq!(stats["server"]["counters"]["players_joined"], 1);
     assert!(stats["server"]["log_index"].as_u64() >= Some(1));
@@ -41,7 +42,7 @@ fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
 fn players_must_match_the_configured_game() {
     let folder = folder("the_game_given");
     let server = Server::start(&folder, &["--game-version", "2"]);
-    let (_player, events) = connect(&server.invitation, "1", "");
+    let end = join(&server.invitation, with_version("1")).err();
     let game = |version: &str| Game {
         name: "cups".to_owned(),
         version: version.to_owned(),
@@ -50,9 +51,7 @@ fn players_must_match_the_configured_game() {
         server: game("2"),
         client: game("1"),
     };
-    assert_eq!(events.recv(), Ok(PlayerEvent::Refused(refusal)));
-    let refused = CloseReason::ByPeer(CloseCode::Refused);
-    assert_eq!(events.recv(), Ok(PlayerEvent::Closed(refused)));
+    assert_eq!(end, Some(EndReason::Refused(refusal)));
     server.stop();
 }
 
@@ -106,8 +105,7 @@ fn the_default_address_accepts_ipv4_and_ipv6() {
     let has_ipv6 = UdpSocket::bind("[::1]:0").is_ok();
     for host in ["127.0.0.1"].into_iter().chain(has_ipv6.then_some("[::1]")) {
         let url = format!("synced://{host}:{port}#sha256={}", server.fingerprint);
-        let (_player, events) = connect(&url, "", "");
-        assert_eq!(events.recv(), Ok(PlayerEvent::Welcome), "{host}");
+        assert_eq!(join(&url, ann()).err(), None, "{host}");
     }
     server.stop();
 }
@@ -162,22 +160,21 @@ fn a_renewed_certificate_is_presented_without_a_restart() {
         format!("certificate_file = \"{CERTIFICATE_FILE}\"\nkey_file = \"{KEY_FILE}\"\n");
     fs::write(folder.join("server.toml"), settings).unwrap();
     let server = Server::start(&folder, &["--config", "server.toml"]);
-    let (_player, events) = connect(&server.invitation, "", "");
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+    let mut player = join(&server.invitation, ann()).unwrap();
 
     install(&new);
     server.signal(Signal::HUP);
     let renewed = format!("synced://{}#sha256={fingerprint}", server.address);
     // The server rejects this game version, which proves that the TLS handshake succeeded.
     while !matches!(
-        connect(&renewed, "other", "").1.recv(),
-        Ok(PlayerEvent::Refused(_))
+        join(&renewed, with_version("other")),
+        Err(EndReason::Refused(_))
     ) {}
     server.stop();
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);
     assert_eq!(
-        events.recv(),
-        Ok(PlayerEvent::Closed(stopping)),
+        player.wait_for_end(),
+        Ok(EndReason::Closed(stopping)),
         "the player stayed"
     );
 }

@@ -14,12 +14,13 @@ use rustls::{
     pki_types::{PrivateKeyDer, pem::PemObject as _},
 };
 use serde_json::Value;
+use synced_client::event::EndReason;
 use synced_protocol::message::{Refusal, TokenFault};
 use synced_transport::crypto_provider;
 
 use crate::support::{
     Server, error_text, folder,
-    player::{PlayerEvent, connect},
+    joining::{join, with_token},
     run, synced,
 };
 
@@ -36,8 +37,8 @@ pub(crate) fn token(folder: &Path, arguments: &[&str]) -> String {
         .to_owned()
 }
 
-fn refused(fault: TokenFault) -> PlayerEvent {
-    PlayerEvent::Refused(Refusal::Token(fault))
+fn refused(fault: TokenFault) -> Option<EndReason> {
+    Some(EndReason::Refused(Refusal::Token(fault)))
 }
 
 #[test]
@@ -54,14 +55,13 @@ fn only_tokens_signed_by_the_servers_key_are_accepted() {
     command.args(["--tokens", "synced-tokens/public.pem"]);
     command.stderr(fs::File::create(&log).unwrap());
     let server = Server::listening(command);
-    for (token, event) in [
+    for (token, end) in [
         ("", refused(TokenFault::Missing)),
         (&stranger, refused(TokenFault::Invalid)),
         (&for_lobby, refused(TokenFault::OtherSession)),
-        (&anna, PlayerEvent::Welcome),
+        (&anna, None),
     ] {
-        let (_player, events) = connect(&server.invitation, "", token);
-        assert_eq!(events.recv(), Ok(event));
+        assert_eq!(join(&server.invitation, with_token(token)).err(), end);
     }
     server.stop();
     let log = fs::read_to_string(log).unwrap();
@@ -89,12 +89,11 @@ fn keys_are_fetched_from_a_url_while_the_first_player_waits() {
         .env("SSL_CERT_FILE", folder.join("roots.pem"));
     let server = Server::listening(command);
     let keys: Value = serde_json::from_str(KEYS).unwrap();
-    let (_player, events) = connect(
+    let _player = join(
         &server.invitation,
-        "",
-        keys["tokens"]["RS256"].as_str().unwrap(),
-    );
-    assert_eq!(events.recv(), Ok(PlayerEvent::Welcome));
+        with_token(keys["tokens"]["RS256"].as_str().unwrap()),
+    )
+    .unwrap();
     server.stop();
 }
 

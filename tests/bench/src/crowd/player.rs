@@ -6,7 +6,11 @@ use synced_client::{
     SessionConfig,
     event::{CommitEnd, SessionEvent},
 };
-use synced_harness::{Outcome, client::HeadlessClient, spawn::spawn_own, traffic::Traffic};
+use synced_harness::{
+    Outcome,
+    bot::{Bot, Tolerance, spawn::spawn_own},
+    traffic::Traffic,
+};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
     mutation::{Lane, Mutation, Origin, PropertySpec, Spawn},
@@ -29,7 +33,7 @@ const LIVE_FIRST: u8 = 1;
 const SPAWNER: &str = "Crowd";
 
 pub(super) struct CrowdPlayer {
-    client: HeadlessClient,
+    client: Bot,
     node: NodeId,
     workload: Workload,
     confirmed: WriteSchedule,
@@ -44,7 +48,7 @@ pub(super) struct CrowdPlayer {
 
 /// A player that is still joining.
 pub(super) struct JoiningPlayer {
-    client: HeadlessClient,
+    client: Bot,
     view: SessionView,
     workload: Workload,
     /// The delay of the first write, as a fraction of the write interval.
@@ -79,7 +83,7 @@ impl JoiningPlayer {
         phase: f64,
     ) -> Outcome<Self> {
         Ok(Self {
-            client: HeadlessClient::start_in(thread, server, session)?,
+            client: Bot::start_in(thread, server, session)?.tolerating(Tolerance::Rejections),
             view: SessionView::default(),
             workload,
             phase,
@@ -97,7 +101,6 @@ impl JoiningPlayer {
         let (node, workload) = (NodeId::spawned(id, 1), self.workload);
         self.client
             .propose(Mutation::Spawn(spawn(node, id, &workload)));
-        self.client.flush();
         CrowdPlayer {
             client: self.client,
             node,
@@ -140,8 +143,8 @@ impl CrowdPlayer {
         phase: CrowdPhase,
         result: &mut CrowdResult,
     ) -> Outcome {
-        while let Some(event) = self.client.next_event() {
-            self.handle(event, clock, phase, result)?;
+        while let Some(event) = self.client.next_event()? {
+            self.handle(event, clock, phase, result);
         }
         if matches!(phase, CrowdPhase::WarmUp | CrowdPhase::Counted) {
             self.write(clock.now(), phase, result);
@@ -177,13 +180,14 @@ impl CrowdPlayer {
         let properties = vec![(CONFIRMED, operation.value(bytes))];
         let node = self.node;
         self.client
-            .propose(Mutation::SetProperties { node, properties });
+            .queue(Mutation::SetProperties { node, properties });
     }
 
     fn set_live(&mut self, operation: Operation) {
         let now = clock::now();
         for (property, bytes) in live_properties(&self.workload) {
             self.client
+                .channel()
                 .set_live(self.node, property, now, operation.value(bytes));
         }
     }
@@ -194,7 +198,7 @@ impl CrowdPlayer {
         clock: MachineClock,
         phase: CrowdPhase,
         result: &mut CrowdResult,
-    ) -> Outcome {
+    ) {
         match event {
             SessionEvent::CommitEnd(end) => self.handle_commit(end, clock, phase, result),
             SessionEvent::LiveValue {
@@ -213,10 +217,8 @@ impl CrowdPlayer {
             }
             SessionEvent::Reconnecting { attempt: 1, .. } => result.broken.reconnects += 1,
             SessionEvent::ServerChanged { .. } => result.server_changes += 1,
-            SessionEvent::Ended(reason) => return Err(self.client.ended(&reason)),
             event => self.view.apply(&event),
         }
-        Ok(())
     }
 
     fn handle_commit(

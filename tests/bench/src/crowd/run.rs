@@ -6,7 +6,7 @@ use std::{
 };
 
 use synced_client::SessionConfig;
-use synced_harness::{Failure, Outcome, file_limit::raise_file_limit, traffic::Traffic};
+use synced_harness::{Failure, Outcome, bot::file_limit::raise_file_limit, traffic::Traffic};
 use synced_protocol::message::Game;
 use synced_transport::{
     ClientThread, ServerAddress,

@@ -5,13 +5,12 @@ use std::{collections::BTreeMap, sync::Arc, thread, time::Duration};
 use synced_client::{SessionConfig, clock, event::SessionEvent};
 use synced_harness::{
     Failure, Outcome,
+    bot::{Bot, address, spawn::spawn_own},
     clock::Nanos,
     folder,
-    headless::HeadlessPlayer,
     meter::CpuTime,
     relay::Relay,
     server::{ServerOptions, SyncedServer},
-    spawn::spawn_own,
 };
 use synced_protocol::{
     id::{NodeId, PropertyId},
@@ -29,13 +28,12 @@ use crate::motion::MovingObjects;
 const GAME: (&str, &str) = ("peers", "1");
 const POSE: PropertyId = PropertyId(0);
 const NODES_PER_TRANSACTION: usize = 32;
-const SPAWN_TIME_MAX: Duration = Duration::from_secs(20);
 
 pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
     let options = ServerOptions::new(GAME.0, GAME.1);
     let server = SyncedServer::start(&folder::fresh("measure-headless")?, &options)?;
     let relay = Relay::start(server.address(), NetworkConditions::default(), 1)?;
-    let mut mover = HeadlessPlayer::join(&server.url(), config("mover"))?;
+    let mut mover = Bot::join(&server.url(), config("mover"))?;
     let nodes = Arc::new(spawn_objects(&mut mover, work.objects)?);
     let thread = ClientThread::start().map_err(|error| Failure::new(error.to_string()))?;
     let clients = (0..work.clients).map(|number| {
@@ -45,11 +43,8 @@ pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
         } else {
             server.address()
         };
-        let player = HeadlessPlayer::join_in(
-            &thread,
-            &server.url_by(by),
-            config(&format!("client{number}")),
-        )?;
+        let config = config(&format!("client{number}"));
+        let player = Bot::start_in(&thread, &address(&server.url_by(by))?, config)?.joined()?;
         let nodes = nodes.clone();
         Ok(Box::new(Client { player, nodes }) as Box<dyn PoseClient>)
     });
@@ -68,12 +63,12 @@ pub(super) fn start(work: MovingObjects) -> Outcome<RelaySession> {
 }
 
 fn config(name: &str) -> SessionConfig {
-    HeadlessPlayer::config(GAME.0, GAME.1, name)
+    Bot::config(GAME.0, GAME.1, name)
 }
 
 /// Spawns a node for each object, and waits until all are confirmed. Returns each node's object
 /// number.
-fn spawn_objects(mover: &mut HeadlessPlayer, objects: u32) -> Outcome<BTreeMap<NodeId, u32>> {
+fn spawn_objects(mover: &mut Bot, objects: u32) -> Outcome<BTreeMap<NodeId, u32>> {
     let first = NodeId::spawned(mover.player(), 1);
     let nodes: BTreeMap<_, _> = (first.0..).map(NodeId).zip(0..objects).collect();
     let spawns: Vec<_> = nodes
@@ -87,26 +82,18 @@ fn spawn_objects(mover: &mut HeadlessPlayer, objects: u32) -> Outcome<BTreeMap<N
             Mutation::Spawn(spawn_own(*node, mover.player(), "Peers", vec![pose]))
         })
         .collect();
-    let mut last = None;
     for steps in spawns.chunks(NODES_PER_TRANSACTION) {
-        last = Some(mover.propose(Transaction {
+        mover.propose(Transaction {
             guards: Vec::new(),
             steps: steps.to_vec(),
-        }));
+        });
     }
-    let confirmed = |event| match event {
-        SessionEvent::CommitEnd(end) if end.own == last => Some(Ok(())),
-        SessionEvent::Rejected { reason, .. } => Some(Err(Failure::new(format!(
-            "a node was rejected: {reason:?}"
-        )))),
-        _ => None,
-    };
-    mover.wait_for("all nodes were confirmed", SPAWN_TIME_MAX, confirmed)??;
+    mover.settle()?;
     Ok(nodes)
 }
 
 struct Client {
-    player: HeadlessPlayer,
+    player: Bot,
     /// Each node's object number.
     nodes: Arc<BTreeMap<NodeId, u32>>,
 }
@@ -122,7 +109,7 @@ impl PoseClient for Client {
     }
 
     fn receive(&mut self, received: &mut dyn FnMut(u32, Nanos)) -> Outcome {
-        while let Some(event) = self.player.next_event() {
+        while let Some(event) = self.player.next_event()? {
             match event {
                 SessionEvent::LiveValue {
                     node,
@@ -134,9 +121,6 @@ impl PoseClient for Client {
                     {
                         received(*object, sent);
                     }
-                }
-                SessionEvent::Ended(reason) => {
-                    return Err(Failure::new(format!("disconnected: {reason:?}")));
                 }
                 SessionEvent::Reconnecting { reason, .. } => {
                     return Err(Failure::new(format!("a connection was lost: {reason:?}")));

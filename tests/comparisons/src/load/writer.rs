@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, time::Duration};
 
 use bytes::Bytes;
-use synced_harness::{Failure, Outcome, spawn::spawn_own};
+use synced_harness::{Failure, Outcome, bot::spawn::spawn_own};
 use synced_protocol::{
     control,
     hlc::HlcTimestamp,

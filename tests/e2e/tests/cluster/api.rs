@@ -4,7 +4,7 @@ use std::{thread, time::Instant};
 
 use serde_json::{Value, json};
 use synced_api::{Client, ClientError, limits::BODY_BYTES_MAX};
-use synced_harness::{Outcome, cluster::SyncedCluster, folder, headless::HeadlessPlayer};
+use synced_harness::{Outcome, bot::Bot, cluster::SyncedCluster, folder};
 use synced_protocol::room::{Password, RoomRequest};
 use synced_transport::{
     cluster::{Credentials, OPERATOR_FILES},
@@ -101,12 +101,12 @@ fn any_server_answers_for_the_whole_cluster() -> Outcome {
     api.until(1, &format!("POST {room}/move"), &json!({"to": [3]}), |it| {
         it["servers"] == json!([3])
     });
-    let mut config = HeadlessPlayer::config(GAME.0, GAME.1, "Ann");
+    let mut config = Bot::config(GAME.0, GAME.1, "Ann");
     config.room = RoomRequest::Code {
         code: code.parse().unwrap(),
         password: Password::default(),
     };
-    let _player = HeadlessPlayer::join(cluster.url(), config)?;
+    let _player = Bot::join(cluster.url(), config)?;
 
     // Server 1 has no replica of the room.
     api.until(1, &format!("GET {room}"), &none, |it| {

@@ -1,8 +1,10 @@
 //! A server returns after the others have compacted their logs.
 
-use synced_client::event::SessionEvent;
 use synced_harness::{
-    Outcome, cluster::SyncedCluster, counter_workload::spawn, folder, headless::HeadlessPlayer,
+    Outcome,
+    bot::{Bot, Tolerance, spawn::spawn_number},
+    cluster::SyncedCluster,
+    folder,
 };
 use synced_protocol::{
     id::{NodeId, PropertyId},
@@ -11,25 +13,22 @@ use synced_protocol::{
 };
 use synced_testbed::builders::{set, steps};
 
-use crate::{
-    CLUSTER_COMMAND_TIME, GAME, WRITE_INTERVAL, all_caught_up, assert_same_worlds, follower,
-    options,
-};
+use crate::{GAME, WRITE_INTERVAL, all_caught_up, assert_same_worlds, follower, options};
 
 const ALL: [u16; 3] = [1, 2, 3];
 
 /// Proposes a transaction and waits for its decision. A rate limit may reject it.
-fn decide(player: &mut HeadlessPlayer, transaction: impl Into<Transaction>) -> Outcome {
-    let own = player.propose(transaction);
-    player.wait_for("a decision", CLUSTER_COMMAND_TIME, |event| match event {
-        SessionEvent::CommitEnd(end) => (end.own == Some(own)).then_some(()),
-        SessionEvent::OutcomeUnknown { seq } => (seq == own).then_some(()),
-        SessionEvent::Rejected { .. } => {
-            std::thread::sleep(WRITE_INTERVAL);
-            Some(())
-        }
-        _ => None,
-    })
+fn decide(player: &mut Bot, transaction: impl Into<Transaction>) -> Outcome {
+    let seq = player.propose(transaction);
+    player.settle()?;
+    if player
+        .proposals()
+        .last_confirmation()
+        .is_none_or(|last| last.seq != seq)
+    {
+        std::thread::sleep(WRITE_INTERVAL);
+    }
+    Ok(())
 }
 
 #[test]
@@ -38,15 +37,13 @@ fn a_server_behind_the_compacted_log_reconciles_instead_of_downloading() -> Outc
         &folder::fresh("cluster-catching-up")?,
         &options().servers(3),
     )?;
-    let mut player = HeadlessPlayer::join(
-        cluster.url(),
-        HeadlessPlayer::config(GAME.0, GAME.1, "writer"),
-    )?;
+    let mut player = Bot::join(cluster.url(), Bot::config(GAME.0, GAME.1, "writer"))?
+        .tolerating(Tolerance::Rejections);
     let id = player.player();
     for first in (1..=1_000).step_by(50) {
         let spawns = steps(
             (first..first + 50)
-                .map(|counter| Mutation::Spawn(spawn(NodeId::spawned(id, counter), &player))),
+                .map(|counter| Mutation::Spawn(spawn_number(NodeId::spawned(id, counter), id))),
         );
         decide(&mut player, spawns)?;
     }

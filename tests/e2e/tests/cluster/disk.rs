@@ -2,14 +2,16 @@
 
 use std::{process::Command, thread, time::Duration};
 
-use synced_client::event::SessionEvent;
 use synced_harness::{
     Outcome,
+    bot::{
+        Bot,
+        spawn::{NUMBER, spawn_number},
+    },
     cluster::SyncedCluster,
-    counter_workload::{NUMBER, spawn},
-    headless::HeadlessPlayer,
 };
-use synced_protocol::{id::NodeId, mutation::Mutation, value::Value};
+use synced_protocol::{mutation::Mutation, value::Value};
+use synced_testbed::builders::set;
 
 use crate::{
     CLUSTER_COMMAND_TIME, GAME, WRITES, all_caught_up, monitoring::until_probes, start_five,
@@ -47,25 +49,19 @@ fn a_leader_whose_disk_is_full_reports_it_and_steps_down() -> Outcome {
         |line| line.contains("File too large").then_some(()),
     )?;
     workload.wait_for_more(WRITES)?;
-    workload.end()?.check()
+    workload.end().map(drop)
 }
 
 /// Writes more than the server has disk space for.
 fn fill_disks(cluster: &SyncedCluster) -> Outcome {
-    let config = HeadlessPlayer::config(GAME.0, GAME.1, "filler");
-    let mut player = HeadlessPlayer::join(cluster.url(), config)?;
-    let node = NodeId::spawned(player.player(), 1);
-    player.propose(Mutation::Spawn(spawn(node, &player)));
+    let config = Bot::config(GAME.0, GAME.1, "filler");
+    let mut player = Bot::join(cluster.url(), config)?;
+    let node = player.new_node();
+    player.propose(Mutation::Spawn(spawn_number(node, player.player())));
     for _ in 0..FILLING_WRITES {
         let value = Value::PackedByteArray(vec![7; VALUE_BYTES]);
-        let write = player.propose(Mutation::SetProperties {
-            node,
-            properties: vec![(NUMBER, value)],
-        });
         // On a busy machine, unconfirmed writes would pile up, and be dropped by leaving.
-        player.wait_for("its write", CLUSTER_COMMAND_TIME, |event| {
-            matches!(event, SessionEvent::CommitEnd(end) if end.own == Some(write)).then_some(())
-        })?;
+        player.confirm(set(node, NUMBER, value))?;
         thread::sleep(WRITE_INTERVAL);
     }
     player.leave().map(drop)

@@ -10,15 +10,19 @@ use std::{
 
 use redis::Commands;
 use serde_json::{Value as Json, json};
-use synced_client::event::SessionEvent;
 use synced_e2e::{browser::Browser, redis::Redis};
 use synced_harness::{
-    Failure, Outcome, cluster::SyncedCluster, code_blocks::CodeBlock, folder,
-    headless::HeadlessPlayer, process::Process, spawn::spawn_own, terminal,
+    Failure, Outcome,
+    bot::{Bot, spawn::spawn_own},
+    cluster::SyncedCluster,
+    code_blocks::CodeBlock,
+    folder,
+    process::Process,
+    terminal,
 };
 use synced_protocol::{
     id::{NodeId, PropertyId},
-    mutation::{Lane, Mutation, Spawn, Transaction},
+    mutation::{Lane, Mutation, Spawn},
     room::RoomRequest,
     value::Value,
 };
@@ -70,7 +74,6 @@ fn kill_redis_and_the_leader(rounds: u32) -> Outcome {
         redis.restart()?;
     }
     let history = workload.end()?;
-    history.check()?;
 
     // A follower passes the request on to the leader.
     let asked = follower(&mut cluster)?;
@@ -97,9 +100,12 @@ fn kill_redis_and_the_leader(rounds: u32) -> Outcome {
     assert_eq!(ids.len(), events.len());
     let numbers = changes(&events).filter(|change| change["property"] == "number");
     let numbers: Vec<_> = numbers
-        .map(|change| change["value"].as_u64().unwrap())
+        .map(|change| change["value"].as_i64().unwrap())
         .collect();
-    assert!(numbers == history.seen, "the stream has {numbers:?}");
+    assert!(
+        numbers == Vec::from_iter(1..=history.written()),
+        "the stream has {numbers:?}"
+    );
     for server in 1..=3 {
         until("the files equal the stream", || {
             Ok(lines(&events_dir(server), "default") == events)
@@ -123,7 +129,7 @@ fn a_frozen_redis_delays_no_commit_and_a_long_outage_ends_in_a_snapshot() -> Out
     let gone = Mutation::Despawn {
         node: NodeId::spawned(ann.player(), 2),
     };
-    confirm(&mut ann, gone)?;
+    ann.confirm(gone)?;
     (2..80).try_for_each(|round| build(&mut ann, round))?;
     redis.restart()?;
     let state = api.state("default")?;
@@ -162,12 +168,12 @@ fn a_room_has_the_same_events_in_files_and_on_the_stream_until_it_closes() -> Ou
     };
     rooms("create --code KWDMXB")?;
     let stream = api.open("/v1/rooms/kwdmxb/events")?;
-    let mut config = HeadlessPlayer::config(DOCUMENTED_GAME.0, DOCUMENTED_GAME.1, "Ann");
+    let mut config = Bot::config(DOCUMENTED_GAME.0, DOCUMENTED_GAME.1, "Ann");
     config.room = RoomRequest::Code {
         code: "KWDMXB".parse().unwrap(),
         password: Default::default(),
     };
-    let mut ann = HeadlessPlayer::join(&url, config)?;
+    let mut ann = Bot::join(&url, config)?;
     build(&mut ann, 0)?;
     until("Redis has the room", || {
         Ok(redis.read_model("KWDMXB")? == api.state("KWDMXB")?)
@@ -211,15 +217,12 @@ fn the_example_page_shows_a_live_leaderboard_from_redis_alone() -> Outcome {
     ];
     for (player, score) in [(&mut ann, 5), (&mut ben, 3)] {
         let scored = vec![property(".:score", Lane::Confirmed, Value::Int(score))];
-        confirm(
-            player,
-            Mutation::Spawn(spawn_own(
-                NodeId::spawned(player.player(), 1),
-                player.player(),
-                "Score",
-                scored,
-            )),
-        )?;
+        player.confirm(Mutation::Spawn(spawn_own(
+            NodeId::spawned(player.player(), 1),
+            player.player(),
+            "Score",
+            scored,
+        )))?;
     }
     let example = CodeBlock::in_language(PAGE, "sh", "leaderboard.py")?
         .code
@@ -238,7 +241,7 @@ fn the_example_page_shows_a_live_leaderboard_from_redis_alone() -> Outcome {
         PropertyId(0),
         Value::Int(9),
     );
-    confirm(&mut ben, score)?;
+    ben.confirm(score)?;
     browser.until_text("ol", "<i>Ben</i>\n9\nAnn\n5")?;
 
     server.kill()?;
@@ -313,12 +316,12 @@ impl Api {
     }
 }
 
-fn join(url: &str, (game, version): (&str, &str), name: &str) -> Outcome<HeadlessPlayer> {
-    HeadlessPlayer::join(url, HeadlessPlayer::config(game, version, name))
+fn join(url: &str, (game, version): (&str, &str), name: &str) -> Outcome<Bot> {
+    Bot::join(url, Bot::config(game, version, name))
 }
 
 /// Spawns three nodes, moves one with its child, and despawns its first parent.
-fn build(player: &mut HeadlessPlayer, round: u32) -> Outcome {
+fn build(player: &mut Bot, round: u32) -> Outcome {
     let owner = player.player();
     let [table, chest, coin] = [1, 2, 3].map(|number| NodeId::spawned(owner, 3 * round + number));
     let spawn = |node, name: &str, parent| {
@@ -328,38 +331,20 @@ fn build(player: &mut HeadlessPlayer, round: u32) -> Outcome {
             ..spawn_own(node, owner, &format!("{name}{round}"), properties)
         })
     };
-    confirm(
-        player,
-        steps([
-            spawn(table, "Table", below(NodeId::ROOT, "Main")),
-            spawn(chest, "Chest", below(table, "")),
-            spawn(coin, "Coin", below(chest, "Lid")),
-        ]),
-    )?;
-    confirm(
-        player,
-        steps([
-            set(chest, PropertyId(0), Value::Int(round.into())),
-            Mutation::Reparent {
-                node: chest,
-                parent: below(NodeId::ROOT, "Cellar"),
-            },
-            Mutation::Despawn { node: table },
-        ]),
-    )
-}
-
-fn confirm(player: &mut HeadlessPlayer, transaction: impl Into<Transaction>) -> Outcome {
-    let seq = player.propose(transaction);
-    player.wait_for(
-        "the confirmation",
-        CLUSTER_COMMAND_TIME,
-        |event| match event {
-            SessionEvent::CommitEnd(end) if end.own == Some(seq) => Some(Ok(())),
-            SessionEvent::Rejected { reason, .. } => Some(Err(Failure::new(reason.to_string()))),
-            _ => None,
+    player.confirm(steps([
+        spawn(table, "Table", below(NodeId::ROOT, "Main")),
+        spawn(chest, "Chest", below(table, "")),
+        spawn(coin, "Coin", below(chest, "Lid")),
+    ]))?;
+    player.confirm(steps([
+        set(chest, PropertyId(0), Value::Int(round.into())),
+        Mutation::Reparent {
+            node: chest,
+            parent: below(NodeId::ROOT, "Cellar"),
         },
-    )?
+        Mutation::Despawn { node: table },
+    ]))?;
+    Ok(())
 }
 
 /// Returns the complete events in a room's first file.

@@ -6,23 +6,21 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_client::event::SessionEvent;
+use ServerRole::{Follower, Leader};
 use synced_harness::{
     Outcome,
+    bot::{Bot, spawn::spawn_number},
     cluster::SyncedCluster,
-    counter_workload,
-    headless::HeadlessPlayer,
     linearizability::{Histories, HistoryRecorder, Register, RegisterResponse, Verdict, check},
+    workload::spawns::Spawns,
 };
 use synced_protocol::{
-    id::{LogIndex, NodeId},
+    id::NodeId,
     mutation::{Access, Mutation, OnOwnerLeft, Policy, Spawn, Transfer},
     room::{Password, RoomRequest},
 };
 
-use crate::{GAME, assert_same_worlds, spawn_workload::SpawnWorkload, start_five};
-
-use ServerRole::{Follower, Leader};
+use crate::{GAME, WRITE_INTERVAL, assert_same_worlds, start_five};
 
 const PLAYERS: usize = 6;
 const PROPERTIES: u32 = 3;
@@ -48,13 +46,12 @@ const PAUSE: Duration = Duration::from_millis(900);
 const FREEZE: Duration = Duration::from_millis(300);
 /// The step limit for the linearizability search, well above its normal cost.
 const STEPS_MAX: usize = 5_000_000;
-const SPAWN_TIME_MAX: Duration = Duration::from_secs(30);
 
 #[test]
 fn writes_are_linearizable_while_servers_are_killed_and_frozen() -> Outcome {
     let mut cluster = start_five("linearizable")?;
     let room = RoomHistory::begin(&cluster, &RoomRequest::Default, PLAYERS)?;
-    let spawning = SpawnWorkload::begin(cluster.url())?;
+    let spawning = Spawns::start(cluster.url(), GAME, WRITE_INTERVAL)?;
     for round in FAULTS.iter().cycle().take(rounds(FAULTS.len())) {
         thread::sleep(PAUSE);
         println!("{round:?}");
@@ -62,7 +59,7 @@ fn writes_are_linearizable_while_servers_are_killed_and_frozen() -> Outcome {
     }
     thread::sleep(PAUSE);
     room.check()?;
-    spawning.check(cluster.url())?;
+    println!("{} nodes created", spawning.end()?.confirmed());
     assert_same_worlds(cluster)
 }
 
@@ -116,7 +113,7 @@ fn rooms_stay_linearizable_while_they_move_and_servers_are_killed_and_frozen() -
 
 /// The players of one room, who write to the same properties and record the results.
 struct RoomHistory {
-    owner: HeadlessPlayer,
+    owner: Bot,
     versions: BTreeMap<NodeId, u64>,
     recorders: Vec<HistoryRecorder>,
 }
@@ -182,31 +179,24 @@ impl RoomHistory {
     }
 }
 
-fn join(cluster: &SyncedCluster, room: &RoomRequest, name: &str) -> Outcome<HeadlessPlayer> {
-    let mut config = HeadlessPlayer::config(GAME.0, GAME.1, name);
+fn join(cluster: &SyncedCluster, room: &RoomRequest, name: &str) -> Outcome<Bot> {
+    let mut config = Bot::config(GAME.0, GAME.1, name);
     config.room = room.clone();
-    HeadlessPlayer::join(cluster.url(), config)
+    Bot::join(cluster.url(), config)
 }
 
 /// Spawns the nodes that all players write to, and returns the versions of their properties.
-fn spawn_all(owner: &mut HeadlessPlayer) -> Outcome<BTreeMap<NodeId, u64>> {
+fn spawn_all(owner: &mut Bot) -> Outcome<BTreeMap<NodeId, u64>> {
     let mut versions = BTreeMap::new();
-    for counter in 1..=PROPERTIES {
-        let node = NodeId::spawned(owner.player(), counter);
-        let spawn = spawn(node, owner);
-        let seq = owner.propose(Mutation::Spawn(spawn));
-        let confirmed = |event| match event {
-            SessionEvent::CommitEnd(end) if end.own == Some(seq) => Some(end.log_index),
-            _ => None,
-        };
-        let LogIndex(version) =
-            owner.wait_for("the spawn is confirmed", SPAWN_TIME_MAX, confirmed)?;
-        versions.insert(node, version);
+    for _ in 0..PROPERTIES {
+        let node = owner.new_node();
+        let confirmation = owner.confirm(Mutation::Spawn(spawn(node, owner)))?;
+        versions.insert(node, confirmation.log_index.0);
     }
     Ok(versions)
 }
 
-fn spawn(node: NodeId, owner: &HeadlessPlayer) -> Spawn {
+fn spawn(node: NodeId, owner: &Bot) -> Spawn {
     Spawn {
         policy: Policy {
             write: Access::Anyone,
@@ -216,7 +206,7 @@ fn spawn(node: NodeId, owner: &HeadlessPlayer) -> Spawn {
             players_can_despawn: false,
             visibility: Default::default(),
         },
-        ..counter_workload::spawn(node, owner)
+        ..spawn_number(node, owner.player())
     }
 }
 

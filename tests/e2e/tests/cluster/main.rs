@@ -1,9 +1,8 @@
-//! Tests a local cluster of five real servers, with headless clients that keep playing through
-//! every fault.
+//! Tests a local cluster of five real servers, with bots that keep playing through every fault.
 //!
 //! Confirmed writes must survive, and other players must see them exactly once and in order.
-//! [`CounterWorkload`] checks this. No test asserts a duration. The files of each test's last run
-//! are in `target/runs`.
+//! [`Counters`] checks this. No test asserts a duration. The files of each test's last run are in
+//! `target/runs`.
 
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
@@ -23,7 +22,6 @@ mod recover;
 mod refusals;
 mod restarts;
 mod room_recovery;
-mod spawn_workload;
 
 use std::{
     collections::BTreeSet,
@@ -35,8 +33,8 @@ use serde_json::Value;
 use synced_harness::{
     Failure, Outcome,
     cluster::{ClusterOptions, SyncedCluster},
-    counter_workload::CounterWorkload,
     folder,
+    workload::{Workload, counters::Counters},
 };
 
 const GAME: (&str, &str) = ("Cluster tests", "1");
@@ -59,8 +57,8 @@ fn options() -> ClusterOptions {
 }
 
 /// Starts the workload with players who know all servers.
-fn start_workload(cluster: &SyncedCluster) -> Outcome<CounterWorkload> {
-    CounterWorkload::begin([cluster.url(), cluster.url()], GAME, WRITE_INTERVAL)
+fn start_workload(cluster: &SyncedCluster) -> Outcome<Workload<Counters>> {
+    Counters::start_pair([cluster.url(), cluster.url()], GAME, WRITE_INTERVAL)
 }
 
 /// Polls a condition until it holds.

@@ -76,8 +76,7 @@ fn a_drained_server_has_no_players_and_can_be_stopped_unnoticed() -> Outcome {
         all_caught_up(&mut cluster, &[1, 2, 3, 4, 5])?;
     }
     let history = workload.end()?;
-    history.check()?;
-    assert_eq!(history.reconnects, 0);
+    assert_eq!(history.reconnects(), 0);
     cluster.end()
 }
 

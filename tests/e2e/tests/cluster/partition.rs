@@ -4,11 +4,11 @@ use std::{thread, time::Duration};
 
 use synced_harness::{
     Outcome,
+    bot::Bot,
     cluster::SyncedCluster,
-    counter_workload::CounterWorkload,
     folder,
-    headless::HeadlessPlayer,
     lan::{HERE, Lan, LanCluster},
+    workload::{Workload, counters::Counters},
 };
 
 use crate::{GAME, WRITES, assert_same_worlds, options, start_workload};
@@ -23,7 +23,7 @@ const OBSERVED: Duration = Duration::from_secs(1);
 struct PartitionedCluster {
     cluster: SyncedCluster,
     lan: Lan,
-    workload: CounterWorkload,
+    workload: Workload<Counters>,
     leader: u8,
 }
 
@@ -71,7 +71,7 @@ impl PartitionedCluster {
     /// Checks the players' history, and that all servers have the same world.
     fn same_worlds(self) -> Outcome {
         self.workload.wait_for_more(WRITES)?;
-        self.workload.end()?.check()?;
+        self.workload.end()?;
         assert_same_worlds(self.cluster)
     }
 }
@@ -149,7 +149,7 @@ fn without_a_majority_nothing_is_confirmed_and_nobody_can_join() -> Outcome {
     // A joining player receives a snapshot, which could be stale without a majority.
     let newcomer = thread::spawn({
         let url = partitioned.cluster.url().to_owned();
-        move || HeadlessPlayer::join(&url, HeadlessPlayer::config(GAME.0, GAME.1, "newcomer"))
+        move || Bot::join(&url, Bot::config(GAME.0, GAME.1, "newcomer"))
     });
     thread::sleep(OBSERVED);
     assert_eq!(

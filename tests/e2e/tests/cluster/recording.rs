@@ -8,13 +8,10 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use synced_client::event::SessionEvent;
 use synced_events::recording::{Recording, RoomState};
-use synced_harness::{
-    Outcome, cluster::SyncedCluster, folder, headless::HeadlessPlayer, process::Process,
-};
+use synced_harness::{Outcome, bot::Bot, cluster::SyncedCluster, folder, process::Process};
 use synced_protocol::{
-    id::{NodeId, PropertyId},
+    id::PropertyId,
     mutation::{Lane, Mutation, Spawn},
     value::Value,
 };
@@ -27,9 +24,9 @@ fn a_recording_has_the_live_values_of_other_servers_and_survives_the_leader() ->
     let folder = folder::fresh("cluster-recording")?;
     let mut cluster = SyncedCluster::start(&folder, &options().servers(3))?;
     let (leader, follower) = (cluster.leader()?, follower(&mut cluster)?);
-    let config = HeadlessPlayer::config(GAME.0, GAME.1, "Ann\x1b[2J");
-    let mut ann = HeadlessPlayer::join(&cluster.url_of(follower)?, config)?;
-    let cup = NodeId::spawned(ann.player(), 1);
+    let config = Bot::config(GAME.0, GAME.1, "Ann\x1b[2J");
+    let mut ann = Bot::join(&cluster.url_of(follower)?, config)?;
+    let cup = ann.new_node();
     let properties = vec![
         property("score", Lane::Confirmed, Value::Nil),
         property("height", Lane::Live, Value::Nil),
@@ -39,12 +36,12 @@ fn a_recording_has_the_live_values_of_other_servers_and_survives_the_leader() ->
         properties,
         ..scene_instance(cup, ann.player())
     };
-    confirm(&mut ann, Mutation::Spawn(spawn))?;
+    ann.confirm(Mutation::Spawn(spawn))?;
 
     let file = folder.join("room.synrec");
     let mut recorder = record(&cluster, &file, &["--live"])?;
     for score in [1, 2] {
-        confirm(&mut ann, set(cup, PropertyId(0), Value::Int(score)))?;
+        ann.confirm(set(cup, PropertyId(0), Value::Int(score)))?;
         // The values of this round are at least this high.
         let mut height = 1_000_000 * score;
         let is_new = |it: &Value| matches!(it, Value::Int(it) if it / 1_000_000 == score);
@@ -109,13 +106,6 @@ fn record(cluster: &SyncedCluster, file: &Path, flags: &[&str]) -> Outcome<Proce
     let has_begun = |line: &str| line.starts_with("recording").then_some(());
     recorder.wait_for_line("it recorded", CLUSTER_COMMAND_TIME, has_begun)?;
     Ok(recorder)
-}
-
-fn confirm(player: &mut HeadlessPlayer, mutation: Mutation) -> Outcome {
-    let own = Some(player.propose(mutation));
-    player.wait_for("a confirmation", CLUSTER_COMMAND_TIME, |event| {
-        matches!(event, SessionEvent::CommitEnd(end) if end.own == own).then_some(())
-    })
 }
 
 fn open(file: &Path) -> Recording<File> {

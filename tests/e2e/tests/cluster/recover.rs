@@ -7,12 +7,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_client::event::SessionEvent;
 use synced_harness::{
     Outcome,
+    bot::{
+        Bot, Tolerance,
+        spawn::{NUMBER, spawn_number},
+    },
     cluster::SyncedCluster,
-    counter_workload::{NUMBER, spawn},
-    headless::HeadlessPlayer,
 };
 use synced_protocol::{id::NodeId, mutation::Mutation, time::Micros, value::Value};
 
@@ -23,34 +24,26 @@ const ALL: [u16; 5] = [1, 2, 3, 4, 5];
 const ABSENT: u16 = 5;
 const POLL: Duration = Duration::from_millis(20);
 
-/// A player that watches a number, and the last value that it saw.
+/// A player that watches a number.
 struct Witness {
-    player: HeadlessPlayer,
+    player: Bot,
     node: NodeId,
-    number: Option<i64>,
 }
 
 impl Witness {
     /// Joins and watches `node`, or spawns a node if none is given.
     fn join(cluster: &SyncedCluster, name: &str, node: Option<NodeId>) -> Outcome<Self> {
-        let mut config = HeadlessPlayer::config(GAME.0, GAME.1, name);
+        let mut config = Bot::config(GAME.0, GAME.1, name);
         // Keep retrying, because manual recovery takes a while.
         config.retry.give_up_after = Some(Micros::from_secs(600));
-        let mut number = None;
-        let mut player = HeadlessPlayer::join_with_events(cluster.url(), config, |event| {
-            number = node.and_then(|node| seen(&event, node)).or(number);
-        })?;
+        // A power loss can take the outcome of a write with it.
+        let mut player = Bot::join(cluster.url(), config)?.tolerating(Tolerance::UnknownOutcomes);
         let node = node.unwrap_or_else(|| {
-            let node = NodeId::spawned(player.player(), 1);
-            let spawn = spawn(node, &player);
-            player.propose(Mutation::Spawn(spawn));
+            let node = player.new_node();
+            player.propose(Mutation::Spawn(spawn_number(node, player.player())));
             node
         });
-        Ok(Self {
-            player,
-            node,
-            number,
-        })
+        Ok(Self { player, node })
     }
 
     fn write(&mut self, number: i64) {
@@ -60,30 +53,13 @@ impl Witness {
         });
     }
 
-    fn last_number(&mut self) -> Option<i64> {
-        while let Some(event) = self.player.next_event() {
-            assert!(
-                !matches!(event, SessionEvent::Ended(_)),
-                "thrown out: {event:?}"
-            );
-            self.number = seen(&event, self.node).or(self.number);
-        }
-        self.number
+    fn number(&self) -> Option<i64> {
+        self.player.numbers().get(self.node)
     }
-}
 
-/// Extracts the node's number from an event.
-fn seen(event: &SessionEvent, of: NodeId) -> Option<i64> {
-    let value = match event {
-        SessionEvent::Spawned(spawned) if spawned.spawn.node == of => {
-            &spawned.spawn.properties.first()?.value
-        }
-        SessionEvent::PropertySet { node, value, .. } if *node == of => value,
-        _ => return None,
-    };
-    match value {
-        Value::Int(number) => Some(*number),
-        _ => None,
+    fn last_number(&mut self) -> Option<i64> {
+        self.player.run_frame().unwrap();
+        self.number()
     }
 }
 
@@ -167,7 +143,7 @@ fn a_cluster_recovers_after_all_its_machines_lost_power_at_once() -> Outcome {
     let leader = cluster.leader()?;
     assert_ne!(leader, ABSENT);
     let later = Witness::join(&cluster, "later", node)?;
-    let recovered = later.number;
+    let recovered = later.number();
     witnesses.push(later);
     assert!(
         (Some(100)..=Some(200)).contains(&recovered),
@@ -232,7 +208,7 @@ fn recovering_a_cluster_that_could_continue_requires_force() -> Outcome {
     cluster.leader()?;
     let node = Some(witnesses[0].node);
     witnesses.push(Witness::join(&cluster, "later", node)?);
-    assert_eq!(witnesses[1].number, Some(7), "nothing was lost");
+    assert_eq!(witnesses[1].number(), Some(7), "nothing was lost");
     witnesses[0].write(8);
     until_all(&mut witnesses, "more", |number| number == Some(8));
     for witness in witnesses {

@@ -20,7 +20,7 @@ fn a_killed_server_restarts_as_the_same_replica_and_catches_up() -> Outcome {
     cluster.run(server)?;
     all_caught_up(&mut cluster, &ALL)?;
     assert_eq!(incarnation(&cluster, server)?, before);
-    workload.end()?.check()?;
+    workload.end()?;
     assert_same_worlds(cluster)
 }
 
@@ -38,7 +38,7 @@ fn a_server_that_lost_its_disk_returns_as_a_new_replica() -> Outcome {
     all_caught_up(&mut cluster, &ALL)?;
     assert!(incarnation(&cluster, server)? > before);
     assert!(cluster.process(server)?.output().contains("new replica"));
-    workload.end()?.check()?;
+    workload.end()?;
     assert_same_worlds(cluster)
 }
 
@@ -64,14 +64,13 @@ fn rolling_restart(name: &str, options: synced_harness::cluster::ClusterOptions)
         workload.wait_for_more(WRITES)?;
     }
     let history = workload.end()?;
-    history.check()?;
     let longest = history
         .gap_after(synced_protocol::time::Micros::ZERO)
         .unwrap();
     println!(
         "players changed their server {} times; {} connections lost; at most {} ms without a confirmation",
-        history.server_changes,
-        history.reconnects,
+        history.server_changes(),
+        history.reconnects(),
         longest.0 / 1_000
     );
     assert_same_worlds(cluster)
@@ -89,7 +88,7 @@ fn confirmed_writes_survive_killing_all_servers() -> Outcome {
         cluster.run(server)?;
     }
     workload.wait_for_more(WRITES)?;
-    workload.end()?.check()?;
+    workload.end()?;
     assert_same_worlds(cluster)
 }
 

@@ -1,10 +1,10 @@
 //! The operator's actions.
 
-use synced_client::event::{EndReason, SessionEvent};
+use synced_client::event::EndReason;
 use synced_harness::Outcome;
 use synced_protocol::{message::Refusal, short_text::Reason};
 
-use crate::{Site, TIME_MAX, assert_no_errors};
+use crate::{Site, assert_no_errors};
 
 #[test]
 fn a_player_is_kicked_with_the_keyboard() -> Outcome {
@@ -16,17 +16,12 @@ fn a_player_is_kicked_with_the_keyboard() -> Outcome {
     browser.fill("dialog [name=reason]", "Be nice")?;
     browser.press("Enter")?;
     browser.until_text("#toast", "Kicked")?;
-    let failure = ben
-        .wait_for("the end", TIME_MAX, |_: SessionEvent| None::<()>)
-        .unwrap_err();
+
     let end = EndReason::Refused(Refusal::Removed {
         reason: Reason::new("Be nice"),
         minutes: 0,
     });
-    assert!(
-        failure.to_string().contains(&format!("{end:?}")),
-        "{failure}"
-    );
+    assert_eq!(ben.wait_for_end()?, end);
     browser.until("players.innerText.includes('Ann') && !players.innerText.includes('Ben')")?;
     assert_no_errors(&browser);
     Ok(())

@@ -11,10 +11,10 @@ use std::{path::PathBuf, time::Duration};
 
 use synced_e2e::browser::Browser;
 use synced_harness::{
-    Outcome, folder,
-    headless::HeadlessPlayer,
+    Outcome,
+    bot::{Bot, spawn::spawn_own},
+    folder,
     server::{ServerOptions, SyncedServer},
-    spawn::spawn_own,
 };
 use synced_protocol::{
     id::NodeId,
@@ -23,7 +23,7 @@ use synced_protocol::{
 };
 
 const GAME: (&str, &str) = ("dashboard", "1");
-/// The timeout for a player's event. Allows for a busy machine.
+/// The timeout for a process. Allows for a busy machine.
 const TIME_MAX: Duration = Duration::from_secs(60);
 
 /// A server with its dashboard.
@@ -63,13 +63,13 @@ impl Site {
         Ok(browser)
     }
 
-    fn join(&self, name: &str) -> Outcome<HeadlessPlayer> {
+    fn join(&self, name: &str) -> Outcome<Bot> {
         join(&self.server.url(), name)
     }
 }
 
-fn join(url: &str, name: &str) -> Outcome<HeadlessPlayer> {
-    HeadlessPlayer::join(url, HeadlessPlayer::config(GAME.0, GAME.1, name))
+fn join(url: &str, name: &str) -> Outcome<Bot> {
+    Bot::join(url, Bot::config(GAME.0, GAME.1, name))
 }
 
 fn go_to(browser: &mut Browser, page: &str) -> Outcome {
@@ -77,7 +77,7 @@ fn go_to(browser: &mut Browser, page: &str) -> Outcome {
 }
 
 /// Spawns a player's node number `counter`, with the property `label`.
-fn spawn(player: &mut HeadlessPlayer, counter: u32, name: &str, label: Value) -> NodeId {
+fn spawn(player: &mut Bot, counter: u32, name: &str, label: Value) -> NodeId {
     let (node, path) = (
         NodeId::spawned(player.player(), counter),
         ".:label".to_owned(),

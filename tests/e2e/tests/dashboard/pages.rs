@@ -1,6 +1,10 @@
 //! What the pages show.
 
-use synced_harness::{Outcome, headless::HeadlessPlayer, relay::Relay, static_world::StaticWorld};
+use synced_harness::{
+    Outcome,
+    bot::{Bot, static_world::StaticWorld},
+    relay::Relay,
+};
 use synced_protocol::{
     id::PropertyId,
     mutation::{Mutation, ParentRef},
@@ -76,7 +80,7 @@ fn the_tree_follows_the_room() -> Outcome {
 #[test]
 fn a_large_tree_has_only_the_rows_in_view() -> Outcome {
     let site = Site::start("large")?;
-    let game = HeadlessPlayer::config(GAME.0, GAME.1, "").game;
+    let game = Bot::config(GAME.0, GAME.1, "").game;
     let world = StaticWorld {
         nodes: 10_000,
         properties: 1,

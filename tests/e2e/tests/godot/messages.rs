@@ -3,8 +3,8 @@
 use synced_client::OutgoingMessage;
 use synced_harness::{
     Outcome,
+    bot::Bot,
     game_session::{GAME_NAME, GAME_VERSION, GameSession, game_server},
-    headless::HeadlessPlayer,
     player::Player,
 };
 use synced_protocol::{
@@ -195,12 +195,12 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
     session.end([cat, ann])
 }
 
-fn attacker(session: &GameSession) -> Outcome<HeadlessPlayer> {
-    let config = HeadlessPlayer::config(GAME_NAME, GAME_VERSION, "eve");
-    HeadlessPlayer::join(&session.server().url(), config)
+fn attacker(session: &GameSession) -> Outcome<Bot> {
+    let config = Bot::config(GAME_NAME, GAME_VERSION, "eve");
+    Bot::join(&session.server().url(), config)
 }
 
-fn send(player: &mut HeadlessPlayer, service: Service, bytes: &[u8]) {
+fn send(player: &mut Bot, service: Service, bytes: &[u8]) {
     player.send_message(OutgoingMessage {
         to: Recipients::Others,
         channel: Channel { service, number: 0 },

@@ -26,9 +26,8 @@ use synced_protocol::{
 use tokio::{runtime::Builder, task::yield_now};
 
 use crate::{
-    bystanders::Bystanders,
+    game::{assert_undisturbed, server, start_bystanders},
     raw::{RawClient, close_code_if_received, config, hello},
-    scripted::{failure, server},
 };
 
 const HANDSHAKE_TIMEOUT_MSEC: u32 = 1_000;
@@ -50,7 +49,7 @@ async fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Ou
         address: server.address(),
         identity: folder.join("server"),
     };
-    let bystanders = Bystanders::start(&server)?;
+    let bystanders = start_bystanders(&server)?;
 
     throw_junk_at_the_port(adversary.address)?;
     assert_eq!(adversary.says_nothing().await?, CloseCode::HandshakeTimeout);
@@ -89,7 +88,7 @@ async fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Ou
     adversary.vanishes_within_a_frame()?;
     server.wait_for_log("the connection timed out")?;
 
-    bystanders.assert_undisturbed()?;
+    assert_undisturbed(bystanders)?;
     let stats = server.stop_with_stats()?;
     assert_cut_offs(&stats);
     Ok(())
@@ -123,7 +122,7 @@ impl Adversary {
 
     async fn claims_an_oversize_frame(&self) -> Outcome<CloseCode> {
         let mut raw = self.join("Oversize").await?;
-        let length = u32::try_from(MAX_FRAME_BYTES + 1).map_err(failure)?;
+        let length = u32::try_from(MAX_FRAME_BYTES + 1).map_err(Failure::new)?;
         raw.write(&length.to_le_bytes()).await?;
         raw.close_code().await
     }
@@ -132,7 +131,7 @@ impl Adversary {
         let mut raw = self.join("Truncated").await?;
         raw.write(&100_u32.to_le_bytes()).await?;
         raw.write(&[1; 50]).await?;
-        raw.send.finish().map_err(failure)?;
+        raw.send.finish().map_err(Failure::new)?;
         raw.close_code().await
     }
 
@@ -158,7 +157,7 @@ impl Adversary {
                 seq: ClientSeq(seq),
                 transaction: Mutation::Despawn { node }.into(),
             };
-            let frame = control::encode(&proposal).map_err(failure)?;
+            let frame = control::encode(&proposal).map_err(Failure::new)?;
             if raw.frame(&frame).await.is_err() {
                 break;
             }
@@ -196,9 +195,10 @@ impl Adversary {
             cursor: welcome.log_index,
         };
         let mut raw = self.connect().await?;
-        let first = control::encode_first(&ClientMessage::Watch { room: None }).map_err(failure)?;
+        let first =
+            control::encode_first(&ClientMessage::Watch { room: None }).map_err(Failure::new)?;
         raw.frame(&first).await?;
-        let again = control::encode(&hello("Returning", Some(resume))).map_err(failure)?;
+        let again = control::encode(&hello("Returning", Some(resume))).map_err(Failure::new)?;
         for _ in 0..HELLOS {
             if raw.frame(&again).await.is_err() {
                 break;
@@ -224,7 +224,7 @@ impl Adversary {
                     seq: ClientSeq(number + 1),
                     transaction: set.into(),
                 };
-                let mut frame = control::encode(&proposal).map_err(failure)?.to_vec();
+                let mut frame = control::encode(&proposal).map_err(Failure::new)?.to_vec();
                 let random = mix(seed << 32 | number);
                 let index = random as usize % frame.len();
                 frame[index] ^= (random >> 32) as u8;
@@ -243,7 +243,7 @@ impl Adversary {
                 let runtime = Builder::new_current_thread()
                     .enable_all()
                     .build()
-                    .map_err(failure)?;
+                    .map_err(Failure::new)?;
                 let connection = runtime.block_on(self.begin_handshake())?;
                 runtime.shutdown_background();
                 drop(connection);
@@ -255,10 +255,10 @@ impl Adversary {
     }
 
     async fn begin_handshake(&self) -> Outcome<(Endpoint, Connecting)> {
-        let endpoint = Endpoint::client((Ipv4Addr::LOCALHOST, 0).into()).map_err(failure)?;
+        let endpoint = Endpoint::client((Ipv4Addr::LOCALHOST, 0).into()).map_err(Failure::new)?;
         let connecting = endpoint.connect_with(config(&self.identity)?, self.address, "localhost");
         yield_now().await;
-        Ok((endpoint, connecting.map_err(failure)?))
+        Ok((endpoint, connecting.map_err(Failure::new)?))
     }
 
     /// Joins and never reads, so that the other players' writes fill every buffer for this client.
@@ -280,7 +280,7 @@ impl Adversary {
             let runtime = Builder::new_current_thread()
                 .enable_all()
                 .build()
-                .map_err(failure)?;
+                .map_err(Failure::new)?;
             let raw = runtime.block_on(self.write_half_a_frame())?;
             runtime.shutdown_background();
             drop(raw);

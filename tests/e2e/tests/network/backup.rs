@@ -7,8 +7,9 @@ use synced_harness::{
     server::{SyncedServer, program},
 };
 use synced_protocol::{id::PropertyId, mutation::Lane, value::Value};
+use synced_testbed::builders::set;
 
-use crate::scripted::{ScriptedPlayer, server};
+use crate::game::{join, server, spawn};
 
 /// Enough nodes that the backup does not fit in one response.
 const NODES: usize = 60;
@@ -19,30 +20,26 @@ fn a_restored_world_has_every_write_confirmed_before_the_backup() -> Outcome {
     let folder = folder::fresh("backup")?;
     let (file, world) = (folder.join("backup"), folder.join("world"));
     let first = SyncedServer::start(&folder, &server())?;
-    let mut ann = ScriptedPlayer::join(&first, "Ann")?;
+    let mut ann = join(&first, "Ann")?;
     let large = Value::PackedByteArray(vec![7; NODE_BYTES]);
-    let spawn = |_| ann.spawn(vec![(Lane::Confirmed, large.clone())]);
+    let spawn = |_| spawn(&mut ann, vec![(Lane::Confirmed, large.clone())]);
     let nodes: Vec<_> = (0..NODES).map(spawn).collect();
-    ann.set(nodes[0], PropertyId(0), Value::Int(1));
-    ann.until("all confirmed", |seen| seen.confirmed.len() == NODES + 1)?;
+    ann.confirm(set(nodes[0], PropertyId(0), Value::Int(1)))?;
     let data = folder.join("server");
     synced("backup", &file, "--directory", &data)?;
-    ann.set(nodes[0], PropertyId(0), Value::Int(2));
-    ann.until("confirmed", |seen| seen.confirmed.len() == NODES + 2)?;
+    ann.confirm(set(nodes[0], PropertyId(0), Value::Int(2)))?;
     ann.leave()?;
     first.stop()?;
 
     synced("restore", &file, "--world-dir", &world)?;
     let second = SyncedServer::start(&folder, &server().set("world_dir", world.display()))?;
-    let ben = ScriptedPlayer::join(&second, "Ben")?;
+    let ben = join(&second, "Ben")?.leave()?;
+    let restored = ben.session().world().unwrap();
     for (index, node) in nodes.iter().enumerate() {
         let expected = if index == 0 { &Value::Int(1) } else { &large };
-        assert_eq!(
-            ben.seen.values[&(*node, PropertyId(0))],
-            std::slice::from_ref(expected)
-        );
+        let property = restored.node(*node).unwrap().property(PropertyId(0));
+        assert_eq!(property.unwrap().value(), expected);
     }
-    ben.leave()?;
     second.stop()
 }
 

@@ -8,6 +8,7 @@ use std::{
 
 use synced_harness::{
     Outcome,
+    bot::Bot,
     capture::{CapturedPacket, PacketCapture},
     folder,
     server::SyncedServer,
@@ -19,7 +20,7 @@ use synced_protocol::{
     value::Value,
 };
 
-use crate::scripted::{ScriptedPlayer, server};
+use crate::game::{join, server, spawn};
 
 /// The duration of a frame at 60 fps.
 const FRAME: Duration = Duration::from_micros(16_667);
@@ -47,13 +48,13 @@ fn with_100_objects_a_pose_takes_at_most_23_ip_bytes_each_way() -> Outcome {
 fn bytes_per_update(objects: usize) -> Outcome<[f64; 2]> {
     let folder = folder::fresh("live-sizes")?;
     let server = SyncedServer::start(&folder, &server().set("segmentation_offload", false))?;
-    let mut ann = ScriptedPlayer::join(&server, "Ann")?;
-    let mut ben = ScriptedPlayer::join(&server, "Ben")?;
+    let mut ann = join(&server, "Ann")?;
+    let mut ben = join(&server, "Ben")?;
     let nodes: Vec<_> = (0..objects)
-        .map(|_| ann.spawn(vec![(Lane::Live, Value::Transform3D([0.0; 12]))]))
+        .map(|_| spawn(&mut ann, vec![(Lane::Live, Value::Transform3D([0.0; 12]))]))
         .collect();
-    ann.until("confirmed", |seen| seen.confirmed.len() == objects)?;
-    ben.until("notified of every object", |seen| seen.nodes == objects)?;
+    ann.settle()?;
+    ben.wait_until("every object", |ben| ben.seen().spawns == objects)?;
     let capture = PacketCapture::begin()?;
     play(&mut ann, &mut ben, &nodes)?;
     let sent = objects * FRAMES;
@@ -73,19 +74,19 @@ fn bytes_per_update(objects: usize) -> Outcome<[f64; 2]> {
 
 /// Moves and rotates every object along its own path. Each frame waits for its values to arrive,
 /// because after a machine stall newer values would replace queued ones.
-fn play(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, nodes: &[NodeId]) -> Outcome {
-    let before = to.seen.live_values;
+fn play(from: &mut Bot, to: &mut Bot, nodes: &[NodeId]) -> Outcome {
+    let before = to.seen().live_values;
     for frame in 0..FRAMES {
         let next = Instant::now() + FRAME;
         for (index, node) in nodes.iter().enumerate() {
             let value = pose(index as f32, frame as f32);
             from.set_live(*node, PropertyId(0), value);
         }
-        from.frame();
+        from.run_frame()?;
         thread::sleep(next.saturating_duration_since(Instant::now()));
-        let sent = nodes.len() * (frame + 1);
-        to.until("sent nearly all values", |seen| {
-            seen.live_values - before >= sent * 99 / 100
+        let sent = (nodes.len() * (frame + 1)) as u64;
+        to.wait_until("nearly all values", |to| {
+            to.seen().live_values - before >= sent * 99 / 100
         })?;
     }
     Ok(())

@@ -1,17 +1,16 @@
-//! Tests of real `synced serve` processes on real sockets, with headless players and with
-//! misbehaving clients.
+//! Tests of real `synced serve` processes on real sockets, with bots and with misbehaving
+//! clients.
 
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod adversaries;
 mod backup;
-mod bystanders;
+mod game;
 mod hostile_set;
 mod live_sizes;
 mod packets;
 mod raw;
 mod reparent_cost;
-mod scripted;
 mod soak;
 mod strangers;
 

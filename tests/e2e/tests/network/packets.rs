@@ -3,8 +3,10 @@
 use std::{thread, time::Duration};
 
 use rtrb::RingBuffer;
+use synced_client::{TrackerFeed, event::SessionEvent};
 use synced_harness::{
     Outcome,
+    bot::Bot,
     capture::{CapturedPacket, PacketCapture},
     folder,
     server::SyncedServer,
@@ -16,9 +18,10 @@ use synced_protocol::{
     mutation::Lane,
     value::Value,
 };
+use synced_testbed::builders::set;
 use synced_transport::clock;
 
-use crate::scripted::{ScriptedPlayer, server};
+use crate::game::{join, server, spawn};
 
 /// A world of two megabytes, so that a snapshot fills many packets.
 const NODES: usize = 200;
@@ -37,11 +40,11 @@ fn no_packet_between_server_and_players_is_too_large_or_fragmented() -> Outcome 
     let folder = folder::fresh("packets")?;
     let server = SyncedServer::start(&folder, &server().set("segmentation_offload", false))?;
     let port = server.address().port();
-    let mut ann = ScriptedPlayer::join(&server, "Ann")?;
+    let mut ann = join(&server, "Ann")?;
     let nodes = fill_the_world(&mut ann)?;
-    let mut ben = ScriptedPlayer::join(&server, "Ben")?;
+    let mut ben = join(&server, "Ben")?;
     assert_eq!(
-        ben.seen.nodes,
+        ben.seen().spawns,
         NODES + 1,
         "the snapshot is not the whole world"
     );
@@ -59,28 +62,29 @@ struct Nodes {
     live: NodeId,
 }
 
-fn fill_the_world(player: &mut ScriptedPlayer) -> Outcome<Nodes> {
-    let first = NodeId::spawned(player.seen.player.unwrap_or_default(), 1);
-    for node in 1..=NODES {
-        player.spawn(vec![(
-            Lane::Confirmed,
-            Value::PackedByteArray(vec![7; NODE_BYTES]),
-        )]);
+fn fill_the_world(player: &mut Bot) -> Outcome<Nodes> {
+    let first = NodeId::spawned(player.player(), 1);
+    for _ in 0..NODES {
+        spawn(
+            player,
+            vec![(Lane::Confirmed, Value::PackedByteArray(vec![7; NODE_BYTES]))],
+        );
         // Wait for the confirmation, to stay below the player's bandwidth limit.
-        player.until("confirmed", |seen| seen.confirmed.len() == node)?;
+        player.settle()?;
     }
     let live = (0..LIVE_PROPERTIES)
         .map(|_| (Lane::Live, Value::Transform3D([0.0; 12])))
         .collect();
-    let live = player.spawn(live);
-    player.until("confirmed", |seen| seen.confirmed.len() == NODES + 1)?;
+    let live = spawn(player, live);
+    player.settle()?;
     Ok(Nodes { first, live })
 }
 
 /// Sends many live values and samples at 1 kHz to another player.
-fn stream(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, node: NodeId) -> Outcome {
+fn stream(from: &mut Bot, to: &mut Bot, node: NodeId) -> Outcome {
     let (mut samples, consumer) = RingBuffer::new(LIVE_ROUNDS * 2);
-    from.attach_tracker(node, consumer);
+    from.channel()
+        .attach_tracker(node, TrackerFeed::new(consumer));
     for round in 0..LIVE_ROUNDS {
         let value = Value::Transform3D([round as f32 * 0.37; 12]);
         for property in 0..LIVE_PROPERTIES {
@@ -94,29 +98,27 @@ fn stream(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, node: NodeId) -> O
             let _ = samples.push(sample);
             thread::sleep(ROUND / 2);
         }
-        from.frame();
-        to.frame();
+        from.run_frame()?;
+        to.run_frame()?;
     }
     // Most samples of a tracker at rest are omitted.
-    to.until("sent live values and samples", |seen| {
-        seen.live_values > 1_000 && seen.samples > 100
+    to.wait_until("live values and samples", |to| {
+        to.seen().live_values > 1_000 && to.seen().samples > 100
     })
 }
 
 /// Sends large proposals back to back.
-fn burst(from: &mut ScriptedPlayer, to: &mut ScriptedPlayer, node: NodeId) -> Outcome {
+fn burst(from: &mut Bot, to: &mut Bot, node: NodeId) -> Outcome {
     for number in 0..BURST {
-        from.set(
-            node,
-            PropertyId(0),
-            Value::PackedByteArray(vec![number as u8; NODE_BYTES]),
-        );
+        let value = Value::PackedByteArray(vec![number as u8; NODE_BYTES]);
+        from.queue(set(node, PropertyId(0), value));
     }
-    from.until("confirmed", |seen| {
-        seen.confirmed.len() == NODES + 1 + BURST
-    })?;
-    to.until("notified of every value", |seen| {
-        seen.values[&(node, PropertyId(0))].len() == 1 + BURST
+    from.settle()?;
+    let mut values = 0;
+    to.wait_for("every value", |event| {
+        let is_value = matches!(event, SessionEvent::PropertySet { node: of, .. } if of == node);
+        values += usize::from(is_value);
+        (values == BURST).then_some(())
     })
 }
 

@@ -27,7 +27,7 @@ use synced_protocol::{
 use synced_transport::CERTIFICATE_FILE;
 use tokio::time::timeout;
 
-use crate::scripted::{failure, game};
+use crate::game::game;
 
 const PROTOCOL_NAME: &[u8] = b"synced";
 /// More than any timeout of the server.
@@ -55,9 +55,9 @@ pub(crate) struct Sender {
 impl Sender {
     /// Sends a frame with its length prefix.
     pub(crate) async fn frame(&mut self, bytes: &[u8]) -> Outcome {
-        let length = u32::try_from(bytes.len()).map_err(failure)?;
+        let length = u32::try_from(bytes.len()).map_err(Failure::new)?;
         let frame = [&length.to_le_bytes(), bytes].concat();
-        self.send.write_all(&frame).await.map_err(failure)
+        self.send.write_all(&frame).await.map_err(Failure::new)
     }
 }
 
@@ -76,9 +76,9 @@ impl RawClient {
         let endpoint = Endpoint::client((from, 0).into()).map_err(Failure::of("a socket"))?;
         let connecting = endpoint
             .connect_with(config(identity)?, address, &address.ip().to_string())
-            .map_err(failure)?;
-        let connection = connecting.await.map_err(failure)?;
-        let (send, receive) = connection.open_bi().await.map_err(failure)?;
+            .map_err(Failure::new)?;
+        let connection = connecting.await.map_err(Failure::new)?;
+        let (send, receive) = connection.open_bi().await.map_err(Failure::new)?;
         Ok(Self {
             connection,
             send,
@@ -107,20 +107,20 @@ impl RawClient {
 
     /// Sends a `Hello` and returns the response.
     pub(crate) async fn say_hello(mut self, name: &str) -> Outcome<(Self, ServerMessage)> {
-        let frame = control::encode_first(&hello(name, None)).map_err(failure)?;
+        let frame = control::encode_first(&hello(name, None)).map_err(Failure::new)?;
         self.frame(&frame).await?;
         let mut length = [0; 4];
         self.read(&mut length).await?;
         let mut frame = vec![0; u32::from_le_bytes(length) as usize];
         self.read(&mut frame).await?;
-        match control::decode_first(&frame).map_err(failure)? {
+        match control::decode_first(&frame).map_err(Failure::new)? {
             FirstFrame::SameVersion(message) => Ok((self, message)),
             other @ FirstFrame::OtherVersion(_) => Err(Failure::new(format!("{other:?}"))),
         }
     }
 
     async fn read(&mut self, bytes: &mut [u8]) -> Outcome {
-        self.receive.read_exact(bytes).await.map_err(failure)
+        self.receive.read_exact(bytes).await.map_err(Failure::new)
     }
 
     /// Keeps only the sending half. Incoming data is read and discarded, so that no buffer fills
@@ -144,12 +144,12 @@ impl RawClient {
 
     /// Sends raw bytes on the stream.
     pub(crate) async fn write(&mut self, bytes: &[u8]) -> Outcome {
-        self.send.write_all(bytes).await.map_err(failure)
+        self.send.write_all(bytes).await.map_err(Failure::new)
     }
 
     /// Sends a frame with its length prefix.
     pub(crate) async fn frame(&mut self, bytes: &[u8]) -> Outcome {
-        let length = u32::try_from(bytes.len()).map_err(failure)?;
+        let length = u32::try_from(bytes.len()).map_err(Failure::new)?;
         self.write(&length.to_le_bytes()).await?;
         self.write(bytes).await
     }
@@ -173,11 +173,11 @@ pub(crate) async fn close_code_if_received(connection: &Connection) -> Outcome<O
     let closed = timeout(WAIT_TIME_MAX, connection.closed()).await;
     match closed.map_err(|_| Failure::new("the server never closed the connection"))? {
         ConnectionError::ApplicationClosed(close) => {
-            let code = u32::try_from(close.error_code.into_inner()).map_err(failure)?;
+            let code = u32::try_from(close.error_code.into_inner()).map_err(Failure::new)?;
             Ok(Some(CloseCode::from_code(code)))
         }
         ConnectionError::Reset => Ok(None),
-        other => Err(failure(other)),
+        other => Err(Failure::new(other)),
     }
 }
 
@@ -199,13 +199,13 @@ pub(crate) fn hello(name: &str, resume: Option<Resume>) -> ClientMessage {
 
 pub(crate) fn config(identity: &Path) -> Outcome<quinn::ClientConfig> {
     let certificate =
-        CertificateDer::from_pem_file(identity.join(CERTIFICATE_FILE)).map_err(failure)?;
+        CertificateDer::from_pem_file(identity.join(CERTIFICATE_FILE)).map_err(Failure::new)?;
     let mut roots = RootCertStore::empty();
-    roots.add(certificate).map_err(failure)?;
+    roots.add(certificate).map_err(Failure::new)?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut tls = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
-        .map_err(failure)?
+        .map_err(Failure::new)?
         .with_root_certificates(roots)
         .with_no_client_auth();
     tls.alpn_protocols = vec![PROTOCOL_NAME.to_vec()];
@@ -214,8 +214,9 @@ pub(crate) fn config(identity: &Path) -> Outcome<quinn::ClientConfig> {
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES))
         .max_concurrent_bidi_streams(VarInt::from_u32(0))
         .keep_alive_interval(Some(KEEP_ALIVE));
-    let mut config =
-        quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).map_err(failure)?));
+    let mut config = quinn::ClientConfig::new(Arc::new(
+        QuicClientConfig::try_from(tls).map_err(Failure::new)?,
+    ));
     config.transport_config(Arc::new(transport));
     Ok(config)
 }

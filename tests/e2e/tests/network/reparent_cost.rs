@@ -5,10 +5,10 @@ use std::{fs, time::Duration};
 use synced_client::event::SessionEvent;
 use synced_harness::{
     Outcome,
-    counter_workload::{self, CounterWorkload},
+    bot::{Bot, Tolerance, spawn::spawn_number},
     folder,
-    headless::HeadlessPlayer,
     server::SyncedServer,
+    workload::counters::Counters,
 };
 use synced_protocol::{
     id::NodeId,
@@ -17,15 +17,13 @@ use synced_protocol::{
 };
 use synced_testbed::builders::{below, steps};
 
-use crate::scripted::{game, server};
+use crate::game::{game, server};
 
 /// The number of children of the reparented node.
 const TREE: u32 = 20_000;
 const PLAYERS: usize = 10;
 const TRANSACTIONS_EACH: usize = 5;
 const WRITE_INTERVAL: Duration = Duration::from_millis(10);
-/// Long enough for a server that processes all transactions before it responds.
-const ANSWER_TIME_MAX: Duration = Duration::from_secs(120);
 
 /// Each transaction reparents the tree as often as possible and then fails, so no player gets an
 /// event.
@@ -33,18 +31,19 @@ const ANSWER_TIME_MAX: Duration = Duration::from_secs(120);
 fn reparenting_a_large_tree_repeatedly_costs_less_than_spawning_it() -> Outcome {
     let server = SyncedServer::start(&folder::fresh("costly")?, &server())?;
     let game = game();
-    let config = |name: &str| HeadlessPlayer::config(&game.name, &game.version, name);
+    let config = |name: &str| Bot::config(&game.name, &game.version, name);
     let url = server.url();
     let mut movers = (0..PLAYERS)
-        .map(|index| HeadlessPlayer::join(&url, config(&format!("mover {index}"))))
+        .map(|index| Bot::join(&url, config(&format!("mover {index}"))))
         .collect::<Outcome<Vec<_>>>()?;
-    let innocent =
-        CounterWorkload::begin([&url, &url], (&game.name, &game.version), WRITE_INTERVAL)?;
+    let innocent = Counters::start_pair([&url, &url], (&game.name, &game.version), WRITE_INTERVAL)?;
 
     let before = processor_time(&server);
     let tree = grow(&mut movers[0])?;
     let making = processor_time(&server) - before;
 
+    let tolerate = |mover: Bot| mover.tolerating(Tolerance::Rejections);
+    let mut movers: Vec<_> = movers.into_iter().map(tolerate).collect();
     let before = processor_time(&server);
     for mover in &mut movers {
         for _ in 0..TRANSACTIONS_EACH {
@@ -53,7 +52,7 @@ fn reparenting_a_large_tree_repeatedly_costs_less_than_spawning_it() -> Outcome 
     }
     for mover in &mut movers {
         let mut answers = 0;
-        mover.wait_for("every answer", ANSWER_TIME_MAX, |event| {
+        mover.wait_for("every rejection", |event| {
             answers += usize::from(matches!(event, SessionEvent::Rejected { .. }));
             (answers == TRANSACTIONS_EACH).then_some(())
         })?;
@@ -62,7 +61,7 @@ fn reparenting_a_large_tree_repeatedly_costs_less_than_spawning_it() -> Outcome 
 
     println!("making the tree took {making} ticks, moving it {moving}");
     assert!(moving < making, "the moves were not limited");
-    innocent.end()?.check()?;
+    innocent.end()?;
     movers
         .into_iter()
         .try_for_each(|mover| mover.leave().map(drop))?;
@@ -70,30 +69,22 @@ fn reparenting_a_large_tree_repeatedly_costs_less_than_spawning_it() -> Outcome 
 }
 
 /// Spawns a node with many children, and waits for the confirmation.
-fn grow(player: &mut HeadlessPlayer) -> Outcome<NodeId> {
+fn grow(player: &mut Bot) -> Outcome<NodeId> {
     let root = NodeId::spawned(player.player(), 1);
     player.propose(Mutation::Spawn(spawn(root, NodeId::ROOT, player)));
-    let mut last = None;
     for first in (2..=TREE).step_by(MAX_TRANSACTION_STEPS) {
         let counters = first..TREE.min(first + MAX_TRANSACTION_STEPS as u32);
         let spawns = counters.map(|counter| {
             let node = NodeId::spawned(player.player(), counter);
             Mutation::Spawn(spawn(node, root, player))
         });
-        last = Some(player.propose(steps(spawns)));
+        player.propose(steps(spawns));
     }
-    player.wait_for(
-        "the tree is confirmed",
-        ANSWER_TIME_MAX,
-        |event| match event {
-            SessionEvent::CommitEnd(end) if end.own == last => Some(()),
-            _ => None,
-        },
-    )?;
+    player.settle()?;
     Ok(root)
 }
 
-fn spawn(node: NodeId, parent: NodeId, owner: &HeadlessPlayer) -> Spawn {
+fn spawn(node: NodeId, parent: NodeId, owner: &Bot) -> Spawn {
     Spawn {
         parent: below(parent, ""),
         policy: Policy {
@@ -102,7 +93,7 @@ fn spawn(node: NodeId, parent: NodeId, owner: &HeadlessPlayer) -> Spawn {
             ..Policy::default()
         },
         properties: Vec::new(),
-        ..counter_workload::spawn(node, owner)
+        ..spawn_number(node, owner.player())
     }
 }
 

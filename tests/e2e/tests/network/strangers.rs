@@ -2,7 +2,7 @@
 
 use std::{net::Ipv4Addr, thread, time::Duration};
 
-use synced_harness::{Outcome, folder, server::SyncedServer};
+use synced_harness::{Failure, Outcome, folder, server::SyncedServer};
 use synced_protocol::{
     control,
     id::{ClientSeq, NodeId},
@@ -14,9 +14,8 @@ use synced_testbed::builders::{property, scene_instance};
 use synced_transport::limits::SITE_HANDSHAKES;
 
 use crate::{
-    bystanders::Bystanders,
+    game::{assert_undisturbed, server, start_bystanders},
     raw::RawClient,
-    scripted::{failure, server},
 };
 
 const STRANGER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
@@ -50,13 +49,13 @@ async fn attackers_exhaust_their_quota_and_new_players_are_unaffected() -> Outco
                 seq: ClientSeq(number),
                 transaction: Mutation::Spawn(large(*player, number as u32)).into(),
             };
-            raw.frame(&control::encode(&proposal).map_err(failure)?)
+            raw.frame(&control::encode(&proposal).map_err(Failure::new)?)
                 .await?;
         }
     }
-    let newcomers = Bystanders::start(&server)?;
+    let newcomers = start_bystanders(&server)?;
     thread::sleep(PLAY);
-    newcomers.assert_undisturbed()?;
+    assert_undisturbed(newcomers)?;
     let stats = server.stop_with_stats()?;
     let nodes = stats["server"]["nodes"].as_u64().unwrap_or_default();
     // Spawns are paced to the rate at which other players can receive them.

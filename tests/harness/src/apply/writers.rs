@@ -1,13 +1,6 @@
-//! Headless clients that repeatedly write many properties at once.
+//! Bots that repeatedly write many properties at once.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    thread::{self, JoinHandle},
-    time::{Duration, Instant},
-};
+use std::time::Duration;
 
 use synced_client::{
     SessionConfig,
@@ -15,27 +8,26 @@ use synced_client::{
     limits::PROPOSALS_PER_SECOND_MAX,
 };
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId},
+    id::{NodeId, PropertyId},
     limits::MAX_TRANSACTION_STEPS,
-    mutation::{Lane, Mutation},
+    mutation::Lane,
     value::Value,
 };
-use synced_testbed::builders::steps;
+use synced_testbed::builders::{give, set, steps};
 use synced_transport::clock;
 
 use super::load::{ApplyLoad, written_property};
 use crate::{
-    Failure, Outcome,
-    client::HeadlessClient,
+    Outcome,
+    bot::{Bot, address},
     game_session::{GAME_NAME, GAME_VERSION},
-    headless::HeadlessPlayer,
     split::split_evenly,
+    workload::{Operation, Rate, Workload},
 };
 
 /// How often the writers poll for events.
 const POLL: Duration = Duration::from_micros(500);
-/// How long the writers keep reading events after the last write.
-const SETTLE: Duration = Duration::from_millis(500);
+
 /// The percentage of the proposal rate limit that a writer uses.
 const SHARE_OF_RATE: u32 = 75;
 /// The maximum number of live values per second and writer.
@@ -45,160 +37,104 @@ const LIVE_BYTES_PER_SECOND: u32 = 8_000_000;
 /// The values repeat after this many loads.
 const VALUES: u32 = 1_000;
 
-/// Players who together own all written nodes.
+/// Bots that together own all written nodes.
 pub(super) struct Writers {
+    bots: Vec<Bot>,
+    writes: Writes,
+}
+
+/// The operation of the writers' workload.
+pub(super) struct Writes {
     load: ApplyLoad,
-    writers: Vec<LoadWriter>,
-}
-
-/// The writers' thread.
-pub(super) struct RunningWriters {
-    stop: Arc<AtomicBool>,
-    thread: JoinHandle<Outcome>,
-}
-
-struct LoadWriter {
-    player: HeadlessClient,
-    id: PlayerId,
-    things: Vec<(NodeId, PropertyId)>,
+    /// The properties that each bot writes.
+    shares: Vec<Vec<(NodeId, PropertyId)>>,
+    number: u32,
 }
 
 impl Writers {
-    /// Connects as many clients as the load needs and requests ownership of the nodes.
+    /// Connects as many bots as the load needs and requests ownership of the nodes.
     pub(super) fn join(url: &str, load: &ApplyLoad) -> Outcome<Self> {
-        let count = needed(load);
-        let writers = (0..count).map(|number| {
-            let mut writer = LoadWriter::join(url, load, number)?;
-            let mut shares = split_evenly(writer.things.len(), count as usize);
-            let share = shares.nth(number as usize).unwrap_or_default();
-            writer.things = writer.things.drain(share).collect();
-            writer.request_ownership();
-            Ok(writer)
-        });
-        let writers: Vec<_> = writers.collect::<Outcome<_>>()?;
-        Ok(Self {
+        let count = needed(load) as usize;
+        let (mut bots, mut shares) = (Vec::new(), Vec::new());
+        for number in 0..count {
+            let mut bot = Bot::start(&address(url)?, config(number))?;
+            let things = find_things(&mut bot, load.lane)?;
+            let share = split_evenly(things.len(), count).nth(number);
+            let share = things[share.unwrap_or_default()].to_vec();
+            let me = bot.player();
+            for things in share.chunks(MAX_TRANSACTION_STEPS) {
+                bot.propose(steps(things.iter().map(|(node, _)| give(*node, me))));
+            }
+            bots.push(bot);
+            shares.push(share);
+        }
+        let writes = Writes {
             load: *load,
-            writers,
-        })
+            shares,
+            number: 0,
+        };
+        Ok(Self { bots, writes })
     }
 
     pub(super) fn count(&self) -> u32 {
-        self.writers.len() as u32
+        self.bots.len() as u32
     }
 
     /// Starts writing on a background thread.
-    pub(super) fn begin(self) -> RunningWriters {
-        let stop = Arc::<AtomicBool>::default();
-        let should_stop = stop.clone();
-        RunningWriters {
-            thread: thread::spawn(move || self.write_until(&should_stop)),
-            stop,
-        }
-    }
-
-    fn write_until(mut self, stop: &AtomicBool) -> Outcome {
-        let mut interval = Duration::from_secs(1) * self.load.every / self.load.frames_hz;
+    pub(super) fn begin(self) -> Workload<Writes> {
+        let load = self.writes.load;
+        let mut interval = Duration::from_secs(1) * load.every / load.frames_hz;
         // In step with the frames, every load might arrive across the end of one.
-        if self.load.every > 1 {
+        if load.every > 1 {
             interval += interval / 32;
         }
-        let (mut next, mut number) = (Instant::now(), 0);
-        while !stop.load(Ordering::Relaxed) {
-            if Instant::now() >= next {
-                next = (next + interval).max(Instant::now());
-                number += 1;
-                for writer in &mut self.writers {
-                    writer.write(&self.load, number);
-                }
-            }
-            self.listen()?;
-            thread::sleep(POLL);
-        }
-        let end = Instant::now() + SETTLE;
-        while Instant::now() < end {
-            self.listen()?;
-            thread::sleep(POLL);
-        }
-        let leave = |writer: LoadWriter| writer.player.leave().map(drop);
-        self.writers.into_iter().try_for_each(leave)
-    }
-
-    fn listen(&mut self) -> Outcome {
-        self.writers.iter_mut().try_for_each(LoadWriter::listen)
+        let rate = Rate {
+            poll: POLL,
+            ..Rate::every(interval)
+        };
+        Workload::start(self.bots, self.writes, rate)
     }
 }
 
-impl RunningWriters {
-    /// Stops writing and leaves the session.
-    pub(super) fn end(self) -> Outcome {
-        self.stop.store(true, Ordering::Relaxed);
-        let ended = self.thread.join();
-        ended.map_err(|_| Failure::new("the writers panicked"))?
+impl Operation for Writes {
+    fn write(&mut self, bots: &mut [Bot]) {
+        self.number += 1;
+        for (bot, share) in bots.iter_mut().zip(&self.shares) {
+            match self.load.lane {
+                Lane::Confirmed | Lane::Spawn => self.propose(bot, share),
+                Lane::Live | Lane::Body => self.stream(bot, share),
+            }
+            bot.flush();
+        }
     }
 }
 
-impl LoadWriter {
-    fn join(url: &str, load: &ApplyLoad, number: u32) -> Outcome<Self> {
-        let address = url.parse();
-        let address = address.map_err(|error| Failure::new(format!("{url}: {error}")))?;
-        let mut player = HeadlessClient::start(&address, config(number))?;
-        let mut things = Vec::new();
-        let id = player.join(|event| {
-            if let SessionEvent::Spawned(spawned) = event {
-                things.extend(written(&spawned, load.lane));
-            }
-        })?;
-        things.sort_unstable();
-        Ok(Self { player, id, things })
-    }
-
-    fn request_ownership(&mut self) {
-        let to = self.id;
-        for things in self.things.chunks(MAX_TRANSACTION_STEPS) {
-            let transfer =
-                |(node, _): &(NodeId, _)| Mutation::TransferOwnership { node: *node, to };
-            self.player.propose(steps(things.iter().map(transfer)));
-        }
-        self.player.flush();
-    }
-
-    fn write(&mut self, load: &ApplyLoad, number: u32) {
-        match load.lane {
-            Lane::Confirmed | Lane::Spawn => self.propose(load.per_commit as usize, number),
-            Lane::Live | Lane::Body => self.stream(number),
-        }
-        self.player.flush();
-    }
-
-    fn propose(&mut self, per_commit: usize, number: u32) {
-        for things in self.things.chunks(per_commit) {
-            let set = |(node, property): &(NodeId, PropertyId)| Mutation::SetProperties {
-                node: *node,
-                properties: vec![(*property, color(number))],
-            };
-            self.player.propose(steps(things.iter().map(set)));
+impl Writes {
+    fn propose(&self, bot: &mut Bot, share: &[(NodeId, PropertyId)]) {
+        let write = |&(node, property)| set(node, property, color(self.number));
+        for things in share.chunks(self.load.per_commit as usize) {
+            bot.queue(steps(things.iter().map(write)));
         }
     }
 
-    fn stream(&mut self, number: u32) {
-        let (now, value) = (clock::now(), transform(number));
-        for (node, property) in &self.things {
-            self.player.set_live(*node, *property, now, value.clone());
+    fn stream(&self, bot: &mut Bot, share: &[(NodeId, PropertyId)]) {
+        let (now, value) = (clock::now(), transform(self.number));
+        for (node, property) in share {
+            bot.channel().set_live(*node, *property, now, value.clone());
         }
     }
+}
 
-    fn listen(&mut self) -> Outcome {
-        while let Some(event) = self.player.next_event() {
-            match event {
-                SessionEvent::Rejected { reason, .. } => {
-                    return Err(Failure::new(format!("a write was rejected: {reason:?}")));
-                }
-                SessionEvent::Ended(reason) => return Err(self.player.ended(&reason)),
-                _ => {}
-            }
+/// Waits until the bot has joined, and returns the properties that are written on `lane`.
+fn find_things(bot: &mut Bot, lane: Lane) -> Outcome<Vec<(NodeId, PropertyId)>> {
+    let mut things = Vec::new();
+    bot.wait_for_join(|event| {
+        if let SessionEvent::Spawned(spawned) = event {
+            things.extend(written(&spawned, lane));
         }
-        Ok(())
-    }
+    })?;
+    things.sort_unstable();
+    Ok(things)
 }
 
 /// Returns the number of writers needed to stay within the rate limits.
@@ -221,8 +157,8 @@ fn written(spawned: &SpawnedNode, lane: Lane) -> Option<(NodeId, PropertyId)> {
     found.map(|(property, _)| (spawned.spawn.node, property))
 }
 
-fn config(number: u32) -> SessionConfig {
-    let mut config = HeadlessPlayer::config(GAME_NAME, GAME_VERSION, &format!("writer {number}"));
+fn config(number: usize) -> SessionConfig {
+    let mut config = Bot::config(GAME_NAME, GAME_VERSION, &format!("writer {number}"));
     config.live.bytes_per_second_max = LIVE_BYTES_PER_SECOND;
     config
 }

@@ -2,11 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
 
@@ -19,7 +14,11 @@ use synced_protocol::{
 use synced_testbed::{Purpose, Random};
 
 use super::{Operation, RegisterInput, RegisterResponse};
-use crate::{Failure, Outcome, headless::HeadlessPlayer};
+use crate::{
+    Failure, Outcome,
+    bot::{Bot, Tolerance},
+    workload::{self, Missed, Rate, Workload},
+};
 
 /// The property that is written.
 const PROPERTY: PropertyId = PropertyId(0);
@@ -29,43 +28,32 @@ const PROPOSE_INTERVAL: Duration = Duration::from_millis(4);
 const UNANSWERED_MAX: usize = 256;
 /// How often a player polls for events.
 const POLL: Duration = Duration::from_micros(500);
-/// Timeout for the last responses.
-const ANSWER_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// The history of each property, keyed by its node.
 pub type Histories = BTreeMap<NodeId, Vec<Operation<RegisterInput, RegisterResponse>>>;
 
 /// A player that writes on a background thread until it is stopped.
-pub struct HistoryRecorder {
-    stop: Arc<AtomicBool>,
-    thread: JoinHandle<Outcome<Histories>>,
-}
+pub struct HistoryRecorder(Workload<RecordedWriter>);
 
 impl HistoryRecorder {
     /// Starts writing to the nodes in `versions`. Times are relative to `origin`. The seed
     /// determines the writes.
     #[must_use]
-    pub fn start(
-        player: HeadlessPlayer,
-        versions: BTreeMap<NodeId, u64>,
-        origin: Instant,
-        seed: u64,
-    ) -> Self {
-        let stop = Arc::new(AtomicBool::new(false));
-        let should_stop = stop.clone();
-        let mut writer = RecordedWriter {
-            player,
+    pub fn start(player: Bot, versions: BTreeMap<NodeId, u64>, origin: Instant, seed: u64) -> Self {
+        let writer = RecordedWriter {
             histories: versions.keys().map(|node| (*node, Vec::new())).collect(),
             versions,
             pending: BTreeMap::new(),
             origin,
             random: Random::new(seed, Purpose::Players),
         };
-        let thread = thread::spawn(move || {
-            writer.write_until(&should_stop)?;
-            writer.leave()
-        });
-        Self { stop, thread }
+        let rate = Rate {
+            interval: PROPOSE_INTERVAL,
+            poll: POLL,
+            missed: Missed::MakeUp,
+        };
+        let bots = vec![player.tolerating(Tolerance::Rejections)];
+        Self(Workload::start(bots, writer, rate))
     }
 
     /// Waits for the last responses and returns the history.
@@ -73,14 +61,11 @@ impl HistoryRecorder {
     /// # Errors
     /// Fails if the player's session ended early.
     pub fn end(self) -> Outcome<Histories> {
-        self.stop.store(true, Ordering::Relaxed);
-        let ended = self.thread.join();
-        ended.unwrap_or_else(|_| Err(Failure::new("a player's thread panicked")))
+        Ok(self.0.end()?.histories)
     }
 }
 
 struct RecordedWriter {
-    player: HeadlessPlayer,
     versions: BTreeMap<NodeId, u64>,
     histories: Histories,
     /// The operation of each pending proposal.
@@ -89,31 +74,34 @@ struct RecordedWriter {
     random: Random,
 }
 
-impl RecordedWriter {
-    fn write_until(&mut self, stop: &AtomicBool) -> Outcome {
-        let mut next = Instant::now();
-        while !stop.load(Ordering::Relaxed) {
-            if Instant::now() >= next && self.pending.len() < UNANSWERED_MAX {
-                self.propose();
-                next += PROPOSE_INTERVAL;
-            }
-            self.listen()?;
-            thread::sleep(POLL);
+impl workload::Operation for RecordedWriter {
+    fn write(&mut self, bots: &mut [Bot]) {
+        if self.pending.len() < UNANSWERED_MAX {
+            self.propose(&mut bots[0]);
         }
-        let deadline = Instant::now() + ANSWER_TIME_MAX;
-        while !self.pending.is_empty() && Instant::now() < deadline {
-            self.listen()?;
-            thread::sleep(POLL);
+    }
+
+    fn observe(&mut self, _bot: usize, event: &SessionEvent) -> Outcome {
+        match *event {
+            SessionEvent::PropertySet { node, version, .. } => {
+                self.versions.insert(node, version.0);
+            }
+            SessionEvent::CommitEnd(end) => {
+                if let Some(seq) = end.own {
+                    self.respond(seq, RegisterResponse::Written(end.log_index.0));
+                }
+            }
+            SessionEvent::Rejected { seq, ref reason } => self.rejected(seq, reason)?,
+            // The operation remains without a response.
+            SessionEvent::OutcomeUnknown { seq } => drop(self.pending.remove(&seq)),
+            _ => {}
         }
         Ok(())
     }
+}
 
-    fn leave(self) -> Outcome<Histories> {
-        self.player.leave()?;
-        Ok(self.histories)
-    }
-
-    fn propose(&mut self) {
+impl RecordedWriter {
+    fn propose(&mut self, bot: &mut Bot) {
         let index = self.random.index(self.versions.len());
         let Some((&node, &version)) = self.versions.iter().nth(index) else {
             return;
@@ -134,7 +122,7 @@ impl RecordedWriter {
             });
         }
         let invoked_at = self.now();
-        let seq = self.player.propose(transaction);
+        let seq = bot.propose(transaction);
         let operations = self.histories.entry(node).or_default();
         self.pending.insert(seq, (node, operations.len()));
         operations.push(Operation {
@@ -144,30 +132,7 @@ impl RecordedWriter {
         });
     }
 
-    fn listen(&mut self) -> Outcome {
-        while let Some(event) = self.player.next_event() {
-            match event {
-                SessionEvent::PropertySet { node, version, .. } => {
-                    self.versions.insert(node, version.0);
-                }
-                SessionEvent::CommitEnd(end) => {
-                    if let Some(seq) = end.own {
-                        self.respond(seq, RegisterResponse::Written(end.log_index.0));
-                    }
-                }
-                SessionEvent::Rejected { seq, reason } => self.rejected(seq, reason)?,
-                // The operation remains without a response.
-                SessionEvent::OutcomeUnknown { seq } => drop(self.pending.remove(&seq)),
-                SessionEvent::Ended(reason) => {
-                    return Err(Failure::new(format!("a session ended: {reason:?}")));
-                }
-                _ => {}
-            }
-        }
-        Ok(())
-    }
-
-    fn rejected(&mut self, seq: ClientSeq, reason: Rejection) -> Outcome {
+    fn rejected(&mut self, seq: ClientSeq, reason: &Rejection) -> Outcome {
         match reason {
             Rejection::GuardFailed(_) => self.respond(seq, RegisterResponse::Refused),
             other => return Err(Failure::new(format!("a write was rejected: {other}"))),

@@ -4,8 +4,8 @@
 #![allow(unreachable_pub)]
 
 pub mod api;
+pub mod joining;
 pub mod openapi;
-pub mod player;
 
 use std::{
     fs,

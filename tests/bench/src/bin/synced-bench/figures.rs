@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use synced_bench::crowd::{CrowdResult, Progress};
-use synced_harness::{Failure, Outcome, static_world::StaticWorld, traffic::TrafficRates};
+use synced_harness::{Failure, Outcome, bot::static_world::StaticWorld, traffic::TrafficRates};
 
 use crate::{samples::ServerMemory, servers::ServerFigures};
 

@@ -3,7 +3,7 @@
 use synced_bench::crowd::Progress;
 use synced_harness::{
     Outcome,
-    static_world::{BuiltWorld, StaticWorld},
+    bot::static_world::{BuiltWorld, StaticWorld},
 };
 use synced_protocol::{message::Game, time::Micros};
 use synced_transport::{ServerAddress, clock};

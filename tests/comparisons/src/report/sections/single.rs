@@ -8,10 +8,10 @@ use std::{
 use synced_bench::LatencyHistogram;
 use synced_client::event::SessionEvent;
 use synced_harness::{
-    Failure, Outcome, folder,
-    headless::HeadlessPlayer,
+    Failure, Outcome,
+    bot::{Bot, spawn::spawn_own},
+    folder,
     server::{ServerOptions, SyncedServer},
-    spawn::spawn_own,
 };
 use synced_protocol::{
     id::{NodeId, PropertyId},
@@ -86,15 +86,15 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
 }
 
 struct TwoPlayers {
-    writer: HeadlessPlayer,
-    other: HeadlessPlayer,
+    writer: Bot,
+    other: Bot,
     node: NodeId,
     number: i64,
 }
 
 impl TwoPlayers {
     fn join(url: &str) -> Outcome<Self> {
-        let join = |name| HeadlessPlayer::join(url, HeadlessPlayer::config(GAME.0, GAME.1, name));
+        let join = |name| Bot::join(url, Bot::config(GAME.0, GAME.1, name));
         let (mut writer, other) = (join("writer")?, join("other")?);
         let node = NodeId::spawned(writer.player(), 1);
         let number = PropertySpec {
@@ -143,8 +143,12 @@ impl TwoPlayers {
         let is_set = |event: &_| matches!(event, SessionEvent::PropertySet { value: Value::Int(set), .. } if *set == number);
         let (mut own, mut other) = (None, None);
         while began.elapsed() < TIME_MAX {
-            own = own.or_else(|| received(&mut self.writer, is_end).then(|| began.elapsed()));
-            other = other.or_else(|| received(&mut self.other, is_set).then(|| began.elapsed()));
+            if own.is_none() && received(&mut self.writer, is_end)? {
+                own = Some(began.elapsed());
+            }
+            if other.is_none() && received(&mut self.other, is_set)? {
+                other = Some(began.elapsed());
+            }
             if let (Some(own), Some(other)) = (own, other) {
                 return Ok([own, other]);
             }
@@ -156,11 +160,11 @@ impl TwoPlayers {
     }
 }
 
-fn received(player: &mut HeadlessPlayer, is_expected: impl Fn(&SessionEvent) -> bool) -> bool {
-    while let Some(event) = player.next_event() {
+fn received(player: &mut Bot, is_expected: impl Fn(&SessionEvent) -> bool) -> Outcome<bool> {
+    while let Some(event) = player.next_event()? {
         if is_expected(&event) {
-            return true;
+            return Ok(true);
         }
     }
-    false
+    Ok(false)
 }

@@ -12,15 +12,11 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_testbed::builders::values_datagram;
-use synced_testbed::builders::{below, property};
+use synced_testbed::builders::{below, property, values_datagram};
 use tokio::time::{Instant, sleep};
 
 use super::stranger::{Attack, FORGED_LINE, Stranger, Talker, spawn};
-use crate::{
-    raw::{close_code_if_received, hello},
-    scripted::failure,
-};
+use crate::raw::{close_code_if_received, hello};
 
 /// More connections than the server accepts.
 const CONNECTIONS: usize = 1_100;
@@ -79,7 +75,7 @@ async fn change_bytes(stranger: &Stranger) -> Outcome {
             seq: synced_protocol::id::ClientSeq(1),
             transaction: step.into(),
         });
-        let whole = whole.map_err(failure)?;
+        let whole = whole.map_err(Failure::new)?;
         for number in 0..50 {
             let random = mix(seed << 32 | number);
             let mut frame = whole.to_vec();
@@ -110,7 +106,7 @@ async fn be_refused(stranger: &Stranger) -> Outcome {
             return Ok(());
         };
         hello.game.name.clone_from(&name);
-        let frame = control::encode_first(&ClientMessage::Hello(hello)).map_err(failure)?;
+        let frame = control::encode_first(&ClientMessage::Hello(hello)).map_err(Failure::new)?;
         raw.frame(&frame).await?;
         close_code_if_received(&raw.connection).await?;
     }
@@ -126,9 +122,10 @@ async fn repeat_hello(stranger: &Stranger) -> Outcome {
     };
     drop(talker);
     let mut raw = stranger.connect().await?;
-    let first = control::encode_first(&ClientMessage::Watch { room: None }).map_err(failure)?;
+    let first =
+        control::encode_first(&ClientMessage::Watch { room: None }).map_err(Failure::new)?;
     raw.frame(&first).await?;
-    let again = control::encode(&hello("returns", Some(resume))).map_err(failure)?;
+    let again = control::encode(&hello("returns", Some(resume))).map_err(Failure::new)?;
     loop {
         raw.frame(&again).await?;
     }
@@ -250,7 +247,8 @@ async fn never_read(stranger: &Stranger) -> Outcome {
 
 async fn watch(stranger: &Stranger) -> Outcome {
     let mut open = Vec::new();
-    let first = control::encode_first(&ClientMessage::Watch { room: None }).map_err(failure)?;
+    let first =
+        control::encode_first(&ClientMessage::Watch { room: None }).map_err(Failure::new)?;
     for _ in 0..CONNECTIONS {
         let mut raw = stranger.connect().await?;
         raw.frame(&first).await?;
@@ -284,7 +282,7 @@ fn live(path: &str) -> PropertySpec {
 
 impl Talker {
     async fn leave(&mut self) -> Outcome {
-        let leave = control::encode(&ClientMessage::Leave).map_err(failure)?;
+        let leave = control::encode(&ClientMessage::Leave).map_err(Failure::new)?;
         self.sender.frame(&leave).await?;
         self.sender.connection.closed().await;
         Ok(())

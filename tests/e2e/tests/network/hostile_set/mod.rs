@@ -2,16 +2,16 @@
 //! latency soon returns to normal.
 
 pub(crate) mod attacks;
-mod crowd;
+mod latency;
 pub(crate) mod stranger;
 
 use std::{fs, net::Ipv4Addr, path::Path, thread};
 
 use synced_harness::{Failure, Outcome, folder, server::SyncedServer, stalls::Stalls};
 
-use crate::scripted::server;
+use crate::game::server;
 use attacks::ATTACKS;
-use crowd::HonestCrowd;
+use latency::{FRAME, LatencyMeter};
 use stranger::{FORGED_LINE, Stranger};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
@@ -31,7 +31,7 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
         SyncedServer::start(&folder.join(name), &server())
     };
     let (target, other) = (start("target")?, start("other")?);
-    let crowd = HonestCrowd::join(&target)?;
+    let crowd = LatencyMeter::start(&target)?;
     crowd.frames_until_confirmed(|| Ok(()))?;
     let memory = resident_bytes(&target)?;
     // The first attack uses up the attackers' quotas and may delay other players. Only the second
@@ -39,7 +39,7 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     let attack_target = || attack(&target, &folder.join("target"));
     let first = crowd.frames_until_confirmed(attack_target)?;
     let elsewhere = crowd.frames_until_confirmed(|| attack(&other, &folder.join("other")))?;
-    let stalls = Stalls::watch(crowd::FRAME);
+    let stalls = Stalls::watch(FRAME);
     let here = crowd.frames_until_confirmed(attack_target)?;
     let longest_stall = stalls.end().iter().map(|stall| stall.late).max();
     println!(
@@ -48,12 +48,12 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     let grown = resident_bytes(&target)?.saturating_sub(memory);
     println!("the server's memory has grown by {} MB", grown >> 20);
     assert!(grown < MEMORY_MAX, "{grown} bytes more");
-    crowd.leave()?;
+    crowd.end()?;
     let throttled = target.stats()?["server"]["counters"]["datagrams_throttled"].as_u64();
     target.stop()?;
     other.stop()?;
     check_log(&folder.join("target/server.log"), throttled > Some(0))?;
-    let excess = crowd::FRAME * u32::try_from(here.saturating_sub(2 * elsewhere)).unwrap();
+    let excess = FRAME * u32::try_from(here.saturating_sub(2 * elsewhere)).unwrap();
     if let Some(stall) = longest_stall.filter(|stall| !excess.is_zero() && *stall >= excess) {
         let reason = format!("the machine stalled for {stall:?}");
         return Err(Failure::inconclusive(reason));

@@ -19,10 +19,7 @@ use synced_protocol::{
 use synced_testbed::builders::scene_instance;
 use tokio::{runtime::Builder, task::yield_now, time::timeout};
 
-use crate::{
-    raw::{RawClient, Sender},
-    scripted::failure,
-};
+use crate::raw::{RawClient, Sender};
 
 /// The forged log line that a player name contains after a line break.
 pub(super) const FORGED_LINE: &str = "2000-01-01T00:00:00Z ERROR all is lost";
@@ -75,7 +72,7 @@ impl Stranger {
     /// Returns a line that tells which it was.
     pub(crate) fn run(&self, (name, attack): Attack) -> Outcome<String> {
         let runtime = Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(failure)?;
+        let runtime = runtime.map_err(Failure::new)?;
         let ended = runtime.block_on(async {
             let ended = timeout(ATTACK_TIME, attack(self)).await;
             // Lets the dropped connections send their close.
@@ -125,7 +122,7 @@ impl Talker {
                 steps,
             },
         };
-        let frame = control::encode(&proposal).map_err(failure)?;
+        let frame = control::encode(&proposal).map_err(Failure::new)?;
         self.sender.frame(&frame).await
     }
 }

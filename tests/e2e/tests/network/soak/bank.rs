@@ -4,12 +4,12 @@ use std::{thread, time::Instant};
 
 use synced_harness::{
     Outcome,
-    teller::{Answer, ROOMS, Teller, account_name},
+    bot::teller::{Answer, ROOMS, Teller, account_name},
 };
 
 use super::{
-    guest::Guest,
-    load::{FRAME, Load, Work, settle, timeout},
+    audit::audit,
+    load::{FRAME, Load, Work, room_of, settle, timeout},
     party::persistent,
 };
 
@@ -19,9 +19,9 @@ const PAUSE_FRAMES: u32 = 8;
 pub(super) fn transfer(load: &Load) -> Outcome {
     let mut tellers = Vec::new();
     for (account, (room, _)) in (0..).zip(ROOMS) {
-        // Unlike a teller, a guest tries again if the directory is slow to create the room.
-        let creator = Guest::join(load, &persistent(room, 0))?;
-        let mut teller = Teller::join(load.connect(creator.room())?, account)
+        // Unlike a teller, this bot tries again if the directory is slow to create the room.
+        let creator = load.join(&persistent(room, 0))?;
+        let mut teller = Teller::join(load.connect(&room_of(&creator))?, account)
             .map_err(|error| timeout(&error.to_string()))?;
         creator.leave()?;
         teller.open_accounts(ROOMS.len() as u32);
@@ -33,12 +33,12 @@ pub(super) fn transfer(load: &Load) -> Outcome {
         tellers.iter_mut().for_each(Teller::transfer);
         await_answers(load, &mut tellers)?;
         if Instant::now() >= audit_at {
-            audit(load, &tellers)?;
+            audit_accounts(load, &tellers)?;
             audit_at = load.after(AUDIT_SECONDS);
         }
         thread::sleep(FRAME * PAUSE_FRAMES);
     }
-    audit(load, &tellers)?;
+    audit_accounts(load, &tellers)?;
     tellers.into_iter().try_for_each(|it| it.leave().map(drop))
 }
 
@@ -61,11 +61,11 @@ fn await_answers(load: &Load, tellers: &mut [Teller]) -> Outcome {
 }
 
 /// Checks that each account reflects exactly the committed transfers, so that the total is zero.
-fn audit(load: &Load, tellers: &[Teller]) -> Outcome {
+fn audit_accounts(load: &Load, tellers: &[Teller]) -> Outcome {
     ROOMS.into_iter().try_for_each(|(room, coins)| {
         let accounts = (0..).zip(tellers);
         let accounts =
             accounts.map(|(account, it)| (account_name(account), it.committed() * coins));
-        Guest::audit(load, &persistent(room, 0), &accounts.collect::<Vec<_>>())
+        audit(load, &persistent(room, 0), &accounts.collect::<Vec<_>>())
     })
 }

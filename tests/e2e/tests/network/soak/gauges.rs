@@ -15,7 +15,6 @@ use super::{
     SURVIVOR,
     load::{Load, Work},
 };
-use crate::scripted::failure;
 
 const INTERVAL: Duration = Duration::from_secs(10);
 /// The name and unit of each gauge, and the growth that is always tolerated.
@@ -43,7 +42,7 @@ pub(super) struct Gauges {
 impl Gauges {
     pub(super) fn create(file: &Path) -> Outcome<Self> {
         let mut csv = File::create(file).map_err(Failure::of(file.display()))?;
-        writeln!(csv, "second,subject,figure,value").map_err(failure)?;
+        writeln!(csv, "second,subject,figure,value").map_err(Failure::new)?;
         let began = Instant::now();
         Ok(Self {
             csv,
@@ -110,7 +109,7 @@ impl Gauges {
             self.began.elapsed().as_secs(),
             (value * 10.0).round() / 10.0,
         );
-        writeln!(self.csv, "{second},{subject},{figure},{value}").map_err(failure)
+        writeln!(self.csv, "{second},{subject},{figure},{value}").map_err(Failure::new)
     }
 }
 

@@ -9,17 +9,14 @@ use std::{
     time::Instant,
 };
 
-use synced_harness::{Outcome, cluster::SyncedCluster};
+use synced_harness::{Failure, Outcome, cluster::SyncedCluster};
 use synced_transport::CERTIFICATE_FILE;
 
 use super::{
     SURVIVOR,
     load::{FRAME, Load, Work},
 };
-use crate::{
-    hostile_set::{attacks::ATTACKS, stranger::Stranger},
-    scripted::failure,
-};
+use crate::hostile_set::{attacks::ATTACKS, stranger::Stranger};
 
 const PAUSE_SECONDS: u64 = 6;
 
@@ -31,9 +28,9 @@ pub(super) struct Attackers {
 impl Attackers {
     pub(super) fn new(cluster: &SyncedCluster, folder: &Path) -> Outcome<Self> {
         let authority = cluster.directory().join("ca.pem");
-        fs::copy(authority, folder.join(CERTIFICATE_FILE)).map_err(failure)?;
+        fs::copy(authority, folder.join(CERTIFICATE_FILE)).map_err(Failure::new)?;
         let list = cluster.url().split(['/', '#']).nth(2).unwrap();
-        let servers = list.split(',').map(|it| it.parse().map_err(failure));
+        let servers = list.split(',').map(|it| it.parse().map_err(Failure::new));
         Ok(Self {
             servers: servers.collect::<Outcome<_>>()?,
             folder: folder.to_owned(),
@@ -43,7 +40,7 @@ impl Attackers {
     /// Every other attack goes to the survivor. Each kind has its own address, so that it does not
     /// find the quotas used up by the previous one.
     pub(super) fn attack(&self, load: &Load) -> Outcome {
-        let mut log = File::create(self.folder.join("attacks.log")).map_err(failure)?;
+        let mut log = File::create(self.folder.join("attacks.log")).map_err(Failure::new)?;
         // The first attack does not join, so it would only delay a single round.
         for turn in (1..).take_while(|_| load.goes_on()) {
             let server = match turn % 2 {
@@ -55,7 +52,7 @@ impl Attackers {
             let stranger = Stranger::new(address, self.servers[server], self.folder.clone());
             let ended = stranger.run(ATTACKS[kind])?;
             let joins = stranger.joins();
-            writeln!(log, "server {}, {joins} joins, {ended}", server + 1).map_err(failure)?;
+            writeln!(log, "server {}, {joins} joins, {ended}", server + 1).map_err(Failure::new)?;
             load.count(Work::HostileJoins, joins);
             let next = load.after(PAUSE_SECONDS);
             while load.goes_on() && Instant::now() < next {

@@ -9,12 +9,20 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_client::SessionConfig;
-use synced_harness::{Failure, Outcome, client::HeadlessClient, meter::load_average};
-use synced_protocol::{room::RoomRequest, voice::FRAME_DURATION};
+use synced_client::{SessionConfig, event::EndReason};
+use synced_harness::{
+    Failure, Outcome,
+    bot::{Bot, Tolerance},
+    meter::load_average,
+};
+use synced_protocol::{
+    message::Refusal,
+    room::{Password, RoomRefusal, RoomRequest},
+    voice::FRAME_DURATION,
+};
 use synced_transport::{ClientThread, ServerAddress};
 
-use crate::scripted::{failure, game};
+use crate::game::game;
 
 /// The timeout for any step. It exceeds the grace period, and allows for a busy machine.
 pub(super) const PATIENCE: Duration = Duration::from_secs(90);
@@ -96,9 +104,9 @@ pub(super) struct Load {
 impl Load {
     pub(super) fn new(url: &str, is_brief: bool) -> Outcome<Self> {
         Ok(Self {
-            address: url.parse().map_err(failure)?,
+            address: url.parse().map_err(Failure::new)?,
             is_brief,
-            network: ClientThread::start().map_err(failure)?,
+            network: ClientThread::start().map_err(Failure::new)?,
             is_stopped: Arc::default(),
             done: Arc::default(),
         })
@@ -112,12 +120,50 @@ impl Load {
         thread::spawn(move || work(&load))
     }
 
-    /// Starts an honest client.
-    pub(super) fn connect(&self, room: &RoomRequest) -> Outcome<HeadlessClient> {
+    /// Starts an honest bot.
+    pub(super) fn connect(&self, room: &RoomRequest) -> Outcome<Bot> {
         let mut config = SessionConfig::new(game(), "honest");
         config.room = room.clone();
         config.retry.first_connect = true;
-        HeadlessClient::start_in(&self.network, &self.address, config)
+        Bot::start_in(&self.network, &self.address, config)
+    }
+
+    /// Joins with a bot that writes counters, which show whether a write of unknown outcome was
+    /// committed.
+    pub(super) fn join(&self, room: &RoomRequest) -> Outcome<Bot> {
+        let (mut bot, mut room) = (self.connect(room)?, room.clone());
+        settle(|| {
+            let polled = self.poll(&mut bot);
+            if must_join_again(&bot) {
+                self.count(Work::RepeatedJoins, 1);
+                if bot.seen().room.is_some() {
+                    room = room_of(&bot);
+                }
+                bot = self.connect(&room)?;
+            } else {
+                polled?;
+            }
+            let is_joining = bot.seen().player.is_none();
+            Ok(is_joining.then(|| format!("nobody can join {room:?}")))
+        })?;
+        Ok(bot.tolerating(Tolerance::UnknownOutcomes))
+    }
+
+    /// Runs a frame of a bot, and counts what has arrived.
+    pub(super) fn poll(&self, bot: &mut Bot) -> Outcome {
+        let (before, confirmed) = (bot.seen().clone(), bot.proposals().confirmed());
+        bot.run_frame().map_err(|fault| {
+            let fault = format!("in {:?}, {fault}", room_of(bot));
+            match bot.seen().end {
+                Some(EndReason::Expired | EndReason::Closed(_)) => timeout(&fault),
+                _ => Failure::new(fault),
+            }
+        })?;
+        let seen = bot.seen();
+        self.count(Work::Writes, bot.proposals().confirmed() - confirmed);
+        self.count(Work::Poses, seen.samples - before.samples);
+        self.count(Work::LiveValues, seen.live_values - before.live_values);
+        Ok(())
     }
 
     /// The end of a phase that lasts this long in a real soak, and no time in a single round.
@@ -140,6 +186,23 @@ impl Load {
     pub(super) fn done(&self, work: Work) -> u64 {
         self.done[work as usize].load(Ordering::Relaxed)
     }
+}
+
+/// The request for the very room of a bot, which cannot create it again if it is lost.
+pub(super) fn room_of(bot: &Bot) -> RoomRequest {
+    let by_code = |code| RoomRequest::Code {
+        code,
+        password: Password::default(),
+    };
+    bot.seen().room.map_or(RoomRequest::Default, by_code)
+}
+
+/// On a busy machine, a request times out, or a new room closes before its creator joins.
+fn must_join_again(bot: &Bot) -> bool {
+    let Some(EndReason::Refused(Refusal::Room(refusal))) = &bot.seen().end else {
+        return false;
+    };
+    bot.seen().player.is_none() && matches!(refusal, RoomRefusal::Unavailable | RoomRefusal::Closed)
 }
 
 /// The failure for a step that took too long. A machine that leaves the servers almost no CPU time

@@ -3,9 +3,9 @@
 //! The suite runs one round. `scripts/soak` sets `SYNCED_NODE_SOAK_MINUTES`, and runs a round each
 //! minute. The logs, `samples.csv` and `verdict.md` are written to `target/runs/soak`.
 
+mod audit;
 mod bank;
 mod gauges;
-mod guest;
 mod hostile;
 mod load;
 mod party;
@@ -18,13 +18,13 @@ use std::{
 };
 
 use synced_harness::{
-    Outcome,
+    Failure, Outcome,
+    bot::file_limit::raise_file_limit,
     cluster::{ClusterOptions, SyncedCluster},
-    file_limit::raise_file_limit,
     folder, print_uncaptured,
 };
 
-use crate::scripted::{failure, game};
+use crate::game::game;
 use gauges::Gauges;
 use load::{Load, PATIENCE, Work, timeout};
 
@@ -42,7 +42,7 @@ const POLL: Duration = Duration::from_millis(50);
 #[test]
 fn nothing_confirmed_is_lost_and_nothing_grows_while_servers_are_killed() -> Outcome {
     let minutes = env::var("SYNCED_NODE_SOAK_MINUTES").map_or(Ok(0), |text| text.parse());
-    let minutes: u32 = minutes.map_err(failure)?;
+    let minutes: u32 = minutes.map_err(Failure::new)?;
     let folder = folder::fresh(if minutes > 0 { "soak" } else { "soak-round" })?;
     let mut soak = Soak::start(&folder, minutes)?;
     let played = soak.play().and_then(|()| soak.finish());
@@ -58,7 +58,7 @@ fn nothing_confirmed_is_lost_and_nothing_grows_while_servers_are_killed() -> Out
         Err(fault) => format!("Failed: {}", fault.to_string().lines().next().unwrap()),
     };
     let text = format!("{}.\n\n{table}\n{verdict}\n", soak.summary());
-    fs::write(folder.join("verdict.md"), &text).map_err(failure)?;
+    fs::write(folder.join("verdict.md"), &text).map_err(Failure::new)?;
     println!("\n{text}");
     outcome
 }
@@ -172,7 +172,9 @@ impl Soak {
         thread::sleep(POLL);
         self.cluster.all_run()?;
         for worker in self.workers.extract_if(.., |it| it.is_finished()) {
-            worker.join().map_err(|_| failure("a worker panicked"))??;
+            worker
+                .join()
+                .map_err(|_| Failure::new("a worker panicked"))??;
         }
         self.gauges.poll(&mut self.cluster, &self.load)
     }

@@ -9,11 +9,19 @@ use synced_client::{
     limits::TRACKER_BACKLOG_MAX,
     voice::{Spoken, VoicePort},
 };
-use synced_harness::{Outcome, spawn::spawn_own, teller};
+use synced_harness::{
+    Outcome,
+    bot::{
+        Bot,
+        numbers::{spawn_counter, write_counter},
+        spawn::spawn_own,
+        teller,
+    },
+};
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId, mix},
+    id::{NodeId, PlayerId, PropertyId},
     input::InputFrame,
-    mutation::{Access, Lane, Mutation, OnOwnerLeft},
+    mutation::{Access, Lane, Mutation, OnOwnerLeft, Spawn},
     room::{RoomOptions, RoomRequest},
     value::Value,
     voice::{Frame, Payload, Scope, Source, VoiceSettings},
@@ -22,8 +30,8 @@ use synced_testbed::builders::property;
 use synced_transport::clock;
 
 use super::{
-    guest::{COUNTER, Guest, NUMBER},
-    load::{FRAME, Load, Work, settle},
+    audit::{audit, lacks},
+    load::{FRAME, Load, Work, room_of, settle},
 };
 
 /// The persistent rooms besides the bank's, with their replicas. They are unloaded between visits.
@@ -34,7 +42,7 @@ const PLAYERS: usize = 3;
 const PLAY_SECONDS: u64 = 4;
 const FRAMES_PER_WRITE: u64 = 10;
 /// The size of a write. It fills the logs and resume buffers of all rooms in about 20 minutes.
-const WRITE_BYTES: u64 = 3_000;
+const WRITE_BYTES: usize = 3_000;
 /// A player pauses while this many writes are unconfirmed.
 const PENDING_MAX: usize = 50;
 
@@ -46,7 +54,9 @@ pub(super) fn stay_in_the_default_room(load: &Load) -> Outcome {
         room.play(load, &mut players)?;
     }
     room.audit(load)?;
-    players.into_iter().try_for_each(|it| it.guest.leave())
+    players
+        .into_iter()
+        .try_for_each(|it| it.bot.leave().map(drop))
 }
 
 pub(super) fn open_rooms(load: &Load) -> Outcome {
@@ -104,35 +114,37 @@ impl Room {
         let mut players = self.enter(load)?;
         self.play(load, &mut players)?;
         self.audit(load)?;
-        players.into_iter().try_for_each(|it| it.guest.leave())
+        players
+            .into_iter()
+            .try_for_each(|it| it.bot.leave().map(drop))
     }
 
     fn audit(&self, load: &Load) -> Outcome {
-        Guest::audit(load, &self.request, &self.counters)
+        audit(load, &self.request, &self.counters)
     }
 
     fn enter(&mut self, load: &Load) -> Outcome<Vec<Player>> {
-        let mut guests = Vec::new();
+        let mut bots = Vec::new();
         for seat in 0..PLAYERS {
-            let mut guest = Guest::join(load, &self.request)?;
-            self.request = guest.room().clone();
-            let me = guest.player();
+            let mut bot = load.join(&self.request)?;
+            self.request = room_of(&bot);
+            let me = bot.player();
             let place = vec![property("place", Lane::Live, Value::Vector3([0.0; 3]))];
-            guest.propose(Mutation::Spawn(spawn_own(
+            bot.queue(Mutation::Spawn(spawn_own(
                 avatar(me),
                 me,
                 &format!("Avatar{}", me.0),
                 place,
             )));
             if self.counters.len() == seat {
-                let name = format!("{COUNTER}{seat}");
-                guest.propose(spawn_counter(me, &name));
-                self.counters.push((name, 0));
+                let counter = shared_counter(me, seat);
+                self.counters.push((counter.name.clone(), 0));
+                bot.queue(Mutation::Spawn(counter));
             }
-            guests.push(guest);
+            bots.push(bot);
         }
-        self.settle(guests.iter_mut().collect())?;
-        Ok(guests.into_iter().map(Player::new).collect())
+        self.settle(load, bots.iter_mut().collect())?;
+        Ok(bots.into_iter().map(Player::new).collect())
     }
 
     /// Plays until the time is up and each player has written and been heard.
@@ -146,7 +158,7 @@ impl Room {
                     player.write(counter);
                 }
                 player.act(seat == speaker);
-                player.guest.poll()?;
+                load.poll(&mut player.bot)?;
                 while player.voice.next_heard().is_some() {
                     heard += 1;
                 }
@@ -163,35 +175,35 @@ impl Room {
             run_frame(left.as_secs() as usize % PLAYERS)?;
             thread::sleep(FRAME);
         }
-        self.settle(players.iter_mut().map(|it| &mut it.guest).collect())
+        self.settle(load, players.iter_mut().map(|it| &mut it.bot).collect())
     }
 
     /// Waits until all writes are confirmed, and everyone has seen them.
-    fn settle(&self, mut guests: Vec<&mut Guest>) -> Outcome {
+    fn settle(&self, load: &Load, mut bots: Vec<&mut Bot>) -> Outcome {
         settle(|| {
-            guests.iter_mut().try_for_each(|guest| guest.poll())?;
-            Ok(guests.iter().find_map(|guest| guest.lacks(&self.counters)))
+            bots.iter_mut().try_for_each(|bot| load.poll(bot))?;
+            Ok(bots.iter().find_map(|bot| lacks(bot, &self.counters)))
         })
     }
 }
 
 struct Player {
-    guest: Guest,
+    bot: Bot,
     hand: Producer<InputFrame>,
     voice: VoicePort,
     frames: u16,
 }
 
 impl Player {
-    fn new(mut guest: Guest) -> Self {
+    fn new(mut bot: Bot) -> Self {
         let (hand, samples) = RingBuffer::new(TRACKER_BACKLOG_MAX);
-        let node = avatar(guest.player());
-        let channel = guest.channel();
+        let node = avatar(bot.player());
+        let channel = bot.channel();
         channel.attach_tracker(node, TrackerFeed::new(samples));
         channel.set_voice_settings(VoiceSettings::default());
         let voice = channel.open_voice();
         Self {
-            guest,
+            bot,
             hand,
             voice,
             frames: 0,
@@ -199,22 +211,17 @@ impl Player {
     }
 
     fn write(&mut self, (name, number): &mut (String, i64)) {
-        let node = self.guest.node(name);
-        let Some(node) = node.filter(|_| self.guest.pending() < PENDING_MAX) else {
+        let node = self.bot.numbers().find(name);
+        let Some(node) = node.filter(|_| self.bot.proposals().pending() < PENDING_MAX) else {
             return;
         };
         *number += 1;
-        // Random bytes, so that the write cannot be sent as a small edit.
-        let words = (0..WRITE_BYTES / 8).map(|index| mix(number.cast_unsigned() << 32 | index));
-        let bytes = Value::PackedByteArray(words.flat_map(u64::to_le_bytes).collect());
-        let properties = vec![(NUMBER, Value::Int(*number)), (PropertyId(1), bytes)];
-        self.guest
-            .propose(Mutation::SetProperties { node, properties });
+        self.bot.queue(write_counter(node, *number, WRITE_BYTES));
     }
 
     fn act(&mut self, speaks: bool) {
         self.frames = self.frames.wrapping_add(1);
-        let (now, node) = (clock::now(), avatar(self.guest.player()));
+        let (now, node) = (clock::now(), avatar(self.bot.player()));
         let (sin, cos) = now.as_secs_f64().sin_cos();
         let position = Vec3::new(sin as f32, 1.0, cos as f32);
         if self.frames.is_multiple_of(2) {
@@ -227,9 +234,7 @@ impl Player {
         }
         if self.frames.is_multiple_of(4) {
             let place = Value::Vector3(position.into());
-            self.guest
-                .channel()
-                .set_live(node, PropertyId(0), now, place);
+            self.bot.channel().set_live(node, PropertyId(0), now, place);
         }
         if speaks {
             let frame = Frame {
@@ -252,18 +257,10 @@ const fn avatar(player: PlayerId) -> NodeId {
     NodeId::spawned(player, 1)
 }
 
-fn spawn_counter(creator: PlayerId, name: &str) -> Mutation {
-    let properties = vec![
-        property("number", Lane::Confirmed, Value::Int(0)),
-        property("bytes", Lane::Confirmed, Value::PackedByteArray(Vec::new())),
-    ];
-    let mut spawn = spawn_own(
-        NodeId::spawned(creator, 2),
-        PlayerId::SERVER,
-        name,
-        properties,
-    );
+/// A counter that outlasts its creator's visit, and that the next visitors write.
+fn shared_counter(creator: PlayerId, seat: usize) -> Spawn {
+    let mut spawn = spawn_counter(NodeId::spawned(creator, 2), PlayerId::SERVER, seat);
     spawn.policy.write = Access::Anyone;
     spawn.policy.on_owner_left = OnOwnerLeft::Release;
-    Mutation::Spawn(spawn)
+    spawn
 }

@@ -5,11 +5,11 @@ use std::{net::SocketAddr, path::Path, process::Command, time::Duration};
 use synced_harness::{
     Failure, Outcome,
     cluster::{ClusterOptions, SyncedCluster},
-    counter_workload::{CounterHistory, CounterWorkload},
     folder,
     process::Process,
     relay::Relay,
     server::{self, ServerOptions, SyncedServer},
+    workload::{Workload, counters::Counters},
 };
 use synced_protocol::time::Micros;
 use synced_transport::{NetworkConditions, clock};
@@ -38,8 +38,8 @@ pub(crate) enum DemoServer {
     Cluster {
         cluster: Box<SyncedCluster>,
         game: Game,
-        workload: Option<CounterWorkload>,
-        history: Option<CounterHistory>,
+        workload: Option<Workload<Counters>>,
+        history: Option<Outcome<Counters>>,
         kill: Option<KilledLeader>,
     },
 }
@@ -58,7 +58,8 @@ pub(crate) struct Failover {
     pub(crate) leads_now: u16,
     /// From the last confirmation before the kill to the first after it.
     pub(crate) gap: Option<Micros>,
-    pub(crate) history: CounterHistory,
+    /// What the workload has observed, or the fault that it has found.
+    pub(crate) history: Outcome<Counters>,
     pub(crate) servers: ServerDigests,
 }
 
@@ -173,11 +174,7 @@ impl DemoServer {
         } = self
         {
             let urls = [cluster.url(), cluster.url()];
-            *workload = Some(CounterWorkload::begin(
-                urls,
-                (name, version),
-                WRITE_INTERVAL,
-            )?);
+            *workload = Some(Counters::start_pair(urls, (name, version), WRITE_INTERVAL)?);
         }
         Ok(())
     }
@@ -198,15 +195,14 @@ impl DemoServer {
     }
 
     /// Stops the workload, so that the players' state can settle.
-    pub(crate) fn stop_workload(&mut self) -> Outcome {
+    pub(crate) fn stop_workload(&mut self) {
         if let Self::Cluster {
             workload, history, ..
         } = self
             && let Some(workload) = workload.take()
         {
-            *history = Some(workload.end()?);
+            *history = Some(workload.end());
         }
-        Ok(())
     }
 
     /// Stops all servers, and returns the last leader's statistics.
@@ -228,7 +224,7 @@ impl DemoServer {
                 let failover = Failover {
                     killed: kill.server,
                     leads_now,
-                    gap: history.gap_at(kill.at),
+                    gap: history.as_ref().ok().and_then(|it| it.gap_at(kill.at)),
                     history,
                     servers,
                 };

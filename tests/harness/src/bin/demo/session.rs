@@ -72,7 +72,7 @@ pub(crate) fn play(options: &Options) -> Outcome<DemoResult> {
     watch(&mut bots, began + play_time / 2)?;
     run.server.kill_leader()?;
     watch(&mut bots, began + play_time)?;
-    run.server.stop_workload()?;
+    run.server.stop_workload();
 
     wait_until(&mut bots, |bots| bots.last().is_none_or(Bot::has_ended))?;
     if let Some(leaver) = bots.pop() {

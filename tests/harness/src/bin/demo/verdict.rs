@@ -84,13 +84,14 @@ fn check_new_leader(failover: &Failover) -> PromiseCheck {
 }
 
 fn check_history(failover: &Failover) -> PromiseCheck {
-    let checked = failover.history.check();
+    let checked = &failover.history;
     PromiseCheck {
         holds: checked.is_ok(),
         text: match checked {
-            Ok(()) => format!(
-                "all {} counter writes were confirmed, and another player saw each exactly once and in order",
-                failover.history.seen.len()
+            Ok(counters) => format!(
+                "all {} counter writes were confirmed, and another player saw each exactly once \
+                 and in order",
+                counters.written()
             ),
             Err(failure) => format!("the counter workload failed: {failure}"),
         },

@@ -7,7 +7,7 @@ mod stage;
 mod visitor;
 
 use synced_bench::ANTI_ENTROPY_TARGETS;
-use synced_harness::{Failure, Outcome, static_world::StaticWorld};
+use synced_harness::{Failure, Outcome, bot::static_world::StaticWorld};
 use synced_protocol::sketch::Epsilon;
 use synced_world::{Node, World};
 

@@ -7,7 +7,7 @@ use synced_client::{
     command::SessionCommand,
     event::{CommitEnd, EndReason, SessionEvent},
 };
-use synced_harness::{Failure, Outcome, static_world::StaticWorld};
+use synced_harness::{Failure, Outcome, bot::static_world::StaticWorld};
 use synced_protocol::{
     control::decode,
     id::{ClientSeq, PlayerId, PropertyId},

@@ -1,16 +1,18 @@
-//! One player in a room, who checks that its writes are confirmed once and in order.
-
-use std::collections::VecDeque;
+//! The schedule of a bot in a room, and the times that it measures.
 
 use synced_client::event::SessionEvent;
-use synced_harness::{Failure, Outcome, client::HeadlessClient, spawn::spawn_own};
+use synced_harness::{
+    Outcome,
+    bot::{Bot, spawn::spawn_own},
+};
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId, PropertyId, ServerId},
-    mutation::{Lane, Mutation, PropertySpec},
+    id::{ClientSeq, NodeId, PropertyId, ServerId},
+    mutation::{Lane, Mutation},
     room::RoomCode,
     time::Micros,
     value::Value,
 };
+use synced_testbed::builders::{property, set};
 use synced_transport::clock;
 
 /// A player pauses while this many writes are unconfirmed.
@@ -44,35 +46,26 @@ struct Probe {
 }
 
 pub(super) struct RoomPlayer {
-    client: HeadlessClient,
+    bot: Bot,
     writing: Writing,
     started_at: Micros,
     join_time: Option<Micros>,
-    code: Option<RoomCode>,
     node: Option<NodeId>,
-    server: ServerId,
-    leader: ServerId,
     next_write: Micros,
     writes: u64,
-    /// The unconfirmed writes, with their times.
-    pending: VecDeque<(ClientSeq, Micros)>,
     probe: Option<Probe>,
 }
 
 impl RoomPlayer {
-    pub(super) const fn new(client: HeadlessClient, started_at: Micros, writing: Writing) -> Self {
+    pub(super) const fn new(bot: Bot, started_at: Micros, writing: Writing) -> Self {
         Self {
-            client,
+            bot,
             writing,
             started_at,
             join_time: None,
-            code: None,
             node: None,
-            server: ServerId(0),
-            leader: ServerId(0),
             next_write: started_at,
             writes: 0,
-            pending: VecDeque::new(),
             probe: None,
         }
     }
@@ -83,50 +76,39 @@ impl RoomPlayer {
 
     /// The room's code and the time that joining took, once the player's node is confirmed.
     pub(super) fn arrival(&self) -> Option<(RoomCode, Micros)> {
-        self.code
-            .zip(self.join_time)
-            .filter(|_| self.pending.len() as u64 != self.writes)
+        let arrival = self.bot.seen().room.zip(self.join_time);
+        arrival.filter(|_| self.bot.proposals().confirmed() > 0)
     }
 
     pub(super) fn is_settled(&self) -> bool {
-        self.pending.is_empty()
+        self.bot.proposals().pending() == 0
     }
 
     pub(super) const fn stop_writing(&mut self) {
         self.writing.hz = 0;
     }
 
-    pub(super) fn into_client(self) -> HeadlessClient {
-        self.client
+    pub(super) fn into_client(self) -> Bot {
+        self.bot
     }
 
     /// Handles all events and makes the write that is due. `on_confirmed` receives the latencies.
     pub(super) fn run_frame(&mut self, mut on_confirmed: impl FnMut(Micros)) -> Outcome {
-        while let Some(event) = self.client.next_event() {
-            match event {
-                SessionEvent::Room(room) => self.code = Some(room.code),
-                SessionEvent::ServerChanged { server, .. } => self.server = server,
-                // The list is in the order of succession, which ends with the current leader.
-                SessionEvent::Servers(servers) => {
-                    self.leader = servers.last().map_or(self.leader, |it| it.server)
-                }
-                SessionEvent::Joined(joined) if self.node.is_none() => self.spawn(joined.player),
-                SessionEvent::CommitEnd(end) => {
-                    if let Some(seq) = end.own {
-                        on_confirmed(self.confirm(seq, end.received_at)?);
+        while let Some(event) = self.bot.next_event()? {
+            match (event, self.bot.proposals().last_confirmation()) {
+                (SessionEvent::Joined(_), _) if self.node.is_none() => self.spawn(),
+                (SessionEvent::CommitEnd(end), Some(last)) if end.own.is_some() => {
+                    if let Some(probe) = self.probe.as_mut().filter(|it| it.seq == last.seq) {
+                        probe.time = Some(last.latency);
                     }
+                    on_confirmed(last.latency);
                 }
-                SessionEvent::Rejected { .. } | SessionEvent::OutcomeUnknown { .. } => {
-                    return Err(Failure::new(format_args!(
-                        "a write was not confirmed: {event:?}"
-                    )));
-                }
-                SessionEvent::Ended(reason) => return Err(self.client.ended(&reason)),
                 _ => {}
             }
         }
         let now = clock::now();
-        if self.writing.hz > 0 && now >= self.next_write && self.pending.len() < PENDING_MAX {
+        let has_room = self.bot.proposals().pending() < PENDING_MAX;
+        if self.writing.hz > 0 && now >= self.next_write && has_room {
             let interval = Micros(1_000_000 / self.writing.hz);
             // Missed writes are skipped, but the phase is kept, so that players stay spread out.
             self.next_write = now + Micros(interval.0 - now.since(self.next_write).0 % interval.0);
@@ -135,55 +117,23 @@ impl RoomPlayer {
         Ok(())
     }
 
-    fn spawn(&mut self, player: PlayerId) {
+    fn spawn(&mut self) {
         self.join_time = Some(clock::now().since(self.started_at));
-        let node = *self.node.insert(NodeId::spawned(player, 1));
-        let property = PropertySpec {
-            path: "state".to_owned(),
-            lane: Lane::Confirmed,
-            value: Value::PackedByteArray(Vec::new()),
-        };
-        self.propose(Mutation::Spawn(spawn_own(
-            node,
-            player,
-            &format!("Player{}", player.0),
-            vec![property],
-        )));
+        let (node, me) = (*self.node.insert(self.bot.new_node()), self.bot.player());
+        let state = property("state", Lane::Confirmed, Value::PackedByteArray(Vec::new()));
+        let spawn = spawn_own(node, me, &format!("Player{}", me.0), vec![state]);
+        self.bot.propose(Mutation::Spawn(spawn));
     }
 
     fn write(&mut self) -> Option<ClientSeq> {
-        let value = Value::PackedByteArray(vec![self.writes as u8; self.writing.bytes]);
-        Some(self.propose(Mutation::SetProperties {
-            node: self.node?,
-            properties: vec![(PropertyId(0), value)],
-        }))
-    }
-
-    fn propose(&mut self, mutation: Mutation) -> ClientSeq {
-        let seq = self.client.propose(mutation);
-        self.pending.push_back((seq, clock::now()));
         self.writes += 1;
-        self.client.flush();
-        seq
-    }
-
-    fn confirm(&mut self, seq: ClientSeq, at: Micros) -> Outcome<Micros> {
-        let Some((_, written_at)) = self.pending.pop_front().filter(|(next, _)| *next == seq)
-        else {
-            return Err(Failure::new(format_args!(
-                "write {seq:?} was confirmed twice or out of order"
-            )));
-        };
-        let time = at.since(written_at);
-        if let Some(probe) = self.probe.as_mut().filter(|probe| probe.seq == seq) {
-            probe.time = Some(time);
-        }
-        Ok(time)
+        let value = Value::PackedByteArray(vec![self.writes as u8; self.writing.bytes]);
+        Some(self.bot.propose(set(self.node?, PropertyId(0), value)))
     }
 
     /// Writes at once, to measure a [`Pause`].
     pub(super) fn start_probe(&mut self) {
-        let (server, leader) = (self.server, self.leader);
+        let (server, leader) = (self.bot.seen().server, self.bot.seen().leader);
         self.probe = self.write().map(|seq| Probe {
             seq,
             server,

@@ -8,7 +8,10 @@ use std::{
 
 use synced_bench::LatencyHistogram;
 use synced_client::SessionConfig;
-use synced_harness::{Failure, Outcome, client::HeadlessClient, file_limit::raise_file_limit};
+use synced_harness::{
+    Failure, Outcome,
+    bot::{Bot, file_limit::raise_file_limit},
+};
 use synced_protocol::{
     message::Game,
     room::{RoomCode, RoomRequest},
@@ -124,7 +127,7 @@ impl RoomPlayers {
         // On a busy machine, a slow join is a result rather than a failure.
         config.retry.first_connect = true;
         let started_at = clock::now();
-        let client = HeadlessClient::start_in(&self.network, &self.url, config)?;
+        let client = Bot::start_in(&self.network, &self.url, config)?;
         Ok(RoomPlayer::new(client, started_at, writing))
     }
 
@@ -188,7 +191,7 @@ impl RoomPlayers {
             .drain(kept..)
             .map(RoomPlayer::into_client)
             .collect();
-        clients.iter_mut().for_each(HeadlessClient::begin_leave);
+        clients.iter_mut().for_each(Bot::begin_leave);
         clients
             .into_iter()
             .try_for_each(|client| client.leave().map(drop))

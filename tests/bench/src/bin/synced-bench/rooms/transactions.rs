@@ -10,8 +10,10 @@ use synced_bench::LatencyHistogram;
 use synced_client::SessionConfig;
 use synced_harness::{
     Failure, Outcome,
-    client::HeadlessClient,
-    teller::{Answer, ROOMS, Teller},
+    bot::{
+        Bot,
+        teller::{Answer, ROOMS, Teller},
+    },
 };
 use synced_protocol::time::Micros;
 use synced_transport::ClientThread;
@@ -50,10 +52,7 @@ pub(crate) fn measure(options: &Options, run: &TransactionsOptions) -> Outcome<F
         let mut config = SessionConfig::new(options.game(), "teller");
         config.room = join_or_create(ROOMS[account as usize % ROOMS.len()].0);
         config.retry.first_connect = true;
-        Teller::join(
-            HeadlessClient::start_in(&network, cluster.url(), config)?,
-            account,
-        )
+        Teller::join(Bot::start_in(&network, cluster.url(), config)?, account)
     };
     let tellers = (0..TELLERS).map(join).collect::<Outcome<_>>()?;
     let mut bank = Bank {

@@ -9,7 +9,7 @@ use synced_client::{
     event::{CommitEnd, SessionEvent},
     limits::TRACKER_BACKLOG_MAX,
 };
-use synced_harness::spawn::spawn_own;
+use synced_harness::bot::spawn::spawn_own;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, mix},
     input::{Controls, InputFrame},

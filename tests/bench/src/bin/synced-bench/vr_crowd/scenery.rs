@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synced_harness::spawn::spawn_own;
+use synced_harness::bot::spawn::spawn_own;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     mutation::{Access, Lane, Mutation, PropertySpec},

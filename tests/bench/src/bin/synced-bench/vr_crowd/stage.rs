@@ -5,7 +5,7 @@ use std::{net::Ipv4Addr, thread, time::Duration};
 use synced_consensus::RaftConfig;
 use synced_harness::{
     Failure, Outcome,
-    file_limit::raise_file_limit,
+    bot::file_limit::raise_file_limit,
     traffic::{Traffic, TrafficRates},
 };
 use synced_protocol::{id::ReplicaId, time::Micros};

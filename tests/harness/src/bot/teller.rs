@@ -11,7 +11,8 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use crate::{Failure, Outcome, client::HeadlessClient, spawn::spawn_own};
+use super::{Bot, spawn::spawn_own};
+use crate::{Failure, Outcome};
 
 /// The name of each room, and the coins that a transfer adds to the account in it.
 pub const ROOMS: [(&str, i64); 3] = [("first", -3), ("second", 1), ("third", 2)];
@@ -33,13 +34,11 @@ pub enum Answer {
 
 /// A player with an account in each of the [`ROOMS`].
 pub struct Teller {
-    client: HeadlessClient,
-    player: PlayerId,
+    bot: Bot,
     /// The number of the teller's account, which is the same in each room.
     account: u32,
     /// The accounts that this teller has spawned in its room.
     opened: Vec<NodeId>,
-    leader: ServerId,
     /// The time of the proposal that is not answered yet.
     proposed_at: Option<Micros>,
     committed: i64,
@@ -52,19 +51,15 @@ pub fn account_name(account: u32) -> String {
 }
 
 impl Teller {
-    /// Waits until the client has joined one of the [`ROOMS`].
+    /// Waits until the bot has joined one of the [`ROOMS`].
     ///
     /// # Errors
-    /// Fails if the client cannot join.
-    pub fn join(mut client: HeadlessClient, account: u32) -> Outcome<Self> {
-        let mut leader = ServerId(0);
-        let player = client.join(|event| note_leader(&mut leader, &event))?;
+    /// Fails if the bot cannot join.
+    pub fn join(bot: Bot, account: u32) -> Outcome<Self> {
         Ok(Self {
-            client,
-            player,
+            bot: bot.joined()?,
             account,
             opened: Vec::new(),
-            leader,
             proposed_at: None,
             committed: 0,
         })
@@ -72,7 +67,7 @@ impl Teller {
 
     /// The leader of the teller's room.
     pub const fn leader(&self) -> ServerId {
-        self.leader
+        self.bot.seen().leader
     }
 
     /// Whether the last proposal has no final answer yet.
@@ -87,9 +82,7 @@ impl Teller {
 
     /// Spawns an empty account for each of `count` tellers.
     pub fn open_accounts(&mut self, count: u32) {
-        self.opened = (1..=count)
-            .map(|counter| NodeId::spawned(self.player, counter))
-            .collect();
+        self.opened = (0..count).map(|_| self.bot.new_node()).collect();
         let properties = PROPERTIES.map(|path| PropertySpec {
             path: path.to_owned(),
             lane: Lane::Confirmed,
@@ -140,11 +133,10 @@ impl Teller {
 
     fn propose(&mut self, steps: Vec<Mutation>) {
         self.proposed_at = Some(clock::now());
-        self.client.propose(Transaction {
+        self.bot.propose(Transaction {
             guards: Vec::new(),
             steps,
         });
-        self.client.flush();
     }
 
     /// Returns the next answer, and the time since its proposal.
@@ -152,8 +144,7 @@ impl Teller {
     /// # Errors
     /// Fails if the session ends, or a proposal is rejected or answered twice.
     pub fn poll(&mut self) -> Outcome<Option<(Answer, Micros)>> {
-        while let Some(event) = self.client.next_event() {
-            note_leader(&mut self.leader, &event);
+        while let Some(event) = self.bot.next_event()? {
             let answer = match event {
                 SessionEvent::CommitEnd(end) if end.own.is_some() => Answer::Confirmed,
                 SessionEvent::Decided { .. } => Answer::Decided,
@@ -161,12 +152,6 @@ impl Teller {
                     intent::Outcome::Committed { .. } => Answer::Committed,
                     intent::Outcome::Aborted(abort) => Answer::Aborted(abort.reason),
                 },
-                SessionEvent::Rejected { .. } | SessionEvent::OutcomeUnknown { .. } => {
-                    return Err(Failure::new(format_args!(
-                        "a write was not confirmed: {event:?}"
-                    )));
-                }
-                SessionEvent::Ended(reason) => return Err(self.client.ended(&reason)),
                 _ => continue,
             };
             let proposed_at = self
@@ -183,9 +168,9 @@ impl Teller {
     /// Leaves, and returns the coins in each account that this teller has opened.
     ///
     /// # Errors
-    /// Fails if the client cannot leave.
+    /// Fails if the bot cannot leave.
     pub fn leave(self) -> Outcome<Vec<Option<i64>>> {
-        let network = self.client.leave()?;
+        let network = self.bot.leave()?;
         let coins = |node| match network
             .session()
             .world()?
@@ -197,14 +182,5 @@ impl Teller {
             _ => None,
         };
         Ok(self.opened.into_iter().map(coins).collect())
-    }
-}
-
-fn note_leader(leader: &mut ServerId, event: &SessionEvent) {
-    // The list is in the order of succession, which ends with the current leader.
-    if let SessionEvent::Servers(servers) = event
-        && let Some(last) = servers.last()
-    {
-        *leader = last.server;
     }
 }

@@ -1,27 +1,22 @@
 //! Static nodes: a world of a given size, built before the players join.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use std::{thread, time::Duration};
 
-use synced_client::{
-    SessionConfig,
-    event::{CommitEnd, SessionEvent},
-};
+use synced_client::SessionConfig;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     limits::{MAX_MUTATION_BYTES, MAX_TRANSACTION_STEPS},
     message::Game,
     mutation::{
-        Access, Lane, Mutation, OnOwnerLeft, ParentRef, Policy, PropertySpec, Spawn, Transaction,
-        Transfer,
+        Access, Lane, Mutation, OnOwnerLeft, ParentRef, Policy, PropertySpec, Spawn, Transfer,
     },
     value::Value,
 };
+use synced_testbed::builders::steps;
 use synced_transport::ServerAddress;
 
-use crate::{Failure, Outcome, client::HeadlessClient, spawn::spawn_own};
+use super::{Bot, spawn::spawn_own};
+use crate::Outcome;
 
 /// The maximum encoded size of a node without properties, and of each property.
 const NODE_BYTES_MAX: usize = 128;
@@ -31,9 +26,7 @@ const PROPERTY_BYTES_MAX: usize = 64;
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(10);
 /// The maximum number of proposals in flight.
 const IN_FLIGHT_MAX: usize = 32;
-/// Timeout for the next commit.
-const COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
-const POLL_INTERVAL: Duration = Duration::from_millis(1);
+
 /// The name of the parent of all other nodes.
 const NAME: &str = "Resting";
 
@@ -60,12 +53,16 @@ impl StaticWorld {
     /// # Errors
     /// Fails if the player cannot join, or if a transaction is rejected or times out.
     pub fn build(self, server: &ServerAddress, game: &Game) -> Outcome<BuiltWorld> {
-        let mut builder = Builder::join(server, game)?;
-        let me = builder.id;
-        for steps in self.spawns(me) {
-            builder.propose(steps)?;
+        let mut builder = join(server, game)?;
+        let me = builder.player();
+        for spawns in self.spawns(me) {
+            builder.propose(steps(spawns));
+            thread::sleep(TRANSACTION_INTERVAL);
+            let has_room = |bot: &Bot| bot.proposals().pending() <= IN_FLIGHT_MAX;
+            builder.wait_until("the static nodes", has_room)?;
         }
-        builder.finish()?;
+        builder.settle()?;
+        builder.leave()?;
         Ok(BuiltWorld {
             parent: parent_of(me),
         })
@@ -130,9 +127,9 @@ impl BuiltWorld {
     /// # Errors
     /// Fails like [`StaticWorld::build`].
     pub fn clear(self, server: &ServerAddress, game: &Game) -> Outcome {
-        let mut builder = Builder::join(server, game)?;
-        builder.propose(vec![Mutation::Despawn { node: self.parent }])?;
-        builder.finish()
+        let mut builder = join(server, game)?;
+        builder.confirm(Mutation::Despawn { node: self.parent })?;
+        builder.leave().map(drop)
     }
 }
 
@@ -140,80 +137,8 @@ const fn parent_of(builder: PlayerId) -> NodeId {
     NodeId::spawned(builder, 1)
 }
 
-/// A player with a limited number of proposals in flight.
-struct Builder {
-    client: HeadlessClient,
-    id: PlayerId,
-    in_flight: usize,
-}
-
-impl Builder {
-    fn join(server: &ServerAddress, game: &Game) -> Outcome<Self> {
-        let mut client =
-            HeadlessClient::start(server, SessionConfig::new(game.clone(), "builder"))?;
-        Ok(Self {
-            id: client.join(drop)?,
-            client,
-            in_flight: 0,
-        })
-    }
-
-    fn propose(&mut self, steps: Vec<Mutation>) -> Outcome {
-        self.client.propose(Transaction {
-            guards: Vec::new(),
-            steps,
-        });
-        self.client.flush();
-        self.in_flight += 1;
-        thread::sleep(TRANSACTION_INTERVAL);
-        self.wait_for(IN_FLIGHT_MAX)
-    }
-
-    fn finish(mut self) -> Outcome {
-        self.wait_for(0)?;
-        self.client.leave().map(drop)
-    }
-
-    /// Waits until at most `in_flight` proposals are unresolved.
-    fn wait_for(&mut self, in_flight: usize) -> Outcome {
-        let mut deadline = Instant::now() + COMMIT_TIMEOUT;
-        loop {
-            let before = self.in_flight;
-            self.read()?;
-            if self.in_flight <= in_flight {
-                return Ok(());
-            }
-            if self.in_flight < before {
-                deadline = Instant::now() + COMMIT_TIMEOUT;
-            }
-            if Instant::now() > deadline {
-                let seconds = COMMIT_TIMEOUT.as_secs();
-                let text = format!("the static nodes were not confirmed within {seconds} s");
-                return Err(Failure::new(text));
-            }
-            thread::sleep(POLL_INTERVAL);
-        }
-    }
-
-    fn read(&mut self) -> Outcome {
-        while let Some(event) = self.client.next_event() {
-            match event {
-                SessionEvent::CommitEnd(CommitEnd { own: Some(_), .. }) => self.in_flight -= 1,
-                SessionEvent::Rejected { reason, .. } => {
-                    let text = format!("the static nodes were rejected: {reason}");
-                    return Err(Failure::new(text));
-                }
-                SessionEvent::OutcomeUnknown { .. } => {
-                    return Err(Failure::new(
-                        "the connection was lost before the static nodes were confirmed",
-                    ));
-                }
-                SessionEvent::Ended(reason) => return Err(self.client.ended(&reason)),
-                _ => {}
-            }
-        }
-        Ok(())
-    }
+fn join(server: &ServerAddress, game: &Game) -> Outcome<Bot> {
+    Bot::start(server, SessionConfig::new(game.clone(), "builder"))?.joined()
 }
 
 #[cfg(test)]
@@ -239,10 +164,7 @@ mod tests {
             let steps = last.map(|counter| world.node(PlayerId(u32::MAX >> 1), counter as u32));
             let proposed = ClientMessage::Propose {
                 seq: ClientSeq(u64::MAX),
-                transaction: Transaction {
-                    guards: Vec::new(),
-                    steps: steps.collect(),
-                },
+                transaction: super::steps(steps),
             };
             let bytes = control::encode(&proposed).unwrap().len();
             assert!(bytes <= MAX_MUTATION_BYTES, "{bytes} bytes");
