@@ -13,6 +13,7 @@
 //! | [`lan`] | a network of several hosts on this machine, with partitions |
 //! | [`bot`] | a player without an engine, which checks the order of its confirmations |
 //! | [`workload`] | bots that write on a background thread |
+//! | [`attack`] | the table of attacks on a server, each with its expected ending |
 //! | [`linearizability`] | records concurrent writes, and checks their history |
 //! | [`split`], [`traffic`] | divides work among bots; the traffic of their sockets |
 //! | [`godot`], [`player`], [`control`] | a Godot process, and the player that a test controls |
@@ -31,6 +32,7 @@
 //! | [`meter`], [`stalls`], [`clock`] | CPU time, load, stalls and the monotonic clock |
 
 pub mod apply;
+pub mod attack;
 pub mod bot;
 pub mod capture;
 pub mod clock;

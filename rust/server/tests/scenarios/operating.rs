@@ -1,9 +1,17 @@
 //! Admin commands for a standalone server.
 
-use std::{fs, net::UdpSocket, os::unix::fs::PermissionsExt as _, path::Path};
+use std::{
+    fs,
+    net::{Ipv4Addr, UdpSocket},
+    os::unix::fs::PermissionsExt as _,
+    path::Path,
+};
 
 use synced_client::event::EndReason;
-use synced_protocol::{message::Refusal, short_text::Reason};
+use synced_harness::attack::{Attacker, Ending, Target};
+use synced_protocol::{link::CloseCode, message::Refusal, short_text::Reason};
+use synced_transport::CERTIFICATE_FILE;
+use tokio::task::spawn_blocking;
 
 use crate::{
     support::{
@@ -61,6 +69,27 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     assert!(status.contains("anna         30  Be kind."), "{status}");
     ask(&folder, &["unban", "anna"]);
     let _player = join(&server.invitation, with_token(&anna)).unwrap();
+    server.stop();
+}
+
+/// An honest client hangs up by itself.
+#[test]
+fn the_server_closes_the_connection_of_a_kicked_player() {
+    let folder = folder("a_kick_closes");
+    let server = Server::start(&folder, &[]);
+    let target = Target {
+        server: server.address.parse().unwrap(),
+        certificate: folder.join("synced-data").join(CERTIFICATE_FILE),
+        game: ann().game,
+    };
+    let attacker = Attacker::new(Ipv4Addr::LOCALHOST, &target).unwrap();
+    let ending = attacker.block_on(async {
+        let mut mallory = attacker.join("Mallory").await?;
+        let kick = spawn_blocking(move || ask(&folder, &["kick", "Mallory"]));
+        assert_eq!(kick.await.unwrap().1, Some(0));
+        mallory.raw().ending().await
+    });
+    assert_eq!(ending, Ok(Ending::CutOff(CloseCode::Refused)));
     server.stop();
 }
 

@@ -1,10 +1,11 @@
 //! The game of these tests: its server, its bots and their nodes.
 
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 use synced_client::SessionConfig;
 use synced_harness::{
     Outcome,
+    attack::Target,
     bot::{Bot, address},
     server::{ServerOptions, SyncedServer},
     workload::{
@@ -19,7 +20,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_testbed::builders::{property, scene_instance};
-use synced_transport::ClientEndpointConfig;
+use synced_transport::{CERTIFICATE_FILE, ClientEndpointConfig};
 
 const NAME: &str = "Network tests";
 const VERSION: &str = "1";
@@ -43,7 +44,16 @@ pub(crate) fn game() -> Game {
     }
 }
 
-/// Joins with a bot that fails if it loses its connection, and whose packets a capture shows singly.
+/// Describes a server that was started in `folder`.
+pub(crate) fn target(server: &SyncedServer, folder: &Path) -> Target {
+    Target {
+        server: server.address(),
+        certificate: folder.join("server").join(CERTIFICATE_FILE),
+        game: game(),
+    }
+}
+
+/// Joins with a bot that fails if it loses its connection. A capture sees each of its packets.
 pub(crate) fn join(server: &SyncedServer, name: &str) -> Outcome<Bot> {
     let mut endpoint = ClientEndpointConfig::new(address(&server.url())?);
     endpoint.segmentation_offload = false;

@@ -138,9 +138,9 @@ const RESERVED: [(&str, &[&str], &str); 8] = [
     ),
     (
         "quinn",
-        // The misbehaving clients in the tests bypass the transport. HTTP/3 runs on the
+        // The attackers of the harness bypass the transport. HTTP/3 runs on the
         // connections that the transport hands over.
-        &["synced-transport", "synced-api", "synced-e2e"],
+        &["synced-transport", "synced-api", "synced-harness"],
         "other crates must not depend on the transport protocol",
     ),
     (
@@ -150,6 +150,7 @@ const RESERVED: [(&str, &[&str], &str); 8] = [
             "synced-transport",
             "synced-server",
             "simulator",
+            "synced-harness",
             "synced-e2e",
             "synced-comparisons",
         ],

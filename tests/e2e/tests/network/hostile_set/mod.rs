@@ -1,18 +1,20 @@
 //! Attackers at one IP address run every known attack. Ten honest players stay connected, and their
 //! latency soon returns to normal.
 
-pub(crate) mod attacks;
 mod latency;
-pub(crate) mod stranger;
 
 use std::{fs, net::Ipv4Addr, path::Path, thread};
 
-use synced_harness::{Failure, Outcome, folder, server::SyncedServer, stalls::Stalls};
+use synced_harness::{
+    Failure, Outcome,
+    attack::{ATTACKS, Attacker, FORGED_LINE},
+    folder,
+    server::SyncedServer,
+    stalls::Stalls,
+};
 
-use crate::game::server;
-use attacks::ATTACKS;
+use crate::game::{self, server};
 use latency::{FRAME, LatencyMeter};
-use stranger::{FORGED_LINE, Stranger};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 /// The allowed growth of the server's memory over the baseline with only honest players, in bytes.
@@ -20,6 +22,8 @@ const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const MEMORY_MAX: u64 = 400 << 20;
 /// The limit for log lines of one kind. Further lines are suppressed.
 const LOG_LINES_MAX: usize = 1_500;
+/// The attackers' niceness, so that their own CPU use does not delay the players.
+const LOW_PRIORITY: i32 = 10;
 
 /// All processes share this machine's CPU, so the baseline latency is measured while the same
 /// attackers target another server. Latency is counted in the players' frames.
@@ -67,11 +71,13 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
 
 /// Runs each kind of attack in turn.
 fn attack(server: &SyncedServer, folder: &Path) -> Outcome {
-    let stranger = Stranger::new(ADDRESS, server.address(), folder.join("server"));
+    let target = game::target(server, folder);
     let attack = move || {
-        stranger::take_low_priority();
+        // If this fails, the test only becomes harder to pass.
+        let _ = rustix::process::setpriority_process(None, LOW_PRIORITY);
+        let attacker = Attacker::new(ADDRESS, &target)?;
         for attack in ATTACKS {
-            println!("{}", stranger.run(attack)?);
+            println!("{}", attack.sustain(&attacker));
         }
         Ok(())
     };

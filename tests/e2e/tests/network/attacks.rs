@@ -1,0 +1,106 @@
+//! Each attack of the table has its expected ending, while players on the same server notice
+//! nothing.
+
+use std::net::Ipv4Addr;
+
+use synced_harness::{
+    Outcome,
+    attack::{ATTACKS, Attack, Attacker, Ending, LARGE_NODES, Target},
+    folder,
+    server::{ServerOptions, SyncedServer},
+};
+use synced_protocol::link::CloseCode;
+use synced_transport::limits::SITE_HANDSHAKES;
+
+use crate::game::{assert_undisturbed, server, start_bystanders, target};
+
+const HANDSHAKE_TIMEOUT_MSEC: u32 = 1_000;
+/// The transport ends this many attacks for their framing, so the server does not count them.
+const BROKEN_FRAMINGS: usize = 3;
+const STRANGER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
+const SEATS: u64 = 64;
+
+const FULL_WORLD: &str = "a full world";
+const EVERY_SEAT: &str = "taking every seat";
+const TOO_OFTEN: &str = "connecting too often";
+/// The tests of quotas run these attacks.
+const ON_QUOTAS: [&str; 3] = [FULL_WORLD, EVERY_SEAT, TOO_OFTEN];
+
+/// The attacker's address has no quotas, so the limits of each connection must suffice.
+#[test]
+fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Outcome {
+    let options = server().set("handshake_timeout_ms", HANDSHAKE_TIMEOUT_MSEC);
+    let (server, target) = start("attacks-cut-off", &options)?;
+    let bystanders = start_bystanders(&server)?;
+    let attacker = Attacker::new(Ipv4Addr::LOCALHOST, &target)?;
+    for attack in ATTACKS.iter().filter(|attack| is_cut_off(attack)) {
+        attack.run(&attacker)?;
+    }
+    assert_undisturbed(bystanders)?;
+    let cut_offs = &server.stop_with_stats()?["server"]["cut_offs"];
+    for (reason, code, uncounted) in [
+        ("malformed", CloseCode::Malformed, BROKEN_FRAMINGS),
+        ("flooding", CloseCode::Flooding, 0),
+        ("too_slow", CloseCode::TooSlow, 0),
+        ("handshake_timeout", CloseCode::HandshakeTimeout, 0),
+        ("refused", CloseCode::Refused, 0),
+    ] {
+        let has_code = |attack: &&Attack| attack.expected == Ending::CutOff(code);
+        let count = ATTACKS.iter().filter(has_code).count() - uncounted;
+        assert_eq!(cut_offs[reason], count, "{reason} in {cut_offs}");
+    }
+    Ok(())
+}
+
+#[test]
+fn all_other_attacks_end_as_expected_and_players_notice_nothing() -> Outcome {
+    let (mut server, target) = start("attacks-others", &server())?;
+    let bystanders = start_bystanders(&server)?;
+    let is_other = |attack: &&Attack| !is_cut_off(attack) && !ON_QUOTAS.contains(&attack.name);
+    for (host, attack) in (1..).zip(ATTACKS.iter().filter(is_other)) {
+        // Each attack has its own address, so that it finds its quotas unused.
+        attack.run(&Attacker::new(Ipv4Addr::new(127, 0, 1, host), &target)?)?;
+    }
+    server.wait_for_log("the connection timed out")?;
+    assert_undisturbed(bystanders)?;
+    server.stop()
+}
+
+#[test]
+fn attackers_exhaust_their_quota_and_new_players_are_unaffected() -> Outcome {
+    let (server, target) = start("attacks-quota", &server().set("players_max", SEATS))?;
+    let attacker = Attacker::new(STRANGER, &target)?;
+    for name in [FULL_WORLD, FULL_WORLD, EVERY_SEAT] {
+        Attack::named(name)?.run(&attacker)?;
+    }
+    assert_eq!(attacker.joins(), SEATS / 2);
+    assert_undisturbed(start_bystanders(&server)?)?;
+    let stats = server.stop_with_stats()?;
+    let nodes = stats["server"]["nodes"].as_u64().unwrap_or_default();
+    // Spawns are paced to the rate at which other players can receive them.
+    assert!((10..2 * LARGE_NODES).contains(&nodes), "{nodes} nodes");
+    Ok(())
+}
+
+#[test]
+fn an_address_that_connects_too_often_is_refused_and_others_are_not() -> Outcome {
+    let (server, target) = start("attacks-churn", &server())?;
+    let attacker = Attacker::new(STRANGER, &target)?;
+    Attack::named(TOO_OFTEN)?.run(&attacker)?;
+    let accepted = attacker.connections();
+    assert!(accepted >= SITE_HANDSHAKES.burst.into(), "{accepted}");
+    let neighbor = Attacker::new(Ipv4Addr::new(127, 0, 0, 3), &target)?;
+    neighbor.block_on(neighbor.join("neighbor"))?;
+    server.stop()
+}
+
+fn start(test: &str, options: &ServerOptions) -> Outcome<(SyncedServer, Target)> {
+    let folder = folder::fresh(test)?;
+    let server = SyncedServer::start(&folder, options)?;
+    let target = target(&server, &folder);
+    Ok((server, target))
+}
+
+const fn is_cut_off(attack: &Attack) -> bool {
+    matches!(attack.expected, Ending::CutOff(_))
+}

@@ -1,0 +1,30 @@
+//! Attacks on a real server, by clients that bypass the addon's transport.
+//!
+//! [`ATTACKS`] lists each attack with its expected [`Ending`]. The network tests run each one once
+//! and compare the ending. They also sustain each one while they measure honest players, and so
+//! does the soak test. A new attack needs only its function and its entry in the table.
+//!
+//! | Module | Attacks |
+//! |---|---|
+//! | `malformed` | bytes that violate the protocol |
+//! | `floods` | more messages than a player may send |
+//! | `connections` | too many connections, and connections that stall |
+//! | `world` | valid changes that cost the server much |
+
+mod attacker;
+mod connections;
+mod ending;
+mod floods;
+mod intruder;
+mod malformed;
+mod raw;
+mod table;
+mod world;
+
+pub use attacker::{Attacker, Target};
+pub use connections::FORGED_LINE;
+pub use ending::Ending;
+pub use intruder::Intruder;
+pub use raw::RawClient;
+pub use table::{ATTACKS, Attack};
+pub use world::LARGE_NODES;

@@ -1,0 +1,213 @@
+//! Every attack that has harmed a server in the past, or could do so.
+
+use std::{pin::Pin, time::Duration};
+
+use synced_protocol::{link::CloseCode, message::Refusal, mutation::Rejection, time::Micros};
+use tokio::time::timeout;
+
+use super::{
+    attacker::{Attacker, Effort},
+    connections,
+    ending::Ending,
+    floods, malformed, world,
+};
+use crate::{Failure, Outcome};
+
+/// The duration of a sustained attack.
+const SUSTAINED_TIME: Duration = Duration::from_secs(1);
+/// The timeout of a single attack, which exceeds every timeout of the server.
+const SINGLE_TIME_MAX: Duration = Duration::from_secs(120);
+
+type Running<'a> = Pin<Box<dyn Future<Output = Outcome<Ending>> + 'a>>;
+
+/// One way to misbehave, and the reaction that a correct server shows.
+#[derive(Debug)]
+pub struct Attack {
+    /// A noun phrase, which is unique in the table.
+    pub name: &'static str,
+    /// The result of [`run`](Self::run) for an attacker that has used none of its quotas.
+    pub expected: Ending,
+    code: fn(&Attacker) -> Running<'_>,
+}
+
+/// All attacks. One attacker may run them in this order, so the later ones may find its quotas
+/// used up.
+pub static ATTACKS: &[Attack] = &[
+    Attack {
+        name: "junk at the port",
+        expected: Ending::Completed,
+        code: |it| Box::pin(malformed::throw_junk_at_the_port(it)),
+    },
+    Attack {
+        name: "damaged messages",
+        expected: Ending::Completed,
+        code: |it| Box::pin(malformed::damage_messages(it)),
+    },
+    Attack {
+        name: "joining and leaving",
+        expected: Ending::Completed,
+        code: |it| Box::pin(connections::join_and_leave(it)),
+    },
+    Attack {
+        name: "refusals",
+        expected: Ending::CutOff(CloseCode::Refused),
+        code: |it| Box::pin(connections::be_refused(it)),
+    },
+    Attack {
+        name: "repeated hellos",
+        expected: Ending::CutOff(CloseCode::Flooding),
+        code: |it| Box::pin(floods::repeat_hello(it)),
+    },
+    Attack {
+        name: "a tree that moves",
+        expected: Ending::Rejected(Rejection::TooMany),
+        code: |it| Box::pin(world::move_tree(it)),
+    },
+    Attack {
+        name: "spawning and despawning",
+        expected: Ending::Confirmed,
+        code: |it| Box::pin(world::use_up_ids(it)),
+    },
+    Attack {
+        name: "nodes of scenes",
+        expected: Ending::Confirmed,
+        code: |it| Box::pin(world::take_scene(it)),
+    },
+    Attack {
+        name: "a full world",
+        expected: Ending::Completed,
+        code: |it| Box::pin(world::fill(it)),
+    },
+    Attack {
+        name: "streams",
+        expected: Ending::Completed,
+        code: |it| Box::pin(floods::stream(it, Micros::ZERO)),
+    },
+    Attack {
+        name: "streams with future timestamps",
+        expected: Ending::Completed,
+        code: |it| Box::pin(floods::stream(it, Micros::from_millis(400))),
+    },
+    Attack {
+        name: "players who do not read",
+        expected: Ending::CutOff(CloseCode::TooSlow),
+        code: |it| Box::pin(connections::never_read(it)),
+    },
+    Attack {
+        name: "connections that watch",
+        expected: Ending::NotAccepted,
+        code: |it| Box::pin(connections::watch(it)),
+    },
+    Attack {
+        name: "silence",
+        expected: Ending::CutOff(CloseCode::HandshakeTimeout),
+        code: |it| Box::pin(connections::say_nothing(it)),
+    },
+    Attack {
+        name: "another protocol",
+        expected: Ending::CutOff(CloseCode::Malformed),
+        code: |it| Box::pin(malformed::speak_http(it)),
+    },
+    Attack {
+        name: "an oversize frame",
+        expected: Ending::CutOff(CloseCode::Malformed),
+        code: |it| Box::pin(malformed::claim_an_oversize_frame(it)),
+    },
+    Attack {
+        name: "a truncated frame",
+        expected: Ending::CutOff(CloseCode::Malformed),
+        code: |it| Box::pin(malformed::break_off_within_a_frame(it)),
+    },
+    Attack {
+        name: "a junk frame",
+        expected: Ending::CutOff(CloseCode::Malformed),
+        code: |it| Box::pin(malformed::send_a_junk_frame(it)),
+    },
+    Attack {
+        name: "junk datagrams",
+        expected: Ending::CutOff(CloseCode::Malformed),
+        code: |it| Box::pin(malformed::send_junk_datagrams(it)),
+    },
+    Attack {
+        name: "a flood of proposals",
+        expected: Ending::CutOff(CloseCode::Flooding),
+        code: |it| Box::pin(floods::propose(it)),
+    },
+    Attack {
+        name: "a flood of datagrams",
+        expected: Ending::CutOff(CloseCode::Flooding),
+        code: |it| Box::pin(floods::ping(it)),
+    },
+    Attack {
+        name: "vanishing within a frame",
+        expected: Ending::Completed,
+        code: |it| Box::pin(connections::vanish_within_a_frame(it)),
+    },
+    Attack {
+        name: "taking every seat",
+        expected: Ending::Refused(Refusal::NetworkFull),
+        code: |it| Box::pin(connections::take_every_seat(it)),
+    },
+    Attack {
+        name: "connecting too often",
+        expected: Ending::NotAccepted,
+        code: |it| Box::pin(connections::connect_and_close(it)),
+    },
+    Attack {
+        name: "abandoned handshakes",
+        expected: Ending::Completed,
+        code: |it| Box::pin(connections::abandon_handshakes(it)),
+    },
+];
+
+impl Attack {
+    /// Finds an attack in the table.
+    ///
+    /// # Errors
+    /// Fails if no attack has this name.
+    pub fn named(name: &str) -> Outcome<&'static Self> {
+        let found = ATTACKS.iter().find(|attack| attack.name == name);
+        found.ok_or_else(|| Failure::new(format_args!("no attack is named \"{name}\"")))
+    }
+
+    /// Runs the attack just long enough to provoke the server's reaction.
+    ///
+    /// # Errors
+    /// Fails unless the attack has its expected ending.
+    pub fn run(&self, attacker: &Attacker) -> Outcome {
+        let fault = match self.run_for(attacker, Effort::Single, SINGLE_TIME_MAX) {
+            Some(Ok(ending)) if ending == self.expected => return Ok(()),
+            Some(Ok(ending)) => format!("{ending:?}"),
+            Some(Err(error)) => format!("the error \"{error}\""),
+            None => "a timeout".to_owned(),
+        };
+        let Self { name, expected, .. } = self;
+        Err(Failure::new(format_args!(
+            "the attack \"{name}\" ended with {fault} instead of {expected:?}"
+        )))
+    }
+
+    /// Presses the attack for a second, unless the server ends it earlier. Returns a line that
+    /// tells how it ended. Any ending is possible, because quotas may run out and servers may fail.
+    pub fn sustain(&self, attacker: &Attacker) -> String {
+        let ended = self.run_for(attacker, Effort::Sustained, SUSTAINED_TIME);
+        attacker.release();
+        let name = self.name;
+        match ended {
+            Some(Ok(ending)) => format!("{name}: {ending:?}"),
+            Some(Err(error)) => format!("{name}: {error}"),
+            None => format!("{name}: ran until its time limit"),
+        }
+    }
+
+    /// Returns `None` if the time is up.
+    fn run_for(
+        &self,
+        attacker: &Attacker,
+        effort: Effort,
+        time: Duration,
+    ) -> Option<Outcome<Ending>> {
+        attacker.set_effort(effort);
+        attacker.block_on(async { timeout(time, (self.code)(attacker)).await.ok() })
+    }
+}
