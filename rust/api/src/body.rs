@@ -3,9 +3,8 @@
 use axum::extract::{FromRequest, Request};
 use http::StatusCode;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
 use tokio::time;
-use utoipa::ToSchema;
 
 use crate::{error::ApiError, limits};
 
@@ -13,10 +12,6 @@ use crate::{error::ApiError, limits};
 /// is ignored, so that `curl -d` is enough: no browser adds the token to a forged request.
 #[derive(Debug)]
 pub(crate) struct JsonBody<T, const BYTES_MAX: usize = { limits::BODY_BYTES_MAX }>(pub(crate) T);
-
-/// An object without fields.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub(crate) struct Empty {}
 
 impl<S: Sync, T: DeserializeOwned, const BYTES_MAX: usize> FromRequest<S>
     for JsonBody<T, BYTES_MAX>

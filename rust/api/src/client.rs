@@ -19,7 +19,7 @@ use synced_transport::{
 };
 use tokio::time;
 
-use crate::limits;
+use crate::{error::ErrorBody, limits};
 
 /// Sends requests to the servers of one cluster, and authenticates with a certificate. Clones share
 /// their connections. The methods must be called within a tokio runtime.
@@ -95,7 +95,8 @@ impl Client {
             Ok((status, json)) if status.is_success() => Ok((status, json)),
             Ok((status, json)) => Err(ClientError::Status {
                 status,
-                message: json["error"].as_str().unwrap_or(status.as_str()).to_owned(),
+                message: serde_json::from_value(json)
+                    .map_or_else(|_| status.as_str().to_owned(), |ErrorBody { error }| error),
             }),
             Err(why) => {
                 self.connections().remove(address);

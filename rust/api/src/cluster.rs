@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
+use synced_server_core::requests::{ListMembers, Member, Operation};
 use tokio::time::{self, Instant};
 use utoipa::ToSchema;
 
@@ -19,45 +21,35 @@ use crate::{
 const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(2);
 const RETRY_INTERVAL_MAX: Duration = Duration::from_millis(100);
 
-/// A server of the cluster, as this server knows it.
-#[derive(Debug, Clone, Deserialize)]
-pub(crate) struct Member {
-    pub(crate) server: u16,
-    /// `None` for a standalone server, and for a server that has not joined yet.
-    pub(crate) peer_address: Option<String>,
-    pub(crate) players_address: Option<String>,
-    pub(crate) up: bool,
-}
-
 /// A server that did not execute a request.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Failure {
-    server: u16,
-    error: String,
-}
-
-impl Failure {
-    pub(crate) const fn server(&self) -> u16 {
-        self.server
-    }
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Failure)]
+pub struct ServerFailure {
+    /// The server's id.
+    pub server: u16,
+    /// Why the server has not responded.
+    pub error: String,
 }
 
 /// The responses of several servers, in the order of their ids.
 #[derive(Debug)]
-pub(crate) struct Responses(pub(crate) Vec<(Member, Result<Value, ApiError>)>);
+pub(crate) struct Responses<T>(pub(crate) Vec<(Member, Result<T, ApiError>)>);
 
-impl Responses {
+impl<T> Responses<T> {
     /// Returns the successful responses, with the ids of their servers.
-    pub(crate) fn values(&self) -> impl Iterator<Item = (u16, &Value)> {
+    pub(crate) fn answers(&self) -> impl Iterator<Item = (u16, &T)> {
         let all = self.0.iter();
         all.filter_map(|(member, response)| Some((member.server, response.as_ref().ok()?)))
     }
 
-    /// Returns the distinct items of the lists called `key`.
-    pub(crate) fn distinct(&self, key: &str) -> Vec<Value> {
-        let lists = self.values().filter_map(|(_, value)| value[key].as_array());
+    /// Returns the distinct items of a list that each answer has, sorted by their JSON.
+    pub(crate) fn distinct<I>(&self, list: impl Fn(&T) -> &[I]) -> Vec<I>
+    where
+        I: Clone + PartialEq + Serialize,
+    {
+        let lists = self.answers().map(|(_, answer)| list(answer));
         let mut items: Vec<_> = lists.flatten().cloned().collect();
-        items.sort_by_cached_key(Value::to_string);
+        items.sort_by_cached_key(|item| serde_json::to_value(item).unwrap_or_default().to_string());
         items.dedup();
         items
     }
@@ -71,11 +63,11 @@ impl Responses {
     }
 
     /// Returns the servers that did not respond.
-    pub(crate) fn failures(&self) -> Vec<Failure> {
+    pub(crate) fn failures(&self) -> Vec<ServerFailure> {
         let silent = self
             .errors()
             .filter(|(_, error)| error.status().is_server_error());
-        let failure = |(server, error): (u16, &ApiError)| Failure {
+        let failure = |(server, error): (u16, &ApiError)| ServerFailure {
             server,
             error: error.to_string(),
         };
@@ -84,7 +76,7 @@ impl Responses {
 
     /// Fails if the request was rejected, and no server has executed it.
     pub(crate) fn accepted(self) -> Result<Self, ApiError> {
-        match self.rejection().filter(|_| self.values().count() == 0) {
+        match self.rejection().filter(|_| self.answers().count() == 0) {
             Some(error) => Err(error),
             None => Ok(self),
         }
@@ -98,24 +90,65 @@ impl Responses {
 
 /// Returns all servers, including this one, in the order of their ids.
 pub(crate) async fn members(state: &ApiState) -> Result<Vec<Member>, ApiError> {
-    typed(state.ask_here(&json!({"do": "members"})).await?)
+    state.ask_here(ListMembers {}).await
 }
 
 /// Executes a request on one server, which may be this one.
-pub(crate) async fn ask(
+pub(crate) async fn ask<R: Operation>(
     state: &ApiState,
     member: &Member,
-    request: &Value,
-) -> Result<Value, ApiError> {
+    request: R,
+) -> Result<R::Answer, ApiError> {
+    typed(execute(state, member, request.into().encode()).await?)
+}
+
+/// Executes a request on these servers concurrently.
+pub(crate) async fn ask_each<R: Operation>(
+    state: &ApiState,
+    members: Vec<Member>,
+    request: R,
+) -> Responses<R::Answer> {
+    let responses = execute_each(state, &members, request.into().encode()).await;
+    let responses = responses.into_iter().map(|answer| typed(answer?));
+    Responses(members.into_iter().zip(responses).collect())
+}
+
+/// Executes a request on all servers concurrently.
+pub(crate) async fn ask_all<R: Operation>(
+    state: &ApiState,
+    request: R,
+) -> Result<Responses<R::Answer>, ApiError> {
+    Ok(ask_each(state, members(state).await?, request).await)
+}
+
+/// Executes a request on the server that is responsible for it, and repeats it while it is pending.
+pub(crate) async fn ask_leader<R: Operation>(
+    state: &ApiState,
+    request: R,
+) -> Result<R::Answer, ApiError> {
+    ask_leader_within(state, request, limits::LEADER_TIMEOUT).await
+}
+
+/// Like [`ask_leader`], for a request that may be pending for `timeout`.
+pub(crate) async fn ask_leader_within<R: Operation>(
+    state: &ApiState,
+    request: R,
+    timeout: Duration,
+) -> Result<R::Answer, ApiError> {
+    typed(execute_at_leader(state, request.into().encode(), timeout).await?)
+}
+
+async fn execute(state: &ApiState, member: &Member, request: Bytes) -> Result<Value, ApiError> {
     match member
         .peer_address
         .as_ref()
         .filter(|_| member.server != state.id().0)
     {
-        None => state.ask_here(request).await,
-        Some(address) if member.up => state.ask_at(address, request).await,
+        None => state.execute_here(request).await,
+        Some(address) if member.up => state.execute_at(address, request).await,
         Some(address) => {
-            let response = time::timeout(limits::DOWN_PEER_TIMEOUT, state.ask_at(address, request));
+            let response = state.execute_at(address, request);
+            let response = time::timeout(limits::DOWN_PEER_TIMEOUT, response);
             let silent =
                 |_| ApiError::unavailable(format_args!("no answer from {address}: timed out"));
             response.await.map_err(silent)?
@@ -123,39 +156,31 @@ pub(crate) async fn ask(
     }
 }
 
-/// Executes a request on these servers concurrently.
-pub(crate) async fn ask_each(state: &ApiState, members: Vec<Member>, request: &Value) -> Responses {
-    let responses = join_all(members.iter().map(|member| ask(state, member, request))).await;
-    Responses(members.into_iter().zip(responses).collect())
-}
-
-/// Executes a request on all servers concurrently.
-pub(crate) async fn ask_all(state: &ApiState, request: &Value) -> Result<Responses, ApiError> {
-    Ok(ask_each(state, members(state).await?, request).await)
-}
-
-/// Executes a request on the server that is responsible for it, and repeats it while it is pending.
-pub(crate) async fn ask_leader(state: &ApiState, request: &Value) -> Result<Value, ApiError> {
-    ask_leader_within(state, request, limits::LEADER_TIMEOUT).await
-}
-
-/// Like [`ask_leader`], for a request that may be pending for `timeout`.
-pub(crate) async fn ask_leader_within(
+async fn execute_each(
     state: &ApiState,
-    request: &Value,
+    members: &[Member],
+    request: Bytes,
+) -> Vec<Result<Value, ApiError>> {
+    let execute = |member| execute(state, member, request.clone());
+    join_all(members.iter().map(execute)).await
+}
+
+async fn execute_at_leader(
+    state: &ApiState,
+    request: Bytes,
     timeout: Duration,
 ) -> Result<Value, ApiError> {
     let deadline = Instant::now() + timeout;
     let mut interval = RETRY_INTERVAL_MIN;
     loop {
-        let mut response = state.ask_here(request).await;
+        let mut response = state.execute_here(request.clone()).await;
         // A server without the room names a replica, which names the leader.
         for _ in 0..limits::HOPS_MAX {
             let other = response.as_ref().err().and_then(ApiError::other_server);
             let Some(address) = other.map(str::to_owned) else {
                 break;
             };
-            response = state.ask_at(&address, request).await;
+            response = state.execute_at(&address, request.clone()).await;
         }
         match response {
             Err(error) if error.is_temporary() && Instant::now() > deadline => {

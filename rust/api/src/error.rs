@@ -7,8 +7,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderValue, StatusCode, header};
-use serde::Serialize;
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
+use synced_server_core::requests::{ErrorKind, RequestError};
 use utoipa::ToSchema;
 
 /// A request has failed.
@@ -24,10 +24,10 @@ pub(crate) struct ApiError {
 pub(crate) struct Elsewhere(pub(crate) String);
 
 /// The body of every error.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct ErrorBody {
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct ErrorBody {
     /// The problem and its remedy.
-    error: String,
+    pub error: String,
 }
 
 impl ApiError {
@@ -36,21 +36,6 @@ impl ApiError {
             status,
             message: message.to_string(),
             elsewhere: None,
-        }
-    }
-
-    /// Converts the response to an admin request that has failed.
-    pub(crate) fn of_response(response: &Value) -> Self {
-        let message = response["error"].as_str().unwrap_or("invalid response");
-        match (
-            response["leader_address"].as_str(),
-            response["kind"].as_str(),
-        ) {
-            (Some(address), _) => Self::elsewhere(address, message),
-            _ if response.get("leader").is_some() => Self::unavailable(message),
-            (_, Some("not_found")) => Self::not_found(message),
-            (_, Some("exists")) => Self::new(StatusCode::CONFLICT, message),
-            _ => Self::new(StatusCode::UNPROCESSABLE_ENTITY, message),
         }
     }
 
@@ -91,6 +76,21 @@ impl ApiError {
     /// Returns the peer address of the server to ask instead.
     pub(crate) fn other_server(&self) -> Option<&str> {
         self.elsewhere.as_ref().map(|address| address.0.as_str())
+    }
+}
+
+impl From<RequestError> for ApiError {
+    fn from(failed: RequestError) -> Self {
+        let message = failed.error;
+        match (failed.leader_address, failed.kind) {
+            (Some(address), _) => Self::elsewhere(address, message),
+            _ if failed.leader.is_some() => Self::unavailable(message),
+            (_, Some(ErrorKind::NotFound)) => Self::not_found(message),
+            (_, Some(ErrorKind::Exists)) => Self::new(StatusCode::CONFLICT, message),
+            (_, Some(ErrorKind::Unknown) | None) => {
+                Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
+            }
+        }
     }
 }
 

@@ -8,12 +8,16 @@
 //!
 //! The API runs on its own thread. Any server answers for its whole cluster: it forwards a request
 //! to the leader, or asks all servers and merges their responses.
+//!
+//! The requests and most answers are the types of [`synced_server_core::requests`]. This crate adds
+//! the answers that it merges, and tells clients the route of each request ([`Endpoint`]).
 
 mod body;
 mod caller;
 mod client;
 mod cluster;
 mod dashboard;
+mod endpoint;
 mod error;
 mod feed;
 mod guard;
@@ -29,8 +33,17 @@ mod token;
 
 pub use self::{
     client::{Client, ClientError},
+    cluster::ServerFailure,
+    endpoint::{Call, Endpoint, room_path},
+    error::ErrorBody,
     feed::{Feed, FeedPublisher},
     monitoring::{Monitor, Sample},
+    routes::{
+        internal::{ApiTokens, GetTokens},
+        players::{Kicked, Lifted, PlayerList},
+        servers::DrainServer,
+        worlds::BackUp,
+    },
     serve::{ApiConfig, ApiServer},
     token::{InvalidToken, Token, Tokens},
 };

@@ -10,7 +10,6 @@ use axum::{
 };
 use bytes::Bytes;
 use http::header;
-use utoipa::OpenApi as _;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::{
@@ -23,7 +22,7 @@ use crate::{
 
 /// The routes that need a token or a certificate. The read-only token allows every `GET`.
 fn guarded() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::with_openapi(openapi::Base::openapi())
+    OpenApiRouter::with_openapi(openapi::base())
         .merge(monitoring::routes())
         .merge(routes::servers::routes())
         .merge(routes::rooms::routes())
@@ -44,7 +43,7 @@ pub(crate) fn router(state: ApiState) -> Router {
     let (guarded, guarded_description) = guarded().split_for_parts();
     let (open, open_description) = open().split_for_parts();
     let description = openapi::describe(guarded_description, open_description);
-    let description = Bytes::from(description.to_string());
+    let description = Bytes::from(description.to_json().unwrap_or_default());
     let describe = || async move { ([(header::CONTENT_TYPE, "application/json")], description) };
     let guarded = guarded.route("/v1/openapi.json", get(describe));
     // The check wraps the routing, so that not even an `Allow` header shows which paths exist.

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use http::{Request, StatusCode};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use synced_protocol::id::ServerId;
+use synced_server_core::requests::{Operation, decode_response};
 use synced_transport::{
     RequestSender,
     cluster::{Credentials, Subject},
@@ -73,24 +75,43 @@ impl ApiState {
         self.tokens.as_deref()
     }
 
-    /// Executes an admin request, such as `{"do": "status"}`, on this server.
-    pub(crate) async fn ask_here(&self, request: &Value) -> Result<Value, ApiError> {
-        result_of(self.exchange(request).await?)
+    /// Executes an admin request on this server.
+    pub(crate) async fn ask_here<R: Operation>(&self, request: R) -> Result<R::Answer, ApiError> {
+        typed(self.execute_here(request.into().encode()).await?)
     }
 
     /// Executes an admin request on the server with this peer address.
-    pub(crate) async fn ask_at(&self, address: &str, request: &Value) -> Result<Value, ApiError> {
-        let request = Request::post(FORWARD_PATH).body(request.to_string().into());
+    pub(crate) async fn ask_at<R: Operation>(
+        &self,
+        address: &str,
+        request: R,
+    ) -> Result<R::Answer, ApiError> {
+        typed(self.execute_at(address, request.into().encode()).await?)
+    }
+
+    /// Like [`ask_here`](Self::ask_here), for an encoded request. The code that waits and retries
+    /// uses this, so that it is compiled once for all types of requests.
+    pub(crate) async fn execute_here(&self, request: Bytes) -> Result<Value, ApiError> {
+        answer_of(self.exchange(request).await?)
+    }
+
+    /// Like [`ask_at`](Self::ask_at), for an encoded request.
+    pub(crate) async fn execute_at(
+        &self,
+        address: &str,
+        request: Bytes,
+    ) -> Result<Value, ApiError> {
+        let request = Request::post(FORWARD_PATH).body(request);
         let request = request.map_err(ApiError::internal)?;
         let response = self
             .client
             .call(address, request, limits::PEER_RESPONSE_TIMEOUT);
-        result_of(response.await.map_err(ApiError::unavailable)?.1)
+        answer_of(response.await.map_err(ApiError::unavailable)?.1)
     }
 
     /// Returns this server's response to an admin request as it is, even if it holds an error.
-    pub(crate) async fn exchange(&self, request: &Value) -> Result<Value, ApiError> {
-        let response = self.requests.ask(request.to_string().into());
+    pub(crate) async fn exchange(&self, request: Bytes) -> Result<Value, ApiError> {
+        let response = self.requests.ask(request);
         match time::timeout(limits::OWN_RESPONSE_TIMEOUT, response).await {
             Ok(Some(bytes)) => serde_json::from_slice(&bytes).map_err(ApiError::internal),
             Ok(None) => Err(ApiError::unavailable("the server is stopping")),
@@ -102,14 +123,11 @@ impl ApiState {
     }
 }
 
-/// Converts the response to an admin request to its type.
-pub(crate) fn typed<T: DeserializeOwned>(response: Value) -> Result<T, ApiError> {
-    serde_json::from_value(response).map_err(ApiError::internal)
+/// Converts the answer to an admin request to its type.
+pub(crate) fn typed<T: DeserializeOwned>(answer: Value) -> Result<T, ApiError> {
+    serde_json::from_value(answer).map_err(ApiError::internal)
 }
 
-fn result_of(mut response: Value) -> Result<Value, ApiError> {
-    match response.get_mut("ok") {
-        Some(value) => Ok(value.take()),
-        None => Err(ApiError::of_response(&response)),
-    }
+fn answer_of(response: Value) -> Result<Value, ApiError> {
+    Ok(decode_response(response).map_err(ApiError::internal)??)
 }

@@ -5,7 +5,10 @@ use serde::{Deserialize, Serialize};
 use synced_protocol::hexadecimal;
 use synced_world::World;
 
-use crate::room::log::restore::{RestoreError, write_snapshot};
+use crate::{
+    requests::Backup,
+    room::log::restore::{RestoreError, write_snapshot},
+};
 
 /// The content of a backup file, which is stored as JSON.
 #[derive(Debug, Serialize, Deserialize)]
@@ -16,6 +19,17 @@ pub struct BackupFile {
     pub log_index: u64,
     /// The parts of the snapshot, hex-encoded.
     pub parts: Vec<String>,
+}
+
+impl From<Backup> for BackupFile {
+    /// Drops the room's settings, which a restored world does not change.
+    fn from(backup: Backup) -> Self {
+        Self {
+            game: backup.game,
+            log_index: backup.log_index,
+            parts: backup.parts,
+        }
+    }
 }
 
 impl BackupFile {
@@ -48,7 +62,8 @@ impl BackupFile {
     /// Returns the text of the file.
     #[must_use]
     pub fn to_json(&self) -> String {
-        serde_json::json!(self).to_string()
+        // Texts and numbers always serialize.
+        serde_json::to_string(self).unwrap_or_default()
     }
 
     /// Returns `None` if a part is not hexadecimal, or if there is no part, which would restore an

@@ -18,6 +18,7 @@ pub struct GameServerDemand {
 
 /// The state of a game server that this server supervises, for operators.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = GameServer))]
 pub struct GameServerStatus {
     /// The room's code, or `default`.
     pub room: String,

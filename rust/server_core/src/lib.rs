@@ -10,7 +10,7 @@
 //! - `lobby`: finds or creates the room that a new connection asks for;
 //! - `rooms`: opens, schedules, unloads and deletes this server's replicas of rooms;
 //! - `room`: one world with its players, rules, log and live values;
-//! - `admin`: requests of operators;
+//! - `admin`: executes the [`requests`] of operators;
 //! - `feed`: passes on the log entries of watched rooms.
 //!
 //! A proposal on the confirmed lane goes through these steps:
@@ -35,13 +35,17 @@ mod directory;
 mod feed;
 mod game_server;
 mod gateway;
+#[cfg(feature = "openapi")]
+mod latency_schema;
 mod lobby;
 mod rate_limit;
+pub mod requests;
 mod room;
 mod rooms;
 mod secret;
 mod server;
 mod stats;
+mod stats_report;
 mod timers;
 
 pub use backup_file::BackupFile;
@@ -69,4 +73,5 @@ pub use server::Server;
 pub use stats::{
     BlockRejections, BudgetStats, Disconnects, RoomStats, SentTraffic, ServerCounters, ServerStats,
 };
+pub use stats_report::StatsReport;
 pub use synced_protocol::rate_limit::RateLimit;

@@ -27,6 +27,7 @@ use crate::{
     game_server::{GameServerDemand, GameServerStatus},
     gateway::{PlayerPort, admission::TokenVerifier, bans::Ban},
     lobby::Lobby,
+    requests::{RequestError, RoomRef},
     room::{
         Room,
         io::{Latencies, RoomIo},
@@ -233,20 +234,20 @@ impl Server {
         self.admin.set_game_servers(statuses);
     }
 
-    /// Makes [`poll_feed`](Self::poll_feed) report the room with this code, or the default room.
-    /// Returns the room's group and the state that the later items follow.
+    /// Makes [`poll_feed`](Self::poll_feed) report a room. Returns the room's group and the state
+    /// that the later items follow.
     ///
     /// # Errors
-    /// Unless this server leads the room, returns the response that an operator's request would
-    /// get. It may name another server, or ask for a retry.
+    /// Fails unless this server leads the room. The error may name another server, or ask for a
+    /// retry.
     pub fn watch(
         &mut self,
         now: Micros,
-        code: Option<&str>,
-    ) -> Result<(GroupId, Follower), serde_json::Value> {
+        room: &RoomRef,
+    ) -> Result<(GroupId, Follower), RequestError> {
         self.cluster.record_time(now);
         let (rooms, _, mut io) = self.split(now);
-        let watched = admin::watch(code, rooms, &mut io);
+        let watched = admin::watch(room, rooms, &mut io);
         self.process_log(now);
         watched
     }

@@ -4,35 +4,48 @@ use serde::{Deserialize, Serialize};
 use synced_protocol::latency::LatencySummary;
 
 use crate::cluster::stats::ClusterStats;
+#[cfg(feature = "openapi")]
+use crate::latency_schema::Latency;
 
 /// A server's counters and measurements since its start.
+// The OpenAPI description names only the fields that programs can rely on.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ServerStats {
     /// The latency of live datagrams from the client to this server, in session time.
+    #[cfg_attr(feature = "openapi", schema(value_type = Latency))]
     pub propagation: LatencySummary,
     /// The latency from appending a log entry to its commit, while this server was the leader.
-    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(value_type = Latency))]
     pub replication: LatencySummary,
-    /// Event counters.
+    /// Event counters, such as `commits` and `rejections`.
+    #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, u64>))]
     pub counters: ServerCounters,
     /// Rejected blocks of live datagrams, by reason.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub refused: BlockRejections,
-    /// The traffic to all players.
+    /// The traffic to all players: `frames`, `frame_bytes`, `datagrams` and `datagram_bytes`.
+    #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, u64>))]
     pub sent: SentTraffic,
     /// The budgets of the players who are connected to this server.
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub budget: BudgetStats,
     /// Connections that this server closed, by reason.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub cut_offs: Disconnects,
     /// The number of players in the default room. The fields about a world describe that room.
+    #[cfg_attr(feature = "openapi", schema(value_type = u64))]
     pub players: usize,
-    /// The number of players who are connected to this server.
-    #[serde(default)]
+    /// The number of players who are connected to this server, in all rooms.
+    #[cfg_attr(feature = "openapi", schema(value_type = u64))]
     pub served: usize,
     /// Nodes in the world now.
+    #[cfg_attr(feature = "openapi", schema(value_type = u64))]
     pub nodes: usize,
     /// The number of despawned scene nodes.
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub despawned: usize,
     /// The last log entry that was applied.
     pub log_index: u64,
@@ -41,12 +54,21 @@ pub struct ServerStats {
     /// The reason why the log has failed, such as a full disk. A failed server serves no players.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// The rooms other than the default room.
-    #[serde(default)]
+    /// Counts of the other rooms, such as `total`, `stored`, `loaded`, `led` and `players`.
+    #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, u64>))]
     pub rooms: RoomStats,
-    /// The state of the cluster, or `None` for a standalone server.
+    /// The state of the cluster. A standalone server has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterStats>,
+}
+
+impl ServerStats {
+    /// Returns the server's term if the server claims to lead the default room of a cluster.
+    #[must_use]
+    pub fn leader_term(&self) -> Option<u64> {
+        let cluster = self.cluster.as_ref()?;
+        cluster.leads().then_some(cluster.term)
+    }
 }
 
 /// The current budgets for live data. Rates are in bytes per second for one player.
@@ -93,6 +115,7 @@ macro_rules! counters {
     ($(#[$of:meta])* $kind:ident: $($(#[$doc:meta])* $name:ident),+ $(,)?) => {
         $(#[$of])*
         #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+        #[serde(default)]
         pub struct $kind {
             $($(#[$doc])* pub $name: u64,)+
         }

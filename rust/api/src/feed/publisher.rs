@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use serde_json::{Value, json};
 use synced_events::{FeedEvent, FeedItem, Follower, RoomName};
 use synced_protocol::{id::GroupId, time::Micros};
-use synced_server_core::Server;
+use synced_server_core::{Server, requests::RequestError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 use crate::{
@@ -24,11 +23,11 @@ pub(super) struct Interest {
     pub(super) access: Access,
 }
 
-/// A request to follow a room. The error is the response to an admin request.
+/// A request to follow a room.
 #[derive(Debug)]
 pub(super) struct Request {
     pub(super) interest: Interest,
-    pub(super) reply: oneshot::Sender<Result<(Follower, Items), Value>>,
+    pub(super) reply: oneshot::Sender<Result<(Follower, Items), RequestError>>,
 }
 
 /// The items of a subscription. Each holds its share of the subscription's memory.
@@ -111,17 +110,16 @@ impl FeedPublisher {
         now: Micros,
         interest: Interest,
         server: &mut Server,
-    ) -> Result<(Follower, Items), Value> {
+    ) -> Result<(Follower, Items), RequestError> {
         self.subscribers
             .retain(|subscriber| !subscriber.items.is_closed());
         if let Some((limit, holder)) = self.exceeded_limit(interest.access) {
             let error = format!(
                 "{holder} already has {limit} streams: close some, or read an export instead"
             );
-            return Err(json!({"error": error, "leader": null}));
+            return Err(RequestError::temporary(&error));
         }
-        let code = interest.room.0.map(|code| code.to_string());
-        let (room, follower) = server.watch(now, code.as_deref())?;
+        let (room, follower) = server.watch(now, &interest.room.0.into())?;
         if !self.watched.contains(&room) {
             self.watched.push(room);
         }

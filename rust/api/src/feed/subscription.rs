@@ -142,7 +142,7 @@ async fn subscribe(feed: &Feed, interest: Interest) -> Result<(Follower, Items),
                 "the server is stopping or overloaded",
             ));
         };
-        match result.map_err(|response| ApiError::of_response(&response)) {
+        match result.map_err(ApiError::from) {
             Err(error)
                 if error.is_temporary()
                     && error.other_server().is_none()

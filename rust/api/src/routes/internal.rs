@@ -6,21 +6,38 @@ use axum::{
     routing::{get, post},
 };
 use http::StatusCode;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use synced_transport::cluster::Subject;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::{
     body::JsonBody,
     caller::Caller,
+    endpoint::{Call, Endpoint},
     error::ApiError,
     state::{ApiState, FORWARD_PATH},
 };
 
+const TOKENS_PATH: &str = "/internal/tokens";
+
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::default()
         .route(FORWARD_PATH, post(execute))
-        .route("/internal/tokens", get(tokens))
+        .route(TOKENS_PATH, get(tokens))
+}
+
+/// Asks a server for the tokens of its API. This needs the operator's certificate.
+#[derive(Debug, Clone, Copy)]
+pub struct GetTokens;
+
+/// The secrets that the API accepts. The type has no `Debug`, which keeps them out of logs.
+#[derive(Serialize, Deserialize)]
+pub struct ApiTokens {
+    /// The token that allows every request.
+    pub operator: String,
+    /// The token that allows every `GET`.
+    pub read_only: String,
 }
 
 /// Executes an admin request for another server.
@@ -32,14 +49,14 @@ async fn execute(
     if !matches!(caller.certificate(), Some(Subject::Server(_))) {
         return Err(forbidden("a server's"));
     }
-    state.exchange(&request).await.map(Json)
+    state.exchange(request.to_string().into()).await.map(Json)
 }
 
 /// Returns the tokens for `synced api-token`.
 async fn tokens(
     State(state): State<ApiState>,
     Extension(caller): Extension<Caller>,
-) -> Result<Json<Value>, ApiError> {
+) -> Result<Json<ApiTokens>, ApiError> {
     if caller.certificate() != Some(Subject::Operator) {
         return Err(forbidden("the operator's"));
     }
@@ -48,8 +65,18 @@ async fn tokens(
             "the HTTP API is off: set api.listen or api.public, or pass --dashboard",
         )
     })?;
-    let (operator, read_only) = (tokens.operator.as_str(), tokens.read_only.as_str());
-    Ok(Json(json!({"operator": operator, "read_only": read_only})))
+    Ok(Json(ApiTokens {
+        operator: tokens.operator.as_str().to_owned(),
+        read_only: tokens.read_only.as_str().to_owned(),
+    }))
+}
+
+impl Endpoint for GetTokens {
+    type Answer = ApiTokens;
+
+    fn call(&self) -> Call {
+        Call::get(TOKENS_PATH)
+    }
 }
 
 fn forbidden(whose: &str) -> ApiError {

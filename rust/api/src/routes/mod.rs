@@ -6,5 +6,4 @@ pub(crate) mod players;
 pub(crate) mod recording;
 pub(crate) mod rooms;
 pub(crate) mod servers;
-mod status;
 pub(crate) mod worlds;

@@ -12,12 +12,12 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use http::header;
 use serde::Deserialize;
-use serde_json::json;
 use synced_events::{
     LiveData,
     recording::{Content, Description, Entry, Writer},
 };
 use synced_protocol::{error::DecodeError, message::Game, time::Micros};
+use synced_server_core::requests::GetRoom;
 use tokio::time::{self, Instant};
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -61,12 +61,16 @@ async fn stream_recording(
     Path(room): Path<String>,
     Query(RecordingQuery { live }): Query<RecordingQuery>,
 ) -> Result<impl IntoResponse, ApiError> {
-    let listed = state.ask_here(&json!({"do": "room", "room": room})).await?;
-    let [name, version] =
-        ["game", "game_version"].map(|key| listed[key].as_str().unwrap_or_default().to_owned());
+    let request = GetRoom {
+        room: room.clone().into(),
+    };
+    let listed = state.ask_here(request).await?;
     let subscription = Subscription::open(state.feed(), &room, access, live).await?;
     let description = Description {
-        game: Game { name, version },
+        game: Game {
+            name: listed.game,
+            version: listed.game_version,
+        },
         room: subscription.room().0,
         has_live: live,
     };

@@ -1,7 +1,5 @@
 //! Lists, creates, moves and closes rooms.
 
-use std::collections::BTreeMap;
-
 use axum::{
     Json,
     extract::{Path, Query, State},
@@ -12,17 +10,20 @@ use ring::{
     digest,
     rand::{self, SystemRandom},
 };
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde::Deserialize;
 use synced_protocol::hexadecimal;
-use utoipa::ToSchema;
+use synced_server_core::requests::{
+    CloseRoom, CreateRoom, Empty, GetLedRooms, GetRoom, GetTicket, InRoom, ListRooms, Move,
+    NewRoom, Room, RoomActivity, RoomPage, RoomRef, Ticket, Transfer, Transferred,
+};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
-    body::{Empty, JsonBody},
+    body::JsonBody,
     cluster,
+    endpoint::{Call, Endpoint, room_path},
     error::ApiError,
-    state::{ApiState, typed},
+    state::ApiState,
 };
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -34,98 +35,11 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(create_ticket))
 }
 
-/// A room with its settings and its servers.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub(super) struct Room {
-    /// The code with which players join, or `default` for the default room.
-    code: String,
-    name: String,
-    game: String,
-    game_version: String,
-    /// Whether players find the room in the list and by quick match.
-    public: bool,
-    has_password: bool,
-    /// Whether the room stays open without players.
-    persistent: bool,
-    players: u32,
-    players_max: u32,
-    region: String,
-    /// The number of servers that should hold the room, at most those of the cluster.
-    replicas: u8,
-    /// The servers that hold the room.
-    servers: Vec<u16>,
-    /// The servers that should hold the room, the preferred leader first.
-    target: Vec<u16>,
-    /// The servers whose copy is unusable.
-    damaged: Vec<u16>,
-    /// Null while the room is not loaded or has no leader.
-    leader: Option<u16>,
-    /// The number of synced nodes. Null while `leader` is.
-    nodes: Option<u64>,
-    /// The properties for quick match: booleans, numbers and strings.
-    properties: BTreeMap<String, Value>,
-}
-
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-struct RoomPage {
-    rooms: Vec<Room>,
-    /// The `from` of the next page, or null on the last page.
-    next: Option<u32>,
-}
-
-/// The settings of a new room. All are optional.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct NewRoom {
-    /// Defaults to the game of the default room.
-    game: Option<String>,
-    game_version: Option<String>,
-    /// Defaults to a random code.
-    code: Option<String>,
-    name: Option<String>,
-    public: Option<bool>,
-    password: Option<String>,
-    players_max: Option<u32>,
-    /// Without this, the room closes when it has been empty for `rooms.close_after_ms`.
-    persistent: Option<bool>,
-    region: Option<String>,
-    /// 1, 3 or 5.
-    replicas: Option<u8>,
-    properties: Option<BTreeMap<String, Value>>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct PageQuery {
-    #[serde(default)]
-    from: u32,
-}
-
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CloseQuery {
     #[serde(default)]
     force: bool,
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct Move {
-    /// The servers that should hold the room, of which the first should lead.
-    to: Vec<u16>,
-}
-
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct Transfer {
-    /// The new leader. A request without it selects the most up-to-date voter.
-    to: Option<u16>,
-}
-
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-struct Ticket {
-    /// The secret with which a game server enters its room.
-    ticket: String,
 }
 
 /// Lists the rooms, up to 500 per page. The first page starts with the default room.
@@ -135,19 +49,24 @@ struct Ticket {
 )]
 async fn list_rooms(
     State(state): State<ApiState>,
-    Query(PageQuery { from }): Query<PageQuery>,
+    Query(request): Query<ListRooms>,
 ) -> Result<Json<RoomPage>, ApiError> {
-    let mut page: RoomPage = typed(
-        state
-            .ask_here(&json!({"do": "rooms", "from": from}))
-            .await?,
-    )?;
-    if from == 0 {
+    let mut page = state.ask_here(request).await?;
+    if request.from == 0 {
+        let room = RoomRef::default();
         page.rooms
-            .insert(0, typed(state.ask_here(&json!({"do": "room"})).await?)?);
+            .insert(0, state.ask_here(GetRoom { room }).await?);
     }
     add_leaders(&state, &mut page.rooms).await?;
     Ok(Json(page))
+}
+
+impl Endpoint for ListRooms {
+    type Answer = RoomPage;
+
+    fn call(&self) -> Call {
+        Call::get(format!("/v1/rooms?from={}", self.from))
+    }
 }
 
 /// Returns one room.
@@ -159,27 +78,37 @@ async fn get_room(
     State(state): State<ApiState>,
     Path(room): Path<String>,
 ) -> Result<Json<Room>, ApiError> {
-    find(&state, &room).await.map(Json)
+    find(&state, room).await.map(Json)
 }
 
 /// Creates a room.
 #[utoipa::path(post, path = "/v1/rooms", tag = "rooms", request_body = NewRoom,
     params(("Idempotency-Key" = Option<String>, Header,
-        description = "Any unique text. While the room is open, a request with the same key returns it")),
+        description = "Any unique text. While the room is open, a request with the same key \
+            returns it")),
     responses((status = 201, description = "The room", body = Room)),
 )]
 async fn create_room(
     State(state): State<ApiState>,
     headers: HeaderMap,
-    JsonBody(new): JsonBody<NewRoom>,
+    JsonBody(settings): JsonBody<NewRoom>,
 ) -> Result<impl IntoResponse, ApiError> {
-    let mut request = json!(new);
-    request["do"] = "create_room".into();
-    request["key"] = hexadecimal::encode(&request_key(&headers)?).into();
-    let created = cluster::ask_leader(&state, &request).await?;
-    let room = find(&state, created["code"].as_str().unwrap_or_default()).await?;
+    let request = CreateRoom {
+        key: hexadecimal::encode(&request_key(&headers)?),
+        settings: Box::new(settings),
+    };
+    let created = cluster::ask_leader(&state, request).await?;
+    let room = find(&state, created.code).await?;
     let location = [(header::LOCATION, format!("/v1/rooms/{}", room.code))];
     Ok((StatusCode::CREATED, location, Json(room)))
+}
+
+impl Endpoint for CreateRoom {
+    type Answer = Room;
+
+    fn call(&self) -> Call {
+        Call::post("/v1/rooms", &self.settings).with_idempotency_key(self.key.clone())
+    }
 }
 
 /// Returns the key by which the directory recognizes a repeated request.
@@ -213,12 +142,17 @@ async fn close_room(
     Path(room): Path<String>,
     Query(CloseQuery { force }): Query<CloseQuery>,
 ) -> Result<Json<Empty>, ApiError> {
-    cluster::ask_leader(
-        &state,
-        &json!({"do": "close_room", "room": room, "force": force}),
-    )
-    .await?;
-    Ok(Json(Empty {}))
+    let room = room.into();
+    let closed = cluster::ask_leader(&state, CloseRoom { room, force }).await;
+    closed.map(Json)
+}
+
+impl Endpoint for CloseRoom {
+    type Answer = Empty;
+
+    fn call(&self) -> Call {
+        Call::delete(format!("/v1/rooms/{}?force={}", self.room, self.force))
+    }
 }
 
 /// Moves a room to other servers, while its players continue.
@@ -226,23 +160,31 @@ async fn close_room(
     params(("room" = String, Path, description = "The room's code")),
     responses(
         (status = 200, description = "The room has arrived", body = Room),
-        (status = 202, description = "The room is moving. Repeat the request to wait for it", body = Room),
+        (status = 202, description = "The room is moving. Repeat the request to wait for it",
+            body = Room),
     ),
 )]
 async fn move_room(
     State(state): State<ApiState>,
     Path(room): Path<String>,
-    JsonBody(Move { to }): JsonBody<Move>,
+    JsonBody(body): JsonBody<Move>,
 ) -> Result<(StatusCode, Json<Room>), ApiError> {
-    let moved =
-        cluster::ask_leader(&state, &json!({"do": "move_room", "room": room, "to": to})).await;
-    let room = find(&state, &room).await?;
+    let moved = cluster::ask_leader(&state, InRoom::new(room.clone(), body.clone())).await;
+    let room = find(&state, room).await?;
     match moved {
         Ok(_) => Ok((StatusCode::OK, Json(room))),
-        Err(error) if error.is_temporary() && room.target == to => {
+        Err(error) if error.is_temporary() && room.target == body.to => {
             Ok((StatusCode::ACCEPTED, Json(room)))
         }
         Err(error) => Err(error),
+    }
+}
+
+impl Endpoint for InRoom<Move> {
+    type Answer = Room;
+
+    fn call(&self) -> Call {
+        Call::post(room_path(&self.room, "move"), &self.body)
     }
 }
 
@@ -254,11 +196,18 @@ async fn move_room(
 async fn transfer_room(
     State(state): State<ApiState>,
     Path(room): Path<String>,
-    JsonBody(Transfer { to }): JsonBody<Transfer>,
-) -> Result<(StatusCode, Json<Transfer>), ApiError> {
-    let request = json!({"do": "transfer", "room": room, "to": to});
-    let transfer = typed(cluster::ask_leader(&state, &request).await?)?;
+    JsonBody(body): JsonBody<Transfer>,
+) -> Result<(StatusCode, Json<Transferred>), ApiError> {
+    let transfer = cluster::ask_leader(&state, InRoom::new(room, body)).await?;
     Ok((StatusCode::ACCEPTED, Json(transfer)))
+}
+
+impl Endpoint for InRoom<Transfer> {
+    type Answer = Transferred;
+
+    fn call(&self) -> Call {
+        Call::post(room_path(&self.room, "transfer"), &self.body)
+    }
 }
 
 /// Returns the ticket for a room's external game server.
@@ -270,16 +219,20 @@ async fn create_ticket(
     State(state): State<ApiState>,
     Path(room): Path<String>,
 ) -> Result<Json<Ticket>, ApiError> {
-    typed(
-        state
-            .ask_here(&json!({"do": "ticket", "room": room}))
-            .await?,
-    )
-    .map(Json)
+    let room = room.into();
+    state.ask_here(GetTicket { room }).await.map(Json)
 }
 
-async fn find(state: &ApiState, code: &str) -> Result<Room, ApiError> {
-    let mut room = typed(state.ask_here(&json!({"do": "room", "room": code})).await?)?;
+impl Endpoint for GetTicket {
+    type Answer = Ticket;
+
+    fn call(&self) -> Call {
+        Call::post(room_path(&self.room, "ticket"), &Empty {})
+    }
+}
+
+async fn find(state: &ApiState, code: String) -> Result<Room, ApiError> {
+    let mut room = state.ask_here(GetRoom { room: code.into() }).await?;
     add_leaders(state, std::slice::from_mut(&mut room)).await?;
     Ok(room)
 }
@@ -289,14 +242,17 @@ async fn add_leaders(state: &ApiState, rooms: &mut [Room]) -> Result<(), ApiErro
     let mut members = cluster::members(state).await?;
     let may_hold = |room: &Room, server| room.servers.is_empty() || room.servers.contains(&server);
     members.retain(|member| member.up && rooms.iter().any(|room| may_hold(room, member.server)));
-    let codes: Vec<_> = rooms.iter().map(|room| &room.code).collect();
-    let request = json!({"do": "led", "rooms": codes});
-    for (server, led) in cluster::ask_each(state, members, &request).await.values() {
+    let request = GetLedRooms {
+        rooms: rooms.iter().map(|room| room.code.clone()).collect(),
+    };
+    for (server, led) in cluster::ask_each(state, members, request).await.answers() {
         for room in &mut *rooms {
-            if let Some(players) = led[&room.code]["players"].as_u64() {
-                room.nodes = led[&room.code]["nodes"].as_u64();
-                room.leader = Some(server);
-                room.players = u32::try_from(players).unwrap_or(u32::MAX);
+            if let Some(led) = led.get(&room.code) {
+                room.players = u32::try_from(led.players).unwrap_or(u32::MAX);
+                room.activity = Some(RoomActivity {
+                    leader: Some(server),
+                    nodes: Some(led.nodes as u64),
+                });
             }
         }
     }

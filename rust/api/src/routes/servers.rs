@@ -5,17 +5,20 @@ use axum::{
     extract::{Path, State},
 };
 use http::StatusCode;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde::Serialize;
+use synced_server_core::requests::{
+    AddBans, AddServers, Drain, Empty, GetBans, GetStatus, Member, NewServers, RemoveServers,
+    ServerIds, ServerStatus,
+};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::status::ServerStatus;
 use crate::{
-    body::{Empty, JsonBody},
-    cluster::{self, Member},
+    body::JsonBody,
+    cluster,
+    endpoint::{Call, Endpoint},
     error::ApiError,
-    state::{ApiState, typed},
+    state::ApiState,
 };
 
 /// The number of bans that surely fit in one request.
@@ -49,26 +52,11 @@ struct Server {
     error: Option<String>,
 }
 
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct NewServers {
-    servers: Vec<NewServer>,
-}
-
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct NewServer {
-    server: u16,
-    /// The address that other servers connect to, as `host:port`.
-    peer_address: String,
-    /// The address that players connect to, as `host:port`.
-    players_address: String,
-}
-
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct ServerIds {
-    servers: Vec<u16>,
+/// Moves a server's players and rooms to the other servers, until it is restarted.
+#[derive(Debug, Clone, Copy)]
+pub struct DrainServer {
+    /// The server's id.
+    pub server: u16,
 }
 
 /// Returns the status of the server that receives the request.
@@ -76,7 +64,15 @@ struct ServerIds {
     (status = 200, description = "The status", body = ServerStatus),
 ))]
 async fn get_server(State(state): State<ApiState>) -> Result<Json<ServerStatus>, ApiError> {
-    typed(state.ask_here(&json!({"do": "status"})).await?).map(Json)
+    state.ask_here(GetStatus {}).await.map(Json)
+}
+
+impl Endpoint for GetStatus {
+    type Answer = ServerStatus;
+
+    fn call(&self) -> Call {
+        Call::get("/v1/server")
+    }
 }
 
 /// Returns the status of every server.
@@ -84,16 +80,13 @@ async fn get_server(State(state): State<ApiState>) -> Result<Json<ServerStatus>,
     (status = 200, description = "All servers, by id", body = ServerList),
 ))]
 async fn list_servers(State(state): State<ApiState>) -> Result<Json<ServerList>, ApiError> {
-    let responses = cluster::ask_all(&state, &json!({"do": "status"})).await?;
-    let entry = |(member, response): (Member, Result<Value, ApiError>)| {
-        let status = response.and_then(typed);
-        Server {
-            server: member.server,
-            peer_address: member.peer_address,
-            players_address: member.players_address,
-            error: status.as_ref().err().map(ApiError::to_string),
-            status: status.ok(),
-        }
+    let responses = cluster::ask_all(&state, GetStatus {}).await?;
+    let entry = |(member, status): (Member, Result<ServerStatus, ApiError>)| Server {
+        server: member.server,
+        peer_address: member.peer_address,
+        players_address: member.players_address,
+        error: status.as_ref().err().map(ApiError::to_string),
+        status: status.ok(),
     };
     Ok(Json(ServerList {
         answered_by: state.id().0,
@@ -110,41 +103,48 @@ async fn list_servers(State(state): State<ApiState>) -> Result<Json<ServerList>,
 ))]
 async fn add_servers(
     State(state): State<ApiState>,
-    JsonBody(NewServers { servers }): JsonBody<NewServers>,
+    JsonBody(new): JsonBody<NewServers>,
 ) -> Result<(StatusCode, Json<ServerIds>), ApiError> {
     // A new server needs the bans before any player is sent to it.
-    let bans = cluster::ask_all(&state, &json!({"do": "bans"}))
-        .await?
-        .distinct("bans");
-    for new in &servers {
-        for bans in bans.chunks(BANS_PER_REQUEST) {
-            state
-                .ask_at(&new.peer_address, &json!({"do": "ban", "bans": bans}))
-                .await?;
+    let responses = cluster::ask_all(&state, GetBans {}).await?;
+    let bans = responses.distinct(|answer| &answer.bans);
+    for server in &new.servers {
+        for bans in bans.chunks(BANS_PER_REQUEST).map(<[_]>::to_vec) {
+            state.ask_at(&server.peer_address, AddBans { bans }).await?;
         }
     }
-    change(&state, &json!({"do": "add", "servers": servers})).await
+    let servers = cluster::ask_leader(&state, AddServers(new)).await?;
+    Ok((StatusCode::ACCEPTED, Json(servers)))
+}
+
+impl Endpoint for AddServers {
+    type Answer = ServerIds;
+
+    fn call(&self) -> Call {
+        Call::post("/v1/servers", self)
+    }
 }
 
 /// Starts to remove servers from the cluster.
 ///
 /// They must keep running until the change is complete, as for adding servers.
-#[utoipa::path(post, path = "/v1/servers/remove", tag = "servers", request_body = ServerIds, responses(
-    (status = 202, description = "The servers after the change", body = ServerIds),
-))]
+#[utoipa::path(post, path = "/v1/servers/remove", tag = "servers", request_body = ServerIds,
+    responses((status = 202, description = "The servers after the change", body = ServerIds)),
+)]
 async fn remove_servers(
     State(state): State<ApiState>,
-    JsonBody(ServerIds { servers }): JsonBody<ServerIds>,
+    JsonBody(ids): JsonBody<ServerIds>,
 ) -> Result<(StatusCode, Json<ServerIds>), ApiError> {
-    change(&state, &json!({"do": "remove", "servers": servers})).await
+    let servers = cluster::ask_leader(&state, RemoveServers(ids)).await?;
+    Ok((StatusCode::ACCEPTED, Json(servers)))
 }
 
-async fn change(
-    state: &ApiState,
-    request: &Value,
-) -> Result<(StatusCode, Json<ServerIds>), ApiError> {
-    let servers = typed(cluster::ask_leader(state, request).await?)?;
-    Ok((StatusCode::ACCEPTED, Json(servers)))
+impl Endpoint for RemoveServers {
+    type Answer = ServerIds;
+
+    fn call(&self) -> Call {
+        Call::post("/v1/servers/remove", self)
+    }
 }
 
 /// Moves a server's players and rooms to the other servers, until it is restarted.
@@ -163,6 +163,14 @@ async fn drain_server(
             "server {server} is not in the cluster: see /v1/servers"
         ))
     })?;
-    cluster::ask(&state, member, &json!({"do": "drain"})).await?;
+    cluster::ask(&state, member, Drain {}).await?;
     Ok((StatusCode::ACCEPTED, Json(Empty {})))
+}
+
+impl Endpoint for DrainServer {
+    type Answer = Empty;
+
+    fn call(&self) -> Call {
+        Call::post(format!("/v1/servers/{}/drain", self.server), &Empty {})
+    }
 }

@@ -5,18 +5,22 @@ use axum::{
     extract::{Path, State},
 };
 use http::StatusCode;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
-use utoipa::ToSchema;
+use synced_server_core::{
+    BackupFile,
+    requests::{
+        Backup, BackupParts, Despawn, Empty, GetBackupParts, InRoom, NodeCount, Respawn,
+        RestorePart, RoomRef,
+    },
+};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::{players::Who, rooms::Room};
 use crate::{
-    body::{Empty, JsonBody},
+    body::JsonBody,
     cluster,
+    endpoint::{Call, Endpoint, room_path},
     error::ApiError,
     limits::{BACKUP_BYTES_MAX, BACKUP_PART_TIMEOUT, BODY_BYTES_MAX},
-    state::{ApiState, typed},
+    state::ApiState,
 };
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -27,34 +31,11 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(restore_room))
 }
 
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct Respawn {
-    /// Restores only the nodes at and below this path.
-    below: Option<String>,
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct Despawn {
-    who: Who,
-}
-
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-struct NodeCount {
-    nodes: u64,
-}
-
-/// The content of a backup file.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-struct Backup {
-    game: String,
-    /// The last log entry that the backup includes.
-    log_index: u64,
-    /// The parts of the snapshot, in hexadecimal.
-    parts: Vec<String>,
-    /// The room's settings. Null for the default room.
-    room: Option<Room>,
+/// Asks for a whole backup, which the answering server collects from the room's leader.
+#[derive(Debug, Clone)]
+pub struct BackUp {
+    /// The room whose world is saved.
+    pub room: RoomRef,
 }
 
 /// Restores the despawned nodes of a room's scenes.
@@ -65,10 +46,18 @@ struct Backup {
 async fn respawn_nodes(
     State(state): State<ApiState>,
     Path(room): Path<String>,
-    JsonBody(Respawn { below }): JsonBody<Respawn>,
+    JsonBody(body): JsonBody<Respawn>,
 ) -> Result<Json<NodeCount>, ApiError> {
-    let request = json!({"do": "respawn", "room": room, "below": below});
-    typed(cluster::ask_leader(&state, &request).await?).map(Json)
+    let request = InRoom::new(room, body);
+    cluster::ask_leader(&state, request).await.map(Json)
+}
+
+impl Endpoint for InRoom<Respawn> {
+    type Answer = NodeCount;
+
+    fn call(&self) -> Call {
+        Call::post(room_path(&self.room, "respawn"), &self.body)
+    }
 }
 
 /// Despawns the nodes that certain players have spawned, even if the players have left.
@@ -79,10 +68,18 @@ async fn respawn_nodes(
 async fn despawn_nodes(
     State(state): State<ApiState>,
     Path(room): Path<String>,
-    JsonBody(Despawn { who }): JsonBody<Despawn>,
+    JsonBody(body): JsonBody<Despawn>,
 ) -> Result<Json<NodeCount>, ApiError> {
-    let request = json!({"do": "despawn", "room": room, "who": who});
-    typed(cluster::ask_leader(&state, &request).await?).map(Json)
+    let request = InRoom::new(room, body);
+    cluster::ask_leader(&state, request).await.map(Json)
+}
+
+impl Endpoint for InRoom<Despawn> {
+    type Answer = NodeCount;
+
+    fn call(&self) -> Call {
+        Call::post(room_path(&self.room, "despawn"), &self.body)
+    }
 }
 
 /// Returns all confirmed state of a room, while its players continue.
@@ -96,19 +93,31 @@ async fn back_up_room(
 ) -> Result<Json<Backup>, ApiError> {
     let (mut parts, mut log_index) = (Vec::new(), None);
     loop {
-        let request = json!({"do": "backup", "room": room, "from": parts.len()});
-        let response = cluster::ask_leader_within(&state, &request, BACKUP_PART_TIMEOUT).await?;
-        let is_whole = response["whole"] == true;
-        let mut next: Backup = typed(response)?;
+        let request = GetBackupParts {
+            from: parts.len(),
+            room: room.clone().into(),
+        };
+        let BackupParts {
+            backup: mut next,
+            whole,
+        } = cluster::ask_leader_within(&state, request, BACKUP_PART_TIMEOUT).await?;
         // A server keeps one backup at a time, so these parts may be those of another.
         if *log_index.get_or_insert(next.log_index) != next.log_index {
             let message = "another backup was started meanwhile: start the backup again";
             return Err(ApiError::new(StatusCode::CONFLICT, message));
         }
         parts.append(&mut next.parts);
-        if is_whole {
+        if whole {
             return Ok(Json(Backup { parts, ..next }));
         }
+    }
+}
+
+impl Endpoint for BackUp {
+    type Answer = Backup;
+
+    fn call(&self) -> Call {
+        Call::post(room_path(&self.room, "backup"), &Empty {})
     }
 }
 
@@ -131,10 +140,24 @@ async fn restore_room(
     {
         return Err(ApiError::bad_request("the file is not a valid backup"));
     }
-    for (from, part) in parts.iter().enumerate() {
-        let last = from + 1 == parts.len();
-        let request = json!({"do": "restore", "room": room, "from": from, "part": part, "last": last, "game": game});
-        cluster::ask_leader_within(&state, &request, BACKUP_PART_TIMEOUT).await?;
+    let count = parts.len();
+    for (from, part) in (0..).zip(parts) {
+        let request = RestorePart {
+            from,
+            part,
+            last: from as usize + 1 == count,
+            room: room.clone().into(),
+            game: Some(game.clone()),
+        };
+        cluster::ask_leader_within(&state, request, BACKUP_PART_TIMEOUT).await?;
     }
     Ok(Json(Empty {}))
+}
+
+impl Endpoint for InRoom<BackupFile> {
+    type Answer = Empty;
+
+    fn call(&self) -> Call {
+        Call::post(room_path(&self.room, "restore"), &self.body)
+    }
 }

@@ -6,15 +6,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use bytes::Bytes;
-use http::{Method, Request, StatusCode};
+use http::StatusCode;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
-use synced_api::{Client, ClientError, limits};
-use synced_protocol::{id::ServerId, peer::PeerAddress, room::RoomCode};
+use synced_api::{Call, Client, ClientError, Endpoint, limits};
+use synced_protocol::{id::ServerId, peer::PeerAddress};
+use synced_server_core::requests::{GetStatus, ServerStatus};
 use synced_transport::{cluster::Credentials, limits::PEER_HTTP_IDLE_TIMEOUT};
 use tokio::runtime::{self, Runtime};
 
-use super::server_status::ServerStatus;
 use crate::exit::{Exit, Failure};
 
 /// The timeout for a status, which a server returns without asking others.
@@ -24,53 +24,6 @@ const ANSWER_TIME_MAX: Duration = limits::BACKUP_TIMEOUT.saturating_mul(2);
 /// The timeout for finding a server that can reach a leader.
 const LEADER_TIME_MAX: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-
-/// A request to the API.
-#[derive(Debug)]
-pub(crate) struct Call {
-    method: Method,
-    path: String,
-    body: Bytes,
-    idempotency_key: Option<String>,
-}
-
-impl Call {
-    pub(crate) fn get(path: impl Into<String>) -> Self {
-        Self::new(Method::GET, path.into(), Bytes::new())
-    }
-
-    pub(crate) fn post(path: impl Into<String>, body: &Value) -> Self {
-        Self::new(Method::POST, path.into(), body.to_string().into())
-    }
-
-    pub(crate) fn delete(path: impl Into<String>) -> Self {
-        Self::new(Method::DELETE, path.into(), Bytes::new())
-    }
-
-    pub(crate) fn with_idempotency_key(self, key: String) -> Self {
-        Self {
-            idempotency_key: Some(key),
-            ..self
-        }
-    }
-
-    const fn new(method: Method, path: String, body: Bytes) -> Self {
-        Self {
-            method,
-            path,
-            body,
-            idempotency_key: None,
-        }
-    }
-
-    fn request(&self) -> Result<Request<Bytes>, Failure> {
-        let mut request = Request::builder().method(&self.method).uri(&self.path);
-        if let Some(key) = &self.idempotency_key {
-            request = request.header("idempotency-key", key);
-        }
-        request.body(self.body.clone()).map_err(Failure::internal)
-    }
-}
 
 /// A client that authenticates with the operator's certificate.
 pub(crate) struct AdminClient {
@@ -127,12 +80,16 @@ impl AdminClient {
     ///
     /// # Errors
     /// Fails if no server reaches a leader in time, or if the request is rejected.
-    pub(crate) fn ask(&self, call: &Call) -> Result<Value, Failure> {
-        Ok(self.ask_for_status(call)?.1)
+    pub(crate) fn ask<E: Endpoint>(&self, request: &E) -> Result<E::Answer, Failure> {
+        typed(self.call_any(&request.call())?.1)
     }
 
-    /// Like [`ask`](Self::ask), and also returns the status code.
-    pub(crate) fn ask_for_status(&self, call: &Call) -> Result<(StatusCode, Value), Failure> {
+    /// Like [`ask`](Self::ask), but returns the status code.
+    pub(crate) fn ask_for_status(&self, request: &impl Endpoint) -> Result<StatusCode, Failure> {
+        Ok(self.call_any(&request.call())?.0)
+    }
+
+    fn call_any(&self, call: &Call) -> Result<(StatusCode, Value), Failure> {
         let deadline = Instant::now() + LEADER_TIME_MAX;
         let mut problem = None;
         let turns = self
@@ -174,8 +131,12 @@ impl AdminClient {
     ///
     /// # Errors
     /// Fails if the server does not respond, or responds with an error.
-    pub(crate) fn ask_at(&self, address: &str, call: &Call) -> Result<Value, Failure> {
-        Ok(self.call(address, call)?.map_err(failure)?.1)
+    pub(crate) fn ask_at<E: Endpoint>(
+        &self,
+        address: &str,
+        request: &E,
+    ) -> Result<E::Answer, Failure> {
+        typed(self.call(address, &request.call())?.map_err(failure)?.1)
     }
 
     /// Requests the status of several servers concurrently. Each is asked directly, so this works
@@ -184,7 +145,8 @@ impl AdminClient {
         let ask = |address: &String| {
             let (client, address) = (self.client.clone(), address.clone());
             self.runtime.spawn(async move {
-                let request = Call::get("/v1/server")
+                let request = GetStatus {}
+                    .call()
                     .request()
                     .map_err(|error| error.to_string())?;
                 let response = client.call(&address, request, STATUS_TIME_MAX).await;
@@ -209,13 +171,9 @@ impl AdminClient {
 
     /// Returns the leader of the default room.
     pub(crate) fn leader(&self) -> Option<ServerId> {
-        let leaders = self
-            .statuses()
-            .into_iter()
-            .filter(|(_, answer)| answer.leads());
-        leaders
-            .max_by_key(|(_, answer)| answer.term())
-            .map(|(server, _)| server)
+        let statuses = self.statuses().into_iter();
+        let leaders = statuses.filter_map(|(id, it)| Some((it.server.leader_term()?, id)));
+        leaders.max_by_key(|(term, _)| *term).map(|(_, id)| id)
     }
 
     /// Returns the addresses of the known servers.
@@ -238,10 +196,8 @@ impl AdminClient {
         address: &str,
         call: &Call,
     ) -> Result<Result<(StatusCode, Value), ClientError>, Failure> {
-        Ok(self.block_on(
-            self.client()
-                .call(address, call.request()?, ANSWER_TIME_MAX),
-        ))
+        let request = call.request().map_err(Failure::internal)?;
+        Ok(self.block_on(self.client.call(address, request, ANSWER_TIME_MAX)))
     }
 }
 
@@ -249,6 +205,10 @@ impl Drop for AdminClient {
     fn drop(&mut self) {
         self.block_on(self.client.close());
     }
+}
+
+fn typed<T: DeserializeOwned>(answer: Value) -> Result<T, Failure> {
+    serde_json::from_value(answer).map_err(Failure::internal)
 }
 
 fn exit_of(error: &ClientError) -> Exit {
@@ -264,10 +224,4 @@ fn exit_of(error: &ClientError) -> Exit {
 
 pub(super) fn failure(error: ClientError) -> Failure {
     Failure::new(exit_of(&error), error)
-}
-
-/// Returns the path of an action in a room, or in the default room if `room` is `None`.
-pub(crate) fn room_path(room: Option<RoomCode>, action: &str) -> String {
-    let room = room.map_or_else(|| "default".to_owned(), |room| room.to_string());
-    format!("/v1/rooms/{room}/{action}")
 }

@@ -3,22 +3,19 @@
 
 use std::{fmt, fs, path::Path};
 
-use bytes::Bytes;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::Value;
+use synced_api::BackUp;
 use synced_consensus::{INDEX_GAP, RecreatedLog, TERM_GAP};
 use synced_protocol::{
     id::{GroupId, LogIndex, Term},
     store::{Members, StoredGroup},
 };
-use synced_server_core::BackupFile;
-
-use super::{
-    admin_client::{Call, room_path},
-    cluster::restore::restore_cluster,
-    room_list::ListedRoom,
-    target::Target,
+use synced_server_core::{
+    BackupFile,
+    requests::{self, Room},
 };
+
+use super::{cluster::restore::restore_cluster, target::Target};
 use crate::{
     cli::{Backup, Restore},
     exit::{Exit, Failure},
@@ -27,26 +24,26 @@ use crate::{
     runtime::world_dir,
 };
 
-/// A backup file, with the settings that are needed to create its room again.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct RoomBackup {
-    #[serde(flatten)]
-    pub(super) world: BackupFile,
-    /// `None` for the default room.
-    pub(super) room: Option<ListedRoom>,
+/// Reads a backup file, with the settings that are needed to create its room again.
+///
+/// # Errors
+/// Fails if the file is not a complete backup.
+pub(super) fn read(path: &Path) -> Result<requests::Backup, Failure> {
+    let text = fs::read(path).map_err(|error| storage(path, &error))?;
+    BackupFile::parse(&text).map_err(|error| storage(path, &error))?;
+    serde_json::from_slice(&text)
+        .or_else(|error| with_default_settings(&text).ok_or(error))
+        .map_err(|error| storage(path, &error))
 }
 
-impl RoomBackup {
-    /// Reads a file, and decodes its parts.
-    ///
-    /// # Errors
-    /// Fails if the file is not a complete backup.
-    pub(super) fn read(path: &Path) -> Result<(Self, Vec<Bytes>), Failure> {
-        let text = fs::read(path).map_err(|error| storage(path, &error))?;
-        let (_, parts) = BackupFile::parse(&text).map_err(|error| storage(path, &error))?;
-        let backup = serde_json::from_slice(&text).map_err(|error| storage(path, &error))?;
-        Ok((backup, parts))
+/// Parses a file that lacks some of the room's settings, such as one of an earlier version.
+fn with_default_settings(text: &[u8]) -> Option<requests::Backup> {
+    let mut backup: Value = serde_json::from_slice(text).ok()?;
+    let saved = backup.get_mut("room")?.as_object_mut()?;
+    for (name, default) in serde_json::to_value(Room::default()).ok()?.as_object()? {
+        saved.entry(name).or_insert_with(|| default.clone());
     }
+    serde_json::from_value(backup).ok()
 }
 
 /// Writes all confirmed state to a file.
@@ -55,10 +52,11 @@ impl RoomBackup {
 /// Fails if there is no leader, or if the file cannot be written.
 pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
     let (target, path) = (Target::find(&options.target_dir)?, &options.file);
-    let call = Call::post(room_path(options.room.room, "backup"), &json!({}));
-    let answer = target.client().ask(&call)?;
-    let RoomBackup { world: file, room } =
-        serde_json::from_value(answer).map_err(Failure::internal)?;
+    let room = options.room.room.into();
+    let mut backup = target.client().ask(&BackUp { room })?;
+    backup.room = backup.room.map(Room::without_activity);
+    let text = serde_json::to_string(&backup).map_err(Failure::internal)?;
+    let file = BackupFile::from(backup);
     // The server keeps one backup at a time, so a concurrent backup can mix its parts into this
     // one. Such a result must not replace a good file.
     if file
@@ -72,8 +70,7 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
     }
 
     let log_index = file.log_index;
-    let text = serde_json::to_string(&RoomBackup { world: file, room });
-    replace_file(path, &text.map_err(Failure::internal)?)?;
+    replace_file(path, &text)?;
     output::print(&format!(
         "wrote {} with the world at log index {log_index}\n",
         path.display()

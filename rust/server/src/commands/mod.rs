@@ -12,7 +12,6 @@ pub(crate) mod repair;
 mod room_list;
 pub(crate) mod rooms;
 pub(crate) mod serve;
-mod server_status;
 pub(crate) mod status;
 mod status_line;
 mod table;

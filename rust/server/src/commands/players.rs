@@ -1,62 +1,48 @@
 //! `synced kick`, `synced unban`, and the player list of `synced status`.
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use synced_api::ServerFailure;
 use synced_protocol::room::RoomCode;
+use synced_server_core::requests::{
+    self, DEFAULT_ROOM, ListPlayers, Player, RemovedPlayer, ServerStatus, Who,
+};
 
-use super::{admin_client::Call, server_status::ServerStatus, table::Table, target::Target};
+use super::{table::Table, target::Target};
 use crate::{
     cli::{Kick, PlayerSelector, Unban},
     exit::{Exit, Failure},
     output,
 };
 
-/// A player, as reported by the server that the player is connected to.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct ListedPlayer {
-    player: u32,
-    name: String,
-    address: String,
-    roles: Vec<String>,
-    /// The room's code, or `None` for the default room.
-    room: Option<String>,
-}
-
 /// Kicks and optionally bans players.
 ///
 /// # Errors
 /// Fails if no player matches, or if a server does not respond.
 pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
-    let who = described(&options.selector);
     let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
-    let room = options.room.map(|room| room.to_string());
-    let request = json!({"who": who, "room": room, "ban_s": ban_s, "reason": options.reason.0});
-    let answer = Target::find(&options.target_dir)?
-        .client()
-        .ask(&Call::post("/v1/kick", &request))?;
-    let removed: Vec<_> = listed(&answer, "removed").map(description).collect();
+    let request = requests::Kick {
+        who: selected(&options.selector)?,
+        room: options.room.map(|room| room.to_string()),
+        ban_s: u32::try_from(ban_s).unwrap_or(u32::MAX),
+        reason: options.reason.0.clone(),
+    };
+    let answer = Target::find(&options.target_dir)?.client().ask(&request)?;
+    let removed: Vec<_> = answer.removed.iter().map(description).collect();
     output::print(&match (removed.join(", ").as_str(), ban_s) {
         ("", _) => "banned; no matching player was connected\n".to_owned(),
         (removed, 0) => format!("kicked: {removed}\n"),
         (removed, _) => format!("kicked and banned: {removed}\n"),
     })?;
-    check(&answer)
+    check(&answer.failures)
 }
 
-fn listed<'a>(answer: &'a Value, key: &str) -> impl Iterator<Item = &'a Value> {
-    answer[key].as_array().into_iter().flatten()
-}
-
-/// Encodes a player selection for a request.
-pub(super) fn described(selector: &PlayerSelector) -> Value {
-    match (&selector.player, &selector.account, selector.address) {
-        (Some(player), ..) => match player.parse::<u32>() {
-            Ok(number) => json!({ "player": number }),
-            Err(_) => json!({ "name": player }),
-        },
-        (None, Some(account), _) => json!({ "account": account }),
-        (None, None, address) => json!({ "address": address }),
-    }
+/// Converts the flags that select players. The parser of the command line requires one of them.
+pub(super) fn selected(selector: &PlayerSelector) -> Result<Who, Failure> {
+    let by_id_or_name = |text: String| text.parse().map_or(Who::Name(text), Who::Player);
+    let player = selector.player.clone().map(by_id_or_name);
+    player
+        .or(selector.account.clone().map(Who::Account))
+        .or(selector.address.map(Who::Address))
+        .ok_or_else(|| Failure::internal("no player is selected"))
 }
 
 /// Lifts a ban.
@@ -64,13 +50,8 @@ pub(super) fn described(selector: &PlayerSelector) -> Value {
 /// # Errors
 /// Fails if there is no such ban, or if a server does not respond.
 pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
-    let who: String = options
-        .who
-        .bytes()
-        .map(|byte| format!("%{byte:02x}"))
-        .collect();
-    let call = Call::delete(format!("/v1/bans?who={who}"));
-    check(&Target::find(&options.target_dir)?.client().ask(&call)?)?;
+    let (target, who) = (Target::find(&options.target_dir)?, options.who.clone());
+    check(&target.client().ask(&requests::Unban { who })?.failures)?;
     output::print(&format!("{} is no longer banned\n", options.who))
 }
 
@@ -78,21 +59,18 @@ pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
 ///
 /// # Errors
 /// Fails if no server responds, or if the room does not exist.
-pub(crate) fn list(servers: &Target, room: Option<RoomCode>) -> Result<Vec<ListedPlayer>, Failure> {
-    let query = room.map(|room| format!("?room={room}")).unwrap_or_default();
-    let mut answer = servers
-        .client()
-        .ask(&Call::get(format!("/v1/players{query}")))?;
-    let mut players: Vec<ListedPlayer> =
-        serde_json::from_value(answer["players"].take()).map_err(Failure::internal)?;
+pub(crate) fn list(servers: &Target, room: Option<RoomCode>) -> Result<Vec<Player>, Failure> {
+    let room = room.map(|room| room.to_string());
+    let mut players = servers.client().ask(&ListPlayers { room })?.players;
     for player in &mut players {
-        player.room.take_if(|room| room == "default");
+        player.room.take_if(|room| room == DEFAULT_ROOM);
+        player.connection = None;
     }
     Ok(players)
 }
 
 /// Formats a table of players, or an empty string if there are none.
-pub(crate) fn table(players: &[ListedPlayer]) -> String {
+pub(crate) fn table(players: &[Player]) -> String {
     let mut table = Table::with_left(&[1, 2, 3, 4]);
     table.row(["player", "name", "address", "roles", "room"]);
     for player in players {
@@ -135,21 +113,14 @@ fn shown(name: &str) -> String {
     name.escape_debug().to_string()
 }
 
-fn description(player: &Value) -> String {
-    let name = player["name"].as_str().unwrap_or_default();
-    format!("player {} ({})", player["player"], shown(name))
+fn description(removed: &RemovedPlayer) -> String {
+    format!("player {} ({})", removed.player, shown(&removed.name))
 }
 
 /// Fails if a server has not applied the request.
-fn check(answer: &Value) -> Result<(), Failure> {
-    let describe = |it: &Value| {
-        format!(
-            "server {}: {}",
-            it["server"],
-            it["error"].as_str().unwrap_or_default()
-        )
-    };
-    let failures: Vec<_> = listed(answer, "failures").map(describe).collect();
+fn check(failures: &[ServerFailure]) -> Result<(), Failure> {
+    let describe = |it: &ServerFailure| format!("server {}: {}", it.server, it.error);
+    let failures: Vec<_> = failures.iter().map(describe).collect();
     if failures.is_empty() {
         return Ok(());
     }

@@ -1,15 +1,13 @@
 //! `synced respawn` and `synced despawn`: undoes damage that players did to the world.
 
-use serde_json::json;
-use synced_server_core::ServerStats;
-
-use super::{
-    admin_client::{Call, room_path},
-    players,
-    target::Target,
+use synced_server_core::{
+    ServerStats,
+    requests::{self, InRoom},
 };
+
+use super::{players, target::Target};
 use crate::{
-    cli::{Despawn, Respawn, TargetDirectory},
+    cli::{Despawn, Respawn},
     exit::Failure,
     output,
 };
@@ -19,11 +17,10 @@ use crate::{
 /// # Errors
 /// Fails if no node is despawned, or if there is no leader.
 pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
-    let request = json!({"below": options.path});
-    let nodes = ask(
-        &options.target_dir,
-        &Call::post(room_path(options.room.room, "respawn"), &request),
-    )?;
+    let below = options.path.clone();
+    let request = InRoom::new(options.room.room, requests::Respawn { below });
+    let target = Target::find(&options.target_dir)?;
+    let nodes = target.client().ask(&request)?.nodes;
     output::print(&format!("restored {}\n", counted(nodes, "scene node")))
 }
 
@@ -32,11 +29,10 @@ pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
 /// # Errors
 /// Fails if there are no such nodes, or if there is no leader.
 pub(crate) fn despawn(options: &Despawn) -> Result<(), Failure> {
-    let request = json!({"who": players::described(&options.selector)});
-    let nodes = ask(
-        &options.target_dir,
-        &Call::post(room_path(options.room.room, "despawn"), &request),
-    )?;
+    let who = players::selected(&options.selector)?;
+    let request = InRoom::new(options.room.room, requests::Despawn { who });
+    let target = Target::find(&options.target_dir)?;
+    let nodes = target.client().ask(&request)?.nodes;
     output::print(&format!("despawned {}\n", counted(nodes, "node")))
 }
 
@@ -49,11 +45,6 @@ pub(super) fn remark(server: &ServerStats) -> String {
             counted(nodes, "scene node")
         ),
     }
-}
-
-fn ask(target_dir: &TargetDirectory, call: &Call) -> Result<u64, Failure> {
-    let answer = Target::find(target_dir)?.client().ask(call)?;
-    Ok(answer["nodes"].as_u64().unwrap_or_default())
 }
 
 fn counted(count: u64, noun: &str) -> String {

@@ -1,51 +1,20 @@
 //! The rooms of a server or cluster, as the directory lists them.
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use synced_server_core::requests::{DEFAULT_ROOM, ListRooms, Room};
 
-use super::admin_client::{AdminClient, Call};
+use super::admin_client::AdminClient;
 use crate::exit::Failure;
-
-/// A room's entry in the directory.
-#[derive(Debug, Default, Clone, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct ListedRoom {
-    pub(crate) code: String,
-    pub(crate) name: String,
-    pub(crate) game: String,
-    pub(crate) game_version: String,
-    pub(crate) public: bool,
-    pub(crate) has_password: bool,
-    pub(crate) persistent: bool,
-    pub(crate) players: u32,
-    pub(crate) players_max: u32,
-    pub(crate) region: String,
-    pub(crate) replicas: u8,
-    /// The servers that hold the room.
-    pub(crate) servers: Vec<u16>,
-    /// The servers that should hold the room.
-    pub(crate) target: Vec<u16>,
-    /// The servers whose copy is unusable.
-    pub(crate) damaged: Vec<u16>,
-    pub(crate) properties: Map<String, Value>,
-}
-
-#[derive(Deserialize)]
-struct Page {
-    rooms: Vec<ListedRoom>,
-    next: Option<u64>,
-}
 
 /// Returns all rooms but the default room.
 ///
 /// # Errors
 /// Fails if no server responds.
-pub(crate) fn all_rooms(client: &AdminClient) -> Result<Vec<ListedRoom>, Failure> {
+pub(crate) fn all_rooms(client: &AdminClient) -> Result<Vec<Room>, Failure> {
     let (mut rooms, mut next) = (Vec::new(), Some(0));
     while let Some(from) = next {
-        let answer = client.ask(&Call::get(format!("/v1/rooms?from={from}")))?;
-        let page: Page = serde_json::from_value(answer).map_err(Failure::internal)?;
-        rooms.extend(page.rooms.into_iter().filter(|room| room.code != "default"));
+        let page = client.ask(&ListRooms { from })?;
+        let listed = page.rooms.into_iter().filter(|it| it.code != DEFAULT_ROOM);
+        rooms.extend(listed.map(Room::without_activity));
         next = page.next;
     }
     Ok(rooms)

@@ -6,19 +6,19 @@ use std::{
 };
 
 use http::StatusCode;
-use serde_json::{Map, Value, json};
 use synced_protocol::{hexadecimal, room::RoomCode};
+use synced_server_core::{
+    BackupFile,
+    requests::{self, Backup, CloseRoom, GetTicket, InRoom, Move, NewRoom, Room},
+};
 
 use super::{
-    admin_client::{AdminClient, Call, room_path},
-    backup::RoomBackup,
-    room_list::{ListedRoom, all_rooms},
-    table::Table,
-    target::Target,
+    admin_client::AdminClient, backup, room_list::all_rooms, table::Table, target::Target,
 };
 use crate::{
     auth::random_secret::random_secret,
     cli::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
+    config::server_list::server_id,
     exit::{Exit, Failure},
     output,
 };
@@ -47,25 +47,25 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         }
         RoomsCommand::List { json: false } => output::print(&table(&all_rooms(client)?)),
         RoomsCommand::Create(options) => {
-            output::print(&format!("{}\n", create(client, &creation(options))?))
+            output::print(&format!("{}\n", create(client, creation(options))?))
         }
         RoomsCommand::Close { room, force } => {
-            client.ask(&Call::delete(format!("/v1/rooms/{room}?force={force}")))?;
+            client.ask(&CloseRoom {
+                room: room.into(),
+                force,
+            })?;
             output::print(&format!("closed room {room}\n"))
         }
         RoomsCommand::Move(options) => move_room(client, &options),
         RoomsCommand::Restore(options) => restore(client, &options),
         RoomsCommand::Ticket { room } => {
-            let answer = client.ask(&Call::post(room_path(room, "ticket"), &json!({})))?;
-            output::print(&format!(
-                "{}\n",
-                answer["ticket"].as_str().unwrap_or_default()
-            ))
+            let ticket = client.ask(&GetTicket { room: room.into() })?.ticket;
+            output::print(&format!("{ticket}\n"))
         }
     }
 }
 
-fn table(rooms: &[ListedRoom]) -> String {
+fn table(rooms: &[Room]) -> String {
     if rooms.is_empty() {
         return "there are no rooms besides the default room\n".to_owned();
     }
@@ -114,39 +114,38 @@ fn listed(servers: &[u16]) -> String {
         .join(",")
 }
 
-fn creation(options: CreateRoom) -> Value {
-    json!({
-        "game": options.game,
-        "game_version": options.game_version,
-        "code": options.code.map(|code| code.to_string()),
-        "name": options.name,
-        "public": options.public,
-        "password": options.password,
-        "players_max": options.players_max,
-        "persistent": options.persistent,
-        "region": options.region,
-        "replicas": options.replicas.map(|replicas| replicas.0),
-        "properties": Map::from_iter(options.property),
-    })
+fn creation(options: CreateRoom) -> NewRoom {
+    NewRoom {
+        game: options.game.map(|game| game.0),
+        game_version: options.game_version.map(|version| version.0),
+        code: options.code.map(|code| code.to_string()),
+        name: options.name.map(|name| name.0),
+        public: Some(options.public),
+        password: options.password.map(|password| password.0),
+        players_max: options.players_max.map(|players| players.0),
+        persistent: Some(options.persistent),
+        region: options.region.map(|region| region.0),
+        replicas: options.replicas.map(|replicas| replicas.0),
+        properties: Some(options.property.into_iter().collect()),
+    }
 }
 
 /// Creates a room with these settings, and returns its code.
-fn create(client: &AdminClient, settings: &Value) -> Result<String, Failure> {
-    // The key makes a repeated request find the same room.
-    let key = hexadecimal::encode(&random_secret()?);
-    let call = Call::post("/v1/rooms", settings).with_idempotency_key(key);
-    Ok(client.ask(&call)?["code"]
-        .as_str()
-        .unwrap_or_default()
-        .to_owned())
+fn create(client: &AdminClient, settings: NewRoom) -> Result<String, Failure> {
+    let request = requests::CreateRoom {
+        key: hexadecimal::encode(&random_secret()?),
+        settings: Box::new(settings),
+    };
+    Ok(client.ask(&request)?.code)
 }
 
 fn move_room(client: &AdminClient, MoveRoom { room, to }: &MoveRoom) -> Result<(), Failure> {
-    let call = Call::post(room_path(Some(*room), "move"), &json!({ "to": to }));
+    let to = to.iter().map(|number| server_id(*number).0).collect();
+    let request = InRoom::new(*room, Move { to });
     let start = Instant::now();
     loop {
-        match client.ask_for_status(&call) {
-            Ok((StatusCode::OK, _)) => return output::print(&format!("moved room {room}\n")),
+        match client.ask_for_status(&request) {
+            Ok(StatusCode::OK) => return output::print(&format!("moved room {room}\n")),
             Ok(_) if start.elapsed() > MOVE_TIME_MAX => {
                 return Err(Failure::new(
                     Exit::Unanswered,
@@ -164,7 +163,7 @@ fn move_room(client: &AdminClient, MoveRoom { room, to }: &MoveRoom) -> Result<(
 }
 
 fn restore(client: &AdminClient, options: &RestoreRoom) -> Result<(), Failure> {
-    let (file, _) = RoomBackup::read(&options.file)?;
+    let file = backup::read(&options.file)?;
     let saved_code = file.room.as_ref().map(|room| room.code.parse()).transpose();
     let saved_code = saved_code
         .map_err(|error| Failure::storage(format_args!("{}: {error}", options.file.display())))?;
@@ -172,7 +171,7 @@ fn restore(client: &AdminClient, options: &RestoreRoom) -> Result<(), Failure> {
     if let Some(code) = room {
         ensure_room(client, code, &file, options)?;
     }
-    client.ask(&Call::post(room_path(room, "restore"), &json!(file.world)))?;
+    client.ask(&InRoom::new(room, BackupFile::from(file)))?;
     output::print(&room.map_or_else(
         || "restored the default room\n".to_owned(),
         |room| format!("restored room {room}\n"),
@@ -183,26 +182,28 @@ fn restore(client: &AdminClient, options: &RestoreRoom) -> Result<(), Failure> {
 fn ensure_room(
     client: &AdminClient,
     code: RoomCode,
-    file: &RoomBackup,
+    file: &Backup,
     options: &RestoreRoom,
 ) -> Result<(), Failure> {
     let code = code.to_string();
     if let Some(room) = all_rooms(client)?.iter().find(|room| room.code == code) {
-        if room.game == file.world.game {
+        if room.game == file.game {
             return Ok(());
         }
         return Err(Failure::configuration(format_args!(
             "room {code} belongs to the game {:?}, but the backup is of {:?}; choose another code \
              with --room",
-            room.game, file.world.game
+            room.game, file.game
         )));
     }
-    let Some(saved) = &file.room else {
-        return create(
-            client,
-            &json!({"code": code, "game": file.world.game, "persistent": true}),
-        )
-        .map(drop);
+    let Some(saved) = file.room.clone() else {
+        let settings = NewRoom {
+            code: Some(code),
+            game: Some(file.game.clone()),
+            persistent: Some(true),
+            ..NewRoom::default()
+        };
+        return create(client, settings).map(drop);
     };
     if saved.has_password && options.password.is_none() {
         return Err(Failure::configuration(
@@ -210,18 +211,19 @@ fn ensure_room(
              --password \"\" for none",
         ));
     }
-    let settings = json!({
-        "game": saved.game,
-        "game_version": options.game_version.as_ref().map_or(&saved.game_version, |version| &version.0),
-        "code": code,
-        "name": saved.name,
-        "public": saved.public,
-        "password": options.password,
-        "players_max": saved.players_max,
-        "persistent": saved.persistent,
-        "region": saved.region,
-        "replicas": saved.replicas,
-        "properties": saved.properties,
-    });
-    create(client, &settings).map(drop)
+    let version = options.game_version.clone();
+    let settings = NewRoom {
+        game: Some(saved.game),
+        game_version: Some(version.map_or(saved.game_version, |version| version.0)),
+        code: Some(code),
+        name: Some(saved.name),
+        public: Some(saved.public),
+        password: options.password.clone().map(|password| password.0),
+        players_max: Some(saved.players_max),
+        persistent: Some(saved.persistent),
+        region: Some(saved.region),
+        replicas: Some(saved.replicas),
+        properties: Some(saved.properties),
+    };
+    create(client, settings).map(drop)
 }

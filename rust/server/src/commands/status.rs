@@ -1,15 +1,17 @@
 //! `synced status`: prints the state of a standalone server or a cluster.
 
-use serde::{Deserialize as _, Serialize};
-use serde_json::{Value, json};
-use synced_protocol::store::MemberAddress;
-use synced_server_core::ServerStats;
+use serde::Serialize;
+use synced_protocol::{id::ServerId, peer::PeerAddress, store::MemberAddress};
+use synced_server_core::{
+    ClusterStats, ServerStats,
+    cluster::PeerStats,
+    requests::{ClusterStatus, GetStatus, Player, ServerReply, ServerStatus},
+};
 
 use super::{
-    admin_client::{AdminClient, Call},
+    admin_client::AdminClient,
     cluster::folder::ClusterFolder,
     players, repair,
-    server_status::ServerStatus,
     status_line::{self, LastStatus},
     table::Table,
     target::Target,
@@ -22,13 +24,13 @@ use crate::{
 
 const UNKNOWN: &str = "-";
 
-/// A server's status, or the error from requesting it.
-#[derive(Debug, Serialize)]
-pub(crate) struct ServerReply {
+/// The output of `--json`.
+#[derive(Serialize)]
+struct Printed<T> {
     #[serde(flatten)]
-    pub(crate) member: MemberAddress,
-    pub(crate) answer: Option<ServerStatus>,
-    pub(crate) error: Option<String>,
+    status: T,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    players: Option<Vec<Player>>,
 }
 
 /// Queries all servers and prints their status.
@@ -38,47 +40,49 @@ pub(crate) struct ServerReply {
 /// cannot write its log.
 pub(crate) fn show(options: &Status) -> Result<(), Failure> {
     let target = Target::find(&options.target_dir)?;
-    let (json, text, checked) = match target.cluster() {
-        None => {
-            let answer = target.client().ask(&Call::get("/v1/server"))?;
-            let status = ServerStatus::deserialize(&answer).map_err(Failure::internal)?;
-            (answer, standalone(&status), check_standalone(&status))
-        }
-        Some(folder) => {
-            let replies = replies(target.client(), folder.servers().to_vec());
-            (
-                json(folder, &replies)?,
-                table(folder, &replies),
-                check(&replies),
-            )
+    let list_players = || players::list(&target, options.room);
+    let Some(folder) = target.cluster() else {
+        let status = target.client().ask(&GetStatus {})?;
+        let players = options.players.then(list_players).transpose()?;
+        print(
+            options,
+            &standalone(&status),
+            Printed {
+                status: &status,
+                players,
+            },
+        )?;
+        return check_standalone(&status);
+    };
+    let status = cluster_status(folder, replies(target.client(), folder.servers().to_vec()))?;
+    let is_answering = status.servers.iter().any(|reply| reply.answer.is_some());
+    let list_players = || {
+        if is_answering {
+            list_players()
+        } else {
+            Ok(Vec::new())
         }
     };
-    let mut replies = json["servers"].as_array().into_iter().flatten();
-    let is_answering = target.cluster().is_none() || replies.any(|reply| reply["error"].is_null());
-    print(options, &target, json, &text, is_answering)?;
-    checked
+    let players = options.players.then(list_players).transpose()?;
+    print(
+        options,
+        &table(&status),
+        Printed {
+            status: &status,
+            players,
+        },
+    )?;
+    check(&status.servers)
 }
 
-fn print(
-    options: &Status,
-    servers: &Target,
-    mut json: Value,
-    text: &str,
-    is_answering: bool,
-) -> Result<(), Failure> {
-    let players = if options.players && is_answering {
-        players::list(servers, options.room)?
-    } else {
-        Vec::new()
-    };
+fn print(options: &Status, text: &str, printed: Printed<impl Serialize>) -> Result<(), Failure> {
     if !options.json {
-        return output::print(&format!("{text}{}", players::table(&players)));
+        let players = players::table(&printed.players.unwrap_or_default());
+        return output::print(&format!("{text}{players}"));
     }
-    if options.players {
-        json["players"] = json!(players);
-    }
-    let text = serde_json::to_string_pretty(&json).unwrap_or_default();
-    output::print(&format!("{text}\n"))
+    // A `Value` sorts the fields by name.
+    let json = serde_json::to_value(printed).map_err(Failure::internal)?;
+    output::print(&format!("{json:#}\n"))
 }
 
 /// Formats the status of a standalone server.
@@ -139,20 +143,37 @@ fn check_standalone(status: &ServerStatus) -> Result<(), Failure> {
 }
 
 /// Queries every server, including servers that are known only to their peers.
-pub(crate) fn replies(operator: &AdminClient, known: Vec<MemberAddress>) -> Vec<ServerReply> {
+fn replies(operator: &AdminClient, known: Vec<MemberAddress>) -> Vec<ServerReply> {
     let mut replies = ask(operator, known);
-    let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
-    let newest = answers.max_by_key(|answer| (answer.term(), answer.server.log_index));
-    let text: Vec<_> = newest.into_iter().flat_map(ServerStatus::others).collect();
+    let answers = replies
+        .iter()
+        .filter_map(|reply| Some((view(reply)?, reply.answer.as_ref()?.server.log_index)));
+    let newest = answers.max_by_key(|(view, log_index)| (view.term, *log_index));
+    let peers = newest.into_iter().flat_map(|(view, _)| &view.peers);
     let is_new = |member: &MemberAddress| {
         replies
             .iter()
             .all(|reply| reply.member.peer.server != member.peer.server)
     };
-    let further: Vec<_> = text.into_iter().filter(is_new).collect();
+    let further: Vec<_> = peers.map(address_of).filter(is_new).collect();
     replies.extend(ask(operator, further));
     replies.sort_by_key(|reply| reply.member.peer.server);
     replies
+}
+
+fn address_of(peer: &PeerStats) -> MemberAddress {
+    MemberAddress {
+        peer: PeerAddress {
+            server: ServerId(peer.server),
+            address: peer.peer.clone(),
+        },
+        players: peer.players.clone(),
+    }
+}
+
+/// Returns a server's view of the cluster, if the server has responded.
+fn view(reply: &ServerReply) -> Option<&ClusterStats> {
+    reply.answer.as_ref()?.server.cluster.as_ref()
 }
 
 /// Queries `members`, and returns the replies in the same order.
@@ -165,7 +186,10 @@ fn ask(operator: &AdminClient, members: Vec<MemberAddress>) -> Vec<ServerReply> 
     let reply = |(member, answer)| match answer {
         Ok(answer) => ServerReply {
             member,
-            answer: Some(answer),
+            answer: Some(ServerStatus {
+                recent: None,
+                ..answer
+            }),
             error: None,
         },
         Err(error) => ServerReply {
@@ -180,7 +204,7 @@ fn ask(operator: &AdminClient, members: Vec<MemberAddress>) -> Vec<ServerReply> 
 fn last_statuses(replies: &[ServerReply]) -> Vec<LastStatus> {
     let last = |reply: &ServerReply| LastStatus {
         server: reply.member.peer.server,
-        answer: reply.answer.clone(),
+        stats: reply.answer.as_ref().map(|it| it.server.clone()),
     };
     replies.iter().map(last).collect()
 }
@@ -193,8 +217,8 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
              `synced serve`",
         ));
     }
-    let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
-    let newcomers = answers.filter(|answer| answer.is_newcomer());
+    let views = replies.iter().filter_map(view);
+    let newcomers = views.filter(|view| view.is_newcomer());
     if status_line::leader(&last_statuses(replies)).is_none() {
         return Err(Failure::new(
             Exit::Unanswered,
@@ -204,10 +228,7 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
             ),
         ));
     }
-    let is_well = |reply: &ServerReply| {
-        let cluster = reply.answer.as_ref().and_then(ServerStatus::cluster);
-        cluster.is_some_and(|cluster| cluster.failure.is_none())
-    };
+    let is_well = |reply| view(reply).is_some_and(|view| view.failure.is_none());
     let missing = replies.iter().filter(|reply| !is_well(reply));
     let missing: Vec<_> = missing
         .map(|reply| reply.member.peer.server.to_string())
@@ -222,19 +243,22 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
     Err(Failure::new(Exit::Degraded, problem))
 }
 
-fn json(folder: &ClusterFolder, replies: &[ServerReply]) -> Result<Value, Failure> {
-    let last_statuses = last_statuses(replies);
+fn cluster_status(
+    folder: &ClusterFolder,
+    servers: Vec<ServerReply>,
+) -> Result<ClusterStatus, Failure> {
+    let last_statuses = last_statuses(&servers);
     let leading = status_line::leading(&last_statuses);
-    Ok(json!({
-        "cluster": folder.file().id.0.as_str(),
-        "leader": leading.map(|(server, _)| server),
-        "term": leading.map(|(_, answer)| answer.term()),
-        "invite": folder.invitation()?.to_string(),
-        "servers": replies,
-    }))
+    Ok(ClusterStatus {
+        cluster: folder.file().id.0.as_str().to_owned(),
+        leader: leading.map(|(server, _)| server.0),
+        term: leading.and_then(|(_, stats)| stats.leader_term()),
+        invite: folder.invitation()?.to_string(),
+        servers,
+    })
 }
 
-fn table(folder: &ClusterFolder, replies: &[ServerReply]) -> String {
+fn table(status: &ClusterStatus) -> String {
     let mut table = Table::with_left(&[1]);
     table.row([
         "server",
@@ -253,44 +277,37 @@ fn table(folder: &ClusterFolder, replies: &[ServerReply]) -> String {
         "durability",
         "version",
     ]);
-    let last_statuses = last_statuses(replies);
-    let leader = status_line::leading(&last_statuses).map(|(_, answer)| answer);
+    let replies = &status.servers;
+    let leader = status.leader.and_then(|leader| status.stats_of(leader));
     for reply in replies {
-        table.row(row(reply, leader));
+        table.row(row(
+            reply,
+            leader.and_then(|leader| leader.cluster.as_ref()),
+        ));
     }
     let remarks: String = replies.iter().filter_map(remark).collect();
     let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
     let rooms = rooms_line(answers.clone());
     let bans = players::ban_table(answers);
-    let away = leader.map(|leader| repair::remark(&leader.server));
-    let away = away.unwrap_or_default();
+    let away = leader.map(repair::remark).unwrap_or_default();
     format!(
         "cluster {}: {}\n{rooms}\n{table}{remarks}{away}{bans}",
-        folder.file().id.0,
-        status_line::line(&last_statuses)
+        status.cluster,
+        status_line::line(&last_statuses(replies))
     )
 }
 
-fn row(reply: &ServerReply, leader: Option<&ServerStatus>) -> Vec<String> {
+fn row(reply: &ServerReply, leader: Option<&ClusterStats>) -> Vec<String> {
     let server = reply.member.peer.server;
-    let Some((answer, cluster)) = reply
-        .answer
-        .as_ref()
-        .and_then(|answer| Some((answer, answer.cluster()?)))
-    else {
+    let (Some(answer), Some(cluster)) = (&reply.answer, view(reply)) else {
         return vec![server.0.to_string(), "no answer".to_owned()];
     };
-    let is_leader = leader.is_some_and(|leader| std::ptr::eq(leader, answer)) || answer.leads();
-    let lag = if is_leader {
-        Some(0)
-    } else {
-        leader.and_then(|leader| leader.lag_of(server))
+    let (lag, clock_us) = match leader.and_then(|leader| leader.peer(server.0)) {
+        _ if cluster.leads() => (Some(0), Some(0)),
+        Some(peer) => (peer.lag_entries, peer.clock_offset_us),
+        None => (None, None),
     };
-    let clock = if is_leader {
-        Some(0.0)
-    } else {
-        leader.and_then(|leader| leader.clock_ms_of(server))
-    };
+    let clock = clock_us.map(|offset| offset as f64 / 1e3);
     vec![
         server.0.to_string(),
         format!(
@@ -323,7 +340,7 @@ fn remark(reply: &ServerReply) -> Option<String> {
     let error = reply.error.as_ref();
     let error = error.map(|error| format!("\n{server}: {error}\n"));
     error.or_else(|| {
-        let cluster = reply.answer.as_ref()?.cluster()?;
+        let cluster = view(reply)?;
         let failure = cluster.failure.as_ref();
         let failure = failure.map(|failure| format!("\n{server} has failed: {failure}\n"));
         let trouble = cluster.clock_trouble.as_ref();
@@ -344,9 +361,6 @@ fn leaderless_advice(newcomers: usize, servers: usize) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use synced_protocol::{id::ServerId, peer::PeerAddress};
-    use synced_server_core::{ClusterStats, ServerStats};
-
     use super::*;
 
     fn reply(cluster: ClusterStats) -> ServerReply {

@@ -1,14 +1,13 @@
 //! The state of a cluster in one line.
 
 use synced_protocol::id::ServerId;
-
-use super::server_status::ServerStatus;
+use synced_server_core::ServerStats;
 
 #[derive(Debug)]
 pub(crate) struct LastStatus {
     pub(crate) server: ServerId,
     /// `None` if the server is not running or has not responded.
-    pub(crate) answer: Option<ServerStatus>,
+    pub(crate) stats: Option<ServerStats>,
 }
 
 /// Returns the leader with the latest term.
@@ -19,14 +18,14 @@ pub(crate) fn leader(last_statuses: &[LastStatus]) -> Option<ServerId> {
 pub(crate) fn line(last_statuses: &[LastStatus]) -> String {
     let up = last_statuses
         .iter()
-        .filter(|last| last.answer.is_some())
+        .filter(|last| last.stats.is_some())
         .count();
     let all = last_statuses.len();
-    let Some((server, answer)) = leading(last_statuses) else {
+    let Some((server, stats)) = leading(last_statuses) else {
         return format!("no leader; {up} of {all} servers respond");
     };
-    let (term, players) = (answer.term(), answer.server.players);
-    let committed = answer.cluster().map_or(0, |cluster| cluster.committed);
+    let (term, players) = (stats.leader_term().unwrap_or_default(), stats.players);
+    let committed = stats.cluster.as_ref().map_or(0, |it| it.committed);
     format!(
         "{server} leads in term {term}; {up} of {all} servers up; players: {players}; \
          {committed} committed"
@@ -41,20 +40,20 @@ pub(crate) fn differs(line: &str, before: &str) -> bool {
     without_commits(line) != without_commits(before)
 }
 
-/// Returns the leader with the latest term, and its status.
-pub(crate) fn leading(last_statuses: &[LastStatus]) -> Option<(ServerId, &ServerStatus)> {
+/// Returns the leader with the latest term, and its statistics.
+pub(crate) fn leading(last_statuses: &[LastStatus]) -> Option<(ServerId, &ServerStats)> {
     let answers = last_statuses
         .iter()
-        .filter_map(|last| Some((last.server, last.answer.as_ref()?)));
+        .filter_map(|last| Some((last.server, last.stats.as_ref()?)));
     answers
-        .filter(|(_, answer)| answer.leads())
-        .max_by_key(|(_, answer)| answer.term())
+        .filter(|(_, stats)| stats.leader_term().is_some())
+        .max_by_key(|(_, stats)| stats.leader_term())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synced_server_core::{ClusterStats, ServerStats};
+    use synced_server_core::ClusterStats;
 
     fn last(server: u16, role: &str, term: u64) -> LastStatus {
         let cluster = ClusterStats {
@@ -68,13 +67,9 @@ mod tests {
             players: 3,
             ..ServerStats::default()
         };
-        let answer = Some(ServerStatus {
-            server: server_stats,
-            ..ServerStatus::default()
-        });
         LastStatus {
             server: ServerId(server),
-            answer,
+            stats: Some(server_stats),
         }
     }
 
@@ -96,7 +91,7 @@ mod tests {
     fn without_a_leader_the_line_counts_responding_servers() {
         let silent = LastStatus {
             server: ServerId(2),
-            answer: None,
+            stats: None,
         };
         let line = line(&[last(1, "candidate", 4), silent]);
         assert_eq!(line, "no leader; 1 of 2 servers respond");

@@ -1,9 +1,25 @@
 //! `synced token`: signs tokens for development.
 
 use jsonwebtoken::{Algorithm, Header, encode, get_current_timestamp};
-use serde_json::json;
+use serde::Serialize;
 
 use crate::{auth::key_pair::private_key, cli::TokenOptions, exit::Failure, output};
+
+/// The payload of a player's token.
+#[derive(Serialize)]
+struct Claims<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    aud: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    create_rooms: Option<bool>,
+    exp: u64,
+    iat: u64,
+    name: &'a str,
+    roles: Vec<&'a str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    rooms: Vec<&'a str>,
+    sub: &'a str,
+}
 
 /// Prints a token.
 ///
@@ -17,23 +33,16 @@ pub(crate) fn run(options: &TokenOptions) -> Result<(), Failure> {
         )
     })?;
     let now = get_current_timestamp();
-    let roles: Vec<_> = options.role.iter().map(|role| &role.0).collect();
-    let mut claims = json!({
-        "sub": options.player.0,
-        "name": options.player.0,
-        "roles": roles,
-        "iat": now,
-        "exp": now + options.valid.0.as_secs(),
-    });
-    if let Some(audience) = &options.audience {
-        claims["aud"] = audience.0.clone().into();
-    }
-    if !options.room.is_empty() {
-        claims["rooms"] = json!(options.room);
-    }
-    if let Some(may_create) = options.create_rooms {
-        claims["create_rooms"] = may_create.into();
-    }
+    let claims = Claims {
+        aud: options.audience.as_ref().map(|it| it.0.as_str()),
+        create_rooms: options.create_rooms,
+        exp: now + options.valid.0.as_secs(),
+        iat: now,
+        name: &options.player.0,
+        roles: options.role.iter().map(|it| it.0.as_str()).collect(),
+        rooms: options.room.iter().map(|it| it.0.as_str()).collect(),
+        sub: &options.player.0,
+    };
     let token = encode(&Header::new(Algorithm::EdDSA), &claims, &key);
     let token = token.map_err(Failure::internal)?;
     output::print(&format!("{token}\n"))

@@ -8,7 +8,6 @@ use std::{
     },
 };
 
-use serde::Serialize;
 use synced_api::{Monitor, Sample};
 use synced_protocol::{
     latency::{LatencyHistogram, LatencySummary},
@@ -32,13 +31,12 @@ const GAME_SERVERS_INTERVAL: Micros = Micros::from_millis(50);
 const CLOCK_READ_TIME_MAX: Micros = Micros::from_millis(1);
 
 /// A server's statistics.
-#[derive(Debug, Default, Clone, Serialize)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct ServerReport {
     /// The time from the first frame or datagram of a batch until all its output was passed to
     /// QUIC.
     pub(crate) leader: LatencySummary,
     pub(crate) server: ServerStats,
-    #[serde(skip)]
     pub(crate) bans: Vec<Ban>,
 }
 

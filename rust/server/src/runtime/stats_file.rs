@@ -7,7 +7,7 @@ use std::{
     time::Instant,
 };
 
-use serde::Serialize;
+use synced_server_core::StatsReport;
 use synced_transport::{TransportCounters, TransportStats, process_usage};
 
 use super::monitored_server::ServerReport;
@@ -27,23 +27,6 @@ pub(crate) struct StatsFile {
     peers: Option<Arc<TransportStats>>,
 }
 
-#[derive(Debug, Serialize)]
-struct Content<'a> {
-    uptime_s: f64,
-    /// The process's CPU time, if the platform reports it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    cpu_s: Option<f64>,
-    /// The process's resident memory, if the platform reports it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    resident_bytes: Option<u64>,
-    #[serde(flatten)]
-    report: &'a ServerReport,
-    transport: TransportCounters,
-    /// The counters of a cluster member's peer socket.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    peers: Option<TransportCounters>,
-}
-
 impl StatsFile {
     pub(crate) fn new(
         path: &Path,
@@ -60,11 +43,12 @@ impl StatsFile {
     }
 
     pub(crate) fn write(&self, report: &ServerReport) -> Result<(), Failure> {
-        let content = Content {
+        let content = StatsReport {
             uptime_s: self.started.elapsed().as_secs_f64(),
             cpu_s: process_usage::cpu_s(),
             resident_bytes: process_usage::resident_bytes(),
-            report,
+            leader: report.leader,
+            server: report.server.clone(),
             transport: self.players.counters(),
             peers: self.peers.as_ref().map(|peers| peers.counters()),
         };
@@ -74,7 +58,7 @@ impl StatsFile {
         })
     }
 
-    fn replace(&self, content: &Content<'_>) -> io::Result<()> {
+    fn replace(&self, content: &StatsReport<TransportCounters>) -> io::Result<()> {
         let mut text = serde_json::to_string_pretty(content)?;
         text.push('\n');
         let replaced =

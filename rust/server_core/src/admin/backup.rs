@@ -1,7 +1,6 @@
 //! Sends the operator a backup of a world, a few parts per request, while the game continues, and
 //! restores one.
 
-use serde_json::{Value, json};
 use synced_protocol::{
     hexadecimal,
     id::{GroupId, LogIndex},
@@ -10,11 +9,14 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::request::{HAS_TRANSACTIONS, RequestError};
-use crate::room::{
-    Room,
-    io::RoomIo,
-    log::{backup_parts::RestoreProgress, snapshot::ReplicaParts},
+use super::rooms::HAS_TRANSACTIONS;
+use crate::{
+    requests::{self, BackupParts, Empty, RequestError, RestorePart},
+    room::{
+        Room,
+        io::RoomIo,
+        log::{backup_parts::RestoreProgress, snapshot::ReplicaParts},
+    },
 };
 
 /// The number of parts that are encoded at once.
@@ -40,7 +42,7 @@ impl Backups {
         from: usize,
         world: &World,
         io: &mut RoomIo<'_>,
-    ) -> Result<Value, String> {
+    ) -> Result<BackupParts, String> {
         if from == 0 {
             // Where the backup is restored, no other room could finish its transactions.
             let mut alone = world.clone();
@@ -70,28 +72,42 @@ impl Backups {
         if is_complete {
             self.0 = None;
         }
-        let game = &io.game().name;
-        Ok(json!({"parts": parts, "whole": is_complete, "log_index": log_index, "game": game}))
+        let backup = requests::Backup {
+            game: io.game().name.clone(),
+            log_index: log_index.0,
+            parts,
+            room: None,
+        };
+        Ok(BackupParts {
+            backup,
+            whole: is_complete,
+        })
     }
 }
 
 /// Appends a part of a backup. The request for the last part succeeds only when it is repeated
 /// after the world has been replaced.
 pub(super) fn restore(
-    number: u32,
-    part: &str,
-    is_last: bool,
+    request: &RestorePart,
     room: &mut Room,
     io: &mut RoomIo<'_>,
-) -> Result<Value, RequestError> {
+) -> Result<Empty, RequestError> {
     /// The bytes that a log entry needs around a part.
     const ENTRY_OVERHEAD_BYTES: usize = 32;
-    let part = hexadecimal::decode(part)
+    let (number, is_last) = (request.from, request.last);
+    let own_game = &io.game().name;
+    if let Some(game) = request.game.as_ref().filter(|game| *game != own_game) {
+        return Err(format!(
+            "the backup is of the game {game:?}, but the room belongs to {own_game:?}"
+        )
+        .into());
+    }
+    let part = hexadecimal::decode(&request.part)
         .filter(|part| part.len() + ENTRY_OVERHEAD_BYTES <= MAX_FRAME_BYTES);
-    let part = part.ok_or_else(|| "the file is not a valid backup".to_owned())?;
+    let part = part.ok_or("the file is not a valid backup")?;
     let appended = match room.restore_progress(io.now) {
         RestoreProgress::Done { parts } if is_last && number > 0 && number + 1 == parts => {
-            return Ok(json!({}));
+            return Ok(Empty {});
         }
         _ if room.world().game_server().is_some() && room.world().player_count() == 0 => {
             let id = room.world().host().0;
@@ -101,11 +117,7 @@ pub(super) fn restore(
             .into());
         }
         _ if room.world().players().len() > 0 => {
-            return Err(
-                "the room has players: wait until they have left, or kick them"
-                    .to_owned()
-                    .into(),
-            );
+            return Err("the room has players: wait until they have left, or kick them".into());
         }
         _ if !room.world().intents().is_idle() => {
             return Err(RequestError::temporary(HAS_TRANSACTIONS));
@@ -116,11 +128,15 @@ pub(super) fn restore(
     if number == appended {
         room.append_backup_part(number, part, is_last, io);
     } else if number > appended {
-        return Err("the backup is invalid, or the room's leader has changed: check the file, and restore it again".to_owned().into());
+        return Err(
+            "the backup is invalid, or the room's leader has changed: check the \
+            file, and restore it again"
+                .into(),
+        );
     }
     if is_last {
         Err(RequestError::temporary("the restore is not committed yet"))
     } else {
-        Ok(json!({}))
+        Ok(Empty {})
     }
 }

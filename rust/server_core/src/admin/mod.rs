@@ -1,53 +1,53 @@
-//! Handles the requests of operators.
-//!
-//! A request is JSON, such as `{"do":"status"}` or `{"do":"transfer","to":2}`. The response is
-//! `{"ok": ..}` or `{"error": ".."}`, with `leader` and `leader_address` if the request must be
-//! sent to another server. The HTTP API translates its routes into these requests.
+//! Executes the [requests](crate::requests) of operators.
 
 mod backup;
 mod players;
 mod recent;
 mod repair;
-mod request;
 mod rooms;
 mod servers;
 pub(crate) mod status;
 
 use bytes::Bytes;
-use serde_json::{Value, json};
 use synced_consensus::ChangeError;
 use synced_events::Follower;
 use synced_protocol::{
     id::{GroupId, ServerId},
     message::JoinKeyHash,
-    time::Micros,
 };
 
-use self::{
-    backup::Backups,
-    recent::RecentLatencies,
-    request::{HAS_TRANSACTIONS, Request, RequestError, Target},
-};
+use self::{backup::Backups, recent::LatencyWindow, rooms::HAS_TRANSACTIONS};
 use crate::{
     cluster::Cluster,
     directory::state::Opened,
     game_server::GameServerStatus,
     lobby::Lobby,
+    requests::{
+        BackupParts, Bans, CloseRoom, Empty, GetBackupParts, InRoom, Kick, Operation, Player,
+        Request, RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
+    },
     room::{Room, io::RoomIo},
     rooms::{Availability, Rooms, io::ServerIo, referral::referral},
 };
 
-const REQUESTS: &str = "ask for status, members, players, kick, bans, ban, unban, respawn, despawn, backup, \
-    restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, drain, add or remove";
-const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too slowly: \
-    reduce their load, or raise election_ticks above the round-trip time between them";
+const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too \
+    slowly: reduce their load, or raise election_ticks above the round-trip time between them";
 const NO_OTHER_SERVER: &str =
     "no other server accepts players: restart a drained server, or wait until another one is up";
+
+/// What a request needs of a room's leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Lease {
+    /// The request reads the world. Only a leader with a valid lease is certain to have all
+    /// commits.
+    Required,
+    Optional,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Admin {
     backups: Backups,
-    recent: RecentLatencies,
+    recent: LatencyWindow,
     /// The key of the last request for a room that the directory has refused.
     refused: Option<JoinKeyHash>,
     game_servers: Vec<GameServerStatus>,
@@ -62,13 +62,9 @@ impl Admin {
         lobby: &Lobby,
         io: &mut ServerIo<'_>,
     ) -> Bytes {
-        let request = serde_json::from_slice(request)
-            .map_err(|error| format!("invalid request: {error}; {REQUESTS}").into());
-        let response = match request.and_then(|request| self.execute(request, rooms, lobby, io)) {
-            Ok(value) => json!({ "ok": value }),
-            Err(error) => json!(error),
-        };
-        response.to_string().into()
+        let response =
+            Request::decode(request).and_then(|request| self.execute(request, rooms, lobby, io));
+        response.unwrap_or_else(|error| error.encode())
     }
 
     pub(crate) fn set_game_servers(&mut self, statuses: Vec<GameServerStatus>) {
@@ -87,128 +83,134 @@ impl Admin {
         held: &mut Rooms,
         lobby: &Lobby,
         io: &mut ServerIo<'_>,
-    ) -> Result<Value, RequestError> {
+    ) -> Result<Bytes, RequestError> {
         match request {
-            Request::Status => {
-                let mut status = status::status(held, lobby, &self.game_servers, io);
-                status["recent"] = self.recent.summarize(io.now, held.latencies());
-                Ok(status)
-            }
-            Request::Members => Ok(servers::list(io)),
-            Request::Ticket { room } => rooms::ticket(room.as_deref(), io),
-            Request::Players { room } => {
-                let ids = selected(room.as_deref(), true, held, io)?;
-                Ok(ids
-                    .into_iter()
-                    .filter_map(|id| held.with_room(id, io, |room, io| players::list(room, io)))
-                    .flatten()
-                    .collect())
-            }
-            Request::Kick {
-                who,
-                ban_s,
-                reason,
-                room,
-            } => {
-                let ids = selected(
-                    room.as_deref(),
-                    matches!(who, Target::Account(_) | Target::Address(_)),
-                    held,
-                    io,
-                )?;
-                players::kick(&who, Micros::from_secs(ban_s), &reason, &ids, held, io)
-            }
-            Request::Bans => Ok(json!({"bans": io.port.bans().all()})),
-            Request::Ban { bans } => {
-                io.port
-                    .bans_mut()
-                    .add(io.cluster.session_time(io.now), bans);
-                Ok(json!({}))
-            }
-            Request::Unban { who } => players::unban(&who, io.port),
-            Request::Respawn { below, room } => {
-                as_leader(room.as_deref(), true, held, io, |room, io| {
-                    Ok(repair::respawn(below.as_deref(), room, io)?)
-                })
-            }
-            Request::Despawn { who, room } => {
-                as_leader(room.as_deref(), true, held, io, |room, io| {
-                    Ok(repair::despawn(&who, room, io)?)
-                })
-            }
-            Request::Backup { from, room } => {
-                let mut response = as_leader(room.as_deref(), from == 0, held, io, |room, io| {
-                    Ok(self.backups.next_parts(from, room.world(), io)?)
-                })?;
-                response["room"] = rooms::describe(rooms::find(room.as_deref(), io)?);
-                Ok(response)
-            }
-            Request::Restore {
-                from,
-                part,
-                last,
-                room,
-                game,
-            } => as_leader(room.as_deref(), false, held, io, |room, io| {
-                if let Some(game) = game.filter(|game| *game != io.game().name) {
-                    return Err(format!(
-                        "the backup is of the game {game:?}, but the room belongs to {:?}",
-                        io.game().name
-                    )
-                    .into());
-                }
-                backup::restore(from, &part, last, room, io)
+            Request::Status(it) => answer(it, |_| Ok(self.status(held, lobby, io))),
+            Request::Members(it) => answer(it, |_| Ok(servers::list(io))),
+            Request::Add(it) => answer(it, |it| servers::add(it.0.servers, io)),
+            Request::Remove(it) => answer(it, |it| servers::remove(&it.0.servers, io)),
+            Request::Drain(it) => answer(it, |_| drain(held, io)),
+            Request::Players(it) => answer(it, |it| list_players(it.room, held, io)),
+            Request::Kick(it) => answer(it, |it| {
+                players::kick(&it, &kicked_from(&it, held, io)?, held, io)
             }),
-            Request::Rooms { from } => Ok(rooms::list(from, io)),
-            Request::Room { room } => Ok(rooms::entry(rooms::find(room.as_deref(), io)?, io)),
-            Request::Led { rooms } => Ok(rooms::led(rooms, held, io)),
-            Request::CreateRoom(new) => rooms::create(*new, self.refused, io),
-            Request::CloseRoom { room, force } => rooms::close(&room, force, io, |io| {
-                as_leader(Some(&room), false, held, io, |room, io| {
-                    room.seal(io)
-                        .ok_or_else(|| RequestError::temporary(HAS_TRANSACTIONS))
+            Request::Bans(it) => answer(it, |_| {
+                let bans = io.port.bans().all().to_vec();
+                Ok(Bans { bans })
+            }),
+            Request::Ban(it) => answer(it, |it| {
+                let now = io.cluster.session_time(io.now);
+                io.port.bans_mut().add(now, it.bans);
+                Ok(Empty {})
+            }),
+            Request::Unban(it) => answer(it, |it| players::unban(&it.who, io.port)),
+            Request::Rooms(it) => answer(it, |it| Ok(rooms::list(it.from, io))),
+            Request::Room(it) => answer(it, |it| Ok(rooms::entry(rooms::find(&it.room, io)?, io))),
+            Request::Led(it) => answer(it, |it| Ok(rooms::led(it.rooms, held, io))),
+            Request::Ticket(it) => answer(it, |it| rooms::ticket(&it.room, io)),
+            Request::CreateRoom(it) => answer(it, |it| rooms::create(it, self.refused, io)),
+            Request::CloseRoom(it) => answer(it, |it| close_room(&it, held, io)),
+            Request::MoveRoom(it) => answer(it, |it| rooms::move_to(&it.room, &it.body.to, io)),
+            Request::Transfer(it) => answer(it, |InRoom { room, body }| {
+                as_leader(&room, Lease::Optional, held, io, |_, io| {
+                    transfer(body.to.map(ServerId), io)
                 })
             }),
-            Request::MoveRoom { room, to } => rooms::move_to(&room, &to, io),
-            Request::Drain => drain(held, io),
-            Request::Transfer { to, room } => {
-                as_leader(room.as_deref(), false, held, io, |_, io| {
-                    transfer(to.map(ServerId), io)
+            Request::Respawn(it) => answer(it, |InRoom { room, body }| {
+                as_leader(&room, Lease::Required, held, io, |room, io| {
+                    Ok(repair::respawn(body.below.as_deref(), room, io)?)
                 })
-            }
-            Request::Add { servers } => servers::add(servers, io),
-            Request::Remove { servers } => servers::remove(&servers, io),
+            }),
+            Request::Despawn(it) => answer(it, |InRoom { room, body }| {
+                as_leader(&room, Lease::Required, held, io, |room, io| {
+                    Ok(repair::despawn(&body.who, room, io)?)
+                })
+            }),
+            Request::Backup(it) => answer(it, |it| self.back_up(&it, held, io)),
+            Request::Restore(it) => answer(it, |it| {
+                as_leader(&it.room, Lease::Optional, held, io, |room, io| {
+                    backup::restore(&it, room, io)
+                })
+            }),
         }
+    }
+
+    fn status(&mut self, held: &Rooms, lobby: &Lobby, io: &ServerIo<'_>) -> ServerStatus {
+        ServerStatus {
+            recent: Some(self.recent.summarize(io.now, held.latencies())),
+            ..status::status(held, lobby, &self.game_servers, io)
+        }
+    }
+
+    fn back_up(
+        &mut self,
+        GetBackupParts { from, room }: &GetBackupParts,
+        held: &mut Rooms,
+        io: &mut ServerIo<'_>,
+    ) -> Result<BackupParts, RequestError> {
+        // Only the first request reads the world.
+        let lease = match from {
+            0 => Lease::Required,
+            _ => Lease::Optional,
+        };
+        let mut next = as_leader(room, lease, held, io, |room, io| {
+            Ok(self.backups.next_parts(*from, room.world(), io)?)
+        })?;
+        next.backup.room = rooms::describe(rooms::find(room, io)?);
+        Ok(next)
     }
 }
 
-/// Starts watching a room that this server leads, and returns its present state. The error is the
-/// response that a request would get.
+/// Runs a handler, which must return the type of answer that the request's clients expect.
+fn answer<R: Operation>(
+    request: R,
+    handler: impl FnOnce(R) -> Result<R::Answer, RequestError>,
+) -> Result<Bytes, RequestError> {
+    handler(request).map(|answer| encode_answer(&answer))
+}
+
+/// Starts watching a room that this server leads, and returns its present state.
 pub(crate) fn watch(
-    code: Option<&str>,
+    room: &RoomRef,
     held: &mut Rooms,
     io: &mut ServerIo<'_>,
-) -> Result<(GroupId, Follower), Value> {
-    let watched = as_leader(code, true, held, io, |room, io| {
+) -> Result<(GroupId, Follower), RequestError> {
+    as_leader(room, Lease::Required, held, io, |room, io| {
         io.feed.watch(io.cluster.id());
         Ok((
             io.cluster.id(),
             Follower::new(room.world().clone(), io.timestamp()),
         ))
-    });
-    watched.map_err(|error| json!(error))
+    })
 }
 
-/// Returns the room with a code. Without a code, returns the default room or, if `may_be_all`,
-/// every room.
+fn list_players(
+    room: Option<String>,
+    held: &mut Rooms,
+    io: &mut ServerIo<'_>,
+) -> Result<Vec<Player>, RequestError> {
+    let ids = selected(room.map(RoomRef::from), held, io)?.into_iter();
+    let lists = ids.filter_map(|id| held.with_room(id, io, |room, io| players::list(room, io)));
+    Ok(lists.flatten().collect())
+}
+
+/// Returns the rooms that a kick applies to. Ids and names are unique only within one room.
+fn kicked_from(kick: &Kick, held: &Rooms, io: &ServerIo<'_>) -> Result<Vec<GroupId>, RequestError> {
+    let room = kick.room.clone().map(RoomRef::from);
+    match kick.who {
+        Who::Player(_) | Who::Name(_) => selected(Some(room.unwrap_or_default()), held, io),
+        Who::Account(_) | Who::Address(_) => selected(room, held, io),
+    }
+}
+
+/// Returns one room, or for `None` every room that may have players.
 fn selected(
-    code: Option<&str>,
-    may_be_all: bool,
+    room: Option<RoomRef>,
     held: &Rooms,
     io: &ServerIo<'_>,
 ) -> Result<Vec<GroupId>, RequestError> {
-    if code.is_some() || !may_be_all {
-        return Ok(vec![rooms::find(code, io)?.id]);
+    if let Some(room) = room {
+        return Ok(vec![rooms::find(&room, io)?.id]);
     }
     let in_play = io
         .directory
@@ -220,16 +222,15 @@ fn selected(
     Ok(in_play.map(|room| room.id).collect())
 }
 
-/// Runs `action` if this server leads a room, and otherwise names the server to ask. Only a leader
-/// with a valid lease is certain to have all commits.
+/// Runs `action` if this server leads a room, and otherwise names the server to ask.
 fn as_leader<T>(
-    code: Option<&str>,
-    needs_lease: bool,
+    room: &RoomRef,
+    lease: Lease,
     held: &mut Rooms,
     io: &mut ServerIo<'_>,
     action: impl FnOnce(&mut Room, &mut RoomIo<'_>) -> Result<T, RequestError>,
 ) -> Result<T, RequestError> {
-    let record = rooms::find(code, io)?;
+    let record = rooms::find(room, io)?;
     if held.open(record.id, io) == Availability::Elsewhere {
         return Err(not_leader(referral(record, io.cluster).go_to, io.cluster));
     }
@@ -237,7 +238,7 @@ fn as_leader<T>(
     let result = held.with_room(record.id, io, |room, io| {
         if !io.cluster.is_leader() {
             Err(not_leader(io.cluster.membership().leader(), io.cluster))
-        } else if needs_lease && !io.cluster.leads(io.now) {
+        } else if lease == Lease::Required && !io.cluster.leads(io.now) {
             Err(RequestError::temporary(NO_LEASE))
         } else {
             action(room, io)
@@ -246,22 +247,35 @@ fn as_leader<T>(
     result.unwrap_or_else(|| Err(RequestError::temporary("the room is being loaded")))
 }
 
-fn drain(held: &mut Rooms, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+fn close_room(
+    request: &CloseRoom,
+    held: &mut Rooms,
+    io: &mut ServerIo<'_>,
+) -> Result<Empty, RequestError> {
+    rooms::close(request, io, |io| {
+        as_leader(&request.room, Lease::Optional, held, io, |room, io| {
+            room.seal(io)
+                .ok_or_else(|| RequestError::temporary(HAS_TRANSACTIONS))
+        })
+    })
+}
+
+fn drain(held: &mut Rooms, io: &mut ServerIo<'_>) -> Result<Empty, RequestError> {
     let has_players = held
         .loaded_ids()
         .into_iter()
         .filter_map(|id| held.world(id))
         .any(|world| world.players().len() > 0);
     if has_players && !io.cluster.any_peer_accepts_players(io.now) {
-        return Err(NO_OTHER_SERVER.to_owned().into());
+        return Err(NO_OTHER_SERVER.into());
     }
     io.cluster.begin_drain(io.now);
-    Ok(json!({}))
+    Ok(Empty {})
 }
 
 /// Transfers the leadership of a room. That of the directory follows the default room's, so that
 /// one command takes both from a server.
-fn transfer(to: Option<ServerId>, io: &mut RoomIo<'_>) -> Result<Value, RequestError> {
+fn transfer(to: Option<ServerId>, io: &mut RoomIo<'_>) -> Result<Transferred, RequestError> {
     let id = io.cluster.id();
     let to = io
         .cluster
@@ -277,7 +291,7 @@ fn transfer(to: Option<ServerId>, io: &mut RoomIo<'_>) -> Result<Value, RequestE
             .consensus_mut()
             .transfer(GroupId::DIRECTORY, Some(to));
     }
-    Ok(json!({ "to": to.0 }))
+    Ok(Transferred { to: to.0 })
 }
 
 fn not_leader(leader: Option<ServerId>, cluster: &Cluster) -> RequestError {

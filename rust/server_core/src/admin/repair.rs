@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     message::NetworkHash,
@@ -11,8 +10,11 @@ use synced_protocol::{
 };
 use synced_world::Node;
 
-use super::{players, request::Target};
-use crate::room::{Room, io::RoomIo};
+use super::players;
+use crate::{
+    requests::{NodeCount, Who},
+    room::{Room, io::RoomIo},
+};
 
 /// The number of nodes per log entry, which keeps an entry below its size limit.
 const NODES_PER_ENTRY: usize = 2_048;
@@ -22,7 +24,7 @@ pub(super) fn respawn(
     below: Option<&str>,
     room: &mut Room,
     io: &mut RoomIo<'_>,
-) -> Result<Value, String> {
+) -> Result<NodeCount, String> {
     let despawned = match below {
         None => room.world().despawned().collect(),
         Some(path) => despawned_below(path, room),
@@ -41,26 +43,27 @@ pub(super) fn respawn(
         format!("no despawned node is at or below {path:?}; {total}")
     } else {
         format!(
-            "no despawned node is at {path:?}; {total}. The server needs --scene-rules to find the nodes below a path"
+            "no despawned node is at {path:?}; {total}. The server needs --scene-rules to find \
+             the nodes below a path"
         )
     })
 }
 
 /// Despawns the nodes that certain players have spawned. The players may have left.
 pub(super) fn despawn(
-    target: &Target,
+    target: &Who,
     room: &mut Room,
     io: &mut RoomIo<'_>,
-) -> Result<Value, String> {
+) -> Result<NodeCount, String> {
     let players: BTreeSet<_> = match target {
-        Target::Player(number) => [PlayerId(*number)].into(),
+        Who::Player(number) => [PlayerId(*number)].into(),
         _ => players::find(target, room.recent_players(), io.gateway.port())?
             .into_iter()
             .map(|(id, _)| id)
             .collect(),
     };
     let mut by_network = BTreeSet::new();
-    if let Target::Address(address) = target
+    if let Who::Address(address) = target
         && let network = io.gateway.port().network_hash(*address)
         && network != NetworkHash::UNKNOWN
     {
@@ -106,9 +109,11 @@ fn despawned_below(path: &str, room: &Room) -> Vec<NodeId> {
         .collect()
 }
 
-fn end_nodes(nodes: &[NodeId], room: &mut Room, io: &mut RoomIo<'_>) -> Value {
+fn end_nodes(nodes: &[NodeId], room: &mut Room, io: &mut RoomIo<'_>) -> NodeCount {
     tracing::info!(nodes = nodes.len(), "the operator repairs the world");
     let chunks = nodes.chunks(NODES_PER_ENTRY).map(<[_]>::to_vec);
     room.append_as_server(chunks.map(|nodes| Mutation::EndScene { nodes }.into()), io);
-    json!({ "nodes": nodes.len() })
+    NodeCount {
+        nodes: nodes.len() as u64,
+    }
 }

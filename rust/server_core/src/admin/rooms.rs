@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 use synced_protocol::{
     game_server::Ticket,
     hexadecimal,
@@ -13,7 +13,6 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::request::{ErrorKind, NewRoom, RequestError};
 use crate::{
     directory::{
         self,
@@ -21,29 +20,31 @@ use crate::{
         record::RoomRecord,
     },
     lobby::open_request::open_request,
+    requests::{
+        self, CloseRoom, CreateRoom, Created, DEFAULT_ROOM, Empty, ErrorKind, LedRoom, LedRooms,
+        RequestError, Room, RoomPage, RoomRef,
+    },
     room::game_server_key,
     rooms::{Rooms, io::ServerIo},
 };
 
-/// Stands for the default room in place of a code.
-const DEFAULT_ROOM: &str = "default";
 /// The number of rooms per response.
 const PAGE_ROOMS: usize = 500;
 /// The largest number of servers that an operator can move a room to.
 const REPLICAS_MAX: usize = 5;
-const NO_QUORUM: &str = "most of the room's copies are unreachable or damaged: restart their servers, \
-    or add --force, which can lose or duplicate what is moving between this room and others";
+const NO_QUORUM: &str = "most of the room's copies are unreachable or damaged: restart their \
+    servers, or add --force, which can lose or duplicate what is moving between this room and \
+    others";
+pub(super) const HAS_TRANSACTIONS: &str = "the room is finishing its transactions with other \
+    rooms: if one of those has lost most of its servers, restart them or close that room first \
+    with --force";
 
-/// Returns the room with a code, or the default room for `None` and `default`.
-pub(super) fn find<'a>(
-    code: Option<&str>,
-    io: &ServerIo<'a>,
-) -> Result<&'a RoomRecord, RequestError> {
+pub(super) fn find<'a>(room: &RoomRef, io: &ServerIo<'a>) -> Result<&'a RoomRecord, RequestError> {
     let state = io.directory.state();
-    let Some(text) = code.filter(|code| *code != DEFAULT_ROOM) else {
+    let Some(text) = room.code() else {
         return state
             .room(GroupId::DEFAULT_ROOM)
-            .ok_or_else(|| "the default room is missing".to_owned().into());
+            .ok_or_else(|| "the default room is missing".into());
     };
     let not_found = |error| RequestError::of_kind(ErrorKind::NotFound, error);
     let code = parse_code(text).map_err(not_found)?;
@@ -56,8 +57,8 @@ pub(super) fn find<'a>(
     })
 }
 
-pub(super) fn ticket(code: Option<&str>, io: &ServerIo<'_>) -> Result<Value, RequestError> {
-    let room = find(code, io)?;
+pub(super) fn ticket(room: &RoomRef, io: &ServerIo<'_>) -> Result<requests::Ticket, RequestError> {
+    let room = find(room, io)?;
     let game = room
         .settings
         .as_ref()
@@ -65,7 +66,6 @@ pub(super) fn ticket(code: Option<&str>, io: &ServerIo<'_>) -> Result<Value, Req
     if io.config.game_server_mode(game).is_none() {
         return Err(
             "this room's game has no game servers: start the server with --game-server external"
-                .to_owned()
                 .into(),
         );
     }
@@ -73,7 +73,9 @@ pub(super) fn ticket(code: Option<&str>, io: &ServerIo<'_>) -> Result<Value, Req
         room: room.info().map(|info| info.code),
         key: game_server_key(io.secret.for_room(room.id)),
     };
-    Ok(json!({"ticket": ticket.to_string()}))
+    Ok(requests::Ticket {
+        ticket: ticket.to_string(),
+    })
 }
 
 fn parse_code(text: &str) -> Result<RoomCode, String> {
@@ -81,116 +83,117 @@ fn parse_code(text: &str) -> Result<RoomCode, String> {
         .map_err(|error| format!("{text:?} is not a room code: {error}"))
 }
 
-pub(super) fn list(from: u32, io: &ServerIo<'_>) -> Value {
+pub(super) fn list(from: u32, io: &ServerIo<'_>) -> RoomPage {
     let mut rooms = io
         .directory
         .state()
         .rooms_from(GroupId(from).max(GroupId::FIRST_ROOM));
     let page = rooms.by_ref().take(PAGE_ROOMS);
-    let page: Value = page.map(|room| entry(room, io)).collect();
-    json!({"rooms": page, "next": rooms.next().map(|room| room.id.0)})
+    RoomPage {
+        rooms: page.map(|room| entry(room, io)).collect(),
+        next: rooms.next().map(|room| room.id.0),
+    }
 }
 
 /// Returns a room's entry in the list.
-pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Value {
-    if let Some(settings) = &room.settings {
-        let mut entry = describe(room);
+pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Room {
+    if let Some(mut entry) = describe(room) {
         // The setting is only an upper bound, which matters again when servers are added.
         let servers = io.cluster.directory().latest_replicas().len();
-        entry["replicas"] = usize::from(settings.replicas).min(servers.max(1)).into();
+        entry.replicas = entry.replicas.min(replica_count(servers.max(1)));
         return entry;
     }
-    let mut servers: Vec<_> = room.members().collect();
+    let mut entry = without_settings(room);
     if !io.cluster.is_clustered() {
-        servers = vec![io.cluster.replica().server()];
+        entry.servers = vec![io.cluster.replica().server().0];
     }
-    json!({
-        "code": DEFAULT_ROOM,
-        "name": "",
-        "game": io.config.game.name,
-        "game_version": io.config.game.version,
-        "public": false,
-        "has_password": false,
-        "persistent": true,
-        "players": room.status.players,
-        "players_max": io.config.players_max,
-        "region": "",
-        "replicas": servers.len(),
-        "servers": servers,
-        "target": room.target,
-        "damaged": room.damaged,
-        "properties": {},
-    })
+    Room {
+        code: DEFAULT_ROOM.to_owned(),
+        game: io.config.game.name.clone(),
+        game_version: io.config.game.version.clone(),
+        persistent: true,
+        players_max: io.config.players_max,
+        replicas: replica_count(entry.servers.len()),
+        ..entry
+    }
+}
+
+fn replica_count(servers: usize) -> u8 {
+    u8::try_from(servers).unwrap_or(u8::MAX)
 }
 
 /// Returns the numbers of players and nodes by code, for those of the rooms that this server leads.
 /// The directory does not know a room's leader, and learns of its players late.
-pub(super) fn led(codes: Vec<String>, held: &Rooms, io: &ServerIo<'_>) -> Value {
+pub(super) fn led(codes: Vec<String>, held: &Rooms, io: &ServerIo<'_>) -> LedRooms {
     let own_id = io.cluster.directory().own_id();
     let led = codes.into_iter().filter_map(|code| {
-        let id = find(Some(&code), io).ok()?.id;
+        let id = find(&code.clone().into(), io).ok()?.id;
         let world = held.world(id).filter(|_| held.leader(id) == Some(own_id))?;
-        Some((
-            code,
-            json!({"players": world.player_count(), "nodes": world.nodes().len()}),
-        ))
+        let (players, nodes) = (world.player_count(), world.nodes().len());
+        Some((code, LedRoom { players, nodes }))
     });
     led.collect()
 }
 
-/// Returns a room's settings and servers, or null for the default room.
-pub(super) fn describe(room: &RoomRecord) -> Value {
-    let Some(settings) = &room.settings else {
-        return Value::Null;
-    };
+/// Returns a room's settings and servers, or `None` for the default room.
+pub(super) fn describe(room: &RoomRecord) -> Option<Room> {
+    let settings = room.settings.as_ref()?;
     let info = &settings.info;
     let property = |property: &RoomProperty| {
         let value = match &property.value {
-            RoomValue::Bool(value) => json!(value),
-            RoomValue::Int(value) => json!(value),
-            RoomValue::Float(value) => json!(value),
-            RoomValue::Text(value) => json!(value),
+            RoomValue::Bool(value) => Value::from(*value),
+            RoomValue::Int(value) => Value::from(*value),
+            RoomValue::Float(value) => Value::from(*value),
+            RoomValue::Text(value) => Value::from(value.as_str()),
         };
         (property.key.clone(), value)
     };
-    json!({
-        "code": info.code.to_string(),
-        "name": info.name,
-        "game": settings.game.name,
-        "game_version": settings.game.version,
-        "public": info.is_public,
-        "has_password": info.has_password,
-        "persistent": info.is_persistent,
-        "players": room.status.players,
-        "players_max": info.players_max,
-        "region": info.region,
-        "replicas": settings.replicas,
-        "servers": room.members().collect::<Vec<_>>(),
-        "target": room.target,
-        "damaged": room.damaged,
-        "properties": info.properties.iter().map(property).collect::<Map<_, _>>(),
+    Some(Room {
+        code: info.code.to_string(),
+        name: info.name.clone(),
+        game: settings.game.name.clone(),
+        game_version: settings.game.version.clone(),
+        public: info.is_public,
+        has_password: info.has_password,
+        persistent: info.is_persistent,
+        players_max: info.players_max,
+        region: info.region.clone(),
+        replicas: settings.replicas,
+        properties: info.properties.iter().map(property).collect(),
+        ..without_settings(room)
     })
+}
+
+/// Returns what the directory knows about every room, including the default room.
+fn without_settings(room: &RoomRecord) -> Room {
+    Room {
+        players: room.status.players,
+        servers: room.members().map(|server| server.0).collect(),
+        target: room.target.iter().map(|server| server.0).collect(),
+        damaged: room.damaged.iter().map(|server| server.0).collect(),
+        ..Room::default()
+    }
 }
 
 /// `refused` is the key of the last request that the directory has refused.
 pub(super) fn create(
-    new: NewRoom,
+    CreateRoom { key, settings: new }: CreateRoom,
     refused: Option<JoinKeyHash>,
     io: &mut ServerIo<'_>,
-) -> Result<Value, RequestError> {
-    let key = hexadecimal::decode(&new.key)
+) -> Result<Created, RequestError> {
+    let key = hexadecimal::decode(&key)
         .and_then(|key| key.try_into().ok())
         .map(JoinKeyHash);
-    let key = key.ok_or_else(|| "the key must have 32 hexadecimal digits".to_owned())?;
+    let key = key.ok_or("the key must have 32 hexadecimal digits")?;
     let state = io.directory.state();
     if let Some(info) = state.by_request(key).and_then(RoomRecord::info) {
-        return Ok(json!({"code": info.code.to_string()}));
+        return Ok(Created {
+            code: info.code.to_string(),
+        });
     }
     if !io.config.rooms.is_enabled || refused == Some(key) {
         return Err(
-            "no room can be created: check the settings rooms.enabled and rooms.count_max"
-                .to_owned()
-                .into(),
+            "no room can be created: check the settings rooms.enabled and rooms.count_max".into(),
         );
     }
     let code = new.code.as_deref().map(parse_code).transpose()?;
@@ -262,15 +265,14 @@ fn property((key, value): (String, Value)) -> Result<RoomProperty, String> {
 /// Closes a room once `seal` has succeeded, or at once with `force`. A room that seems to have no
 /// quorum needs `force` too, because it may merely be out of this server's reach.
 pub(super) fn close(
-    code: &str,
-    force: bool,
+    request: &CloseRoom,
     io: &mut ServerIo<'_>,
     seal: impl FnOnce(&mut ServerIo<'_>) -> Result<Micros, RequestError>,
-) -> Result<Value, RequestError> {
-    refuse_default_room(code)?;
-    match find(Some(code), io) {
+) -> Result<Empty, RequestError> {
+    let code = refuse_default_room(&request.room)?;
+    match find(&request.room, io) {
         Ok(room) => {
-            let until = if force {
+            let until = if request.force {
                 Micros(u64::MAX)
             } else if room.has_quorum(|server| io.cluster.is_up(server)) {
                 seal(io)?
@@ -287,19 +289,19 @@ pub(super) fn close(
             ))
         }
         Err(_) if parse_code(code).is_ok_and(|code| io.directory.state().was_closed(code)) => {
-            Ok(json!({}))
+            Ok(Empty {})
         }
         Err(error) => Err(error),
     }
 }
 
 pub(super) fn move_to(
-    code: &str,
+    room: &RoomRef,
     to: &[u16],
     io: &mut ServerIo<'_>,
-) -> Result<Value, RequestError> {
-    refuse_default_room(code)?;
-    let room = find(Some(code), io)?;
+) -> Result<Option<Room>, RequestError> {
+    refuse_default_room(room)?;
+    let room = find(room, io)?;
     let target: Vec<_> = to.iter().copied().map(ServerId).collect();
     if !(1..=REPLICAS_MAX).contains(&target.len()) || BTreeSet::from_iter(to).len() != to.len() {
         return Err(format!("name 1 to {REPLICAS_MAX} different servers").into());
@@ -335,11 +337,10 @@ pub(super) fn move_to(
     ))
 }
 
-fn refuse_default_room(code: &str) -> Result<(), String> {
-    if code == DEFAULT_ROOM {
-        return Err("the default room can be neither closed nor moved".to_owned());
-    }
-    Ok(())
+/// Returns the room's code.
+fn refuse_default_room(room: &RoomRef) -> Result<&str, &'static str> {
+    room.code()
+        .ok_or("the default room can be neither closed nor moved")
 }
 
 fn submit(change: DirectoryChange, io: &mut ServerIo<'_>) -> RequestError {

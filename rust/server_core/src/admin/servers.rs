@@ -2,16 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
 use synced_protocol::{id::ServerId, limits::MAX_SERVERS, peer::PeerAddress, store::MemberAddress};
 
-use super::request::{NewServer, RequestError};
 use crate::{
     directory::{self, change::DirectoryChange, record::ServerRecord},
+    requests::{Member, NewServer, RequestError, ServerIds},
     rooms::io::ServerIo,
 };
 
-pub(super) fn list(io: &ServerIo<'_>) -> Value {
+pub(super) fn list(io: &ServerIo<'_>) -> Vec<Member> {
     let peers = io.cluster.stats().into_iter().flat_map(|stats| stats.peers);
     let mut ids: BTreeSet<_> = peers.map(|peer| ServerId(peer.server)).collect();
     ids.insert(io.cluster.replica().server());
@@ -20,25 +19,26 @@ pub(super) fn list(io: &ServerIo<'_>) -> Value {
             .cluster
             .address_of(server)
             .filter(|_| io.cluster.is_clustered());
-        json!({
-            "server": server,
-            "peer_address": address.map(|address| &address.peer.address),
-            "players_address": address.map(|address| &address.players),
-            "up": io.cluster.is_up(server),
-        })
+        Member {
+            server: server.0,
+            peer_address: address.map(|address| address.peer.address.clone()),
+            players_address: address.map(|address| address.players.clone()),
+            up: io.cluster.is_up(server),
+        }
     });
     entries.collect()
 }
 
-pub(super) fn add(servers: Vec<NewServer>, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+pub(super) fn add(
+    servers: Vec<NewServer>,
+    io: &mut ServerIo<'_>,
+) -> Result<ServerIds, RequestError> {
     let ids: BTreeSet<_> = servers.iter().map(|new| new.server).collect();
     if ids.len() != servers.len() {
-        return Err("a server is listed twice: remove the duplicate"
-            .to_owned()
-            .into());
+        return Err("a server is listed twice: remove the duplicate".into());
     }
     if ids.contains(&0) {
-        return Err("server ids must be at least 1".to_owned().into());
+        return Err("server ids must be at least 1".into());
     }
     let records = servers.into_iter().map(|new| {
         let server = ServerId(new.server);
@@ -63,7 +63,7 @@ pub(super) fn add(servers: Vec<NewServer>, io: &mut ServerIo<'_>) -> Result<Valu
     set_servers(records.collect(), io)
 }
 
-pub(super) fn remove(servers: &[u16], io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+pub(super) fn remove(servers: &[u16], io: &mut ServerIo<'_>) -> Result<ServerIds, RequestError> {
     let known = servers
         .iter()
         .filter_map(|server| io.directory.state().server(ServerId(*server)));
@@ -78,12 +78,13 @@ pub(super) fn remove(servers: &[u16], io: &mut ServerIo<'_>) -> Result<Value, Re
     )
 }
 
-fn set_servers(records: Vec<ServerRecord>, io: &mut ServerIo<'_>) -> Result<Value, RequestError> {
+fn set_servers(
+    records: Vec<ServerRecord>,
+    io: &mut ServerIo<'_>,
+) -> Result<ServerIds, RequestError> {
     if !io.cluster.is_clustered() {
         return Err(
-            "a standalone server has no peers: create a cluster with `synced cluster init`"
-                .to_owned()
-                .into(),
+            "a standalone server has no peers: create a cluster with `synced cluster init`".into(),
         );
     }
     let state = io.directory.state();
@@ -106,12 +107,17 @@ fn set_servers(records: Vec<ServerRecord>, io: &mut ServerIo<'_>) -> Result<Valu
         .filter(|record| !record.is_leaving)
         .map(|record| record.address.peer.server.0)
         .collect();
-    match staying.len() {
-        _ if all.len() > MAX_SERVERS => Err(format!("a cluster has at most {MAX_SERVERS} servers").into()),
-        count @ (0 | 2 | 4) => Err(format!("cannot use {count} servers: choose an odd number or more than five, because an even number adds no fault tolerance").into()),
-        _ => {
-            directory::submit(io.now, DirectoryChange::SetServers(records), io.cluster);
-            Ok(json!({ "servers": staying }))
-        }
+    if all.len() > MAX_SERVERS {
+        return Err(format!("a cluster has at most {MAX_SERVERS} servers").into());
     }
+    if let count @ (0 | 2 | 4) = staying.len() {
+        return Err(format!(
+            "cannot use {count} servers: choose an odd number or more than five, because an even \
+             number adds no fault tolerance"
+        )
+        .into());
+    }
+    directory::submit(io.now, DirectoryChange::SetServers(records), io.cluster);
+    let servers = staying.into_iter().collect();
+    Ok(ServerIds { servers })
 }

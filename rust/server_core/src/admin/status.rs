@@ -1,6 +1,5 @@
 //! The state of a server, for operators.
 
-use serde_json::{Value, json};
 use synced_protocol::store::Durability;
 
 use crate::{
@@ -9,6 +8,7 @@ use crate::{
     game_server::GameServerStatus,
     gateway::PlayerPort,
     lobby::Lobby,
+    requests::{ActiveBan, ServerStatus},
     rooms::{Rooms, io::ServerIo},
     stats::ServerStats,
 };
@@ -36,22 +36,25 @@ pub(super) fn status(
     lobby: &Lobby,
     game_servers: &[GameServerStatus],
     io: &ServerIo<'_>,
-) -> Value {
+) -> ServerStatus {
     let now = io.cluster.session_time(io.now);
     let bans = io.port.bans().active(now);
-    let bans = bans.map(
-        |ban| json!({"who": ban.who, "remaining_s": ban.seconds_left(now), "reason": ban.reason()}),
-    );
+    let bans = bans.map(|ban| ActiveBan {
+        who: ban.who.clone(),
+        remaining_s: ban.seconds_left(now),
+        reason: ban.reason().as_str().to_owned(),
+    });
     let durability = match io.cluster.consensus().config().durability {
         Durability::Memory => "quorum-memory",
         Durability::Disk => "quorum-disk",
     };
-    json!({
-        "server": collect(rooms, io.port, io.cluster, io.directory),
-        "connections": io.port.connection_count() + lobby.connection_count(),
-        "version": env!("CARGO_PKG_VERSION"),
-        "durability": durability,
-        "game_servers": game_servers,
-        "bans": bans.collect::<Value>(),
-    })
+    ServerStatus {
+        server: collect(rooms, io.port, io.cluster, io.directory),
+        connections: (io.port.connection_count() + lobby.connection_count()) as u64,
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        durability: durability.to_owned(),
+        game_servers: game_servers.to_vec(),
+        bans: bans.collect(),
+        recent: None,
+    }
 }

@@ -7,69 +7,121 @@ use synced_protocol::{
     store::MemberAddress,
 };
 
+/// The role of a server that holds no replica of the default room.
+const NO_ROLE: &str = "none";
+
 /// The state of one server in its cluster.
+// The OpenAPI description names only the fields that programs can rely on.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(default)]
 pub struct ClusterStats {
     /// The cluster's name.
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub cluster: String,
     /// This server's id.
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub server: u16,
     /// The server's region, or an empty string.
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub region: String,
     /// The server's incarnation, which starts at 0 and grows each time the server is recreated.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub incarnation: u32,
     /// The role in the default room: `leader`, `follower`, `candidate`, `learner` or `failed`, or
     /// `none` if the server holds no replica of it. The fields about Raft describe that room.
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub role: String,
     /// Whether the server is drained, and accepts no players until it is restarted.
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub drained: bool,
     /// The reason for the role `failed`.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub failure: Option<String>,
     /// The latest known Raft term.
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub term: u64,
     /// The leader, if known.
     pub leader: Option<u16>,
     /// The index of the last log entry.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub last: u64,
     /// The index of the last entry that is known to be committed.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub committed: u64,
     /// The index of the last applied entry.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub applied: u64,
     /// The index of the last entry in the snapshot.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub snapshot: u64,
     /// The size of the entries after the snapshot, in bytes.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub log_bytes: u64,
     /// The voters.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub voters: Vec<u16>,
     /// The learners: servers without a vote.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub learners: Vec<u16>,
     /// All servers of the cluster.
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub servers: Vec<u16>,
     /// The leader of the directory, if known.
     pub directory_leader: Option<u16>,
     /// Whether servers are joining or leaving. Removed servers are needed until that is complete.
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub changing: bool,
     /// Elections that this server started.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub elections_started: u64,
     /// Elections that this server won.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub elections_won: u64,
     /// How often this server lost leadership without transferring it.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub leaderships_lost: u64,
     /// Invalid Raft messages received.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub messages_refused: u64,
     /// Snapshots sent to other servers.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub snapshots_sent: u64,
     /// Snapshots received from other servers.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub snapshots_received: u64,
     /// Whether the clock is synchronized with session time.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub time_is_sure: bool,
     /// A message for the operator if the wall clock is wrong.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub clock_trouble: Option<String>,
     /// Counters over all peers.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub counters: PeerCounters,
     /// The other servers.
+    #[cfg_attr(feature = "openapi", schema(ignore))]
     pub peers: Vec<PeerStats>,
+}
+
+impl ClusterStats {
+    /// Returns whether the server claims to lead the default room.
+    #[must_use]
+    pub fn leads(&self) -> bool {
+        self.role == role(RaftRole::Leader)
+    }
+
+    /// Returns whether the server is not a voter yet, because it lost its state or was just added.
+    #[must_use]
+    pub fn is_newcomer(&self) -> bool {
+        self.role != NO_ROLE && self.voters.is_empty()
+    }
+
+    /// Returns what this server knows about another one.
+    #[must_use]
+    pub fn peer(&self, server: u16) -> Option<&PeerStats> {
+        self.peers.iter().find(|peer| peer.server == server)
+    }
 }
 
 /// Counters over all peers.
@@ -143,7 +195,7 @@ pub(super) fn from_raft<'a>(
         .collect();
     let Some(status) = status else {
         return ClusterStats {
-            role: "none".to_owned(),
+            role: NO_ROLE.to_owned(),
             peers,
             ..ClusterStats::default()
         };

@@ -5,16 +5,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde_json::{Value, json};
+use synced_api::{DrainServer, Endpoint};
 use synced_protocol::{id::ServerId, store::MemberAddress};
+use synced_server_core::requests::{
+    self, AddServers, GetStatus, InRoom, NewServer, NewServers, RemoveServers, ServerIds,
+};
 
 use super::{folder::ClusterFolder, new_servers::new_servers};
 use crate::{
     cli::{Add, Drain, Remove, Transfer},
-    commands::{
-        admin_client::{AdminClient, Call, room_path},
-        room_list::all_rooms,
-    },
+    commands::{admin_client::AdminClient, room_list::all_rooms},
     config::{
         checks,
         server_list::{ServerList, server_id},
@@ -49,8 +49,8 @@ pub(crate) fn add(options: &Add) -> Result<(), Failure> {
     for member in &new_servers {
         check_running(&folder, &operator, member)?;
     }
-    let entries: Vec<_> = new_servers.iter().map(entry).collect();
-    let request = Call::post("/v1/servers", &json!({"servers": entries}));
+    let servers = new_servers.iter().cloned().map(NewServer::from).collect();
+    let request = AddServers(NewServers { servers });
     let numbers: Vec<_> = new_servers
         .iter()
         .map(|member| member.peer.server.0)
@@ -85,7 +85,9 @@ pub(crate) fn remove(options: &Remove) -> Result<(), Failure> {
         ))
     })?;
     let operator = folder.admin_client()?;
-    let request = Call::post("/v1/servers/remove", &json!({"servers": numbers}));
+    let request = RemoveServers(ServerIds {
+        servers: numbers.clone(),
+    });
     let have_left = |all: &[u16]| numbers.iter().all(|number| !all.contains(number));
     let count = change(&operator, &request, have_left)?;
     folder.save_servers(stay)?;
@@ -100,19 +102,17 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
     let operator = folder.admin_client()?;
     let wanted = options.to.map(server_id);
-    let request = Call::post(
-        room_path(options.room, "transfer"),
-        &json!({ "to": wanted }),
-    );
+    let to = wanted.map(|server| server.0);
+    let request = InRoom::new(options.room, requests::Transfer { to });
     if let Some(room) = options.room {
-        let to = &operator.ask(&request)?["to"];
+        let to = operator.ask(&request)?.to;
         return output::print(&format!("server {to} takes over room {room}\n"));
     }
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut tries = 0;
     while Instant::now() < deadline {
         let to = match (operator.ask(&request), wanted) {
-            (Ok(answer), _) => serde_json::from_value(answer["to"].clone()).unwrap_or_default(),
+            (Ok(answer), _) => ServerId(answer.to),
             // The target is already the leader, or is unreachable at the moment.
             (Err(_), Some(wanted)) if tries < DECLINED_MAX => wanted,
             (Err(failure), _) => return Err(failure),
@@ -131,16 +131,13 @@ pub(crate) fn drain(options: &Drain) -> Result<(), Failure> {
     let server = server_id(options.server);
     let member = member(&folder, server)?;
     let operator = folder.admin_client()?;
-    let ask = |call: Call| {
-        let answer = operator.ask_at(&member.peer.address, &call);
-        answer.map_err(|error| Failure::new(Exit::Unanswered, format_args!("{server}: {error}")))
-    };
-    ask(Call::post(
-        format!("/v1/servers/{}/drain", server.0),
-        &json!({}),
-    ))?;
+    let address = &member.peer.address;
+    let unanswered = |error| Failure::new(Exit::Unanswered, format_args!("{server}: {error}"));
+    let request = DrainServer { server: server.0 };
+    operator.ask_at(address, &request).map_err(unanswered)?;
+    let status = || operator.ask_at(address, &GetStatus {}).map_err(unanswered);
     let deadline = Instant::now() + CHANGE_TIME_MAX;
-    while ask(Call::get("/v1/server"))?["server"]["served"] != json!(0) {
+    while status()?.server.served > 0 {
         if Instant::now() > deadline {
             return Err(timed_out());
         }
@@ -166,7 +163,9 @@ fn wait_for_rooms(operator: &AdminClient, server: ServerId) -> Result<usize, Fai
         let statuses = operator.statuses();
         let usable = statuses.iter().filter(|(_, status)| {
             status
-                .cluster()
+                .server
+                .cluster
+                .as_ref()
                 .is_some_and(|cluster| !cluster.drained && cluster.failure.is_none())
         });
         let usable: Vec<u16> = usable.map(|(usable, _)| usable.0).collect();
@@ -218,7 +217,7 @@ fn check_running(
     operator: &AdminClient,
     member: &MemberAddress,
 ) -> Result<(), Failure> {
-    let status = operator.ask_at(&member.peer.address, &Call::get("/v1/server"));
+    let status = operator.ask_at(&member.peer.address, &GetStatus {});
     status.map(drop).map_err(|error| {
         let server = member.peer.server;
         Failure::new(
@@ -237,7 +236,7 @@ fn check_running(
 /// request is repeated, since a leader change can drop it.
 fn change(
     operator: &AdminClient,
-    request: &Call,
+    request: &impl Endpoint,
     is_complete: impl Fn(&[u16]) -> bool,
 ) -> Result<usize, Failure> {
     operator.ask(request)?;
@@ -246,7 +245,7 @@ fn change(
     while Instant::now() < deadline {
         // Only the directory's leader is sure to know whether the change is complete.
         for (server, status) in operator.statuses() {
-            if let Some(cluster) = status.cluster()
+            if let Some(cluster) = &status.server.cluster
                 && cluster.directory_leader == Some(server.0)
                 && !cluster.changing
                 && is_complete(&cluster.servers)
@@ -262,10 +261,6 @@ fn change(
         thread::sleep(CHECK_INTERVAL);
     }
     Err(timed_out())
-}
-
-fn entry(member: &MemberAddress) -> Value {
-    json!({"server": member.peer.server, "peer_address": member.peer.address, "players_address": member.players})
 }
 
 fn in_words(numbers: &[u16]) -> String {

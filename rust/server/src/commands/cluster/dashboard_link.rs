@@ -33,9 +33,12 @@ impl DashboardLink {
             directory: Some(folder.path().to_owned()),
         };
         // The request starts a runtime, which it cannot do within the caller's.
-        let token = thread::spawn(move || api_token::fetch(&target, false).ok()).join();
+        let tokens = thread::spawn(move || api_token::fetch(&target).ok()).join();
         // Without a token, the page asks for it.
-        let fragment = token.ok().flatten().map(|token| format!("#token={token}"));
+        let fragment = tokens
+            .ok()
+            .flatten()
+            .map(|tokens| format!("#token={}", tokens.operator));
         output::print(&format!(
             "dashboard {url}/{}\n",
             fragment.unwrap_or_default()

@@ -5,6 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use synced_server_core::StatsReport;
+use synced_transport::TransportCounters;
 use tokio::{runtime, time};
 
 use super::{
@@ -174,11 +176,12 @@ impl SupervisedServers {
     fn last_statuses(&self) -> Vec<LastStatus> {
         let read = |server| {
             let text = fs::read(self.folder.server(server).join(STATS_FILE)).ok()?;
-            serde_json::from_slice(&text).ok()
+            let report: StatsReport<TransportCounters> = serde_json::from_slice(&text).ok()?;
+            Some(report.server)
         };
         let last = |child: &ServerChild| LastStatus {
             server: child.server(),
-            answer: child.is_running().then(|| read(child.server())).flatten(),
+            stats: child.is_running().then(|| read(child.server())).flatten(),
         };
         self.children.iter().map(last).collect()
     }

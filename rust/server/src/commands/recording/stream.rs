@@ -5,13 +5,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream::BoxStream};
 use http::{Request, StatusCode};
-use serde_json::Value;
-use synced_api::{Client, ClientError};
+use synced_api::{Client, ClientError, ErrorBody, room_path};
 use synced_events::recording::{Content, Decoder, Description, Entry};
 use synced_protocol::room::RoomCode;
 use tokio::time::{self, Instant};
 
-use crate::commands::admin_client::{AdminClient, room_path};
+use crate::commands::admin_client::AdminClient;
 
 /// How long a server may take to send the snapshot's next bytes, and a cluster to find a leader.
 pub(super) const START_TIME_MAX: Duration = Duration::from_secs(10);
@@ -38,7 +37,7 @@ impl RoomStream {
         (room, has_live): (Option<RoomCode>, bool),
         patience: Duration,
     ) -> Result<(Self, Opening), ClientError> {
-        let path = room_path(room, &format!("recording?live={has_live}"));
+        let path = room_path(&room.into(), &format!("recording?live={has_live}"));
         let deadline = Instant::now() + patience;
         let mut problem = no_answer("any server", "none is known");
         loop {
@@ -103,8 +102,8 @@ impl RoomStream {
         while let Ok(chunk) = self.chunk(SILENCE_MAX).await {
             body.extend(chunk);
         }
-        let json: Value = serde_json::from_slice(&body).ok()?;
-        json["error"].as_str().map(str::to_owned)
+        let body: ErrorBody = serde_json::from_slice(&body).ok()?;
+        Some(body.error)
     }
 
     async fn next_within(&mut self, silence_max: Duration) -> Result<Entry, String> {

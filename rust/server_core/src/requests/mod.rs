@@ -1,0 +1,24 @@
+//! The requests of operators and their answers, for the server and for all of its clients.
+//!
+//! A request is JSON, such as `{"do":"status"}` or `{"do":"transfer","to":2}`. The response is
+//! `{"ok": ..}` with the answer, or a [`RequestError`]. The HTTP API translates its routes into
+//! these requests, and uses the same types as its bodies. With the feature `openapi`, their doc
+//! comments become the API's description.
+//!
+//! A new request needs a struct, a line in the table of [`Request`], and an arm in
+//! `Admin::execute`. Servers of two versions exchange these types during an upgrade, so a new field
+//! must have a default.
+
+mod field;
+mod players;
+mod request;
+mod response;
+mod room_ref;
+mod rooms;
+mod servers;
+mod status;
+mod worlds;
+
+pub use self::{
+    players::*, request::*, response::*, room_ref::*, rooms::*, servers::*, status::*, worlds::*,
+};
