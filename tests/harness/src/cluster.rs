@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs,
+    env, fs,
     path::{Path, PathBuf},
     process::Command,
     thread,
@@ -10,24 +10,34 @@ use std::{
 };
 
 use serde_json::Value;
+use synced_transport::ServerAddress;
+use tempfile::TempDir;
 
 use crate::{
     Failure, Outcome,
-    process::Process,
-    server::{program, read_stats},
+    process::{Process, Signal},
+    server::{self, STOP_TIME_MAX, read_stats},
 };
 
-/// The timeout for a server to start listening.
-const START_TIME_MAX: Duration = Duration::from_secs(30);
 /// The timeout for an election or another change of the cluster's state. Allows for a busy machine.
 pub const CLUSTER_TIME_MAX: Duration = Duration::from_secs(30);
-/// The timeout for a server to stop.
-const STOP_TIME_MAX: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(100);
+/// The beginnings of the environment variables that would override a server's own settings.
+const PER_SERVER_VARIABLES: [&str; 7] = [
+    "SYNCED_LISTEN",
+    "SYNCED_DATA_DIR",
+    "SYNCED_STATS_FILE",
+    "SYNCED_CERTIFICATE_FILE",
+    "SYNCED_KEY_FILE",
+    "SYNCED_GAME",
+    "SYNCED_CLUSTER_",
+];
 
 /// The options of `synced cluster init`, and settings for every server.
 #[derive(Debug, Clone)]
 pub struct ClusterOptions {
+    /// `None` for [`server::program`].
+    program: Option<PathBuf>,
     game: (String, String),
     servers: u16,
     id: Option<String>,
@@ -42,6 +52,7 @@ impl ClusterOptions {
     #[must_use]
     pub fn new(game: &str, version: &str) -> Self {
         Self {
+            program: None,
             game: (game.to_owned(), version.to_owned()),
             servers: 5,
             id: None,
@@ -50,6 +61,13 @@ impl ClusterOptions {
             base_port: 0,
             settings: Vec::new(),
         }
+    }
+
+    /// Runs this program instead of the `synced` that was built with the running program.
+    #[must_use]
+    pub fn program(mut self, program: PathBuf) -> Self {
+        self.program = Some(program);
+        self
     }
 
     /// Sets the number of servers.
@@ -99,12 +117,17 @@ impl ClusterOptions {
 /// A cluster of server processes. Dropping it kills the running servers.
 #[derive(Debug)]
 pub struct SyncedCluster {
+    program: PathBuf,
     directory: PathBuf,
     logs: PathBuf,
     invite: String,
     settings: Vec<(String, String)>,
     running: BTreeMap<u16, Process>,
+    /// The servers that were killed without waiting for their exit.
+    crashed: BTreeMap<u16, Process>,
     starts: u32,
+    /// Fields are dropped in order, so the folder outlives the processes that use it.
+    temporary: Option<TempDir>,
 }
 
 impl SyncedCluster {
@@ -121,6 +144,18 @@ impl SyncedCluster {
         Ok(cluster)
     }
 
+    /// Like [`start`](Self::start), in a temporary folder that is deleted with the cluster.
+    ///
+    /// # Errors
+    /// Fails like [`start`](Self::start), or if the folder cannot be created.
+    pub fn start_temporary(options: &ClusterOptions) -> Outcome<Self> {
+        let folder = TempDir::with_prefix("synced-cluster-");
+        let folder = folder.map_err(Failure::of("cannot create a temporary folder"))?;
+        let mut cluster = Self::start(folder.path(), options)?;
+        cluster.temporary = Some(folder);
+        Ok(cluster)
+    }
+
     /// Creates a cluster without starting a server.
     ///
     /// # Errors
@@ -128,12 +163,15 @@ impl SyncedCluster {
     pub fn create(folder: &Path, options: &ClusterOptions) -> Outcome<Self> {
         let directory = folder.join("cluster");
         let mut cluster = Self {
+            program: options.program.clone().map_or_else(server::program, Ok)?,
             invite: String::new(),
             directory,
             logs: folder.to_path_buf(),
             settings: options.settings.clone(),
             running: BTreeMap::new(),
+            crashed: BTreeMap::new(),
             starts: 0,
+            temporary: None,
         };
         let count = options.servers.to_string();
         let (game, version) = &options.game;
@@ -166,35 +204,57 @@ impl SyncedCluster {
     ///
     /// # Errors
     /// See [`run`](Self::run).
-    pub fn run_with(&mut self, server: u16, mut command: Command) -> Outcome {
-        self.check_stopped(server)?;
-        self.starts += 1;
-        let log = self
-            .logs
-            .join(format!("server-{server}-start-{}.log", self.starts));
-        let mut process = Process::spawn(&format!("server {server}"), &mut command, &log)?;
-        process.wait_for_line("it listened", START_TIME_MAX, |line| {
-            line.starts_with("listening on ").then_some(())
-        })?;
+    pub fn run_with(&mut self, server: u16, command: Command) -> Outcome {
+        let mut process = self.spawn(server, command)?;
+        server::await_listening(&mut process)?;
         self.running.insert(server, process);
         Ok(())
     }
 
-    /// Returns the command that runs a server.
+    /// Starts a server and returns at once, so that the caller's players keep running.
+    ///
+    /// # Errors
+    /// Fails if the server is already running or its process cannot be created.
+    pub fn launch(&mut self, server: u16) -> Outcome {
+        // The file of the previous process must not be mistaken for that of the new one.
+        let _ = fs::remove_file(self.stats_file(server));
+        let process = self.spawn(server, self.serve(server)?)?;
+        self.running.insert(server, process);
+        Ok(())
+    }
+
+    fn spawn(&mut self, server: u16, mut command: Command) -> Outcome<Process> {
+        self.check_stopped(server)?;
+        // Dropping a process waits for its exit, which frees its ports and its data.
+        self.crashed.remove(&server);
+        self.starts += 1;
+        let log = self
+            .logs
+            .join(format!("server-{server}-start-{}.log", self.starts));
+        Process::spawn_tethered(&format!("server {server}"), &mut command, &log)
+    }
+
+    /// Sets a configuration key for the servers that start from now on.
+    pub fn set(&mut self, key: &str, value: impl ToString) {
+        self.settings.push((key.to_owned(), value.to_string()));
+    }
+
+    /// Returns the command that runs a server, for [`run_with`](Self::run_with).
     ///
     /// # Errors
     /// Fails if the program is not built.
     pub fn serve(&self, server: u16) -> Outcome<Command> {
-        let mut command = Command::new(program()?);
+        let mut command = Command::new(&self.program);
         command
-            .arg("serve")
-            .arg("--config")
+            .args(["serve", "--until-input-ends", "--config"])
             .arg(self.folder(server).join("server.toml"));
-        // Most tests check what players without the server's rights can do.
-        command.env("SYNCED_HOST_RIGHTS", "false");
-        for (key, value) in &self.settings {
-            command.env(format!("SYNCED_{}", key.to_uppercase()), value);
+        for (name, _) in env::vars_os() {
+            let text = name.to_string_lossy();
+            if PER_SERVER_VARIABLES.iter().any(|it| text.starts_with(it)) {
+                command.env_remove(name);
+            }
         }
+        server::configure(&mut command, &self.settings);
         Ok(command)
     }
 
@@ -207,6 +267,17 @@ impl SyncedCluster {
         let before = Instant::now();
         process.kill()?;
         Ok(before)
+    }
+
+    /// Kills a server (SIGKILL) and returns at once, so that the caller can time what follows.
+    ///
+    /// # Errors
+    /// Fails if the server is not running or cannot be killed.
+    pub fn crash(&mut self, server: u16) -> Outcome {
+        let mut process = self.take_process(server)?;
+        process.signal(Signal::KILL)?;
+        self.crashed.insert(server, process);
+        Ok(())
     }
 
     /// Stops a server (SIGTERM) and waits for it to exit.
@@ -292,6 +363,14 @@ impl SyncedCluster {
     #[must_use]
     pub fn url(&self) -> &str {
         &self.invite
+    }
+
+    /// The invite URL in the form that a client connects to.
+    ///
+    /// # Errors
+    /// Fails if `synced cluster init` has printed an invalid URL.
+    pub fn address(&self) -> Outcome<ServerAddress> {
+        self.invite.parse().map_err(Failure::new)
     }
 
     /// Returns an invite URL that lists only one server.
@@ -385,7 +464,11 @@ impl SyncedCluster {
     /// # Errors
     /// Fails if the file cannot be read.
     pub fn stats(&self, server: u16) -> Outcome<Value> {
-        read_stats(&self.folder(server).join("stats.json"))
+        read_stats(&self.stats_file(server))
+    }
+
+    fn stats_file(&self, server: u16) -> PathBuf {
+        self.folder(server).join("stats.json")
     }
 
     /// Runs `synced` with these arguments for this cluster, and returns its output.
@@ -394,7 +477,10 @@ impl SyncedCluster {
     /// Fails if the command exits with an error. The error includes its standard error.
     pub fn run_command(&self, arguments: &[&str]) -> Outcome<String> {
         let output = self.command(arguments)?.output();
-        let output = output.map_err(Failure::of(format!("synced {}", arguments.join(" "))))?;
+        let output = output.map_err(Failure::of(format!(
+            "cannot run {}",
+            self.program.display()
+        )))?;
         if output.status.success() {
             return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
         }
@@ -412,7 +498,7 @@ impl SyncedCluster {
     /// # Errors
     /// Fails if the program is not built.
     pub fn command(&self, arguments: &[&str]) -> Outcome<Command> {
-        let mut command = Command::new(program()?);
+        let mut command = Command::new(&self.program);
         command
             .args(arguments)
             .arg("--directory")

@@ -2,6 +2,7 @@
 
 use std::{
     fs, io,
+    ops::Add,
     path::{Path, PathBuf},
     time::{Duration, Instant, SystemTime},
 };
@@ -32,6 +33,24 @@ impl CpuTime {
             sum += run_time(&thread.map_err(failed())?.path()).unwrap_or_default();
         }
         Ok(Self(sum))
+    }
+
+    /// Returns the total CPU time of a process's current threads that have this name.
+    ///
+    /// # Errors
+    /// Fails if there is no such process or no such thread.
+    pub fn of_threads_named(process: u32, name: &str) -> Outcome<Self> {
+        let tasks = fs::read_dir(format!("/proc/{process}/task"))
+            .map_err(Failure::of(format!("the threads of process {process}")))?;
+        let has_name = |task: &PathBuf| {
+            fs::read_to_string(task.join("comm")).is_ok_and(|found| found.trim() == name)
+        };
+        let named = tasks.flatten().map(|task| task.path()).filter(has_name);
+        let sum = named
+            .filter_map(|task| run_time(&task).ok())
+            .reduce(Add::add);
+        sum.map(Self)
+            .ok_or_else(|| Failure::new(format!("process {process} has no thread {name}")))
     }
 
     /// Returns the CPU time of the thread with this folder in `/proc`.

@@ -8,7 +8,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rustix::process::{Pid, Signal, kill_process};
+pub use rustix::process::Signal;
+use rustix::process::{Pid, kill_process};
 
 use crate::{Failure, Outcome};
 
@@ -25,6 +26,8 @@ pub struct Process {
     name: String,
     child: Child,
     log: PathBuf,
+    /// The file with standard output, which is `log` unless the two are kept apart.
+    stdout: PathBuf,
 }
 
 impl Process {
@@ -33,12 +36,38 @@ impl Process {
     /// # Errors
     /// Fails if the file cannot be created or the program cannot be started.
     pub fn spawn(name: &str, command: &mut Command, log: &Path) -> Outcome<Self> {
-        let file =
-            File::create(log).map_err(Failure::of(format!("cannot create {}", log.display())))?;
-        let same = file
-            .try_clone()
-            .map_err(Failure::of(format!("cannot share {}", log.display())))?;
-        command.stdin(Stdio::null()).stdout(file).stderr(same);
+        Self::start(name, command.stdin(Stdio::null()), log, log)
+    }
+
+    /// Like [`spawn`](Self::spawn), but standard output goes to a file of its own, beside `log`.
+    ///
+    /// # Errors
+    /// See [`spawn`](Self::spawn).
+    pub fn spawn_apart(name: &str, command: &mut Command, log: &Path) -> Outcome<Self> {
+        let stdout = log.with_extension("stdout");
+        Self::start(name, command.stdin(Stdio::null()), log, &stdout)
+    }
+
+    /// Like [`spawn`](Self::spawn), with an input that ends when this process does. A program that
+    /// watches its input then exits even if this process is killed.
+    ///
+    /// # Errors
+    /// See [`spawn`](Self::spawn).
+    pub fn spawn_tethered(name: &str, command: &mut Command, log: &Path) -> Outcome<Self> {
+        Self::start(name, command.stdin(Stdio::piped()), log, log)
+    }
+
+    fn start(name: &str, command: &mut Command, log: &Path, stdout: &Path) -> Outcome<Self> {
+        let cannot_create = |path: &Path| Failure::of(format!("cannot create {}", path.display()));
+        let log_file = File::create(log).map_err(cannot_create(log))?;
+        let stdout_file = if stdout == log {
+            log_file.try_clone()
+        } else {
+            File::create(stdout)
+        };
+        command
+            .stdout(stdout_file.map_err(cannot_create(stdout))?)
+            .stderr(log_file);
         let program = command.get_program().to_string_lossy().into_owned();
         let child = command
             .spawn()
@@ -47,6 +76,7 @@ impl Process {
             name: name.to_owned(),
             child,
             log: log.to_path_buf(),
+            stdout: stdout.to_path_buf(),
         })
     }
 
@@ -62,12 +92,18 @@ impl Process {
         self.child.id()
     }
 
-    /// The program's output so far.
+    /// The program's log so far. After [`spawn_apart`](Self::spawn_apart), it holds only standard
+    /// error.
     #[must_use]
     pub fn output(&self) -> String {
-        fs::read(&self.log)
-            .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
-            .unwrap_or_default()
+        read(&self.log)
+    }
+
+    /// The program's standard output so far. It differs from [`output`](Self::output) only after
+    /// [`spawn_apart`](Self::spawn_apart).
+    #[must_use]
+    pub fn stdout(&self) -> String {
+        read(&self.stdout)
     }
 
     /// Creates an error about this program that includes the end of its output.
@@ -87,12 +123,25 @@ impl Process {
         time_max: Duration,
         find: impl Fn(&str) -> Option<T>,
     ) -> Outcome<T> {
+        self.wait_until(what, time_max, |it| it.output().lines().find_map(&find))
+    }
+
+    /// Polls the program until `find` returns a value.
+    ///
+    /// # Errors
+    /// Fails on timeout or if the program exits first.
+    pub fn wait_until<T>(
+        &mut self,
+        what: &str,
+        time_max: Duration,
+        find: impl Fn(&Self) -> Option<T>,
+    ) -> Outcome<T> {
         let deadline = Instant::now() + time_max;
         loop {
             // Check for exit before reading the output, so that the program's last lines are not
             // missed.
             let ended = self.try_wait()?;
-            if let Some(found) = self.output().lines().find_map(&find) {
+            if let Some(found) = find(self) {
                 return Ok(found);
             }
             if let Some(status) = ended {
@@ -105,13 +154,15 @@ impl Process {
         }
     }
 
-    /// Waits for a line that starts with `prefix`, and returns the rest of it.
+    /// Waits for a line of standard output that starts with `prefix`, and returns the rest of it.
     ///
     /// # Errors
     /// See [`wait_for_line`](Self::wait_for_line).
     pub fn printed(&mut self, prefix: &str) -> Outcome<String> {
         let rest = |line: &str| line.strip_prefix(prefix).map(str::to_owned);
-        self.wait_for_line(prefix, PRINT_TIME_MAX, rest)
+        self.wait_until(prefix, PRINT_TIME_MAX, |it| {
+            it.stdout().lines().find_map(rest)
+        })
     }
 
     /// Waits for the program to exit.
@@ -189,8 +240,12 @@ impl Process {
         self.signal(Signal::CONT)
     }
 
-    /// The child has not been reaped, so its process id cannot belong to another program.
-    fn signal(&mut self, signal: Signal) -> Outcome {
+    /// Sends a signal, unless the program has exited.
+    ///
+    /// # Errors
+    /// Fails if the signal cannot be sent.
+    pub fn signal(&mut self, signal: Signal) -> Outcome {
+        // A child that has not been reaped keeps its process id, so no other program is hit.
         if self.try_wait()?.is_some() {
             return Ok(());
         }
@@ -204,6 +259,11 @@ impl Drop for Process {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+fn read(file: &Path) -> String {
+    let bytes = fs::read(file).unwrap_or_default();
+    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 /// The last lines of a text.
@@ -232,6 +292,16 @@ mod tests {
             line.strip_prefix("port=").map(str::to_owned)
         });
         assert_eq!(port, Ok("7".to_owned()));
+    }
+
+    #[test]
+    fn standard_output_can_be_kept_apart_from_the_log() {
+        let log = folder::fresh("process-apart").unwrap().join("log");
+        let script = ["-c", "echo port=7 >&2; echo port=8"];
+        let mut process =
+            Process::spawn_apart("shell", Command::new("sh").args(script), &log).unwrap();
+        assert_eq!(process.printed("port="), Ok("8".to_owned()));
+        assert_eq!(process.output(), "port=7\n");
     }
 
     #[test]

@@ -17,7 +17,7 @@ const START_TIME_MAX: Duration = Duration::from_secs(30);
 /// The timeout for an expected log line.
 const LOG_TIME_MAX: Duration = Duration::from_secs(30);
 /// The timeout for the server to stop.
-const STOP_TIME_MAX: Duration = Duration::from_secs(20);
+pub(crate) const STOP_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// The options of `synced serve`.
 #[derive(Debug, Clone)]
@@ -68,7 +68,9 @@ pub struct SyncedServer {
     process: Process,
     address: SocketAddr,
     fingerprint: String,
-    stats: PathBuf,
+    invitation: String,
+    /// `None` if the caller has chosen the command line.
+    stats: Option<PathBuf>,
 }
 
 impl SyncedServer {
@@ -94,19 +96,26 @@ impl SyncedServer {
             .arg("--stats-file")
             .arg(&stats)
             .args(&options.flags);
-        // Most tests check what players without the server's rights can do.
-        command.env("SYNCED_HOST_RIGHTS", "false");
-        for (key, value) in &options.settings {
-            command.env(format!("SYNCED_{}", key.to_uppercase()), value);
-        }
-        let mut process = Process::spawn("synced serve", &mut command, &folder.join("server.log"))?;
-        let (address, fingerprint) =
-            process.wait_for_line("it listened", START_TIME_MAX, listening)?;
+        configure(&mut command, &options.settings);
+        let process = Process::spawn("synced serve", &mut command, &folder.join("server.log"))?;
         Ok(Self {
+            stats: Some(stats),
+            ..Self::of(process)?
+        })
+    }
+
+    /// Waits until a `synced serve` process listens. This serves tests of the command line itself.
+    ///
+    /// # Errors
+    /// Fails on timeout or if the server exits first.
+    pub fn of(mut process: Process) -> Outcome<Self> {
+        let (address, fingerprint) = await_listening(&mut process)?;
+        Ok(Self {
+            invitation: process.printed("invite ")?,
             process,
             address,
             fingerprint,
-            stats,
+            stats: None,
         })
     }
 
@@ -120,6 +129,18 @@ impl SyncedServer {
     #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
+    }
+
+    /// Returns the SHA-256 of the server's certificate, in hexadecimal.
+    #[must_use]
+    pub fn fingerprint(&self) -> &str {
+        &self.fingerprint
+    }
+
+    /// Returns the URL that the server has printed for its players.
+    #[must_use]
+    pub fn invitation(&self) -> &str {
+        &self.invitation
     }
 
     /// The URL for a player.
@@ -169,15 +190,16 @@ impl SyncedServer {
     /// # Errors
     /// Fails if the file cannot be read.
     pub fn stats(&self) -> Outcome<Value> {
-        read_stats(&self.stats)
+        let file = self.stats.as_deref();
+        read_stats(file.ok_or_else(|| self.process.failure("has no statistics file"))?)
     }
 
     /// Stops the server (SIGTERM).
     ///
     /// # Errors
     /// Fails on timeout or on a nonzero exit code.
-    pub fn stop(self) -> Outcome {
-        self.stop_with_stats().map(drop)
+    pub fn stop(mut self) -> Outcome {
+        self.process.stop(STOP_TIME_MAX)
     }
 
     /// Like [`stop`](Self::stop), and returns the final statistics.
@@ -186,7 +208,7 @@ impl SyncedServer {
     /// Fails like [`stop`](Self::stop), or if the server wrote no statistics.
     pub fn stop_with_stats(mut self) -> Outcome<Value> {
         self.process.stop(STOP_TIME_MAX)?;
-        read_stats(&self.stats)
+        self.stats()
     }
 }
 
@@ -223,6 +245,22 @@ fn built(name: &str, package: &str) -> Outcome<PathBuf> {
         "{} is missing: run cargo build --package {package}, with the same profile",
         program.display()
     )))
+}
+
+/// Passes configuration keys to a server as environment variables.
+pub(crate) fn configure(command: &mut Command, settings: &[(String, String)]) {
+    // Most tests check what players without the server's rights can do.
+    command.env("SYNCED_HOST_RIGHTS", "false");
+    for (key, value) in settings {
+        command.env(format!("SYNCED_{}", key.to_uppercase()), value);
+    }
+}
+
+/// Waits until a server listens, and returns its address and its fingerprint.
+pub(crate) fn await_listening(process: &mut Process) -> Outcome<(SocketAddr, String)> {
+    process.wait_until("it listened", START_TIME_MAX, |it| {
+        it.stdout().lines().find_map(listening)
+    })
 }
 
 fn listening(line: &str) -> Option<(SocketAddr, String)> {
