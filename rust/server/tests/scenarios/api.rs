@@ -12,15 +12,15 @@ use std::{
 
 use serde_json::{Value, json};
 use synced_api::limits;
+use synced_harness::server::SyncedServer;
 
 use crate::{
     operating::ask,
     support::{
-        Server,
         api::Api,
         error_text, folder,
         joining::{ann, join},
-        openapi, run, synced,
+        openapi, run, serve, serve_by, stop, synced,
     },
 };
 
@@ -93,30 +93,30 @@ fn without_the_right_token_a_request_reveals_and_changes_nothing() {
     for (method, path) in internal {
         assert_eq!(api.call(method, path, "").0, 403, "{path}");
     }
-    server.stop();
+    Api::stop(server);
 }
 
 #[test]
 fn the_token_is_private_survives_a_restart_and_can_come_from_a_file() {
     let folder = folder("api_token_files");
-    let server = Server::start(&folder, &[]);
+    let server = serve(&folder, &[]);
     let (text, code) = ask(&folder, &["api-token"]);
     assert!(text.contains("is off") && code == Some(9), "{text}");
-    server.stop();
+    stop(server);
 
     let (server, first) = Api::start(&folder, &[]);
     assert_eq!(ask(&folder, &["api-token"]).0.trim(), first.token);
     let key = fs::metadata(folder.join("synced-data/api.key")).unwrap();
     assert_eq!(key.permissions().mode() & 0o077, 0);
-    server.stop();
+    Api::stop(server);
     let (server, second) = Api::start(&folder, &[]);
     assert_eq!(first.token, second.token);
-    server.stop();
+    Api::stop(server);
 
     fs::write(folder.join("server.toml"), "api.token_file = \"token\"").unwrap();
     fs::write(folder.join("token"), "short").unwrap();
-    let serve = "serve --game g --listen 127.0.0.1:0 --dashboard --config server.toml";
-    let (text, code) = ask(&folder, &Vec::from_iter(serve.split(' ')));
+    let command = "serve --game g --listen 127.0.0.1:0 --dashboard --config server.toml";
+    let (text, code) = ask(&folder, &Vec::from_iter(command.split(' ')));
     assert!(text.contains("32 to 512") && code == Some(3), "{text}");
     let chosen = "0123456789abcdef".repeat(2);
     fs::write(folder.join("token"), format!("{chosen}\n")).unwrap();
@@ -126,7 +126,7 @@ fn the_token_is_private_survives_a_restart_and_can_come_from_a_file() {
         api.with_token(&first.token).call("GET", "/v1/server", "").0,
         401
     );
-    server.stop();
+    Api::stop(server);
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn a_repeated_key_finds_its_room_and_a_request_without_one_creates_another() {
     assert_eq!(rooms[0], rooms[1]);
     assert_eq!(BTreeSet::from_iter(&rooms).len(), 4);
     api.get(&rooms[0]);
-    server.stop();
+    Api::stop(server);
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn real_requests_and_responses_match_the_openapi_description() {
             assert_eq!(checked, Ok(()), "{path}");
         }
     }
-    server.stop();
+    Api::stop(server);
 }
 
 #[test]
@@ -297,7 +297,7 @@ fn invalid_requests_get_json_errors() {
     let mut status = [0; 12];
     stream.read_exact(&mut status).unwrap();
     assert_eq!(&status, b"HTTP/1.1 431");
-    server.stop();
+    Api::stop(server);
 }
 
 #[test]
@@ -312,7 +312,7 @@ fn the_read_only_token_leaves_streams_for_the_operator() {
     assert!(streams.iter().all(|stream| stream.status() == 200));
     assert_eq!(open(&reader).status(), 503);
     assert_eq!(open(&api).status(), 200);
-    server.stop();
+    Api::stop(server);
 }
 
 #[test]
@@ -336,11 +336,11 @@ fn strangers_who_flood_the_api_do_not_lock_the_operator_out() {
     let mut responses = BufReader::new(&stream).lines();
     assert!(responses.any(|line| line.unwrap().contains("HTTP/1.1 429")));
     api.get("/v1/server");
-    server.stop();
+    Api::stop(server);
 }
 
 /// Starts a server whose ports for players serve the API. Also returns its TCP port.
-fn public_server(folder: &Path) -> (Server, Api, String) {
+fn public_server(folder: &Path) -> (SyncedServer, Api, String) {
     let mut command = synced(
         folder,
         &[
@@ -356,15 +356,15 @@ fn public_server(folder: &Path) -> (Server, Api, String) {
         ("SYNCED_API_PUBLIC", "true"),
         ("SYNCED_TCP_LISTEN", "127.0.0.1:0"),
     ]);
-    let mut server = Server::listening(command);
+    let mut server = serve_by(&mut command);
     let api = Api::of(&mut server);
-    let route = server.invitation.split_once("?tcp=").map(|(_, rest)| rest);
+    let route = server
+        .invitation()
+        .split_once("?tcp=")
+        .map(|(_, rest)| rest);
     // Without a route, the TCP port happens to be the UDP port.
-    let port = route
-        .unwrap_or(&server.address["127.0.0.1:".len()..])
-        .split('#')
-        .next();
-    let port = port.unwrap().to_owned();
+    let port = route.and_then(|route| route.split('#').next());
+    let port = port.map_or_else(|| server.address().port().to_string(), str::to_owned);
     (server, api, port)
 }
 
@@ -372,7 +372,7 @@ fn public_server(folder: &Path) -> (Server, Api, String) {
 fn the_curl_examples_of_the_guide_work() {
     let folder = folder("api_guide");
     let (server, api, port) = public_server(&folder);
-    let _player = join(&server.invitation, ann()).unwrap();
+    let _player = join(server.invitation(), ann()).unwrap();
     let description = api.get("/v1/openapi.json");
     let players = &description["components"]["schemas"]["PlayerList"];
     assert_eq!(
@@ -403,10 +403,10 @@ fn the_curl_examples_of_the_guide_work() {
         bodies.contains(r#""removed":[{"player":1,"name":"Ann"}]"#),
         "{bodies}"
     );
-    let udp_port = server.address.rsplit(':').next().unwrap();
+    let udp_port = server.address().port();
     assert!(
         headers.contains(&format!("alt-svc: h3=\":{udp_port}\"")),
         "{headers}"
     );
-    server.stop();
+    Api::stop(server);
 }

@@ -2,7 +2,7 @@
 
 use std::{fs, net::UdpSocket, path::Path};
 
-use crate::support::{Server, error_text, folder, run, synced};
+use crate::support::{error_text, folder, log, run, serve, serve_by, stop, synced};
 
 const BASIC: [&str; 5] = ["serve", "--game", "cups", "--listen", "127.0.0.1:0"];
 
@@ -35,10 +35,9 @@ fn flags_override_variables_which_override_the_file() {
         if flag {
             command.args(["--listen", "127.0.0.4:0"]);
         }
-        let server = Server::listening(command);
-        let (host, _) = server.address.split_once(':').unwrap();
-        let host = host.to_owned();
-        server.stop();
+        let server = serve_by(&mut command);
+        let host = server.address().ip().to_string();
+        stop(server);
         host
     };
     assert_eq!(address_with(false, false), "127.0.0.2");
@@ -50,9 +49,8 @@ fn flags_override_variables_which_override_the_file() {
 fn the_log_says_what_follows_from_epsilon() {
     let folder = folder("the_log_says");
     let mut command = synced(&folder, &basic_and(&["--epsilon", "1e-6"]));
-    command.stderr(fs::File::create(folder.join("log")).unwrap());
-    Server::listening(command).stop();
-    let log = fs::read_to_string(folder.join("log")).unwrap();
+    stop(serve_by(&mut command));
+    let log = log(&folder);
     assert!(
         log.contains("checksums of 20 bits, and up to 4 rounds"),
         "{log}"
@@ -65,7 +63,7 @@ fn the_default_file_is_printed_and_can_be_used() {
     let printed = run(&mut synced(&folder, &["serve", "--print-default"]));
     assert!(printed.status.success());
     fs::write(folder.join("synced.toml"), &printed.stdout).unwrap();
-    Server::start(&folder, &["--config", "synced.toml"]).stop();
+    stop(serve(&folder, &["--config", "synced.toml"]));
 }
 
 #[test]
@@ -163,7 +161,7 @@ fn a_missing_game_server_program_is_reported_at_startup() {
             "{text}"
         );
     }
-    Server::start(&folder, &["--game-server", "sh -c true"]).stop();
+    stop(serve(&folder, &["--game-server", "sh -c true"]));
 }
 
 #[test]
@@ -181,12 +179,10 @@ fn an_unwritable_stats_file_is_reported_at_startup() {
 fn logs_go_to_stderr_in_the_requested_format() {
     let folder = folder("the_log_goes");
     for (format, starts_with) in [("json", "{"), ("text", "20")] {
-        let log = folder.join(format);
         let mut command = synced(&folder, &basic_and(&["--log-format", format]));
-        command.stderr(fs::File::create(&log).unwrap());
         command.env("SYNCED_LISTN", "127.0.0.1:1");
-        Server::listening(command).stop();
-        let text = fs::read_to_string(&log).unwrap();
+        stop(serve_by(&mut command));
+        let text = log(&folder);
         assert!(
             text.lines().all(|line| line.starts_with(starts_with)),
             "{text}"

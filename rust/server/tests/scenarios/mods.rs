@@ -3,9 +3,9 @@
 use std::{fs, path::Path, thread, time::Duration};
 
 use crate::support::{
-    Server, error_text, folder,
+    error_text, folder,
     joining::{ann, join},
-    run, synced,
+    log, run, serve_by, stop, synced,
 };
 
 #[allow(dead_code, reason = "the tests of the sandbox use more")]
@@ -34,7 +34,7 @@ fn sign(folder: &Path, keys: &str) {
 fn wait_for_log(folder: &Path, parts: &[&str], count: usize) {
     let has_all = |line: &&str| parts.iter().all(|part| line.contains(part));
     loop {
-        let log = fs::read_to_string(folder.join("log")).unwrap();
+        let log = log(folder);
         if log.lines().filter(has_all).count() >= count {
             return;
         }
@@ -53,9 +53,8 @@ fn signed_mods_are_jit_compiled_and_others_are_interpreted() {
         &["serve", "--game", "cups", "--listen", "127.0.0.1:0"],
     );
     command.args(["--mod", "rules.elf", "--mod-key", "own/public.pem"]);
-    command.stderr(fs::File::create(folder.join("log")).unwrap());
-    let server = Server::listening(command);
-    let _player = join(&server.invitation, ann()).unwrap();
+    let server = serve_by(&mut command);
+    let _player = join(server.invitation(), ann()).unwrap();
     wait_for_log(&folder, &["rules.elf is JIT-compiled"], 1);
     wait_for_log(&folder, &["rules.elf: A score is at most 100."], 1);
 
@@ -69,8 +68,8 @@ fn signed_mods_are_jit_compiled_and_others_are_interpreted() {
     wait_for_log(&folder, &["rules.elf is interpreted", "own/public.pem"], 2);
     fs::remove_file(folder.join("rules.elf.sig")).unwrap();
     wait_for_log(&folder, &["rules.elf is interpreted", "no signature"], 1);
-    server.stop();
-    let log = fs::read_to_string(folder.join("log")).unwrap();
+    stop(server);
+    let log = log(&folder);
     assert!(!log.contains("cranelift"), "{log}");
 }
 
@@ -90,9 +89,8 @@ fn a_signed_mod_is_interpreted_with_a_warning_where_executable_memory_is_denied(
     );
     serve.args(["--mod", "rules.elf", "--mod-key", "own/public.pem"]);
     let mut command = crate::support::wrapped(&["python3", "-c", DENY], &serve);
-    command.stderr(fs::File::create(folder.join("log")).unwrap());
-    Server::listening(command).stop();
-    let log = fs::read_to_string(folder.join("log")).unwrap();
+    stop(serve_by(&mut command));
+    let log = log(&folder);
     let line = log
         .lines()
         .find(|line| line.contains("rules.elf is interpreted"));

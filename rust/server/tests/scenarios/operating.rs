@@ -15,9 +15,9 @@ use tokio::task::spawn_blocking;
 
 use crate::{
     support::{
-        Server, error_text, folder,
+        error_text, folder,
         joining::{ann, join, with_token},
-        run, synced,
+        run, serve, serve_by, stop, synced,
     },
     tokens::token,
 };
@@ -39,8 +39,8 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
         "--world-dir",
         "world",
     ];
-    let server = Server::start(&folder, &flags);
-    let mut player = join(&server.invitation, with_token(&anna)).unwrap();
+    let server = serve(&folder, &flags);
+    let mut player = join(server.invitation(), with_token(&anna)).unwrap();
     let (status, code) = ask(&folder, &["status", "--players"]);
     assert!(
         status.contains("players: 1;") && status.contains("1       anna  127.0.0.1  guest"),
@@ -58,27 +58,27 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
         })
     };
     assert_eq!(player.wait_for_end(), Ok(removed()));
-    server.stop();
+    stop(server);
 
-    let server = Server::start(&folder, &flags);
+    let server = serve(&folder, &flags);
     assert_eq!(
-        join(&server.invitation, with_token(&anna)).err(),
+        join(server.invitation(), with_token(&anna)).err(),
         Some(removed())
     );
     let (status, _) = ask(&folder, &["status"]);
     assert!(status.contains("anna         30  Be kind."), "{status}");
     ask(&folder, &["unban", "anna"]);
-    let _player = join(&server.invitation, with_token(&anna)).unwrap();
-    server.stop();
+    let _player = join(server.invitation(), with_token(&anna)).unwrap();
+    stop(server);
 }
 
 /// An honest client hangs up by itself.
 #[test]
 fn the_server_closes_the_connection_of_a_kicked_player() {
     let folder = folder("a_kick_closes");
-    let server = Server::start(&folder, &[]);
+    let server = serve(&folder, &[]);
     let target = Target {
-        server: server.address.parse().unwrap(),
+        server: server.address(),
         certificate: folder.join("synced-data").join(CERTIFICATE_FILE),
         game: ann().game,
     };
@@ -90,26 +90,24 @@ fn the_server_closes_the_connection_of_a_kicked_player() {
         mallory.raw().ending().await
     });
     assert_eq!(ending, Ok(Ending::CutOff(CloseCode::Refused)));
-    server.stop();
+    stop(server);
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn an_admin_command_waits_for_a_stalled_server() {
-    use rustix::process::{Signal, kill_process};
-
     let folder = folder("a_stalled_server");
-    let server = Server::start(&folder, &[]);
-    let pid = server.pid();
-    kill_process(pid, Signal::STOP).unwrap();
+    let mut server = serve(&folder, &[]);
+    server.freeze().unwrap();
     let resume = std::thread::spawn(move || {
         std::thread::sleep(3 * synced_transport::limits::PEER_IDLE_TIMEOUT);
-        kill_process(pid, Signal::CONT).unwrap();
+        server.unfreeze().unwrap();
+        server
     });
     let (text, code) = ask(&folder, &["status"]);
-    resume.join().unwrap();
+    let server = resume.join().unwrap();
     assert_eq!(code, Some(0), "{text}");
-    server.stop();
+    stop(server);
 }
 
 #[test]
@@ -118,8 +116,8 @@ fn failed_admin_commands_explain_the_reason() {
     let (text, code) = ask(&folder, &["kick", "anna"]);
     assert!(text.contains("synced cluster init"), "{text}");
     assert_eq!(code, Some(3));
-    let server = Server::start(&folder, &[]);
-    let _player = join(&server.invitation, ann()).unwrap();
+    let server = serve(&folder, &[]);
+    let _player = join(server.invitation(), ann()).unwrap();
     for (arguments, reason) in [
         (&["kick", "Ben"][..], "Ben is not in the session"),
         (&["kick", "Ann", "--ban", "1h"], "omit --ban"),
@@ -131,7 +129,7 @@ fn failed_admin_commands_explain_the_reason() {
         assert_eq!(code, Some(9));
     }
     assert_eq!(ask(&folder, &["kick", "1"]).1, Some(0));
-    server.stop();
+    stop(server);
     let (text, code) = ask(&folder, &["status"]);
     assert!(text.contains("is not running"), "{text}");
     assert_eq!(code, Some(8));
@@ -140,7 +138,7 @@ fn failed_admin_commands_explain_the_reason() {
 #[test]
 #[cfg(target_os = "linux")]
 fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reason() {
-    use rustix::process::{Resource, Rlimit, prlimit};
+    use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
     let folder = folder("a_full_disk");
     let serve = [
@@ -152,16 +150,21 @@ fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reaso
         "--world-dir",
         "world",
     ];
-    // With SIGXFSZ ignored, a write beyond the file size limit fails as on a full disk.
-    let shell = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"];
-    let server = Server::listening(crate::support::wrapped(&shell, &synced(&folder, &serve)));
-    let _player = join(&server.invitation, ann()).unwrap();
+    // With SIGXFSZ ignored, a write beyond the file size limit fails as on a full disk. The
+    // limit would also apply to the log file.
+    let shell = ["sh", "-c", "trap '' XFSZ; exec \"$@\" 2>/dev/null", "sh"];
+    let server = serve_by(&mut crate::support::wrapped(
+        &shell,
+        &synced(&folder, &serve),
+    ));
+    let _player = join(server.invitation(), ann()).unwrap();
     assert_eq!(ask(&folder, &["status"]).1, Some(0));
     let nothing = Rlimit {
         current: Some(0),
         maximum: Some(0),
     };
-    prlimit(Some(server.pid()), Resource::Fsize, nothing).unwrap();
+    let process = Pid::from_raw(server.process_id().cast_signed()).unwrap();
+    prlimit(Some(process), Resource::Fsize, nothing).unwrap();
     ask(&folder, &["kick", "1"]);
     let mut answers = (0..500).map(|_| {
         std::thread::sleep(std::time::Duration::from_millis(20));
@@ -181,17 +184,17 @@ fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reaso
 fn admin_requests_need_the_private_credentials_of_the_current_run() {
     let folder = folder("admin_credentials");
     let file = folder.join("synced-data/operator");
-    let earlier_run = Server::start(&folder, &[]);
+    let earlier_run = serve(&folder, &[]);
     let earlier = fs::read_to_string(&file).unwrap();
-    earlier_run.stop();
+    stop(earlier_run);
 
-    let server = Server::start(&folder, &[]);
+    let server = serve(&folder, &[]);
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o077, 0);
     let current = fs::read_to_string(&file).unwrap();
     let (address, _) = current.split_once('\n').unwrap();
     assert!(address.starts_with("127.0.0.1:"), "{address}");
     assert!(UdpSocket::bind(address).is_err(), "the endpoint uses UDP");
-    let _player = join(&server.invitation, ann()).unwrap();
+    let _player = join(server.invitation(), ann()).unwrap();
 
     let (_, stale_credentials) = earlier.split_once('\n').unwrap();
     fs::create_dir(folder.join("stranger")).unwrap();
@@ -204,7 +207,7 @@ fn admin_requests_need_the_private_credentials_of_the_current_run() {
     assert_eq!(code, Some(8), "{text}");
     let (text, code) = ask(&folder, &["status"]);
     assert!(code == Some(0) && text.contains("players: 1;"), "{text}");
-    server.stop();
+    stop(server);
 }
 
 #[test]
@@ -222,8 +225,8 @@ fn restore_rejects_invalid_backups_and_existing_worlds() {
         assert!(text.contains("not a complete backup"), "{text}");
         assert_eq!(code, Some(7));
     }
-    let server = Server::start(&folder, &["--world-dir", "world"]);
+    let server = serve(&folder, &["--world-dir", "world"]);
     assert_eq!(ask(&folder, &["backup", "backup"]).1, Some(0));
-    server.stop();
+    stop(server);
     assert_eq!(ask(&folder, &restore).1, Some(7));
 }

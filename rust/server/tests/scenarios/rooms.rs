@@ -13,8 +13,9 @@ use synced_protocol::{
 use crate::{
     operating::ask,
     support::{
-        Server, folder,
+        folder,
         joining::{in_room, join, with_token, with_version},
+        serve, stop,
     },
     tokens::token,
 };
@@ -40,12 +41,12 @@ fn refused(refusal: RoomRefusal) -> Option<EndReason> {
 #[test]
 fn a_closed_room_is_restored_with_its_code_and_settings() {
     let folder = folder("a_closed_room");
-    let server = Server::start(&folder, &["--world-dir", "world"]);
+    let server = serve(&folder, &["--world-dir", "world"]);
     let code = done(
         &folder,
         "rooms create --name Den --persistent --password pw --property level=3",
     );
-    let _player = join(&server.invitation, in_room(by_code(&code, "pw"))).unwrap();
+    let _player = join(server.invitation(), in_room(by_code(&code, "pw"))).unwrap();
     let status = done(&folder, "status --players");
     assert!(
         status.contains("rooms: 1,") && status.ends_with(&code),
@@ -63,7 +64,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     let (text, exit) = ask(&folder, &["rooms", "restore", "den.backup"]);
     assert!(text.contains("--password") && exit == Some(3), "{text}");
     done(&folder, "rooms restore den.backup --password new");
-    server.stop();
+    stop(server);
     let rules = json!({"protocol": PROTOCOL_VERSION, "opened": [], "scenes": {}});
     fs::write(folder.join("rules.json"), rules.to_string()).unwrap();
     let report = done(
@@ -76,8 +77,8 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
         "{report}"
     );
 
-    let server = Server::start(&folder, &["--world-dir", "world"]);
-    let _player = join(&server.invitation, in_room(by_code(&code, "new"))).unwrap();
+    let server = serve(&folder, &["--world-dir", "world"]);
+    let _player = join(server.invitation(), in_room(by_code(&code, "new"))).unwrap();
     let rooms: Value = serde_json::from_str(&done(&folder, "rooms list --json")).unwrap();
     assert_eq!(
         (&rooms[0]["name"], &rooms[0]["properties"]),
@@ -89,7 +90,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
         done(&folder, &format!("kick Ann --room {code}")),
         "kicked: player 2 (Ann)"
     );
-    server.stop();
+    stop(server);
 }
 
 #[test]
@@ -97,10 +98,10 @@ fn an_unloaded_room_comes_back_when_a_player_joins() {
     let flags = &["--config", "server.toml", "--world-dir", "world"];
     let folder = folder("an_unloaded_room");
     fs::write(folder.join("server.toml"), "rooms.unload_after_ms = 100").unwrap();
-    let server = Server::start(&folder, flags);
+    let server = serve(&folder, flags);
     let code = done(&folder, "rooms create --persistent");
     for player in 1..=2 {
-        let _player = join(&server.invitation, in_room(by_code(&code, ""))).unwrap();
+        let _player = join(server.invitation(), in_room(by_code(&code, ""))).unwrap();
         done(&folder, &format!("kick {player} --room {code}"));
         let is_unloaded = |_| {
             thread::sleep(Duration::from_millis(50));
@@ -108,7 +109,7 @@ fn an_unloaded_room_comes_back_when_a_player_joins() {
         };
         assert!((0..400).any(is_unloaded));
     }
-    server.stop();
+    stop(server);
 }
 
 #[test]
@@ -125,7 +126,7 @@ fn a_room_is_open_only_to_its_game_and_to_tokens_that_allow_it() {
         &folder,
         &["--player", "cleo", "--room", "BBBBBB", "--create-rooms"],
     );
-    let server = Server::start(
+    let server = serve(
         &folder,
         &[
             "--config",
@@ -146,7 +147,7 @@ fn a_room_is_open_only_to_its_game_and_to_tokens_that_allow_it() {
             token,
             ..in_room(room)
         };
-        join(&server.invitation, config).err()
+        join(server.invitation(), config).err()
     };
     let create = || RoomRequest::Create(Box::default());
     for (version, token, room, expected) in [
@@ -165,5 +166,5 @@ fn a_room_is_open_only_to_its_game_and_to_tokens_that_allow_it() {
     }
     let end = end_of("", &any, by_code("CCCCCC", ""));
     assert!(matches!(end, Some(EndReason::Refused(_))));
-    server.stop();
+    stop(server);
 }

@@ -2,9 +2,9 @@
 
 use std::{fs, net::UdpSocket, path::Path};
 
-use rustix::process::Signal;
 use serde_json::Value;
 use synced_client::event::EndReason;
+use synced_harness::process::Signal;
 use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::{Game, Refusal},
@@ -12,9 +12,9 @@ use synced_protocol::{
 use synced_transport::{CERTIFICATE_FILE, KEY_FILE, ServerIdentity};
 
 use crate::support::{
-    Server, error_text, folder,
+    STOP_TIME_MAX, announcements, error_text, folder,
     joining::{ann, join, with_version},
-    run, synced,
+    run, serve, serve_by, stop, synced,
 };
 
 fn stats(file: &Path) -> Value {
@@ -24,9 +24,9 @@ fn stats(file: &Path) -> Value {
 #[test]
 fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
     let folder = folder("a_player_joins");
-    let server = Server::start(&folder, &["--stats-file", "stats.json"]);
-    let mut player = join(&server.invitation, ann()).unwrap();
-    server.stop();
+    let server = serve(&folder, &["--stats-file", "stats.json"]);
+    let mut player = join(server.invitation(), ann()).unwrap();
+    stop(server);
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);
     assert_eq!(player.wait_for_end(), Ok(EndReason::Closed(stopping)));
     let stats = stats(&folder.join("stats.json"));
@@ -41,8 +41,8 @@ fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
 #[test]
 fn players_must_match_the_configured_game() {
     let folder = folder("the_game_given");
-    let server = Server::start(&folder, &["--game-version", "2"]);
-    let end = join(&server.invitation, with_version("1")).err();
+    let server = serve(&folder, &["--game-version", "2"]);
+    let end = join(server.invitation(), with_version("1")).err();
     let game = |version: &str| Game {
         name: "cups".to_owned(),
         version: version.to_owned(),
@@ -52,45 +52,55 @@ fn players_must_match_the_configured_game() {
         client: game("1"),
     };
     assert_eq!(end, Some(EndReason::Refused(refusal)));
-    server.stop();
+    stop(server);
 }
 
 #[test]
 fn sigterm_and_sigint_stop_the_server_gracefully() {
     let folder = folder("either_signal");
     for signal in [Signal::TERM, Signal::INT] {
-        let server = Server::start(&folder, &[]);
-        server.signal(signal);
-        assert_eq!(server.wait(), (Some(0), String::new()));
+        let mut server = serve(&folder, &[]);
+        server.process().signal(signal).unwrap();
+        let status = server.process().wait(STOP_TIME_MAX).unwrap();
+        assert_eq!(status.code(), Some(0));
+        assert_eq!(announcements(&mut server), ["listening", "invite"]);
     }
 }
 
 #[test]
 fn the_invitation_contains_the_address_and_a_stable_fingerprint() {
     let folder = folder("the_invitation");
-    let first = Server::start(&folder, &[]);
-    let expected = format!("synced://{}#sha256={}", first.address, first.fingerprint);
-    assert_eq!(first.invitation, expected);
-    let fingerprint = first.fingerprint.clone();
-    first.stop();
-    let second = Server::start(&folder, &["--public-host", "play.example.org"]);
-    assert_eq!(second.fingerprint, fingerprint);
-    assert!(second.invitation.starts_with("synced://play.example.org:"));
-    second.stop();
+    let first = serve(&folder, &[]);
+    let expected = format!(
+        "synced://{}#sha256={}",
+        first.address(),
+        first.fingerprint()
+    );
+    assert_eq!(first.invitation(), expected);
+    let fingerprint = first.fingerprint().to_owned();
+    stop(first);
+    let second = serve(&folder, &["--public-host", "play.example.org"]);
+    assert_eq!(second.fingerprint(), fingerprint);
+    assert!(
+        second
+            .invitation()
+            .starts_with("synced://play.example.org:")
+    );
+    stop(second);
     assert!(folder.join("synced-data").is_dir());
 }
 
 #[test]
 fn a_wildcard_listen_address_is_not_used_in_the_invitation() {
     let folder = folder("who_listens_everywhere");
-    let server = Server::start(&folder, &["--listen", "0.0.0.0:0"]);
-    assert!(server.address.starts_with("0.0.0.0:"));
+    let server = serve(&folder, &["--listen", "0.0.0.0:0"]);
+    assert_eq!(server.address().ip().to_string(), "0.0.0.0");
     assert!(
-        !server.invitation.contains("0.0.0.0"),
+        !server.invitation().contains("0.0.0.0"),
         "{}",
-        server.invitation
+        server.invitation()
     );
-    server.stop();
+    stop(server);
 }
 
 #[test]
@@ -100,22 +110,22 @@ fn the_default_address_accepts_ipv4_and_ipv6() {
     let free_port = String::from_utf8(defaults).unwrap().replace(":4870", ":0");
     fs::write(folder.join("synced.toml"), free_port).unwrap();
     let arguments = ["serve", "--game", "cups", "--config", "synced.toml"];
-    let server = Server::listening(synced(&folder, &arguments));
-    let (_, port) = server.address.rsplit_once(':').unwrap();
+    let server = serve_by(&mut synced(&folder, &arguments));
+    let port = server.address().port();
     let has_ipv6 = UdpSocket::bind("[::1]:0").is_ok();
     for host in ["127.0.0.1"].into_iter().chain(has_ipv6.then_some("[::1]")) {
-        let url = format!("synced://{host}:{port}#sha256={}", server.fingerprint);
+        let url = format!("synced://{host}:{port}#sha256={}", server.fingerprint());
         assert_eq!(join(&url, ann()).err(), None, "{host}");
     }
-    server.stop();
+    stop(server);
 }
 
 #[test]
 fn statistics_exist_from_startup_and_leave_no_temporary_file() {
     let folder = folder("statistics_are_there");
-    let server = Server::start(&folder, &["--stats-file", "stats.json"]);
+    let server = serve(&folder, &["--stats-file", "stats.json"]);
     assert_eq!(stats(&folder.join("stats.json"))["server"]["players"], 0);
-    server.stop();
+    stop(server);
     let names = fs::read_dir(&folder)
         .unwrap()
         .map(|entry| entry.unwrap().file_name());
@@ -127,7 +137,7 @@ fn statistics_exist_from_startup_and_leave_no_temporary_file() {
 #[test]
 fn a_world_folder_refuses_a_second_server_and_a_different_game() {
     let folder = folder("a_world_is_kept");
-    let first = Server::start(&folder, &["--world-dir", "world"]);
+    let first = serve(&folder, &["--world-dir", "world"]);
     let fails = |arguments: &[&str]| {
         let basic = ["serve", "--listen", "127.0.0.1:0", "--world-dir", "world"];
         let output = run(synced(&folder, &basic).args(arguments));
@@ -136,12 +146,12 @@ fn a_world_folder_refuses_a_second_server_and_a_different_game() {
     };
     let in_use = fails(&["--game", "cups"]);
     assert!(in_use.contains("another process uses world"), "{in_use}");
-    first.stop();
+    stop(first);
     let other_game = fails(&["--game", "plates"]);
     for part in ["cups", "plates", "world_dir"] {
         assert!(other_game.contains(part), "{other_game}");
     }
-    Server::start(&folder, &["--world-dir", "world"]).stop();
+    stop(serve(&folder, &["--world-dir", "world"]));
 }
 
 #[test]
@@ -159,18 +169,18 @@ fn a_renewed_certificate_is_presented_without_a_restart() {
     let settings =
         format!("certificate_file = \"{CERTIFICATE_FILE}\"\nkey_file = \"{KEY_FILE}\"\n");
     fs::write(folder.join("server.toml"), settings).unwrap();
-    let server = Server::start(&folder, &["--config", "server.toml"]);
-    let mut player = join(&server.invitation, ann()).unwrap();
+    let mut server = serve(&folder, &["--config", "server.toml"]);
+    let mut player = join(server.invitation(), ann()).unwrap();
 
     install(&new);
-    server.signal(Signal::HUP);
-    let renewed = format!("synced://{}#sha256={fingerprint}", server.address);
+    server.process().signal(Signal::HUP).unwrap();
+    let renewed = format!("synced://{}#sha256={fingerprint}", server.address());
     // The server rejects this game version, which proves that the TLS handshake succeeded.
     while !matches!(
         join(&renewed, with_version("other")),
         Err(EndReason::Refused(_))
     ) {}
-    server.stop();
+    stop(server);
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);
     assert_eq!(
         player.wait_for_end(),

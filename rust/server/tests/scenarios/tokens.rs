@@ -19,9 +19,9 @@ use synced_protocol::message::{Refusal, TokenFault};
 use synced_transport::crypto_provider;
 
 use crate::support::{
-    Server, error_text, folder,
+    error_text, folder,
     joining::{join, with_token},
-    run, synced,
+    log, run, serve_by, stop, synced,
 };
 
 /// A key set with tokens that expire in 2100.
@@ -47,24 +47,22 @@ fn only_tokens_signed_by_the_servers_key_are_accepted() {
     let anna = token(&folder, &["--player", "anna", "--role", "admin,referee"]);
     let for_lobby = token(&folder, &["--player", "ben", "--audience", "lobby"]);
     let stranger = token(&folder, &["--player", "anna", "--directory", "others"]);
-    let log = folder.join("log");
     let mut command = synced(
         &folder,
         &["serve", "--game", "cups", "--listen", "127.0.0.1:0"],
     );
     command.args(["--tokens", "synced-tokens/public.pem"]);
-    command.stderr(fs::File::create(&log).unwrap());
-    let server = Server::listening(command);
+    let server = serve_by(&mut command);
     for (token, end) in [
         ("", refused(TokenFault::Missing)),
         (&stranger, refused(TokenFault::Invalid)),
         (&for_lobby, refused(TokenFault::OtherSession)),
         (&anna, None),
     ] {
-        assert_eq!(join(&server.invitation, with_token(token)).err(), end);
+        assert_eq!(join(server.invitation(), with_token(token)).err(), end);
     }
-    server.stop();
-    let log = fs::read_to_string(log).unwrap();
+    stop(server);
+    let log = log(&folder);
     for part in [
         "requires a signed token",
         "remote=127.0.0.1:",
@@ -87,25 +85,23 @@ fn keys_are_fetched_from_a_url_while_the_first_player_waits() {
     command
         .args(["--tokens", &address])
         .env("SSL_CERT_FILE", folder.join("roots.pem"));
-    let server = Server::listening(command);
+    let server = serve_by(&mut command);
     let keys: Value = serde_json::from_str(KEYS).unwrap();
     let _player = join(
-        &server.invitation,
+        server.invitation(),
         with_token(keys["tokens"]["RS256"].as_str().unwrap()),
     )
     .unwrap();
-    server.stop();
+    stop(server);
 }
 
 #[test]
 fn a_server_without_tokens_warns_unless_it_listens_on_loopback() {
     let folder = folder("a_server_for_everybody");
     for (listen, message) in [("0.0.0.0:0", true), ("127.0.0.1:0", false)] {
-        let log = folder.join("log");
         let mut command = synced(&folder, &["serve", "--game", "cups", "--listen", listen]);
-        command.stderr(fs::File::create(&log).unwrap());
-        Server::listening(command).stop();
-        let log = fs::read_to_string(log).unwrap();
+        stop(serve_by(&mut command));
+        let log = log(&folder);
         assert_eq!(log.contains("can join under any name"), message, "{log}");
     }
 }

@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use serde_json::Value;
+use synced_harness::server::SyncedServer;
 use ureq::{Agent, Body, http};
 
-use super::Server;
+use super::{STOP_TIME_MAX, announcements, serve};
 
 #[derive(Clone)]
 pub struct Api {
@@ -17,20 +18,28 @@ pub struct Api {
 
 impl Api {
     /// Starts a standalone server with `--dashboard` and these arguments.
-    pub fn start(folder: &Path, arguments: &[&str]) -> (Server, Self) {
-        let mut server = Server::start(folder, &[&["--dashboard"], arguments].concat());
+    pub fn start(folder: &Path, arguments: &[&str]) -> (SyncedServer, Self) {
+        let mut server = serve(folder, &[&["--dashboard"], arguments].concat());
         let api = Self::of(&mut server);
         (server, api)
     }
 
     /// Reads the lines of a server that was started with `--dashboard`.
-    pub fn of(server: &mut Server) -> Self {
-        let (url, dashboard) = (server.announced("api"), server.announced("dashboard"));
+    pub fn of(server: &mut SyncedServer) -> Self {
+        let [url, dashboard] =
+            ["api ", "dashboard "].map(|it| server.process().printed(it).unwrap());
         let token = dashboard
             .strip_prefix(&format!("{url}/#token="))
             .unwrap()
             .to_owned();
         Self { url, token }
+    }
+
+    /// Like [`super::stop`], for a server that was started with `--dashboard`.
+    pub fn stop(mut server: SyncedServer) {
+        server.process().stop(STOP_TIME_MAX).unwrap();
+        let expected = ["listening", "invite", "api", "dashboard"];
+        assert_eq!(announcements(&mut server), expected);
     }
 
     pub fn with_token(&self, token: &str) -> Self {

@@ -9,19 +9,18 @@ pub mod openapi;
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader},
     path::{Path, PathBuf},
-    process::{Child, ChildStdout, Command, Output, Stdio},
+    process::{Command, Output},
+    time::Duration,
 };
 
-use rustix::process::{Pid, Signal, kill_process};
+use synced_harness::{process::Process, server::SyncedServer};
+
+pub const STOP_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// An empty folder for this test.
 pub fn folder(test: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
-    let _ = fs::remove_dir_all(&folder);
-    fs::create_dir_all(&folder).unwrap();
-    folder
+    synced_harness::folder::fresh(&format!("server/{test}")).unwrap()
 }
 
 /// Returns a command for `synced` with these arguments, and without `SYNCED_` variables.
@@ -57,80 +56,36 @@ pub fn error_text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// A running server, on loopback by default.
-pub struct Server {
-    child: Child,
-    stdout: BufReader<ChildStdout>,
-    pub address: String,
-    pub fingerprint: String,
-    pub invitation: String,
+/// Starts a server on loopback, with these further arguments.
+pub fn serve(folder: &Path, arguments: &[&str]) -> SyncedServer {
+    let basic = ["serve", "--game", "cups", "--listen", "127.0.0.1:0"];
+    serve_by(synced(folder, &basic).args(arguments))
 }
 
-impl Server {
-    pub fn start(folder: &Path, arguments: &[&str]) -> Self {
-        let basic = ["serve", "--game", "cups", "--listen", "127.0.0.1:0"];
-        let all: Vec<&str> = basic.iter().chain(arguments).copied().collect();
-        Self::listening(synced(folder, &all))
-    }
-
-    /// Starts the server and reads its two startup lines.
-    pub fn listening(mut command: Command) -> Self {
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let mut stdout = BufReader::new(child.stdout.take().unwrap());
-        let listening = line(&mut stdout);
-        let words: Vec<&str> = listening.split(' ').collect();
-        let ["listening", "on", address, "fingerprint", fingerprint] = words[..] else {
-            panic!("{listening:?}");
-        };
-        let invitation = line(&mut stdout);
-        Self {
-            address: address.to_owned(),
-            fingerprint: fingerprint.strip_prefix("sha256=").unwrap().to_owned(),
-            invitation: invitation.strip_prefix("invite ").unwrap().to_owned(),
-            child,
-            stdout,
-        }
-    }
-
-    /// Reads the next line of the output, and returns what follows its first word.
-    pub fn announced(&mut self, word: &str) -> String {
-        let line = line(&mut self.stdout);
-        let rest = line
-            .strip_prefix(word)
-            .unwrap_or_else(|| panic!("{line:?}"));
-        rest.trim_start().to_owned()
-    }
-
-    pub fn pid(&self) -> Pid {
-        Pid::from_child(&self.child)
-    }
-
-    pub fn signal(&self, signal: Signal) {
-        kill_process(self.pid(), signal).unwrap();
-    }
-
-    /// Waits for the server to exit, and returns the exit code and the remaining output.
-    pub fn wait(mut self) -> (Option<i32>, String) {
-        let mut rest = String::new();
-        while let Ok(1..) = self.stdout.read_line(&mut rest) {}
-        (self.child.wait().unwrap().code(), rest)
-    }
-
-    pub fn stop(self) {
-        self.signal(Signal::TERM);
-        assert_eq!(self.wait(), (Some(0), String::new()));
-    }
+/// Starts a server with a command from [`synced`].
+pub fn serve_by(command: &mut Command) -> SyncedServer {
+    let log = log_file(command.get_current_dir().unwrap());
+    SyncedServer::of(Process::spawn_apart("synced serve", command, &log).unwrap()).unwrap()
 }
 
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+/// Returns the standard error of the last server in this folder.
+pub fn log(folder: &Path) -> String {
+    fs::read_to_string(log_file(folder)).unwrap()
 }
 
-fn line(stdout: &mut BufReader<ChildStdout>) -> String {
-    let mut line = String::new();
-    stdout.read_line(&mut line).unwrap();
-    line.trim_end().to_owned()
+/// The log is beside the folder, so that the folder holds only what the server has written.
+fn log_file(folder: &Path) -> PathBuf {
+    folder.with_extension("log")
+}
+
+/// Stops a server, which must exit cleanly and must have printed only its two startup lines.
+pub fn stop(mut server: SyncedServer) {
+    server.process().stop(STOP_TIME_MAX).unwrap();
+    assert_eq!(announcements(&mut server), ["listening", "invite"]);
+}
+
+/// Returns the first word of each line of the server's standard output.
+pub fn announcements(server: &mut SyncedServer) -> Vec<String> {
+    let first_word = |line: &str| line.split(' ').next().unwrap().to_owned();
+    server.process().stdout().lines().map(first_word).collect()
 }
