@@ -2,8 +2,7 @@
 # Selects and runs the Rust tests with nextest filtersets. A test fails if a prerequisite is
 # missing, so tests that cannot run here are filtered out, and nextest counts them as skipped.
 
-# All crates except synced-comparisons, which only --full compiles.
-TESTED=(--workspace --exclude synced-comparisons --locked)
+TESTED=(--workspace --locked)
 
 END_TO_END='(package(synced-e2e) or package(synced-harness) or binary_id(synced-bench::program))'
 XR_TOOLS='binary_id(synced-e2e::xr_tools)'
@@ -20,7 +19,7 @@ SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
 # These take from 15 seconds to a minute each, and shorter tests cover the same code.
 LONG='binary_id(synced-e2e::cluster_godot)
-  or (binary_id(synced-bench::program) and test(/^(an_idle_world|every_stage)/))
+  or (binary_id(synced-bench::program) and test(/^load_test::(an_idle_world|every_stage)/))
   or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership)::|^linearizable::writes/)
     or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)))
   or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations)::/)

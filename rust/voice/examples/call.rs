@@ -1,4 +1,4 @@
-//! Passes a recording through a simulated call, for `scripts/measure-codec`.
+//! Passes a recording through a simulated call, for `scripts/bench codec`.
 //!
 //! Usage: `call LOSS_PERCENT JITTER_MS SEED BITRATE LISTENERS <input >output`. Input and output are
 //! mono 32-bit floats, at 44.1 and at 48 kHz. Figures go to standard error.

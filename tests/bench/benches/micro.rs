@@ -1,9 +1,9 @@
-//! The micro-benchmarks, timed by criterion: `cargo bench -p synced-comparisons --bench micro --
+//! The micro-benchmarks, timed by criterion: `cargo bench -p synced-bench --bench micro --
 //! [PART OF A NAME]`.
 
 #![expect(clippy::unwrap_used, reason = "so a benchmark fails")]
 
-#[path = "../../bench/work/mod.rs"]
+#[path = "../work/mod.rs"]
 mod work;
 
 use std::cell::{LazyCell, RefCell};

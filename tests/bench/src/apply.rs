@@ -8,14 +8,14 @@ use synced_harness::{
 };
 use synced_protocol::mutation::Lane;
 
-use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, find, ratio, table},
+    samples::{RunSettings, Sample, find, ratio, table},
+    section::{Chapter, Section},
     target::FigureTarget,
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "apply",
     seconds: 150,
     measure,
@@ -54,7 +54,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
             let span = span.max(Duration::from_secs(loads_min) * load.every / load.frames_hz);
             let figures = apply::measure(&load, span)?;
             let of = |subject: &str, times: &FrameTimes| {
-                MeasuredValue::latencies(subject, [times.mean_ms, times.p50_ms, times.p99_ms])
+                Sample::latencies(subject, [times.mean_ms, times.p50_ms, times.p99_ms])
             };
             let by_script = format!("{} by a script", name(lane));
             Ok([

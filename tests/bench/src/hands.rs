@@ -9,14 +9,14 @@ use synced_harness::{
 use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
 
-use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, ratio, table},
+    samples::{RunSettings, Sample, ratio, table},
+    section::{Chapter, Section},
     target::FigureTarget,
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "hands",
     seconds: 130,
     measure,
@@ -76,9 +76,9 @@ fn settings(tuning: &Tuning, (loss, jitter): (u16, u64)) -> RunSettings {
     ])
 }
 
-fn values(it: &Measurement) -> Vec<MeasuredValue> {
+fn values(it: &Measurement) -> Vec<Sample> {
     let of = |subject, errors: Errors, delay, bandwidth: Bandwidth| {
-        MeasuredValue::list(
+        Sample::list(
             subject,
             &[
                 ("error mean", "mm", errors.mean_mm),

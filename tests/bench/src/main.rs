@@ -1,73 +1,169 @@
-//! `synced-bench`: measures latency and load with many headless players.
+//! `synced-bench`: measures SyncedNode, compares it with other libraries, and writes the report.
+//!
+//! Each measurement has one module, which also holds its options, its targets and its section of
+//! the report. Every measurement returns [`report::samples::Sample`]s.
+//!
+//! | Module | Role |
+//! |---|---|
+//! | [`report`], [`sections`] | the samples, tables and charts; the list of the report's sections |
+//! | [`setup`], [`usage`] | the options of local clusters; what their servers use |
+//! | [`crowd`], [`godots`] | load tests with headless players, and with Godot among them |
+//! | [`single`], [`failover`] | the latency of one server; the pause after a leader's death |
+//! | [`rooms`], [`transactions`] | many rooms on one cluster; transactions between rooms |
+//! | [`anti_entropy`], [`push`] | returns to a changed room; ways of sending live values |
+//! | [`vr_crowd`], [`voice`], [`apply`] | crowds in VR; speech; the main thread's time |
+//! | [`synchronizer`], [`hands`], [`physics`], [`rpc`] | comparisons with Godot's own classes |
+//! | [`headless`], [`etcd`] | comparisons with renet and with etcd |
+//! | [`moving_objects`] | the workload of [`synchronizer`] and [`headless`] |
+//! | [`soak`] | shows the results of `scripts/soak` |
+//! | [`consistency`] | compares live values with confirmed writes, on a page of its own |
+//!
+//! The micro-benchmarks are in `work`, beside `src`.
 
 mod anti_entropy;
+mod apply;
+mod consistency;
 mod crowd;
-mod figure_list;
-mod figures;
-mod measure;
-mod options;
-mod player_process;
+mod etcd;
+mod failover;
+mod godots;
+mod hands;
+mod headless;
+mod moving_objects;
+mod physics;
+mod push;
 mod report;
-mod room_cluster;
 mod rooms;
-mod samples;
-mod server_process;
-mod servers;
-mod temp_folder;
+mod rpc;
+mod sections;
+mod setup;
+mod single;
+mod soak;
+mod synchronizer;
+mod transactions;
+mod usage;
+mod voice;
 mod vr_crowd;
 
-use std::{
-    io::{self, Write as _},
-    process::ExitCode,
-};
+use std::process::ExitCode;
 
-use clap::Parser as _;
+use clap::{Parser, Subcommand};
 use synced_harness::{Failure, Outcome};
 
 use crate::{
-    measure::Measurement,
-    options::{Command, Options},
+    anti_entropy::AntiEntropyOptions,
+    crowd::CrowdOptions,
+    report::{
+        command::ReportOptions,
+        lines::{Format, Printout},
+    },
+    rooms::RoomsOptions,
+    setup::Setup,
+    transactions::TransactionsOptions,
+    vr_crowd::VrCrowdOptions,
 };
 
-/// The exit code of a measurement that ran, but violated a guarantee or a limit.
-const EXIT_MEASUREMENT_FAILED: u8 = 11;
+/// Measures latency, bandwidth, CPU time and memory with headless players who all write and all
+/// receive each other's writes.
+///
+/// Starts a local cluster unless --url is given. Each operation carries its creation time, so
+/// latencies are exact on one machine, and otherwise as accurate as the machines' clocks.
+///
+/// A *confirmed* write has three stages: *order* lasts until it is in the leader's log, *commit*
+/// until another player receives it, and *apply* until that player's next frame. *own* is the time
+/// until its writer sees the confirmation, and *frame late* is the delay of the players' frames.
+///
+/// Exits with code 11, and skips the remaining player counts, if a player cannot join, is
+/// disconnected or misses an operation.
+#[derive(Debug, Parser)]
+#[command(name = "synced-bench", version, args_override_self = true)]
+struct Options {
+    #[command(subcommand)]
+    command: Option<Command>,
+    #[command(flatten)]
+    setup: Setup,
+    #[command(flatten)]
+    crowd: CrowdOptions,
+    /// Print the results as JSON, one line per player count
+    #[arg(long, global = true)]
+    json: bool,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Measure a local cluster with many rooms.
+    ///
+    /// Fails if a player cannot join or is disconnected, or if a write is not confirmed exactly
+    /// once and in order.
+    Rooms(RoomsOptions),
+    /// Measure transactions over three rooms of a local cluster, while leaders are killed.
+    ///
+    /// Fails if a transaction gets no outcome, or if the coins in the rooms differ from the sum of
+    /// the committed transactions.
+    Transactions(TransactionsOptions),
+    /// Measure crowds of VR players, each with a head and two hands that are sampled at 1 kHz.
+    ///
+    /// Prints bandwidth, CPU time and the error of the shown poses, with their targets. Fails if a
+    /// player cannot join or is disconnected, but not if a target is missed.
+    VrCrowd(VrCrowdOptions),
+    /// Measure the cost of returning to a room that has changed, and how many differences a round
+    /// misses.
+    ///
+    /// Prints bytes, round trips and CPU time, with their targets. Fails if a player's world is
+    /// wrong after its return, but not if a target is missed.
+    AntiEntropy(AntiEntropyOptions),
+    /// Run all measurements and comparisons, and write a report with charts and raw data.
+    ///
+    /// Needs the repository. scripts/bench installs the tools and builds the programs for it.
+    Report(ReportOptions),
+    /// Compare live values with confirmed writes on 500 replicas, in virtual time.
+    ///
+    /// Writes consistency_experiment.md and its charts into the repository's manual.
+    Consistency,
+}
 
 fn main() -> ExitCode {
-    run(&Options::parse()).unwrap_or_else(|error| {
-        eprintln!("synced-bench: {error}");
+    run(Options::parse()).unwrap_or_else(|error| {
+        eprintln!("{}{error}", crowd::ERROR_PREFIX);
         ExitCode::FAILURE
     })
 }
 
-/// Measures each player count and prints the results. Stops after the first failed measurement.
-fn run(options: &Options) -> Outcome<ExitCode> {
-    if let Some(command) = &options.command {
-        let figures = match command {
-            Command::Rooms(rooms) => rooms::measure(options, rooms),
-            Command::Transactions(run) => rooms::transactions::measure(options, run),
-            Command::VrCrowd(run) => vr_crowd::measure(options, run),
-            Command::AntiEntropy(run) => anti_entropy::measure(options, run),
-        };
-        let text = figures?.format(options.json)?;
-        writeln!(io::stdout(), "{text}").map_err(Failure::new)?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    if let Some(total) = options.total_players {
-        crowd::run_players(options, total as usize)?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    for players in &options.players {
-        let figures = Measurement::prepare(options, *players as usize)?.take();
-        let text = if options.json {
-            serde_json::to_string(&figures).map_err(Failure::new)?
+fn run(options: Options) -> Outcome<ExitCode> {
+    let (setup, format) = (
+        &options.setup,
+        if options.json {
+            Format::Json
         } else {
-            report::of(&figures)
-        };
-        writeln!(io::stdout(), "{text}").map_err(Failure::new)?;
-        if let Err(error) = figures.check() {
-            eprintln!("synced-bench: {error}");
-            return Ok(ExitCode::from(EXIT_MEASUREMENT_FAILED));
-        }
+            Format::Text
+        },
+    );
+    let Some(command) = options.command else {
+        return crowd::run_command(setup, &options.crowd, format);
+    };
+    if options.crowd.url.is_some() {
+        return Err(Failure::new(
+            "a subcommand starts its own servers: remove --url",
+        ));
     }
+    let print = |samples, limits: &'static [_]| Printout::new(samples, limits).print(format);
+    match command {
+        Command::Rooms(it) => print(rooms::measure(setup, &it)?, &rooms::TARGETS),
+        Command::Transactions(it) => {
+            print(transactions::measure(setup, &it)?, &transactions::TARGETS)
+        }
+        Command::VrCrowd(it) => print(vr_crowd::measure(setup, &it)?, &vr_crowd::TARGETS),
+        Command::AntiEntropy(it) => {
+            print(anti_entropy::measure(setup, &it)?, &anti_entropy::TARGETS)
+        }
+        Command::Report(_) | Command::Consistency if options.json || *setup != Setup::default() => {
+            Err(Failure::new(
+                "report and consistency have fixed servers and output: remove --json, --game, \
+                 --game-version, --servers and --server-program",
+            ))
+        }
+        Command::Report(it) => report::command::run(it),
+        Command::Consistency => consistency::write_page(),
+    }?;
     Ok(ExitCode::SUCCESS)
 }

@@ -9,19 +9,18 @@ use crate::report::samples::RunSettings;
 
 /// The size of the workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MovingObjects {
+pub(crate) struct MovingObjects {
     /// The number of moving objects.
-    pub objects: u32,
+    pub(crate) objects: u32,
     /// The number of observing clients.
-    pub clients: u32,
+    pub(crate) clients: u32,
     /// The packet loss to and from the measured client, in percent.
-    pub loss_percent: u16,
+    pub(crate) loss_percent: u16,
 }
 
 impl MovingObjects {
     /// Creates a workload without packet loss.
-    #[must_use]
-    pub const fn new(objects: u32, clients: u32) -> Self {
+    pub(crate) const fn new(objects: u32, clients: u32) -> Self {
         Self {
             objects,
             clients,
@@ -30,8 +29,7 @@ impl MovingObjects {
     }
 
     /// The workload's settings, as shown in the report.
-    #[must_use]
-    pub fn settings(self) -> RunSettings {
+    pub(crate) fn settings(self) -> RunSettings {
         RunSettings::new([
             ("objects", self.objects),
             ("clients", self.clients),
@@ -41,21 +39,19 @@ impl MovingObjects {
 }
 
 /// The radius of the circle on which every object moves, in meters. Must match `peers_world.gd`.
-pub const RADIUS_M: f64 = 0.5;
+pub(crate) const RADIUS_M: f64 = 0.5;
 /// The duration of one revolution, in microseconds.
 const PERIOD_USEC: f64 = 2e6;
 /// The phase offset between consecutive objects, in radians.
 const STEP_RAD: f64 = 0.37;
 
 /// An object's position in meters, at a Unix time in microseconds.
-#[must_use]
-pub fn position(object: u32, at_usec: f64) -> DVec2 {
+pub(crate) fn position(object: u32, at_usec: f64) -> DVec2 {
     let angle = TAU * (at_usec / PERIOD_USEC).fract() + STEP_RAD * f64::from(object);
     RADIUS_M * DVec2::from_angle(angle)
 }
 
 /// How many microseconds before the Unix time `at_usec` an object last passed the position `shown`.
-#[must_use]
-pub fn age_usec(object: u32, shown: DVec2, at_usec: f64) -> f64 {
+pub(crate) fn age_usec(object: u32, shown: DVec2, at_usec: f64) -> f64 {
     shown.angle_to(position(object, at_usec)).rem_euclid(TAU) / TAU * PERIOD_USEC
 }

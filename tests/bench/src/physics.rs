@@ -9,14 +9,14 @@ use synced_harness::{
 use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
 
-use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, table},
-    target::FigureTarget,
+    samples::{RunSettings, Sample, table},
+    section::{Chapter, Section},
+    target::{FigureTarget, Limit},
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "physics",
     seconds: 100,
     measure,
@@ -24,23 +24,24 @@ pub(super) const SECTION: Section = Section {
 };
 
 const OURS: &str = Sharing::SyncedNode.name();
-const TARGETS: [(&str, &str, &str, f64); 7] = [
-    (OURS, "reaction", "ticks", 0.0),
-    (OURS, "largest jump", "mm", 100.0),
-    (OURS, "different at rest", "crates", 0.0),
-    (OURS, "in play", "kbit/s", 256.0),
-    (OURS, "in the air", "kbit/s", 256.0),
-    (OURS, "main thread p50", "ms", 0.5),
-    (OURS, "stop after a kill", "ms", 0.0),
+const TARGETS: [Limit; 7] = [
+    Limit::new(OURS, "reaction", "ticks", 0.0),
+    Limit::new(OURS, "largest jump", "mm", 100.0),
+    Limit::new(OURS, "different at rest", "crates", 0.0),
+    Limit::new(OURS, "in play", "kbit/s", 256.0),
+    Limit::new(OURS, "in the air", "kbit/s", 256.0),
+    Limit::new(OURS, "main thread p50", "ms", 0.5),
+    Limit::new(OURS, "stop after a kill", "ms", 0.0),
 ];
 
 const ABOUT: &str = "\
 Four players push over towers of 200 crates, at a round trip of 60 ms and 5% packet loss. With \
 `MultiplayerSynchronizer`, the host simulates everything. *reaction* is the median time until a \
 crate reacts to a player's own touch, and *largest jump* is that of such a crate. *apart* is the \
-distance between two players' positions of a moving crate. The bandwidth is that of the busiest link \
-and direction, *in play* and while all crates are *in the air*, which is also when the *main thread* \
-is timed. Then a player who simulates falling crates hitches for 100 ms, and is finally killed.";
+distance between two players' positions of a moving crate. The bandwidth is that of the busiest \
+link and direction, *in play* and while all crates are *in the air*, which is also when the *main \
+thread* is timed. Then a player who simulates falling crates hitches for 100 ms, and is finally \
+killed.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let (play, seed) = (Duration::from_secs(bench.by_length(10, 5, 3)), bench.seed());
@@ -53,9 +54,9 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     Ok(())
 }
 
-fn values(it: &PhysicsMeasurement) -> Vec<MeasuredValue> {
+fn values(it: &PhysicsMeasurement) -> Vec<Sample> {
     let busier = |[up, down]: [f64; 2]| up.max(down);
-    MeasuredValue::list(
+    Sample::list(
         it.sharing.name(),
         &[
             ("reaction", "ticks", it.answer_ticks.median()),

@@ -7,14 +7,14 @@ use synced_harness::{
 };
 use synced_transport::NetworkConditions;
 
-use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, find, ratio, ratios, table},
+    samples::{RunSettings, Sample, find, ratio, ratios, table},
+    section::{Chapter, Section},
     target::FigureTarget,
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "rpc",
     seconds: 50,
     measure,
@@ -32,9 +32,10 @@ const IDLE_FPS: u32 = 10;
 
 const ABOUT: &str = "\
 A guest calls a hosting game 60 times per second, and the host answers each call with the same \
-arguments: a timestamp and *bytes* bytes. *burst* is the number of calls in one frame. *latency* is \
-half of the round trip, with frames of about 0.3 ms. *IP bytes per call* counts whole packets in both \
-directions, including acknowledgements. ENet's packets are unencrypted, and SyncedNode's use TLS 1.3.";
+arguments: a timestamp and *bytes* bytes. *burst* is the number of calls in one frame. *latency* \
+is half of the round trip, with frames of about 0.3 ms. *IP bytes per call* counts whole packets \
+in both directions, including acknowledgements. ENet's packets are unencrypted, and SyncedNode's \
+use TLS 1.3.";
 
 /// The transfer mode, the size of the argument, and the calls per frame.
 type Calls = (&'static str, u32, u32);
@@ -117,11 +118,7 @@ impl Pair {
     }
 
     /// Returns the median latency in milliseconds, and all figures.
-    fn measure(
-        &mut self,
-        (mode, bytes, burst): Calls,
-        bursts: u32,
-    ) -> Outcome<(f64, Vec<MeasuredValue>)> {
+    fn measure(&mut self, (mode, bytes, burst): Calls, bursts: u32) -> Outcome<(f64, Vec<Sample>)> {
         self.set_fps_max(0)?;
         let before = self.relay.traffic();
         self.guest.run(&format!(
@@ -137,7 +134,7 @@ impl Pair {
                 .ok_or_else(|| Failure::new("no call was answered"))
         };
         let per_call = |total: u64| total as f64 / (2 * latencies.len()) as f64;
-        let value = |figure, unit, value| MeasuredValue::new(self.name, figure, unit, value);
+        let value = |figure, unit, value| Sample::new(self.name, figure, unit, value);
         let values = vec![
             value("latency p50", "ms", ms(50)?),
             value("latency p99", "ms", ms(99)?),
@@ -159,7 +156,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     bench.repeat(works, settings, |_, work| {
         let ((own_ms, own), (other_ms, other)) =
             (ours.measure(work, bursts)?, theirs.measure(work, bursts)?);
-        let added = MeasuredValue::new(OURS, ADDED, "ms", own_ms - other_ms);
+        let added = Sample::new(OURS, ADDED, "ms", own_ms - other_ms);
         Ok([own, vec![added], other].concat())
     })?;
     [ours.guest, ours.host, theirs.guest, theirs.host]

@@ -1,30 +1,13 @@
 //! The sections of the report, in the order in which they are measured and shown.
 
-mod anti_entropy;
-mod apply;
-mod bench_output;
-mod crowd;
-mod etcd;
-mod failover;
-mod godots;
-mod hands;
-mod headless;
-mod physics;
-mod push;
-mod rooms;
-mod rpc;
-mod section;
-mod single;
-mod soak;
-mod synchronizer;
-mod transactions;
-mod voice;
-mod vr_crowd;
-
-pub use section::{Chapter, Section};
+use crate::{
+    anti_entropy, apply, crowd, etcd, failover, godots, hands, headless, physics, push,
+    report::section::Section, rooms, rpc, single, soak, synchronizer, transactions, voice,
+    vr_crowd,
+};
 
 /// All sections.
-pub const ALL: [Section; 18] = [
+pub(crate) const ALL: [Section; 18] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
@@ -45,4 +28,4 @@ pub const ALL: [Section; 18] = [
     soak::SECTION,
 ];
 /// The name of the section that shows a separate run of the soak test.
-pub const SOAK: &str = soak::SECTION.name;
+pub(crate) const SOAK: &str = soak::SECTION.name;

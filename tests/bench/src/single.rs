@@ -5,7 +5,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::LatencyHistogram;
 use synced_client::event::SessionEvent;
 use synced_harness::{
     Failure, Outcome,
@@ -20,14 +19,14 @@ use synced_protocol::{
     value::Value,
 };
 
-use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, find, table},
+    samples::{LatencyHistogram, RunSettings, Sample, find, table},
+    section::{Chapter, Section},
     target::FigureTarget,
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "single",
     seconds: 10,
     measure,
@@ -112,7 +111,7 @@ impl TwoPlayers {
         })
     }
 
-    fn propose(&mut self, times: u32) -> Outcome<Vec<MeasuredValue>> {
+    fn propose(&mut self, times: u32) -> Outcome<Vec<Sample>> {
         let [mut own, mut other] = [(); 2].map(|()| LatencyHistogram::default());
         for _ in 0..times {
             thread::sleep(PAUSE);
@@ -122,8 +121,8 @@ impl TwoPlayers {
             }
         }
         Ok([
-            MeasuredValue::of_histogram(OWN, &own),
-            MeasuredValue::of_histogram(OTHER, &other),
+            Sample::of_histogram(OWN, &own),
+            Sample::of_histogram(OTHER, &other),
         ]
         .concat())
     }
@@ -140,7 +139,10 @@ impl TwoPlayers {
             .propose(Mutation::SetProperties { node, properties });
         let is_end =
             |event: &_| matches!(event, SessionEvent::CommitEnd(end) if end.own == Some(seq));
-        let is_set = |event: &_| matches!(event, SessionEvent::PropertySet { value: Value::Int(set), .. } if *set == number);
+        let is_set = |event: &_| match event {
+            SessionEvent::PropertySet { value, .. } => *value == Value::Int(number),
+            _ => false,
+        };
         let (mut own, mut other) = (None, None);
         while began.elapsed() < TIME_MAX {
             if own.is_none() && received(&mut self.writer, is_end)? {

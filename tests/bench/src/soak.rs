@@ -2,14 +2,14 @@
 
 use synced_harness::{Failure, Outcome, quotes::read};
 
-use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
     chart::Chart,
-    samples::{MeasuredValue, RunSettings, Sample, distinct},
+    samples::{RunSettings, Sample, distinct},
+    section::{Chapter, Section},
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "soak",
     seconds: 0,
     measure,
@@ -46,7 +46,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     for subject in distinct(memory.iter().map(|it| it.0)) {
         let points: Vec<_> = memory.iter().filter(|it| it.0 == subject).collect();
         for (_, second, value) in points.iter().step_by(points.len().div_ceil(POINTS_MAX)) {
-            let values = vec![MeasuredValue::new(subject, "memory", "MB", *value)];
+            let values = vec![Sample::new(subject, "memory", "MB", *value)];
             bench.import(&RunSettings::new([("second", second)]), values);
         }
     }

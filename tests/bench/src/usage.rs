@@ -1,208 +1,239 @@
-//! Regular samples of the servers' statistics, and the load in a time span.
+//! What the servers of a cluster use, according to their statistics files.
 
-use serde::Serialize;
-use synced_harness::traffic::{Traffic, TrafficRates};
-use synced_protocol::{id::ServerId, time::Micros};
+use std::{
+    collections::BTreeMap,
+    thread,
+    time::{Duration, Instant},
+};
 
-use crate::server_process::{ServerStats, find_leader};
+use serde::Deserialize;
+use synced_harness::{
+    Failure, Outcome,
+    cluster::SyncedCluster,
+    traffic::{Traffic, TrafficRates},
+};
+use synced_protocol::latency::LatencySummary;
 
-/// The statistics of all servers at one time.
-pub(crate) struct ServerSample {
-    at: Micros,
-    leader: ServerId,
-    servers: Vec<ServerUsage>,
-}
+const WAIT_MAX: Duration = Duration::from_secs(60);
+const POLL: Duration = Duration::from_millis(100);
 
-/// One server's statistics, timed by that server's clock.
-#[derive(Debug, Clone, Copy)]
-struct ServerUsage {
-    server: ServerId,
+/// The statistics of a cluster's servers, by their numbers. Servers write them once a second.
+#[derive(Debug, Clone)]
+pub(crate) struct ClusterUsage(BTreeMap<u16, ServerUsage>);
+
+/// One server's totals since its start.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct ServerUsage {
     uptime_s: f64,
+    /// NaN where it is unknown, as is the memory.
     cpu_s: f64,
-    resident_bytes: u64,
+    pub(crate) resident_bytes: f64,
+    /// The replicas of rooms that are in memory.
+    pub(crate) replicas: usize,
     players: Traffic,
     peers: Traffic,
+    /// The server's term, if it claims to lead the default room.
+    pub(crate) leader_term: Option<u64>,
+    /// The processing time per batch of input.
+    pub(crate) batches: LatencySummary,
+    /// From a leader's append until a quorum has the entry.
+    pub(crate) replication: LatencySummary,
+    /// The latency of live datagrams from a player to this server.
+    pub(crate) propagation: LatencySummary,
 }
 
-/// CPU load, in cores.
-#[derive(Debug, Clone, Copy, Serialize)]
-pub(crate) struct Cores {
-    /// The sum of all servers.
-    pub(crate) all: f64,
-    /// The leader's load.
-    pub(crate) leader: f64,
-}
-
-/// The traffic of all servers per second.
-#[derive(Debug, Clone, Copy, Serialize)]
-pub(crate) struct ServerRates {
-    /// Traffic with players.
+/// The servers' mean load between two readings.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ClusterLoad {
+    /// The busy cores of all servers together.
+    pub(crate) cores: f64,
+    pub(crate) leader_cores: f64,
+    /// The traffic of all servers with players.
     pub(crate) players: TrafficRates,
-    /// Traffic between servers.
+    /// The traffic between the servers.
     pub(crate) peers: TrafficRates,
 }
 
-/// The servers' resident memory.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ServerMemory {
-    pub(crate) leader_bytes: u64,
-    /// The mean of the followers, or `None` without followers.
-    pub(crate) follower_bytes: Option<u64>,
-}
-
-impl ServerSample {
-    /// `None` without a leader.
-    pub(crate) fn of(at: Micros, stats: &[ServerStats]) -> Option<Self> {
-        let leader = find_leader(stats)?.server;
-        Some(Self {
-            at,
-            leader,
-            servers: stats.iter().map(ServerUsage::of).collect(),
-        })
+impl ClusterUsage {
+    /// Reads the statistics of the running servers that have written some.
+    pub(crate) fn read(cluster: &SyncedCluster) -> Self {
+        let read = |server| Some((server, ServerUsage::of(&cluster.stats(server).ok()?)?));
+        Self(cluster.running().into_iter().filter_map(read).collect())
     }
 
-    /// Returns `None` if the platform does not report memory usage.
-    pub(crate) fn memory(&self) -> Option<ServerMemory> {
-        let of_leader = self.servers.iter().find(|one| one.server == self.leader)?;
-        let followers = self.servers.iter().filter(|one| one.server != self.leader);
-        let followers: Vec<_> = followers.map(|one| one.resident_bytes).collect();
-        (of_leader.resident_bytes > 0).then(|| ServerMemory {
-            leader_bytes: of_leader.resident_bytes,
-            follower_bytes: followers
-                .iter()
-                .sum::<u64>()
-                .checked_div(followers.len() as u64),
-        })
+    /// Waits until all running servers have written statistics.
+    ///
+    /// # Errors
+    /// Fails on timeout, or if a server has exited.
+    pub(crate) fn of_all(cluster: &mut SyncedCluster) -> Outcome<Self> {
+        Self::when(cluster, "every server has written statistics", |_| true)
     }
 
-    pub(crate) const fn at(&self) -> Micros {
-        self.at
+    /// Waits until the statistics of all running servers meet a condition. Unlike
+    /// [`SyncedCluster::until`], this starts no process and sends the servers no request.
+    ///
+    /// # Errors
+    /// Fails on timeout, or if a server has exited.
+    pub(crate) fn when(
+        cluster: &mut SyncedCluster,
+        what: &str,
+        is_met: impl Fn(&Self) -> bool,
+    ) -> Outcome<Self> {
+        let deadline = Instant::now() + WAIT_MAX;
+        while Instant::now() < deadline {
+            cluster.all_run()?;
+            let usage = Self::read(cluster);
+            if usage.0.len() == cluster.running().len() && is_met(&usage) {
+                return Ok(usage);
+            }
+            thread::sleep(POLL);
+        }
+        let seconds = WAIT_MAX.as_secs();
+        Err(Failure::new(format!("not after {seconds} s: {what}")))
+    }
+
+    /// Like [`when`](Self::when), until the statistics show a leader.
+    pub(crate) fn with_leader(cluster: &mut SyncedCluster) -> Outcome<Self> {
+        Self::when(cluster, "a leader is elected", |it| it.leader().is_some())
+    }
+
+    pub(crate) fn servers(&self) -> impl ExactSizeIterator<Item = &ServerUsage> {
+        self.0.values()
+    }
+
+    /// Returns the default room's leader with the latest term.
+    pub(crate) fn leader(&self) -> Option<&ServerUsage> {
+        self.0.get(&self.leader_number()?)
+    }
+
+    fn leader_number(&self) -> Option<u16> {
+        let claims = self
+            .0
+            .iter()
+            .filter_map(|(number, it)| Some((it.leader_term?, *number)));
+        claims.max().map(|(_, number)| number)
+    }
+
+    /// Returns the resident memory of all servers together.
+    pub(crate) fn resident_bytes(&self) -> f64 {
+        self.servers().map(|it| it.resident_bytes).sum()
+    }
+
+    /// Returns the mean resident memory of the servers that do not lead, or NaN if there are none.
+    pub(crate) fn follower_bytes(&self) -> f64 {
+        let leader_bytes = self.leader().map_or(f64::NAN, |it| it.resident_bytes);
+        (self.resident_bytes() - leader_bytes) / (self.0.len() as f64 - 1.0)
+    }
+
+    /// Returns the replicas of rooms that all servers together have in memory.
+    pub(crate) fn replicas(&self) -> usize {
+        self.servers().map(|it| it.replicas).sum()
+    }
+
+    /// Returns the busy cores of all servers together, or NaN unless every server has written new
+    /// statistics since `before`.
+    pub(crate) fn cores_since(&self, before: &Self) -> f64 {
+        let cores = |(number, now): (_, &ServerUsage)| {
+            let before = before.0.get(number);
+            before.map_or(f64::NAN, |before| now.cores_since(before))
+        };
+        self.0.iter().map(cores).sum()
+    }
+
+    /// Returns `None` without a leader, or if the leader has written no new statistics.
+    pub(crate) fn load_since(&self, before: &Self) -> Option<ClusterLoad> {
+        let number = self.leader_number()?;
+        let (leader, leader_before) = (self.0.get(&number)?, before.0.get(&number)?);
+        let span_s = leader.uptime_s - leader_before.uptime_s;
+        let (mut players, mut peers) = (Traffic::default(), Traffic::default());
+        for (number, now) in &self.0 {
+            let before = before.0.get(number)?;
+            players += now.players - before.players;
+            peers += now.peers - before.peers;
+        }
+        (span_s > 0.0).then(|| ClusterLoad {
+            cores: self.cores_since(before),
+            leader_cores: leader.cores_since(leader_before),
+            players: players.rates(span_s),
+            peers: peers.rates(span_s),
+        })
     }
 }
 
 impl ServerUsage {
-    fn of(stats: &ServerStats) -> Self {
-        Self {
-            server: stats.server,
-            uptime_s: stats.uptime_s,
-            cpu_s: stats.cpu_s,
-            resident_bytes: stats.resident_bytes,
-            players: stats.transport.into(),
-            peers: stats.peers.into(),
-        }
-    }
-
-    /// The mean number of busy cores since `before`.
-    fn cores(&self, before: &Self) -> f64 {
-        (self.cpu_s - before.cpu_s) / self.seconds_since(before)
-    }
-
-    fn seconds_since(&self, before: &Self) -> f64 {
-        self.uptime_s - before.uptime_s
-    }
-}
-
-/// The servers' load and traffic in a time span. `None` if there are too few samples.
-pub(crate) fn within(
-    samples: &[ServerSample],
-    from: Micros,
-    until: Micros,
-) -> Option<(Cores, ServerRates)> {
-    let mut within = samples
-        .iter()
-        .filter(|sample| sample.at >= from && sample.at <= until);
-    let (first, last) = (within.next()?, within.next_back()?);
-    let pairs: Vec<_> = last
-        .servers
-        .iter()
-        .filter_map(|after| {
-            let mut before = first.servers.iter();
-            let before = before.find(|one| one.server == after.server)?;
-            (after.seconds_since(before) > 0.0).then_some((before, after))
+    fn of(stats: &serde_json::Value) -> Option<Self> {
+        let server = &stats["server"];
+        let traffic = |it| {
+            synced_transport::TransportCounters::deserialize(it)
+                .ok()
+                .map(Traffic::from)
+        };
+        let summary = |it| LatencySummary::deserialize(it).ok();
+        Some(Self {
+            uptime_s: stats["uptime_s"].as_f64()?,
+            cpu_s: stats["cpu_s"].as_f64().unwrap_or(f64::NAN),
+            resident_bytes: stats["resident_bytes"].as_f64().unwrap_or(f64::NAN),
+            replicas: server["rooms"]["loaded"].as_u64().unwrap_or(0) as usize,
+            players: traffic(&stats["transport"])?,
+            peers: traffic(&stats["peers"])?,
+            leader_term: server["cluster"]["term"]
+                .as_u64()
+                .filter(|_| server["cluster"]["role"] == "leader"),
+            batches: summary(&stats["leader"])?,
+            replication: summary(&server["replication"])?,
+            propagation: summary(&server["propagation"])?,
         })
-        .collect();
-    let (before, after) = pairs
-        .iter()
-        .find(|(_, after)| after.server == last.leader)?;
-    let cores = Cores {
-        all: pairs
-            .iter()
-            .map(|(before, after)| after.cores(before))
-            .sum(),
-        leader: after.cores(before),
-    };
-    let span_s = after.seconds_since(before);
-    let sum = |of: fn(&ServerUsage) -> Traffic| {
-        let mut sum = Traffic::default();
-        for (before, after) in &pairs {
-            sum += of(after) - of(before);
-        }
-        sum.rates(span_s)
-    };
-    let rates = ServerRates {
-        players: sum(|one| one.players),
-        peers: sum(|one| one.peers),
-    };
-    Some((cores, rates))
+    }
+
+    fn cores_since(&self, before: &Self) -> f64 {
+        (self.cpu_s - before.cpu_s) / (self.uptime_s - before.uptime_s)
+    }
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    /// Server 1 leads and uses half a core, server 2 a quarter.
-    fn sample(second: u64) -> ServerSample {
-        let usage = |server, busy: f64| ServerUsage {
-            server: ServerId(server),
-            uptime_s: second as f64 + 3.0,
-            cpu_s: 10.0 + busy * second as f64,
-            resident_bytes: 100 * u64::from(server) + second,
-            players: Traffic {
-                bytes_sent: 1_000 * second,
-                datagrams_sent: 10 * second,
-                ..Traffic::default()
-            },
-            peers: Traffic::default(),
+    /// The statistics of three servers. Server 1 leads and uses half a core, the others a quarter.
+    pub(crate) fn usage_at(second: u64) -> ClusterUsage {
+        let usage = |(server, busy): (u16, f64)| {
+            let usage = ServerUsage {
+                uptime_s: second as f64 + 3.0,
+                cpu_s: 10.0 + busy * second as f64,
+                resident_bytes: 100.0 * f64::from(server),
+                players: Traffic {
+                    bytes_sent: 1_000 * second,
+                    datagrams_sent: 10 * second,
+                    ..Traffic::default()
+                },
+                leader_term: (server == 1).then_some(2),
+                ..ServerUsage::default()
+            };
+            (server, usage)
         };
-        ServerSample {
-            at: Micros::from_secs(second),
-            leader: ServerId(1),
-            servers: vec![usage(1, 0.5), usage(2, 0.25), usage(3, 0.25)],
-        }
+        ClusterUsage([(1, 0.5), (2, 0.25), (3, 0.25)].map(usage).into())
     }
 
     #[test]
-    fn only_samples_within_the_time_span_count() {
-        let samples: Vec<_> = (0..10).map(sample).collect();
-        let of = |from, until| within(&samples, Micros::from_secs(from), Micros::from_secs(until));
-        let (cores, rates) = of(2, 6).unwrap();
-        assert!((cores.all - 1.0).abs() < 1e-9 && (cores.leader - 0.5).abs() < 1e-9);
-        assert!((rates.players.bytes_sent_per_s - 3_000.0).abs() < 1e-9);
-        assert!((rates.players.ip_bytes_sent_per_s - 3_840.0).abs() < 1e-9);
-        assert!(of(2, 2).is_none() && of(20, 30).is_none());
+    fn the_load_is_the_difference_of_two_readings_over_time() {
+        let load = usage_at(6).load_since(&usage_at(2)).unwrap();
+        assert_eq!([load.cores, load.leader_cores], [1.0, 0.5]);
+        assert_eq!(load.players.bytes_sent_per_s, 3_000.0);
+        assert_eq!(load.players.ip_bytes_sent_per_s, 3_840.0);
     }
 
     #[test]
-    fn two_samples_of_the_same_report_give_no_rates() {
-        let again = ServerSample {
-            at: Micros::from_secs(2),
-            ..sample(1)
-        };
-        let samples = [sample(1), again];
-        assert!(within(&samples, Micros::ZERO, Micros::from_secs(9)).is_none());
+    fn two_readings_of_the_same_statistics_give_no_load() {
+        assert!(usage_at(1).load_since(&usage_at(1)).is_none());
+        assert!(usage_at(1).cores_since(&usage_at(1)).is_nan());
     }
 
     #[test]
     fn follower_memory_is_the_mean_over_followers_if_there_are_any() {
-        let mut sample = sample(0);
-        let memory = ServerMemory {
-            leader_bytes: 100,
-            follower_bytes: Some(250),
-        };
-        assert_eq!(sample.memory(), Some(memory));
-        sample.servers.truncate(1);
-        assert_eq!(sample.memory().unwrap().follower_bytes, None);
-        sample.servers[0].resident_bytes = 0;
-        assert_eq!(sample.memory(), None);
+        let mut usage = usage_at(0);
+        assert_eq!(usage.leader().unwrap().resident_bytes, 100.0);
+        assert_eq!(usage.follower_bytes(), 250.0);
+        usage.0.retain(|server, _| *server == 1);
+        assert!(usage.follower_bytes().is_nan());
     }
 }

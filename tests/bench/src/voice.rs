@@ -1,14 +1,13 @@
 //! Measures voice chat from a real Godot's microphone to another's loudspeaker.
 
 use std::{
-    fs,
     path::Path,
     thread,
     time::{Duration, Instant},
 };
 
 use synced_harness::{
-    Failure, Outcome,
+    Outcome,
     distribution::Distribution,
     game_session::GameSession,
     meter::CpuTime,
@@ -20,14 +19,14 @@ use synced_harness::{
 use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
 
-use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, table},
-    target::FigureTarget,
+    samples::{RunSettings, Sample, table},
+    section::{Chapter, Section},
+    target::{FigureTarget, Limit},
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "voice",
     seconds: 150,
     measure,
@@ -35,22 +34,23 @@ pub(super) const SECTION: Section = Section {
 };
 
 const FPS: u32 = 90;
+const VOICE_THREAD: &str = "synced-voice";
 const DELAY: &str = "mouth to ear";
-const TARGETS: [(&str, &str, &str, f64); 5] = [
-    ("loss and jitter", "PESQ lost", "", 0.7),
-    ("no loss", "above Godot's loop", "ms", 60.0),
-    ("talking", "upload", "IP kB/s", 5.0),
-    ("eight speakers", "voice thread", "%", 5.0),
-    ("eight speakers", "added main-thread time", "ms", 0.2),
+const TARGETS: [Limit; 5] = [
+    Limit::new("loss and jitter", "PESQ lost", "", 0.7),
+    Limit::new("no loss", "above Godot's loop", "ms", 60.0),
+    Limit::new("talking", "upload", "IP kB/s", 5.0),
+    Limit::new("eight speakers", "voice thread", "%", 5.0),
+    Limit::new("eight speakers", "added main-thread time", "ms", 0.2),
 ];
 
 const ABOUT: &str = "\
 Recorded speech goes into one Godot's microphone and comes out of another's loudspeaker, through a \
-PulseAudio server without hardware, at the default bitrate. *Godot's own loop* plays the microphone \
-in the same process, without SyncedNode. *loss and jitter* is 5% and 30 ms. PESQ scores the quality \
-from 1 to 4.6. The delay after a *stall* is measured one second after a frame of 300 ms. *upload* is \
-all that the speaker sends. The *voice thread* is in percent of one core, and the main thread's time \
-is per frame, compared with eight silent players.";
+PulseAudio server without hardware, at the default bitrate. *Godot's own loop* plays the \
+microphone in the same process, without SyncedNode. *loss and jitter* is 5% and 30 ms. PESQ scores \
+the quality from 1 to 4.6. The delay after a *stall* is measured one second after a frame of 300 \
+ms. *upload* is all that the speaker sends. The *voice thread* is in percent of one core, and the \
+main thread's time is per frame, compared with eight silent players.";
 
 /// The time that the jitter buffer gets to adapt before a measurement.
 const SETTLING: Duration = Duration::from_secs(4);
@@ -129,12 +129,7 @@ impl Studio {
         recorder.finish()
     }
 
-    fn quality(
-        &self,
-        pair: &mut Pair,
-        span: Duration,
-        python: &Path,
-    ) -> Outcome<Vec<MeasuredValue>> {
+    fn quality(&self, pair: &mut Pair, span: Duration, python: &Path) -> Outcome<Vec<Sample>> {
         pair.speaker.run("world.voice().microphone_muted = true")?;
         let mut looper = self.open("looper")?;
         looper.run("await seconds(1.0); world.loop_microphone()")?;
@@ -154,7 +149,7 @@ impl Studio {
                 .filter_map(|step| recording.delay_ms(STEP * step))
                 .collect();
             let (pesq, ms) = (recording.pesq(python)?, delays.median());
-            values.extend(MeasuredValue::list(
+            values.extend(Sample::list(
                 subject,
                 &[("PESQ", "", pesq), (DELAY, "ms", ms)],
             ));
@@ -164,27 +159,27 @@ impl Studio {
         let (clean, clean_ms) = score("no loss", clean)?;
         let (lossy, _) = score("loss and jitter", lossy)?;
         values.extend([
-            MeasuredValue::new("loss and jitter", "PESQ lost", "", clean - lossy),
-            MeasuredValue::new("no loss", "above Godot's loop", "ms", clean_ms - loop_ms),
+            Sample::new("loss and jitter", "PESQ lost", "", clean - lossy),
+            Sample::new("no loss", "above Godot's loop", "ms", clean_ms - loop_ms),
         ]);
         Ok(values)
     }
 
-    fn bandwidth(&self, relay: &Relay) -> Outcome<Vec<MeasuredValue>> {
+    fn bandwidth(&self, relay: &Relay) -> Outcome<Vec<Sample>> {
         let rate = |subject, span| {
             thread::sleep(STEP);
             let (before, start) = (relay.traffic(), Instant::now());
             thread::sleep(span);
             let rate =
                 relay.traffic().since(before).up.bytes as f64 / start.elapsed().as_secs_f64();
-            MeasuredValue::new(subject, "upload", "IP kB/s", rate / 1e3)
+            Sample::new(subject, "upload", "IP kB/s", rate / 1e3)
         };
         let silent = rate("silent", STEP);
         let _speech = self.sound.speak(6 * STEP)?;
         Ok(vec![silent, rate("talking", 4 * STEP)])
     }
 
-    fn stall(&self, pair: &mut Pair) -> Outcome<Vec<MeasuredValue>> {
+    fn stall(&self, pair: &mut Pair) -> Outcome<Vec<Sample>> {
         let mut values = Vec::new();
         for (name, player) in [
             ("speaker", &mut pair.speaker),
@@ -200,12 +195,12 @@ impl Studio {
             thread::sleep(2 * STEP + STALL);
             let ms = recorder.finish()?.delay_ms(stalled_at + STALL + STEP / 2);
             let subject = format!("stall of the {name}");
-            values.extend(ms.map(|ms| MeasuredValue::new(&subject, DELAY, "ms", ms)));
+            values.extend(ms.map(|ms| Sample::new(&subject, DELAY, "ms", ms)));
         }
         Ok(values)
     }
 
-    fn cost(&self, listener: &mut Player) -> Outcome<Vec<MeasuredValue>> {
+    fn cost(&self, listener: &mut Player) -> Outcome<Vec<Sample>> {
         listener.run("SyncedSession.voice_speakers_max = 8")?;
         let mut others = Vec::new();
         for index in 1..8 {
@@ -222,7 +217,7 @@ impl Studio {
         let _speech = self.sound.speak(Duration::from_secs(120))?;
         listener.until("world.speakers() == 8")?;
         let (percent, ms) = listening_cost(listener)?;
-        Ok(MeasuredValue::list(
+        Ok(Sample::list(
             "eight speakers",
             &[
                 ("voice thread", "%", percent),
@@ -235,16 +230,12 @@ impl Studio {
 /// Returns the voice thread's percentage of a core, and the extension's milliseconds per frame.
 fn listening_cost(listener: &mut Player) -> Outcome<(f64, f64)> {
     let process = listener.process_id();
-    let (before, start) = (voice_thread_time(process)?, Instant::now());
+    let (before, start) = (
+        CpuTime::of_threads_named(process, VOICE_THREAD)?,
+        Instant::now(),
+    );
     let times: Vec<f64> = listener.get(&format!("await world.frame_times({})", 5 * FPS))?;
-    let percent = voice_thread_time(process)?.percent_since(before, start.elapsed());
+    let percent =
+        CpuTime::of_threads_named(process, VOICE_THREAD)?.percent_since(before, start.elapsed());
     Ok((percent, Distribution::from_iter(times).median()))
-}
-
-fn voice_thread_time(process: u32) -> Outcome<CpuTime> {
-    let tasks = fs::read_dir(format!("/proc/{process}/task")).map_err(Failure::of("threads"))?;
-    let mut tasks = tasks.flatten().map(|task| task.path());
-    let is_voice = |name: String| name.trim() == "synced-voice";
-    let task = tasks.find(|task| fs::read_to_string(task.join("comm")).is_ok_and(is_voice));
-    CpuTime::of_task(&task.ok_or_else(|| Failure::new("the listener has no voice thread"))?)
 }

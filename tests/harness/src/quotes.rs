@@ -17,7 +17,7 @@ pub const PUBLISHED: &str = "addons/synced_node/docs/benchmarks";
 pub const SAMPLES: &str = "raw.csv";
 /// The file that names the figures, relative to the repository. Empty settings match all. The last
 /// column is quoted for as long as the published report lacks the figure.
-pub const DEFINITIONS: &str = "tests/comparisons/quoted.csv";
+pub const DEFINITIONS: &str = "tests/bench/quoted.csv";
 
 const REPORT: &str = "report.md";
 

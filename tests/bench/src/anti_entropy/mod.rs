@@ -3,10 +3,11 @@
 //! Visitors join one after the other. Each changes some values and leaves, and the next one is
 //! offered the world from before these changes, as if it came from a cache.
 
+mod options;
+mod section;
 mod stage;
 mod visitor;
 
-use synced_bench::ANTI_ENTROPY_TARGETS;
 use synced_harness::{Failure, Outcome, bot::static_world::StaticWorld};
 use synced_protocol::sketch::Epsilon;
 use synced_world::{Node, World};
@@ -15,9 +16,11 @@ use self::{
     stage::{RealStage, VirtualStage},
     visitor::{JoinCost, Visit, Work},
 };
-use crate::{
-    figure_list::FigureList,
-    options::{AntiEntropyOptions, Options},
+use crate::{report::samples::Sample, setup::Setup};
+
+pub(crate) use self::{
+    options::AntiEntropyOptions,
+    section::{SECTION, TARGETS},
 };
 
 /// The numbers of changed values.
@@ -33,26 +36,18 @@ const MISS_CHANGES: usize = 500;
 ///
 /// # Errors
 /// Fails if a player cannot join or is disconnected, or if its world is wrong after a return.
-pub(crate) fn measure(options: &Options, run: &AntiEntropyOptions) -> Outcome<FigureList> {
-    if options.url.is_some() {
-        return Err(Failure::new(
-            "anti-entropy starts its own servers: remove --url",
-        ));
-    }
-    let mut figures = FigureList::default();
-    for nodes in &run.nodes {
-        measure_returns(options, *nodes as usize, run.keys, &mut figures)?;
+pub(crate) fn measure(setup: &Setup, options: &AntiEntropyOptions) -> Outcome<Vec<Sample>> {
+    let mut samples = Vec::new();
+    for nodes in &options.nodes {
+        samples.extend(measure_returns(setup, *nodes as usize, options.keys)?);
     }
     for one_in in ONE_IN {
-        measure_misses(options, one_in, run.keys, &mut figures)?;
+        samples.extend(measure_misses(setup, one_in, options.keys)?);
     }
-    if let Some(nodes) = run.nodes.iter().max().filter(|_| !run.virtual_time) {
-        measure_sockets(options, *nodes as usize, &mut figures)?;
+    if let Some(nodes) = options.nodes.iter().max().filter(|_| !options.virtual_time) {
+        samples.extend(measure_sockets(setup, *nodes as usize)?);
     }
-    ANTI_ENTROPY_TARGETS
-        .into_iter()
-        .for_each(|target| figures.set_target(target));
-    Ok(figures)
+    Ok(samples)
 }
 
 const fn build(nodes: usize) -> Work {
@@ -84,13 +79,8 @@ fn return_after(
 }
 
 /// With each key, the first return makes the server hash the world, and the second one does not.
-fn measure_returns(
-    options: &Options,
-    nodes: usize,
-    keys: u32,
-    figures: &mut FigureList,
-) -> Outcome {
-    let mut stage = VirtualStage::start(options, Epsilon::DEFAULT)?;
+fn measure_returns(setup: &Setup, nodes: usize, keys: u32) -> Outcome<Vec<Sample>> {
+    let mut stage = VirtualStage::start(setup, Epsilon::DEFAULT)?;
     stage.visit(None, build(nodes))?;
     let mut last = stage.visit(None, Work::Change(FEW))?;
     let (first, mut few, mut many) = (last.cost.clone(), Vec::new(), Vec::new());
@@ -104,27 +94,35 @@ fn measure_returns(
         })?);
     }
     let subject = format!("first join of {nodes}");
-    figures.add(&subject, "all bytes", "kB", first.all_bytes as f64 / 1e3);
-    add_cpu(&subject, std::slice::from_ref(&first), figures);
+    let first_kb = first.all_bytes as f64 / 1e3;
+    let mut samples = vec![Sample::new(&subject, "all bytes", "kB", first_kb)];
+    samples.extend(cpu_samples(&subject, &[first]));
     for (changes, costs) in [(FEW, few), (MANY, many)] {
         let subject = format!("{changes} changed of {nodes}");
-        let mut add = |figure, unit, value| figures.add(&subject, figure, unit, value);
-        let [sketch, sketch_max] = median_and_max(&costs, |it| it.sketch_bytes as f64 / 1e3);
-        let [trips, trips_max] = median_and_max(&costs, |it| it.round_trips as f64);
-        let [corrections, _] = median_and_max(&costs, |it| it.correction_bytes as f64 / 1e3);
-        let [all, all_max] = median_and_max(&costs, |it| it.all_bytes as f64 / 1e3);
-        let snapshots = costs.iter().filter(|it| it.has_snapshot).count();
-        add("sketch", "kB", sketch);
-        add("sketch max", "kB", sketch_max);
-        add("round trips", "", trips);
-        add("round trips max", "", trips_max);
-        add("corrections", "kB", corrections);
-        add("all bytes", "kB", all);
-        add("share max", "%", 1e5 * all_max / first.all_bytes as f64);
-        add("snapshots", "%", 100.0 * snapshots as f64 / f64::from(keys));
-        add_cpu(&subject, &costs, figures);
+        samples.extend(traffic_samples(&subject, &costs, first_kb));
+        samples.extend(cpu_samples(&subject, &costs));
     }
-    Ok(())
+    Ok(samples)
+}
+
+/// `first_kb` is the cost of a first join of the same world.
+fn traffic_samples(subject: &str, costs: &[JoinCost], first_kb: f64) -> Vec<Sample> {
+    let [sketch, sketch_max] = median_and_max(costs, |it| it.sketch_bytes as f64 / 1e3);
+    let [trips, trips_max] = median_and_max(costs, |it| it.round_trips as f64);
+    let [corrections, _] = median_and_max(costs, |it| it.correction_bytes as f64 / 1e3);
+    let [all, all_max] = median_and_max(costs, |it| it.all_bytes as f64 / 1e3);
+    let snapshots = costs.iter().filter(|it| it.has_snapshot).count() as f64;
+    let figures = [
+        ("sketch", "kB", sketch),
+        ("sketch max", "kB", sketch_max),
+        ("round trips", "", trips),
+        ("round trips max", "", trips_max),
+        ("corrections", "kB", corrections),
+        ("all bytes", "kB", all),
+        ("share max", "%", 100.0 * all_max / first_kb),
+        ("snapshots", "%", 100.0 * snapshots / costs.len() as f64),
+    ];
+    Sample::list(subject, &figures)
 }
 
 fn median_and_max(costs: &[JoinCost], of: fn(&JoinCost) -> f64) -> [f64; 2] {
@@ -133,23 +131,20 @@ fn median_and_max(costs: &[JoinCost], of: fn(&JoinCost) -> f64) -> [f64; 2] {
     [values[values.len() / 2], values[values.len() - 1]]
 }
 
-fn add_cpu(subject: &str, costs: &[JoinCost], figures: &mut FigureList) {
-    let mut add =
-        |figure, of| figures.add(subject, figure, "ms", 1e3 * median_and_max(costs, of)[0]);
-    add("client CPU", |it| it.client_cpu_s);
-    add("server CPU", |it| it.server_cpu_s);
-    add("longest step", |it| it.server_step_max_s);
+fn cpu_samples(subject: &str, costs: &[JoinCost]) -> Vec<Sample> {
+    let median_ms = |of| 1e3 * median_and_max(costs, of)[0];
+    let figures = [
+        ("client CPU", "ms", median_ms(|it| it.client_cpu_s)),
+        ("server CPU", "ms", median_ms(|it| it.server_cpu_s)),
+        ("longest step", "ms", median_ms(|it| it.server_step_max_s)),
+    ];
+    Sample::list(subject, &figures)
 }
 
 /// A difference that a round misses takes part in the next one again.
-fn measure_misses(
-    options: &Options,
-    one_in: u8,
-    returns: u32,
-    figures: &mut FigureList,
-) -> Outcome {
+fn measure_misses(setup: &Setup, one_in: u8, returns: u32) -> Outcome<Vec<Sample>> {
     let probability = 1.0 / f64::from(one_in);
-    let mut stage = VirtualStage::start(options, Epsilon::new(probability).unwrap_or_default())?;
+    let mut stage = VirtualStage::start(setup, Epsilon::new(probability).unwrap_or_default())?;
     stage.visit(None, build(MISS_NODES))?;
     let mut last = stage.visit(None, Work::Change(MISS_CHANGES))?;
     let (mut differences, mut missed, mut rounds_max) = (0.0, 0.0, 0);
@@ -171,40 +166,37 @@ fn measure_misses(
         rounds_max = rounds_max.max(rounds);
     }
     let expected = differences * probability;
-    let subject = format!("epsilon 1/{one_in}");
-    figures.add(&subject, "differences", "", differences);
-    figures.add(&subject, "epsilon", "%", 100.0 * probability);
-    figures.add(&subject, "missed", "%", 100.0 * missed / differences);
-    figures.add(
-        &subject,
-        "deviation",
-        "sigma",
-        (missed - expected).abs() / (expected * (1.0 - probability)).sqrt(),
-    );
-    figures.add(&subject, "rounds max", "", rounds_max as f64);
-    Ok(())
+    let deviation = (missed - expected).abs() / (expected * (1.0 - probability)).sqrt();
+    let figures = [
+        ("differences", "", differences),
+        ("epsilon", "%", 100.0 * probability),
+        ("missed", "%", 100.0 * missed / differences),
+        ("deviation", "sigma", deviation),
+        ("rounds max", "", rounds_max as f64),
+    ];
+    Ok(Sample::list(&format!("epsilon 1/{one_in}"), &figures))
 }
 
-fn measure_sockets(options: &Options, nodes: usize, figures: &mut FigureList) -> Outcome {
-    let mut stage = RealStage::start(options)?;
+fn measure_sockets(setup: &Setup, nodes: usize) -> Outcome<Vec<Sample>> {
+    let mut stage = RealStage::start(setup)?;
     stage.visit(None, build(nodes))?;
     let mut last = stage.visit(None, Work::Change(nodes / 100))?;
     // A socket's counters are exact only once it is closed, so these visitors change nothing.
     let second = return_after(&mut last, |world| stage.visit(world, Work::Change(0)))?;
     let first = stage.visit(None, Work::Change(0))?.cost;
     let subject = format!("sockets: {} changed of {nodes}", nodes / 100);
-    for (subject, cost) in [
-        (&format!("sockets: first join of {nodes}"), &first),
-        (&subject, &second),
-    ] {
-        figures.add(subject, "IP bytes", "kB", cost.ip_bytes as f64 / 1e3);
-        figures.add(subject, "join time", "ms", cost.time.as_secs_f64() * 1e3);
-    }
-    figures.add(
-        &subject,
-        "share",
-        "%",
-        100.0 * second.ip_bytes as f64 / first.ip_bytes as f64,
-    );
-    Ok(())
+    let samples = |subject: &str, cost: &JoinCost| {
+        let figures = [
+            ("IP bytes", "kB", cost.ip_bytes as f64 / 1e3),
+            ("join time", "ms", cost.time.as_secs_f64() * 1e3),
+        ];
+        Sample::list(subject, &figures)
+    };
+    let percent = 100.0 * second.ip_bytes as f64 / first.ip_bytes as f64;
+    let samples = [
+        samples(&format!("sockets: first join of {nodes}"), &first),
+        samples(&subject, &second),
+        vec![Sample::new(&subject, "share", "%", percent)],
+    ];
+    Ok(samples.concat())
 }

@@ -9,6 +9,7 @@ use std::{
 use synced_client::{Session, SessionConfig};
 use synced_harness::{
     Failure, Outcome,
+    cluster::SyncedCluster,
     traffic::{IP_UDP_HEADER_BYTES, Traffic},
 };
 use synced_protocol::{
@@ -23,7 +24,7 @@ use synced_transport::{ClientEndpoint, ClientEndpointConfig, Waker};
 use synced_world::World;
 
 use super::visitor::{Visit, Visitor, Work, cpu_s};
-use crate::{options::Options, room_cluster::RoomCluster};
+use crate::setup::Setup;
 
 /// The one-way delay in virtual time.
 const DELAY: Micros = Micros::from_millis(10);
@@ -51,7 +52,7 @@ pub(super) struct VirtualStage {
 }
 
 impl VirtualStage {
-    pub(super) fn start(options: &Options, epsilon: Epsilon) -> Outcome<Self> {
+    pub(super) fn start(setup: &Setup, epsilon: Epsilon) -> Outcome<Self> {
         let conditions = NetworkConditions {
             delay: DELAY,
             ..NetworkConditions::CALM
@@ -59,14 +60,14 @@ impl VirtualStage {
         let mut event_loop = EventLoop::new(1, conditions, TIMEOUTS);
         let config = ServerConfig {
             epsilon,
-            ..ServerConfig::new(options.game())
+            ..ServerConfig::new(setup.game())
         };
         let server = Server::new(config, [7; 32]).map_err(Failure::new)?;
         let id = event_loop.add_server(Vec::new());
         event_loop.start_with(id, |_, _| server);
         Ok(Self {
             event_loop,
-            game: options.game(),
+            game: setup.game(),
         })
     }
 
@@ -105,23 +106,23 @@ impl VirtualStage {
 }
 
 pub(super) struct RealStage {
-    cluster: RoomCluster,
+    cluster: SyncedCluster,
     game: Game,
     visits: usize,
 }
 
 impl RealStage {
-    pub(super) fn start(options: &Options) -> Outcome<Self> {
+    pub(super) fn start(setup: &Setup) -> Outcome<Self> {
         Ok(Self {
-            cluster: RoomCluster::start_with(options, 1, Vec::new())?,
-            game: options.game(),
+            cluster: SyncedCluster::start_temporary(&setup.cluster_for_rooms()?.servers(1))?,
+            game: setup.game(),
             visits: 0,
         })
     }
 
     pub(super) fn visit(&mut self, offered: Option<World>, work: Work) -> Outcome<Visit> {
         self.visits += 1;
-        let config = ClientEndpointConfig::new(self.cluster.url().clone());
+        let config = ClientEndpointConfig::new(self.cluster.address()?);
         let endpoint = ClientEndpoint::new(config).map_err(Failure::new)?;
         let session = new_session(&self.game, self.visits, offered);
         let (visitor, stats) = (Visitor::new(session, work), endpoint.stats());

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use rustix::time::{ClockId, clock_gettime};
 use synced_client::{
     Session,
     command::SessionCommand,
@@ -19,7 +20,6 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_transport::process_usage;
 use synced_world::World;
 
 /// The length that precedes each frame on the stream, in bytes.
@@ -80,9 +80,11 @@ pub(super) struct Visitor {
     failure: Option<String>,
 }
 
-/// Returns the CPU time of this process in seconds, or NaN if it is unknown.
+/// Returns the CPU time of this thread in seconds. That of the process would include the thread
+/// with which the report watches the machine.
 pub(super) fn cpu_s() -> f64 {
-    process_usage::cpu_s().unwrap_or(f64::NAN)
+    let spent = clock_gettime(ClockId::ThreadCPUTime);
+    spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
 }
 
 impl Visitor {

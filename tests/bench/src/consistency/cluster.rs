@@ -12,7 +12,7 @@ use synced_protocol::{
 use synced_server_core::{ClusterConfig, Server, ServerConfig};
 use synced_testbed::{EventLoop, NetworkConditions, Purpose, Random, Timeouts, initial_group};
 
-use crate::player::{Player, WRITERS, game};
+use super::player::{Player, WRITERS, game};
 
 const SERVERS: u16 = 5;
 /// One direction between a player and a server.

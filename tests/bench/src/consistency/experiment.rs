@@ -5,7 +5,7 @@ use std::{panic, thread};
 use synced_harness::{Failure, Outcome};
 use synced_protocol::sketch::Epsilon;
 
-use crate::cluster::{Cluster, Cut, LAYOUTS, LOADS, Layout, Load, Trial};
+use super::cluster::{Cluster, Cut, LAYOUTS, LOADS, Layout, Load, Trial};
 
 /// The trials of each setup. A cut of the servers is last, because it empties two of them.
 const CUTS: [Cut; 3] = [Cut::Nothing, Cut::Site, Cut::Servers];

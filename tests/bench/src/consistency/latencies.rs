@@ -2,7 +2,7 @@
 
 use std::f64::consts::TAU;
 
-use crate::cluster::{Delivery, milliseconds};
+use super::cluster::{Delivery, milliseconds};
 
 pub(crate) struct Latencies {
     sorted: Vec<f64>,

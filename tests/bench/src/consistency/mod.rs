@@ -1,4 +1,4 @@
-//! `scripts/measure-consistency`: tests the claims of probabilistic synchronization against
+//! `synced-bench consistency`: tests the claims of probabilistic synchronization against
 //! consensus, in virtual time.
 
 mod cluster;
@@ -7,9 +7,9 @@ mod latencies;
 mod page;
 mod player;
 
-use std::{fs, process::ExitCode};
+use std::fs;
 
-use synced_harness::{Failure, Outcome, failure, folder};
+use synced_harness::{Failure, Outcome, folder};
 
 use self::{experiment::Experiment, page::Page};
 
@@ -18,11 +18,11 @@ const REPLICAS: usize = 500;
 const FOLDER: &str = "addons/synced_node/docs";
 const PAGE: &str = "consistency_experiment.md";
 
-fn main() -> ExitCode {
-    failure::exit_code(run())
-}
-
-fn run() -> Outcome {
+/// Runs the experiment, and writes its page and charts into the manual.
+///
+/// # Errors
+/// Fails if a trial fails or a file cannot be written.
+pub(crate) fn write_page() -> Outcome {
     let page = Page::new(&Experiment::run(SEED, REPLICAS)?)?;
     for (file, text) in page.files(PAGE) {
         fs::write(folder::repository().join(FOLDER).join(file), text)
@@ -35,9 +35,10 @@ fn run() -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::{Cut, MARGIN, PARTITION};
+    use crate::consistency::cluster::{Cut, MARGIN, PARTITION};
 
     #[test]
+    #[ignore = "runs the whole experiment twice"]
     fn partitions_delay_both_paths_and_the_same_seed_gives_the_same_page() -> Outcome {
         let mut experiment = Experiment::run(SEED, 21)?;
         let page = Page::new(&experiment)?;

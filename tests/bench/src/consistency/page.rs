@@ -2,11 +2,10 @@
 
 use std::f64::consts::{LN_2, TAU};
 
-use synced_comparisons::report::chart::Chart;
 use synced_harness::Outcome;
 use synced_protocol::{sketch::Epsilon, time::Micros};
 
-use crate::{
+use super::{
     cluster::{
         Cut, Delivery, LAYOUTS, LOADS, MARGIN, PARTITION, PATIENCE, PLAYER_LINK, Trial,
         WRITE_INTERVAL, milliseconds, round_trip,
@@ -15,6 +14,7 @@ use crate::{
     latencies::{Latencies, mean},
     player::{NODES_PER_WRITER, PATHS, WRITERS},
 };
+use crate::report::chart::Chart;
 
 /// The text, in which each `{name}` is replaced.
 const TEMPLATE: &str = include_str!("page.md.in");
@@ -181,7 +181,11 @@ impl Page {
             trials.iter().map(|trial| trial.diverged).sum::<usize>(),
         );
         self.fill("eventual_verdict", verdict(&[lost == 0 && diverged == 0]));
-        self.fill("eventual_evidence", format!("{lost} of {} deliveries never arrived, and {diverged} replicas differed in the end", deliveries().count()));
+        let evidence = format!(
+            "{lost} of {} deliveries never arrived, and {diverged} replicas differed in the end",
+            deliveries().count()
+        );
+        self.fill("eventual_evidence", evidence);
     }
 
     fn compare_paths(&mut self, experiment: &Experiment) {

@@ -1,131 +1,132 @@
-//! Runs one measurement, from the creation of the world to the results.
+//! Runs one load test, from the creation of the world until the players have left.
 
-use synced_bench::crowd::Progress;
-use synced_harness::{
-    Outcome,
-    bot::static_world::{BuiltWorld, StaticWorld},
-};
-use synced_protocol::{message::Game, time::Micros};
+use std::{env, thread, time::Duration};
+
+use synced_harness::{Failure, Outcome, bot::static_world::BuiltWorld, cluster::SyncedCluster};
+use synced_protocol::time::Micros;
 use synced_transport::{ServerAddress, clock};
 
+use super::{
+    observations::{Abort, Observations},
+    options::LoadPlan,
+    processes::PlayerProcesses,
+    run::Crowd,
+    timeline::Timeline,
+};
 use crate::{
-    crowd::PlayerProcesses,
-    figures::{Figures, MeasurementFailure, MemoryFigures, TrafficFigures},
-    options::Options,
-    servers::Servers,
-    temp_folder::TempFolder,
+    setup::{Setup, admitting},
+    usage::ClusterUsage,
 };
 
-/// One measurement. Each starts its own servers, so that earlier measurements do not affect it.
-pub(crate) struct Measurement<'a> {
-    options: &'a Options,
-    players: usize,
-    world: StaticWorld,
-    game: Game,
-    server: ServerAddress,
-    /// `None` with `--url`.
-    servers: Option<Servers>,
-    temp_folder: TempFolder,
+/// The maximum age of a statistics file, with a margin.
+const STATS_AGE_MAX: Duration = Duration::from_millis(1_500);
+
+pub(super) struct LoadTest {
+    plan: LoadPlan,
+    crowd: Crowd,
+    /// `None` if the servers were running already.
+    cluster: Option<SyncedCluster>,
+    timeline: Timeline,
+    observed: Observations,
 }
 
-impl<'a> Measurement<'a> {
-    /// Starts a local cluster, unless `--url` is given.
+impl LoadTest {
+    /// Starts a cluster for this test alone, so that earlier tests do not affect it.
     ///
     /// # Errors
     /// Fails if the cluster does not start.
-    pub(crate) fn prepare(options: &'a Options, players: usize) -> Outcome<Self> {
-        let temp_folder = TempFolder::new()?;
-        let (url, servers) = match &options.url {
-            Some(url) => (url.clone(), None),
-            None => {
-                let servers = Servers::start(options, players, &temp_folder)?;
-                (servers.url().clone(), Some(servers))
-            }
-        };
+    pub(super) fn local(setup: &Setup, plan: LoadPlan, players: usize) -> Outcome<Self> {
+        let mut cluster = SyncedCluster::start_temporary(&admitting(players, setup.cluster()?))?;
+        ClusterUsage::with_leader(&mut cluster)?;
+        let url = cluster.address()?;
         Ok(Self {
-            server: url,
-            game: options.game(),
-            world: StaticWorld {
-                nodes: options.world_nodes as usize,
-                properties: options.world_properties as usize,
-            },
-            options,
-            players,
-            servers,
-            temp_folder,
+            cluster: Some(cluster),
+            ..Self::external(url, setup, plan, players)
         })
     }
 
-    /// Runs the measurement. A failure is recorded in the results.
-    pub(crate) fn take(mut self) -> Figures {
-        let mut figures = Figures::new(self.players, self.world);
-        let mut reached = Progress::default();
-        if let Err(failure) = self.play(&mut figures, &mut reached) {
-            let reason = failure.to_string();
-            figures.broken = Some(MeasurementFailure { reason, reached });
+    /// Prepares a test of servers that are running already.
+    pub(super) fn external(
+        url: ServerAddress,
+        setup: &Setup,
+        plan: LoadPlan,
+        players: usize,
+    ) -> Self {
+        Self {
+            plan,
+            crowd: plan.crowd(url, setup.game(), players),
+            cluster: None,
+            timeline: Timeline::default(),
+            observed: Observations {
+                players,
+                world: plan.world(),
+                crowd: None,
+                abort: None,
+                servers_before: None,
+                servers_after: None,
+                server_totals: None,
+                server_load: None,
+            },
         }
-        self.end_servers(&mut figures);
-        figures.judge(reached);
-        figures
     }
 
-    fn play(&mut self, figures: &mut Figures, reached: &mut Progress) -> Outcome {
-        let world = self.build()?;
-        let servers = self.servers.as_ref();
-        let before = servers.and_then(|servers| servers.memory(clock::unix_now()));
-        figures.memory.before = MemoryFigures::new(before, 0);
+    /// Runs the test. A failure is part of the observations.
+    pub(super) fn run(mut self) -> Observations {
+        let abort = self.play().err();
+        // If the players did not finish, the whole run counts.
+        let counted = match &self.observed.crowd {
+            Some(crowd) => {
+                let from = Micros(crowd.counted_from_us);
+                from..=from + Micros((1e6 * crowd.span_s) as u64)
+            }
+            None => Micros::ZERO..=clock::unix_now(),
+        };
+        Observations {
+            abort,
+            servers_after: self.timeline.at(*counted.end()).cloned(),
+            server_totals: self.cluster.as_ref().map(ClusterUsage::read),
+            server_load: self.timeline.load(&counted),
+            ..self.observed
+        }
+    }
+
+    fn play(&mut self) -> Result<(), Abort> {
+        let world = self.build_world()?;
+        self.observed.servers_before = self.cluster.as_ref().map(ClusterUsage::read);
+        let program = env::current_exe().map_err(Failure::of("the running program"))?;
         let mut processes =
-            PlayerProcesses::start(self.options, &self.server, self.players, &self.temp_folder)?;
-        processes.play(|processes| {
-            *reached = processes.progress();
-            self.servers.as_mut().map_or(Ok(()), Servers::poll)
-        })?;
-        let crowd = processes.into_result()?;
-        figures.memory.before = MemoryFigures::new(before, crowd.resident_before_bytes);
-        figures.crowd = Some(crowd);
-        world.map_or(Ok(()), |world| self.clear(world))
+            PlayerProcesses::start(&program, &self.crowd, self.plan.processes as usize)?;
+        let crowd = processes.finish(|| self.watch_servers());
+        self.observed.crowd = Some(crowd.map_err(|reason| Abort {
+            reason,
+            reached: processes.progress(),
+        })?);
+        if let (Some(world), None) = (world, &self.cluster) {
+            world.clear(&self.crowd.server, &self.crowd.game)?;
+        }
+        Ok(())
     }
 
-    fn build(&mut self) -> Outcome<Option<BuiltWorld>> {
-        if self.world.nodes == 0 {
+    fn build_world(&self) -> Outcome<Option<BuiltWorld>> {
+        if self.plan.world_nodes == 0 {
             return Ok(None);
         }
-        let world = self.world.build(&self.server, &self.game);
-        if let Some(servers) = &mut self.servers {
-            servers.refresh();
+        let world = self
+            .plan
+            .world()
+            .build(&self.crowd.server, &self.crowd.game)?;
+        if self.cluster.is_some() {
+            // The next reading must include the world's memory.
+            thread::sleep(STATS_AGE_MAX);
         }
-        world.map(Some)
+        Ok(Some(world))
     }
 
-    /// Removes the static world from external servers.
-    fn clear(&self, world: BuiltWorld) -> Outcome {
-        if self.servers.is_some() {
-            return Ok(());
+    fn watch_servers(&mut self) -> Outcome {
+        if let Some(cluster) = &mut self.cluster {
+            cluster.all_run()?;
+            self.timeline.poll(cluster);
         }
-        world.clear(&self.server, &self.game)
-    }
-
-    /// Adds the servers' results for the measured phase, or for the whole run if the players did
-    /// not finish.
-    fn end_servers(&mut self, figures: &mut Figures) {
-        let now = clock::unix_now();
-        let (from, until) = figures.crowd.as_ref().map_or((Micros::ZERO, now), |crowd| {
-            let from = Micros(crowd.counted_from_us);
-            (from, from + Micros((1e6 * crowd.span_s) as u64))
-        });
-        let servers = self.servers.as_ref();
-        let rates = servers.and_then(|servers| servers.traffic(from, until));
-        let held = servers.and_then(|servers| servers.memory(until));
-        let of_players = figures.crowd.as_ref();
-        let players_bytes = of_players.map_or(0, |crowd| crowd.resident_end_bytes);
-        figures.memory.end = MemoryFigures::new(held, players_bytes);
-        figures.traffic = of_players.map(|crowd| TrafficFigures {
-            join_s: crowd.join_s(),
-            servers: rates.map(|rates| rates.players),
-            server_peers: rates.map(|rates| rates.peers),
-            players: crowd.traffic.rates(crowd.span_s),
-        });
-        let servers = self.servers.take();
-        figures.servers = servers.and_then(|servers| servers.end(from, until));
+        Ok(())
     }
 }

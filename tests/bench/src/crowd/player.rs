@@ -20,10 +20,11 @@ use synced_protocol::{
 use synced_transport::{ClientThread, ServerAddress, clock};
 
 use super::{
-    CrowdPhase, CrowdResult, Workload,
-    workload::{OPERATION_BYTES_MIN, Operation, WriteSchedule},
+    clock::MachineClock,
+    progress::CrowdPhase,
+    result::CrowdResult,
+    workload::{OPERATION_BYTES_MIN, Operation, Workload, WriteSchedule},
 };
-use crate::clock::MachineClock;
 
 const CONFIRMED: PropertyId = PropertyId(0);
 /// The first property that carries live operations.

@@ -1,121 +1,145 @@
-//! Runs the players in several processes.
+//! Runs a crowd in child processes, which print their progress and their result as lines of JSON.
 
-use std::{thread, time::Duration};
-
-use synced_bench::crowd::{Crowd, CrowdResult, Progress, Workload};
-use synced_harness::{Failure, Outcome, split::split_evenly};
-use synced_transport::ServerAddress;
-
-use crate::{
-    options::Options,
-    player_process::{PlayerProcess, ProcessMessage},
-    temp_folder::TempFolder,
+use std::{
+    io::{self, Write as _},
+    path::Path,
+    process::{Command, ExitStatus},
+    thread,
+    time::Duration,
 };
 
-/// How long players write before the measurement.
-const WARM_UP: Duration = Duration::from_secs(2);
-/// How often the processes are polled.
+use serde::{Deserialize, Serialize};
+use synced_harness::{Failure, Outcome, process::Process, split::split_evenly};
+use tempfile::TempDir;
+
+use super::{progress::Progress, result::CrowdResult, run::Crowd};
+
+/// Precedes this program's error messages. A parent removes it from those of its children.
+pub(crate) const ERROR_PREFIX: &str = "synced-bench: ";
 const POLL: Duration = Duration::from_millis(100);
 
-/// Runs players in this process, and prints their progress and results as JSON.
-pub(crate) fn run_players(options: &Options, expected: usize) -> Outcome {
-    let url = options.url.clone();
-    let crowd = Crowd {
-        server: url.ok_or_else(|| Failure::new("--url is required"))?,
-        game: options.game(),
-        players: options
-            .players
-            .first()
-            .map_or(0, |players| *players as usize),
-        expected,
-        workload: Workload {
-            confirmed_hz: options.confirmed_hz,
-            live_hz: options.live_hz,
-            bytes: options.bytes as usize,
-        },
-        frames_hz: options.frames_hz.into(),
-        warm_up: WARM_UP,
-        span: options.span(),
-    };
-    let result = crowd.run(|progress| ProcessMessage::Progress(*progress).print())?;
-    ProcessMessage::Result(Box::new(result)).print()
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Message {
+    Progress(Progress),
+    Result(Box<CrowdResult>),
 }
 
-/// The player processes, which are killed on drop.
-pub(crate) struct PlayerProcesses(Vec<PlayerProcess>);
+/// Runs a part of a crowd in this process, for a parent that has [`PlayerProcesses`].
+///
+/// # Errors
+/// Fails like [`Crowd::run`], or if standard output is closed.
+pub(super) fn run_as_child(crowd: &Crowd) -> Outcome {
+    let print = |message: Message| {
+        let line = serde_json::to_string(&message).map_err(Failure::new)?;
+        writeln!(io::stdout(), "{line}").map_err(Failure::of("standard output"))
+    };
+    let result = crowd.run(|progress| print(Message::Progress(*progress)))?;
+    print(Message::Result(Box::new(result)))
+}
+
+/// The processes of a crowd, which are killed on drop.
+pub(crate) struct PlayerProcesses {
+    processes: Vec<Process>,
+    _logs: TempDir,
+}
 
 impl PlayerProcesses {
-    /// Starts `players` players in total.
-    pub(crate) fn start(
-        options: &Options,
-        url: &ServerAddress,
-        players: usize,
-        temp_folder: &TempFolder,
-    ) -> Outcome<Self> {
-        let shares = split_evenly(players, options.processes as usize).enumerate();
+    /// Spreads the crowd's players over at most `count` processes of the `synced-bench` `program`.
+    ///
+    /// # Errors
+    /// Fails if a process or its log cannot be created.
+    pub(crate) fn start(program: &Path, crowd: &Crowd, count: usize) -> Outcome<Self> {
+        let logs = TempDir::with_prefix("synced-players-");
+        let logs = logs.map_err(Failure::of("cannot create a temporary folder"))?;
+        let shares = split_evenly(crowd.players, count).enumerate();
         let processes = shares.map(|(number, share)| {
-            let arguments = arguments(options, url, share.len(), players);
-            PlayerProcess::start(&arguments, number, temp_folder)
+            let mut command = Command::new(program);
+            command.args(arguments(crowd, share.len()));
+            let log = logs.path().join(format!("players-{number}.log"));
+            Process::spawn_apart(&format!("player process {number}"), &mut command, &log)
         });
-        processes.collect::<Result<_, _>>().map(Self)
+        Ok(Self {
+            processes: processes.collect::<Outcome<_>>()?,
+            _logs: logs,
+        })
     }
 
-    /// Waits until all processes have exited, and calls `on_poll` regularly.
+    /// Calls `on_poll` regularly until all processes have exited, and returns their merged results.
+    /// The processes limit their own waits.
     ///
     /// # Errors
     /// Fails as soon as a process or `on_poll` fails.
-    pub(crate) fn play(&mut self, mut on_poll: impl FnMut(&Self) -> Outcome) -> Outcome {
-        loop {
-            let mut is_running = false;
-            for part in &mut self.0 {
-                is_running |= part.poll()?;
-            }
-            on_poll(self)?;
-            if !is_running {
-                return Ok(());
-            }
+    pub(crate) fn finish(&mut self, mut on_poll: impl FnMut() -> Outcome) -> Outcome<CrowdResult> {
+        while self.is_running()? {
+            on_poll()?;
             thread::sleep(POLL);
         }
-    }
-
-    /// The combined progress of all processes.
-    pub(crate) fn progress(&self) -> Progress {
-        let mut each = self.0.iter().map(PlayerProcess::progress);
-        let mut all = each.next().copied().unwrap_or_default();
-        each.for_each(|one| all.merge(one));
-        all
-    }
-
-    /// The merged results.
-    ///
-    /// # Errors
-    /// Fails if a process printed no result.
-    pub(crate) fn into_result(self) -> Outcome<CrowdResult> {
+        on_poll()?;
         let mut all = CrowdResult::default();
-        for part in self.0 {
-            all.merge(&part.into_result()?);
+        for process in &self.processes {
+            let result = last_message(process, |message| match message {
+                Message::Result(result) => Some(result),
+                Message::Progress(_) => None,
+            });
+            all.merge(&*result.ok_or_else(|| process.failure("exited without a result"))?);
         }
         Ok(all)
     }
+
+    /// Returns the combined progress that the processes have last reported.
+    pub(super) fn progress(&self) -> Progress {
+        let each = self.processes.iter().map(|process| {
+            let progress = last_message(process, |message| match message {
+                Message::Progress(progress) => Some(progress),
+                Message::Result(_) => None,
+            });
+            progress.unwrap_or_default()
+        });
+        let all = each.reduce(|mut all, one| {
+            all.merge(&one);
+            all
+        });
+        all.unwrap_or_default()
+    }
+
+    fn is_running(&mut self) -> Outcome<bool> {
+        let mut is_running = false;
+        for process in &mut self.processes {
+            match process.try_wait()? {
+                None => is_running = true,
+                Some(status) if status.success() => {}
+                Some(status) => return Err(failure_of(process, status)),
+            }
+        }
+        Ok(is_running)
+    }
 }
 
-fn arguments(
-    options: &Options,
-    url: &ServerAddress,
-    players: usize,
-    expected: usize,
-) -> Vec<String> {
-    let flags = [
-        ("--url", url.to_string()),
-        ("--game", options.game.clone()),
-        ("--game-version", options.game_version.clone()),
-        ("--players", players.to_string()),
-        ("--total-players", expected.to_string()),
-        ("--confirmed-hz", options.confirmed_hz.to_string()),
-        ("--live-hz", options.live_hz.to_string()),
-        ("--bytes", options.bytes.to_string()),
-        ("--frames-hz", options.frames_hz.to_string()),
-        ("--seconds", options.seconds.to_string()),
-    ];
-    flags.map(|(flag, value)| format!("{flag}={value}")).into()
+fn arguments(crowd: &Crowd, players: usize) -> [String; 10] {
+    [
+        format!("--url={}", crowd.server),
+        format!("--game={}", crowd.game.name),
+        format!("--game-version={}", crowd.game.version),
+        format!("--players={players}"),
+        format!("--total-players={}", crowd.expected),
+        format!("--confirmed-hz={}", crowd.workload.confirmed_hz),
+        format!("--live-hz={}", crowd.workload.live_hz),
+        format!("--bytes={}", crowd.workload.bytes),
+        format!("--frames-hz={}", crowd.frames_hz),
+        format!("--seconds={}", crowd.span.as_secs()),
+    ]
+}
+
+fn last_message<T>(process: &Process, select: impl Fn(Message) -> Option<T>) -> Option<T> {
+    let stdout = process.stdout();
+    let mut lines = stdout.lines().rev();
+    lines.find_map(|line| select(serde_json::from_str(line).ok()?))
+}
+
+fn failure_of(process: &Process, status: ExitStatus) -> Failure {
+    match process.output().trim().trim_start_matches(ERROR_PREFIX) {
+        "" => Failure::new(format!("a player process exited: {status}")),
+        message => Failure::new(message),
+    }
 }

@@ -4,12 +4,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::ErrorCounts;
+use super::result::ErrorCounts;
 
 /// The phase of a measurement.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum CrowdPhase {
+pub(crate) enum CrowdPhase {
     /// Players join until every player sees all others.
     #[default]
     Gather,
@@ -34,27 +34,27 @@ impl fmt::Display for CrowdPhase {
 
 /// The progress of one process, or the sum of several.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Progress {
+pub(crate) struct Progress {
     /// The current phase.
     #[serde(rename = "part")]
-    pub phase: CrowdPhase,
+    pub(crate) phase: CrowdPhase,
     /// Players in the session.
-    pub joined: usize,
+    pub(crate) joined: usize,
     /// The fewest players that any player sees, including itself; `None` before the first join.
-    pub sees_min: Option<usize>,
+    pub(crate) sees_min: Option<usize>,
     /// Confirmed operations written in the measured phase.
-    pub confirmed_made: u64,
+    pub(crate) confirmed_made: u64,
     /// Confirmed operations received from others.
-    pub confirmed_seen: u64,
+    pub(crate) confirmed_seen: u64,
     /// Live operations received from others.
-    pub live_seen: u64,
+    pub(crate) live_seen: u64,
     /// Errors so far.
-    pub broken: ErrorCounts,
+    pub(crate) broken: ErrorCounts,
 }
 
 impl Progress {
     /// Adds the progress of another process.
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         self.phase = self.phase.min(other.phase);
         self.joined += other.joined;
         self.sees_min = match (self.sees_min, other.sees_min) {

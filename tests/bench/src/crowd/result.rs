@@ -6,87 +6,86 @@ use serde::{Deserialize, Serialize};
 use synced_harness::traffic::Traffic;
 use synced_protocol::time::Micros;
 
-use crate::LatencyHistogram;
+use crate::report::samples::LatencyHistogram;
 
 /// The measurements of one process, or of several merged.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct CrowdResult {
+pub(crate) struct CrowdResult {
     /// Number of players.
-    pub players: usize,
+    pub(crate) players: usize,
     /// Duration of the measured phase.
-    pub span_s: f64,
+    pub(crate) span_s: f64,
     /// Start of the measured phase, in microseconds of Unix time.
-    pub counted_from_us: u64,
+    pub(crate) counted_from_us: u64,
     /// Confirmed operations written in the measured phase.
-    pub confirmed_made: u64,
+    pub(crate) confirmed_made: u64,
     /// Live operations written in the measured phase.
-    pub live_made: u64,
+    pub(crate) live_made: u64,
     /// Latency of others' confirmed operations, by stage.
-    pub confirmed: ConfirmedStages,
+    pub(crate) confirmed: ConfirmedStages,
     /// Latency from a player's confirmed operation until that player applies the confirmation.
-    pub own: LatencyHistogram,
+    pub(crate) own: LatencyHistogram,
     /// Latency from a live operation until another player applies it.
-    pub live: LatencyHistogram,
+    pub(crate) live: LatencyHistogram,
     /// How late frames started.
-    pub frame_late: LatencyHistogram,
+    pub(crate) frame_late: LatencyHistogram,
     /// Errors.
     #[serde(flatten)]
-    pub broken: ErrorCounts,
+    pub(crate) broken: ErrorCounts,
     /// Retried joins: the connection was lost, or there was no leader.
-    pub rejoins: u64,
+    pub(crate) rejoins: u64,
     /// How often a player moved to another server.
-    pub server_changes: u64,
+    pub(crate) server_changes: u64,
     /// CPU time of the processes in the measured phase; 0 where unknown.
-    pub cpu_s: f64,
+    pub(crate) cpu_s: f64,
     /// When the first player started to join, in microseconds of Unix time.
-    pub joined_from_us: u64,
+    pub(crate) joined_from_us: u64,
     /// When every player saw all others, in microseconds of Unix time.
-    pub joined_until_us: u64,
+    pub(crate) joined_until_us: u64,
     /// Traffic of the players' sockets in the measured phase.
-    pub traffic: Traffic,
+    pub(crate) traffic: Traffic,
     /// Resident memory before the first player joined, in bytes; 0 where unknown.
-    pub resident_before_bytes: u64,
+    pub(crate) resident_before_bytes: u64,
     /// Resident memory at the end of the measured phase.
-    pub resident_end_bytes: u64,
+    pub(crate) resident_end_bytes: u64,
 }
 
 /// Latency of another player's confirmed operation, by stage.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct ConfirmedStages {
+pub(crate) struct ConfirmedStages {
     /// From the creation of the operation until the leader orders it.
-    pub order: LatencyHistogram,
+    pub(crate) order: LatencyHistogram,
     /// From ordering until the commit arrives: replication and broadcast.
-    pub commit: LatencyHistogram,
+    pub(crate) commit: LatencyHistogram,
     /// From arrival until a frame has applied the commit.
-    pub apply: LatencyHistogram,
+    pub(crate) apply: LatencyHistogram,
     /// The sum of all stages.
-    pub whole: LatencyHistogram,
+    pub(crate) whole: LatencyHistogram,
 }
 
 /// How often each guarantee was violated.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ErrorCounts {
+pub(crate) struct ErrorCounts {
     /// Rejected confirmed operations.
-    pub rejected: u64,
+    pub(crate) rejected: u64,
     /// Confirmed operations still unresolved when their writer left.
-    pub undecided: u64,
+    pub(crate) undecided: u64,
     /// Confirmed operations whose sequence number did not follow the previous one.
-    pub out_of_order: u64,
+    pub(crate) out_of_order: u64,
     /// Final operations that a player did not receive, summed over all pairs of players.
-    pub unseen: u64,
+    pub(crate) unseen: u64,
     /// Connections lost after all players had joined.
-    pub reconnects: u64,
+    pub(crate) reconnects: u64,
 }
 
 impl ErrorCounts {
     /// Whether everything was confirmed and received in order, and no connection was lost.
-    #[must_use]
-    pub fn is_zero(&self) -> bool {
+    pub(crate) fn is_zero(&self) -> bool {
         *self == Self::default()
     }
 
     /// Adds the counts of another process.
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         self.rejected += other.rejected;
         self.undecided += other.undecided;
         self.out_of_order += other.out_of_order;
@@ -128,13 +127,12 @@ impl CrowdResult {
     }
 
     /// Returns the seconds from the first join until every player saw all others.
-    #[must_use]
-    pub fn join_s(&self) -> f64 {
+    pub(crate) fn join_s(&self) -> f64 {
         self.joined_until_us.saturating_sub(self.joined_from_us) as f64 / 1e6
     }
 
     /// Adds the measurements of another process.
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         let is_first = self.players == 0;
         self.joined_from_us = if is_first {
             other.joined_from_us

@@ -14,13 +14,13 @@ use synced_transport::{
 };
 
 use super::{
+    clock::MachineClock,
     joining::JoinQueue,
     player::{CrowdPlayer, JoiningPlayer},
     progress::{CrowdPhase, Progress},
     result::CrowdResult,
     workload::Workload,
 };
-use crate::clock::MachineClock;
 
 /// Joining fails if no player sees a new player within this time.
 const JOIN_STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -33,23 +33,23 @@ const FRAME_GROUPS_MAX: usize = 8;
 
 /// The players of one process, their workload, and the duration of the run.
 #[derive(Debug, Clone)]
-pub struct Crowd {
+pub(crate) struct Crowd {
     /// The servers to join.
-    pub server: ServerAddress,
+    pub(crate) server: ServerAddress,
     /// The game that the servers run.
-    pub game: Game,
+    pub(crate) game: Game,
     /// Players of this process.
-    pub players: usize,
+    pub(crate) players: usize,
     /// Players of all processes.
-    pub expected: usize,
+    pub(crate) expected: usize,
     /// The operations that each player writes.
-    pub workload: Workload,
+    pub(crate) workload: Workload,
     /// Frames of the game per second.
-    pub frames_hz: f64,
+    pub(crate) frames_hz: f64,
     /// How long players write before the measurement.
-    pub warm_up: Duration,
+    pub(crate) warm_up: Duration,
     /// Duration of the measurement.
-    pub span: Duration,
+    pub(crate) span: Duration,
 }
 
 impl Crowd {
@@ -57,7 +57,7 @@ impl Crowd {
     ///
     /// # Errors
     /// Fails if a player cannot join or is disconnected, if joining stalls, or if `report` fails.
-    pub fn run(&self, mut report: impl FnMut(&Progress) -> Outcome) -> Outcome<CrowdResult> {
+    pub(crate) fn run(&self, mut report: impl FnMut(&Progress) -> Outcome) -> Outcome<CrowdResult> {
         let mut run = CrowdRun::new(self, &mut report);
         run.join()?;
         run.play(CrowdPhase::WarmUp, self.warm_up)?;

@@ -1,21 +1,20 @@
 //! A crowd of players on five servers: latency by stage, and resource use.
 
-use std::time::Duration;
-
 use synced_harness::Outcome;
 
-use super::{
-    bench_output::BenchOutput,
-    section::{Chapter, Section},
-};
-use crate::report::{
-    bench::Bench,
-    chart::Chart,
-    samples::{RunSettings, Sample, find, table},
-    target::FigureTarget,
+use super::{load_test::LoadTest, options::LoadPlan};
+use crate::{
+    report::{
+        bench::Bench,
+        chart::Chart,
+        samples::{RunSettings, Sample, find, table},
+        section::{Chapter, Section},
+        target::FigureTarget,
+    },
+    setup::Setup,
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "crowd",
     seconds: 130,
     measure,
@@ -46,7 +45,6 @@ const CROWDS: [(u32, Writes); 5] = [
     (20, Writes::Both),
     (50, Writes::Both),
 ];
-const TIME_MAX: Duration = Duration::from_secs(60);
 
 const ABOUT: &str = "\
 Once per second, every player writes a 1 KB confirmed operation and a 1 KB live operation in the \
@@ -63,10 +61,11 @@ players' frames. If it reaches milliseconds, the machine is overloaded, and ever
 that delay twice.
 
 The servers measure two parts of these stages, from their start and so including the joins. \
-*replication* is the part of *commit* until a quorum has the entry, and *leader* is the rest, which \
-includes sending it to all players. *propagation* is the time of a live datagram from a player to a \
-server. The design allows 2 ms for capture, 0.5 ms for propagation, 4 ms for the leader, 2 ms for \
-replication and 8 ms for applying: a mean of 16.5 ms, with a p99 of 22 ms, before rendering.";
+*replication* is the part of *commit* until a quorum has the entry, and *leader* is the rest, \
+which includes sending it to all players. *propagation* is the time of a live datagram from a \
+player to a server. The design allows 2 ms for capture, 0.5 ms for propagation, 4 ms for the \
+leader, 2 ms for replication and 8 ms for applying: a mean of 16.5 ms, with a p99 of 22 ms, before \
+rendering.";
 
 /// The lanes on which a crowd's players write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,22 +79,23 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     let crowds = bench.by_length(&CROWDS[..], &CROWDS[..2], &[(3, Writes::Both)]);
     let seconds = bench.by_length(3, 3, 1);
     bench.repeat(crowds, settings, |bench, (players, writes)| {
-        let mut arguments = vec![
-            ("players", players.to_string()),
-            ("seconds", seconds.to_string()),
-        ];
+        let mut plan = LoadPlan {
+            seconds,
+            ..LoadPlan::DEFAULT
+        };
         match writes {
             Writes::Both => {}
-            Writes::Confirmed => arguments.push(("live-hz", "0".to_owned())),
-            Writes::Live => arguments.push(("confirmed-hz", "0".to_owned())),
+            Writes::Confirmed => plan.live_hz = 0.0,
+            Writes::Live => plan.confirmed_hz = 0.0,
         }
-        let output = BenchOutput::of(&arguments, TIME_MAX)?;
-        if let Some(why) = output.broken() {
+        let observed = LoadTest::local(&Setup::default(), plan, players as usize)?.run();
+        if let Some(fault) = observed.fault() {
+            let why = fault.lines().next().unwrap_or_default();
             bench.remark(format!(
                 "In one repetition, {players} players were too many for this machine: {why}."
             ));
         }
-        Ok([output.latencies(), output.costs()].concat())
+        Ok(observed.samples())
     })
 }
 

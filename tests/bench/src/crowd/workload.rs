@@ -4,7 +4,7 @@
 use synced_protocol::{limits::MAX_LIVE_VALUE_BYTES, time::Micros, value::Value};
 
 /// The smallest operation: creation time and number, 8 bytes each.
-pub const OPERATION_BYTES_MIN: usize = 16;
+pub(crate) const OPERATION_BYTES_MIN: usize = 16;
 /// The maximum payload of a live value: the protocol's limit minus the type tag and length.
 const LIVE_VALUE_BYTES_MAX: usize = MAX_LIVE_VALUE_BYTES - 8;
 /// The creation time that marks a player's final operation. A receiver can then count the missing
@@ -13,14 +13,14 @@ const LAST: Micros = Micros(u64::MAX);
 
 /// The rate and size of each player's live and confirmed operations.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Workload {
+pub(crate) struct Workload {
     /// Confirmed operations per second, each a mutation of one property.
-    pub confirmed_hz: f64,
+    pub(crate) confirmed_hz: f64,
     /// Live operations per second.
-    pub live_hz: f64,
+    pub(crate) live_hz: f64,
     /// The size of an operation in bytes, at least [`OPERATION_BYTES_MIN`]. A confirmed operation
     /// is one value; a live operation is split into as many values as needed.
-    pub bytes: usize,
+    pub(crate) bytes: usize,
 }
 
 impl Workload {

@@ -12,7 +12,7 @@ use synced_harness::{Failure, Outcome};
 
 /// A connection that multiplexes calls. Must be used within a tokio runtime.
 #[derive(Clone)]
-pub struct EtcdClient {
+pub(crate) struct EtcdClient {
     requests: SendRequest<Bytes>,
     uri: String,
 }
@@ -22,7 +22,7 @@ impl EtcdClient {
     ///
     /// # Errors
     /// Fails if the TCP connection or the HTTP/2 handshake fails.
-    pub async fn connect(address: SocketAddr) -> Outcome<Self> {
+    pub(crate) async fn connect(address: SocketAddr) -> Outcome<Self> {
         let stream = TcpStream::connect(address)
             .await
             .map_err(Failure::of(format!("cannot connect to etcd at {address}")))?;
@@ -42,7 +42,7 @@ impl EtcdClient {
     ///
     /// # Errors
     /// Fails if the call fails or etcd returns an error.
-    pub async fn put(&self, key: &[u8], value: &[u8]) -> Outcome {
+    pub(crate) async fn put(&self, key: &[u8], value: &[u8]) -> Outcome {
         let request = Request::post(&self.uri)
             .header("content-type", "application/grpc")
             .header("te", "trailers")

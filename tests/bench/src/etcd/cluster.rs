@@ -20,7 +20,7 @@ const RESPONSE_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// How members connect to each other. Client connections are always unencrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum EtcdPeers {
+pub(crate) enum EtcdPeers {
     /// Unencrypted, the default.
     Clear,
     /// TLS with self-signed certificates.
@@ -29,7 +29,7 @@ pub enum EtcdPeers {
 
 /// A running etcd cluster. Dropping it kills the members.
 #[derive(Debug)]
-pub struct EtcdCluster {
+pub(crate) struct EtcdCluster {
     members: Vec<Process>,
     addresses: Vec<SocketAddr>,
 }
@@ -39,7 +39,12 @@ impl EtcdCluster {
     ///
     /// # Errors
     /// Fails if no ports are free or a member cannot be started.
-    pub fn start(program: &Path, folder: &Path, count: usize, among: EtcdPeers) -> Outcome<Self> {
+    pub(crate) fn start(
+        program: &Path,
+        folder: &Path,
+        count: usize,
+        among: EtcdPeers,
+    ) -> Outcome<Self> {
         let ports = free_ports(2 * count)?;
         let peer_url = |port: &u16| among.url(*port);
         let peers: Vec<String> = ports[count..]
@@ -80,7 +85,7 @@ impl EtcdCluster {
     ///
     /// # Errors
     /// Fails on timeout, or if a member has exited.
-    pub fn leader(&mut self) -> Outcome<SocketAddr> {
+    pub(crate) fn leader(&mut self) -> Outcome<SocketAddr> {
         let deadline = Instant::now() + START_TIME_MAX;
         loop {
             let leads = |address: &&SocketAddr| leads(**address).unwrap_or(false);

@@ -1,8 +1,9 @@
-//! A cluster and a gRPC client for comparing with etcd, the most widely used Raft store.
+//! Compares a cluster with etcd, the most widely used Raft store.
 
 mod client;
 mod cluster;
+mod load;
 mod put;
+mod section;
 
-pub use client::EtcdClient;
-pub use cluster::{EtcdCluster, EtcdPeers};
+pub(crate) use section::SECTION;

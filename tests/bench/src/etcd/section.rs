@@ -1,11 +1,7 @@
 //! Alternates between writing to five SyncedNode servers and to five etcd members, with all files
 //! in memory.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::time::Duration;
 
 use synced_harness::{
     Failure, Outcome,
@@ -13,19 +9,20 @@ use synced_harness::{
     setup,
 };
 use synced_protocol::message::Game;
+use tempfile::TempDir;
 
-use super::section::{Chapter, Section};
-use crate::{
-    etcd::{EtcdCluster, EtcdPeers},
+use super::{
+    cluster::{EtcdCluster, EtcdPeers},
     load::{ClusterTarget, Pace, WriteFigures, WriteLoad, write_to_cluster, write_to_etcd},
-    report::{
-        bench::Bench,
-        samples::{MeasuredValue, RunSettings, Sample, WRITES, ratio, ratios, table},
-        target::FigureTarget,
-    },
+};
+use crate::report::{
+    bench::Bench,
+    samples::{RunSettings, Sample, WRITES, ratio, ratios, table},
+    section::{Chapter, Section},
+    target::FigureTarget,
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "etcd",
     seconds: 90,
     measure,
@@ -52,9 +49,9 @@ const ATTEMPTS_MAX: u32 = 4;
 
 const ABOUT: &str = "\
 One client writes values through the leader of five SyncedNode servers, and of five etcd members. \
-All files are in memory. At a fixed rate, latency counts from the time at which a write was due. At \
-full load, 256 writes are always in flight. SyncedNode encrypts all traffic, and etcd's client never \
-does. etcd does more for each write: it keeps a history of revisions in a database.
+All files are in memory. At a fixed rate, latency counts from the time at which a write was due. \
+At full load, 256 writes are always in flight. SyncedNode encrypts all traffic, and etcd's client \
+never does. etcd does more for each write: it keeps a history of revisions in a database.
 
 The second table shows the ratio of SyncedNode's figures to etcd's. Ratios in **bold** favor etcd.";
 
@@ -82,8 +79,8 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
             }
         };
         {
-            let folder = MemoryFolder::new()?;
-            let mut cluster = SyncedCluster::start(&folder.0, &options)?;
+            let folder = memory_folder()?;
+            let mut cluster = SyncedCluster::start(folder.path(), &options)?;
             run(OURS, &mut |load| write_to_leader(&mut cluster, load));
             cluster.end()?;
         }
@@ -91,8 +88,8 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
             (THEIRS, EtcdPeers::Clear),
             ("etcd with peer TLS", EtcdPeers::Tls),
         ] {
-            let folder = MemoryFolder::new()?;
-            let mut cluster = EtcdCluster::start(&program, &folder.0, 5, peers)?;
+            let folder = memory_folder()?;
+            let mut cluster = EtcdCluster::start(&program, folder.path(), 5, peers)?;
             run(subject, &mut |load| write_to_etcd(cluster.leader()?, load));
         }
     }
@@ -107,9 +104,9 @@ fn settings((bytes, pace): (usize, Pace)) -> RunSettings {
     RunSettings::new([("bytes", bytes), pace])
 }
 
-fn values(subject: &str, figures: &WriteFigures) -> Vec<MeasuredValue> {
+fn values(subject: &str, figures: &WriteFigures) -> Vec<Sample> {
     let times = &figures.latencies;
-    MeasuredValue::list(
+    Sample::list(
         subject,
         &[
             ("p50", "ms", times.quantile_ms(0.5)),
@@ -179,20 +176,7 @@ fn write_to_leader(cluster: &mut SyncedCluster, load: WriteLoad) -> Outcome<Writ
     }
 }
 
-/// A cluster's folder in memory, deleted when dropped.
-struct MemoryFolder(PathBuf);
-
-impl MemoryFolder {
-    fn new() -> Outcome<Self> {
-        let folder = Path::new(MEMORY).join(format!("synced-report-{}", std::process::id()));
-        fs::create_dir_all(&folder)
-            .map_err(Failure::of(format!("cannot create {}", folder.display())))?;
-        Ok(Self(folder))
-    }
-}
-
-impl Drop for MemoryFolder {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
+fn memory_folder() -> Outcome<TempDir> {
+    TempDir::with_prefix_in("synced-report-", MEMORY)
+        .map_err(Failure::of(format!("cannot create a folder in {MEMORY}")))
 }

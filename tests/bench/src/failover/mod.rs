@@ -7,6 +7,7 @@ use std::time::Duration;
 use synced_harness::{
     Outcome,
     cluster::{ClusterOptions, SyncedCluster},
+    distribution::Distribution,
     folder,
     meter::Watch,
     workload::counters::Counters,
@@ -14,17 +15,14 @@ use synced_harness::{
 use synced_protocol::time::Micros;
 use synced_transport::clock;
 
-use super::section::{Chapter, Section};
-use crate::{
-    distribution::Distribution,
-    report::{
-        bench::Bench,
-        samples::{MeasuredValue, RunSettings, Sample, table},
-        target::FigureTarget,
-    },
+use crate::report::{
+    bench::Bench,
+    samples::{RunSettings, Sample, table},
+    section::{Chapter, Section},
+    target::{FigureTarget, Limit},
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "failover",
     seconds: 60,
     measure,
@@ -39,17 +37,17 @@ const WRITES_BETWEEN: u64 = 200;
 
 const FIRST_COMMIT: &str = "next leader's first commit";
 const GAP: &str = "gap between confirmations";
-const TARGETS: [(&str, &str, &str, f64); 3] = [
-    (FIRST_COMMIT, "mean", "ms", 8.0),
-    (FIRST_COMMIT, "p99", "ms", 12.0),
-    (GAP, "p99", "ms", 25.0),
+const TARGETS: [Limit; 3] = [
+    Limit::new(FIRST_COMMIT, "mean", "ms", 8.0),
+    Limit::new(FIRST_COMMIT, "p99", "ms", 12.0),
+    Limit::new(GAP, "p99", "ms", 25.0),
 ];
 
 const ABOUT: &str = "\
 Two players write continuously to a room on five server processes. The leader is killed with \
-SIGKILL and restarted, again and again. The *next leader's first commit* is timed from the kill. The \
-*gap between confirmations* is the pause that the players see. The run fails if a confirmed write \
-is lost.";
+SIGKILL and restarted, again and again. The *next leader's first commit* is timed from the kill. \
+The *gap between confirmations* is the pause that the players see. The run fails if a confirmed \
+write is lost.";
 
 /// One kill of the leader.
 struct LeaderKill {
@@ -79,7 +77,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
             .filter_map(time)
             .map(|it| it.0 as f64 / 1e3)
             .collect();
-        MeasuredValue::latencies(subject, [ms.mean(), ms.median(), ms.quantile(0.99)])
+        Sample::latencies(subject, [ms.mean(), ms.median(), ms.quantile(0.99)])
     };
     let values = [
         figures(FIRST_COMMIT, &|kill| kill.served_after),

@@ -4,16 +4,14 @@ use std::time::Duration;
 
 use synced_harness::Outcome;
 
-use super::section::{Chapter, Section};
-use crate::{
-    crowd_godot::{self, CrowdPlan},
-    report::{
-        bench::Bench,
-        samples::{MeasuredValue, RunSettings, Sample, table},
-    },
+use super::CrowdPlan;
+use crate::report::{
+    bench::Bench,
+    samples::{RunSettings, Sample, table},
+    section::{Chapter, Section},
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "godots",
     seconds: 40,
     measure,
@@ -31,7 +29,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     let headless = bench.by_length(98, 98, 3);
     let settings = |headless: usize| RunSettings::new([("players", headless + 2), ("godots", 2)]);
     bench.repeat(&[headless], settings, |_, headless| {
-        let figures = crowd_godot::measure(&CrowdPlan {
+        let figures = super::measure(&CrowdPlan {
             headless,
             ..CrowdPlan::new(span)
         })?;
@@ -51,7 +49,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         ];
         Ok(values
             .into_iter()
-            .flat_map(|(subject, times)| MeasuredValue::of_histogram(subject, times))
+            .flat_map(|(subject, times)| Sample::of_histogram(subject, times))
             .collect())
     })
 }

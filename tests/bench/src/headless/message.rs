@@ -13,7 +13,6 @@ const STAMP_BYTES: usize = 8;
 const FILLING: [u8; 16] = *b"\x3d\x0a\x97\x3f\x8f\xc2\x35\xbe\x29\x5c\x0f\x3e\xcd\xcc\x4c\xbd";
 
 /// A pose stamped with the current time.
-#[must_use]
 pub(super) fn pose() -> [u8; POSE_BYTES] {
     let mut pose = [0; POSE_BYTES];
     pose[..STAMP_BYTES].copy_from_slice(&clock::now().0.to_le_bytes());
@@ -22,14 +21,12 @@ pub(super) fn pose() -> [u8; POSE_BYTES] {
 }
 
 /// A pose's send time, or `None` if the bytes are not a valid pose.
-#[must_use]
 pub(super) fn sent_at(pose: &[u8]) -> Option<Nanos> {
     let (stamp, filling) = pose.split_first_chunk::<STAMP_BYTES>()?;
     (filling == FILLING).then(|| Nanos(u64::from_le_bytes(*stamp)))
 }
 
 /// A message for libraries that carry raw bytes: the object's number, then the pose.
-#[must_use]
 pub(super) fn message(object: u32, pose: &[u8; POSE_BYTES]) -> [u8; MESSAGE_BYTES] {
     let mut bytes = [0; MESSAGE_BYTES];
     bytes[..OBJECT_BYTES].copy_from_slice(&object.to_le_bytes());
@@ -38,7 +35,6 @@ pub(super) fn message(object: u32, pose: &[u8; POSE_BYTES]) -> [u8; MESSAGE_BYTE
 }
 
 /// A message's object and send time, or `None` if the bytes are not a valid message.
-#[must_use]
 pub(super) fn read(message: &[u8]) -> Option<(u32, Nanos)> {
     let (object, pose) = message.split_first_chunk::<OBJECT_BYTES>()?;
     Some((u32::from_le_bytes(*object), sent_at(pose)?))

@@ -8,6 +8,7 @@
 
 mod message;
 mod renet;
+mod section;
 mod session;
 mod synced;
 
@@ -24,14 +25,16 @@ use std::{
 use synced_harness::{
     Failure, Outcome,
     clock::{self, Nanos},
+    distribution::Distribution,
 };
 
 use crate::{
-    distribution::Distribution,
-    motion::MovingObjects,
-    report::samples::{MeasuredValue, UPDATES},
+    moving_objects::MovingObjects,
+    report::samples::{Sample, UPDATES},
 };
 use session::{PoseClient, RelaySession};
+
+pub(crate) use section::SECTION;
 
 /// 60 Hz.
 const TICK: Nanos = Nanos(16_666_667);
@@ -44,7 +47,7 @@ const SPAN: Duration = Duration::from_millis(800);
 
 /// A library that carries messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Library {
+pub(crate) enum Library {
     /// SyncedNode's client, transport and server, with default settings.
     Synced,
     /// renet with its encrypted transport, updated at 60 Hz as in its documentation.
@@ -62,8 +65,7 @@ struct ReceivedMessages {
 
 impl Library {
     /// The library's name in the report.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Synced => "SyncedNode headless",
             Self::Renet => "renet",
@@ -74,7 +76,7 @@ impl Library {
     ///
     /// # Errors
     /// Fails if a server or client does not start, or a connection is lost.
-    pub fn measure(self, work: MovingObjects) -> Outcome<Vec<MeasuredValue>> {
+    pub(crate) fn measure(self, work: MovingObjects) -> Outcome<Vec<Sample>> {
         let RelaySession {
             mut mover,
             mut clients,
@@ -104,7 +106,7 @@ impl Library {
                     .map_err(|_| Failure::new("a client panicked"))??;
             }
             let updates = received.latencies_ms.len() as f64;
-            let value = |figure, unit, value| MeasuredValue::new(self.name(), figure, unit, value);
+            let value = |figure, unit, value| Sample::new(self.name(), figure, unit, value);
             let latencies: Distribution = received.latencies_ms.into_iter().collect();
             let gaps: Distribution = received.gaps_ms.into_iter().collect();
             Ok(vec![

@@ -24,7 +24,7 @@ use super::{
     message,
     session::{PoseClient, RelaySession},
 };
-use crate::motion::MovingObjects;
+use crate::moving_objects::MovingObjects;
 
 const PROTOCOL: u64 = 1;
 const TOKEN_SECONDS: u64 = 300;

@@ -2,17 +2,17 @@
 
 use synced_harness::Outcome;
 
-use super::section::{Chapter, Section};
+use super::Library;
 use crate::{
-    headless::Library,
-    motion::MovingObjects,
+    moving_objects::MovingObjects,
     report::{
         bench::Bench,
         samples::{Sample, ratios, table},
+        section::{Chapter, Section},
     },
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "headless",
     seconds: 45,
     measure,

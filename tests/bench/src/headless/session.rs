@@ -13,10 +13,10 @@ pub(super) trait PoseClient: Send {
 
 /// A server and its connected clients.
 pub(super) struct RelaySession {
-    pub mover: Box<dyn PoseClient>,
-    pub clients: Vec<Box<dyn PoseClient>>,
+    pub(crate) mover: Box<dyn PoseClient>,
+    pub(crate) clients: Vec<Box<dyn PoseClient>>,
     /// The relay in front of the first client.
-    pub relay: Relay,
+    pub(crate) relay: Relay,
     /// Returns the server's CPU time. Dropping this stops the server.
-    pub server_cpu: Box<dyn Fn() -> Outcome<CpuTime>>,
+    pub(crate) server_cpu: Box<dyn Fn() -> Outcome<CpuTime>>,
 }

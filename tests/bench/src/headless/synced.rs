@@ -23,7 +23,7 @@ use super::{
     message,
     session::{PoseClient, RelaySession},
 };
-use crate::motion::MovingObjects;
+use crate::moving_objects::MovingObjects;
 
 const GAME: (&str, &str) = ("peers", "1");
 const POSE: PropertyId = PropertyId(0);

@@ -6,14 +6,14 @@ mod simulation;
 use synced_harness::{Failure, Outcome};
 
 use self::simulation::{FIGURES, LOSS_PERCENTS, STRATEGIES};
-use super::section::{Chapter, Section};
 use crate::report::{
     bench::Bench,
     chart::Chart,
-    samples::{MeasuredValue, RunSettings, Sample, find, table},
+    samples::{RunSettings, Sample, find, table},
+    section::{Chapter, Section},
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "push",
     seconds: 15,
     measure,
@@ -23,9 +23,10 @@ pub(super) const SECTION: Section = Section {
 const CHART: (&str, &str) = ("hybrid_push.svg", "Four strategies under packet loss");
 
 const ABOUT: &str = "\
-One sender and one receiver run the code of games and servers in virtual time, with a round trip of \
-60 ms. Of 200 objects, about 50 move at a time, 60 times per second. *staleness* is the time from a \
-change until the receiver has that value or a newer one. SyncedNode uses *acknowledged deltas*.";
+One sender and one receiver run the code of games and servers in virtual time, with a round trip \
+of 60 ms. Of 200 objects, about 50 move at a time, 60 times per second. *staleness* is the time \
+from a change until the receiver has that value or a newer one. SyncedNode uses *acknowledged \
+deltas*.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let seconds = bench.by_length(60, 20, 3);
@@ -33,8 +34,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         for strategy in STRATEGIES {
             bench.once(&settings(loss), 1, || {
                 let values = FIGURES.into_iter().zip(strategy.measure(loss, seconds));
-                let value =
-                    |((figure, unit), it)| MeasuredValue::new(strategy.name, figure, unit, it);
+                let value = |((figure, unit), it)| Sample::new(strategy.name, figure, unit, it);
                 Ok(values.map(value).collect())
             })?;
         }

@@ -19,7 +19,7 @@ const TOLERANCE: f64 = 1.02;
 
 /// Where the value of a bar comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Source {
+pub(crate) enum Source {
     /// SyncedNode, measured in this run.
     Ours,
     /// Something else, measured in this run.
@@ -31,11 +31,11 @@ pub enum Source {
 }
 
 /// A label, its source, and its value unless it was not measured.
-pub type Bar<'a> = (&'a str, Source, Option<f64>);
+pub(crate) type Bar<'a> = (&'a str, Source, Option<f64>);
 
 /// Which values are better.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Better {
+pub(crate) enum Better {
     /// Lower ones.
     Lower,
     /// Higher ones.
@@ -46,31 +46,30 @@ pub enum Better {
 
 /// One chart. Our bars are judged against the first of the others.
 #[derive(Debug, Clone)]
-pub struct Panel<'a> {
+pub(crate) struct Panel<'a> {
     /// What the bars show.
-    pub title: &'a str,
+    pub(crate) title: &'a str,
     /// The unit of all bars.
-    pub unit: &'a str,
+    pub(crate) unit: &'a str,
     /// Which values are better.
-    pub better: Better,
+    pub(crate) better: Better,
     /// The bars from top to bottom.
-    pub bars: Vec<Bar<'a>>,
+    pub(crate) bars: Vec<Bar<'a>>,
 }
 
 /// Charts under a common heading.
 #[derive(Debug, Clone)]
-pub struct Group<'a> {
+pub(crate) struct Group<'a> {
     /// The heading.
-    pub heading: &'a str,
+    pub(crate) heading: &'a str,
     /// Whether the charts of a row have the same scale.
-    pub has_one_scale: bool,
+    pub(crate) has_one_scale: bool,
     /// The charts, in rows of three.
-    pub panels: Vec<Panel<'a>>,
+    pub(crate) panels: Vec<Panel<'a>>,
 }
 
 /// Draws the groups from top to bottom.
-#[must_use]
-pub fn sheet((file, title): (&'static str, &'static str), groups: &[Group<'_>]) -> Chart {
+pub(crate) fn sheet((file, title): (&'static str, &'static str), groups: &[Group<'_>]) -> Chart {
     let (mut body, mut y) = (String::new(), MARGIN + 14);
     text(
         &mut body,

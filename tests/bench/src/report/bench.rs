@@ -11,11 +11,11 @@ use synced_harness::{
     meter::{Surroundings, Watch},
 };
 
-use super::samples::{MeasuredValue, RunSettings, Sample};
+use super::samples::{RunSettings, Sample};
 
 /// How thorough a run is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RunLength {
+pub(crate) enum RunLength {
     /// Everything, three times where it is repeated.
     Full,
     /// The most informative measurements, twice.
@@ -33,7 +33,7 @@ const STALL_MS_MAX: f64 = 30.0;
 const CLOCK_SET_MS_MAX: f64 = 2.0;
 
 /// Measures one section.
-pub struct Bench<'a> {
+pub(crate) struct Bench<'a> {
     /// How thorough the run is.
     length: RunLength,
     /// The seed of the simulated networks.
@@ -53,7 +53,7 @@ pub struct Bench<'a> {
 
 impl<'a> Bench<'a> {
     /// Creates a harness for the section with this name and time limit.
-    pub fn new(
+    pub(crate) fn new(
         (section, time_max): (&'static str, Duration),
         length: RunLength,
         seed: u64,
@@ -74,7 +74,7 @@ impl<'a> Bench<'a> {
     }
 
     /// Selects one of three values according to the run length.
-    pub const fn by_length<T: Copy>(&self, full: T, quick: T, smallest: T) -> T {
+    pub(crate) const fn by_length<T: Copy>(&self, full: T, quick: T, smallest: T) -> T {
         match self.length {
             RunLength::Full => full,
             RunLength::Quick => quick,
@@ -88,11 +88,11 @@ impl<'a> Bench<'a> {
     ///
     /// # Errors
     /// Returns the first error from `measure`, after going on for as long as there is time.
-    pub fn repeat<T: Copy>(
+    pub(crate) fn repeat<T: Copy>(
         &mut self,
         works: &[T],
         settings: impl Fn(T) -> RunSettings,
-        mut measure: impl FnMut(&mut Self, T) -> Outcome<Vec<MeasuredValue>>,
+        mut measure: impl FnMut(&mut Self, T) -> Outcome<Vec<Sample>>,
     ) -> Outcome {
         let repetitions = self.by_length(3, 2, 1);
         let mut outcome = Ok(());
@@ -127,11 +127,11 @@ impl<'a> Bench<'a> {
     ///
     /// # Errors
     /// Returns the error from `measure`.
-    pub fn once(
+    pub(crate) fn once(
         &mut self,
         settings: &RunSettings,
         repetition: u32,
-        measure: impl FnOnce() -> Outcome<Vec<MeasuredValue>>,
+        measure: impl FnOnce() -> Outcome<Vec<Sample>>,
     ) -> Outcome {
         (self.progress)(&format!("{}: {settings}", self.section));
         let watch = Watch::begin();
@@ -141,7 +141,7 @@ impl<'a> Bench<'a> {
     }
 
     /// Adds values that another program has measured at another time.
-    pub fn import(&mut self, settings: &RunSettings, values: Vec<MeasuredValue>) {
+    pub(crate) fn import(&mut self, settings: &RunSettings, values: Vec<Sample>) {
         let unknown = Surroundings {
             load: 0.0,
             stall_ms_max: 0.0,
@@ -151,13 +151,12 @@ impl<'a> Bench<'a> {
     }
 
     /// Shows a line to whoever runs the benchmark.
-    pub fn progress(&mut self, text: &str) {
+    pub(crate) fn progress(&mut self, text: &str) {
         (self.progress)(text);
     }
 
     /// Whether the section has used up its time.
-    #[must_use]
-    pub fn is_out_of_time(&self) -> bool {
+    pub(crate) fn is_out_of_time(&self) -> bool {
         self.began.elapsed() > self.time_max
     }
 
@@ -186,47 +185,41 @@ impl<'a> Bench<'a> {
     }
 
     /// Adds one repetition. Non-finite values count as not measured.
-    pub fn add(
+    pub(crate) fn add(
         &mut self,
         settings: &RunSettings,
         repetition: u32,
-        values: Vec<MeasuredValue>,
+        values: Vec<Sample>,
         surroundings: Surroundings,
     ) {
-        let measured = values.into_iter().filter(|value| value.value.is_finite());
-        self.samples.extend(measured.map(|value| Sample {
+        let measured = values.into_iter().filter(|it| it.value.is_finite());
+        self.samples.extend(measured.map(|sample| Sample {
             section: self.section.to_owned(),
-            subject: value.subject,
             settings: settings.clone(),
-            figure: value.figure.to_owned(),
-            unit: value.unit.to_owned(),
             repetition,
-            value: value.value,
             load: surroundings.load,
             stall_ms: surroundings.stall_ms_max,
+            ..sample
         }));
     }
 
     /// Returns the seed of the simulated networks.
-    #[must_use]
-    pub const fn seed(&self) -> u64 {
+    pub(crate) const fn seed(&self) -> u64 {
         self.seed
     }
 
     /// Returns the folder with the results of the soak test, if one was given.
-    #[must_use]
-    pub fn soak(&self) -> Option<&Path> {
+    pub(crate) fn soak(&self) -> Option<&Path> {
         self.soak.as_deref()
     }
 
     /// Adds Markdown text to the section's chapter.
-    pub fn remark(&mut self, text: String) {
+    pub(crate) fn remark(&mut self, text: String) {
         self.remarks.push(text);
     }
 
     /// Returns the samples and the remarks.
-    #[must_use]
-    pub fn finish(self) -> (Vec<Sample>, Vec<String>) {
+    pub(crate) fn finish(self) -> (Vec<Sample>, Vec<String>) {
         (self.samples, self.remarks)
     }
 }
@@ -254,12 +247,7 @@ mod tests {
         let settings = |work| RunSettings::new([("players", work)]);
         let measured = bench.repeat(&[1, 2, 3], settings, |_, work| {
             order.push(work);
-            Ok(vec![MeasuredValue::new(
-                "live",
-                "mean",
-                "ms",
-                f64::from(work),
-            )])
+            Ok(vec![Sample::new("live", "mean", "ms", f64::from(work))])
         });
         measured.unwrap();
         order.dedup(); // of attempts on a busy machine

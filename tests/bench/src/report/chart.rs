@@ -17,17 +17,17 @@ use super::samples::{Sample, distinct, find};
 
 /// A rendered chart and its file name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Chart {
+pub(crate) struct Chart {
     /// The file name.
-    pub file: &'static str,
+    pub(crate) file: &'static str,
     /// The title, which is also the alt text.
-    pub title: &'static str,
+    pub(crate) title: &'static str,
     /// The SVG document.
-    pub svg: String,
+    pub(crate) svg: String,
 }
 
 /// A line's name in the legend, and its points.
-pub type NamedLine = (String, Vec<(f64, f64)>);
+pub(crate) type NamedLine = (String, Vec<(f64, f64)>);
 
 /// An SVG document.
 type Drawing = Result<String, DrawingAreaErrorKind<io::Error>>;
@@ -36,9 +36,9 @@ const SIZE: (u32, u32) = (860, 460);
 /// A line with more points is drawn without dots.
 const DOTS_MAX: usize = 32;
 /// The family and size of all text but titles.
-pub const FONT: (&str, u32) = ("sans-serif", 17);
+pub(crate) const FONT: (&str, u32) = ("sans-serif", 17);
 /// A palette that is safe for color-blind readers (Okabe and Ito, 2008).
-pub const COLORS: [RGBColor; 8] = [
+pub(crate) const COLORS: [RGBColor; 8] = [
     RGBColor(0, 114, 178),
     RGBColor(230, 159, 0),
     RGBColor(0, 158, 115),
@@ -57,8 +57,7 @@ text[fill='#D55E00'] { fill: #FF9550 } }</style>";
 
 impl Chart {
     /// Wraps an SVG document that is black on white, and adapts it to dark themes.
-    #[must_use]
-    pub fn of_svg((file, title): (&'static str, &'static str), svg: &str) -> Self {
+    pub(crate) fn of_svg((file, title): (&'static str, &'static str), svg: &str) -> Self {
         let svg = svg.replacen('>', &format!(">\n{DARK_STYLE}"), 1);
         Self { file, title, svg }
     }
@@ -68,7 +67,7 @@ impl Chart {
     ///
     /// # Errors
     /// Fails if rendering fails.
-    pub fn new(
+    pub(crate) fn new(
         (file, title): (&'static str, &'static str),
         (x, y): (&str, &str),
         samples: &[Sample],
@@ -100,7 +99,7 @@ impl Chart {
     ///
     /// # Errors
     /// Fails if rendering fails.
-    pub fn linear(
+    pub(crate) fn linear(
         (file, title): (&'static str, &'static str),
         (x, y): (&str, &str),
         lines: Vec<NamedLine>,

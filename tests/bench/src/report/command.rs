@@ -1,23 +1,21 @@
-//! `scripts/bench`: runs the measurements and writes the report.
+//! `synced-bench report`: runs the measurements and writes the report.
 
 use std::{
     path::{self, PathBuf},
-    process::ExitCode,
     time::Instant,
 };
 
-use clap::Parser;
-use synced_comparisons::report::{
+use clap::Args;
+use synced_harness::{Failure, Outcome, folder, quotes::PUBLISHED};
+
+use super::{
     bench::RunLength,
     run::{BenchRun, REPORT, Suite},
-    sections::SOAK,
 };
-use synced_harness::{Failure, Outcome, failure, folder, quotes::PUBLISHED};
+use crate::sections::SOAK;
 
-/// Measures SyncedNode, compares it with other libraries, and writes a report with charts and raw
-/// data.
-#[derive(Debug, Parser)]
-struct Arguments {
+#[derive(Debug, Args)]
+pub(crate) struct ReportOptions {
     /// Run only the most informative measurements, with few repetitions.
     #[arg(long)]
     quick: bool,
@@ -48,33 +46,33 @@ struct Arguments {
     publish: bool,
 }
 
-fn main() -> ExitCode {
-    failure::exit_code(run(Arguments::parse()))
-}
-
-fn run(arguments: Arguments) -> Outcome {
-    let out = match arguments.out {
+/// Measures the selected sections, or writes the report of an earlier run.
+///
+/// # Errors
+/// Fails if a section fails, or if a file cannot be read or written.
+pub(crate) fn run(options: ReportOptions) -> Outcome {
+    let out = match options.out {
         Some(out) => out,
         None => folder::target()?.join("bench"),
     };
     let began = Instant::now();
     let mut progress = |what: &str| eprintln!("{:4} s  {what}", began.elapsed().as_secs());
     let mut suite = Suite {
-        length: match (arguments.quick, arguments.smoke) {
+        length: match (options.quick, options.smoke) {
             (true, _) => RunLength::Quick,
             (_, true) => RunLength::Smallest,
             _ => RunLength::Full,
         },
-        seed: arguments.seed,
-        only: arguments.only,
-        soak: arguments
+        seed: options.seed,
+        only: options.only,
+        soak: options
             .soak
             .map(path::absolute)
             .transpose()
             .map_err(Failure::of("--soak"))?,
     };
-    if !arguments.again && !arguments.publish {
-        let earlier = arguments.keep.then(|| BenchRun::load(&out)).transpose()?;
+    if !options.again && !options.publish {
+        let earlier = options.keep.then(|| BenchRun::load(&out)).transpose()?;
         let outcome = suite.run(earlier, &out, &mut progress);
         progress(&format!("The report is {}.", out.join(REPORT).display()));
         return outcome;
@@ -84,7 +82,7 @@ fn run(arguments: Arguments) -> Outcome {
         suite.run(Some(BenchRun::load(&out)?), &out, &mut |_| {})?;
     }
     let run = BenchRun::load(&out)?;
-    if arguments.publish {
+    if options.publish {
         run.publish()?;
         println!(
             "Wrote {PUBLISHED}, and updated the quoted figures. Read the sentences around them."

@@ -3,18 +3,22 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | [`sections`] | the measurements and their descriptions |
+//! | [`command`] | the options of `synced-bench report` |
+//! | [`section`] | what a measurement contributes to the report |
 //! | [`mod@bench`] | interleaved repetitions |
-//! | [`samples`] | measured values and tables |
+//! | [`samples`] | the result type of all measurements, and its tables |
+//! | [`lines`] | prints the samples of a measurement that runs on its own |
 //! | [`target`], [`chart`], [`bars`] | targets and charts |
 //! | [`overview`] | the charts with which the report begins |
 //! | [`run`] | runs the sections, and writes the report |
 
-pub mod bars;
-pub mod bench;
-pub mod chart;
-pub mod overview;
-pub mod run;
-pub mod samples;
-pub mod sections;
-pub mod target;
+mod bars;
+pub(crate) mod bench;
+pub(crate) mod chart;
+pub(crate) mod command;
+pub(crate) mod lines;
+mod overview;
+mod run;
+pub(crate) mod samples;
+pub(crate) mod section;
+pub(crate) mod target;

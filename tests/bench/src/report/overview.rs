@@ -1,5 +1,7 @@
 //! The charts at the beginning of the report: our figures beside those of the design and of peers.
 
+use synced_harness::distribution::Distribution;
+
 use super::{
     bars::{
         Bar, Better, Group, Panel,
@@ -9,20 +11,19 @@ use super::{
     chart::Chart,
     samples::Sample,
 };
-use crate::distribution::Distribution;
 
 const DESIGN: &str = "\
-Blue bars are SyncedNode. Gray bars are figures that its design states, with 2 ms for capture \
-and 0.5 ms for propagation in the first one. Orange bars are the \
-alternatives, measured in the same run on the same machine. Shorter is better, except for writes \
-per second, and *worse* marks where SyncedNode loses. The chapters below describe each measurement.";
+Blue bars are SyncedNode. Gray bars are figures that its design states, with 2 ms for capture and \
+0.5 ms for propagation in the first one. Orange bars are the alternatives, measured in the same \
+run on the same machine. Shorter is better, except for writes per second, and *worse* marks where \
+SyncedNode loses. The chapters below describe each measurement.";
 
 const PUBLISHED: &str = "\
 The outlined bars were **not measured here**. Their authors published them, for other machines and \
 workloads, so they show only the order of magnitude:
 
-- Basis: the load test of [fireflyk64/basis](https://github.com/fireflyk64/basis), 2026-08-29, with \
-200 synthetic players and voice, and the server on one core. Basis sends whole avatars, and \
+- Basis: the load test of [fireflyk64/basis](https://github.com/fireflyk64/basis), 2026-08-29, \
+with 200 synthetic players and voice, and the server on one core. Basis sends whole avatars, and \
 SyncedNode a head and two hands. An overloaded server of either sends less.
 - Gaffer On Games: [Snapshot Compression](https://gafferongames.com/post/snapshot_compression/), \
 55 bits for a moved cube, at 2 mm and without packet headers. SyncedNode's figure includes all \
@@ -34,8 +35,7 @@ const TYPICAL: &str = "objects=100;clients=4;loss_percent=0";
 const BYTES: &str = "IP bytes per update";
 
 /// Returns the charts, each with the text that follows it.
-#[must_use]
-pub fn charts(samples: &[Sample]) -> [(Chart, &'static str); 3] {
+pub(crate) fn charts(samples: &[Sample]) -> [(Chart, &'static str); 3] {
     let run = Medians(samples);
     [
         (

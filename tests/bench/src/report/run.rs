@@ -4,6 +4,7 @@ use std::{
     env,
     fmt::Write as _,
     fs,
+    panic::{self, AssertUnwindSafe},
     path::{Path, PathBuf},
     process::Command,
     thread,
@@ -22,12 +23,13 @@ use super::{
     chart::Chart,
     overview,
     samples::{Sample, csv},
-    sections::{self, Chapter, Section},
+    section::{Chapter, Section},
 };
+use crate::sections;
 
 /// All results of a run. The report is generated from these alone.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct BenchRun {
+pub(crate) struct BenchRun {
     /// A description of the machine, the versions and the time.
     machine: String,
     /// Whether every section was measured at full length, with an optimized build.
@@ -39,25 +41,26 @@ pub struct BenchRun {
 
 /// The selection of measurements for a run.
 #[derive(Debug, Clone)]
-pub struct Suite {
+pub(crate) struct Suite {
     /// How thorough the run is.
-    pub length: RunLength,
+    pub(crate) length: RunLength,
     /// The seed of the simulated networks.
-    pub seed: u64,
+    pub(crate) seed: u64,
     /// The names of the sections to run. If empty, all sections except the soak test run.
-    pub only: Vec<String>,
+    pub(crate) only: Vec<String>,
     /// The folder with the results of `scripts/soak`, to be shown in the report.
-    pub soak: Option<PathBuf>,
+    pub(crate) soak: Option<PathBuf>,
 }
 
 /// The file name of the report.
-pub const REPORT: &str = "report.md";
+pub(crate) const REPORT: &str = "report.md";
 const RUN: &str = "run.json";
 
 const READING: &str = "\
 Each figure is the median of its repetitions, with the range in parentheses. Repetitions are \
 interleaved: all measurements run once before any is repeated, so background load affects them \
-equally. p50 is the median of single events, and p99 their 99th percentile. *load* is the highest one-minute load average. *stall* is the longest time that an idle \
+equally. p50 is the median of single events, and p99 their 99th percentile. *load* is the highest \
+one-minute load average. *stall* is the longest time that an idle \
 thread waited for the CPU, which limits the accuracy of latency measurements. Compare figures only \
 within this report, because results vary between machines and days. `raw.csv` has the values of \
 every repetition.";
@@ -69,7 +72,7 @@ impl Suite {
     /// # Errors
     /// Fails if a section name is unknown or the output cannot be written. Also fails at the end if
     /// any section has failed.
-    pub fn run(
+    pub(crate) fn run(
         &self,
         earlier: Option<BenchRun>,
         out: &Path,
@@ -91,7 +94,7 @@ impl Suite {
                 section.seconds
             ));
             let mut bench = Bench::new((name, time_max), self.length, self.seed, soak, progress);
-            if let Err(failure) = (section.measure)(&mut bench) {
+            if let Err(failure) = measure(section, &mut bench) {
                 bench.remark(format!(
                     "**A measurement failed:** {}",
                     first_line(&failure)
@@ -150,6 +153,13 @@ impl Suite {
     }
 }
 
+/// Runs a section. Clients and virtual servers run in this process, and a panic in one of them must
+/// not end the other sections.
+fn measure(section: Section, bench: &mut Bench<'_>) -> Outcome {
+    panic::catch_unwind(AssertUnwindSafe(|| (section.measure)(bench)))
+        .unwrap_or_else(|_| Err(Failure::new("the measurement panicked")))
+}
+
 /// The first line of a failure, without this machine's repository path.
 fn first_line(failure: &Failure) -> String {
     let text = failure.to_string();
@@ -165,7 +175,7 @@ impl BenchRun {
     ///
     /// # Errors
     /// Fails if the folder contains no run, or one in an incompatible format.
-    pub fn load(folder: &Path) -> Outcome<Self> {
+    pub(crate) fn load(folder: &Path) -> Outcome<Self> {
         let path = folder.join(RUN);
         let text = fs::read_to_string(&path).map_err(Failure::of(format!(
             "{}: run scripts/bench first",
@@ -184,7 +194,7 @@ impl BenchRun {
     /// # Errors
     /// Fails without a change if the run was not a full one, or lacks a figure that can be quoted.
     /// Also fails if a file cannot be written.
-    pub fn publish(&self) -> Outcome {
+    pub(crate) fn publish(&self) -> Outcome {
         if !self.is_full {
             return Err(Failure::new(
                 "only a full run can be published: run scripts/bench without --quick or --smoke",
@@ -234,7 +244,7 @@ impl BenchRun {
     ///
     /// # Errors
     /// Fails if a file cannot be written or a chart cannot be rendered.
-    pub fn write(&self, folder: &Path) -> Outcome {
+    pub(crate) fn write(&self, folder: &Path) -> Outcome {
         folder::make(folder)?;
         let (overview, chapters) = (overview::charts(&self.samples), self.chapters()?);
         write(&folder.join(REPORT), &self.report(&overview, &chapters))?;
@@ -276,7 +286,8 @@ impl BenchRun {
         let _ = write!(
             text,
             "\n## Targets\n\nThe project has set itself these targets, some of them stricter than \
-             the design. This run meets {} of {}.\n\n| | measured | target | |\n|---|---|---|---|\n",
+             the design. This run meets {} of {}.\n\n| | measured | target | \
+             |\n|---|---|---|---|\n",
             targets().filter(|target| target.is_met()).count(),
             targets().count()
         );

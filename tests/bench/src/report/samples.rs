@@ -3,55 +3,54 @@
 use std::fmt::{self, Write as _};
 
 use serde::{Deserialize, Serialize};
-use synced_bench::LatencyHistogram;
+use synced_harness::distribution::Distribution;
 
-use crate::distribution::Distribution;
+/// A latency histogram with a precision of 0.1 %.
+pub(crate) type LatencyHistogram = synced_protocol::latency::LatencyHistogram<3>;
 
-/// One measured value from one repetition.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Sample {
-    /// The report section that measured the sample.
-    pub section: String,
+/// One measured value, which is the result type of every measurement. A measurement sets the first
+/// four fields. The report sets the others, which the JSON leaves out while they are unset.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Sample {
     /// The library, process or stage that was measured.
-    pub subject: String,
-    /// The settings of the measurement.
-    pub settings: RunSettings,
+    pub(crate) subject: String,
     /// The name of the measured quantity.
-    pub figure: String,
-    /// The unit, or empty for a ratio.
-    pub unit: String,
+    pub(crate) figure: String,
+    /// The unit, or empty for a ratio or a count.
+    pub(crate) unit: String,
+    /// The value, in `unit`. It is not finite if it could not be measured.
+    pub(crate) value: f64,
+    /// The report section that measured the sample.
+    #[serde(skip_serializing_if = "is_unset")]
+    pub(crate) section: String,
+    #[serde(skip_serializing_if = "is_unset")]
+    pub(crate) settings: RunSettings,
     /// The repetition number, starting at 1.
-    pub repetition: u32,
-    /// The value, in `unit`.
-    pub value: f64,
+    #[serde(skip_serializing_if = "is_unset")]
+    pub(crate) repetition: u32,
     /// The system's one-minute load average.
-    pub load: f64,
+    #[serde(skip_serializing_if = "is_unset")]
+    pub(crate) load: f64,
     /// The longest scheduling delay of an idle thread during the measurement, in milliseconds.
-    pub stall_ms: f64,
+    #[serde(skip_serializing_if = "is_unset")]
+    pub(crate) stall_ms: f64,
+}
+
+fn is_unset<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// Settings as `key=value`, separated by semicolons.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct RunSettings(String);
-
-/// A measured value that is not assigned to a repetition yet.
-#[derive(Debug, Clone, PartialEq)]
-pub struct MeasuredValue {
-    /// See [`Sample::subject`].
-    pub subject: String,
-    /// See [`Sample::figure`].
-    pub figure: &'static str,
-    /// See [`Sample::unit`].
-    pub unit: &'static str,
-    /// See [`Sample::value`].
-    pub value: f64,
-}
+pub(crate) struct RunSettings(String);
 
 impl RunSettings {
     /// Creates settings from key-value pairs, keeping their order.
-    #[must_use]
-    pub fn new<V: fmt::Display>(settings: impl IntoIterator<Item = (&'static str, V)>) -> Self {
+    pub(crate) fn new<V: fmt::Display>(
+        settings: impl IntoIterator<Item = (&'static str, V)>,
+    ) -> Self {
         let settings = settings.into_iter();
         let texts: Vec<_> = settings
             .map(|(key, value)| format!("{key}={value}"))
@@ -60,14 +59,12 @@ impl RunSettings {
     }
 
     /// The settings as they are written in `raw.csv`.
-    #[must_use]
-    pub fn as_str(&self) -> &str {
+    pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
 
     /// A setting's value, if it is a number.
-    #[must_use]
-    pub fn number(&self, key: &str) -> Option<f64> {
+    pub(crate) fn number(&self, key: &str) -> Option<f64> {
         let settings = self.0.split(';').filter_map(|text| text.split_once('='));
         let mut found = settings.filter(|(known, _)| *known == key);
         found.next()?.1.parse().ok()
@@ -81,46 +78,65 @@ impl fmt::Display for RunSettings {
     }
 }
 
-impl MeasuredValue {
-    /// Creates a value for one metric of a subject.
-    pub fn new(subject: &str, figure: &'static str, unit: &'static str, value: f64) -> Self {
+impl Sample {
+    pub(crate) fn new(subject: &str, figure: &str, unit: &str, value: f64) -> Self {
         Self {
             subject: subject.to_owned(),
-            figure,
-            unit,
+            figure: figure.to_owned(),
+            unit: unit.to_owned(),
             value,
+            ..Self::default()
         }
     }
 
+    /// The number of events of one kind.
+    pub(crate) fn count(subject: &str, count: u64) -> Self {
+        Self::new(subject, "count", "", count as f64)
+    }
+
     /// Creates the values of a subject from their figures, units and numbers.
-    #[must_use]
-    pub fn list(subject: &str, values: &[(&'static str, &'static str, f64)]) -> Vec<Self> {
+    pub(crate) fn list(subject: &str, values: &[(&str, &str, f64)]) -> Vec<Self> {
         let value = |&(figure, unit, value)| Self::new(subject, figure, unit, value);
         values.iter().map(value).collect()
     }
 
     /// Mean, median and 99th percentile, in milliseconds.
-    #[must_use]
-    pub fn latencies(subject: &str, [mean, p50, p99]: [f64; 3]) -> Vec<Self> {
+    pub(crate) fn latencies(subject: &str, [mean, p50, p99]: [f64; 3]) -> Vec<Self> {
         let figures = [("mean", mean), ("p50", p50), ("p99", p99)];
         let values = figures.map(|(figure, ms)| Self::new(subject, figure, "ms", ms));
         values.into()
     }
 
     /// A histogram's mean, median and 99th percentile. Empty if the histogram is empty.
-    #[must_use]
-    pub fn of_histogram(subject: &str, times: &LatencyHistogram) -> Vec<Self> {
+    pub(crate) fn of_histogram(subject: &str, times: &LatencyHistogram) -> Vec<Self> {
         if times.count() == 0 {
             return Vec::new();
         }
         let [p50, p99] = [0.5, 0.99].map(|share| times.quantile_ms(share));
         Self::latencies(subject, [times.mean_ms(), p50, p99])
     }
+
+    /// A histogram's count, median and 99th percentile. Empty if the histogram is empty.
+    pub(crate) fn counted_times(subject: &str, times: &LatencyHistogram) -> Vec<Self> {
+        if times.count() == 0 {
+            return Vec::new();
+        }
+        vec![
+            Self::count(subject, times.count()),
+            Self::new(subject, "p50", "ms", times.quantile_ms(0.5)),
+            Self::new(subject, "p99", "ms", times.quantile_ms(0.99)),
+        ]
+    }
+}
+
+/// Keeps the samples that have the figure and the unit of one of the `columns`.
+pub(crate) fn select(mut samples: Vec<Sample>, columns: &[(&str, &str)]) -> Vec<Sample> {
+    samples.retain(|it| columns.contains(&(&it.figure, &it.unit)));
+    samples
 }
 
 /// All samples as comma-separated values.
-#[must_use]
-pub fn csv(samples: &[Sample]) -> String {
+pub(crate) fn csv(samples: &[Sample]) -> String {
     let mut text =
         "section,subject,settings,figure,unit,repetition,value,load,stall_ms\n".to_owned();
     for sample in samples {
@@ -138,15 +154,15 @@ pub fn csv(samples: &[Sample]) -> String {
         let settings = &settings.0;
         let _ = writeln!(
             text,
-            "{section},{subject},{settings},{figure},{unit},{repetition},{value},{load:.2},{stall_ms:.2}"
+            "{section},{subject},{settings},{figure},{unit},{repetition},{value},{load:.2},\
+             {stall_ms:.2}"
         );
     }
     text
 }
 
 /// Returns the values of one metric from all repetitions, or `None` if it was not measured.
-#[must_use]
-pub fn find(
+pub(crate) fn find(
     samples: &[Sample],
     subject: &str,
     settings: &RunSettings,
@@ -160,7 +176,7 @@ pub fn find(
 }
 
 /// The distinct values, in order of first occurrence.
-pub fn distinct<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<T> {
+pub(crate) fn distinct<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<T> {
     let mut all = Vec::new();
     for value in values {
         if !all.contains(&value) {
@@ -171,8 +187,7 @@ pub fn distinct<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<T> {
 }
 
 /// A Markdown table with a row for each subject and setting, and a column for each metric.
-#[must_use]
-pub fn table(samples: &[Sample]) -> String {
+pub(crate) fn table(samples: &[Sample]) -> String {
     let columns = distinct(
         samples
             .iter()
@@ -218,8 +233,7 @@ pub fn table(samples: &[Sample]) -> String {
 
 /// A Markdown table of the ratio of `ours` to `theirs` for each metric. Each cell is the median of
 /// the per-repetition ratios, in bold if `theirs` is better.
-#[must_use]
-pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
+pub(crate) fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
     let columns = distinct(samples.iter().map(|sample| &*sample.figure));
     let mut text = heading(columns.iter().map(|figure| (*figure).to_owned()));
     for settings in distinct(samples.iter().map(|sample| &sample.settings)) {
@@ -247,13 +261,12 @@ pub fn ratios(samples: &[Sample], ours: &str, theirs: &str) -> String {
 }
 
 /// A metric for which a higher value is better.
-pub const UPDATES: &str = "updates";
+pub(crate) const UPDATES: &str = "updates";
 /// The other metric for which a higher value is better.
-pub const WRITES: &str = "writes";
+pub(crate) const WRITES: &str = "writes";
 
 /// The ratio of `ours` to `theirs` for one metric, in each repetition that measured both.
-#[must_use]
-pub fn ratio(
+pub(crate) fn ratio(
     samples: &[Sample],
     [ours, theirs]: [&str; 2],
     settings: &RunSettings,
@@ -278,11 +291,11 @@ fn heading(columns: impl Iterator<Item = String>) -> String {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use super::*;
 
     /// One repetition of each value.
-    pub(in crate::report) fn measured(values: &[(&str, &RunSettings, &str, f64)]) -> Vec<Sample> {
+    pub(crate) fn measured(values: &[(&str, &RunSettings, &str, f64)]) -> Vec<Sample> {
         let sample =
             |(subject, settings, figure, value): &(&str, &RunSettings, &str, f64)| Sample {
                 section: "crowd".to_owned(),

@@ -2,31 +2,31 @@
 
 use synced_harness::Outcome;
 
-use crate::report::{bench::Bench, chart::Chart, samples::Sample, target::FigureTarget};
+use super::{bench::Bench, chart::Chart, samples::Sample, target::FigureTarget};
 
 /// A section of the report. Its chapter is built only from its samples, so the report can be
 /// regenerated without measuring.
 #[derive(Debug, Clone, Copy)]
-pub struct Section {
+pub(crate) struct Section {
     /// The name used in options and samples.
-    pub name: &'static str,
+    pub(crate) name: &'static str,
     /// How long a full run may take on two idle cores. Retries and repetitions end after it.
-    pub seconds: u64,
+    pub(crate) seconds: u64,
     /// Runs the measurements.
-    pub measure: fn(&mut Bench<'_>) -> Outcome,
+    pub(crate) measure: fn(&mut Bench<'_>) -> Outcome,
     /// Builds the chapter from the samples.
-    pub chapter: fn(&[Sample]) -> Outcome<Chapter>,
+    pub(crate) chapter: fn(&[Sample]) -> Outcome<Chapter>,
 }
 
 /// A section's part of the report.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Chapter {
+pub(crate) struct Chapter {
     /// The heading.
-    pub title: &'static str,
+    pub(crate) title: &'static str,
     /// The description and the tables, in Markdown.
-    pub text: String,
+    pub(crate) text: String,
     /// The charts, shown below the text.
-    pub charts: Vec<Chart>,
+    pub(crate) charts: Vec<Chart>,
     /// The rows for the table of targets.
-    pub targets: Vec<FigureTarget>,
+    pub(crate) targets: Vec<FigureTarget>,
 }

@@ -2,48 +2,71 @@
 
 use std::fmt;
 
-use super::samples::{Sample, find};
-use crate::distribution::Distribution;
+use synced_harness::distribution::Distribution;
 
-/// A metric and its upper limit.
+use super::samples::{Sample, find};
+
+/// The upper limit of the samples with this subject, figure and unit.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Limit {
+    pub(crate) subject: &'static str,
+    pub(crate) figure: &'static str,
+    pub(crate) unit: &'static str,
+    pub(crate) at_most: f64,
+}
+
+impl Limit {
+    pub(crate) const fn new(
+        subject: &'static str,
+        figure: &'static str,
+        unit: &'static str,
+        at_most: f64,
+    ) -> Self {
+        Self {
+            subject,
+            figure,
+            unit,
+            at_most,
+        }
+    }
+
+    pub(crate) fn applies_to(&self, sample: &Sample) -> bool {
+        [self.subject, self.figure, self.unit] == [&sample.subject, &sample.figure, &sample.unit]
+    }
+}
+
+/// A row in the report's table of targets.
 #[derive(Debug, Clone, PartialEq)]
-pub struct FigureTarget {
+pub(crate) struct FigureTarget {
     /// A description of the metric.
-    pub what: String,
+    pub(crate) what: String,
     /// The values from all repetitions, or `None` if the metric was not measured. Their median is
     /// compared with the limit.
-    pub measured: Option<Distribution>,
+    pub(crate) measured: Option<Distribution>,
     /// The unit of the metric and the limit.
-    pub unit: &'static str,
+    pub(crate) unit: &'static str,
     /// The upper limit.
-    pub at_most: f64,
+    pub(crate) at_most: f64,
 }
 
 impl FigureTarget {
-    /// Creates the targets of a section that has only one setting, from the subject, figure, unit
-    /// and upper limit of each.
-    #[must_use]
-    pub fn list(
-        topic: &str,
-        samples: &[Sample],
-        targets: &[(&str, &str, &'static str, f64)],
-    ) -> Vec<Self> {
+    /// Creates the targets of a section that has only one setting.
+    pub(crate) fn list(topic: &str, samples: &[Sample], limits: &[Limit]) -> Vec<Self> {
         let settings = samples
             .first()
             .map(|it| it.settings.clone())
             .unwrap_or_default();
-        let target = |&(subject, figure, unit, at_most)| Self {
-            what: format!("{topic} ({settings}): {subject}, {figure}"),
-            measured: find(samples, subject, &settings, figure),
-            unit,
-            at_most,
+        let target = |limit: &Limit| Self {
+            what: format!("{topic} ({settings}): {}, {}", limit.subject, limit.figure),
+            measured: find(samples, limit.subject, &settings, limit.figure),
+            unit: limit.unit,
+            at_most: limit.at_most,
         };
-        targets.iter().map(target).collect()
+        limits.iter().map(target).collect()
     }
 
     /// Whether the metric was measured, and is within the limit.
-    #[must_use]
-    pub fn is_met(&self) -> bool {
+    pub(crate) fn is_met(&self) -> bool {
         self.measured
             .as_ref()
             .is_some_and(|it| it.median() <= self.at_most)

@@ -1,23 +1,28 @@
 //! `synced-bench rooms`: measures a cluster of real server processes with many rooms.
 
+mod options;
 mod player;
 mod players;
-pub(crate) mod transactions;
+mod section;
 
 use std::{thread, time::Duration};
 
-use synced_bench::LatencyHistogram;
-use synced_harness::{Failure, Outcome};
+use synced_harness::{Outcome, cluster::SyncedCluster};
 use synced_protocol::{
     id::ServerId,
     room::{Password, RoomOptions, RoomRequest},
 };
 
-use self::{player::Writing, players::RoomPlayers};
+use self::{options::RoomsMeasurement, player::Writing, players::RoomPlayers};
 use crate::{
-    figure_list::FigureList,
-    options::{Options, RoomsMeasurement, RoomsOptions},
-    room_cluster::RoomCluster,
+    report::samples::{LatencyHistogram, Sample},
+    setup::Setup,
+    usage::ClusterUsage,
+};
+
+pub(crate) use self::{
+    options::RoomsOptions,
+    section::{SECTION, TARGETS},
 };
 
 const IDLE_PLAYERS: usize = 10;
@@ -34,7 +39,8 @@ const SETTLING_TIME: Duration = Duration::from_secs(5);
 /// The time in which a restarted server catches up and gets its share of the leaders back.
 const RECOVERY_TIME: Duration = Duration::from_secs(8);
 /// How long a killed server stays down.
-const DOWN_TIME: Duration = Duration::from_secs(1);
+pub(crate) const DOWN_TIME: Duration = Duration::from_secs(1);
+const UNLOAD_NEVER_MS: u32 = 24 * 3_600_000;
 /// The size of the cluster whose capacity is estimated, as a multiple of the measured size.
 const GROWTH: f64 = 3.0;
 
@@ -42,37 +48,31 @@ const GROWTH: f64 = 3.0;
 ///
 /// # Errors
 /// Fails if a server exits, a player cannot join, or a write is lost, doubled or reordered.
-pub(crate) fn measure(options: &Options, rooms: &RoomsOptions) -> Outcome<FigureList> {
-    if options.url.is_some() {
-        return Err(Failure::new("rooms starts its own servers: remove --url"));
-    }
-    let mut figures = FigureList::default();
-
-    for measurement in &rooms.only {
-        let mut cluster = RoomCluster::start(options)?;
-        let players = RoomPlayers::new(cluster.url().clone(), options.game(), rooms.joins_hz)?;
+pub(crate) fn measure(setup: &Setup, options: &RoomsOptions) -> Outcome<Vec<Sample>> {
+    let mut samples = Vec::new();
+    for measurement in &options.only {
+        let cluster = SyncedCluster::start_temporary(&setup.cluster_for_rooms()?)?;
         let mut run = Run {
-            options: rooms,
-            cluster: &mut cluster,
-            players,
-            figures: &mut figures,
+            options,
+            players: RoomPlayers::new(cluster.address()?, setup.game(), options.joins_hz)?,
+            cluster,
+            servers: setup.servers,
         };
-        match measurement {
+        samples.extend(match measurement {
             RoomsMeasurement::Storage => run.storage(),
             RoomsMeasurement::Idle => run.idle(),
             RoomsMeasurement::Play => run.play(),
-        }?;
+        }?);
         run.players.leave()?;
     }
-
-    Ok(figures)
+    Ok(samples)
 }
 
 struct Run<'a> {
     options: &'a RoomsOptions,
-    cluster: &'a mut RoomCluster,
     players: RoomPlayers,
-    figures: &'a mut FigureList,
+    cluster: SyncedCluster,
+    servers: u16,
 }
 
 fn create(is_persistent: bool) -> RoomRequest {
@@ -82,7 +82,7 @@ fn create(is_persistent: bool) -> RoomRequest {
     }))
 }
 
-fn join_or_create(name: &str) -> RoomRequest {
+pub(crate) fn join_or_create(name: &str) -> RoomRequest {
     RoomRequest::JoinOrCreate(Box::new(RoomOptions {
         name: name.to_owned(),
         ..RoomOptions::default()
@@ -90,87 +90,94 @@ fn join_or_create(name: &str) -> RoomRequest {
 }
 
 impl Run<'_> {
-    fn storage(&mut self) -> Outcome {
+    fn storage(&mut self) -> Outcome<Vec<Sample>> {
         let stored = self.options.stored as usize;
-        let (codes, times) = self.players.visit(vec![create(true); stored])?;
-        self.figures.add_times("create and join", &times);
-        self.cluster.await_unloading()?;
+        let (codes, created) = self.players.visit(vec![create(true); stored])?;
+        ClusterUsage::when(&mut self.cluster, "the empty rooms are unloaded", |usage| {
+            // The default room stays.
+            usage.servers().all(|it| it.replicas <= 1)
+        })?;
         // Fresh processes have no freed memory in which the loaded rooms could hide.
-        self.cluster.restart_without_unloading()?;
+        self.restart_without_unloading()?;
         thread::sleep(SETTLING_TIME);
-        let before = self.cluster.usage()?;
+        let before = ClusterUsage::of_all(&mut self.cluster)?;
         let join = |code| RoomRequest::Code {
             code,
             password: Password::default(),
         };
-        let (_, times) = self
+        let (_, loaded) = self
             .players
             .visit(codes.into_iter().step_by(10).map(join).collect())?;
-        self.figures.add_times("load and join", &times);
         self.players.play(SETTLING_TIME)?;
         let (cores, _) = self.measure()?;
-        let after = self.cluster.usage()?;
-        let replicas = after.replicas.saturating_sub(before.replicas) as f64;
-        let bytes = after.resident_bytes as f64 - before.resident_bytes as f64;
-        self.figures.add("empty rooms", "CPU", "cores", cores);
-        self.figures.add(
-            "empty rooms",
-            "memory",
-            "MB",
-            after.resident_bytes as f64 / 1e6,
-        );
-        self.figures
-            .add("a loaded replica", "memory", "kB", bytes / replicas / 1e3);
-        Ok(())
+        let after = ClusterUsage::of_all(&mut self.cluster)?;
+        let replicas = after.replicas().saturating_sub(before.replicas()) as f64;
+        let bytes = after.resident_bytes() - before.resident_bytes();
+        let mut samples = Sample::counted_times("create and join", &created);
+        samples.extend(Sample::counted_times("load and join", &loaded));
+        samples.extend([
+            Sample::new("empty rooms", "CPU", "cores", cores),
+            Sample::new("empty rooms", "memory", "MB", after.resident_bytes() / 1e6),
+            Sample::new("a loaded replica", "memory", "kB", bytes / replicas / 1e3),
+        ]);
+        Ok(samples)
     }
 
-    fn idle(&mut self) -> Outcome {
+    fn restart_without_unloading(&mut self) -> Outcome {
+        self.cluster.set("rooms_unload_after_ms", UNLOAD_NEVER_MS);
+        (1..=self.servers).try_for_each(|server| self.cluster.crash(server))?;
+        (1..=self.servers).try_for_each(|server| self.cluster.launch(server))?;
+        ClusterUsage::with_leader(&mut self.cluster).map(drop)
+    }
+
+    fn idle(&mut self) -> Outcome<Vec<Sample>> {
         self.players
             .join(vec![join_or_create("idle"); IDLE_PLAYERS], Writing::NONE)?;
         self.players.play(SETTLING_TIME)?;
         let (cores, _) = self.measure()?;
-        self.figures.add("ten idle players", "CPU", "cores", cores);
-        Ok(())
+        Ok(vec![Sample::new("ten idle players", "CPU", "cores", cores)])
     }
 
-    fn play(&mut self) -> Outcome {
+    fn play(&mut self) -> Outcome<Vec<Sample>> {
         let rooms = self.options.playing as usize;
         let (few_cores, _) = self.add_rooms(rooms / 4)?;
         let (cores, calm) = self.add_rooms(rooms - rooms / 4)?;
-        self.figures.add("rooms in play", "CPU", "cores", cores);
-        self.figures.add_times("rooms in play", &calm);
         let room_cores = (cores - few_cores) / (rooms - rooms / 4) as f64;
         let fixed_cores = (cores - room_cores * rooms as f64).max(0.0);
-        let servers = f64::from(self.cluster.size());
+        let samples = [
+            vec![Sample::new("rooms in play", "CPU", "cores", cores)],
+            Sample::counted_times("rooms in play", &calm),
+            self.capacities(fixed_cores, room_cores),
+            self.flood(&calm)?,
+            self.kill_servers()?,
+        ];
+        Ok(samples.concat())
+    }
+
+    fn capacities(&self, fixed_cores: f64, room_cores: f64) -> Vec<Sample> {
+        let servers = f64::from(self.servers);
         let [small, large] =
             [1.0, GROWTH].map(|growth| capacity(servers, growth, fixed_cores, room_cores));
-        self.figures
-            .add("these servers", "estimated capacity", "rooms", small);
-        self.figures.add(
-            "three times the servers",
-            "estimated capacity",
-            "rooms",
-            large,
-        );
-        self.figures.add(
-            "these servers / three times the servers",
-            "ratio",
-            "",
-            small / large,
-        );
+        let estimate = |subject, rooms| Sample::new(subject, "estimated capacity", "rooms", rooms);
+        let ratio = "these servers / three times the servers";
+        vec![
+            estimate("these servers", small),
+            estimate("three times the servers", large),
+            Sample::new(ratio, "ratio", "", small / large),
+        ]
+    }
 
+    /// Floods one more room, and compares the latency in the others with the `calm` one.
+    fn flood(&mut self, calm: &LatencyHistogram) -> Outcome<Vec<Sample>> {
         self.players
             .join(vec![join_or_create("flood"); FLOODING_PLAYERS], FLOODING)?;
         let (_, flooded) = self.measure()?;
-        self.players.leave_from(rooms)?;
-        self.figures.add_times("beside a flooded room", &flooded);
-        self.figures.add(
-            "beside a flooded room / rooms in play",
-            "ratio",
-            "",
-            flooded.quantile_ms(0.99) / calm.quantile_ms(0.99),
-        );
-        self.kill_servers()
+        self.players.leave_from(self.options.playing as usize)?;
+        let mut samples = Sample::counted_times("beside a flooded room", &flooded);
+        let ratio = flooded.quantile_ms(0.99) / calm.quantile_ms(0.99);
+        let subject = "beside a flooded room / rooms in play";
+        samples.push(Sample::new(subject, "ratio", "", ratio));
+        Ok(samples)
     }
 
     fn add_rooms(&mut self, count: usize) -> Outcome<(f64, LatencyHistogram)> {
@@ -181,27 +188,30 @@ impl Run<'_> {
 
     /// Returns the servers' total CPU load in cores, and the times to confirm writes in play.
     fn measure(&mut self) -> Outcome<(f64, LatencyHistogram)> {
-        let before = self.cluster.usage()?;
+        let before = ClusterUsage::of_all(&mut self.cluster)?;
         let times = self
             .players
             .play_and_time(Duration::from_secs(self.options.seconds.into()), PLAYING)?;
-        Ok((self.cluster.usage()?.cores_since(&before), times))
+        Ok((
+            ClusterUsage::of_all(&mut self.cluster)?.cores_since(&before),
+            times,
+        ))
     }
 
     /// Kills one server after another. Every player writes at that instant, so the time until its
     /// confirmation is the pause in its room.
-    fn kill_servers(&mut self) -> Outcome {
-        if self.cluster.size() < 3 {
-            return Ok(());
+    fn kill_servers(&mut self) -> Outcome<Vec<Sample>> {
+        if self.servers < 3 {
+            return Ok(Vec::new());
         }
         let [mut calm, mut led, mut connected, mut other] = <[LatencyHistogram; 4]>::default();
         for kill in 0..self.options.kills {
-            let server = ServerId(kill % self.cluster.size() + 1);
+            let server = ServerId(kill % self.servers + 1);
             self.players.play(RECOVERY_TIME)?;
             for pause in self.players.probe(DOWN_TIME)? {
                 calm.record(pause.time);
             }
-            self.cluster.kill(server);
+            self.cluster.crash(server.0)?;
             for pause in self.players.probe(DOWN_TIME)? {
                 let class = match (pause.leader == server, pause.server == server) {
                     (true, _) => &mut led,
@@ -210,15 +220,15 @@ impl Run<'_> {
                 };
                 class.record(pause.time);
             }
-            self.cluster.restart(server)?;
+            self.cluster.launch(server.0)?;
         }
-        self.figures.add_times("pause without a kill", &calm);
-        self.figures
-            .add_times("pause in rooms that the killed server led", &led);
-        self.figures
-            .add_times("pause of the killed server's other players", &connected);
-        self.figures.add_times("pause in other rooms", &other);
-        Ok(())
+        let samples = [
+            Sample::counted_times("pause without a kill", &calm),
+            Sample::counted_times("pause in rooms that the killed server led", &led),
+            Sample::counted_times("pause of the killed server's other players", &connected),
+            Sample::counted_times("pause in other rooms", &other),
+        ];
+        Ok(samples.concat())
     }
 }
 

@@ -6,7 +6,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synced_bench::LatencyHistogram;
 use synced_client::SessionConfig;
 use synced_harness::{
     Failure, Outcome,
@@ -20,6 +19,7 @@ use synced_protocol::{
 use synced_transport::{ClientThread, ServerAddress, clock};
 
 use super::player::{Pause, RoomPlayer, Writing};
+use crate::report::samples::LatencyHistogram;
 
 const FRAME: Duration = Duration::from_millis(1);
 /// The timeout for any progress.

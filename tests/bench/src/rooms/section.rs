@@ -1,27 +1,26 @@
 //! Many rooms on five servers.
 
-use std::time::Duration;
+use clap::ValueEnum as _;
+use synced_harness::Outcome;
 
-use synced_harness::{Outcome, meter::Watch};
-
-use super::{
-    bench_output::BenchOutput,
-    section::{Chapter, Section},
+use super::options::{JOINS_HZ, RoomsMeasurement, RoomsOptions};
+use crate::{
+    report::{
+        bench::Bench,
+        samples::{RunSettings, Sample, select, table},
+        section::{Chapter, Section},
+        target::{FigureTarget, Limit},
+    },
+    setup::Setup,
 };
-use crate::report::{
-    bench::Bench,
-    samples::{RunSettings, Sample, table},
-    target::FigureTarget,
-};
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "rooms",
     seconds: 200,
     measure,
     chapter,
 };
 
-const TIME_MAX: Duration = Duration::from_secs(900);
 /// The names and units of the figures in the table.
 const FIGURES: [(&str, &str); 7] = [
     ("p50", "ms"),
@@ -32,20 +31,19 @@ const FIGURES: [(&str, &str); 7] = [
     ("estimated capacity", "rooms"),
     ("ratio", ""),
 ];
-/// The subject, figure, unit and upper limit of each target.
-const TARGETS: [(&str, &str, &str, f64); 7] = [
-    ("empty rooms", "CPU", "cores", 0.15),
-    ("a loaded replica", "memory", "kB", 100.0),
-    ("ten idle players", "CPU", "cores", 0.15),
-    ("create and join", "p99", "ms", 50.0),
-    (
+pub(crate) const TARGETS: [Limit; 7] = [
+    Limit::new("empty rooms", "CPU", "cores", 0.15),
+    Limit::new("a loaded replica", "memory", "kB", 100.0),
+    Limit::new("ten idle players", "CPU", "cores", 0.15),
+    Limit::new("create and join", "p99", "ms", 50.0),
+    Limit::new(
         "pause in rooms that the killed server led",
         "p99",
         "ms",
         50.0,
     ),
-    ("beside a flooded room / rooms in play", "ratio", "", 2.0),
-    ("these servers / three times the servers", "ratio", "", 0.4),
+    Limit::new("beside a flooded room / rooms in play", "ratio", "", 2.0),
+    Limit::new("these servers / three times the servers", "ratio", "", 0.4),
 ];
 
 const ABOUT: &str = "\
@@ -66,22 +64,21 @@ not depend on the rooms grows with the number of a server's peers.";
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let (stored, playing, kills, seconds) =
         bench.by_length((10_000, 200, 3, 5), (1_000, 200, 1, 3), (10, 4, 0, 2));
-    let settings = [("stored", stored), ("playing", playing)];
-    let arguments = [settings, [("kills", kills), ("seconds", seconds)]];
-    let arguments: Vec<_> = arguments
-        .as_flattened()
-        .iter()
-        .map(|(flag, value)| (*flag, value.to_string()))
-        .collect();
-    let watch = Watch::begin();
-    let output = BenchOutput::of_command(Some("rooms"), &arguments, TIME_MAX)?;
-    bench.add(
-        &RunSettings::new(settings),
-        1,
-        output.figures(&FIGURES),
-        watch.end(),
-    );
-    Ok(())
+    let options = RoomsOptions {
+        only: RoomsMeasurement::value_variants().into(),
+        stored,
+        playing,
+        joins_hz: JOINS_HZ,
+        kills,
+        seconds,
+    };
+    let settings = RunSettings::new([("stored", stored), ("playing", playing)]);
+    bench.once(&settings, 1, || {
+        Ok(select(
+            super::measure(&Setup::default(), &options)?,
+            &FIGURES,
+        ))
+    })
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {

@@ -4,7 +4,9 @@
 //! and one object also replicates the time at which it was moved. ENet's packets are unencrypted,
 //! while SyncedNode's use TLS 1.3.
 
+mod recording;
 mod replication;
+mod section;
 
 use std::{
     iter, thread,
@@ -20,13 +22,13 @@ use synced_harness::{
 };
 use synced_transport::NetworkConditions;
 
+use self::{recording::FrameRecording, replication::Replication};
 use crate::{
-    motion::MovingObjects,
-    recording::FrameRecording,
-    report::samples::{MeasuredValue, UPDATES},
+    moving_objects::MovingObjects,
+    report::samples::{Sample, UPDATES},
 };
 
-pub(crate) use replication::Replication;
+pub(crate) use section::SECTION;
 
 /// The project that the players run.
 const PROJECT: &str = "tests/godot/peers";
@@ -43,7 +45,7 @@ const RECORDED_MAX: u32 = 4;
 /// A host and its clients, each in its own Godot process. The first client is measured, through a
 /// relay that counts bytes and drops packets. The others connect directly to the host.
 #[derive(Debug)]
-pub struct GodotPlayers {
+pub(crate) struct GodotPlayers {
     host: Player,
     clients: Vec<Player>,
     seed: u64,
@@ -57,7 +59,7 @@ impl GodotPlayers {
     ///
     /// # Errors
     /// Fails if Godot is missing or a player does not start.
-    pub fn start(clients: u32, seed: u64, [settling, span]: [Duration; 2]) -> Outcome<Self> {
+    pub(crate) fn start(clients: u32, seed: u64, [settling, span]: [Duration; 2]) -> Outcome<Self> {
         let folder = folder::fresh("measure-synchronizer")?;
         let godot = Godot::find()?;
         let project = folder::repository().join(PROJECT);
@@ -86,11 +88,7 @@ impl GodotPlayers {
     ///
     /// # Errors
     /// Fails if a player's command fails, or there are too few players.
-    pub(crate) fn measure(
-        &mut self,
-        by: Replication,
-        work: MovingObjects,
-    ) -> Outcome<Vec<MeasuredValue>> {
+    pub(crate) fn measure(&mut self, by: Replication, work: MovingObjects) -> Outcome<Vec<Sample>> {
         let clients = self.clients.get_mut(..work.clients as usize);
         let clients = clients.filter(|clients| !clients.is_empty());
         let mut session = GodotSession {
@@ -116,7 +114,7 @@ impl GodotPlayers {
     ///
     /// # Errors
     /// Fails if a player does not exit cleanly.
-    pub fn quit(self) -> Outcome {
+    pub(crate) fn quit(self) -> Outcome {
         self.clients.into_iter().try_for_each(Player::quit)?;
         self.host.quit()
     }
@@ -164,7 +162,7 @@ impl GodotSession<'_> {
         Ok(relay)
     }
 
-    fn measure(&mut self, relay: &Relay, span: Duration) -> Outcome<Vec<MeasuredValue>> {
+    fn measure(&mut self, relay: &Relay, span: Duration) -> Outcome<Vec<Sample>> {
         self.clients[0].run("act(\"PeersRecorder\").start()")?;
         let before = (self.cpu_times()?, relay.traffic(), Instant::now());
         thread::sleep(span);
@@ -178,7 +176,7 @@ impl GodotSession<'_> {
         let bytes = (traffic.up.bytes + traffic.down.bytes) as f64;
         let updates_hz = recording.updates_hz();
         let updates = f64::from(self.work.objects) * updates_hz * span.as_secs_f64();
-        let value = |figure, unit, value| MeasuredValue::new(self.by.name(), figure, unit, value);
+        let value = |figure, unit, value| Sample::new(self.by.name(), figure, unit, value);
         let mut values = vec![
             value("IP bytes per update", "", bytes / updates),
             value(UPDATES, "1/s", updates_hz),

@@ -1,9 +1,9 @@
 //! The frames that a client has shown, and the latencies, gaps and errors computed from them.
 
 use glam::DVec2;
-use synced_harness::{Failure, Outcome};
+use synced_harness::{Failure, Outcome, distribution::Distribution};
 
-use crate::{distribution::Distribution, motion, report::samples::MeasuredValue};
+use crate::{moving_objects, report::samples::Sample};
 
 /// The number of values in a row from `peers_recorder.gd` that precede the objects' values.
 const NUMBERS_BEFORE: usize = 2;
@@ -14,7 +14,7 @@ const LAGS: u32 = 300;
 
 /// One client's frames, in order.
 #[derive(Debug, Clone, PartialEq)]
-pub struct FrameRecording {
+pub(crate) struct FrameRecording {
     /// The recorded objects.
     objects: Vec<u32>,
     frames: Vec<RecordedFrame>,
@@ -35,7 +35,7 @@ impl FrameRecording {
     ///
     /// # Errors
     /// Fails if the number of values is not a multiple of the row length.
-    pub fn new(objects: &[u32], numbers: &[f64]) -> Outcome<Self> {
+    pub(crate) fn new(objects: &[u32], numbers: &[f64]) -> Outcome<Self> {
         let row = NUMBERS_BEFORE + objects.len() * NUMBERS_PER_OBJECT;
         if !numbers.len().is_multiple_of(row) {
             return Err(Failure::new(format!(
@@ -58,8 +58,7 @@ impl FrameRecording {
     }
 
     /// The number of updates of the timestamped object that were shown per second.
-    #[must_use]
-    pub fn updates_hz(&self) -> f64 {
+    pub(crate) fn updates_hz(&self) -> f64 {
         let seconds = match &self.frames[..] {
             [first, .., last] => (last.at_usec - first.at_usec) / 1e6,
             _ => 0.0,
@@ -68,8 +67,7 @@ impl FrameRecording {
     }
 
     /// The latency, gap and error figures, labeled with `subject`.
-    #[must_use]
-    pub fn values(&self, subject: &str) -> Vec<MeasuredValue> {
+    pub(crate) fn values(&self, subject: &str) -> Vec<Sample> {
         let latencies: Distribution = self.latencies_ms().collect();
         let figures = [
             ("latency p50", "ms", latencies.median()),
@@ -78,8 +76,7 @@ impl FrameRecording {
             ("gap p99", "ms", self.gaps_ms().quantile(0.99)),
             ("error p99", "mm", self.error_p99_mm()),
         ];
-        let values =
-            figures.map(|(figure, unit, value)| MeasuredValue::new(subject, figure, unit, value));
+        let values = figures.map(|(figure, unit, value)| Sample::new(subject, figure, unit, value));
         values.into()
     }
 
@@ -95,8 +92,9 @@ impl FrameRecording {
     fn position_ages_ms(&self) -> Distribution {
         let ages = self.frames.iter().flat_map(|frame| {
             let shown = self.objects.iter().zip(&frame.positions);
-            shown
-                .map(|(object, position)| motion::age_usec(*object, *position, frame.at_usec) / 1e3)
+            shown.map(|(object, position)| {
+                moving_objects::age_usec(*object, *position, frame.at_usec) / 1e3
+            })
         });
         ages.collect()
     }
@@ -123,7 +121,8 @@ impl FrameRecording {
             let errors = self.frames.iter().flat_map(|frame| {
                 let shown = self.objects.iter().zip(&frame.positions);
                 shown.map(move |(object, position)| {
-                    1e3 * position.distance(motion::position(*object, frame.at_usec - lag_usec))
+                    1e3 * position
+                        .distance(moving_objects::position(*object, frame.at_usec - lag_usec))
                 })
             });
             errors.collect::<Distribution>().quantile(0.99)
@@ -150,7 +149,7 @@ mod tests {
             }
             numbers.extend([now, newest]);
             for object in [0, 3] {
-                numbers.extend(motion::position(object, newest).to_array());
+                numbers.extend(moving_objects::position(object, newest).to_array());
             }
         }
         FrameRecording::new(&[0, 3], &numbers).unwrap()

@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use synced_harness::Outcome;
 
-use super::section::{Chapter, Section};
+use super::{GodotPlayers, replication::Replication};
 use crate::{
-    motion::MovingObjects,
+    moving_objects::MovingObjects,
     report::{
         bench::Bench,
         chart::Chart,
         samples::{Sample, find, ratio, ratios, table},
+        section::{Chapter, Section},
         target::FigureTarget,
     },
-    synchronizer::{GodotPlayers, Replication},
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "synchronizer",
     seconds: 110,
     measure,

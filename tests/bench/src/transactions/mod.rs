@@ -1,12 +1,14 @@
 //! `synced-bench transactions`: measures transactions over three rooms on real server processes.
 
+mod options;
+mod section;
+
 use std::{
     collections::BTreeMap,
     thread,
     time::{Duration, Instant},
 };
 
-use synced_bench::LatencyHistogram;
 use synced_client::SessionConfig;
 use synced_harness::{
     Failure, Outcome,
@@ -14,15 +16,20 @@ use synced_harness::{
         Bot,
         teller::{Answer, ROOMS, Teller},
     },
+    cluster::SyncedCluster,
 };
 use synced_protocol::time::Micros;
 use synced_transport::ClientThread;
 
-use super::{DOWN_TIME, join_or_create};
 use crate::{
-    figure_list::FigureList,
-    options::{Options, TransactionsOptions},
-    room_cluster::RoomCluster,
+    report::samples::{LatencyHistogram, Sample},
+    rooms::{DOWN_TIME, join_or_create},
+    setup::Setup,
+};
+
+pub(crate) use self::{
+    options::TransactionsOptions,
+    section::{SECTION, TARGETS},
 };
 
 /// The tellers, spread evenly over the rooms. The first one in each room opens its accounts.
@@ -40,38 +47,38 @@ const PAUSE: Duration = Duration::from_millis(5);
 ///
 /// # Errors
 /// Fails if a server exits, a transaction gets no outcome, or an account differs from the outcomes.
-pub(crate) fn measure(options: &Options, run: &TransactionsOptions) -> Outcome<FigureList> {
-    if options.url.is_some() || options.servers < 3 {
+pub(crate) fn measure(setup: &Setup, options: &TransactionsOptions) -> Outcome<Vec<Sample>> {
+    if setup.servers < 3 {
         return Err(Failure::new(
-            "transactions starts its own servers and kills them: remove --url, and use at least three",
+            "transactions kills servers: use at least three",
         ));
     }
-    let cluster = RoomCluster::start(options)?;
+    let cluster = SyncedCluster::start_temporary(&setup.cluster_for_rooms()?)?;
+    let url = cluster.address()?;
     let network = ClientThread::start().map_err(Failure::new)?;
     let join = |account: u32| {
-        let mut config = SessionConfig::new(options.game(), "teller");
+        let mut config = SessionConfig::new(setup.game(), "teller");
         config.room = join_or_create(ROOMS[account as usize % ROOMS.len()].0);
         config.retry.first_connect = true;
-        Teller::join(Bot::start_in(&network, cluster.url(), config)?, account)
+        Teller::join(Bot::start_in(&network, &url, config)?, account)
     };
     let tellers = (0..TELLERS).map(join).collect::<Outcome<_>>()?;
     let mut bank = Bank {
         tellers,
         cluster,
         answered_at: Instant::now(),
-        figures: FigureList::default(),
     };
     bank.in_each_room(|teller| teller.open_accounts(TELLERS))?;
-    bank.time(run.timed)?;
-    bank.transfer_with_kills(run)?;
-    bank.audit()
+    let mut samples = bank.time(options.timed)?;
+    samples.extend(bank.transfer_with_kills(options)?);
+    bank.audit()?;
+    Ok(samples)
 }
 
 struct Bank {
     tellers: Vec<Teller>,
-    cluster: RoomCluster,
+    cluster: SyncedCluster,
     answered_at: Instant,
-    figures: FigureList,
 }
 
 impl Bank {
@@ -110,7 +117,7 @@ impl Bank {
     }
 
     /// Times both kinds of transactions in turn, so that they meet the same conditions.
-    fn time(&mut self, count: u32) -> Outcome {
+    fn time(&mut self, count: u32) -> Outcome<Vec<Sample>> {
         let [mut confirmed, mut decided, mut committed] = <[LatencyHistogram; 3]>::default();
         for round in 0..count as usize {
             for propose in [Teller::transfer, |teller: &mut Teller| {
@@ -126,16 +133,16 @@ impl Bank {
                 })?;
             }
         }
-        self.figures.add_times("one room", &confirmed);
-        self.figures
-            .add_times("three rooms until the decision", &decided);
-        self.figures
-            .add_times("three rooms until the outcome", &committed);
-        Ok(())
+        let samples = [
+            Sample::counted_times("one room", &confirmed),
+            Sample::counted_times("three rooms until the decision", &decided),
+            Sample::counted_times("three rooms until the outcome", &committed),
+        ];
+        Ok(samples.concat())
     }
 
     /// Keeps all tellers busy, and kills the leader of one room after another.
-    fn transfer_with_kills(&mut self, run: &TransactionsOptions) -> Outcome {
+    fn transfer_with_kills(&mut self, run: &TransactionsOptions) -> Outcome<Vec<Sample>> {
         let (mut started, mut committed, mut kills) = (0, 0_u32, 0_u32);
         let (mut aborted, mut down) = (BTreeMap::<_, u32>::new(), None);
         let began = Instant::now();
@@ -156,11 +163,11 @@ impl Bank {
             let now = Instant::now();
             let is_due = kills < run.kills && started > run.count / (run.kills + 1) * (kills + 1);
             if let Some((server, _)) = down.take_if(|(_, until)| now >= *until) {
-                self.cluster.restart(server)?;
+                self.cluster.launch(server)?;
                 next_kill = now + UP_TIME;
             } else if is_due && down.is_none() && now >= next_kill {
-                let server = self.tellers[kills as usize % ROOMS.len()].leader();
-                self.cluster.kill(server);
+                let server = self.tellers[kills as usize % ROOMS.len()].leader().0;
+                self.cluster.crash(server)?;
                 down = Some((server, now + DOWN_TIME));
                 kills += 1;
             }
@@ -177,26 +184,19 @@ impl Bank {
             ("aborted", all_aborted),
             ("unknown", started - committed - all_aborted),
         ];
-        for (subject, count) in counts.into_iter().chain(aborted) {
-            self.figures.add(subject, "count", "", count.into());
-        }
-        self.figures.add(
-            "aborted",
-            "share",
-            "%",
-            100.0 * f64::from(all_aborted) / f64::from(started),
-        );
-        self.figures.add(
-            "committed",
-            "rate",
-            "1/s",
-            f64::from(committed) / began.elapsed().as_secs_f64(),
-        );
-        Ok(())
+        let counts = counts.into_iter().chain(aborted);
+        let counts = counts.map(|(subject, count)| Sample::count(subject, count.into()));
+        let percent = 100.0 * f64::from(all_aborted) / f64::from(started);
+        let rate = f64::from(committed) / began.elapsed().as_secs_f64();
+        let rates = [
+            Sample::new("aborted", "share", "%", percent),
+            Sample::new("committed", "rate", "1/s", rate),
+        ];
+        Ok(counts.chain(rates).collect())
     }
 
     /// Checks that each account reflects exactly its committed transfers, so that the sum is zero.
-    fn audit(mut self) -> Outcome<FigureList> {
+    fn audit(mut self) -> Outcome {
         self.in_each_room(|teller| teller.write_notes(TELLERS as usize))?;
         let committed: Vec<_> = self.tellers.iter().map(Teller::committed).collect();
         for (teller, (room, coins)) in self.tellers.drain(..).zip(ROOMS) {
@@ -204,10 +204,11 @@ impl Bank {
             let found = teller.leave()?;
             if found != expected {
                 return Err(Failure::new(format_args!(
-                    "the accounts in room {room} hold {found:?}, but the committed transactions add up to {expected:?}"
+                    "the accounts in room {room} hold {found:?}, but the committed transactions \
+                     add up to {expected:?}"
                 )));
             }
         }
-        Ok(self.figures)
+        Ok(())
     }
 }

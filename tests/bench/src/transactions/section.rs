@@ -2,50 +2,42 @@
 
 use std::{process::Command, time::Duration};
 
-use synced_harness::{Outcome, folder, meter::Watch, process::Process, server};
+use synced_harness::{Outcome, folder, process::Process, server};
 
-use super::{
-    bench_output::BenchOutput,
-    section::{Chapter, Section},
-};
-use crate::report::{
-    bench::Bench,
-    samples::{MeasuredValue, RunSettings, Sample, table},
-    target::FigureTarget,
+use super::options::TransactionsOptions;
+use crate::{
+    report::{
+        bench::Bench,
+        samples::{RunSettings, Sample, table},
+        section::{Chapter, Section},
+        target::{FigureTarget, Limit},
+    },
+    setup::Setup,
 };
 
-pub(super) const SECTION: Section = Section {
+pub(crate) const SECTION: Section = Section {
     name: "transactions",
     seconds: 120,
     measure,
     chapter,
 };
 
+/// The timeout for the simulator.
 const TIME_MAX: Duration = Duration::from_secs(900);
-/// The names and units of the figures in the table.
-const FIGURES: [(&str, &str); 6] = [
-    ("count", ""),
-    ("share", "%"),
-    ("rate", "1/s"),
-    ("p50", "ms"),
-    ("p99", "ms"),
-    ("ratio", ""),
-];
-/// The subject, figure, unit and upper limit of each target.
-const TARGETS: [(&str, &str, &str, f64); 4] = [
-    ("aborted", "share", "%", 0.02),
-    ("not committed in the simulator", "share", "%", 0.001),
-    ("simulated decision / one room", "ratio", "", 1.5),
-    ("simulated decision / two-phase commit", "ratio", "", 0.6),
+pub(crate) const TARGETS: [Limit; 4] = [
+    Limit::new("aborted", "share", "%", 0.02),
+    Limit::new("not committed in the simulator", "share", "%", 0.001),
+    Limit::new("simulated decision / one room", "ratio", "", 1.5),
+    Limit::new("simulated decision / two-phase commit", "ratio", "", 0.6),
 ];
 
 const ABOUT: &str = "\
 Five server processes and twelve players share this machine. Each transaction moves coins between \
 a player's own accounts in three rooms, so there is no contention. First, single transactions are \
-timed from the player's proposal to the answer. Then all players make one transaction after another, \
-while the rooms' leaders are killed in turn and restarted a second later. The run fails unless \
-every transaction gets an outcome, and every account matches the outcomes. A row that is named \
-after a reason counts the aborts for that reason.
+timed from the player's proposal to the answer. Then all players make one transaction after \
+another, while the rooms' leaders are killed in turn and restarted a second later. The run fails \
+unless every transaction gets an outcome, and every account matches the outcomes. A row that is \
+named after a reason counts the aborts for that reason.
 
 The simulator runs the same code in virtual time. It adds contention and the \
 comparison with two-phase commit.";
@@ -57,23 +49,23 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         (100, 1, 3, 200),
     );
     let settings = RunSettings::new([("transactions", count), ("simulated", simulated)]);
-    let arguments = [("count", count), ("kills", kills), ("timed", timed)]
-        .map(|(flag, value)| (flag, value.to_string()));
-    let watch = Watch::begin();
-    let output = BenchOutput::of_command(Some("transactions"), &arguments, TIME_MAX)?;
-    bench.add(&settings, 1, output.figures(&FIGURES), watch.end());
-
-    let watch = Watch::begin();
-    let mut command = Command::new(server::simulator_program()?);
-    command.args(["transactions", &format!("--count={simulated}")]);
-    let log = folder::fresh("report-simulator")?.join("simulator.log");
-    let mut process = Process::spawn("simulator", &mut command, &log)?;
-    let status = process.wait(TIME_MAX)?;
-    let text = process.output();
-    let values = simulated_values(&text).filter(|_| status.success());
-    let values =
-        values.ok_or_else(|| process.failure("found a violation, or printed no figures"))?;
-    bench.add(&settings, 1, values, watch.end());
+    let options = TransactionsOptions {
+        count,
+        kills,
+        timed,
+    };
+    bench.once(&settings, 1, || super::measure(&Setup::default(), &options))?;
+    let mut text = String::new();
+    bench.once(&settings, 1, || {
+        let mut command = Command::new(server::simulator_program()?);
+        command.args(["transactions", &format!("--count={simulated}")]);
+        let log = folder::fresh("report-simulator")?.join("simulator.log");
+        let mut process = Process::spawn("simulator", &mut command, &log)?;
+        let status = process.wait(TIME_MAX)?;
+        text = process.output();
+        let values = simulated_values(&text).filter(|_| status.success());
+        values.ok_or_else(|| process.failure("found a violation, or printed no figures"))
+    })?;
     bench.remark(format!(
         "The simulator reports:\n\n```text\n{}\n```",
         text.trim()
@@ -82,7 +74,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 }
 
 /// Returns the figures of the simulator's output that have a target.
-fn simulated_values(text: &str) -> Option<Vec<MeasuredValue>> {
+fn simulated_values(text: &str) -> Option<Vec<Sample>> {
     let after = |label| -> Option<f64> {
         text.split_once(label)?
             .1
@@ -96,14 +88,8 @@ fn simulated_values(text: &str) -> Option<Vec<MeasuredValue>> {
         after("p50 of the decision: ")?,
         after(" times one room, ")?,
     ];
-    let values = TARGETS[1..].iter().zip(values);
-    Some(
-        values
-            .map(|((subject, figure, unit, _), value)| {
-                MeasuredValue::new(subject, figure, unit, value)
-            })
-            .collect(),
-    )
+    let sample = |(it, value): (&Limit, f64)| Sample::new(it.subject, it.figure, it.unit, value);
+    Some(TARGETS[1..].iter().zip(values).map(sample).collect())
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {

@@ -1,9 +1,8 @@
 //! The differences between shown and true poses, by distance.
 
-use synced_bench::LatencyHistogram;
 use synced_protocol::time::Micros;
 
-use crate::figure_list::FigureList;
+use crate::report::samples::{LatencyHistogram, Sample};
 
 /// The size of a headset's pixel per meter of distance, in meters.
 const PIXEL_M: f64 = 0.7e-3;
@@ -62,20 +61,18 @@ impl PoseErrors {
         }
     }
 
-    pub(super) fn report(&self, subject: &str, figures: &mut FigureList) {
-        let expected = self.all.mm.count() + self.missing;
-        figures.add(
-            subject,
-            "not shown",
-            "%",
-            100.0 * self.missing as f64 / expected as f64,
+    pub(super) fn samples(&self, subject: &str) -> Vec<Sample> {
+        let percent = 100.0 * self.missing as f64 / (self.all.mm.count() + self.missing) as f64;
+        let mut samples = vec![Sample::new(subject, "not shown", "%", percent)];
+        samples.extend(self.all.samples(subject));
+        samples.extend(
+            self.nearest_hands
+                .samples(&format!("{subject}: nearest hands")),
         );
-        self.all.report(subject, figures);
-        self.nearest_hands
-            .report(&format!("{subject}: nearest hands"), figures);
         for (band, (_, name)) in self.bands.iter().zip(BANDS) {
-            band.report(&format!("{subject}: {name}"), figures);
+            samples.extend(band.samples(&format!("{subject}: {name}")));
         }
+        samples
     }
 }
 
@@ -90,23 +87,17 @@ impl Band {
         self.delay.record(error.delay);
     }
 
-    fn report(&self, subject: &str, figures: &mut FigureList) {
-        if self.mm.count() > 0 {
-            figures.add(subject, "error p50", "mm", self.mm.quantile_ms(0.5));
-            figures.add(subject, "error p99", "mm", self.mm.quantile_ms(0.99));
-            figures.add(
-                subject,
-                "visible p99",
-                "pixels",
-                self.pixels.quantile_ms(0.99),
-            );
-            figures.add(
-                subject,
-                "angle p99",
-                "degrees",
-                self.degrees.quantile_ms(0.99),
-            );
-            figures.add(subject, "delay p50", "ms", self.delay.quantile_ms(0.5));
+    fn samples(&self, subject: &str) -> Vec<Sample> {
+        if self.mm.count() == 0 {
+            return Vec::new();
         }
+        let figures = [
+            ("error p50", "mm", self.mm.quantile_ms(0.5)),
+            ("error p99", "mm", self.mm.quantile_ms(0.99)),
+            ("visible p99", "pixels", self.pixels.quantile_ms(0.99)),
+            ("angle p99", "degrees", self.degrees.quantile_ms(0.99)),
+            ("delay p50", "ms", self.delay.quantile_ms(0.5)),
+        ];
+        Sample::list(subject, &figures)
     }
 }

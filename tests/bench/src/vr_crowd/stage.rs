@@ -1,11 +1,13 @@
 //! Where a scenario runs: on real server processes, or in virtual time.
 
-use std::{net::Ipv4Addr, thread, time::Duration};
+use std::{net::Ipv4Addr, process, thread, time::Duration};
 
 use synced_consensus::RaftConfig;
 use synced_harness::{
     Failure, Outcome,
     bot::file_limit::raise_file_limit,
+    cluster::SyncedCluster,
+    meter::CpuTime,
     traffic::{Traffic, TrafficRates},
 };
 use synced_protocol::{id::ReplicaId, time::Micros};
@@ -13,16 +15,20 @@ use synced_server_core::{ClusterConfig, Server, ServerConfig};
 use synced_testbed::{EventLoop, NetworkConditions, Timeouts, initial_group};
 use synced_transport::{
     ClientEndpoint, ClientEndpointConfig, ClientThread, DriverHandle, NetworkConditioner, Waker,
-    clock, process_usage,
+    clock,
 };
 
 use super::player::VrPlayer;
 use crate::{
-    figure_list::FigureList, options::Options, room_cluster::RoomCluster, servers::limits_for,
+    report::samples::Sample,
+    setup::{Setup, admitting},
+    usage::ClusterUsage,
 };
 
 /// The network threads of all players. Fewer threads wake up less often.
 const CLIENT_THREADS: usize = 2;
+/// The name of a [`ClientThread`]. The other threads of this process are not the players' cost.
+const CLIENT_THREAD_NAME: &str = "synced-clients";
 /// One-way delays in virtual time. Jitter would hide which datagrams share a packet.
 const PLAYER_DELAY: Micros = Micros::from_millis(10);
 const PEER_DELAY: Micros = Micros(500);
@@ -46,43 +52,42 @@ pub(super) trait Stage {
     fn session_time(&self) -> Micros;
     fn add(&mut self, player: VrPlayer) -> Outcome;
     fn run(&mut self, span: Micros);
-    /// Runs for `span`, and adds the figures that only this stage has. Returns each player's
-    /// received bytes per second, with IP headers.
-    fn measure(
-        &mut self,
-        span: Micros,
-        subject: &str,
-        figures: &mut FigureList,
-    ) -> Outcome<Vec<f64>>;
+    /// Runs for `span`. The samples get this subject.
+    fn measure(&mut self, span: Micros, subject: &str) -> Outcome<Measured>;
+}
+
+pub(super) struct Measured {
+    /// Each player's received bytes per second, with IP headers.
+    pub(super) received: Vec<f64>,
+    /// The figures that only this stage has.
+    pub(super) samples: Vec<Sample>,
 }
 
 pub(super) struct RealStage {
     players: Vec<DriverHandle<VrPlayer>>,
     threads: Vec<ClientThread>,
-    cluster: RoomCluster,
+    cluster: SyncedCluster,
     first_link: Option<NetworkConditioner>,
 }
 
 impl RealStage {
     /// `first_link` emulates the network of the first player.
     pub(super) fn start(
-        options: &Options,
-        setup: ServerSetup,
+        setup: &Setup,
+        size: ServerSetup,
         first_link: Option<NetworkConditioner>,
     ) -> Outcome<Self> {
-        raise_file_limit(setup.players)?;
-        let mut settings = limits_for(setup.players).to_vec();
-        settings.extend(
-            setup
-                .player_bandwidth
-                .map(|rate| ("SYNCED_PLAYER_BANDWIDTH", rate.to_string())),
-        );
+        raise_file_limit(size.players)?;
+        let mut cluster = admitting(size.players, setup.cluster_for_rooms()?).servers(size.servers);
+        if let Some(rate) = size.player_bandwidth {
+            cluster = cluster.set("player_bandwidth", rate);
+        }
         let threads: Result<_, _> = (0..CLIENT_THREADS).map(|_| ClientThread::start()).collect();
         Ok(Self {
             players: Vec::new(),
             first_link,
             threads: threads.map_err(Failure::new)?,
-            cluster: RoomCluster::start_with(options, setup.servers, settings)?,
+            cluster: SyncedCluster::start_temporary(&cluster)?,
         })
     }
 
@@ -103,7 +108,7 @@ impl Stage for RealStage {
         let thread = &self.threads[self.players.len() % CLIENT_THREADS];
         let endpoint = ClientEndpoint::new(ClientEndpointConfig {
             conditioner: self.first_link.take(),
-            ..ClientEndpointConfig::new(self.cluster.url().clone())
+            ..ClientEndpointConfig::new(self.cluster.address()?)
         });
         let handle = endpoint.and_then(|endpoint| endpoint.spawn_in(thread, player, Waker::new()));
         self.players.push(handle.map_err(Failure::new)?);
@@ -114,15 +119,10 @@ impl Stage for RealStage {
         thread::sleep(Duration::from_micros(span.0));
     }
 
-    fn measure(
-        &mut self,
-        span: Micros,
-        subject: &str,
-        figures: &mut FigureList,
-    ) -> Outcome<Vec<f64>> {
-        let cpu_s = || process_usage::cpu_s().unwrap_or(f64::NAN);
-        let (usage, traffic, own_cpu_s, began_at) =
-            (self.cluster.usage()?, self.traffic(), cpu_s(), clock::now());
+    fn measure(&mut self, span: Micros, subject: &str) -> Outcome<Measured> {
+        let players_cpu = || CpuTime::of_threads_named(process::id(), CLIENT_THREAD_NAME);
+        let usage = ClusterUsage::of_all(&mut self.cluster)?;
+        let (traffic, cpu, began_at) = (self.traffic(), players_cpu()?, clock::now());
         self.run(span);
         let seconds = clock::now().since(began_at).as_secs_f64();
         let pairs = self.traffic().into_iter().zip(traffic);
@@ -131,44 +131,34 @@ impl Stage for RealStage {
             .collect();
         let mean =
             |of: fn(&TrafficRates) -> f64| rates.iter().map(of).sum::<f64>() / rates.len() as f64;
-        figures.add(
-            subject,
-            "players' CPU",
-            "cores",
-            (cpu_s() - own_cpu_s) / seconds,
-        );
-        figures.add(
-            subject,
-            "server CPU",
-            "cores",
-            self.cluster.usage()?.cores_since(&usage),
-        );
-        figures.add(
-            subject,
-            "sent mean",
-            "IP kB/s",
-            mean(|it| it.ip_bytes_sent_per_s) / 1e3,
-        );
-        figures.add(
-            subject,
-            "sent mean",
-            "packets/s",
-            mean(|it| it.datagrams_sent_per_s),
-        );
-        figures.add(
-            subject,
-            "received mean",
-            "packets/s",
-            mean(|it| it.datagrams_received_per_s),
-        );
-        Ok(rates.iter().map(|it| it.ip_bytes_received_per_s).collect())
+        let players_cores = players_cpu()?.0.saturating_sub(cpu.0).as_secs_f64() / seconds;
+        let server_cores = ClusterUsage::of_all(&mut self.cluster)?.cores_since(&usage);
+        let figures = [
+            ("players' CPU", "cores", players_cores),
+            ("server CPU", "cores", server_cores),
+            (
+                "sent mean",
+                "IP kB/s",
+                mean(|it| it.ip_bytes_sent_per_s) / 1e3,
+            ),
+            ("sent mean", "packets/s", mean(|it| it.datagrams_sent_per_s)),
+            (
+                "received mean",
+                "packets/s",
+                mean(|it| it.datagrams_received_per_s),
+            ),
+        ];
+        Ok(Measured {
+            received: rates.iter().map(|it| it.ip_bytes_received_per_s).collect(),
+            samples: Sample::list(subject, &figures),
+        })
     }
 }
 
 pub(super) struct VirtualStage(EventLoop<Server, VrPlayer>);
 
 impl VirtualStage {
-    pub(super) fn start(options: &Options, setup: ServerSetup) -> Outcome<Self> {
+    pub(super) fn start(setup: &Setup, size: ServerSetup) -> Outcome<Self> {
         let mut event_loop = EventLoop::new(
             1,
             NetworkConditions {
@@ -178,13 +168,13 @@ impl VirtualStage {
             TIMEOUTS,
         );
         event_loop.client_conditions_mut().delay = PLAYER_DELAY;
-        let mut config = ServerConfig::new(options.game());
-        config.players_max = config.players_max.max(setup.players as u32);
-        if let Some(rate) = setup.player_bandwidth {
+        let mut config = ServerConfig::new(setup.game());
+        config.players_max = config.players_max.max(size.players as u32);
+        if let Some(rate) = size.player_bandwidth {
             config.limits.player_bandwidth = rate;
         }
-        let groups = vec![initial_group(setup.servers)];
-        let ids: Vec<_> = (0..setup.servers)
+        let groups = vec![initial_group(size.servers)];
+        let ids: Vec<_> = (0..size.servers)
             .map(|_| event_loop.add_server(groups.clone()))
             .collect();
         for id in ids {
@@ -218,12 +208,15 @@ impl Stage for VirtualStage {
         self.0.run(span);
     }
 
-    fn measure(&mut self, span: Micros, _: &str, _: &mut FigureList) -> Outcome<Vec<f64>> {
+    fn measure(&mut self, span: Micros, _: &str) -> Outcome<Measured> {
         let before: Vec<_> = self.0.clients().map(VrPlayer::received_bytes).collect();
         self.run(span);
         let pairs = self.0.clients().zip(before);
-        Ok(pairs
-            .map(|(player, before)| (player.received_bytes() - before) as f64 / span.as_secs_f64())
-            .collect())
+        let received = pairs
+            .map(|(player, before)| (player.received_bytes() - before) as f64 / span.as_secs_f64());
+        Ok(Measured {
+            received: received.collect(),
+            samples: Vec::new(),
+        })
     }
 }

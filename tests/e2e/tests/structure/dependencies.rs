@@ -95,20 +95,6 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ),
     ("synced-harness", EVERYTHING),
     ("synced-e2e", &["synced-harness"]),
-    (
-        "synced-comparisons",
-        &[
-            "synced-harness",
-            "synced-testbed",
-            "synced-bench",
-            "synced-server-core",
-            "synced-consensus",
-            "synced-world",
-            "synced-client",
-            "synced-transport",
-            "synced-protocol",
-        ],
-    ),
 ];
 const EVERYTHING: &[&str] = &[
     "synced-api",
@@ -152,7 +138,7 @@ const RESERVED: [(&str, &[&str], &str); 8] = [
             "simulator",
             "synced-harness",
             "synced-e2e",
-            "synced-comparisons",
+            "synced-bench",
         ],
         "logic crates are driven by their caller and never block",
     ),
@@ -242,6 +228,7 @@ fn engine_quic_runtime_and_codec_stay_in_their_crates() {
 fn violations_of_the_import_rules_are_reported() {
     let package = |dev| Package {
         name: "synced-client".to_owned(),
+        manifest: "rust/client/Cargo.toml".into(),
         dependencies: ["synced-server-core", "synced-world", "tokio", "bytes"]
             .map(|name| Dependency {
                 name: name.to_owned(),
@@ -255,6 +242,7 @@ fn violations_of_the_import_rules_are_reported() {
     assert_eq!(wrong_reserved(&package(true)).len(), 1);
     let unlisted = Package {
         name: "synced-unlisted".to_owned(),
+        manifest: "rust/unlisted/Cargo.toml".into(),
         dependencies: Vec::new(),
     };
     assert_eq!(wrong_imports(&unlisted).len(), 1);

@@ -24,6 +24,8 @@ static METADATA: LazyLock<Value> = LazyLock::new(|| {
 
 pub(crate) struct Package {
     pub name: String,
+    /// The path of `Cargo.toml`, relative to the workspace root.
+    pub manifest: PathBuf,
     pub dependencies: Vec<Dependency>,
 }
 
@@ -41,6 +43,7 @@ pub(crate) fn packages() -> Vec<Package> {
     };
     let package = |json: &Value| Package {
         name: text(&json["name"]).to_owned(),
+        manifest: relative(&json["manifest_path"]).to_owned(),
         dependencies: list(&json["dependencies"]).map(dependency).collect(),
     };
     list(&METADATA["packages"]).map(package).collect()

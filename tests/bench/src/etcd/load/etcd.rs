@@ -6,6 +6,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use synced_harness::{Failure, Outcome};
+use synced_protocol::time::Micros;
 use tokio::{
     runtime,
     sync::{Semaphore, mpsc},
@@ -13,9 +15,7 @@ use tokio::{
 };
 
 use super::{Pace, WriteFigures, WriteLoad};
-use crate::etcd::EtcdClient;
-use synced_harness::{Failure, Outcome};
-use synced_protocol::time::Micros;
+use crate::etcd::client::EtcdClient;
 
 /// The maximum number of writes in flight per connection. With more, the HTTP/2 library mistakes
 /// the responses for an attack.
@@ -25,7 +25,7 @@ const WRITES_PER_CONNECTION: usize = 64;
 ///
 /// # Errors
 /// Fails if the runtime cannot be started or the member is unreachable.
-pub fn write_to_etcd(address: SocketAddr, load: WriteLoad) -> Outcome<WriteFigures> {
+pub(crate) fn write_to_etcd(address: SocketAddr, load: WriteLoad) -> Outcome<WriteFigures> {
     let runtime = runtime::Builder::new_current_thread()
         .enable_all()
         .build()

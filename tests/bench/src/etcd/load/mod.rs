@@ -10,25 +10,25 @@ mod writer;
 
 use std::time::Duration;
 
-use synced_bench::LatencyHistogram;
+use crate::report::samples::LatencyHistogram;
 
-pub use etcd::write_to_etcd;
-pub use writer::{ClusterTarget, write_to_cluster};
+pub(crate) use etcd::write_to_etcd;
+pub(crate) use writer::{ClusterTarget, write_to_cluster};
 
 /// The parameters of a write load.
 #[derive(Debug, Clone, Copy)]
-pub struct WriteLoad {
+pub(crate) struct WriteLoad {
     /// The size of each value, in bytes.
-    pub value_bytes: usize,
+    pub(crate) value_bytes: usize,
     /// When the next write is sent.
-    pub pace: Pace,
+    pub(crate) pace: Pace,
     /// The duration of the load.
-    pub span: Duration,
+    pub(crate) span: Duration,
 }
 
 /// When the next write is sent.
 #[derive(Debug, Clone, Copy)]
-pub enum Pace {
+pub(crate) enum Pace {
     /// This many writes per second, evenly spaced.
     PerSecond(u32),
     /// As soon as fewer than this many writes are in flight.
@@ -37,13 +37,13 @@ pub enum Pace {
 
 /// The results of a [`WriteLoad`].
 #[derive(Debug, Clone, Default)]
-pub struct WriteFigures {
+pub(crate) struct WriteFigures {
     /// The times from sending (or from the scheduled time) to the acknowledgement.
-    pub latencies: LatencyHistogram,
+    pub(crate) latencies: LatencyHistogram,
     /// The number of failed writes.
-    pub failures: u64,
+    pub(crate) failures: u64,
     /// The time from the first write to the last acknowledgement.
-    pub span: Duration,
+    pub(crate) span: Duration,
 }
 
 impl WriteLoad {

@@ -27,18 +27,18 @@ const PROPERTY: PropertyId = PropertyId(0);
 
 /// The server to write to.
 #[derive(Debug, Clone)]
-pub struct ClusterTarget {
+pub(crate) struct ClusterTarget {
     /// The leader's URL. Its per-player limits must allow the load.
-    pub url: String,
+    pub(crate) url: String,
     /// The game that the server runs.
-    pub game: Game,
+    pub(crate) game: Game,
 }
 
 /// Writes to one server, over one connection.
 ///
 /// # Errors
 /// Fails if the server is unreachable, is not the leader, or closes the connection.
-pub fn write_to_cluster(target: &ClusterTarget, load: WriteLoad) -> Outcome<WriteFigures> {
+pub(crate) fn write_to_cluster(target: &ClusterTarget, load: WriteLoad) -> Outcome<WriteFigures> {
     let address = target
         .url
         .parse()

@@ -2,27 +2,26 @@
 
 use std::fs;
 
-use synced_comparisons::report::{
-    bench::RunLength,
-    run::{BenchRun, REPORT, Suite},
-};
-use synced_harness::{Outcome, folder};
+use crate::support::{folder, succeeds, synced_bench};
 
 #[test]
-fn every_section_runs_its_measurement_and_writes_its_chapter() -> Outcome {
-    let out = folder::fresh("report-smallest")?;
+#[ignore = "runs five sections, two of them in Godot"]
+fn every_section_runs_its_measurement_and_writes_its_chapter() {
+    let out = folder("report");
     let samples = "second,subject,figure,value\n0,server 1,memory,20\n10,server 1,memory,21\n";
     fs::write(out.join("samples.csv"), samples).unwrap();
     fs::write(out.join("verdict.md"), "Passed.").unwrap();
-    let sections = ["crowd", "single", "synchronizer", "headless", "apply"];
-    let suite = Suite {
-        length: RunLength::Smallest,
-        seed: 1,
-        only: sections.map(str::to_owned).into(),
-        soak: Some(out.clone()),
+    let write_report = |flags: &[&str]| {
+        succeeds(
+            synced_bench(&out)
+                .args(["report", "--out"])
+                .arg(&out)
+                .args(flags),
+        );
+        fs::read_to_string(out.join("report.md")).unwrap()
     };
-    suite.run(None, &out, &mut |_| {})?;
-    let report = fs::read_to_string(out.join(REPORT)).unwrap();
+    let only = "--only=crowd,single,synchronizer,headless,apply";
+    let report = write_report(&["--smoke", only, "--soak", out.to_str().unwrap()]);
     for text in [
         "one server on loopback, latency of own confirmation, p50 |",
         "| players 3 | confirmed |",
@@ -35,7 +34,6 @@ fn every_section_runs_its_measurement_and_writes_its_chapter() -> Outcome {
     ] {
         assert!(report.contains(text), "no {text} in\n{report}");
     }
-    BenchRun::load(&out)?.write(&out)?;
-    assert_eq!(fs::read_to_string(out.join(REPORT)).unwrap(), report);
-    Ok(())
+    fs::remove_file(out.join("report.md")).unwrap();
+    assert_eq!(write_report(&["--again"]), report);
 }

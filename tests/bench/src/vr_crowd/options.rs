@@ -1,0 +1,47 @@
+//! The options of `synced-bench vr-crowd`.
+
+use clap::{Args, ValueEnum, value_parser};
+
+#[derive(Debug, Args)]
+pub(crate) struct VrCrowdOptions {
+    /// The scenarios to run, each with new servers
+    #[arg(
+        long,
+        value_name = "NAMES",
+        value_delimiter = ',',
+        default_value = "room,rooms,hall,crowd,talking-crowd,cluster,world,slow-link"
+    )]
+    pub(super) only: Vec<VrScenario>,
+    /// Run in virtual time, where a busy machine does not affect the errors. CPU time is not
+    /// measured, and packet headers are estimated
+    #[arg(long)]
+    pub(super) virtual_time: bool,
+    /// Reduce the players, rooms and nodes of the scenarios to this percentage, at the same density
+    #[arg(long, value_name = "NUMBER", default_value_t = 100)]
+    #[arg(value_parser = value_parser!(u32).range(1..=100))]
+    pub(super) percent: u32,
+    /// The duration of each measurement
+    #[arg(long, value_name = "NUMBER", default_value_t = 6)]
+    #[arg(value_parser = value_parser!(u32).range(1..=3_600))]
+    pub(super) seconds: u32,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(super) enum VrScenario {
+    /// 8 players in 5 x 5 m
+    Room,
+    /// 25 such rooms on one server
+    Rooms,
+    /// 100 players in 21 x 21 m, with a budget of 56 kB/s each
+    Hall,
+    /// 200 players in 30 x 30 m, with a budget of 56 kB/s each
+    Crowd,
+    /// The same crowd, in which 20 players talk without a pause
+    TalkingCrowd,
+    /// 500 players at that density and budget on five servers, always in virtual time
+    Cluster,
+    /// 20 players in a world of 10,000 nodes, against the same with only the nodes that they see
+    World,
+    /// A room of 40 in which one link drops to 1 Mbit/s, never in virtual time
+    SlowLink,
+}
