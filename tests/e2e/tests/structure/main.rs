@@ -6,6 +6,7 @@ mod comments;
 mod cycles;
 mod dependencies;
 mod layers;
+mod layout;
 mod logic;
 mod modules;
 mod ownership;
