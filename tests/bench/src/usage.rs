@@ -6,10 +6,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde::Deserialize;
 use synced_harness::{
     Failure, Outcome,
     cluster::SyncedCluster,
+    server::Stats,
     traffic::{Traffic, TrafficRates},
 };
 use synced_protocol::latency::LatencySummary;
@@ -161,27 +161,18 @@ impl ClusterUsage {
 }
 
 impl ServerUsage {
-    fn of(stats: &serde_json::Value) -> Option<Self> {
-        let server = &stats["server"];
-        let traffic = |it| {
-            synced_transport::TransportCounters::deserialize(it)
-                .ok()
-                .map(Traffic::from)
-        };
-        let summary = |it| LatencySummary::deserialize(it).ok();
+    fn of(stats: &Stats) -> Option<Self> {
         Some(Self {
-            uptime_s: stats["uptime_s"].as_f64()?,
-            cpu_s: stats["cpu_s"].as_f64().unwrap_or(f64::NAN),
-            resident_bytes: stats["resident_bytes"].as_f64().unwrap_or(f64::NAN),
-            replicas: server["rooms"]["loaded"].as_u64().unwrap_or(0) as usize,
-            players: traffic(&stats["transport"])?,
-            peers: traffic(&stats["peers"])?,
-            leader_term: server["cluster"]["term"]
-                .as_u64()
-                .filter(|_| server["cluster"]["role"] == "leader"),
-            batches: summary(&stats["leader"])?,
-            replication: summary(&server["replication"])?,
-            propagation: summary(&server["propagation"])?,
+            uptime_s: stats.uptime_s,
+            cpu_s: stats.cpu_s.unwrap_or(f64::NAN),
+            resident_bytes: stats.resident_bytes.map_or(f64::NAN, |bytes| bytes as f64),
+            replicas: stats.server.rooms.loaded,
+            players: stats.transport.into(),
+            peers: stats.peers?.into(),
+            leader_term: stats.server.leader_term(),
+            batches: stats.leader,
+            replication: stats.server.replication,
+            propagation: stats.server.propagation,
         })
     }
 

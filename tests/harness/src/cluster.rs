@@ -9,14 +9,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde_json::Value;
+use synced_server_core::requests::ClusterStatus;
 use synced_transport::ServerAddress;
 use tempfile::TempDir;
 
 use crate::{
     Failure, Outcome,
     process::{Process, Signal},
-    server::{self, STOP_TIME_MAX, read_stats},
+    server::{self, STOP_TIME_MAX, Stats, read_stats},
 };
 
 /// The timeout for an election or another change of the cluster's state. Allows for a busy machine.
@@ -395,14 +395,18 @@ impl SyncedCluster {
     /// # Errors
     /// Fails on timeout. The error includes the status and the logs of all servers.
     pub fn leader(&mut self) -> Outcome<u16> {
-        self.until("a leader is elected", Self::leader_of)
+        self.until("a leader is elected", |status| status.leader)
     }
 
     /// Polls `synced status --json` until `find` returns a value for its output.
     ///
     /// # Errors
     /// Fails on timeout, with the last status, or if a server exits unexpectedly.
-    pub fn until<T>(&mut self, what: &str, find: impl Fn(&Value) -> Option<T>) -> Outcome<T> {
+    pub fn until<T>(
+        &mut self,
+        what: &str,
+        find: impl Fn(&ClusterStatus) -> Option<T>,
+    ) -> Outcome<T> {
         let deadline = Instant::now() + CLUSTER_TIME_MAX;
         loop {
             let status = self.status()?;
@@ -421,49 +425,31 @@ impl SyncedCluster {
     /// Returns the output of `synced status --json`.
     ///
     /// # Errors
-    /// Fails if the output is not JSON.
-    pub fn status(&self) -> Outcome<Value> {
+    /// Fails if the output is not a status.
+    pub fn status(&self) -> Outcome<ClusterStatus> {
         let output = self.command(&["status", "--json"])?.output();
         let output = output.map_err(Failure::of("synced status"))?;
         serde_json::from_slice(&output.stdout).map_err(|error| {
             let stderr = String::from_utf8_lossy(&output.stderr);
-            Failure::new(format!("the output of synced status is not JSON: {error}"))
+            Failure::new(format!("the output of synced status is invalid: {error}"))
                 .with("output", &stderr)
         })
-    }
-
-    /// Returns one server's cluster state from a status, or null if the server did not respond.
-    #[must_use]
-    pub fn answer(status: &Value, server: u16) -> &Value {
-        &server_stats(status, server)["cluster"]
-    }
-
-    /// Returns the log index of a server's world from a status.
-    #[must_use]
-    pub fn log_index(status: &Value, server: u16) -> Option<u64> {
-        server_stats(status, server)["log_index"].as_u64()
-    }
-
-    /// Returns the serving leader from a status.
-    #[must_use]
-    pub fn leader_of(status: &Value) -> Option<u16> {
-        u16::try_from(status["leader"].as_u64()?).ok()
     }
 
     /// Returns whether a server is follower or leader in term `since` or later. On a busy machine a
     /// former leader may be elected again.
     #[must_use]
-    pub fn takes_part(status: &Value, server: u16, since: u64) -> bool {
-        let answer = Self::answer(status, server);
-        let role = answer["role"].as_str();
-        answer["term"].as_u64() >= Some(since) && matches!(role, Some("follower" | "leader"))
+    pub fn takes_part(status: &ClusterStatus, server: u16, since: u64) -> bool {
+        status.view_of(server).is_some_and(|view| {
+            view.term >= since && matches!(view.role.as_str(), "follower" | "leader")
+        })
     }
 
     /// The latest statistics file of a server.
     ///
     /// # Errors
     /// Fails if the file cannot be read.
-    pub fn stats(&self, server: u16) -> Outcome<Value> {
+    pub fn stats(&self, server: u16) -> Outcome<Stats> {
         read_stats(&self.stats_file(server))
     }
 
@@ -511,7 +497,7 @@ impl SyncedCluster {
     /// # Errors
     /// Fails if a process does not exit cleanly.
     pub fn end(mut self) -> Outcome {
-        let leader = Self::leader_of(&self.status()?);
+        let leader = self.status()?.leader;
         let mut all = self.running();
         all.sort_by_key(|server| Some(*server) == leader);
         all.into_iter().try_for_each(|server| self.stop(server))
@@ -542,7 +528,7 @@ impl SyncedCluster {
         Ok(())
     }
 
-    fn with_logs(&self, failure: Failure, status: &Value) -> Failure {
+    fn with_logs(&self, failure: Failure, status: &ClusterStatus) -> Failure {
         let status = serde_json::to_string_pretty(status).unwrap_or_default();
         let logs = self.running.values().map(|process| {
             format!(
@@ -554,10 +540,4 @@ impl SyncedCluster {
         let logs: String = logs.collect();
         failure.with("status", &status).with("logs", &logs)
     }
-}
-
-fn server_stats(status: &Value, server: u16) -> &Value {
-    let servers = status["servers"].as_array();
-    let found = servers.and_then(|all| all.iter().find(|one| one["peer"]["server"] == server));
-    found.map_or(&Value::Null, |one| &one["answer"]["server"])
 }

@@ -8,7 +8,8 @@ use std::{
     time::Duration,
 };
 
-use serde_json::Value;
+use synced_server_core::StatsReport;
+use synced_transport::TransportCounters;
 
 use crate::{Failure, Outcome, folder, process::Process};
 
@@ -18,6 +19,9 @@ const START_TIME_MAX: Duration = Duration::from_secs(30);
 const LOG_TIME_MAX: Duration = Duration::from_secs(30);
 /// The timeout for the server to stop.
 pub(crate) const STOP_TIME_MAX: Duration = Duration::from_secs(20);
+
+/// The content of a server's statistics file.
+pub type Stats = StatsReport<TransportCounters>;
 
 /// The options of `synced serve`.
 #[derive(Debug, Clone)]
@@ -189,7 +193,7 @@ impl SyncedServer {
     ///
     /// # Errors
     /// Fails if the file cannot be read.
-    pub fn stats(&self) -> Outcome<Value> {
+    pub fn stats(&self) -> Outcome<Stats> {
         let file = self.stats.as_deref();
         read_stats(file.ok_or_else(|| self.process.failure("has no statistics file"))?)
     }
@@ -206,7 +210,7 @@ impl SyncedServer {
     ///
     /// # Errors
     /// Fails like [`stop`](Self::stop), or if the server wrote no statistics.
-    pub fn stop_with_stats(mut self) -> Outcome<Value> {
+    pub fn stop_with_stats(mut self) -> Outcome<Stats> {
         self.process.stop(STOP_TIME_MAX)?;
         self.stats()
     }
@@ -270,7 +274,7 @@ fn listening(line: &str) -> Option<(SocketAddr, String)> {
     Some((address.parse().ok()?, fingerprint.trim().to_owned()))
 }
 
-pub(crate) fn read_stats(path: &Path) -> Outcome<Value> {
+pub(crate) fn read_stats(path: &Path) -> Outcome<Stats> {
     let text =
         fs::read_to_string(path).map_err(Failure::of(format!("cannot read {}", path.display())))?;
     serde_json::from_str(&text)

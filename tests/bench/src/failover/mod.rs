@@ -103,8 +103,7 @@ fn kill(cluster: &mut SyncedCluster) -> Outcome<LeaderKill> {
     let served_after = log_time::since(&log, "this server is the leader", wall);
     cluster.run(leader)?;
     cluster.until("the restarted server is a follower", |status| {
-        let answer = SyncedCluster::answer(status, leader);
-        (answer["role"] == "follower").then_some(())
+        (status.view_of(leader)?.role == "follower").then_some(())
     })?;
     Ok(LeaderKill {
         local,

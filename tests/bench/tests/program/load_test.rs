@@ -133,7 +133,7 @@ fn external_servers_are_measured_and_the_static_world_is_removed() {
     }
     assert!(!text.contains("replication"), "{text}");
     let stats = server.stop_with_stats().unwrap();
-    assert_eq!(stats["server"]["nodes"], 0, "{stats}");
+    assert_eq!(stats.server.nodes, 0, "{stats:?}");
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use serde_json::Value;
 use synced_harness::{
     Outcome,
     cluster::{ClusterOptions, SyncedCluster},
@@ -44,11 +43,9 @@ fn restored(folder: &Path, file: &str, options: &ClusterOptions) -> Outcome<Sync
 }
 
 /// Returns the digest of the leader's world once all players have left.
-fn world(cluster: &mut SyncedCluster) -> Outcome<Value> {
+fn world(cluster: &mut SyncedCluster) -> Outcome<String> {
     cluster.until("all players have left", |status| {
-        let servers = status["servers"].as_array()?.iter();
-        let mut answers = servers.map(|server| &server["answer"]["server"]);
-        let leading = answers.find(|node| node["cluster"]["role"] == "leader")?;
-        (leading["players"] == 0).then(|| leading["digest"].clone())
+        let leading = status.stats_of(status.leader?)?;
+        (leading.players == 0).then(|| leading.digest.clone())
     })
 }

@@ -11,6 +11,7 @@ use synced_protocol::{
     mutation::{Mutation, Transaction},
     value::Value,
 };
+use synced_server_core::requests::ClusterStatus;
 use synced_testbed::builders::{set, steps};
 
 use crate::{GAME, WRITE_INTERVAL, all_caught_up, assert_same_worlds, follower, options};
@@ -53,10 +54,10 @@ fn a_server_behind_the_compacted_log_reconciles_instead_of_downloading() -> Outc
 
     // A server compacts after at least 9 MiB, and keeps only the last 8 MiB of entries.
     let running = cluster.running();
-    let is_compacted = |status: &serde_json::Value| {
+    let is_compacted = |status: &ClusterStatus| {
         running
             .iter()
-            .all(|it| SyncedCluster::answer(status, *it)["snapshot"].as_u64() > Some(1))
+            .all(|it| status.view_of(*it).is_some_and(|view| view.snapshot > 1))
     };
     for round in 0.. {
         if is_compacted(&cluster.status()?) {
@@ -75,28 +76,19 @@ fn a_server_behind_the_compacted_log_reconciles_instead_of_downloading() -> Outc
     cluster.run(late)?;
     all_caught_up(&mut cluster, &ALL)?;
     let status = cluster.status()?;
-    assert_eq!(
-        SyncedCluster::answer(&status, late)["snapshots_received"],
-        0
-    );
+    assert_eq!(status.view_of(late).unwrap().snapshots_received, 0);
     cluster.stop(late)?;
     let stats = cluster.stats(late)?;
-    assert_eq!(stats["server"]["counters"]["snapshots_reconciled"], 1);
-    assert_eq!(stats["server"]["counters"]["replica_mismatches"], 0);
+    assert_eq!(stats.server.counters.snapshots_reconciled, 1);
+    assert_eq!(stats.server.counters.replica_mismatches, 0);
 
     // The result is on its disk.
     cluster.run(late)?;
     all_caught_up(&mut cluster, &ALL)?;
     let status = cluster.status()?;
-    assert_eq!(
-        SyncedCluster::answer(&status, late)["snapshots_received"],
-        0
-    );
+    assert_eq!(status.view_of(late).unwrap().snapshots_received, 0);
     cluster.stop(late)?;
-    assert_eq!(
-        cluster.stats(late)?["server"]["counters"]["snapshots_reconciled"],
-        0
-    );
+    assert_eq!(cluster.stats(late)?.server.counters.snapshots_reconciled, 0);
     player.leave()?;
     cluster.run(late)?;
     assert_same_worlds(cluster)

@@ -38,8 +38,8 @@ fn a_leader_whose_disk_is_full_reports_it_and_steps_down() -> Outcome {
     cluster.run_command(&["cluster", "transfer", "--to", "1"])?;
     fill_disks(&cluster)?;
     cluster.until("the server reports its disk failure", |status| {
-        let state = SyncedCluster::answer(status, server);
-        (state["role"] == "failed" && state["failure"].is_string()).then_some(())
+        let state = status.view_of(server)?;
+        (state.role == "failed" && state.failure.is_some()).then_some(())
     })?;
     until_probes(&mut cluster, server, [503, 503])?;
     assert_ne!(cluster.leader()?, server);

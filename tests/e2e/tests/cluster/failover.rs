@@ -56,10 +56,7 @@ fn players_who_join_while_the_leader_dies_are_added_exactly_once() -> Outcome {
     let joined = joining.into_iter().map(|thread| thread.join().unwrap());
     let players = joined.collect::<Outcome<Vec<_>>>()?;
     let counted = cluster.until("the leader counts its players", |status| {
-        let leader = SyncedCluster::leader_of(status)?;
-        let mut servers = status["servers"].as_array()?.iter();
-        let leading = servers.find(|one| one["peer"]["server"] == leader)?;
-        leading["answer"]["server"]["players"].as_u64()
+        Some(status.stats_of(status.leader?)?.players as u64)
     })?;
     assert_eq!(counted, u64::from(JOINING));
     drop(players);
@@ -75,9 +72,7 @@ fn with_three_of_five_servers_down_nothing_is_confirmed() -> Outcome {
     for server in &gone {
         cluster.kill(*server)?;
     }
-    cluster.until("no leader", |status| {
-        status["leader"].is_null().then_some(())
-    })?;
+    cluster.until("no leader", |status| status.leader.is_none().then_some(()))?;
     let confirmed = workload.confirmed();
     thread::sleep(Duration::from_secs(1));
     assert_eq!(
@@ -104,8 +99,8 @@ fn a_frozen_leader_is_replaced_and_confirms_nothing_when_it_resumes() -> Outcome
     let leader = cluster.leader()?;
     cluster.process(leader)?.freeze()?;
     let since = cluster.until("another leads", |status| {
-        let now = SyncedCluster::leader_of(status).filter(|now| *now != leader)?;
-        SyncedCluster::answer(status, now)["term"].as_u64()
+        let now = status.leader.filter(|now| *now != leader)?;
+        Some(status.view_of(now)?.term)
     })?;
     workload.wait_for_more(WRITES)?;
     cluster.process(leader)?.unfreeze()?;

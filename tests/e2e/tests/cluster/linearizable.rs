@@ -82,9 +82,8 @@ fn rooms_stay_linearizable_while_they_move_and_servers_are_killed_and_frozen() -
         // A room can move only to servers that are connected.
         cluster.until("all servers are connected", |status| {
             let is_connected = |server| {
-                SyncedCluster::answer(status, server)["peers"]
-                    .as_array()
-                    .is_some_and(|peers| peers.iter().all(|peer| peer["up"] == true))
+                let view = status.view_of(server);
+                view.is_some_and(|view| view.peers.iter().all(|peer| peer.up))
             };
             (1..=5).all(is_connected).then_some(())
         })?;

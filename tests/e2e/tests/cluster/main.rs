@@ -36,6 +36,7 @@ use synced_harness::{
     folder,
     workload::{Workload, counters::Counters},
 };
+use synced_server_core::requests::ClusterStatus;
 
 const GAME: (&str, &str) = ("Cluster tests", "1");
 /// The interval between two writes of a player.
@@ -87,31 +88,19 @@ fn follower(cluster: &mut SyncedCluster) -> Outcome<u16> {
 fn all_caught_up(cluster: &mut SyncedCluster, servers: &[u16]) -> Outcome {
     let wanted: BTreeSet<_> = servers.iter().copied().collect();
     cluster.until("all servers have caught up", |status| {
-        let leader = SyncedCluster::leader_of(status)?;
-        let is_complete = voters(SyncedCluster::answer(status, leader)) == wanted;
+        let leader = status.view_of(status.leader?)?;
+        let is_complete = !leader.changing && BTreeSet::from_iter(leader.voters.clone()) == wanted;
         (is_complete && have_applied_all(status, servers)?).then_some(())
     })
 }
 
 /// Returns whether each of these servers has applied all committed entries, or `None` if there is
 /// no leader.
-fn have_applied_all(status: &Value, servers: &[u16]) -> Option<bool> {
-    let leader = SyncedCluster::leader_of(status)?;
-    let committed = SyncedCluster::answer(status, leader)["committed"].as_u64()?;
-    let applied = |server: &u16| SyncedCluster::answer(status, *server)["applied"].as_u64();
+fn have_applied_all(status: &ClusterStatus, servers: &[u16]) -> Option<bool> {
+    let committed = status.view_of(status.leader?)?.committed;
+    let applied = |server: &u16| status.view_of(*server).map(|view| view.applied);
     let mut servers = servers.iter();
     Some(servers.all(|server| applied(server) >= Some(committed)))
-}
-
-/// The voters that one server reports; empty during a membership change.
-fn voters(status: &Value) -> BTreeSet<u16> {
-    let voters = status["voters"]
-        .as_array()
-        .filter(|_| status["changing"] == false);
-    let numbers = voters.into_iter().flatten().filter_map(Value::as_u64);
-    numbers
-        .map(|number| u16::try_from(number).unwrap())
-        .collect()
 }
 
 /// Stops all servers, and checks that their final worlds are the same.
@@ -120,7 +109,7 @@ fn assert_same_worlds(mut cluster: SyncedCluster) -> Outcome {
     cluster.until("all running servers have caught up", |status| {
         let indexes = running
             .iter()
-            .map(|server| SyncedCluster::log_index(status, *server));
+            .map(|server| status.stats_of(*server).map(|stats| stats.log_index));
         let indexes: BTreeSet<_> = indexes.collect();
         (have_applied_all(status, &running)? && indexes.len() == 1).then_some(())
     })?;

@@ -28,18 +28,17 @@ fn the_status_shows_each_server_and_which_one_does_not_answer() -> Outcome {
     ] {
         assert!(shown.contains(&part), "{part} is not in\n{shown}");
     }
-    let status = cluster.status()?;
+    // Scripts read this output, so the test does not parse it with the program's own types.
+    let output = cluster.command(&["status", "--json"])?.output().unwrap();
+    let status: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(status["servers"].as_array().unwrap().len(), 5);
-    assert!(SyncedCluster::answer(&status, silent).is_null());
-    let peers = SyncedCluster::answer(&status, leader)["peers"]
-        .as_array()
-        .unwrap();
-    assert!(
-        peers
-            .iter()
-            .any(|peer| peer["server"] == silent && peer["up"] == false),
-        "{peers:?}"
-    );
+    assert!(status["leader"].is_u64() && status["term"].is_u64());
+    let reply = |server: u16| &status["servers"][usize::from(server) - 1];
+    assert_eq!(reply(silent)["peer"]["server"], silent);
+    assert!(reply(silent)["answer"].is_null() && reply(silent)["error"].is_string());
+    let peers = &reply(leader)["answer"]["server"]["cluster"]["peers"];
+    let is_silent = |peer: &serde_json::Value| peer["server"] == silent && peer["up"] == false;
+    assert!(peers.as_array().unwrap().iter().any(is_silent), "{peers}");
     cluster.end()
 }
 
@@ -116,8 +115,7 @@ fn cluster_up_with_restart_starts_a_dead_server_again() -> Outcome {
     let (cluster, mut up) = up("up-restart", &["--restart"])?;
     kill_the_server_with(&cluster.folder(3).join("server.toml"));
     wait_for(&mut up, "server 3 was restarted")?;
-    let is_back =
-        |status: &serde_json::Value| SyncedCluster::takes_part(status, 3, 1).then_some(());
+    let is_back = |status: &_| SyncedCluster::takes_part(status, 3, 1).then_some(());
     let mut cluster = cluster;
     cluster.until("server 3 is back", is_back)?;
     stop(up)

@@ -50,8 +50,8 @@ impl PartitionedCluster {
     fn wait_for_leader(&mut self, some: &[u8]) -> Outcome<u64> {
         self.cluster
             .until("another server is the leader", |status| {
-                let leader = SyncedCluster::leader_of(status)?;
-                let term = SyncedCluster::answer(status, leader)["term"].as_u64();
+                let leader = status.leader?;
+                let term = status.view_of(leader).map(|view| view.term);
                 term.filter(|_| some.contains(&host(leader)))
             })
     }
@@ -142,9 +142,9 @@ fn three_of_five_servers_make_progress_despite_packet_loss() -> Outcome {
 fn without_a_majority_nothing_is_confirmed_and_nobody_can_join() -> Outcome {
     let mut partitioned = PartitionedCluster::begin("no-majority")?;
     partitioned.lan.partition(&[&[1, 2], &[3, 4], &[5]])?;
-    partitioned.cluster.until("no leader", |status| {
-        status["leader"].is_null().then_some(())
-    })?;
+    partitioned
+        .cluster
+        .until("no leader", |status| status.leader.is_none().then_some(()))?;
     let confirmed = partitioned.workload.confirmed();
     // A joining player receives a snapshot, which could be stale without a majority.
     let newcomer = thread::spawn({

@@ -155,8 +155,8 @@ fn a_cluster_recovers_after_all_its_machines_lost_power_at_once() -> Outcome {
     witnesses[0].write(1_000);
     until_all(&mut witnesses, "more", |number| number == Some(1_000));
     let status = cluster.status()?;
-    assert_eq!(SyncedCluster::answer(&status, ABSENT)["incarnation"], 0);
-    assert!(SyncedCluster::answer(&status, ABSENT)["committed"].as_u64() < Some(1 << 32));
+    assert_eq!(status.view_of(ABSENT).unwrap().incarnation, 0);
+    assert!(status.view_of(ABSENT).unwrap().committed < 1 << 32);
 
     cluster.stop(ABSENT)?;
     cluster.lose_disk(ABSENT)?;
@@ -231,8 +231,8 @@ fn log_lengths(replica: &Path) -> BTreeMap<PathBuf, u64> {
 fn nobody_can_lead(cluster: &mut SyncedCluster) -> Outcome {
     cluster.until("no server votes", |status| {
         let votes_nowhere = |server: &u16| {
-            let voters = SyncedCluster::answer(status, *server)["voters"].as_array();
-            voters.is_some_and(Vec::is_empty)
+            let view = status.view_of(*server);
+            view.is_some_and(|view| view.voters.is_empty())
         };
         ALL.iter().all(votes_nowhere).then_some(())
     })?;

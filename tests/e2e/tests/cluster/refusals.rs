@@ -12,7 +12,7 @@ fn a_server_with_another_clusters_certificate_is_refused_and_logged() -> Outcome
     let workload = start_workload(&cluster)?;
     let server = follower(&mut cluster)?;
     cluster.stop(server)?;
-    let id = cluster.status()?["cluster"].as_str().unwrap().to_owned();
+    let id = cluster.status()?.cluster;
     let strangers =
         SyncedCluster::create(&folder::fresh("cluster-strangers")?, &options().id(&id))?;
     for file in ["certificate.pem", "key.pem"] {
@@ -32,22 +32,15 @@ fn a_server_with_another_clusters_certificate_is_refused_and_logged() -> Outcome
         })?;
     workload.wait_for_more(WRITES)?;
     let status = cluster.status()?;
-    let peers = SyncedCluster::answer(&status, leader)["peers"]
-        .as_array()
-        .unwrap();
-    assert!(
-        peers
-            .iter()
-            .any(|peer| peer["server"] == server && peer["up"] == false),
-        "{peers:?}"
-    );
+    let view = status.view_of(leader).unwrap();
+    assert!(view.peer(server).is_some_and(|peer| !peer.up), "{view:?}");
     workload.end().map(drop)
 }
 
 #[test]
 fn an_operator_of_another_cluster_gets_no_answer() -> Outcome {
     let cluster = start_five("other-operator")?;
-    let id = cluster.status()?["cluster"].as_str().unwrap().to_owned();
+    let id = cluster.status()?.cluster;
     let strangers = SyncedCluster::create(&folder::fresh("cluster-other")?, &options().id(&id))?;
     let card = "cluster.toml";
     fs::copy(

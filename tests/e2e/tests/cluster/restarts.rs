@@ -95,6 +95,5 @@ fn confirmed_writes_survive_killing_all_servers() -> Outcome {
 /// The incarnation of a server's replica.
 fn incarnation(cluster: &SyncedCluster, server: u16) -> Outcome<u64> {
     let status = cluster.status()?;
-    let incarnation = SyncedCluster::answer(&status, server)["incarnation"].as_u64();
-    Ok(incarnation.unwrap())
+    Ok(status.view_of(server).unwrap().incarnation.into())
 }

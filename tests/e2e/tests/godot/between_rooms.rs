@@ -77,8 +77,8 @@ fn assert_rejected(player: &mut Player, statements: &str, code: &str, start: &st
 
 fn wait_until_unloaded(session: &GameSession, player: &mut Player) -> Outcome {
     for _ in 0..300 {
-        let rooms = &session.server().stats()?["server"]["rooms"];
-        if rooms["stored"] == 1 && rooms["loaded"] == 0 {
+        let rooms = session.server().stats()?.server.rooms;
+        if rooms.stored == 1 && rooms.loaded == 0 {
             return Ok(());
         }
         player.run("await seconds(0.2)")?;

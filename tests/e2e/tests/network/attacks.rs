@@ -37,17 +37,17 @@ fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Outcome 
         attack.run(&attacker)?;
     }
     assert_undisturbed(bystanders)?;
-    let cut_offs = &server.stop_with_stats()?["server"]["cut_offs"];
-    for (reason, code, uncounted) in [
-        ("malformed", CloseCode::Malformed, BROKEN_FRAMINGS),
-        ("flooding", CloseCode::Flooding, 0),
-        ("too_slow", CloseCode::TooSlow, 0),
-        ("handshake_timeout", CloseCode::HandshakeTimeout, 0),
-        ("refused", CloseCode::Refused, 0),
+    let cut_offs = server.stop_with_stats()?.server.cut_offs;
+    for (counted, code, uncounted) in [
+        (cut_offs.malformed, CloseCode::Malformed, BROKEN_FRAMINGS),
+        (cut_offs.flooding, CloseCode::Flooding, 0),
+        (cut_offs.too_slow, CloseCode::TooSlow, 0),
+        (cut_offs.handshake_timeout, CloseCode::HandshakeTimeout, 0),
+        (cut_offs.refused, CloseCode::Refused, 0),
     ] {
         let has_code = |attack: &&Attack| attack.expected == Ending::CutOff(code);
         let count = ATTACKS.iter().filter(has_code).count() - uncounted;
-        assert_eq!(cut_offs[reason], count, "{reason} in {cut_offs}");
+        assert_eq!(counted, count as u64, "{code:?} in {cut_offs:?}");
     }
     Ok(())
 }
@@ -76,7 +76,7 @@ fn attackers_exhaust_their_quota_and_new_players_are_unaffected() -> Outcome {
     assert_eq!(attacker.joins(), SEATS / 2);
     assert_undisturbed(start_bystanders(&server)?)?;
     let stats = server.stop_with_stats()?;
-    let nodes = stats["server"]["nodes"].as_u64().unwrap_or_default();
+    let nodes = stats.server.nodes as u64;
     // Spawns are paced to the rate at which other players can receive them.
     assert!((10..2 * LARGE_NODES).contains(&nodes), "{nodes} nodes");
     Ok(())

@@ -53,10 +53,10 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     println!("the server's memory has grown by {} MB", grown >> 20);
     assert!(grown < MEMORY_MAX, "{grown} bytes more");
     crowd.end()?;
-    let throttled = target.stats()?["server"]["counters"]["datagrams_throttled"].as_u64();
+    let throttled = target.stats()?.server.counters.datagrams_throttled;
     target.stop()?;
     other.stop()?;
-    check_log(&folder.join("target/server.log"), throttled > Some(0))?;
+    check_log(&folder.join("target/server.log"), throttled > 0)?;
     let excess = FRAME * u32::try_from(here.saturating_sub(2 * elsewhere)).unwrap();
     if let Some(stall) = longest_stall.filter(|stall| !excess.is_zero() && *stall >= excess) {
         let reason = format!("the machine stalled for {stall:?}");
@@ -86,8 +86,9 @@ fn attack(server: &SyncedServer, folder: &Path) -> Outcome {
 }
 
 fn resident_bytes(server: &SyncedServer) -> Outcome<u64> {
-    server.stats()?["resident_bytes"]
-        .as_u64()
+    server
+        .stats()?
+        .resident_bytes
         .ok_or_else(|| Failure::new("the server reports no memory usage"))
 }
 

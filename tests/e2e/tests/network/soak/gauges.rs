@@ -65,16 +65,14 @@ impl Gauges {
             self.write_reading(&subject, reading)?;
             self.survivor
                 .extend((server == SURVIVOR).then_some(reading));
-            let stats = cluster.stats(server).unwrap_or_default();
-            for (figure, path) in [
-                ("age", "/uptime_s"),
-                ("cpu", "/cpu_s"),
-                ("rooms", "/server/rooms/stored"),
-            ] {
-                if let Some(value) = stats.pointer(path).and_then(|it| it.as_f64()) {
-                    self.write(&subject, figure, value)?;
-                }
+            let Ok(stats) = cluster.stats(server) else {
+                continue;
+            };
+            self.write(&subject, "age", stats.uptime_s)?;
+            if let Some(cpu_s) = stats.cpu_s {
+                self.write(&subject, "cpu", cpu_s)?;
             }
+            self.write(&subject, "rooms", stats.server.rooms.stored as f64)?;
         }
         let reading = read(process::id(), 0)?;
         self.write_reading("players", reading)?;

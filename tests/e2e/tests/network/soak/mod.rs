@@ -128,12 +128,12 @@ impl Soak {
         self.load.stop();
         self.wait("the workers did not stop", |soak| soak.workers.is_empty())?;
         for server in self.cluster.running() {
-            let stats = |soak: &Self| soak.cluster.stats(server).unwrap_or_default();
             self.wait(&format!("server {server} keeps empty rooms"), |soak| {
-                let rooms = &stats(soak)["server"]["rooms"];
-                let count = |name: &str| rooms[name].as_u64().unwrap_or(u64::MAX);
-                count("total").max(count("stored")) <= party::PERSISTENT_ROOMS
-                    && count("players") == 0
+                soak.cluster.stats(server).is_ok_and(|stats| {
+                    let rooms = stats.server.rooms;
+                    rooms.total.max(rooms.stored) as u64 <= party::PERSISTENT_ROOMS
+                        && rooms.players == 0
+                })
             })?;
         }
         Ok(())

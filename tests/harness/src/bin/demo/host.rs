@@ -8,13 +8,11 @@ use synced_harness::{
     folder,
     process::Process,
     relay::Relay,
-    server::{self, ServerOptions, SyncedServer},
+    server::{self, ServerOptions, Stats, SyncedServer},
     workload::{Workload, counters::Counters},
 };
 use synced_protocol::time::Micros;
 use synced_transport::{NetworkConditions, clock};
-
-use crate::report::ServerStats;
 
 /// The packet loss in each direction, per mille, for the last of the initial players.
 const LOSS: f64 = 0.02;
@@ -206,11 +204,9 @@ impl DemoServer {
     }
 
     /// Stops all servers, and returns the last leader's statistics.
-    pub(crate) fn end(self) -> Outcome<(ServerStats, Option<Failover>)> {
+    pub(crate) fn end(self) -> Outcome<(Stats, Option<Failover>)> {
         match self {
-            Self::Standalone { server, .. } => {
-                Ok((ServerStats::parse(server.stop_with_stats()?)?, None))
-            }
+            Self::Standalone { server, .. } => Ok((server.stop_with_stats()?, None)),
             Self::Cluster {
                 mut cluster,
                 history,
@@ -235,17 +231,14 @@ impl DemoServer {
 }
 
 /// Stops all servers, and reads their final statistics.
-fn stop_all(mut cluster: SyncedCluster, leader: u16) -> Outcome<(ServerStats, ServerDigests)> {
+fn stop_all(mut cluster: SyncedCluster, leader: u16) -> Outcome<(Stats, ServerDigests)> {
     let mut running = cluster.running();
     running.sort_by_key(|server| *server == leader);
     let mut digests = Vec::new();
     for server in running {
         cluster.stop(server)?;
-        let digest = cluster.stats(server)?["server"]["digest"].to_string();
+        let digest = cluster.stats(server)?.server.digest;
         digests.push((server, digest));
     }
-    Ok((
-        ServerStats::parse(cluster.stats(leader)?)?,
-        ServerDigests { digests },
-    ))
+    Ok((cluster.stats(leader)?, ServerDigests { digests }))
 }

@@ -1,10 +1,10 @@
-//! The JSON reports that the players and the server write on exit.
+//! The JSON reports that the players write on exit.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use serde::{Deserialize, de::DeserializeOwned};
-use serde_json::Value;
+use serde::Deserialize;
 use synced_harness::{Failure, Outcome};
+use synced_protocol::latency::LatencySummary;
 
 /// A player's report.
 #[derive(Debug, Deserialize)]
@@ -41,10 +41,10 @@ pub(crate) struct PlayerStats {
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct ClientStats {
-    pub(crate) capture: LatencyStats,
-    pub(crate) relay: LatencyStats,
-    pub(crate) publish: LatencyStats,
-    pub(crate) confirm: LatencyStats,
+    pub(crate) capture: LatencySummary,
+    pub(crate) relay: LatencySummary,
+    pub(crate) publish: LatencySummary,
+    pub(crate) confirm: LatencySummary,
     pub(crate) counters: ClientCounters,
 }
 
@@ -60,8 +60,8 @@ pub(crate) struct ClientCounters {
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct FrameStats {
-    pub(crate) apply: LatencyStats,
-    pub(crate) time: LatencyStats,
+    pub(crate) apply: LatencySummary,
+    pub(crate) time: LatencySummary,
 }
 
 #[derive(Debug, Deserialize)]
@@ -71,57 +71,20 @@ pub(crate) struct TransportStats {
     pub(crate) packets_lost: u64,
 }
 
-/// The server's statistics.
-#[derive(Debug, Deserialize)]
-pub(crate) struct ServerStats {
-    pub(crate) leader: LatencyStats,
-    #[serde(rename = "server")]
-    pub(crate) core: CoreStats,
-}
-
-#[derive(Debug, Deserialize)]
-pub(crate) struct CoreStats {
-    pub(crate) propagation: LatencyStats,
-    pub(crate) counters: CoreCounters,
-}
-
-#[derive(Debug, Deserialize)]
-pub(crate) struct CoreCounters {
-    pub(crate) commits: u64,
-    pub(crate) rejections: u64,
-    pub(crate) players_joined: u64,
-}
-
-/// The latency of one stage.
-#[derive(Debug, Clone, Copy, Deserialize)]
-pub(crate) struct LatencyStats {
-    pub(crate) count: u64,
-    pub(crate) p50_us: u64,
-    pub(crate) p99_us: u64,
-}
-
 impl Report {
     pub(crate) fn read(path: &Path) -> Outcome<Self> {
         let text = fs::read_to_string(path)
             .map_err(Failure::of(format!("the report {}", path.display())))?;
-        let json = serde_json::from_str(&text)
-            .map_err(|error| Failure::new(format!("{}: {error}", path.display())))?;
-        parse(json, &format!("the report {}", path.display()))
+        serde_json::from_str(&text).map_err(|error| {
+            Failure::new(format!(
+                "cannot parse the report {}: {error}",
+                path.display()
+            ))
+        })
     }
 
     /// Returns how often the player performed an action.
     pub(crate) fn count(&self, action: &str) -> u64 {
         self.actions.get(action).copied().unwrap_or(0)
     }
-}
-
-impl ServerStats {
-    pub(crate) fn parse(json: Value) -> Outcome<Self> {
-        parse(json, "the server's statistics")
-    }
-}
-
-fn parse<T: DeserializeOwned>(json: Value, what: &str) -> Outcome<T> {
-    serde_json::from_value(json)
-        .map_err(|error| Failure::new(format!("cannot parse {what}: {error}")))
 }

@@ -8,14 +8,13 @@ use std::{
 };
 
 use synced_harness::{
-    Failure, Outcome, folder, godot::Godot, process::Process, voice::SoundServer,
+    Failure, Outcome, folder, godot::Godot, process::Process, server::Stats, voice::SoundServer,
 };
 
 use crate::{
     bots::{Bot, BotOptions, BotResult},
     host::{DemoServer, Failover, Game},
     options::Options,
-    report::ServerStats,
 };
 
 const PROJECT: &str = "godot_project";
@@ -36,7 +35,7 @@ pub(crate) struct DemoResult {
     /// Whether this machine could give the first player a microphone.
     pub(crate) has_microphone: bool,
     /// The last leader's statistics.
-    pub(crate) server: ServerStats,
+    pub(crate) stats: Stats,
     /// The result of the failover, if a cluster was used.
     pub(crate) failover: Option<Failover>,
 }
@@ -84,13 +83,13 @@ pub(crate) fn play(options: &Options) -> Outcome<DemoResult> {
     let mut players: Vec<_> = bots.into_iter().map(Bot::end).collect::<Outcome<_>>()?;
     let late = players.pop().ok_or_else(|| Failure::new("nobody played"))?;
     recorder.stop(WAIT_MAX)?;
-    let (server, failover) = run.server.end()?;
+    let (stats, failover) = run.server.end()?;
     Ok(DemoResult {
         players,
         late,
         code,
         has_microphone: run.microphone.is_some(),
-        server,
+        stats,
         failover,
     })
 }

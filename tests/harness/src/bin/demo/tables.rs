@@ -1,19 +1,16 @@
 //! The tables that are printed after a run.
 
-use crate::{
-    bots::BotResult,
-    report::{LatencyStats, PlayerStats},
-    session::DemoResult,
-    table::Table,
-};
+use synced_protocol::latency::LatencySummary;
+
+use crate::{bots::BotResult, report::PlayerStats, session::DemoResult, table::Table};
 
 const NONE: &str = "-";
 
 /// The latency of each stage, on both lanes.
 pub(crate) fn latencies(played: &DemoResult) -> String {
-    let over = |stage: fn(&PlayerStats) -> LatencyStats| LatencySummary::over(played, stage);
-    let server = |stage: LatencyStats| LatencySummary::of(&[stage]);
-    let leader = server(played.server.leader);
+    let over = |stage: fn(&PlayerStats) -> LatencySummary| Percentiles::over(played, stage);
+    let server = |stage: LatencySummary| Percentiles::of(&[stage]);
+    let leader = server(played.stats.leader);
     let mut table = Table::default();
     table.row([
         "stage, in ms",
@@ -32,7 +29,7 @@ pub(crate) fn latencies(played: &DemoResult) -> String {
         ),
         (
             "propagation",
-            server(played.server.core.propagation),
+            server(played.stats.server.propagation),
             None,
             "from the player to the leader",
         ),
@@ -57,7 +54,7 @@ pub(crate) fn latencies(played: &DemoResult) -> String {
         ),
     ] {
         let [live, confirmed] = [live, confirmed]
-            .map(|spread| spread.map_or([NONE.to_owned(), NONE.to_owned()], LatencySummary::cells));
+            .map(|spread| spread.map_or([NONE.to_owned(), NONE.to_owned()], Percentiles::cells));
         let cells = [vec![stage.to_owned()], live.into(), confirmed.into()].concat();
         table.row(cells.into_iter().chain([format!("{meaning:<44}")]));
     }
@@ -100,8 +97,8 @@ fn player_row(
     let stats = &report.stats;
     let rate = |bytes: u64| format!("{:.1}", bytes as f64 / 1e3 / played.as_secs_f64().max(0.1));
     let counters = &stats.client.counters;
-    let [p50, p99] = LatencySummary::of(&[stats.frame.time])
-        .map_or([NONE.to_owned(), NONE.to_owned()], LatencySummary::cells);
+    let [p50, p99] = Percentiles::of(&[stats.frame.time])
+        .map_or([NONE.to_owned(), NONE.to_owned()], Percentiles::cells);
     vec![
         name.clone(),
         rate(stats.transport.bytes_sent),
@@ -130,14 +127,14 @@ fn short_digest(digest: &str) -> String {
 
 /// The median p50 and the largest p99 of several players.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct LatencySummary {
+struct Percentiles {
     p50_us: u64,
     p99_us: u64,
 }
 
-impl LatencySummary {
+impl Percentiles {
     /// Excludes the late joiner, who only watches the end.
-    fn over(played: &DemoResult, stage: fn(&PlayerStats) -> LatencyStats) -> Option<Self> {
+    fn over(played: &DemoResult, stage: fn(&PlayerStats) -> LatencySummary) -> Option<Self> {
         let stages: Vec<_> = played
             .players
             .iter()
@@ -147,7 +144,7 @@ impl LatencySummary {
     }
 
     /// Returns `None` if no stage has any measurements.
-    fn of(stages: &[LatencyStats]) -> Option<Self> {
+    fn of(stages: &[LatencySummary]) -> Option<Self> {
         let measured = stages.iter().filter(|stage| stage.count > 0);
         let mut middles: Vec<_> = measured.clone().map(|stage| stage.p50_us).collect();
         middles.sort_unstable();
@@ -168,12 +165,13 @@ mod tests {
 
     #[test]
     fn a_summary_has_the_median_p50_and_the_largest_p99() {
-        let stage = |count, p50_us, p99_us| LatencyStats {
+        let stage = |count, p50_us, p99_us| LatencySummary {
             count,
             p50_us,
             p99_us,
+            ..LatencySummary::default()
         };
-        let spread = LatencySummary::of(&[
+        let spread = Percentiles::of(&[
             stage(9, 30, 40),
             stage(9, 10, 90),
             stage(0, 0, 0),
@@ -181,12 +179,12 @@ mod tests {
         ]);
         assert_eq!(
             spread,
-            Some(LatencySummary {
+            Some(Percentiles {
                 p50_us: 20,
                 p99_us: 90
             })
         );
-        assert_eq!(LatencySummary::of(&[stage(0, 0, 0)]), None);
+        assert_eq!(Percentiles::of(&[stage(0, 0, 0)]), None);
     }
 
     #[test]

@@ -309,7 +309,7 @@ fn check_divergences(played: &DemoResult) -> PromiseCheck {
         .all()
         .map(|player| player.report.stats.client.counters.divergences)
         .sum();
-    let counters = &played.server.core.counters;
+    let counters = &played.stats.server.counters;
     PromiseCheck {
         holds: divergences == 0,
         text: format!(
@@ -320,7 +320,7 @@ fn check_divergences(played: &DemoResult) -> PromiseCheck {
 }
 
 fn check_joins(played: &DemoResult) -> PromiseCheck {
-    let joined = played.server.core.counters.players_joined;
+    let joined = played.stats.server.counters.players_joined;
     let code = &played.code;
     // Includes the player who left.
     let players = played.all().count() + 1;
