@@ -326,7 +326,7 @@ impl Bot {
         self.settle()?;
         let confirmation = self.proposals.last_confirmation();
         (confirmation.filter(|last| last.seq == seq))
-            .ok_or_else(|| self.failure(format_args!("proposal {seq} was not confirmed")))
+            .ok_or_else(|| self.failure(format_args!("{seq} was not confirmed")))
     }
 
     /// Waits until the session ends, which is no failure here.

@@ -144,7 +144,7 @@ impl Proposals {
 }
 
 fn fault(seq: ClientSeq, what: &str) -> Failure {
-    Failure::new(format_args!("proposal {seq} {what}"))
+    Failure::new(format_args!("{seq} {what}"))
 }
 
 #[cfg(test)]

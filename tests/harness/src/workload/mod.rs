@@ -24,6 +24,9 @@ use crate::{Failure, Outcome, bot::Bot};
 /// The timeout for confirmations. It allows for a busy machine.
 const WAIT_TIME_MAX: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(1);
+/// No round begins while a bot has this many unanswered proposals. On a busy machine, its client's
+/// queue would overflow.
+const PENDING_MAX: usize = 1_000;
 
 /// What the bots of a [`Workload`] do. The bots themselves check the answers to their proposals.
 pub trait Operation: Send + 'static {
@@ -188,7 +191,8 @@ impl<O: Operation> Runner<O> {
         let mut due = Instant::now();
         while !self.progress.is_stopped.load(Ordering::Relaxed) {
             let now = Instant::now();
-            if now >= due {
+            let has_room = |bot: &Bot| bot.proposals().pending() < PENDING_MAX;
+            if now >= due && self.bots.iter().all(has_room) {
                 due = self.rate.round_after(due, now);
                 self.operation.write(&mut self.bots);
             }
