@@ -70,7 +70,7 @@ fn all_other_attacks_end_as_expected_and_players_notice_nothing() -> Outcome {
 fn attackers_exhaust_their_quota_and_new_players_are_unaffected() -> Outcome {
     let (server, target) = start("attacks-quota", &server().set("players_max", SEATS))?;
     let attacker = Attacker::new(STRANGER, &target)?;
-    for name in [FULL_WORLD, FULL_WORLD, EVERY_SEAT] {
+    for name in [EVERY_SEAT, FULL_WORLD, FULL_WORLD] {
         Attack::named(name)?.run(&attacker)?;
     }
     assert_eq!(attacker.joins(), SEATS / 2);

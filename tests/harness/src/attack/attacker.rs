@@ -2,6 +2,7 @@
 
 use std::{
     cell::{Cell, RefCell},
+    collections::VecDeque,
     net::{Ipv4Addr, SocketAddr},
     ops::Range,
     path::PathBuf,
@@ -24,6 +25,8 @@ use crate::{Failure, Outcome};
 
 /// The timeout for held players to leave. The server removes the others after their grace period.
 const RELEASE_TIME_MAX: Duration = Duration::from_secs(1);
+/// The runtime polls about 60 tasks per yield, and an attack can leave hundreds of connections.
+const CLOSING_YIELDS: usize = 64;
 
 /// The server under attack.
 #[derive(Debug, Clone)]
@@ -51,7 +54,7 @@ pub struct Attacker {
     effort: Cell<Effort>,
     connections: Cell<u64>,
     joins: Cell<u64>,
-    held: RefCell<Vec<Intruder>>,
+    held: RefCell<VecDeque<Intruder>>,
     runtime: Runtime,
 }
 
@@ -89,7 +92,7 @@ impl Attacker {
         self.runtime.block_on(async {
             let output = future.await;
             // The dropped connections end their readers, and then send their close.
-            for _ in 0..2 {
+            for _ in 0..CLOSING_YIELDS {
                 yield_now().await;
             }
             output
@@ -106,8 +109,8 @@ impl Attacker {
         Ok(raw)
     }
 
-    /// The hello of a new player in the default room. Equal names get equal join keys, so an attack
-    /// that is repeated takes no further seats.
+    /// The hello of a new player in the default room. The join key is the first 16 bytes of the
+    /// name, and a key that still has a seat cannot join. So repeated attacks cannot fill the room.
     #[must_use]
     pub fn hello(&self, name: &str) -> Hello {
         let mut key = [0; 16];
@@ -174,7 +177,16 @@ impl Attacker {
 
     /// Keeps a player in the room after its attack has ended.
     pub(super) fn hold(&self, intruder: Intruder) {
-        self.held.borrow_mut().push(intruder);
+        self.held.borrow_mut().push_back(intruder);
+    }
+
+    /// Takes the player that has been held longest, or else joins.
+    pub(super) async fn held_or_join(&self, name: &str) -> Outcome<Intruder> {
+        let held = self.held.borrow_mut().pop_front();
+        match held {
+            Some(intruder) => Ok(intruder),
+            None => self.join(name).await,
+        }
     }
 
     /// Lets the held players leave, so that the next attack finds free seats.

@@ -26,6 +26,8 @@ use crate::Outcome;
 
 /// The number of messages in a flood, which exceeds every rate limit.
 const FLOOD: u64 = 200_000;
+/// The messages between two pauses. Single messages would stay below the limits on a busy machine.
+const BURST: u64 = 100;
 const HELLOS: u64 = 190;
 /// The delay before a player returns, during which other players write.
 const MEANWHILE: Duration = Duration::from_millis(300);
@@ -38,11 +40,13 @@ const TICK: Duration = Duration::from_millis(1);
 
 pub(super) async fn propose(attacker: &Attacker) -> Outcome<Ending> {
     let mut intruder = attacker.join("proposal flood").await?;
-    for _ in 0..FLOOD {
+    for number in 0..FLOOD {
         if intruder.propose(despawn(MISSING)).await.is_err() {
             break;
         }
-        yield_now().await;
+        if number % BURST == 0 {
+            yield_now().await;
+        }
     }
     intruder.raw().ending_or(CloseCode::Flooding).await
 }
@@ -54,7 +58,7 @@ pub(super) async fn ping(attacker: &Attacker) -> Outcome<Ending> {
         if intruder.raw().datagram(&ping).is_err() {
             break;
         }
-        if number % 100 == 0 {
+        if number % BURST == 0 {
             sleep(TICK).await;
         }
     }
@@ -88,7 +92,8 @@ pub(super) async fn repeat_hello(attacker: &Attacker) -> Outcome<Ending> {
 pub(super) async fn stream(attacker: &Attacker, ahead: Micros) -> Outcome<Ending> {
     let mut streamers = Vec::new();
     for number in attacker.rounds(2).take(STREAMERS) {
-        let mut intruder = attacker.join(&format!("{number} streams")).await?;
+        let name = format!("{number}+{} streams", ahead.0);
+        let mut intruder = attacker.join(&name).await?;
         let (node, live) = (intruder.new_node(), property("a", Lane::Live, Value::Nil));
         let spawn = open_node(node, intruder.player(), vec![live]);
         intruder.propose(Mutation::Spawn(spawn)).await?;

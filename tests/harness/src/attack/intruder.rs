@@ -1,15 +1,22 @@
 //! An attacking client that the server has admitted as a player.
 
 use synced_protocol::{
+    control,
     id::{ClientSeq, NodeId, PlayerId},
     message::{ClientMessage, ServerMessage, Welcome},
     mutation::Transaction,
     update::Cause,
 };
-use tokio::sync::watch;
+use tokio::{
+    select,
+    sync::{
+        mpsc::{UnboundedSender, unbounded_channel},
+        watch,
+    },
+};
 
 use super::{ending::Ending, raw::RawClient};
-use crate::Outcome;
+use crate::{Failure, Outcome};
 
 /// A player without the client's checks and rate limits. It reads everything that the server sends.
 pub struct Intruder {
@@ -17,22 +24,19 @@ pub struct Intruder {
     welcome: Welcome,
     last_seq: ClientSeq,
     last_node_counter: u32,
-    /// The answer to the newest proposal that has one.
-    answer: watch::Receiver<(ClientSeq, Ending)>,
+    /// Receives the frames only while an answer is awaited. Decoding all would slow a flood down.
+    listener: watch::Sender<Option<UnboundedSender<Vec<u8>>>>,
 }
 
 impl Intruder {
     /// Starts reading a connection on which nothing has been read since the welcome.
     #[must_use]
     pub fn new(mut raw: RawClient, welcome: Welcome) -> Self {
-        let (sender, answer) = watch::channel((ClientSeq(0), Ending::Completed));
-        let me = welcome.player;
-        raw.listen(move |message| {
-            // A rejection can overtake the confirmations of earlier proposals.
-            if let Some(answer) = answer_in(message, me)
-                && answer.0 > sender.borrow().0
-            {
-                sender.send_replace(answer);
+        let (listener, current) = watch::channel(None::<UnboundedSender<_>>);
+        raw.listen(move |frame| {
+            if let Some(listener) = &*current.borrow() {
+                // Sending fails once the answer has been found.
+                let _ = listener.send(frame);
             }
         });
         Self {
@@ -40,7 +44,7 @@ impl Intruder {
             last_seq: welcome.last_seq,
             last_node_counter: welcome.last_spawn_counter,
             welcome,
-            answer,
+            listener,
         }
     }
 
@@ -85,15 +89,23 @@ impl Intruder {
         self.raw.send(&proposal).await
     }
 
-    /// Waits until the server answers the last proposal or closes the connection.
+    /// Sends a proposal, and waits until the server answers it or closes the connection.
     ///
     /// # Errors
-    /// Fails like [`RawClient::ending`].
-    pub async fn answer(&mut self) -> Outcome<Ending> {
-        let answer = self.answer.wait_for(|(seq, _)| *seq == self.last_seq).await;
-        match answer.map(|answer| answer.1.clone()) {
-            Ok(ending) => Ok(ending),
-            Err(_) => self.raw.ending().await,
+    /// Fails if a message cannot be decoded, or like [`RawClient::ending`].
+    pub async fn request(&mut self, transaction: impl Into<Transaction>) -> Outcome<Ending> {
+        let (listener, mut frames) = unbounded_channel();
+        self.listener.send_replace(Some(listener));
+        self.propose(transaction).await?;
+        loop {
+            let frame = select! {
+                biased;
+                Some(frame) = frames.recv() => frame,
+                ending = self.raw.ending() => return ending,
+            };
+            if let Some(ending) = self.answer_in(control::decode(&frame).map_err(Failure::new)?) {
+                return Ok(ending);
+            }
         }
     }
 
@@ -103,15 +115,15 @@ impl Intruder {
             let _ = self.raw.ending().await;
         }
     }
-}
 
-fn answer_in(message: ServerMessage, me: PlayerId) -> Option<(ClientSeq, Ending)> {
-    match message {
-        ServerMessage::Rejected { seq, reason, .. } => Some((seq, Ending::Rejected(reason))),
-        ServerMessage::Update(update) => match update.cause {
-            Cause::Proposal { player, seq } if player == me => Some((seq, Ending::Confirmed)),
+    fn answer_in(&self, message: ServerMessage) -> Option<Ending> {
+        let own = Cause::of(self.player(), self.last_seq);
+        match message {
+            ServerMessage::Rejected { seq, reason, .. } if seq == self.last_seq => {
+                Some(Ending::Rejected(reason))
+            }
+            ServerMessage::Update(update) if update.cause == own => Some(Ending::Confirmed),
             _ => None,
-        },
-        _ => None,
+        }
     }
 }

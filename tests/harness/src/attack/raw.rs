@@ -123,13 +123,11 @@ impl RawClient {
     }
 
     /// Reads the rest of the stream in the background, so that no buffer fills up.
-    pub fn listen(&mut self, mut on_message: impl FnMut(ServerMessage) + Send + 'static) {
+    pub fn listen(&mut self, mut on_frame: impl FnMut(Vec<u8>) + Send + 'static) {
         if let Some(mut stream) = self.unread.take() {
             self.reader.spawn(async move {
                 while let Ok(frame) = read_frame(&mut stream).await {
-                    control::decode(&frame)
-                        .into_iter()
-                        .for_each(&mut on_message);
+                    on_frame(frame);
                 }
             });
         }

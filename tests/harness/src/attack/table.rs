@@ -2,7 +2,12 @@
 
 use std::{pin::Pin, time::Duration};
 
-use synced_protocol::{link::CloseCode, message::Refusal, mutation::Rejection, time::Micros};
+use synced_protocol::{
+    link::CloseCode,
+    message::Refusal,
+    mutation::{Limit, Rejection},
+    time::Micros,
+};
 use tokio::time::timeout;
 
 use super::{
@@ -60,7 +65,7 @@ pub static ATTACKS: &[Attack] = &[
     },
     Attack {
         name: "a tree that moves",
-        expected: Ending::Rejected(Rejection::TooMany),
+        expected: Ending::Rejected(Rejection::TooLarge(Limit::TouchedNodes)),
         code: |it| Box::pin(world::move_tree(it)),
     },
     Attack {

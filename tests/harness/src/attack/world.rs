@@ -41,39 +41,44 @@ pub(super) async fn move_tree(attacker: &Attacker) -> Outcome<Ending> {
         parent: below(NodeId::ROOT, &format!("Place{place}")),
     };
     let moves = steps((1..MAX_TRANSACTION_STEPS).map(to).chain([despawn(MISSING)]));
-    for _ in attacker.rounds(1) {
+    for _ in attacker.rounds(0) {
         intruder.propose(moves.clone()).await?;
     }
-    intruder.answer().await
+    intruder.request(moves).await
 }
 
 /// Despawns scene nodes, for which the server must keep tombstones.
 pub(super) async fn use_up_ids(attacker: &Attacker) -> Outcome<Ending> {
     let mut intruder = attacker.join("uses up ids").await?;
-    for number in attacker.rounds(1) {
+    let churn = |number: u64| {
         let node = |index| declared(&format!("{number}/{index}"), Vec::new());
         let nodes: Vec<_> = (0..NODES_PER_TRANSACTION).map(node).collect();
         let despawns: Vec<_> = nodes.iter().map(|spawn| despawn(spawn.node)).collect();
         let spawns = nodes.into_iter().map(Mutation::Spawn);
-        intruder.propose(steps(spawns.chain(despawns))).await?;
+        steps(spawns.chain(despawns))
+    };
+    for number in attacker.rounds(0) {
+        intruder.propose(churn(number)).await?;
     }
-    intruder.answer().await
+    intruder.request(churn(0)).await
 }
 
 /// Declares large nodes, which belong to the scene and so outlast the player.
 pub(super) async fn take_scene(attacker: &Attacker) -> Outcome<Ending> {
     let mut intruder = attacker.join("takes the scene").await?;
-    for number in attacker.rounds(1) {
-        let door = declared(&format!("Main/Door{number}"), vec![large("state")]);
-        intruder.propose(Mutation::Spawn(door)).await?;
+    let door = |number: u64| {
+        let path = format!("Main/Door{number}");
+        Mutation::Spawn(declared(&path, vec![large("state")]))
+    };
+    for number in attacker.rounds(0) {
+        intruder.propose(door(number)).await?;
     }
-    intruder.answer().await
+    intruder.request(door(0)).await
 }
 
 /// Spawns large nodes, and stays while the server works through them.
 pub(super) async fn fill(attacker: &Attacker) -> Outcome<Ending> {
-    let name = format!("{} fills the world", attacker.joins());
-    let mut intruder = attacker.join(&name).await?;
+    let mut intruder = attacker.held_or_join("fills the world").await?;
     for _ in attacker.rounds(LARGE_NODES) {
         let properties = vec![large("a"), large("b")];
         let spawn = open_node(intruder.new_node(), intruder.player(), properties);
@@ -104,8 +109,8 @@ pub(super) fn large(path: &str) -> PropertySpec {
 
 fn declared(path: &str, properties: Vec<PropertySpec>) -> Spawn {
     let node = NodeId::derived(NodeId::ROOT, path);
-    Spawn {
-        origin: Origin::Authored,
-        ..open_node(node, PlayerId::SERVER, properties)
-    }
+    let mut spawn = open_node(node, PlayerId::SERVER, properties);
+    spawn.origin = Origin::Authored;
+    spawn.policy.players_can_despawn = true;
+    spawn
 }
