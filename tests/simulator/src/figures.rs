@@ -10,8 +10,7 @@ use crate::{
         ABORTED, COMMITTED, Durations, EventCounts, KILLED, PROPOSED, ROOM_LEADERS, RunReport,
         Summary,
     },
-    runner::run_plan,
-    simulation::SimulationConfig,
+    simulation::{self, SimulationConfig},
 };
 
 /// The probabilities with which a transaction uses the shared account of a room.
@@ -168,7 +167,7 @@ fn run(
         transactions: Some(transactions),
         ..bank
     });
-    let (report, _) = run_plan(
+    let (report, _) = simulation::run(
         SimulationConfig {
             seed,
             plan,

@@ -10,7 +10,7 @@
 //! |---|---|
 //! | [`plan`] | fault plans: which faults are injected, how often and for how long |
 //! | [`simulation`] | one run: servers, players, the network, and the nemesis that injects faults |
-//! | [`system`] | the system under test: only Raft, or complete servers and clients |
+//! | [`system`] | the system under test: servers, players, and an oracle for their log |
 //! | [`bank`] | a workload of transactions between rooms |
 //! | [`figures`] | the commit rate and the latency of these transactions |
 //! | [`views`] | a workload with hidden nodes, teams, private calls and moving observers |

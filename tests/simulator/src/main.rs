@@ -16,8 +16,8 @@ use simulator::{
     plan::FaultPlan,
     quic,
     report::RunReport,
-    runner::{SeedBatch, run_batch, run_plan},
-    simulation::SimulationConfig,
+    runner::{SeedBatch, run_batch},
+    simulation::{self, SimulationConfig},
     trace::RaftTrace,
 };
 use synced_protocol::time::Micros;
@@ -161,7 +161,7 @@ fn run_traced(options: &Options, mut plan: FaultPlan) -> Result<u8, String> {
         time,
         bug: options.bug,
     };
-    let (report, trace) = run_plan(config, trace);
+    let (report, trace) = simulation::run(config, trace);
     if let Some((trace, file)) = trace.zip(options.trace.as_deref()) {
         trace.finish().map_err(|error| with_path(file, error))?;
     }

@@ -13,11 +13,9 @@ use synced_protocol::time::Micros;
 
 use crate::{
     bug::InjectedBug,
-    plan::{FaultPlan, SystemKind},
+    plan::FaultPlan,
     report::{RunReport, Summary},
     simulation::{SimulationConfig, run},
-    system::{full::FullSystem, raft::RaftSystem},
-    trace::RaftTrace,
 };
 
 /// A range of seeds to run.
@@ -39,24 +37,6 @@ pub struct SeedBatch {
     pub keep_going: bool,
 }
 
-/// Runs a plan once.
-pub fn run_plan(
-    config: SimulationConfig,
-    trace: Option<RaftTrace>,
-) -> (RunReport, Option<RaftTrace>) {
-    let bug = config.bug;
-    let full = FullSystem {
-        bug,
-        multi_node_transactions: config.plan.players.multi_node_transactions,
-        views: config.plan.players.views,
-        two_phase: config.plan.bank.is_some_and(|bank| bank.two_phase),
-    };
-    match config.plan.cluster.system {
-        SystemKind::Raft => run(RaftSystem { bug }, config, trace),
-        SystemKind::Full => run(full, config, trace),
-    }
-}
-
 /// Runs all seeds of a batch, and calls `on_report` after each.
 pub fn run_batch(
     plan: &FaultPlan,
@@ -75,7 +55,7 @@ pub fn run_batch(
             if index >= batch.count || is_late {
                 return;
             }
-            let (report, _) = run_plan(batch.config(plan, index), None);
+            let (report, _) = run(batch.config(plan, index), None);
             on_report(&report);
             if report.violation.is_some() && !batch.keep_going {
                 next.store(batch.count, Ordering::Relaxed);

@@ -11,21 +11,21 @@ use super::{
     group_log::GroupLog,
     violation::{Invariant, Violation},
 };
-use crate::system::{EntryEffect, Op, Oracle};
+use crate::system::{EntryEffect, Op, WorldOracle};
 
 /// The committed entries.
 #[derive(Debug)]
-pub struct CommittedLog<O> {
-    oracle: O,
+pub struct CommittedLog {
+    oracle: WorldOracle,
     history: GroupLog,
     last: LogIndex,
     effects: BTreeMap<LogIndex, EntryEffect>,
     applied: BTreeMap<Op, LogIndex>,
 }
 
-impl<O: Oracle> CommittedLog<O> {
+impl CommittedLog {
     /// An empty log of a cluster with these members.
-    pub fn new(oracle: O, members: Members) -> Self {
+    pub fn new(oracle: WorldOracle, members: Members) -> Self {
         Self {
             oracle,
             history: GroupLog::new(members),
@@ -43,7 +43,7 @@ impl<O: Oracle> CommittedLog<O> {
 
     /// The reference model.
     #[must_use]
-    pub const fn oracle(&self) -> &O {
+    pub const fn oracle(&self) -> &WorldOracle {
         &self.oracle
     }
 
@@ -97,7 +97,8 @@ impl<O: Oracle> CommittedLog<O> {
         {
             return self.history.apply(entry, None);
         }
-        self.history.apply(entry, O::timestamp(&entry.data))?;
+        self.history
+            .apply(entry, WorldOracle::timestamp(&entry.data))?;
         let effect = self.oracle.apply(entry);
         self.effects.insert(index, effect);
         if effect.skips {
@@ -171,44 +172,52 @@ mod tests {
     use bytes::Bytes;
     use synced_protocol::{
         hlc::HlcTimestamp,
-        id::{PlayerId, ServerId, Term},
+        id::{ClientSeq, NodeId, PlayerId, ServerId, Term},
         message::{Change, LogEntry},
+        mutation::{Mutation, Spawn},
         replica,
+        value::Value,
     };
+    use synced_testbed::builders::{authored_node, call, steps};
 
     use super::*;
-    use crate::system::{
-        full::WorldOracle,
-        raft::{Append, ListState},
-    };
 
     fn replicas() -> Vec<ReplicaId> {
         (1..=5).map(|id| ReplicaId::new(ServerId(id), 0)).collect()
     }
 
-    fn log() -> CommittedLog<ListState> {
+    fn log() -> CommittedLog {
         let members = Members {
             voters: replicas(),
             ..Members::default()
         };
-        CommittedLog::new(ListState::default(), members)
+        CommittedLog::new(WorldOracle::default(), members)
     }
 
-    fn entry(index: u64, seq: u64, op: u64) -> RaftEntry {
+    /// Returns an entry that spawns a node and carries out an operation on it. The first entry of a
+    /// log has the number 1.
+    fn entry(number: u64, stamp: u64, op: i64) -> RaftEntry {
+        let name = format!("Cup{number}");
+        let node = NodeId::derived(NodeId::ROOT, &name);
+        let spawn = Mutation::Spawn(Spawn {
+            name,
+            ..authored_node(node)
+        });
+        let change = Change::Transaction {
+            player: PlayerId::SERVER,
+            seq: ClientSeq(0),
+            transaction: steps([spawn, call(node, "act", vec![Value::Int(op)])]),
+        };
+        let hlc = HlcTimestamp(stamp);
         RaftEntry {
-            index: LogIndex(index + 1),
+            index: LogIndex(number + 1),
             term: Term(1),
             kind: EntryKind::Normal,
-            data: Append {
-                player: 1,
-                seq,
-                op: Op(op),
-            }
-            .encode(0),
+            data: replica::encode(&LogEntry { hlc, change }).unwrap(),
         }
     }
 
-    fn store_on(log: &mut CommittedLog<ListState>, count: usize, entry: &RaftEntry) {
+    fn store_on(log: &mut CommittedLog, count: usize, entry: &RaftEntry) {
         for replica in &replicas()[..count] {
             log.stored(*replica, std::slice::from_ref(entry));
         }
@@ -250,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proposal_applied_under_two_sequence_numbers_is_a_violation() {
+    fn a_proposal_applied_in_two_entries_is_a_violation() {
         let mut log = log();
         let entries = [entry(1, 1, 1), entry(2, 2, 1)];
         for entry in &entries {
@@ -266,22 +275,7 @@ mod tests {
     #[test]
     fn an_entry_that_is_not_stamped_later_than_the_previous_one_is_a_violation() {
         let mut log = CommittedLog::new(WorldOracle::default(), Members::default());
-        let mut commit = |index, stamp| {
-            let change = Change::Transaction {
-                player: PlayerId::SERVER,
-                seq: Default::default(),
-                transaction: Default::default(),
-            };
-            let data = replica::encode(&LogEntry {
-                hlc: HlcTimestamp(stamp),
-                change,
-            })
-            .unwrap();
-            violated(log.commit(&RaftEntry {
-                data,
-                ..entry(index, 0, 0)
-            }))
-        };
+        let mut commit = |number, stamp| violated(log.commit(&entry(number, stamp, 0)));
         assert_eq!(commit(1, 3), None);
         assert_eq!(commit(2, 3), Some(Invariant::CauseFirst));
     }
@@ -293,7 +287,7 @@ mod tests {
         store_on(&mut log, 3, &first);
         log.commit(&first).unwrap();
         log.last = first.index;
-        let digest = log.view(first.index).unwrap();
+        let digest = log.get(first.index).unwrap().digest;
         assert_eq!(violated(log.check_state(first.index, digest)), None);
         let other = log.check_state(first.index, digest ^ 1);
         assert_eq!(violated(other), Some(Invariant::SameState));

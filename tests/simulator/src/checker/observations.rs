@@ -9,7 +9,7 @@ use super::{
     committed_log::CommittedLog,
     violation::{Invariant, Violation},
 };
-use crate::system::{Observation, Op, Oracle};
+use crate::system::{Observation, Op};
 
 /// The observations of all players of a run.
 #[derive(Debug, Default)]
@@ -86,9 +86,9 @@ impl Observations {
     ///
     /// # Errors
     /// Returns the violated invariant.
-    pub fn observe<O: Oracle>(
+    pub fn observe(
         &mut self,
-        log: &CommittedLog<O>,
+        log: &CommittedLog,
         number: u64,
         observation: Observation,
     ) -> Result<(), Violation> {
@@ -125,12 +125,7 @@ impl Observations {
         Ok(())
     }
 
-    fn saw<O: Oracle>(
-        &mut self,
-        log: &CommittedLog<O>,
-        number: u64,
-        index: LogIndex,
-    ) -> Result<(), Violation> {
+    fn saw(&mut self, log: &CommittedLog, number: u64, index: LogIndex) -> Result<(), Violation> {
         if index > log.last() {
             let last = log.last();
             return Err(Violation::new(
@@ -156,11 +151,8 @@ impl Observations {
         number: u64,
         index: LogIndex,
         own: Option<Op>,
-        timestamp: Option<HlcTimestamp>,
+        timestamp: HlcTimestamp,
     ) -> Result<(), Violation> {
-        let Some(timestamp) = timestamp else {
-            return Ok(());
-        };
         let player = self.players.entry(number).or_default();
         let proposed_after = own.and_then(|op| player.pending.get(&op).copied().flatten());
         if let Some(cause) = proposed_after.filter(|cause| *cause >= timestamp) {
@@ -173,9 +165,9 @@ impl Observations {
         Ok(())
     }
 
-    fn confirmed<O: Oracle>(
+    fn confirmed(
         &mut self,
-        log: &CommittedLog<O>,
+        log: &CommittedLog,
         number: u64,
         op: Op,
         index: LogIndex,
@@ -194,12 +186,7 @@ impl Observations {
         self.resolve(number, op)
     }
 
-    fn rejected<O: Oracle>(
-        &mut self,
-        log: &CommittedLog<O>,
-        number: u64,
-        op: Op,
-    ) -> Result<(), Violation> {
+    fn rejected(&mut self, log: &CommittedLog, number: u64, op: Op) -> Result<(), Violation> {
         if let Some(committed) = log.index_of(op) {
             return Err(Violation::new(
                 Invariant::NothingLost,
@@ -243,7 +230,7 @@ impl Observations {
     ///
     /// # Errors
     /// Returns a violation for the first missing proposal.
-    pub fn check_final<O: Oracle>(&self, log: &CommittedLog<O>) -> Result<(), Violation> {
+    pub fn check_final(&self, log: &CommittedLog) -> Result<(), Violation> {
         for (op, index) in &self.confirmed {
             if log.index_of(*op) != Some(*index) {
                 return Err(Violation::new(
@@ -264,7 +251,7 @@ mod tests {
     use synced_protocol::store::Members;
 
     use super::*;
-    use crate::system::raft::ListState;
+    use crate::system::WorldOracle;
 
     /// Player 2 sends two join requests, and player 1 sees index 5 in between. Returns whether it
     /// is a violation if player 2 then joins at index 3.
@@ -275,7 +262,7 @@ mod tests {
         observations.latest = LogIndex(5);
         observations.join_sent(2, 7);
         observations.join_received(2, 7, true);
-        let log = CommittedLog::new(ListState::default(), Members::default());
+        let log = CommittedLog::new(WorldOracle::default(), Members::default());
         let index = LogIndex(3);
         observations
             .observe(&log, 2, Observation::Joined { index })

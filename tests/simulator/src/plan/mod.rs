@@ -40,8 +40,6 @@ pub struct FaultPlan {
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ClusterPlan {
-    /// The system under test.
-    pub system: SystemKind,
     /// The initial number of servers, which must be odd.
     pub servers: u16,
     /// When a server acknowledges an entry.
@@ -50,16 +48,6 @@ pub struct ClusterPlan {
     pub tick_us: u64,
     /// The size of the log, in bytes, above which a server takes a snapshot.
     pub log_bytes_kept: usize,
-}
-
-/// The system under test.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum SystemKind {
-    /// Complete servers and clients.
-    Full,
-    /// Only Raft, with a list as its state machine.
-    Raft,
 }
 
 /// When a server acknowledges an entry, named as in the server's configuration.
@@ -141,7 +129,6 @@ pub struct CrashesPlan {
 impl Default for ClusterPlan {
     fn default() -> Self {
         Self {
-            system: SystemKind::Full,
             servers: 5,
             durability: DurabilityKind::QuorumMemory,
             tick_us: 1_000,
@@ -261,9 +248,6 @@ impl FaultPlan {
             )));
         }
         match &self.bank {
-            Some(_) if self.cluster.system == SystemKind::Raft => {
-                return Err(PlanError::new("a bank needs cluster.system = \"full\""));
-            }
             Some(bank) => bank.check(self.players.count)?,
             None if self.faults.iter().any(|fault| fault.kind.needs_rooms()) => {
                 return Err(PlanError::new(
@@ -344,7 +328,7 @@ mod tests {
         let cases = [
             ("[cluster]\nservers = 4", "odd number up to 64"),
             ("[cluster]\nservers = 65", "odd number up to 64"),
-            ("[cluster]\nsystem = \"node\"", "`full`"),
+            ("[cluster]\ndurability = \"none\"", "`quorum-disk`"),
             ("[network]\nloss = 1.5", "between 0 and 0.9"),
             (
                 "[network]\nserver_delay_us = [9, 3]",

@@ -14,7 +14,7 @@ use synced_testbed::{SimulatedDisk, WriteError};
 
 use crate::{
     checker::{CommittedLog, Invariant, Leaders, Observations, Violation},
-    system::{GROUP, Observation, full::WorldOracle},
+    system::{GROUP, Observation, WorldOracle},
 };
 
 /// The checker, shared by all servers and players.
@@ -25,7 +25,7 @@ pub struct SharedChecker(Arc<Mutex<CheckerState>>);
 #[derive(Debug)]
 pub struct CheckerState {
     /// The committed log.
-    committed_log: CommittedLog<WorldOracle>,
+    committed_log: CommittedLog,
     /// The observations of the players.
     observations: Observations,
     /// The servers' disks.

@@ -16,10 +16,7 @@ use synced_transport::{
 use super::checker::{PlayerView, SharedChecker};
 use crate::{
     bug::InjectedBug,
-    system::{
-        Op, Player as _, PlayerBoot, SystemUnderTest,
-        full::{FullPlayer, FullSystem},
-    },
+    system::{Op, Player, PlayerBoot, System, is_join_request},
 };
 
 /// Mean time between two actions.
@@ -28,7 +25,7 @@ const ACT_INTERVAL: Micros = Micros::from_millis(40);
 /// A player.
 #[derive(Debug)]
 pub struct QuicPlayer {
-    player: FullPlayer,
+    player: Player,
     number: u64,
     random: Random,
     acts_at: Micros,
@@ -41,9 +38,9 @@ impl QuicPlayer {
     #[must_use]
     pub fn new(seed: u64, number: u64, bug: Option<InjectedBug>, checker: SharedChecker) -> Self {
         let mut random = Random::new(seed.wrapping_add(number << 32), Purpose::Players);
-        let system = FullSystem {
+        let system = System {
             bug,
-            ..FullSystem::default()
+            ..System::default()
         };
         let boot = PlayerBoot {
             customer: None,
@@ -119,7 +116,7 @@ impl Logic for QuicPlayer {
     fn poll_output(&mut self) -> Option<Output> {
         let output = self.player.poll_output()?;
         if let Output::Frame { bytes, .. } = &output
-            && FullSystem::is_join_request(bytes)
+            && is_join_request(bytes)
         {
             // The receiving server is unknown here, so assume that it can accept the request.
             let mut state = self.checker.lock();

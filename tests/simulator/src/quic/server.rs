@@ -19,7 +19,7 @@ use synced_transport::{
 };
 
 use super::checker::{ServerView, SharedChecker, replica};
-use crate::system::{GROUP, ServerBoot, SystemUnderTest, full::FullSystem};
+use crate::system::{GROUP, ServerBoot, System};
 
 /// The Raft tick. Tokio's timers have a resolution of one millisecond.
 pub const TICK: Micros = Micros::from_millis(5);
@@ -115,7 +115,7 @@ impl QuicServer {
             wall_offset: EPOCH,
             now: clock::now(),
         };
-        FullSystem::default().server(boot)
+        System::default().server(boot)
     }
 
     fn bind(self) -> Result<ClusterEndpoint, TransportError> {

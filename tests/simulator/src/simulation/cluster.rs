@@ -22,7 +22,7 @@ use crate::{
     checker::{Invariant, Violation, has_quorum},
     plan::DataLoss,
     report::KILLED,
-    system::{GROUP, SystemUnderTest},
+    system::GROUP,
     trace::{RaftTrace, TraceAction},
 };
 
@@ -31,16 +31,16 @@ const DOWNTIME_IN_COMMIT_US: [u64; 2] = [300, 100_000];
 /// The same for a room of the bank, whose elections take longer.
 const DOWNTIME_IN_TRANSACTION_US: [u64; 2] = [300, 400_000];
 
-pub(super) struct Cluster<S: SystemUnderTest> {
-    servers: Vec<SimulatedServer<S>>,
+pub(super) struct Cluster {
+    servers: Vec<SimulatedServer>,
     checker: ServerChecker,
     failover: FailoverTimer,
     trace: Option<RaftTrace>,
     last_incarnation: u32,
 }
 
-impl<S: SystemUnderTest> Cluster<S> {
-    pub(super) fn new(env: &mut Environment<S>, trace: Option<RaftTrace>) -> Self {
+impl Cluster {
+    pub(super) fn new(env: &mut Environment, trace: Option<RaftTrace>) -> Self {
         Self {
             servers: (1..=SERVERS_MAX)
                 .map(|id| SimulatedServer::new(env, HostId(id)))
@@ -56,20 +56,20 @@ impl<S: SystemUnderTest> Cluster<S> {
         self.trace
     }
 
-    pub(super) fn servers(&self) -> &[SimulatedServer<S>] {
+    pub(super) fn servers(&self) -> &[SimulatedServer] {
         &self.servers
     }
 
-    pub(super) fn server(&self, host: HostId) -> &SimulatedServer<S> {
+    pub(super) fn server(&self, host: HostId) -> &SimulatedServer {
         &self.servers[host.index() - 1]
     }
 
-    pub(super) fn server_mut(&mut self, host: HostId) -> &mut SimulatedServer<S> {
+    pub(super) fn server_mut(&mut self, host: HostId) -> &mut SimulatedServer {
         &mut self.servers[host.index() - 1]
     }
 
     /// Returns the hosts of the servers that match `filter`.
-    pub(super) fn hosts(&self, filter: impl Fn(&SimulatedServer<S>) -> bool) -> Vec<HostId> {
+    pub(super) fn hosts(&self, filter: impl Fn(&SimulatedServer) -> bool) -> Vec<HostId> {
         self.servers
             .iter()
             .filter(|server| filter(server))
@@ -95,10 +95,7 @@ impl<S: SystemUnderTest> Cluster<S> {
     /// Returns the leader of the latest term of a room.
     pub(super) fn room_leader(&self, group: GroupId) -> Option<HostId> {
         let positions = self.servers.iter().filter_map(|server| {
-            Some((
-                server.host(),
-                S::consensus(server.logic()?).position(group)?,
-            ))
+            Some((server.host(), server.logic()?.consensus().position(group)?))
         });
         let leaders = positions.filter(|(_, position)| position.last_led.is_some());
         leaders
@@ -107,11 +104,7 @@ impl<S: SystemUnderTest> Cluster<S> {
     }
 
     /// Starts a server, unless it is running and its disk is not full.
-    pub(super) fn restart(
-        &mut self,
-        env: &mut Environment<S>,
-        host: HostId,
-    ) -> Result<(), Violation> {
+    pub(super) fn restart(&mut self, env: &mut Environment, host: HostId) -> Result<(), Violation> {
         if self.server(host).is_running() && !self.server(host).disk().is_full() {
             return Ok(());
         }
@@ -123,7 +116,7 @@ impl<S: SystemUnderTest> Cluster<S> {
 
     pub(super) fn deliver(
         &mut self,
-        env: &mut Environment<S>,
+        env: &mut Environment,
         host: HostId,
         input: Input,
     ) -> Result<(), Violation> {
@@ -132,11 +125,7 @@ impl<S: SystemUnderTest> Cluster<S> {
     }
 
     /// Performs a server's outputs and checks the invariants, unless the server is stalled.
-    pub(super) fn settle(
-        &mut self,
-        env: &mut Environment<S>,
-        host: HostId,
-    ) -> Result<(), Violation> {
+    pub(super) fn settle(&mut self, env: &mut Environment, host: HostId) -> Result<(), Violation> {
         if self.server(host).is_stalled() {
             return Ok(());
         }
@@ -168,16 +157,12 @@ impl<S: SystemUnderTest> Cluster<S> {
     }
 
     /// Carries out the outputs of a server, and ends its process after a graceful stop.
-    pub(super) fn drain(
-        &mut self,
-        env: &mut Environment<S>,
-        host: HostId,
-    ) -> Result<(), Violation> {
+    pub(super) fn drain(&mut self, env: &mut Environment, host: HostId) -> Result<(), Violation> {
         let server = &mut self.servers[host.index() - 1];
         server.drain(env)?;
         if let Some(logic) = server.logic() {
             env.rooms
-                .check_server::<S>(env.scheduler.now(), host, logic, server.disk())?;
+                .check_server(env.scheduler.now(), host, logic, server.disk())?;
         }
         if !server.logic().is_some_and(Logic::is_finished) {
             server.update_timer(&mut env.scheduler);
@@ -194,7 +179,7 @@ impl<S: SystemUnderTest> Cluster<S> {
         Ok(())
     }
 
-    pub(super) fn kill(&mut self, env: &mut Environment<S>, host: HostId) {
+    pub(super) fn kill(&mut self, env: &mut Environment, host: HostId) {
         if self.server(host).is_running() {
             self.server_mut(host).kill(env);
             self.checker.forget(host);
@@ -206,7 +191,7 @@ impl<S: SystemUnderTest> Cluster<S> {
     /// acknowledged entries on more replicas than the cluster can tolerate.
     pub(super) fn crash(
         &mut self,
-        env: &mut Environment<S>,
+        env: &mut Environment,
         host: HostId,
         loss: DataLoss,
         until: Micros,
@@ -245,7 +230,7 @@ impl<S: SystemUnderTest> Cluster<S> {
     }
 
     /// Turns a stopped server into a new replica with an empty disk.
-    pub(super) fn recreate(&mut self, env: &Environment<S>, host: HostId) {
+    pub(super) fn recreate(&mut self, env: &Environment, host: HostId) {
         self.last_incarnation += 1;
         self.servers[host.index() - 1]
             .recreate(env.config.plan.cluster.servers, self.last_incarnation);
@@ -259,12 +244,12 @@ impl<S: SystemUnderTest> Cluster<S> {
         self.failover.partition_healed(now, &self.servers);
     }
 
-    pub(super) fn update_failover(&mut self, env: &Environment<S>) {
+    pub(super) fn update_failover(&mut self, env: &Environment) {
         self.failover.update(env, &self.servers);
     }
 
     /// Returns whether every known membership keeps a quorum of intact replicas without `host`.
-    fn keeps_quorum_without(&self, env: &Environment<S>, host: HostId) -> bool {
+    fn keeps_quorum_without(&self, env: &Environment, host: HostId) -> bool {
         let intact = self
             .servers
             .iter()
@@ -279,7 +264,7 @@ impl<S: SystemUnderTest> Cluster<S> {
             let mut known = self
                 .servers
                 .iter()
-                .filter_map(|server| S::consensus(server.logic()?).members(group));
+                .filter_map(|server| server.logic()?.consensus().members(group));
             !members.voters.is_empty()
                 && has_quorum(members, &intact)
                 && known.all(|members| has_quorum(members, &intact))

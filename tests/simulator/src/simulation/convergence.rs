@@ -11,12 +11,12 @@ use super::{
 use crate::{
     checker::{Invariant, Violation, unfinished_view},
     report::{MISMATCHES, ROOM_LEADERS},
-    system::{GROUP, Oracle, Player, SystemUnderTest},
+    system::GROUP,
     trace::{replica_name, replica_names},
 };
 
 /// Checks that only servers with a full disk have failed.
-pub(super) fn check_failures<S: SystemUnderTest>(cluster: &Cluster<S>) -> Result<(), Violation> {
+pub(super) fn check_failures(cluster: &Cluster) -> Result<(), Violation> {
     for server in cluster
         .servers()
         .iter()
@@ -33,10 +33,10 @@ pub(super) fn check_failures<S: SystemUnderTest>(cluster: &Cluster<S>) -> Result
 }
 
 /// Describes a server or player that has not converged yet, or returns `None` if all have.
-pub(super) fn divergence<S: SystemUnderTest>(
-    env: &Environment<S>,
-    cluster: &Cluster<S>,
-    players: &Players<S>,
+pub(super) fn divergence(
+    env: &Environment,
+    cluster: &Cluster,
+    players: &Players,
 ) -> Option<String> {
     let Some((_, status)) = cluster.leader() else {
         return Some("there is no leader".to_owned());
@@ -95,37 +95,50 @@ pub(super) fn divergence<S: SystemUnderTest>(
 }
 
 /// Describes the Raft state of all running replicas, one line each.
-pub(super) fn describe<S: SystemUnderTest>(env: &Environment<S>, cluster: &Cluster<S>) -> String {
+pub(super) fn describe(env: &Environment, cluster: &Cluster) -> String {
     let groups = [GROUP]
         .into_iter()
         .chain(env.rooms.groups().map(|(group, _)| group));
     let replicas =
         groups.flat_map(|group| cluster.servers().iter().map(move |server| (group, server)));
     let lines = replicas.filter_map(|(group, server)| {
-let consensus = S::consensus(server.logic()?);
-let status = consensus.status(group)?;
-let lease = if consensus.holds_lease(group, server.local(env.now())) { " with the lease" } else { "" };
-Some(format!("\n  {group}, {}: {:?} in term {}{lease}, log {}, committed {}, voters {:?}, outgoing {:?}", replica_name(status.replica), status.role, status.term.0, status.last.0, status.committed.0, replica_names(&status.members.voters), replica_names(&status.members.outgoing))) });
+        let consensus = server.logic()?.consensus();
+        let status = consensus.status(group)?;
+        let has_lease = consensus.holds_lease(group, server.local(env.now()));
+        Some(format!(
+            "\n  {group}, {}: {:?} in term {}{}, log {}, committed {}, voters {:?}, outgoing {:?}",
+            replica_name(status.replica),
+            status.role,
+            status.term.0,
+            if has_lease { " with the lease" } else { "" },
+            status.last.0,
+            status.committed.0,
+            replica_names(&status.members.voters),
+            replica_names(&status.members.outgoing),
+        ))
+    });
     lines.collect()
 }
 
 /// Checks the final states, and measures each player's error of session time.
-pub(super) fn check_final<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    cluster: &Cluster<S>,
-    players: &Players<S>,
+pub(super) fn check_final(
+    env: &mut Environment,
+    cluster: &Cluster,
+    players: &Players,
 ) -> Result<(), Violation> {
     for server in initial_servers(env, cluster) {
         if let Some(logic) = server.logic() {
-            env.log
-                .check_state(cluster.applied(server.host()), S::digest(logic))?;
+            env.log.check_state(
+                cluster.applied(server.host()),
+                logic.world().replica_digest(),
+            )?;
         }
     }
     let (now, leader) = (
         env.now(),
         cluster.leader().map(|(host, _)| cluster.server(host)),
     );
-    let truth = leader.and_then(|leader| S::session_time(leader.logic()?, leader.local(now)));
+    let truth = leader.and_then(|leader| Some(leader.logic()?.session_time(leader.local(now))));
     let errors = players.iter().filter_map(|(_, player, clock)| {
         Some(
             player?
@@ -155,10 +168,7 @@ pub(super) fn check_final<S: SystemUnderTest>(
     Ok(())
 }
 
-fn initial_servers<'a, S: SystemUnderTest>(
-    env: &Environment<S>,
-    cluster: &'a Cluster<S>,
-) -> &'a [SimulatedServer<S>] {
+fn initial_servers<'a>(env: &Environment, cluster: &'a Cluster) -> &'a [SimulatedServer] {
     let count = usize::from(env.config.plan.cluster.servers);
     &cluster.servers()[..count]
 }

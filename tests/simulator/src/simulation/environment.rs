@@ -13,7 +13,7 @@ use crate::{
     checker::{CommittedLog, Observations},
     plan::FaultPlan,
     report::RunReport,
-    system::SystemUnderTest,
+    system::{System, WorldOracle},
 };
 
 /// How long players continue to act after the last fault.
@@ -32,12 +32,12 @@ pub struct SimulationConfig {
     pub bug: Option<InjectedBug>,
 }
 
-pub(super) struct Environment<S: SystemUnderTest> {
-    pub(super) system: S,
+pub(super) struct Environment {
+    pub(super) system: System,
     pub(super) config: SimulationConfig,
     pub(super) scheduler: Scheduler,
     pub(super) transport: Transport,
-    pub(super) log: CommittedLog<S::Oracle>,
+    pub(super) log: CommittedLog,
     pub(super) observations: Observations,
     pub(super) rooms: Rooms,
     /// The number of the next point at which a leader crashes in a transaction between rooms.
@@ -55,16 +55,25 @@ pub(super) struct RandomStreams {
     pub(super) logic: Random,
 }
 
-impl<S: SystemUnderTest> Environment<S> {
-    pub(super) fn new(system: S, config: SimulationConfig) -> Self {
+impl Environment {
+    pub(super) fn new(config: SimulationConfig) -> Self {
         let stream = |purpose| Random::new(config.seed, purpose);
+        let (players, bank) = (&config.plan.players, config.plan.bank);
+        let system = System {
+            bug: config.bug,
+            multi_node_transactions: players.multi_node_transactions,
+            views: players.views,
+            two_phase: bank.is_some_and(|bank| bank.two_phase),
+        };
+        let oracle = if players.views {
+            WorldOracle::with_history()
+        } else {
+            WorldOracle::default()
+        };
         Self {
             scheduler: Scheduler::default(),
             transport: Transport::new(&config.plan, config.seed),
-            log: CommittedLog::new(
-                system.oracle(),
-                initial_members(config.plan.cluster.servers),
-            ),
+            log: CommittedLog::new(oracle, initial_members(config.plan.cluster.servers)),
             observations: Observations::default(),
             rooms: Rooms::new(config.plan.bank),
             crash_turn: config.seed,

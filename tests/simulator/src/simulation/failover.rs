@@ -10,7 +10,7 @@ use super::{environment::Environment, server::SimulatedServer};
 use crate::{
     checker::{Invariant, Violation, has_quorum},
     plan::{FaultPlan, ppm},
-    system::{GROUP, SystemUnderTest},
+    system::GROUP,
 };
 
 /// The longest lease. A leader that holds a lease this long after a fault has survived the fault.
@@ -43,7 +43,7 @@ struct LeaderFault {
 
 impl FailoverTimer {
     /// Starts a measurement if a fault hits the server that holds the lease.
-    pub(super) fn fault_at<S: SystemUnderTest>(&mut self, at: Micros, server: &SimulatedServer<S>) {
+    pub(super) fn fault_at(&mut self, at: Micros, server: &SimulatedServer) {
         if server.holds_lease(at)
             && let Some(status) = server.status()
         {
@@ -56,11 +56,7 @@ impl FailoverTimer {
     }
 
     /// Must be called whenever a fault or a connection between servers starts or ends.
-    pub(super) fn update<S: SystemUnderTest>(
-        &mut self,
-        env: &Environment<S>,
-        servers: &[SimulatedServer<S>],
-    ) {
+    pub(super) fn update(&mut self, env: &Environment, servers: &[SimulatedServer]) {
         if let Some(fault) = &mut self.leader_fault {
             fault.electable_since =
                 can_elect(env, servers).then(|| fault.electable_since.unwrap_or(env.now()));
@@ -68,21 +64,17 @@ impl FailoverTimer {
     }
 
     /// Starts a measurement if a partition ends while no server holds the lease.
-    pub(super) fn partition_healed<S: SystemUnderTest>(
-        &mut self,
-        now: Micros,
-        servers: &[SimulatedServer<S>],
-    ) {
+    pub(super) fn partition_healed(&mut self, now: Micros, servers: &[SimulatedServer]) {
         if !servers.iter().any(|server| server.holds_lease(now)) {
             self.healed_at = Some(now);
         }
     }
 
     /// Ends the measurements once `leader` has committed an entry of its term.
-    pub(super) fn lease_held<S: SystemUnderTest>(
+    pub(super) fn lease_held(
         &mut self,
-        env: &mut Environment<S>,
-        leader: &SimulatedServer<S>,
+        env: &mut Environment,
+        leader: &SimulatedServer,
     ) -> Result<(), Violation> {
         let is_measuring = self.leader_fault.is_some() || self.healed_at.is_some();
         let Some(term) = is_measuring.then(|| term_with_commit(leader)).flatten() else {
@@ -133,7 +125,7 @@ fn is_fast(plan: &FaultPlan) -> bool {
 && plan.bank.is_none()
 }
 
-fn term_with_commit<S: SystemUnderTest>(server: &SimulatedServer<S>) -> Option<Term> {
+fn term_with_commit(server: &SimulatedServer) -> Option<Term> {
     let status = server.status()?;
     let committed = server.disk().group(GROUP)?.entry(status.committed)?;
     (committed.term == status.term).then_some(status.term)
@@ -141,7 +133,7 @@ fn term_with_commit<S: SystemUnderTest>(server: &SimulatedServer<S>) -> Option<T
 
 /// Returns whether some server could win an election: it reaches a quorum without extra delay or
 /// loss, and no log in that quorum is newer than its own.
-fn can_elect<S: SystemUnderTest>(env: &Environment<S>, servers: &[SimulatedServer<S>]) -> bool {
+fn can_elect(env: &Environment, servers: &[SimulatedServer]) -> bool {
     let (plan, conditions, members) = (
         &env.config.plan,
         env.transport.network().conditions(),
@@ -158,14 +150,14 @@ fn can_elect<S: SystemUnderTest>(env: &Environment<S>, servers: &[SimulatedServe
             server.is_awake() && !server.disk().is_full() && server.jumped() <= CLOCK_JUMP_MAX
         })
     };
-    let last_entry = |server: &SimulatedServer<S>| {
+    let last_entry = |server: &SimulatedServer| {
         server
             .disk()
             .group(GROUP)
             .map(|image| (image.last_term(), image.last()))
     };
     healthy().any(|candidate| {
-        let is_reachable = |voter: &SimulatedServer<S>| {
+        let is_reachable = |voter: &SimulatedServer| {
             voter.host() == candidate.host()
                 || env
                     .transport

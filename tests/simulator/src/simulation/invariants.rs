@@ -8,7 +8,7 @@ use synced_protocol::{id::LogIndex, time::Micros};
 use super::{environment::Environment, event::HostId, server::SimulatedServer};
 use crate::{
     checker::{Invariant, Leaders, Violation},
-    system::{GROUP, SystemUnderTest},
+    system::GROUP,
 };
 
 #[derive(Debug, Default)]
@@ -39,20 +39,20 @@ impl ServerChecker {
     }
 
     /// Compares a server's new commits and its state with the reference log.
-    pub(super) fn check_log<S: SystemUnderTest>(
+    pub(super) fn check_log(
         &mut self,
-        env: &mut Environment<S>,
-        server: &SimulatedServer<S>,
+        env: &mut Environment,
+        server: &SimulatedServer,
     ) -> Result<(), Violation> {
         let Some(logic) = server.logic() else {
             return Ok(());
         };
-        let Some(position) = S::consensus(logic).position(GROUP) else {
+        let Some(position) = logic.consensus().position(GROUP) else {
             // The server has left the group and deleted its replica.
             self.forget(server.host());
             return Ok(());
         };
-        let (committed, applied) = (position.applied, S::applied(logic));
+        let (committed, applied) = (position.applied, logic.world().log_index());
         let before = self
             .progress
             .insert(server.host(), Progress { committed, applied })
@@ -70,17 +70,17 @@ impl ServerChecker {
         }
         if applied > before.applied {
             env.log
-                .check_state(applied, S::digest(logic))
+                .check_state(applied, logic.world().replica_digest())
                 .map_err(locate)?;
         }
         Ok(())
     }
 
     /// Checks Election Safety after a server has stored an entry of a new term.
-    pub(super) fn check_term<S: SystemUnderTest>(
+    pub(super) fn check_term(
         &mut self,
-        env: &mut Environment<S>,
-        server: &SimulatedServer<S>,
+        env: &mut Environment,
+        server: &SimulatedServer,
     ) -> Result<(), Violation> {
         if let Some(status) = server
             .status()
@@ -93,10 +93,10 @@ impl ServerChecker {
     }
 
     /// Checks that no server but `holder` holds the lease.
-    pub(super) fn check_lease<S: SystemUnderTest>(
+    pub(super) fn check_lease(
         &mut self,
         now: Micros,
-        servers: &[SimulatedServer<S>],
+        servers: &[SimulatedServer],
         holder: HostId,
     ) -> Result<(), Violation> {
         if self.lease_holder.replace(holder) != Some(holder)
@@ -115,9 +115,9 @@ impl ServerChecker {
     }
 }
 
-fn check_entries<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    server: &SimulatedServer<S>,
+fn check_entries(
+    env: &mut Environment,
+    server: &SimulatedServer,
     before: LogIndex,
 ) -> Result<(), Violation> {
     let (Some(status), Some(image)) = (server.status(), server.disk().group(GROUP)) else {

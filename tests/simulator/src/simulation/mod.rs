@@ -39,7 +39,7 @@ pub use self::{crash_point::TRANSACTION_CRASH_POINTS, environment::SimulationCon
 use crate::{
     checker::{Invariant, Violation},
     report::RunReport,
-    system::SystemUnderTest,
+    system::is_join_request,
     trace::RaftTrace,
 };
 
@@ -52,12 +52,8 @@ const CONVERGENCE_TIMEOUT: Micros = Micros::from_secs(20);
 const CONVERGENCE_CHECK_INTERVAL: Micros = Micros::from_millis(20);
 
 /// Runs a simulation. If there is a `trace`, adds all steps of the replicas to it and returns it.
-pub fn run<S: SystemUnderTest>(
-    system: S,
-    config: SimulationConfig,
-    trace: Option<RaftTrace>,
-) -> (RunReport, Option<RaftTrace>) {
-    let mut env = Environment::new(system, config);
+pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Option<RaftTrace>) {
+    let mut env = Environment::new(config);
     let mut simulation = Simulation {
         cluster: Cluster::new(&mut env, trace),
         players: Players::new(&mut env),
@@ -91,14 +87,14 @@ pub fn run<S: SystemUnderTest>(
 }
 
 /// Routes each event to the part that handles it.
-struct Simulation<S: SystemUnderTest> {
-    env: Environment<S>,
-    cluster: Cluster<S>,
-    players: Players<S>,
+struct Simulation {
+    env: Environment,
+    cluster: Cluster,
+    players: Players,
     operator: Operator,
 }
 
-impl<S: SystemUnderTest> Simulation<S> {
+impl Simulation {
     fn run(&mut self) -> Result<(), Violation> {
         self.schedule_start();
         while self.env.injects_faults() && !self.env.rooms.is_done() {
@@ -214,7 +210,7 @@ impl<S: SystemUnderTest> Simulation<S> {
                 let delivery = self.env.transport.receive(end, lane, bytes);
                 if let Some((host, Input::Player(Event::Frame { bytes, .. }))) = &delivery
                     && host.is_server()
-                    && S::is_join_request(bytes)
+                    && is_join_request(bytes)
                 {
                     self.note_join_request(end, *host);
                 }
@@ -278,7 +274,7 @@ impl<S: SystemUnderTest> Simulation<S> {
         let can_accept = server.is_stalled()
             || server
                 .logic()
-                .is_some_and(|logic| S::serves(logic, server.local(self.env.now())));
+                .is_some_and(|logic| logic.serves(server.local(self.env.now())));
         self.env
             .observations
             .join_received(self.players.number(player), end.0, can_accept);

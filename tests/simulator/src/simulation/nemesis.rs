@@ -17,7 +17,7 @@ use crate::{
     bug::InjectedBug,
     checker::Violation,
     plan::{DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, ppm},
-    system::{AdminRequest, SystemUnderTest},
+    system::AdminRequest,
 };
 
 /// The range of the downtime after a crash that follows a vote.
@@ -28,7 +28,7 @@ const FLAP_PERIOD_US: [u64; 2] = [500, 40_000];
 const STOPPED_CLOCK_PPM: i64 = -999_000;
 
 /// Schedules the first occurrence of each fault.
-pub(super) fn schedule_faults<S: SystemUnderTest>(env: &mut Environment<S>) {
+pub(super) fn schedule_faults(env: &mut Environment) {
     for fault in 0..env.config.plan.faults.len() {
         if let FaultTiming::At(times) = &env.config.plan.faults[fault].timing {
             for at in times {
@@ -39,7 +39,7 @@ pub(super) fn schedule_faults<S: SystemUnderTest>(env: &mut Environment<S>) {
     }
 }
 
-fn schedule_next<S: SystemUnderTest>(env: &mut Environment<S>, fault: usize) {
+fn schedule_next(env: &mut Environment, fault: usize) {
     let wait = match env.config.plan.faults[fault].timing {
         FaultTiming::Every(mean) => env.random.faults.exponential(mean),
         FaultTiming::Each(interval) => interval,
@@ -51,10 +51,10 @@ fn schedule_next<S: SystemUnderTest>(env: &mut Environment<S>, fault: usize) {
 }
 
 /// Injects the fault with this index in the plan, and schedules its end and its next occurrence.
-pub(super) fn inject<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    cluster: &mut Cluster<S>,
-    players: &mut Players<S>,
+pub(super) fn inject(
+    env: &mut Environment,
+    cluster: &mut Cluster,
+    players: &mut Players,
     operator: &mut Operator,
     index: usize,
 ) -> Result<(), Violation> {
@@ -151,7 +151,7 @@ pub(super) fn inject<S: SystemUnderTest>(
     Ok(())
 }
 
-fn any_player<S: SystemUnderTest>(env: &mut Environment<S>) -> HostId {
+fn any_player(env: &mut Environment) -> HostId {
     HostId(
         PLAYERS_FROM
             + env
@@ -161,9 +161,9 @@ fn any_player<S: SystemUnderTest>(env: &mut Environment<S>) -> HostId {
     )
 }
 
-fn inject_at<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    cluster: &mut Cluster<S>,
+fn inject_at(
+    env: &mut Environment,
+    cluster: &mut Cluster,
     host: HostId,
     kind: &FaultKind,
     until: Micros,
@@ -207,9 +207,9 @@ fn inject_at<S: SystemUnderTest>(
     scheduler.at(until, recovery);
 }
 
-fn partition<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    cluster: &mut Cluster<S>,
+fn partition(
+    env: &mut Environment,
+    cluster: &mut Cluster,
     host: HostId,
     shape: PartitionShape,
     until: Micros,
@@ -281,13 +281,13 @@ fn partition_paths(
         .collect()
 }
 
-fn block<S: SystemUnderTest>(env: &mut Environment<S>, paths: &[Path]) {
+fn block(env: &mut Environment, paths: &[Path]) {
     for path in paths {
         env.transport.network_mut().block(&mut env.scheduler, *path);
     }
 }
 
-fn unblock<S: SystemUnderTest>(env: &mut Environment<S>, cluster: &mut Cluster<S>, paths: &[Path]) {
+fn unblock(env: &mut Environment, cluster: &mut Cluster, paths: &[Path]) {
     for path in paths {
         env.transport
             .network_mut()
@@ -297,9 +297,9 @@ fn unblock<S: SystemUnderTest>(env: &mut Environment<S>, cluster: &mut Cluster<S
 }
 
 /// Ends a fault, or performs its next step.
-pub(super) fn recover<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    cluster: &mut Cluster<S>,
+pub(super) fn recover(
+    env: &mut Environment,
+    cluster: &mut Cluster,
     operator: &mut Operator,
     recovery: Recovery,
 ) -> Result<(), Violation> {
@@ -361,9 +361,9 @@ pub(super) fn recover<S: SystemUnderTest>(
     Ok(())
 }
 
-fn resume<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    cluster: &mut Cluster<S>,
+fn resume(
+    env: &mut Environment,
+    cluster: &mut Cluster,
     host: HostId,
     stalls: u32,
 ) -> Result<(), Violation> {
@@ -375,9 +375,9 @@ fn resume<S: SystemUnderTest>(
 }
 
 /// Heals the network, and resumes or restarts all servers.
-pub(super) fn end_all_faults<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    cluster: &mut Cluster<S>,
+pub(super) fn end_all_faults(
+    env: &mut Environment,
+    cluster: &mut Cluster,
     operator: &mut Operator,
 ) -> Result<(), Violation> {
     let (size, hosts) = (env.config.plan.cluster.servers, cluster.hosts(|_| true));

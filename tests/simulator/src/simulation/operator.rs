@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     checker::Violation,
-    system::{AddedServer, AdminRequest, SystemUnderTest},
+    system::{AddedServer, AdminRequest},
 };
 
 const CHECK_INTERVAL: Micros = Micros::from_millis(100);
@@ -53,10 +53,10 @@ impl Operator {
     }
 
     /// Sets the desired number of voters, and starts the servers that are added.
-    pub(super) fn resize<S: SystemUnderTest>(
+    pub(super) fn resize(
         &mut self,
-        env: &mut Environment<S>,
-        cluster: &mut Cluster<S>,
+        env: &mut Environment,
+        cluster: &mut Cluster,
         size: u16,
     ) -> Result<(), Violation> {
         self.size = size;
@@ -70,10 +70,10 @@ impl Operator {
     }
 
     /// Requests the next membership change, and stops servers whose removal is complete.
-    pub(super) fn check_members<S: SystemUnderTest>(
+    pub(super) fn check_members(
         &mut self,
-        env: &mut Environment<S>,
-        cluster: &mut Cluster<S>,
+        env: &mut Environment,
+        cluster: &mut Cluster,
     ) -> Result<(), Violation> {
         env.scheduler
             .after(CHECK_INTERVAL, SimulatorEvent::CheckMembers);
@@ -87,12 +87,7 @@ impl Operator {
         let Some((leader, status)) = cluster.leader() else {
             return Ok(());
         };
-        if status.members == *env.log.members()
-            && !cluster
-                .server(leader)
-                .logic()
-                .is_some_and(S::is_changing_members)
-        {
+        if status.members == *env.log.members() && !cluster.server(leader).is_changing_members() {
             let servers = cluster
                 .server(leader)
                 .cluster_members()
@@ -111,10 +106,10 @@ impl Operator {
         Ok(())
     }
 
-    pub(super) fn ask_leader<S: SystemUnderTest>(
+    pub(super) fn ask_leader(
         &mut self,
-        env: &mut Environment<S>,
-        cluster: &mut Cluster<S>,
+        env: &mut Environment,
+        cluster: &mut Cluster,
         request: &AdminRequest,
     ) -> Result<(), Violation> {
         let Some((leader, _)) = cluster.leader() else {
@@ -124,10 +119,10 @@ impl Operator {
     }
 
     /// Sends a request to a server, and returns whether it has succeeded at once.
-    pub(super) fn ask<S: SystemUnderTest>(
+    pub(super) fn ask(
         &mut self,
-        env: &mut Environment<S>,
-        cluster: &mut Cluster<S>,
+        env: &mut Environment,
+        cluster: &mut Cluster,
         host: HostId,
         bytes: Bytes,
     ) -> Result<bool, Violation> {
@@ -143,10 +138,10 @@ impl Operator {
     }
 
     /// Sends each outstanding request for a room of the bank to a random server.
-    fn repeat_room_requests<S: SystemUnderTest>(
+    fn repeat_room_requests(
         &mut self,
-        env: &mut Environment<S>,
-        cluster: &mut Cluster<S>,
+        env: &mut Environment,
+        cluster: &mut Cluster,
     ) -> Result<(), Violation> {
         // Rooms that are created before all servers are connected would crowd on a few.
         if env.now() < CHECK_INTERVAL {
@@ -188,9 +183,9 @@ impl Operator {
 
 /// Performs one step of a rolling restart: requests a graceful stop, or restarts the server with
 /// another version of the peer protocol.
-pub(super) fn rolling_restart<S: SystemUnderTest>(
-    env: &mut Environment<S>,
-    cluster: &mut Cluster<S>,
+pub(super) fn rolling_restart(
+    env: &mut Environment,
+    cluster: &mut Cluster,
     step: u16,
 ) -> Result<(), Violation> {
     let (host, next) = (HostId(step.div_ceil(2)), Recovery::RollingRestart(step + 1));

@@ -16,18 +16,18 @@ use super::{
 use crate::{
     bank::{Journey, customer::Customer},
     checker::{Violation, check_evidence},
-    system::{Op, Oracle, Player, PlayerBoot, SystemUnderTest},
+    system::{Op, Player, PlayerBoot, is_join_request},
 };
 
-pub(super) struct Players<S: SystemUnderTest> {
-    slots: Vec<Slot<S::Player>>,
+pub(super) struct Players {
+    slots: Vec<Slot>,
     last_op: u64,
     last_number: u64,
 }
 
 /// A simulated machine for one player at a time. When the player leaves, the next player joins.
-struct Slot<P> {
-    logic: Option<P>,
+struct Slot {
+    logic: Option<Player>,
     generation: u32,
     /// The number of the player, which is unique in the run.
     number: u64,
@@ -41,8 +41,8 @@ const fn slot_index(host: HostId) -> usize {
     (host.0 - PLAYERS_FROM) as usize
 }
 
-impl<S: SystemUnderTest> Players<S> {
-    pub(super) fn new(env: &mut Environment<S>) -> Self {
+impl Players {
+    pub(super) fn new(env: &mut Environment) -> Self {
         let plan = &env.config.plan;
         let slot = |_| Slot {
             logic: None,
@@ -64,13 +64,13 @@ impl<S: SystemUnderTest> Players<S> {
     }
 
     /// Returns the number, the client and the clock of the player in each slot.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (u64, Option<&S::Player>, VirtualClock)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (u64, Option<&Player>, VirtualClock)> {
         self.slots
             .iter()
             .map(|slot| (slot.number, slot.logic.as_ref(), slot.clock))
     }
 
-    pub(super) fn wake(&mut self, env: &mut Environment<S>, host: HostId) -> Result<(), Violation> {
+    pub(super) fn wake(&mut self, env: &mut Environment, host: HostId) -> Result<(), Violation> {
         self.slots[slot_index(host)].deadline = None;
         self.deliver(env, host, Event::Woken)
     }
@@ -78,7 +78,7 @@ impl<S: SystemUnderTest> Players<S> {
     /// Lets a new player join, or the current player act or leave.
     pub(super) fn act(
         &mut self,
-        env: &mut Environment<S>,
+        env: &mut Environment,
         host: HostId,
         generation: u32,
     ) -> Result<(), Violation> {
@@ -120,7 +120,7 @@ impl<S: SystemUnderTest> Players<S> {
     }
 
     /// Crashes a player. Another player joins at once.
-    pub(super) fn crash(&mut self, env: &mut Environment<S>, host: HostId) {
+    pub(super) fn crash(&mut self, env: &mut Environment, host: HostId) {
         env.transport.crash(&mut env.scheduler, host);
         let generation = self.clear(env, host).generation;
         env.scheduler
@@ -130,7 +130,7 @@ impl<S: SystemUnderTest> Players<S> {
     /// Passes an event to a player, carries out the outputs, and checks what the player observed.
     pub(super) fn deliver(
         &mut self,
-        env: &mut Environment<S>,
+        env: &mut Environment,
         host: HostId,
         event: Event,
     ) -> Result<(), Violation> {
@@ -143,7 +143,7 @@ impl<S: SystemUnderTest> Players<S> {
         logic.handle(slot.clock.read(now), event);
         while let Some(output) = logic.poll_output() {
             if let Output::Frame { connection, bytes } = &output
-                && S::is_join_request(bytes)
+                && is_join_request(bytes)
                 && let Some(connection) = env.transport.connection(host, *connection)
             {
                 env.observations.join_sent(slot.number, connection);
@@ -187,7 +187,7 @@ impl<S: SystemUnderTest> Players<S> {
             .map_or(Ok(()), |view| env.log.check_view(slot.number, view))
     }
 
-    fn start(&mut self, env: &mut Environment<S>, host: HostId) {
+    fn start(&mut self, env: &mut Environment, host: HostId) {
         self.last_number += 1;
         let (number, index) = (self.last_number, host.0 - PLAYERS_FROM);
         let previous = self.slots[slot_index(host)]
@@ -222,7 +222,7 @@ impl<S: SystemUnderTest> Players<S> {
         slot.logic = Some(env.system.player(boot));
     }
 
-    fn clear(&mut self, env: &mut Environment<S>, host: HostId) -> &mut Slot<S::Player> {
+    fn clear(&mut self, env: &mut Environment, host: HostId) -> &mut Slot {
         let slot = &mut self.slots[slot_index(host)];
         (slot.logic, slot.deadline) = (None, None);
         slot.generation += 1;

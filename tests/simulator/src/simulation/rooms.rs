@@ -8,6 +8,7 @@ use synced_protocol::{
     store::Members,
     time::Micros,
 };
+use synced_server_core::Server;
 use synced_testbed::{Random, SimulatedDisk};
 
 use super::event::HostId;
@@ -16,7 +17,6 @@ use crate::{
     checker::{Audit, Violation},
     plan::BankPlan,
     report::{ABORTED, COMMITTED, PROPOSED, RunReport},
-    system::SystemUnderTest,
     trace::TransactionLine,
 };
 
@@ -189,18 +189,18 @@ impl Rooms {
     }
 
     /// Passes a server's new commits to the audit, and compares its copies of the rooms.
-    pub(super) fn check_server<S: SystemUnderTest>(
+    pub(super) fn check_server(
         &mut self,
         now: Micros,
         host: HostId,
-        server: &S::Server,
+        server: &Server,
         disk: &SimulatedDisk,
     ) -> Result<(), Violation> {
-        let consensus = S::consensus(server);
+        let consensus = server.consensus();
         for room in &mut self.rooms {
             let code = room.code;
             if room.group.is_none() {
-                room.group = S::room(server, code).map(|(group, _)| group);
+                room.group = server.room_group(code);
             }
             let Some((group, position)) = room
                 .group
@@ -237,7 +237,7 @@ impl Rooms {
                     room.members = members.clone();
                 }
             }
-            if let Some((_, Some(world))) = S::room(server, code) {
+            if let Some(world) = server.room_world(code) {
                 let checked = self.audit.check_replica(code, world);
                 checked.map_err(|violation| {
                     violation.found_at(format_args!("room {code} on server {}", host.0))

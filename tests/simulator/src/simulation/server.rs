@@ -13,6 +13,7 @@ use synced_protocol::{
     store::{Durability, Lifecycle, Members, StoreWrite, WriteId},
     time::Micros,
 };
+use synced_server_core::Server;
 use synced_testbed::{
     ConnectionLane, GroupImage, SimulatedDisk, VirtualClock, WriteError, initial_group,
 };
@@ -27,17 +28,17 @@ use crate::{
     bug::InjectedBug,
     checker::{Invariant, Violation},
     report::{MISMATCHES, RECONCILED, RunReport},
-    system::{GROUP, ServerBoot, SystemUnderTest},
+    system::{GROUP, ServerBoot},
 };
 
 /// The wall-clock time at the start of a run, since the Unix epoch.
 const EPOCH: Micros = Micros::from_secs(1_800_000_000);
 
-pub(super) struct SimulatedServer<S: SystemUnderTest> {
+pub(super) struct SimulatedServer {
     host: HostId,
     replica: ReplicaId,
     /// `None` while the server is down.
-    logic: Option<S::Server>,
+    logic: Option<Server>,
     /// How many times the server has been started.
     generation: u32,
     clock: VirtualClock,
@@ -67,9 +68,9 @@ pub(super) struct SimulatedServer<S: SystemUnderTest> {
     is_enabled: bool,
 }
 
-impl<S: SystemUnderTest> SimulatedServer<S> {
+impl SimulatedServer {
     /// Creates a stopped server.
-    pub(super) fn new(env: &mut Environment<S>, host: HostId) -> Self {
+    pub(super) fn new(env: &mut Environment, host: HostId) -> Self {
         let (plan, random) = (&env.config.plan, &mut env.random.clocks);
         Self {
             host,
@@ -103,7 +104,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         self.replica
     }
 
-    pub(super) const fn logic(&self) -> Option<&S::Server> {
+    pub(super) const fn logic(&self) -> Option<&Server> {
         self.logic.as_ref()
     }
 
@@ -156,21 +157,27 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     }
 
     pub(super) fn status(&self) -> Option<GroupStatus> {
-        S::consensus(self.logic()?).status(GROUP)
+        self.logic()?.consensus().status(GROUP)
     }
 
     /// Returns the servers of the cluster: the members of the directory, or of the only group.
     pub(super) fn cluster_members(&self) -> Option<&Members> {
-        let consensus = S::consensus(self.logic()?);
+        let consensus = self.logic()?.consensus();
         consensus
             .members(GroupId::DIRECTORY)
             .or_else(|| consensus.members(GROUP))
     }
 
+    /// Returns whether the server reports that a membership change is in progress.
+    pub(super) fn is_changing_members(&self) -> bool {
+        let cluster = self.logic().and_then(|logic| logic.stats().cluster);
+        cluster.is_some_and(|cluster| cluster.changing)
+    }
+
     /// Returns whether the server holds the lease, by its own clock.
     pub(super) fn holds_lease(&self, now: Micros) -> bool {
         self.logic()
-            .is_some_and(|logic| S::consensus(logic).holds_lease(GROUP, self.local(now)))
+            .is_some_and(|logic| logic.consensus().holds_lease(GROUP, self.local(now)))
     }
 
     /// Returns whether the operator's last request has succeeded, and forgets the response.
@@ -184,7 +191,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     }
 
     /// Starts a process from the contents of the disk.
-    pub(super) fn boot(&mut self, env: &mut Environment<S>) -> Result<(), Violation> {
+    pub(super) fn boot(&mut self, env: &mut Environment) -> Result<(), Violation> {
         let (plan, now) = (&env.config.plan, self.local(env.now()));
         let mut consensus = RaftConfig {
             tick: plan.tick(),
@@ -226,13 +233,16 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
 
     /// Adds the counters of the process to the report. Each process must be counted once.
     pub(super) fn report_counters(&self, report: &mut RunReport) {
-        let counters = self.logic().map(S::counters).unwrap_or_default();
+        let counters = self
+            .logic()
+            .map(|logic| logic.stats().counters)
+            .unwrap_or_default();
         (0..counters.snapshots_reconciled).for_each(|_| report.count(RECONCILED));
         (0..counters.replica_mismatches).for_each(|_| report.count(MISMATCHES));
     }
 
     /// Ends the process and its connections. The disk is not affected.
-    pub(super) fn kill(&mut self, env: &mut Environment<S>) {
+    pub(super) fn kill(&mut self, env: &mut Environment) {
         self.report_counters(&mut env.report);
         // A process that has finished its graceful stop is restarted by the next maintenance step.
         self.is_stopping &= self.logic.take().is_some_and(|logic| logic.is_finished());
@@ -259,7 +269,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
 
     pub(super) fn begin_stop(&mut self, now: Micros) {
         if let Some(logic) = &mut self.logic {
-            S::begin_stop(logic, self.clock.read(now));
+            logic.begin_stop(self.clock.read(now));
             self.is_stopping = true;
         }
     }
@@ -269,7 +279,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     }
 
     /// Ends up to `count` stalls. After the last one, the server handles its queued inputs.
-    pub(super) fn resume(&mut self, env: &mut Environment<S>, count: u32) {
+    pub(super) fn resume(&mut self, env: &mut Environment, count: u32) {
         self.stalls = self.stalls.saturating_sub(count);
         for input in std::mem::take(&mut self.inbox) {
             self.handle(env, input);
@@ -277,7 +287,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     }
 
     /// Passes an input to the process, or queues it during a stall.
-    pub(super) fn handle(&mut self, env: &mut Environment<S>, input: Input) {
+    pub(super) fn handle(&mut self, env: &mut Environment, input: Input) {
         if self.is_stalled() {
             return self.inbox.push_back(input);
         }
@@ -292,7 +302,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     }
 
     /// Carries out all outputs of the process.
-    pub(super) fn drain(&mut self, env: &mut Environment<S>) -> Result<(), Violation> {
+    pub(super) fn drain(&mut self, env: &mut Environment) -> Result<(), Violation> {
         while let Some(logic) = &mut self.logic {
             if let Some(output) = logic.poll_output() {
                 if matches!(output, Output::Close { .. }) || !self.is_silenced(env, None) {
@@ -332,7 +342,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     pub(super) fn correct_wall_clock(&mut self, now: Micros) {
         let wall = self.wall(now);
         if let Some(logic) = &mut self.logic {
-            S::notice_wall_clock(logic, self.clock.read(now), wall);
+            logic.notice_wall_clock(self.clock.read(now), wall);
         }
     }
 
@@ -349,7 +359,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     /// Completes a sync of the disk. Returns the acknowledgement, if the process waits for one.
     pub(super) fn synced(
         &mut self,
-        env: &mut Environment<S>,
+        env: &mut Environment,
         generation: u32,
         write: WriteId,
     ) -> Option<Input> {
@@ -370,9 +380,9 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
 
     /// If the server has reached its crash point, returns that point, updated to the step that was
     /// actually reached.
-    pub(super) fn reached_crash_point(&mut self, env: &Environment<S>) -> Option<CrashPoint> {
+    pub(super) fn reached_crash_point(&mut self, env: &Environment) -> Option<CrashPoint> {
         let mut point = self.crash_point.filter(|_| env.injects_faults())?;
-        let position = S::consensus(self.logic()?).position(point.group)?;
+        let position = self.logic()?.consensus().position(point.group)?;
         if position.last_led.is_none() && !self.has_dropped_output {
             self.crash_point = None;
             return None;
@@ -384,7 +394,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     }
 
     /// Returns whether the server crashes before it sends anything else to a peer, or to players.
-    fn is_silenced(&mut self, env: &Environment<S>, peer: Option<HostId>) -> bool {
+    fn is_silenced(&mut self, env: &Environment, peer: Option<HostId>) -> bool {
         let is_silenced = self
             .reached_crash_point(env)
             .is_some_and(|point| !peer.map_or(point.sends, |peer| point.reaches(peer)));
@@ -392,11 +402,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         is_silenced
     }
 
-    fn peer_output(
-        &mut self,
-        env: &mut Environment<S>,
-        output: PeerOutput,
-    ) -> Result<(), Violation> {
+    fn peer_output(&mut self, env: &mut Environment, output: PeerOutput) -> Result<(), Violation> {
         let (to, lane, bytes) = match output {
             PeerOutput::Frame { server, bytes } => (server, ConnectionLane::Frame, bytes),
             PeerOutput::Bulk { server, bytes } => (server, ConnectionLane::Bulk, bytes),
@@ -421,11 +427,11 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         Ok(())
     }
 
-    fn store(&mut self, env: &mut Environment<S>, write: StoreWrite) -> Result<(), Violation> {
+    fn store(&mut self, env: &mut Environment, write: StoreWrite) -> Result<(), Violation> {
         let (id, is_memory) = (write.id, write.durability == Durability::Memory);
         let position = self
             .logic()
-            .and_then(|logic| S::consensus(logic).position(write.group));
+            .and_then(|logic| logic.consensus().position(write.group));
         if position.is_some_and(|position| position.last_led.is_some()) && !self.has_dropped_output
         {
             let point = CrashPoint::choose(
@@ -474,7 +480,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
     }
 
     /// Records a write to the checked group, and decides whether a vote is followed by a crash.
-    fn observe(&mut self, env: &mut Environment<S>, write: &StoreWrite) {
+    fn observe(&mut self, env: &mut Environment, write: &StoreWrite) {
         if write.durability == Durability::Memory {
             env.log.stored(self.replica, &write.entries);
         }
@@ -496,7 +502,7 @@ impl<S: SystemUnderTest> SimulatedServer<S> {
         })
     }
 
-    fn begin_sync(&mut self, env: &mut Environment<S>) {
+    fn begin_sync(&mut self, env: &mut Environment) {
         if self.is_syncing || self.disk.unsynced() == 0 {
             return;
         }

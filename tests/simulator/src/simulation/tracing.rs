@@ -5,16 +5,16 @@ use synced_protocol::time::Micros;
 
 use super::server::SimulatedServer;
 use crate::{
-    system::{GROUP, SystemUnderTest},
+    system::GROUP,
     trace::{RaftTrace, TraceAction, TraceLine, replica_name, replica_names},
 };
 
 /// Returns the next line of the trace for `server`.
-pub(super) fn trace_line<S: SystemUnderTest>(
+pub(super) fn trace_line(
     trace: &RaftTrace,
     now: Micros,
-    servers: &[SimulatedServer<S>],
-    server: &SimulatedServer<S>,
+    servers: &[SimulatedServer],
+    server: &SimulatedServer,
     action: TraceAction,
 ) -> Option<TraceLine> {
     let serving = servers.iter().filter(|server| server.holds_lease(now));

@@ -10,8 +10,10 @@ mod runs;
 mod views;
 
 use simulator::{
-    bug::InjectedBug, plan::FaultPlan, report::RunReport, runner::run_plan,
-    simulation::SimulationConfig,
+    bug::InjectedBug,
+    plan::FaultPlan,
+    report::RunReport,
+    simulation::{self, SimulationConfig},
 };
 use synced_protocol::time::Micros;
 
@@ -22,7 +24,7 @@ fn plan(name: &str) -> FaultPlan {
 }
 
 fn run_with(name: &str, seed: u64, secs: u64, bug: Option<InjectedBug>) -> RunReport {
-    run_plan(
+    simulation::run(
         SimulationConfig {
             seed,
             plan: plan(name),

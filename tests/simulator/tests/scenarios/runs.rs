@@ -27,7 +27,6 @@ fn assert_no_violation(name: &str, seeds: u64, secs: u64) {
 #[test]
 fn no_invariant_is_violated_under_all_faults_together() {
     assert_no_violation("all", 2, 6);
-    assert_no_violation("raft-all", 2, 6);
 }
 
 #[test]

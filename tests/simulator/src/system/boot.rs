@@ -1,28 +1,16 @@
-//! Complete servers and clients, as in production.
-
-mod oracle;
-mod player;
-mod workload;
+//! Starts servers and clients, which run the same code as in production.
 
 use synced_client::{RetryPolicy, Session, SessionConfig};
-use synced_consensus::Consensus;
+use synced_consensus::RaftConfig;
 use synced_protocol::{
-    id::{GroupId, LogIndex},
     message::{Game, JoinKey},
-    room::RoomCode,
+    store::StoredGroup,
     time::Micros,
 };
-use synced_server_core::{
-    ClusterConfig, CommitProtocol, RoomsConfig, ServerConfig, ServerCounters,
-};
-use synced_world::World;
+use synced_server_core::{ClusterConfig, CommitProtocol, RoomsConfig, Server, ServerConfig};
 
-use crate::{bug::InjectedBug, views::Witness};
-
-use super::{PlayerBoot, ServerBoot, SystemUnderTest};
-
-pub use oracle::WorldOracle;
-pub use player::FullPlayer;
+use super::player::Player;
+use crate::{bank::customer::Customer, bug::InjectedBug, views::Witness};
 
 /// How long a disconnected player may resume. It is shorter than a run, so that some players return
 /// too late.
@@ -31,9 +19,9 @@ const RESUME_GRACE: Micros = Micros::from_secs(4);
 /// How long an empty room stays in memory. It is short, so that transactions load rooms.
 const UNLOAD_AFTER: Micros = Micros::from_millis(300);
 
-/// Complete servers and clients.
+/// The settings that all servers and players of a run share.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct FullSystem {
+pub struct System {
     /// A bug to inject.
     pub bug: Option<InjectedBug>,
     /// Whether half of the transactions also write two more nodes, with guards.
@@ -44,12 +32,36 @@ pub struct FullSystem {
     pub views: bool,
 }
 
-impl SystemUnderTest for FullSystem {
-    type Server = synced_server_core::Server;
-    type Player = FullPlayer;
-    type Oracle = WorldOracle;
+/// The parameters of a starting server.
+#[derive(Debug)]
+pub struct ServerBoot {
+    /// The configuration of Raft.
+    pub consensus: RaftConfig,
+    /// The contents of the disk.
+    pub groups: Vec<StoredGroup>,
+    /// Wall-clock time minus local time.
+    pub wall_offset: Micros,
+    /// The local time.
+    pub now: Micros,
+}
 
-    fn server(&self, boot: ServerBoot) -> Result<Self::Server, String> {
+/// The parameters of a new player.
+#[derive(Debug)]
+pub struct PlayerBoot {
+    /// The player's number, which is unique in a run.
+    pub number: u64,
+    /// The seed of the client.
+    pub seed: u64,
+    /// The workload, if the player uses the bank.
+    pub customer: Option<Customer>,
+}
+
+impl System {
+    /// Starts a server with the contents of its disk.
+    ///
+    /// # Errors
+    /// Returns an error if the configuration or the contents of the disk are invalid.
+    pub fn server(&self, boot: ServerBoot) -> Result<Server, String> {
         let config = ServerConfig {
             epoch_offset: boot.wall_offset,
             resume_grace: RESUME_GRACE,
@@ -71,11 +83,13 @@ impl SystemUnderTest for FullSystem {
             ..ServerConfig::new(game())
         };
         let cluster = ClusterConfig::new("simulated", boot.consensus);
-        Self::Server::clustered(config, cluster, boot.groups, [7; 32], boot.now)
+        Server::clustered(config, cluster, boot.groups, [7; 32], boot.now)
             .map_err(|error| error.to_string())
     }
 
-    fn player(&self, boot: PlayerBoot) -> FullPlayer {
+    /// Returns a player who has not connected yet.
+    #[must_use]
+    pub fn player(&self, boot: PlayerBoot) -> Player {
         let mut config = SessionConfig {
             retry: RetryPolicy {
                 first_connect: true,
@@ -90,67 +104,13 @@ impl SystemUnderTest for FullSystem {
             customer.configure(&mut config);
         }
         let key = JoinKey(u128::from(boot.seed).to_le_bytes());
-        FullPlayer::new(
+        Player::new(
             Session::new(config, key, boot.seed),
             boot.customer,
             self.views.then(|| Witness::new(self.bug)),
             self.multi_node_transactions,
             self.bug,
         )
-    }
-
-    fn oracle(&self) -> WorldOracle {
-        WorldOracle::new(self.views)
-    }
-
-    fn applied(server: &Self::Server) -> LogIndex {
-        server.world().log_index()
-    }
-
-    fn digest(server: &Self::Server) -> u64 {
-        server.world().replica_digest()
-    }
-
-    fn consensus(server: &Self::Server) -> &Consensus {
-        server.consensus()
-    }
-
-    fn room(server: &Self::Server, code: RoomCode) -> Option<(GroupId, Option<&World>)> {
-        Some((server.room_group(code)?, server.room_world(code)))
-    }
-
-    fn counters(server: &Self::Server) -> ServerCounters {
-        server.stats().counters
-    }
-
-    fn is_changing_members(server: &Self::Server) -> bool {
-        server
-            .stats()
-            .cluster
-            .is_some_and(|cluster| cluster.changing)
-    }
-
-    fn session_time(server: &Self::Server, now: Micros) -> Option<Micros> {
-        Some(server.session_time(now))
-    }
-
-    fn notice_wall_clock(server: &mut Self::Server, now: Micros, wall: Micros) {
-        server.notice_wall_clock(now, wall);
-    }
-
-    fn serves(server: &Self::Server, now: Micros) -> bool {
-        server.serves(now)
-    }
-
-    fn begin_stop(server: &mut Self::Server, now: Micros) {
-        server.begin_stop(now);
-    }
-
-    /// The first frame of a connection starts with the protocol's preface; `Hello` is the first
-    /// variant of the messages.
-    fn is_join_request(frame: &[u8]) -> bool {
-        let message = frame.strip_prefix(b"SYND").and_then(|rest| rest.get(2..));
-        message.unwrap_or(frame).first() == Some(&0)
     }
 }
 

@@ -19,13 +19,13 @@ use synced_testbed::Random;
 use synced_world::World;
 
 use super::{
+    observation::{Observation, Op},
     oracle::op_in,
     workload::{LIVE, propose},
 };
 use crate::{
     bank::customer::Customer,
     bug::InjectedBug,
-    system::{Observation, Op, Player},
     views::{Witness, workload::Turn},
 };
 
@@ -36,7 +36,7 @@ const LIVE_PROBABILITY: f64 = 0.1;
 
 /// A player.
 #[derive(Debug)]
-pub struct FullPlayer {
+pub struct Player {
     session: Session,
     /// Replaces the workload of the default room.
     customer: Option<Customer>,
@@ -55,7 +55,7 @@ pub struct FullPlayer {
     bug: Option<InjectedBug>,
 }
 
-impl FullPlayer {
+impl Player {
     /// A player with a new session.
     #[must_use]
     pub const fn new(
@@ -81,6 +81,98 @@ impl FullPlayer {
             multi_node,
             bug,
         }
+    }
+
+    /// Performs one action if possible. Returns `true` if the player proposed an operation, using
+    /// the id `op`.
+    pub fn act(&mut self, now: Micros, op: Op, random: &mut Random) -> bool {
+        if let Some(customer) = &mut self.customer {
+            if !self.is_leaving {
+                customer.act(now, &mut self.session, random);
+            }
+            return false;
+        }
+        let can_propose = self.pending.len() < PENDING_MAX && !self.is_leaving;
+        if random.chance(LIVE_PROBABILITY) && self.set_live_value(now, op) {
+            return false;
+        }
+        let (Some(world), Some(player), true) = (self.session.world(), self.player, can_propose)
+        else {
+            return false;
+        };
+        if let Some(witness) = &mut self.witness
+            && let Some(command) = Turn::new(world, player, op.0, random).command(now)
+        {
+            if let SessionCommand::Observe(observers) = command {
+                witness.on_move(observers);
+            }
+            self.session.command(now, command);
+            return false;
+        }
+        let spawned = NodeId::spawned(player, self.last_spawned + 1);
+        let mut transaction =
+            Box::new(propose(world, player, spawned, op, self.multi_node, random));
+        if self.witness.is_some() {
+            Turn::new(world, player, op.0, random).vary(&mut transaction);
+        }
+        if matches!(transaction.steps.first(), Some(Mutation::Spawn(_))) {
+            self.last_spawned += 1;
+        }
+        self.last_seq = self.last_seq.next();
+        let seq = self.last_seq;
+        self.pending.insert(seq, (op, transaction.clone()));
+        self.session
+            .command(now, SessionCommand::Propose { seq, transaction });
+        self.handle_events();
+        true
+    }
+
+    /// Leaves the session.
+    pub fn leave(&mut self, now: Micros) {
+        self.is_leaving = true;
+        self.session.command(now, SessionCommand::Leave);
+    }
+
+    /// Returns the oldest observation that has not been polled.
+    pub fn poll_observation(&mut self) -> Option<Observation> {
+        self.observations.pop_front()
+    }
+
+    /// Returns the log index and the digest of the player's world, if the player has one.
+    pub fn view(&self) -> Option<(LogIndex, u64)> {
+        let world = self.session.world()?;
+        Some((world.log_index(), world.digest()))
+    }
+
+    /// Returns the player's estimate of session time at local time `now`.
+    pub fn session_time(&self, now: Micros) -> Option<Micros> {
+        let offset_us = self.clock?.offset_us;
+        Some(now.shifted(offset_us))
+    }
+
+    /// Returns the number of unresolved proposals.
+    pub fn pending(&self) -> usize {
+        self.pending.len()
+    }
+
+    /// Returns the witness and the replica of a player who sees only part of the world.
+    pub fn witness(&self) -> Option<(&Witness, Option<&World>)> {
+        Some((self.witness.as_ref()?, self.session.world()))
+    }
+
+    /// Like [`Self::witness`].
+    pub fn witness_mut(&mut self) -> Option<(&mut Witness, Option<&World>)> {
+        Some((self.witness.as_mut()?, self.session.world()))
+    }
+
+    /// Returns the workload of a player who uses the bank, and makes no other observations.
+    pub fn customer(&self) -> Option<&Customer> {
+        self.customer.as_ref()
+    }
+
+    /// Like [`Self::customer`].
+    pub fn customer_mut(&mut self) -> Option<&mut Customer> {
+        self.customer.as_mut()
     }
 
     fn handle_events(&mut self) {
@@ -140,7 +232,7 @@ impl FullPlayer {
         self.observations.push_back(Observation::Confirmed {
             index: end.log_index,
             own,
-            timestamp: Some(end.hlc),
+            timestamp: end.hlc,
         });
     }
 
@@ -172,90 +264,7 @@ impl FullPlayer {
     }
 }
 
-impl Player for FullPlayer {
-    fn act(&mut self, now: Micros, op: Op, random: &mut Random) -> bool {
-        if let Some(customer) = &mut self.customer {
-            if !self.is_leaving {
-                customer.act(now, &mut self.session, random);
-            }
-            return false;
-        }
-        let can_propose = self.pending.len() < PENDING_MAX && !self.is_leaving;
-        if random.chance(LIVE_PROBABILITY) && self.set_live_value(now, op) {
-            return false;
-        }
-        let (Some(world), Some(player), true) = (self.session.world(), self.player, can_propose)
-        else {
-            return false;
-        };
-        if let Some(witness) = &mut self.witness
-            && let Some(command) = Turn::new(world, player, op.0, random).command(now)
-        {
-            if let SessionCommand::Observe(observers) = command {
-                witness.on_move(observers);
-            }
-            self.session.command(now, command);
-            return false;
-        }
-        let spawned = NodeId::spawned(player, self.last_spawned + 1);
-        let mut transaction =
-            Box::new(propose(world, player, spawned, op, self.multi_node, random));
-        if self.witness.is_some() {
-            Turn::new(world, player, op.0, random).vary(&mut transaction);
-        }
-        if matches!(transaction.steps.first(), Some(Mutation::Spawn(_))) {
-            self.last_spawned += 1;
-        }
-        self.last_seq = self.last_seq.next();
-        let seq = self.last_seq;
-        self.pending.insert(seq, (op, transaction.clone()));
-        self.session
-            .command(now, SessionCommand::Propose { seq, transaction });
-        self.handle_events();
-        true
-    }
-
-    fn leave(&mut self, now: Micros) {
-        self.is_leaving = true;
-        self.session.command(now, SessionCommand::Leave);
-    }
-
-    fn poll_observation(&mut self) -> Option<Observation> {
-        self.observations.pop_front()
-    }
-
-    fn view(&self) -> Option<(LogIndex, u64)> {
-        let world = self.session.world()?;
-        Some((world.log_index(), world.digest()))
-    }
-
-    fn session_time(&self, now: Micros) -> Option<Micros> {
-        let offset_us = self.clock?.offset_us;
-        Some(now.shifted(offset_us))
-    }
-
-    fn pending(&self) -> usize {
-        self.pending.len()
-    }
-
-    fn witness(&self) -> Option<(&Witness, Option<&World>)> {
-        Some((self.witness.as_ref()?, self.session.world()))
-    }
-
-    fn witness_mut(&mut self) -> Option<(&mut Witness, Option<&World>)> {
-        Some((self.witness.as_mut()?, self.session.world()))
-    }
-
-    fn customer(&self) -> Option<&Customer> {
-        self.customer.as_ref()
-    }
-
-    fn customer_mut(&mut self) -> Option<&mut Customer> {
-        self.customer.as_mut()
-    }
-}
-
-impl Logic for FullPlayer {
+impl Logic for Player {
     fn handle(&mut self, now: Micros, event: Event) {
         self.now = now;
         if let Some(witness) = &mut self.witness {

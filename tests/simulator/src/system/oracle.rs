@@ -10,10 +10,8 @@ use synced_protocol::{
 };
 use synced_world::{ApplyOutcome, Effect, World};
 
-use crate::{
-    system::{EntryEffect, Op, Oracle},
-    views::{CommittedCall, History},
-};
+use super::observation::Op;
+use crate::views::{CommittedCall, History};
 
 /// A world that only applies the committed log.
 #[derive(Debug, Default)]
@@ -23,18 +21,48 @@ pub struct WorldOracle {
     history: Option<History>,
 }
 
-impl Oracle for WorldOracle {
-    fn timestamp(data: &[u8]) -> Option<HlcTimestamp> {
+/// The effect of an entry.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct EntryEffect {
+    /// The operation, if a player proposed it.
+    pub op: Option<Op>,
+    /// Whether the operation took effect.
+    pub applied: bool,
+    /// Whether the player's previous proposal was skipped.
+    pub skips: bool,
+    /// The digest of a server's state after the entry.
+    pub digest: u64,
+    /// The digest of a player's view after the entry.
+    pub view: u64,
+}
+
+impl WorldOracle {
+    /// Returns an oracle that also records every state of the world, for players who see only parts
+    /// of it.
+    #[must_use]
+    pub fn with_history() -> Self {
+        Self {
+            history: Some(History::default()),
+            ..Self::default()
+        }
+    }
+
+    /// Reads the timestamp from an entry's data. Raft's own entries have none.
+    #[must_use]
+    pub fn timestamp(data: &[u8]) -> Option<HlcTimestamp> {
         replica::decode::<LogEntry>(data)
             .ok()
             .map(|entry| entry.hlc)
     }
 
-    fn history(&self) -> Option<&History> {
+    /// Returns all states of the world, if they are recorded.
+    #[must_use]
+    pub const fn history(&self) -> Option<&History> {
         self.history.as_ref()
     }
 
-    fn apply(&mut self, entry: &RaftEntry) -> EntryEffect {
+    /// Applies a committed entry.
+    pub fn apply(&mut self, entry: &RaftEntry) -> EntryEffect {
         let Ok(LogEntry { hlc, change }) = replica::decode::<LogEntry>(&entry.data) else {
             return self.state();
         };
@@ -66,18 +94,8 @@ impl Oracle for WorldOracle {
         EntryEffect {
             op,
             skips,
-
             applied,
             ..self.state()
-        }
-    }
-}
-
-impl WorldOracle {
-    pub(super) fn new(keeps_history: bool) -> Self {
-        Self {
-            history: keeps_history.then(History::default),
-            ..Self::default()
         }
     }
 

@@ -15,7 +15,7 @@ use synced_testbed::{
 };
 use synced_world::World;
 
-use crate::system::Op;
+use super::observation::Op;
 
 /// Players stop spawning at this number of nodes.
 const NODES_MAX: usize = 48;
