@@ -4,12 +4,12 @@
 //! The code under test is the production logic of servers and clients, which takes time, random
 //! numbers and bytes as arguments. This crate simulates the environment: inaccurate clocks, a
 //! network with loss and delay, disks that lose unsynced writes, and processes that crash. The same
-//! seed replays exactly the same run. Clocks, disks and paths come from [`synced_testbed`].
+//! seed replays exactly the same run. Clocks, disks and connections come from [`synced_testbed`].
 //!
 //! | module | contents |
 //! |---|---|
 //! | [`plan`] | fault plans: which faults are injected, how often and for how long |
-//! | [`simulation`] | one run: servers, players, the network, and the nemesis that injects faults |
+//! | [`simulation`] | one run: servers, players, and the nemesis that injects faults |
 //! | [`system`] | the system under test: servers, players, and an oracle for their log |
 //! | [`bank`] | a workload of transactions between rooms |
 //! | [`figures`] | the commit rate and the latency of these transactions |

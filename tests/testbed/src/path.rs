@@ -46,10 +46,33 @@ impl NetworkConditions {
     };
 }
 
+/// The delay of a frame for each time that its packet is lost.
+#[derive(Debug, Clone, Copy)]
+pub struct Retransmission {
+    min: Micros,
+    /// The mean of the exponentially distributed delay above the minimum, in round trips.
+    round_trips: u64,
+}
+
+impl Retransmission {
+    /// About the probe timeout of QUIC (RFC 9002, section 6.2.1).
+    pub const QUIC: Self = Self {
+        min: Micros(1_000),
+        round_trips: 2,
+    };
+
+    /// Returns a constant delay. With zero, packet loss does not affect frames.
+    #[must_use]
+    pub const fn after(timeout: Micros) -> Self {
+        Self {
+            min: timeout,
+            round_trips: 0,
+        }
+    }
+}
+
 /// The additional delay of a reordered datagram, as a multiple of the mean delay.
 const REORDERING_DELAY_FACTOR: u64 = 10;
-/// The shortest retransmission timeout, without the round trips.
-const RETRANSMIT_MIN: Micros = Micros(1_000);
 /// The maximum number of consecutive losses of a frame.
 const LOSSES_MAX: u32 = 8;
 
@@ -136,15 +159,17 @@ impl NetworkPath {
         &self,
         now: Micros,
         conditions: NetworkConditions,
+        retransmission: Retransmission,
         random: &mut Random,
     ) -> Micros {
         let mut sent = now;
-        let round_trip = Micros(2 * (self.delay_min + self.delay_mean + conditions.delay_mean).0);
+        let one_way = self.delay_min + self.delay_mean + conditions.delay + conditions.delay_mean;
+        let mean = Micros(retransmission.round_trips * 2 * one_way.0);
         for _ in 0..LOSSES_MAX {
             if !happens(conditions.loss_ppm, random) {
                 break;
             }
-            sent = sent + RETRANSMIT_MIN + random.exponential(Micros(2 * round_trip.0));
+            sent = sent + retransmission.min + random.exponential(mean);
         }
         self.arrival(sent, conditions, random)
     }

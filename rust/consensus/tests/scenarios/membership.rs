@@ -203,6 +203,17 @@ fn voters_are_not_removed_unless_the_remaining_voters_have_a_quorum() {
     cluster.commit("on");
 }
 
+/// Starts a new incarnation of a server. Once the leader has learned of it, the leader's messages
+/// to it are blocked.
+fn start_without_catching_up(cluster: &mut TestCluster, id: ServerId) {
+    let leader = cluster.leader().unwrap();
+    cluster.start(id);
+    cluster.run_until(Micros::from_millis(100), |cluster| {
+        !cluster.status(leader).members.learners.is_empty()
+    });
+    cluster.network().block((leader, id));
+}
+
 #[test]
 fn voters_are_not_removed_while_a_remaining_voter_is_being_replaced() {
     let mut cluster = TestCluster::new(5, 58);
@@ -211,15 +222,16 @@ fn voters_are_not_removed_while_a_remaining_voter_is_being_replaced() {
     let others: Vec<_> = (1..=5).map(server).filter(|id| *id != leader).collect();
     let (first, second) = (others[0], others[1]);
     cluster.kill_and_lose_store(first, 77);
-    // The server can reach the leader, but the leader's messages to it are blocked.
-    cluster.network().block((leader, first));
-    cluster.start(first);
-    cluster.run_ms(300);
+    start_without_catching_up(&mut cluster, first);
+    // The leader waits only for a server that is connected, so both spans end within the idle
+    // timeout.
+    cluster.run_ms(30);
     let three = target([leader.0, first.0, second.0]);
     cluster
         .act(leader, |c, _| c.change_members(GROUP, three.clone()))
         .unwrap();
-    cluster.run_ms(300);
+    cluster.run_ms(100);
+    assert_eq!(cluster.status(leader).members.voters.len(), 5);
     // If the group had shrunk to these three servers, the leader would now be the only working
     // voter.
     cluster.kill_and_lose_store(second, 78);
@@ -257,9 +269,7 @@ fn a_new_incarnation_that_cannot_catch_up_stays_a_learner() {
     let leader = cluster.elect();
     cluster.commit("x");
     cluster.kill_and_lose_store(server(5), 99);
-    // The server can reach the leader, but the leader's messages to it are blocked.
-    cluster.network().block((leader, server(5)));
-    cluster.start(server(5));
+    start_without_catching_up(&mut cluster, server(5));
     cluster.run_ms(300);
     let members = cluster.status(leader).members;
     let learners: Vec<u32> = members

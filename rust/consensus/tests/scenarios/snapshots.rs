@@ -77,6 +77,8 @@ fn a_follower_behind_the_compacted_log_catches_up_by_snapshot_under_load() {
     assert!(missing > 250 && during > 5, "{missing} {during}");
     cluster.converge(Micros::from_millis(100));
     assert_eq!(cluster.status(server(5)).counters.snapshots_received, 1);
+    // The leader counts a snapshot at its next tick.
+    cluster.run_ms(1);
     assert_eq!(cluster.status(leader).counters.snapshots_sent, 1);
     assert_eq!(cluster.state(server(5)), cluster.state(leader));
 }
@@ -103,15 +105,14 @@ fn a_snapshot_transfer_resumes_after_a_reconnect() {
     cluster.kill(server(5));
     load(&mut cluster, 400);
     cluster.start(server(5));
+    let is_sending = |cluster: &TestCluster| {
+        let peers = cluster.status(leader).peers;
+        peers.iter().any(|peer| peer.in_snapshot)
+    };
+    cluster.run_until(Micros::from_millis(10), is_sending);
     // Without load the snapshot stays the same.
-    cluster.run(Micros(3_000));
-    assert!(
-        cluster
-            .status(leader)
-            .peers
-            .iter()
-            .any(|peer| peer.in_snapshot)
-    );
+    cluster.run(Micros(2_000));
+    assert!(is_sending(&cluster));
     cluster.shared().sent.clear();
     for (one, other) in [(leader, server(5)), (server(5), leader)] {
         cluster.act(one, |c, now| c.peer_down(now, other));

@@ -6,7 +6,7 @@ use synced_protocol::{link::CloseCode, message::SignedToken, time::Micros, value
 use crate::{
     letters::Letters,
     messages::{CONFIRMED, set},
-    net::{Net, client_config, server},
+    net::{DELAY, Net, client_config, server},
 };
 
 const SOON: Micros = Micros::from_millis(100);
@@ -34,6 +34,7 @@ fn an_account_has_only_one_player_across_all_servers() {
     let ben = net.join_with(with_account("ben", "ben"), server(1));
     let phone = net.join_with(with_account("phone", "anna"), server(2));
     let headset = net.join_with(with_account("headset", "anna"), server(3));
+    net.run(DELAY);
     assert_eq!(net.received(phone).closed, [CloseCode::Superseded]);
     // The phone tries to resume.
     let config = SessionConfig {

@@ -7,15 +7,15 @@ use synced_protocol::{
     store::Members,
     time::Micros,
 };
+use synced_testbed::{HostId, Input};
 
 use super::{
     environment::Environment,
-    event::{HostId, Recovery, SERVERS_MAX},
+    event::{Recovery, SERVERS_MAX},
     failover::FailoverTimer,
     invariants::ServerChecker,
     server::SimulatedServer,
     tracing::trace_line,
-    transport::Input,
 };
 use crate::{
     bug::InjectedBug,

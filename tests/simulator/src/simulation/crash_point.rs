@@ -7,9 +7,8 @@ use synced_protocol::{
     replica,
     store::{EntryKind, StoreWrite},
 };
-use synced_testbed::Random;
+use synced_testbed::{HostId, Random};
 
-use super::event::HostId;
 use crate::{plan::CrashesPlan, system::GROUP};
 
 /// The entries of a transaction between rooms, in their order.

@@ -1,23 +1,28 @@
 //! The parts of a run that servers, players and the nemesis all use.
 
-use synced_protocol::time::Micros;
-use synced_testbed::{Purpose, Random, VirtualClock, initial_members};
+use std::net::Ipv4Addr;
 
-use super::{
-    event::{HostId, Scheduler},
-    rooms::Rooms,
-    transport::Transport,
+use synced_protocol::time::Micros;
+use synced_testbed::{
+    HostId, LinkConfig, NetworkConditions, Purpose, Random, Retransmission, Transport,
+    TransportConfig, VirtualClock, initial_members,
 };
+
+use super::{event::Scheduler, rooms::Rooms};
 use crate::{
     bug::InjectedBug,
     checker::{CommittedLog, Observations},
-    plan::FaultPlan,
+    plan::{FaultPlan, ppm},
     report::RunReport,
     system::{System, WorldOracle},
 };
 
 /// How long players continue to act after the last fault.
 pub(super) const ACT_TIME: Micros = Micros::from_millis(500);
+const PEER_IDLE_TIMEOUT: Micros = Micros::from_millis(200);
+const PLAYER_IDLE_TIMEOUT: Micros = Micros::from_secs(3);
+const CONNECT_TIMEOUT: Micros = Micros::from_secs(2);
+const FRAME_BYTES_PER_SECOND: u64 = 100_000_000;
 
 /// The parameters of a simulation.
 #[derive(Debug, Clone)]
@@ -71,8 +76,8 @@ impl Environment {
             WorldOracle::default()
         };
         Self {
-            scheduler: Scheduler::default(),
-            transport: Transport::new(&config.plan, config.seed),
+            scheduler: Scheduler::starting_at(Micros::ZERO),
+            transport: transport(&config.plan, config.seed),
             log: CommittedLog::new(oracle, initial_members(config.plan.cluster.servers)),
             observations: Observations::default(),
             rooms: Rooms::new(config.plan.bank),
@@ -102,6 +107,34 @@ impl Environment {
     pub(super) fn has_bug(&self, bug: InjectedBug) -> bool {
         self.config.bug == Some(bug)
     }
+}
+
+/// Returns the transport of a plan, with a host for each player.
+fn transport(plan: &FaultPlan, seed: u64) -> Transport {
+    let network = &plan.network;
+    let link = |delay_us, idle_timeout| LinkConfig {
+        delay_us,
+        conditions: NetworkConditions {
+            loss_ppm: ppm(network.loss),
+            duplication_ppm: ppm(network.duplication),
+            reordering_ppm: ppm(network.reordering),
+            ..NetworkConditions::CALM
+        },
+        retransmission: Retransmission::QUIC,
+        idle_timeout,
+    };
+    let config = TransportConfig {
+        peers: link(network.server_delay_us, PEER_IDLE_TIMEOUT),
+        players: link(network.player_delay_us, PLAYER_IDLE_TIMEOUT),
+        connect_timeout: CONNECT_TIMEOUT,
+        frame_bytes_per_second: FRAME_BYTES_PER_SECOND,
+        bulk_bytes_per_second: network.bulk_bytes_per_second,
+    };
+    let mut transport = Transport::new(config, seed);
+    for _ in 0..plan.players.count {
+        transport.add_host(Ipv4Addr::LOCALHOST.into());
+    }
+    transport
 }
 
 /// Adds the time and the receiver of an input to the hash of the run.

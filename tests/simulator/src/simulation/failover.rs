@@ -121,8 +121,8 @@ fn is_fast(plan: &FaultPlan) -> bool {
     };
     2 * plan.network.server_delay_us[1] + sync_us <= plan.cluster.tick_us
         && plan.network.loss <= BOUNDED_LOSS_MAX
-// With a bank, the default room has no players, and elects at a slower pace.
-&& plan.bank.is_none()
+        // With a bank, the default room has no players, and elects at a slower pace.
+        && plan.bank.is_none()
 }
 
 fn term_with_commit(server: &SimulatedServer) -> Option<Term> {
@@ -136,7 +136,7 @@ fn term_with_commit(server: &SimulatedServer) -> Option<Term> {
 fn can_elect(env: &Environment, servers: &[SimulatedServer]) -> bool {
     let (plan, conditions, members) = (
         &env.config.plan,
-        env.transport.network().conditions(),
+        env.transport.network().config().peers.conditions,
         env.log.members(),
     );
     if conditions.delay_mean > Micros::ZERO

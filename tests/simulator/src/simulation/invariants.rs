@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use synced_consensus::RaftRole;
 use synced_protocol::{id::LogIndex, time::Micros};
+use synced_testbed::HostId;
 
-use super::{environment::Environment, event::HostId, server::SimulatedServer};
+use super::{environment::Environment, server::SimulatedServer};
 use crate::{
     checker::{Invariant, Leaders, Violation},
     system::GROUP,

@@ -9,31 +9,28 @@ mod event;
 mod failover;
 mod invariants;
 mod nemesis;
-mod network;
 mod operator;
 mod players;
 mod rooms;
 mod server;
 mod tracing;
-mod transport;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use synced_protocol::{
-    link::{CloseReason, Event},
+    link::{ConnectionId, Event},
     peer::PeerEvent,
     time::Micros,
 };
-use synced_testbed::Due;
+use synced_testbed::{Delivery, Due, HostId, Input, NetworkEvent, PLAYERS_FROM, Path};
 
 use self::{
     cluster::Cluster,
     environment::{ACT_TIME, Environment},
-    event::{End, HostId, NetworkEvent, PLAYERS_FROM, Recovery, SimulatorEvent},
+    event::{Recovery, SimulatorEvent},
     operator::Operator,
     players::Players,
     server::SimulatedServer,
-    transport::{Delivery, Input},
 };
 pub use self::{crash_point::TRANSACTION_CRASH_POINTS, environment::SimulationConfig};
 use crate::{
@@ -195,88 +192,54 @@ impl Simulation {
     }
 
     fn handle_network(&mut self, event: NetworkEvent) -> Result<(), Violation> {
-        let Environment {
-            transport,
-            scheduler,
-            random,
-            ..
-        } = &mut self.env;
-        let delivery = match event {
-            NetworkEvent::Deliver(end, lane, bytes) => {
-                // Data may overtake the last packet of the handshake, so its arrival also completes
-                // the handshake.
-                let connected = transport.establish(scheduler, end);
-                self.deliver(connected)?;
-                let delivery = self.env.transport.receive(end, lane, bytes);
-                if let Some((host, Input::Player(Event::Frame { bytes, .. }))) = &delivery
-                    && host.is_server()
-                    && is_join_request(bytes)
-                {
-                    self.note_join_request(end, *host);
-                }
-                delivery
-            }
-            NetworkEvent::Connected(end) => transport.establish(scheduler, end),
-            NetworkEvent::TimedOut(end) => transport.time_out(scheduler, end),
-            NetworkEvent::Closed(end, code) => {
-                transport.disconnect(scheduler, end, CloseReason::ByPeer(code))
-            }
-            NetworkEvent::CloseDone {
-                host,
-                generation,
-                id,
-                code,
-            } => transport.finish_close(host, generation, id, code),
-            NetworkEvent::PathIdle(path, since) => {
-                for end in transport.network().idle_ends(scheduler.now(), path, since) {
-                    self.handle_network(NetworkEvent::TimedOut(end))?;
-                }
-                None
-            }
-            NetworkEvent::Dial(path, attempts) => {
-                transport.dial(scheduler, path, attempts, |host| {
-                    self.cluster.server(host).is_awake()
-                });
-                None
-            }
-            NetworkEvent::Connect(attempt) => transport.connect(
-                scheduler,
-                attempt,
-                self.cluster.hosts(SimulatedServer::is_awake),
-                &mut random.players,
-            ),
-        };
-        self.deliver(delivery)
-    }
-
-    fn deliver(&mut self, delivery: Delivery) -> Result<(), Violation> {
-        match delivery {
-            Some((host, Input::Player(event))) if !host.is_server() => {
-                self.players.deliver(&mut self.env, host, event)
-            }
-            Some((host, input)) => {
-                if matches!(
-                    input,
-                    Input::Peer(PeerEvent::Up { .. } | PeerEvent::Down { .. })
-                ) {
-                    self.cluster.update_failover(&self.env);
-                }
-                self.cluster.deliver(&mut self.env, host, input)
-            }
-            None => Ok(()),
+        self.env.transport.handle(event);
+        while let Some((host, input)) = self.poll_delivery() {
+            self.deliver(host, input)?;
         }
+        Ok(())
     }
 
-    fn note_join_request(&mut self, end: End, host: HostId) {
-        let player = self.env.transport.network().end(network::other(end)).host;
+    fn poll_delivery(&mut self) -> Delivery {
+        let env = &mut self.env;
+        let answers = |(_, server): Path| self.cluster.server(server).is_awake();
+        env.transport
+            .poll_delivery(&mut env.scheduler, answers, &mut env.random.players)
+    }
+
+    fn deliver(&mut self, host: HostId, input: Input) -> Result<(), Violation> {
+        match input {
+            Input::Player(event) if !host.is_server() => {
+                return self.players.deliver(&mut self.env, host, event);
+            }
+            Input::Player(Event::Frame {
+                connection,
+                ref bytes,
+            }) if is_join_request(bytes) => {
+                self.note_join_request(host, connection);
+            }
+            Input::Peer(PeerEvent::Up { .. } | PeerEvent::Down { .. }) => {
+                self.cluster.update_failover(&self.env);
+            }
+            _ => {}
+        }
+        self.cluster.deliver(&mut self.env, host, input)
+    }
+
+    fn note_join_request(&mut self, host: HostId, connection: ConnectionId) {
+        let Some(end) = self.env.transport.end(host, connection) else {
+            return;
+        };
+        let player = self.env.transport.network().remote(end);
         let server = self.cluster.server(host);
         // A stalled server decides later, so it may accept the request.
         let can_accept = server.is_stalled()
             || server
                 .logic()
                 .is_some_and(|logic| logic.serves(server.local(self.env.now())));
-        self.env
-            .observations
-            .join_received(self.players.number(player), end.0, can_accept);
+        self.env.observations.join_received(
+            self.players.number(player),
+            end.connection,
+            can_accept,
+        );
     }
 }

@@ -2,16 +2,15 @@
 
 use serde_json::json;
 use synced_protocol::time::Micros;
-use synced_testbed::Random;
+use synced_testbed::{HostId, Input, PLAYERS_FROM, Path, Random};
 
 use super::{
     cluster::Cluster,
     environment::{Environment, symmetric},
-    event::{HostId, PLAYERS_FROM, Path, Recovery, SERVERS_MAX, SimulatorEvent},
+    event::{Recovery, SERVERS_MAX, SimulatorEvent},
     operator::{Operator, rolling_restart},
     players::Players,
     server::SimulatedServer,
-    transport::Input,
 };
 use crate::{
     bug::InjectedBug,
@@ -66,14 +65,14 @@ pub(super) fn inject(
     let until = env.now() + Micros(env.random.faults.between(fault.duration_us));
     env.report.count(fault.kind.name());
     env.report.mix_into_hash(index as u64 ^ until.0 << 8);
-    let conditions = env.transport.network_mut().conditions_mut();
+    let network = env.transport.network_mut();
     match fault.kind {
         FaultKind::Loss(more) => {
-            conditions.loss_ppm += ppm(more);
+            network.change_conditions(|all| all.loss_ppm += ppm(more));
             env.scheduler.at(until, Recovery::Loss(ppm(more)));
         }
         FaultKind::Delay(more) => {
-            conditions.delay_mean = conditions.delay_mean + more;
+            network.change_conditions(|all| all.delay_mean = all.delay_mean + more);
             env.scheduler.at(until, Recovery::Delay(more));
         }
         FaultKind::Transfer => match env.rooms.choose(&mut env.random.faults) {
@@ -119,7 +118,7 @@ pub(super) fn inject(
             .after(Micros::ZERO, Recovery::RollingRestart(1)),
         FaultKind::PlayerDisconnect => {
             let host = any_player(env);
-            for end in env.transport.player_ends(host) {
+            for end in env.transport.ends(host) {
                 if let Some((_, Input::Player(event))) =
                     env.transport.time_out(&mut env.scheduler, end)
                 {
@@ -304,7 +303,7 @@ pub(super) fn recover(
     recovery: Recovery,
 ) -> Result<(), Violation> {
     let is_converging = env.now() > env.config.time;
-    let conditions = env.transport.network_mut().conditions_mut();
+    let network = env.transport.network_mut();
     match recovery {
         Recovery::Restart(host) => cluster.restart(env, host)?,
         Recovery::CrashVoter(host) => {
@@ -349,8 +348,10 @@ pub(super) fn recover(
                 );
             }
         }
-        Recovery::Loss(less) => conditions.loss_ppm -= less,
-        Recovery::Delay(less) => conditions.delay_mean = conditions.delay_mean - less,
+        Recovery::Loss(less) => network.change_conditions(|all| all.loss_ppm -= less),
+        Recovery::Delay(less) => {
+            network.change_conditions(|all| all.delay_mean = all.delay_mean - less);
+        }
         Recovery::Drift(host) => cluster.server_mut(host).set_drift(&mut env.scheduler, 0),
         Recovery::DiskSlow(host) => cluster.server_mut(host).set_disk_delay(Micros::ZERO),
         Recovery::Shrink => {
@@ -388,8 +389,10 @@ pub(super) fn end_all_faults(
             network.heal(&mut env.scheduler, (*from, *to));
         }
     }
-    network.conditions_mut().loss_ppm = ppm(env.config.plan.network.loss);
-    network.conditions_mut().delay_mean = Micros::ZERO;
+    network.change_conditions(|all| {
+        all.loss_ppm = ppm(env.config.plan.network.loss);
+        all.delay_mean = Micros::ZERO;
+    });
     for host in hosts {
         cluster.server_mut(host).set_disk_delay(Micros::ZERO);
         cluster.server_mut(host).correct_wall_clock(env.now());

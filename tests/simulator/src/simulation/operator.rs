@@ -8,14 +8,13 @@ use synced_protocol::{
     store::Members,
     time::Micros,
 };
-use synced_testbed::address;
+use synced_testbed::{HostId, Input, address};
 
 use super::{
     cluster::Cluster,
     environment::Environment,
-    event::{HostId, Recovery, SimulatorEvent},
+    event::{Recovery, SimulatorEvent},
     server::SimulatedServer,
-    transport::Input,
 };
 use crate::{
     checker::Violation,

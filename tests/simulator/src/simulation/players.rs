@@ -6,12 +6,12 @@ use synced_protocol::{
     link::{Event, Logic, Output},
     time::Micros,
 };
-use synced_testbed::VirtualClock;
+use synced_testbed::{HostId, PLAYERS_FROM, VirtualClock};
 use synced_world::World;
 
 use super::{
     environment::{ACT_TIME, Environment, hash_input, random_clock},
-    event::{HostId, PLAYERS_FROM, SimulatorEvent},
+    event::SimulatorEvent,
 };
 use crate::{
     bank::{Journey, customer::Customer},
@@ -144,9 +144,9 @@ impl Players {
         while let Some(output) = logic.poll_output() {
             if let Output::Frame { connection, bytes } = &output
                 && is_join_request(bytes)
-                && let Some(connection) = env.transport.connection(host, *connection)
+                && let Some(end) = env.transport.end(host, *connection)
             {
-                env.observations.join_sent(slot.number, connection);
+                env.observations.join_sent(slot.number, end.connection);
             }
             env.transport.output(&mut env.scheduler, host, output);
         }

@@ -9,9 +9,8 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::Server;
-use synced_testbed::{Random, SimulatedDisk};
+use synced_testbed::{HostId, Random, SimulatedDisk};
 
-use super::event::HostId;
 use crate::{
     bank::{Journey, Receipt, customer::Customer},
     checker::{Audit, Violation},

@@ -15,14 +15,14 @@ use synced_protocol::{
 };
 use synced_server_core::Server;
 use synced_testbed::{
-    ConnectionLane, GroupImage, SimulatedDisk, VirtualClock, WriteError, initial_group,
+    ConnectionLane, GroupImage, HostId, Input, SimulatedDisk, VirtualClock, WriteError,
+    initial_group,
 };
 
 use super::{
     crash_point::CrashPoint,
     environment::{Environment, hash_input, random_clock, symmetric},
-    event::{HostId, Recovery, Scheduler, SimulatorEvent},
-    transport::Input,
+    event::{Recovery, Scheduler, SimulatorEvent},
 };
 use crate::{
     bug::InjectedBug,
@@ -224,10 +224,7 @@ impl SimulatedServer {
         self.generation += 1;
         self.jumped = Micros::ZERO;
         self.is_enabled = true;
-        env.transport.reset(self.host);
-        env.transport
-            .network_mut()
-            .reset_stale_connections(&mut env.scheduler, self.host);
+        env.transport.restart(&mut env.scheduler, self.host);
         Ok(())
     }
 
