@@ -16,8 +16,6 @@ mod confirmed_lane;
 mod edits;
 mod end_of_frame;
 mod events;
-mod failover;
-mod failover_streams;
 mod hand_tracking;
 mod handshake;
 mod live_values;

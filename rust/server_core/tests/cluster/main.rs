@@ -13,13 +13,18 @@ mod letters;
 #[path = "../scenarios/common/messages.rs"]
 #[allow(dead_code, reason = "each test binary uses its own part")]
 mod messages;
+#[path = "../../../client/tests/scenarios/common/mirror.rs"]
+#[allow(dead_code, reason = "each test binary uses its own part")]
+mod mirror;
 mod net;
 mod player;
 mod server;
+mod session_log;
 
 mod agreement;
 mod cache;
 mod cards;
+mod client_failover;
 mod concurrent;
 mod every_server;
 mod failover;

@@ -118,11 +118,16 @@ impl Net {
 
     /// Creates a cluster without starting its servers.
     pub fn stopped(servers: u16, skew: impl Fn(u16) -> Skew) -> Self {
+        Self::with_timeouts(servers, skew, TIMEOUTS)
+    }
+
+    /// Like [`Self::stopped`], for a test that depends on the timeouts of the transport.
+    pub fn with_timeouts(servers: u16, skew: impl Fn(u16) -> Skew, timeouts: Timeouts) -> Self {
         let conditions = NetworkConditions {
             delay: DELAY,
             ..NetworkConditions::CALM
         };
-        let mut event_loop = EventLoop::new(0, conditions, TIMEOUTS);
+        let mut event_loop = EventLoop::new(0, conditions, timeouts);
         event_loop.set_invariant(|event_loop| _ = leader(event_loop));
         let add = |id| {
             (

@@ -27,6 +27,8 @@ use synced_protocol::{
 use synced_testbed::address;
 use synced_world::World;
 
+use crate::session_log::SessionLog;
+
 /// Everything that a player has received.
 #[derive(Debug, Default)]
 pub struct Received {
@@ -92,6 +94,8 @@ pub struct Player {
     pub ignores_updates: bool,
     /// Whether the client never sees requests for its sketch.
     pub ignores_sketch_requests: bool,
+    /// If set, the events of the session go here instead of into `received`.
+    pub log: Option<SessionLog>,
     session: Session,
     home: Option<(ServerId, ConnectionId)>,
     /// The connection whose frames no longer arrive.
@@ -117,6 +121,7 @@ impl Player {
             ignores_updates: false,
             ignores_sketch_requests: false,
             suspended: None,
+            log: None,
             session,
             home: None,
             stalled: None,
@@ -256,6 +261,11 @@ impl Player {
     }
 
     fn record_event(&mut self, now: Micros, event: SessionEvent) {
+        if let Some(log) = &mut self.log {
+            self.is_in_snapshot &= !matches!(event, SessionEvent::CommitEnd(_));
+            log.record_world(self.session.world());
+            return log.game.apply(event);
+        }
         let received = &mut self.received;
         match event {
             // A snapshot is reported as one commit.
@@ -341,6 +351,9 @@ impl Logic for Player {
             } => self.received.closed.push(*code),
             _ => {}
         }
+        if let Some(log) = &mut self.log {
+            log.record_input(&event);
+        }
         self.session.handle(now, event);
         while let Some(message) = self.session.poll_message() {
             self.received.messages.push((now, message));
@@ -355,6 +368,9 @@ impl Logic for Player {
             .injected
             .pop_front()
             .or_else(|| self.session.poll_output())?;
+        if let Some(log) = &mut self.log {
+            log.record_output(&output);
+        }
         match &mut output {
             Output::Connect { to, .. } => {
                 if let Some(server) = self.entry.take().or(self.only_reaches) {

@@ -6,7 +6,6 @@
     reason = "each test binary uses only some helpers"
 )]
 
-pub mod cluster;
 pub mod mirror;
 pub mod network;
 pub mod scripted;
