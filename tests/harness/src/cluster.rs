@@ -196,7 +196,7 @@ impl SyncedCluster {
     /// # Errors
     /// Fails if the server is already running or does not start.
     pub fn run(&mut self, server: u16) -> Outcome {
-        let command = self.serve(server)?;
+        let command = self.serve(server);
         self.run_with(server, command)
     }
 
@@ -218,7 +218,7 @@ impl SyncedCluster {
     pub fn launch(&mut self, server: u16) -> Outcome {
         // The file of the previous process must not be mistaken for that of the new one.
         let _ = fs::remove_file(self.stats_file(server));
-        let process = self.spawn(server, self.serve(server)?)?;
+        let process = self.spawn(server, self.serve(server))?;
         self.running.insert(server, process);
         Ok(())
     }
@@ -240,10 +240,8 @@ impl SyncedCluster {
     }
 
     /// Returns the command that runs a server, for [`run_with`](Self::run_with).
-    ///
-    /// # Errors
-    /// Fails if the program is not built.
-    pub fn serve(&self, server: u16) -> Outcome<Command> {
+    #[must_use]
+    pub fn serve(&self, server: u16) -> Command {
         let mut command = Command::new(&self.program);
         command
             .args(["serve", "--until-input-ends", "--config"])
@@ -255,7 +253,7 @@ impl SyncedCluster {
             }
         }
         server::configure(&mut command, &self.settings);
-        Ok(command)
+        command
     }
 
     /// Kills a server (SIGKILL) and returns the time just before the signal.
@@ -427,7 +425,7 @@ impl SyncedCluster {
     /// # Errors
     /// Fails if the output is not a status.
     pub fn status(&self) -> Outcome<ClusterStatus> {
-        let output = self.command(&["status", "--json"])?.output();
+        let output = self.command(&["status", "--json"]).output();
         let output = output.map_err(Failure::of("synced status"))?;
         serde_json::from_slice(&output.stdout).map_err(|error| {
             let stderr = String::from_utf8_lossy(&output.stderr);
@@ -462,7 +460,7 @@ impl SyncedCluster {
     /// # Errors
     /// Fails if the command exits with an error. The error includes its standard error.
     pub fn run_command(&self, arguments: &[&str]) -> Outcome<String> {
-        let output = self.command(arguments)?.output();
+        let output = self.command(arguments).output();
         let output = output.map_err(Failure::of(format!(
             "cannot run {}",
             self.program.display()
@@ -480,16 +478,14 @@ impl SyncedCluster {
     }
 
     /// A `synced` command for this cluster, not started yet.
-    ///
-    /// # Errors
-    /// Fails if the program is not built.
-    pub fn command(&self, arguments: &[&str]) -> Outcome<Command> {
+    #[must_use]
+    pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(&self.program);
         command
             .args(arguments)
             .arg("--directory")
             .arg(&self.directory);
-        Ok(command)
+        command
     }
 
     /// Stops all running servers, the leader last.

@@ -31,7 +31,7 @@ fn a_leader_whose_disk_is_full_reports_it_and_steps_down() -> Outcome {
     let workload = start_workload(&cluster)?;
     let server = 1;
     cluster.stop(server)?;
-    let mut command = with_little_space(&cluster.serve(server)?);
+    let mut command = with_little_space(&cluster.serve(server));
     command.env("SYNCED_API_LISTEN", "127.0.0.1:0");
     cluster.run_with(server, command)?;
     all_caught_up(&mut cluster, &[1, 2, 3, 4, 5])?;

@@ -54,7 +54,7 @@ fn kill_redis_and_the_leader(rounds: u32) -> Outcome {
     let mut cluster = SyncedCluster::create(&folder, &options)?;
     let events_dir = |server: u16| folder.join(format!("events-{server}"));
     let run = |cluster: &mut SyncedCluster, server| {
-        let mut command = cluster.serve(server)?;
+        let mut command = cluster.serve(server);
         command.arg("--export-dir").arg(events_dir(server));
         cluster.run_with(server, command)
     };

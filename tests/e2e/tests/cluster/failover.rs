@@ -80,7 +80,7 @@ fn with_three_of_five_servers_down_nothing_is_confirmed() -> Outcome {
         confirmed,
         "confirmed without a quorum"
     );
-    let refused = cluster.command(&["status"])?.output().unwrap();
+    let refused = cluster.command(&["status"]).output().unwrap();
     assert_eq!(refused.status.code(), Some(8));
     let output = String::from_utf8_lossy(&refused.stderr);
     assert!(output.contains("a majority of the voters"), "{output}");

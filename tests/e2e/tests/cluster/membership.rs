@@ -64,7 +64,7 @@ fn add(cluster: &mut SyncedCluster, servers: &[u16]) -> Outcome {
         "--players-address",
         &players,
     ];
-    let early = cluster.command(&arguments)?.output().unwrap();
+    let early = cluster.command(&arguments).output().unwrap();
     assert_eq!(early.status.code(), Some(8));
     let output = String::from_utf8_lossy(&early.stderr);
     assert!(output.contains("synced serve --config"), "{output}");

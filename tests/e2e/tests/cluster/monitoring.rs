@@ -67,7 +67,7 @@ fn a_cluster_forms_on_empty_disks_and_survives_replacements_that_wait_for_readin
     let soon = String::from_utf8(date.unwrap().stdout).unwrap();
     for server in 1..=3 {
         cluster.lose_disk(server)?;
-        let mut command = cluster.serve(server)?;
+        let mut command = cluster.serve(server);
         command.env("SYNCED_CLUSTER_BOOTSTRAP_UNTIL", soon.trim());
         cluster.run_with(server, command)?;
     }

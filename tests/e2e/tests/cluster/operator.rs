@@ -12,7 +12,7 @@ fn the_status_shows_each_server_and_which_one_does_not_answer() -> Outcome {
     let silent = follower(&mut cluster)?;
     cluster.kill(silent)?;
     let leader = cluster.leader()?;
-    let output = cluster.command(&["status"])?.output().unwrap();
+    let output = cluster.command(&["status"]).output().unwrap();
     assert_eq!(
         output.status.code(),
         Some(13),
@@ -29,7 +29,7 @@ fn the_status_shows_each_server_and_which_one_does_not_answer() -> Outcome {
         assert!(shown.contains(&part), "{part} is not in\n{shown}");
     }
     // Scripts read this output, so the test does not parse it with the program's own types.
-    let output = cluster.command(&["status", "--json"])?.output().unwrap();
+    let output = cluster.command(&["status", "--json"]).output().unwrap();
     let status: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(status["servers"].as_array().unwrap().len(), 5);
     assert!(status["leader"].is_u64() && status["term"].is_u64());
@@ -83,7 +83,7 @@ fn a_drained_server_has_no_players_and_can_be_stopped_unnoticed() -> Outcome {
 fn a_transfer_to_an_unknown_server_is_refused_with_a_reason() -> Outcome {
     let cluster = start_five("declined")?;
     let refused = cluster
-        .command(&["cluster", "transfer", "--to", "9"])?
+        .command(&["cluster", "transfer", "--to", "9"])
         .output()
         .unwrap();
     assert_eq!(refused.status.code(), Some(9));
@@ -125,7 +125,7 @@ fn cluster_up_with_restart_starts_a_dead_server_again() -> Outcome {
 fn up(test: &str, flags: &[&str]) -> Outcome<(SyncedCluster, Process)> {
     let folder = folder::fresh(&format!("cluster-{test}"))?;
     let cluster = SyncedCluster::create(&folder, &crate::options())?;
-    let mut command: Command = cluster.command(&["cluster", "up"])?;
+    let mut command: Command = cluster.command(&["cluster", "up"]);
     let log = folder.join("up.log");
     let mut up = Process::spawn("synced cluster up", command.args(flags), &log)?;
     wait_for(&mut up, "5 of 5 servers up")?;

@@ -100,7 +100,7 @@ fn assert_other_endings_are_complete(cluster: &SyncedCluster, folder: &Path) -> 
 }
 
 fn record(cluster: &SyncedCluster, file: &Path, flags: &[&str]) -> Outcome<Process> {
-    let mut command = cluster.command(&["record"])?;
+    let mut command = cluster.command(&["record"]);
     let log = file.with_extension("log");
     let mut recorder = Process::spawn("synced record", command.arg(file).args(flags), &log)?;
     let has_begun = |line: &str| line.starts_with("recording").then_some(());

@@ -179,7 +179,7 @@ fn recovering_a_cluster_that_could_continue_requires_force() -> Outcome {
     for server in ALL {
         cluster.kill(server)?;
     }
-    let refused = cluster.command(&["cluster", "recover"])?.output().unwrap();
+    let refused = cluster.command(&["cluster", "recover"]).output().unwrap();
     assert_eq!(refused.status.code(), Some(9));
     let output = String::from_utf8_lossy(&refused.stderr);
     assert!(
@@ -200,7 +200,7 @@ fn recovering_a_cluster_that_could_continue_requires_force() -> Outcome {
         refused.contains("cluster recovery was interrupted"),
         "{refused}"
     );
-    let completed = cluster.command(&["cluster", "recover"])?.output().unwrap();
+    let completed = cluster.command(&["cluster", "recover"]).output().unwrap();
     assert_eq!(completed.status.code(), Some(9));
     for server in ALL {
         cluster.run(server)?;
@@ -236,7 +236,7 @@ fn nobody_can_lead(cluster: &mut SyncedCluster) -> Outcome {
         };
         ALL.iter().all(votes_nowhere).then_some(())
     })?;
-    let status = cluster.command(&["status"])?.output().unwrap();
+    let status = cluster.command(&["status"]).output().unwrap();
     assert_eq!(status.status.code(), Some(8));
     let output = String::from_utf8_lossy(&status.stderr);
     assert!(output.contains("synced cluster recover"), "{output}");

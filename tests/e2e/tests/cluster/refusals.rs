@@ -48,7 +48,7 @@ fn an_operator_of_another_cluster_gets_no_answer() -> Outcome {
         strangers.directory().join(card),
     )
     .unwrap();
-    let refused = strangers.command(&["status"])?.output().unwrap();
+    let refused = strangers.command(&["status"]).output().unwrap();
     assert_eq!(refused.status.code(), Some(8));
     let output = String::from_utf8_lossy(&refused.stdout);
     let silent = output.lines().filter(|line| line.ends_with(" no answer"));

@@ -34,7 +34,7 @@ impl LanCluster {
         let mut cluster = SyncedCluster::create(folder, &options)?;
         for host in 1..=hosts {
             let server = u16::from(host);
-            let command = lan.on(host, &cluster.serve(server)?);
+            let command = lan.on(host, &cluster.serve(server));
             cluster.run_with(server, command)?;
         }
         cluster.leader()?;

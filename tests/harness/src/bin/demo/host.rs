@@ -156,7 +156,7 @@ impl DemoServer {
                 command.arg(folder.join("server"));
                 command
             }
-            Self::Cluster { cluster, .. } => cluster.command(&["record"])?,
+            Self::Cluster { cluster, .. } => cluster.command(&["record"]),
         };
         command.arg("--live").arg(folder.join("demo.synrec"));
         Process::spawn("synced record", &mut command, &folder.join("record.log"))
