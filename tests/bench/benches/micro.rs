@@ -1,5 +1,5 @@
-//! The micro-benchmarks, timed by criterion: `cargo bench -p synced-bench --bench micro --
-//! [PART OF A NAME]`.
+//! The micro-benchmarks, timed by criterion: `cargo bench -p synced-bench --features criterion
+//! --bench micro -- [PART OF A NAME]`.
 
 #![expect(clippy::unwrap_used, reason = "so a benchmark fails")]
 
