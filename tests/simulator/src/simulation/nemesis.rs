@@ -1,7 +1,7 @@
 //! The nemesis: injects the faults of the plan, and ends them.
 
-use serde_json::json;
 use synced_protocol::time::Micros;
+use synced_server_core::requests::{InRoom, Transfer};
 use synced_testbed::{HostId, Input, PLAYERS_FROM, Path, Random};
 
 use super::{
@@ -16,7 +16,6 @@ use crate::{
     bug::InjectedBug,
     checker::Violation,
     plan::{DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, ppm},
-    system::AdminRequest,
 };
 
 /// The range of the downtime after a crash that follows a vote.
@@ -76,11 +75,14 @@ pub(super) fn inject(
             env.scheduler.at(until, Recovery::Delay(more));
         }
         FaultKind::Transfer => match env.rooms.choose(&mut env.random.faults) {
-            None => operator.ask_leader(env, cluster, &AdminRequest::Transfer)?,
+            None => {
+                let request = InRoom::new(None, Transfer { to: None });
+                operator.ask_leader(env, cluster, &request.into())?;
+            }
             Some((code, group)) => {
                 if let Some(leader) = cluster.room_leader(group) {
-                    let request = json!({"do": "transfer", "room": code.to_string()});
-                    operator.ask(env, cluster, leader, request.to_string().into())?;
+                    let request = InRoom::new(code, Transfer { to: None });
+                    operator.ask(env, cluster, leader, &request.into())?;
                 }
             }
         },

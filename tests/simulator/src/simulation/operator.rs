@@ -1,13 +1,13 @@
 //! The operator: changes the members, manages rooms, transfers the leadership and performs rolling
 //! restarts.
 
-use bytes::Bytes;
 use synced_protocol::{
     id::ServerId,
     peer::{PeerEvent, RequestId},
     store::Members,
     time::Micros,
 };
+use synced_server_core::requests::{AddServers, NewServers, RemoveServers, Request, ServerIds};
 use synced_testbed::{HostId, Input, address};
 
 use super::{
@@ -16,10 +16,7 @@ use super::{
     event::{Recovery, SimulatorEvent},
     server::SimulatedServer,
 };
-use crate::{
-    checker::Violation,
-    system::{AddedServer, AdminRequest},
-};
+use crate::checker::Violation;
 
 const CHECK_INTERVAL: Micros = Micros::from_millis(100);
 /// The time that a server gets for a graceful stop.
@@ -109,12 +106,12 @@ impl Operator {
         &mut self,
         env: &mut Environment,
         cluster: &mut Cluster,
-        request: &AdminRequest,
+        request: &Request,
     ) -> Result<(), Violation> {
         let Some((leader, _)) = cluster.leader() else {
             return Ok(());
         };
-        self.ask(env, cluster, leader, request.encode()).map(drop)
+        self.ask(env, cluster, leader, request).map(drop)
     }
 
     /// Sends a request to a server, and returns whether it has succeeded at once.
@@ -123,10 +120,10 @@ impl Operator {
         env: &mut Environment,
         cluster: &mut Cluster,
         host: HostId,
-        bytes: Bytes,
+        request: &Request,
     ) -> Result<bool, Violation> {
         self.last_request += 1;
-        let request = RequestId(self.last_request);
+        let (request, bytes) = (RequestId(self.last_request), request.encode());
         cluster.server_mut(host).take_success();
         cluster.deliver(
             env,
@@ -149,7 +146,7 @@ impl Operator {
         let awake = cluster.hosts(SimulatedServer::is_awake);
         for (room, request) in env.rooms.requests() {
             if let Some(host) = env.random.faults.choose(&awake)
-                && self.ask(env, cluster, *host, request.to_string().into())?
+                && self.ask(env, cluster, *host, &request)?
             {
                 env.rooms.finish_request(env.scheduler.now(), room);
             }
@@ -157,26 +154,18 @@ impl Operator {
         Ok(())
     }
 
-    fn next_change(&self, members: &Members) -> Option<AdminRequest> {
+    fn next_change(&self, members: &Members) -> Option<Request> {
         if !members.outgoing.is_empty() {
             return None;
         }
-        let missing = (1..=self.size)
-            .filter(|id| !is_member(members, *id))
-            .map(|id| address(ServerId(id)));
-        let servers: Vec<_> = missing
-            .map(|address| AddedServer {
-                server: address.peer.server,
-                peer: address.peer.address,
-                players: address.players,
-            })
-            .collect();
+        let missing = (1..=self.size).filter(|id| !is_member(members, *id));
+        let servers: Vec<_> = missing.map(|id| address(ServerId(id)).into()).collect();
         if !servers.is_empty() {
-            return Some(AdminRequest::Add { servers });
+            return Some(AddServers(NewServers { servers }).into());
         }
-        let ids = members.addresses.iter().map(|address| address.peer.server);
-        let servers: Vec<_> = ids.filter(|id| id.0 > self.size).collect();
-        (!servers.is_empty()).then_some(AdminRequest::Remove { servers })
+        let ids = members.addresses.iter().map(|it| it.peer.server.0);
+        let servers: Vec<_> = ids.filter(|id| *id > self.size).collect();
+        (!servers.is_empty()).then(|| RemoveServers(ServerIds { servers }).into())
     }
 }
 

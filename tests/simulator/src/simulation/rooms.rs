@@ -1,7 +1,6 @@
 //! The rooms of the bank: their place in the cluster, the operator's requests for them, and the
 //! audit of their logs.
 
-use serde_json::{Value, json};
 use synced_protocol::{
     id::{GroupId, LogIndex},
     room::RoomCode,
@@ -9,6 +8,7 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::Server;
+use synced_server_core::requests::{CloseRoom, CreateRoom, InRoom, Move, NewRoom, Request};
 use synced_testbed::{HostId, Random, SimulatedDisk};
 
 use crate::{
@@ -39,7 +39,7 @@ struct Room {
     /// The members at that index.
     members: Members,
     /// The request that the operator repeats until it succeeds.
-    request: Option<Value>,
+    request: Option<Request>,
     is_closing: bool,
     /// The last index at which each server's copy was compared.
     compared: Vec<LogIndex>,
@@ -130,19 +130,21 @@ impl Rooms {
     fn create(&mut self) {
         let number = self.rooms.len() as u32 + 1;
         let code = RoomCode::from(number);
-        let request = json!({
-            "do": "create_room",
-            "key": format!("{number:032x}"),
-            "code": code.to_string(),
-            "persistent": true,
-            "replicas": self.plan.replicas,
-        });
+        let request = CreateRoom {
+            key: format!("{number:032x}"),
+            settings: Box::new(NewRoom {
+                code: Some(code.to_string()),
+                persistent: Some(true),
+                replicas: Some(self.plan.replicas),
+                ..NewRoom::default()
+            }),
+        };
         self.rooms.push(Room {
             code,
             group: None,
             committed: LogIndex::ZERO,
             members: Members::default(),
-            request: Some(request),
+            request: Some(request.into()),
             is_closing: false,
             compared: Vec::new(),
         });
@@ -155,21 +157,25 @@ impl Rooms {
             .map(|_| left.swap_remove(random.index(left.len())))
             .collect();
         if let Some(room) = self.rooms.iter_mut().find(|room| room.code == code) {
-            room.request = Some(json!({"do": "move_room", "room": code.to_string(), "to": to}));
+            room.request = Some(InRoom::new(code, Move { to }).into());
         }
     }
 
     /// Closes a room, and creates another in its place.
     pub(super) fn close_room(&mut self, code: RoomCode) {
         if let Some(room) = self.rooms.iter_mut().find(|room| room.code == code) {
-            room.request = Some(json!({"do": "close_room", "room": code.to_string()}));
+            let request = CloseRoom {
+                room: code.into(),
+                force: false,
+            };
+            room.request = Some(request.into());
             room.is_closing = true;
             self.create();
         }
     }
 
     /// Returns the operator's outstanding requests.
-    pub(super) fn requests(&self) -> Vec<(RoomCode, Value)> {
+    pub(super) fn requests(&self) -> Vec<(RoomCode, Request)> {
         self.rooms
             .iter()
             .filter_map(|room| Some((room.code, room.request.clone()?)))
@@ -295,6 +301,6 @@ impl Rooms {
         let request = self.rooms.iter().find_map(|room| room.request.as_ref());
         self.audit
             .unfinished()
-            .or_else(|| request.map(|request| format!("the request {request} has not succeeded")))
+            .or_else(|| request.map(|request| format!("the request {request:?} has not succeeded")))
     }
 }
