@@ -25,8 +25,8 @@ fn every_section_runs_its_measurement_and_writes_its_chapter() {
     for text in [
         "one server on loopback, latency of own confirmation, p50 |",
         "| players 3 | confirmed |",
-        "| objects 3, clients 1, loss_percent 0 | SyncedNode / MultiplayerSynchronizer |",
-        "| objects 5, clients 3, loss_percent 0 | SyncedNode headless / renet |",
+        "| objects 3, clients 1, loss percent 0 | SyncedNode / MultiplayerSynchronizer |",
+        "| objects 5, clients 3, loss percent 0 | SyncedNode headless / renet |",
         "| updates 100 | confirmed by a script |",
         "Measured at commit `",
         "(design.svg)",
