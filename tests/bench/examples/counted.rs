@@ -1,4 +1,4 @@
-//! Runs one benchmark, with the counted rounds in a separate function. scripts/count-instructions
+//! Runs one benchmark, with the counted rounds in a separate function. `synced-bench instructions`
 //! runs this program under callgrind.
 //!
 //! Usage: `counted NAME`
@@ -12,7 +12,7 @@ use std::{env, hint::black_box, process::ExitCode};
 
 use work::{Benchmark, BenchmarkVisitor, ROUNDS, WARM_UP_ROUNDS};
 
-/// Callgrind finds this function by name: see `COUNTED_FUNCTION` in count-instructions.
+/// Callgrind finds this function by name: see `COUNTED_FUNCTION` in `src/instructions`.
 #[inline(never)]
 fn only_this_is_counted<B: Benchmark>(benchmark: &mut B, input: B::Input) -> B::Output {
     benchmark.run(input)

@@ -17,8 +17,7 @@
 //! | [`moving_objects`] | the workload of [`synchronizer`] and [`headless`] |
 //! | [`soak`] | shows the results of `scripts/soak` |
 //! | [`consistency`] | compares live values with confirmed writes, on a page of its own |
-//!
-//! The micro-benchmarks are in `work`, beside `src`.
+//! | [`instructions`] | counts the costs of the micro-benchmarks in `work`, beside `src` |
 
 mod anti_entropy;
 mod apply;
@@ -29,6 +28,7 @@ mod failover;
 mod godots;
 mod hands;
 mod headless;
+mod instructions;
 mod moving_objects;
 mod physics;
 mod push;
@@ -53,6 +53,7 @@ use synced_harness::{Failure, Outcome};
 use crate::{
     anti_entropy::AntiEntropyOptions,
     crowd::CrowdOptions,
+    instructions::InstructionsOptions,
     report::{
         command::ReportOptions,
         lines::{Format, Printout},
@@ -120,6 +121,10 @@ enum Command {
     ///
     /// Writes consistency_experiment.md and its charts into the repository's manual.
     Consistency,
+    /// Compare the instructions and allocations of the micro-benchmarks with the accepted counts.
+    ///
+    /// Needs the repository. scripts/bench instructions builds the programs for it.
+    Instructions(InstructionsOptions),
 }
 
 fn main() -> ExitCode {
@@ -156,14 +161,17 @@ fn run(options: Options) -> Outcome<ExitCode> {
         Command::AntiEntropy(it) => {
             print(anti_entropy::measure(setup, &it)?, &anti_entropy::TARGETS)
         }
-        Command::Report(_) | Command::Consistency if options.json || *setup != Setup::default() => {
+        Command::Report(_) | Command::Consistency | Command::Instructions(_)
+            if options.json || *setup != Setup::default() =>
+        {
             Err(Failure::new(
-                "report and consistency have fixed servers and output: remove --json, --game, \
+                "this subcommand has fixed servers and output: remove --json, --game, \
                  --game-version, --servers and --server-program",
             ))
         }
         Command::Report(it) => report::command::run(it),
         Command::Consistency => consistency::write_page(),
+        Command::Instructions(it) => return instructions::run(it),
     }?;
     Ok(ExitCode::SUCCESS)
 }

@@ -56,7 +56,7 @@ to be cheaper.",
         "Unlike the bytes, CPU time grows with the world. The return with 10 changes is the first \
 with its key, so the server hashes all nodes, in steps. For the later return with 1000 changes, it \
 hashes only those. The client hashes its whole world each time. *longest step* is the longest time \
-for which the server handles nothing else. `scripts/count-instructions` shows what a sketch adds \
+for which the server handles nothing else. `scripts/bench instructions` shows what a sketch adds \
 to a commit.",
         &[
             ("client CPU", "ms"),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::baseline::{Baseline, BenchmarkCounts};
+use super::baseline::{Baseline, BenchmarkCounts};
 
 /// The largest tolerated growth of instructions, in percent.
 pub(crate) const GROWTH_PERCENT_MAX: u64 = 5;

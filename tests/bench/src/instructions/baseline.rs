@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
 const HEADING: &str =
-    "# What a round of each benchmark takes. scripts/count-instructions --accept writes this file.";
+    "# What a round of each benchmark takes. scripts/bench instructions --accept writes this file.";
 const MADE_WITH: &str = "# made with: ";
 const COLUMNS: &str =
     "# name, instructions a round, allocations and their bytes in all counted rounds";

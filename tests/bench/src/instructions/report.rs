@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::{
+use super::{
     baseline::{Baseline, BenchmarkCounts},
     comparison::{Comparable, ComparedBenchmark, CountChange, GROWTH_PERCENT_MAX},
 };
@@ -86,12 +86,12 @@ pub(crate) fn verdict(
             verdict,
             "error: {failed} of {} benchmarks differ from the baseline: instructions may grow \
              by {GROWTH_PERCENT_MAX} %, allocations must not grow\n       fix the regression, \
-             or justify it in the commit message and run scripts/count-instructions --accept",
+             or justify it in the commit message and run scripts/bench instructions --accept",
             rows.len()
         );
     }
     if rows.iter().any(|row| row.change == CountChange::Less) {
-        verdict += "some benchmarks improved: run scripts/count-instructions --accept to update the baseline\n";
+        verdict += "some benchmarks improved: run scripts/bench instructions --accept to update the baseline\n";
     }
     verdict
 }
@@ -145,7 +145,7 @@ const fn remark(change: CountChange) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::comparison::compare;
+    use crate::instructions::comparison::compare;
 
     fn baseline(made_with: &str, instructions: u64) -> Baseline {
         let counts = BenchmarkCounts {

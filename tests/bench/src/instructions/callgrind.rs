@@ -11,7 +11,7 @@ use std::{
     thread,
 };
 
-use crate::baseline::BenchmarkCounts;
+use super::baseline::BenchmarkCounts;
 
 /// Callgrind counts inside this function of the program `counted`.
 const COUNTED_FUNCTION: &str = "*only_this_is_counted*";
