@@ -47,7 +47,7 @@ impl SyncedDebugSource {
     #[func]
     fn get_bytes(&self) -> PackedInt64Array {
         let counters = context::session().with(|state| {
-            let threads = state.connection().threads();
+            let threads = state.connection.threads();
             threads.map(|threads| threads.transport_stats().counters())
         });
         let bytes = counters.map_or([0; 2], |it| [it.bytes_sent, it.bytes_received]);
@@ -72,7 +72,7 @@ impl SyncedDebugSource {
     /// Returns whether a `SyncedNode` replicates the node.
     #[func]
     fn is_root(&self, node: Gd<Node>) -> bool {
-        context::session().with(|state| state.directory().id_of(node.instance_id()).is_some())
+        context::session().with(|state| state.directory.id_of(node.instance_id()).is_some())
     }
 
     /// Returns the scale of distances in 2D.

@@ -39,11 +39,8 @@ impl INode for SyncedDriver {
     fn on_notification(&mut self, what: NodeNotification) {
         let is_paused = what == NodeNotification::APPLICATION_PAUSED;
         if is_paused || what == NodeNotification::APPLICATION_RESUMED {
-            context::session().with(|state| {
-                state
-                    .connection_mut()
-                    .set_away(AwayReason::Paused, is_paused)
-            });
+            context::session()
+                .with(|state| state.connection.set_away(AwayReason::Paused, is_paused));
         }
         let has_returned = matches!(
             what,

@@ -107,7 +107,7 @@ impl SyncedTransaction {
         let Some(id) = property_id(&node, &property) else {
             return self.fail_property("set_property", &node, &property);
         };
-        match context::session().with(|state| variant::to_value(&value, state.directory())) {
+        match context::session().with(|state| variant::to_value(&value, &state.directory)) {
             Ok(value) => self.step(&node, |node| Mutation::SetProperties {
                 node,
                 properties: vec![(id, value)],
@@ -159,7 +159,7 @@ impl SyncedTransaction {
             let path = report::path(&node.upcast());
             return self.fail(format!("call_method(\"{method}\") at {path}: {refusal}"));
         }
-        match context::session().with(|state| variant::to_values(&args, state.directory())) {
+        match context::session().with(|state| variant::to_values(&args, &state.directory)) {
             Ok(arguments) => self.step(&node, |node| Mutation::Call {
                 node,
                 method: method.to_string(),
@@ -484,5 +484,5 @@ fn player(id: i64) -> Option<PlayerId> {
 fn property_id(node: &Gd<SyncedNode>, property: &GString) -> Option<PropertyId> {
     let path = PropertyPath::parse(&property.to_string()).canonical();
     let id = node.is_instance_valid().then(|| node.bind().id())??;
-    context::session().with(|state| state.scene().get(id)?.property_id(&path))
+    context::session().with(|state| state.scene.get(id)?.property_id(&path))
 }

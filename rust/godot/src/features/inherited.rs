@@ -29,7 +29,7 @@ impl InheritedPass {
                 return Vec::new();
             }
             let (grabs, tools) = (grabs.borrow(), tools.borrow());
-            let seen = (state.scene().generation(), tools.count_pickables());
+            let seen = (state.scene.generation(), tools.count_pickables());
             if self.seen.replace(seen) == Some(seen) {
                 return Vec::new();
             }

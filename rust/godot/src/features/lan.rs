@@ -62,7 +62,7 @@ impl LanDiscovery {
 /// Emits `lan_games_changed` if the list has changed.
 pub(crate) fn run(session: &SessionHandle, discovery: &Shared<LanDiscovery>) {
     let is_announcing = session.with(|state| {
-        let threads = state.connection().threads();
+        let threads = state.connection.threads();
         threads.is_some_and(NetworkThreads::is_announcing)
     });
     if discovery.with(|discovery| discovery.poll(is_announcing)) {

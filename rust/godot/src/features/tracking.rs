@@ -51,9 +51,9 @@ impl TrackingPass {
     }
 
     fn switch(&mut self, state: &mut SessionState, tools: &XrTools) {
-        let me = state.connection().me();
-        let is_offline = !state.connection().is_joined_explicitly();
-        let switched = state.scene().trackers().filter_map(|(id, node, tracker)| {
+        let me = state.connection.me();
+        let is_offline = !state.connection.is_joined_explicitly();
+        let switched = state.scene.trackers().filter_map(|(id, node, tracker)| {
             let wanted = match node.ownership() {
                 _ if !node.is_alive() => CaptureMode::Off,
                 Some(ownership) if ownership.is_owned_by(me) => CaptureMode::Streamed,
@@ -81,7 +81,7 @@ impl TrackingPass {
 
     /// Takes the device events since the last frame, if a hand needs them.
     fn take_device_events(&mut self, state: &SessionState, devices: &mut DeviceEvents) {
-        let trackers = state.scene().trackers();
+        let trackers = state.scene.trackers();
         let wants = trackers.map(|(.., tracker)| tracker.wants_events());
         let (any, mouse) = wants.fold((false, false), |(any, mouse), (is_wanted, is_mouse)| {
             (any || is_wanted, mouse || is_mouse)
@@ -91,8 +91,8 @@ impl TrackingPass {
     }
 
     fn capture(&mut self, state: &mut SessionState) {
-        let (now, offset_us) = (state.clock().now(), state.clock().offset_us());
-        state.scene_mut().for_each_tracker(|node| {
+        let (now, offset_us) = (state.clock.now(), state.clock.offset_us());
+        state.scene.for_each_tracker(|node| {
             let is_alive = node.is_alive();
             let Some((tracker, handle, root)) = node.tracked().filter(|_| is_alive) else {
                 return;
@@ -148,7 +148,7 @@ fn start(
     id: NodeId,
     is_streaming: bool,
 ) -> Result<(), String> {
-    let Some(node) = state.scene_mut().get_mut(id) else {
+    let Some(node) = state.scene.get_mut(id) else {
         return Ok(());
     };
     let Some((tracker, _, root)) = node.tracked() else {
@@ -157,18 +157,18 @@ fn start(
     let seen = tools.hands().get(tracker.target());
     let started = tracker.start(root, seen, is_streaming);
     let feed = started.inspect_err(|_| node.remove_tracker())?;
-    if is_streaming && let Some(channel) = state.connection_mut().channel() {
+    if is_streaming && let Some(channel) = state.connection.channel() {
         channel.attach_tracker(id, feed);
     }
     Ok(())
 }
 
 fn stop(state: &mut SessionState, id: NodeId) {
-    let node = state.scene_mut().get_mut(id);
+    let node = state.scene.get_mut(id);
     if let Some(tracker) = node.and_then(SceneNode::tracker_mut) {
         tracker.stop();
     }
-    if let Some(channel) = state.connection_mut().channel() {
+    if let Some(channel) = state.connection.channel() {
         channel.detach_tracker(id);
     }
 }

@@ -61,16 +61,16 @@ impl ViewPass {
         let now = clock::now();
         let mut unseen = None;
         session.with(|state| {
-            if let Some(observers) = state.view_mut().update_observers()
-                && let Some(channel) = state.connection_mut().channel()
+            if let Some(observers) = state.view.update_observers()
+                && let Some(channel) = state.connection.channel()
             {
                 channel.observe(observers);
             }
             self.batch.clear();
-            if state.connection().is_joined() {
+            if state.connection.is_joined() {
                 self.locate(state, &grabs.borrow(), now);
                 state
-                    .view_mut()
+                    .view
                     .undeclared_mut()
                     .next(POLLS_PER_FRAME, &mut self.batch);
                 unseen = self.find_unobserved(state, now);
@@ -84,7 +84,7 @@ impl ViewPass {
             );
         }
         for &id in &self.batch {
-            session.with(|state| state.view_mut().undeclared_mut().remove(id));
+            session.with(|state| state.view.undeclared_mut().remove(id));
             declaration::propose_declared(session, id);
         }
     }
@@ -92,14 +92,14 @@ impl ViewPass {
     /// Returns a node of the batch that the lack of an observer hides, once per game.
     fn find_unobserved(&mut self, state: &SessionState, now: Micros) -> Option<NodeHandle> {
         self.unobserved_since =
-            (!state.view().has_observers()).then(|| self.unobserved_since.unwrap_or(now));
+            (!state.view.has_observers()).then(|| self.unobserved_since.unwrap_or(now));
         if self.has_warned
-            || state.roster().is_game_server(state.connection().me())
+            || state.roster.is_game_server(state.connection.me())
             || now.since(self.unobserved_since?) < OBSERVER_PATIENCE
         {
             return None;
         }
-        let mut nodes = self.batch.iter().filter_map(|id| state.scene().alive(*id));
+        let mut nodes = self.batch.iter().filter_map(|id| state.scene.alive(*id));
         let node = nodes.find(|node| node.config().policy.visibility.radius_cm > 0)?;
         self.has_warned = true;
         Some(node.handle().clone())
@@ -108,34 +108,29 @@ impl ViewPass {
     /// Looks for movement among all nodes in turn, and reports the moving nodes at intervals.
     fn locate(&mut self, state: &mut SessionState, grabs: &Grabs, now: Micros) {
         state
-            .view_mut()
+            .view
             .ranged_mut()
             .next(POLLS_PER_FRAME, &mut self.batch);
         for &id in &self.batch {
             match tracking(state, grabs, id) {
-                Tracking::Off => state.view_mut().ranged_mut().remove(id),
+                Tracking::Off => state.view.ranged_mut().remove(id),
                 Tracking::Idle => {}
-                Tracking::Watched | Tracking::Outdated(_) => {
-                    state.view_mut().moving_mut().insert(id)
-                }
+                Tracking::Watched | Tracking::Outdated(_) => state.view.moving_mut().insert(id),
             }
         }
         if now < self.report_at {
             return;
         }
         self.report_at = now + REPORT_INTERVAL;
-        state
-            .view_mut()
-            .moving_mut()
-            .next(LOCATIONS_MAX, &mut self.batch);
+        state.view.moving_mut().next(LOCATIONS_MAX, &mut self.batch);
         let mut nodes = Vec::new();
         for &id in &self.batch {
             match tracking(state, grabs, id) {
-                Tracking::Off | Tracking::Idle => state.view_mut().moving_mut().remove(id),
+                Tracking::Off | Tracking::Idle => state.view.moving_mut().remove(id),
                 Tracking::Watched => {}
                 Tracking::Outdated(location) => {
                     // Stored at once, so that a report which the server skips is not repeated.
-                    state.replicated_mut().set_location(id, Some(location));
+                    state.replicated.set_location(id, Some(location));
                     nodes.push((id, location));
                 }
             }
@@ -151,30 +146,30 @@ impl ViewPass {
 
 /// Whether a scene node would have arrived by now if the session had it.
 fn is_overdue(state: &mut SessionState, id: NodeId, now: Micros) -> bool {
-    let is_near = state.scene().alive(id).is_some_and(|node| {
+    let is_near = state.scene.alive(id).is_some_and(|node| {
         let radius = node.config().policy.visibility.radius();
         radius.is_none_or(|radius| {
-            view::is_complete(state) || state.view().is_near(node.root(), radius)
+            view::is_complete(state) || state.view.is_near(node.root(), radius)
         })
     });
     let is_expected = is_near && !state.takes_proposals(id) && !view::is_covered(state, id);
-    let patience = ARRIVAL_TIME + Micros(2 * state.clock().round_trip().0);
-    state.view_mut().expect(id, is_expected, now) >= patience
+    let patience = ARRIVAL_TIME + Micros(2 * state.clock.round_trip().0);
+    state.view.expect(id, is_expected, now) >= patience
 }
 
 fn tracking(state: &SessionState, grabs: &Grabs, id: NodeId) -> Tracking {
-    let found = state.replicated().get(id).zip(state.scene().alive(id));
+    let found = state.replicated.get(id).zip(state.scene.alive(id));
     let found = found.and_then(|(known, node)| {
         Some((known, node, known.visibility().radius()?, node.ownership()?))
     });
     let Some((known, node, radius, ownership)) = found else {
         return Tracking::Off;
     };
-    let me = state.connection().me();
+    let me = state.connection.me();
     let is_mine = ownership.sender() == me;
     // The host stands in for a node that nobody moves. Without one, whoever may report it does.
     let stands_in = || {
-        if state.roster().acting_host() == PlayerId::SERVER {
+        if state.roster.acting_host() == PlayerId::SERVER {
             known.location().is_none() || state.may_write(id)
         } else {
             state.is_authority(id, me)
@@ -185,7 +180,7 @@ fn tracking(state: &SessionState, grabs: &Grabs, id: NodeId) -> Tracking {
         return Tracking::Idle;
     }
     let hand = is_mine.then(|| grabs.hand_holding(node.handle())).flatten();
-    let hand = hand.filter(|hand| state.replicated().contains(*hand));
+    let hand = hand.filter(|hand| state.replicated.contains(*hand));
     let wanted = hand
         .map(Location::With)
         .or_else(|| viewpoint::position(node.root()).map(Location::At));

@@ -97,11 +97,7 @@ pub(super) fn rejected(
     report::rejection(session, nodes.first().copied(), code, |_| described.clone());
     if let Rejection::NotDespawnable(node) = reason
         && is_here
-        && session.with(|state| {
-            state
-                .reported_mut()
-                .node_error(node, NodeError::RefusedDespawn)
-        })
+        && session.with(|state| state.reported.node_error(node, NodeError::RefusedDespawn))
     {
         let message = "the node was not despawned: by default only the host can despawn a node of the scene. Enable players_can_despawn to let other players do so";
         report::error_at(session, node, message);
@@ -158,7 +154,7 @@ fn report_refused_spawn(session: &SessionHandle, node: NodeId, reason: Rejection
         return;
     };
     let id = spawner.class().id();
-    let is_first = |state: &mut SessionState| state.reported_mut().forbidden_spawner(id);
+    let is_first = |state: &mut SessionState| state.reported.forbidden_spawner(id);
     if session.with(is_first) {
         report::error(&spawner, &message);
     }
@@ -169,12 +165,9 @@ fn report_refused_spawn(session: &SessionHandle, node: NodeId, reason: Rejection
 pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
     for change in session.with(|state| state.resolve(seq)) {
         let (is_confirmed, is_granted) = session.with(|state| {
-            let node = state.replicated().get(change.node());
+            let node = state.replicated.get(change.node());
             node.map_or((false, false), |node| {
-                (
-                    node.is_confirmed(),
-                    state.connection().is_mine(node.owner()),
-                )
+                (node.is_confirmed(), state.connection.is_mine(node.owner()))
             })
         });
         match change {
@@ -185,7 +178,7 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
                 if session.with(|state| may_be_outside(state, node)) =>
             {
                 hide_withheld(session, node);
-                session.with(|state| state.view_mut().doubt(node));
+                session.with(|state| state.view.doubt(node));
             }
             change => revert(session, &change, seq),
         }
@@ -194,9 +187,9 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
 }
 
 fn may_be_outside(state: &SessionState, id: NodeId) -> bool {
-    state.view().is_outside(id)
+    state.view.is_outside(id)
         || state
-            .scene()
+            .scene
             .get(id)
             .is_some_and(|node| node.config().may_be_outside())
 }
@@ -208,21 +201,21 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
         // The node is declared again once its parent is in the view.
         Rejection::NodeMissing(_) if session.with(|state| view::is_covered(state, node)) => {
             hide_withheld(session, node);
-            session.with(|state| state.view_mut().doubt(node));
+            session.with(|state| state.view.doubt(node));
         }
         // A guest declared the node with different settings, and then despawned it before the host
         // had loaded the node's scene.
         Rejection::NodeDespawned(_) if session.with(|state| is_wrongly_despawned(state, node)) => {
             session.with(|state| {
                 state.forget(&[node]);
-                state.waiting_mut().queue_binding(node);
+                state.waiting.queue_binding(node);
                 ending::propose_end(state, &[node]);
             });
         }
         // The node was despawned before this player joined.
         Rejection::NodeDespawned(_) => _ = despawn(session, node),
         // The node stays under local control until it appears in the recording.
-        _ if session.with(|state| state.connection().is_replaying()) => {}
+        _ if session.with(|state| state.connection.is_replaying()) => {}
         // Do not declare the node again in this session: it would be rejected again.
         reason => {
             session.with(|state| state.forget(&[node]));
@@ -238,12 +231,12 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
 /// Whether the despawn must be undone: only the host may despawn the node, but this player is the
 /// host and never saw the despawn.
 fn is_wrongly_despawned(state: &SessionState, id: NodeId) -> bool {
-    let node = state.scene().get(id);
+    let node = state.scene.get(id);
     node.is_some_and(|node| !node.config().policy.players_can_despawn)
-        && state.connection().is_hosting()
-        && !state.waiting().is_away(id)
+        && state.connection.is_hosting()
+        && !state.waiting.is_away(id)
         && !state
-            .connection()
+            .connection
             .hosted_world()
             .is_some_and(|world| world.despawned.contains(&id))
 }
@@ -265,18 +258,18 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
             restore(session, node)
         }
         OptimisticChange::Rest(node) => session.with(|state| {
-            let node = state.scene_mut().get_mut(node);
+            let node = state.scene.get_mut(node);
             if let Some(body) = node.and_then(SceneNode::body_mut) {
                 body.rest_refused();
             }
         }),
         OptimisticChange::Reshape(node) => session.with(|state| {
-            state.waiting_mut().outdated_mut().decided(node);
+            state.waiting.outdated_mut().decided(node);
             state.unbind(node);
         }),
         OptimisticChange::EndScene(node) => session.with(|state| {
-            state.waiting_mut().finish_ending(node);
-            state.waiting_mut().queue_binding(node);
+            state.waiting.finish_ending(node);
+            state.waiting.queue_binding(node);
         }),
         OptimisticChange::Visibility(node) => {
             session.with(|state| audience::reconcile(state, node))
@@ -298,10 +291,7 @@ fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner:
         .get_signal_connection_list("ownership_denied")
         .is_empty();
     let is_first = |state: &mut SessionState| {
-        !state.scene().handles_denials()
-            && state
-                .reported_mut()
-                .node_error(id, NodeError::DeniedRequest)
+        !state.scene.handles_denials() && state.reported.node_error(id, NodeError::DeniedRequest)
     };
     if !has_listeners && session.with(is_first) {
         let message = if owner == PlayerId::SERVER {
@@ -317,10 +307,10 @@ fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner:
 
 fn ownership_denied(session: &SessionHandle, id: NodeId) {
     let owner = session.with(|state| {
-        let me = state.connection().me();
-        let owner = state.replicated().get(id)?.owner();
-        state.scene_mut().recheck(id);
-        let node = state.scene_mut().get_mut(id)?;
+        let me = state.connection.me();
+        let owner = state.replicated.get(id)?.owner();
+        state.scene.recheck(id);
+        let node = state.scene.get_mut(id)?;
         node.apply_authority(me);
         if let Some(binding) = node.binding_mut() {
             binding.mark_lost();
@@ -336,8 +326,8 @@ fn ownership_denied(session: &SessionHandle, id: NodeId) {
     // The signal made the holder drop the body. Freeze the body again, or it would fall until its
     // owner moves it.
     session.with(|state| {
-        let me = state.connection().me();
-        if let Some(node) = state.scene_mut().get_mut(id) {
+        let me = state.connection.me();
+        if let Some(node) = state.scene.get_mut(id) {
             node.body_let_go(me);
         }
     });

@@ -28,7 +28,7 @@ const FREE_COST: Micros = Micros(5);
 /// A commit is applied within one frame. The exceptions are no transactions, and can touch
 /// thousands of independent nodes: a player's departure, the world at a join, and a seek.
 pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
-    session.with(|state| state.connection_mut().step());
+    session.with(|state| state.connection.step());
     let mut pass = ApplyPass::new(clock::now(), budget);
     while let Some(event) = session.with(|state| pass.next(state)) {
         match event {
@@ -55,11 +55,11 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
     if pass.now <= pass.deadline {
         reparents.caught_up();
     }
-    session.with(|state| state.simulators_mut().applied(clock::now()));
-    if session.with(|state| state.waiting_mut().outdated_mut().take_postponed_join()) {
+    session.with(|state| state.simulators.applied(clock::now()));
+    if session.with(|state| state.waiting.outdated_mut().take_postponed_join()) {
         lifecycle::finish_join(session);
     }
-    if let Some(reason) = session.with(|state| state.connection().silent_end()) {
+    if let Some(reason) = session.with(|state| state.connection.silent_end()) {
         lifecycle::ended(session, &reason);
     }
     pass.applied
@@ -115,7 +115,7 @@ impl ApplyPass {
             if self.is_over(state) {
                 return None;
             }
-            let event = state.connection_mut().channel()?.next_event()?;
+            let event = state.connection.channel()?.next_event()?;
             self.count(&event);
             self.within_commit &= !may_pause_after(&event, state);
             match script_free::apply(state, event, self.now) {
@@ -166,7 +166,7 @@ impl ApplyPass {
         }
         let is_over = self.now > self.deadline;
         if is_over {
-            state.frame_stats_mut().budget_exceeded();
+            state.frame_stats.budget_exceeded();
         }
         is_over
     }
@@ -180,7 +180,7 @@ impl ApplyPass {
 /// Whether the rest of the event's commit may wait for the next frame.
 fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
     use SessionEvent::{Despawned, Detached, OwnerChanged};
-    let channel = state.connection_mut().channel();
+    let channel = state.connection.channel();
     matches!(
         event,
         Despawned { .. } | Detached { .. } | OwnerChanged { .. }
@@ -190,8 +190,8 @@ fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
 /// Whether the rest of a world that is being loaded may wait for the next frame. A spawned scene is
 /// not separated from its parts, so that its scripts never run without their values.
 fn may_pause_loading(state: &mut SessionState) -> bool {
-    let mut may_pause = state.connection().is_loading();
-    if may_pause && let Some(channel) = state.connection_mut().channel() {
+    let mut may_pause = state.connection.is_loading();
+    if may_pause && let Some(channel) = state.connection.channel() {
         channel.peek(1, |next| {
             may_pause =
                 !matches!(next, SessionEvent::Spawned(it) if it.spawn.origin == Origin::Part);
@@ -202,16 +202,14 @@ fn may_pause_loading(state: &mut SessionState) -> bool {
 
 fn apply(session: &SessionHandle, event: SessionEvent) {
     match event {
-        SessionEvent::Welcomed(player) => {
-            session.with(|state| state.connection_mut().welcomed(player))
-        }
+        SessionEvent::Welcomed(player) => session.with(|state| state.connection.welcomed(player)),
         SessionEvent::Joined(joined) => lifecycle::joined(session, &joined),
         SessionEvent::ServerChanged { server, .. } => lifecycle::server_changed(session, server),
         SessionEvent::Reconnecting { attempt, reason } => {
             lifecycle::reconnecting(session, attempt, &reason);
         }
         SessionEvent::Ended(EndReason::Left)
-            if session.with(|state| state.connection_mut().close_server()) => {}
+            if session.with(|state| state.connection.close_server()) => {}
         SessionEvent::Ended(reason) => lifecycle::ended(session, &reason),
         SessionEvent::PlayerJoined(player) => lifecycle::player_joined(session, player),
         SessionEvent::PlayerReturned(player) => host_role::player_returned(session, player),

@@ -18,14 +18,14 @@ use crate::{
 const NAMED_MAX: usize = 3;
 
 pub(super) fn decided(session: &SessionHandle, seq: ClientSeq) {
-    if session.with(|state| state.proposals_mut().decide(seq)) {
+    if session.with(|state| state.proposals.decide(seq)) {
         session.emit("transaction_decided", vslice![seq.0.cast_signed()]);
     }
 }
 
 pub(super) fn ended(session: &SessionHandle, seq: ClientSeq, outcome: Outcome) {
     session.with(|state| {
-        let change = state.room_requests_mut().change_mut();
+        let change = state.room_requests.change_mut();
         match (
             change.filter(|it| it.stage() == ChangeStage::Proposed(seq)),
             &outcome,
@@ -34,7 +34,7 @@ pub(super) fn ended(session: &SessionHandle, seq: ClientSeq, outcome: Outcome) {
             (Some(change), Outcome::Aborted(abort)) => {
                 change.set_stage(ChangeStage::Failed);
                 state
-                    .connection_mut()
+                    .connection
                     .set_fault(fault::rejection_code(abort.reason));
             }
             (None, _) => {}

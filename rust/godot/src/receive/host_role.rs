@@ -14,7 +14,7 @@ use crate::{
 };
 
 pub(super) fn changed(session: &SessionHandle, host: PlayerId) {
-    hand_over(session, |state| _ = state.roster_mut().set_host(host));
+    hand_over(session, |state| _ = state.roster.set_host(host));
 }
 
 /// Handles a player whose game has restarted. Its roles and rights may differ from before.
@@ -25,8 +25,8 @@ pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
         peer.forget(id);
         peer.greet(id);
     });
-    let update = |state: &mut SessionState| _ = state.roster_mut().add_player(player);
-    if session.with(|state| state.roster().host() == id) {
+    let update = |state: &mut SessionState| _ = state.roster.add_player(player);
+    if session.with(|state| state.roster.host() == id) {
         hand_over(session, update);
     } else {
         session.with(update);
@@ -39,7 +39,7 @@ pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
 /// Emits `host_changed` for a new host. The first host is announced after `session_joined`.
 pub(super) fn announce_if_new(session: &SessionHandle) {
     let is_due = |state: &mut SessionState| {
-        state.roster().has_new_host() && !state.waiting().outdated().is_join_postponed()
+        state.roster.has_new_host() && !state.waiting.outdated().is_join_postponed()
     };
     if session.with(is_due) {
         announce(session);
@@ -49,8 +49,8 @@ pub(super) fn announce_if_new(session: &SessionHandle) {
 /// Emits `host_changed`, unless this player is not in a session.
 pub(super) fn announce(session: &SessionHandle) {
     let host = session.with(|state| {
-        let is_joined = state.connection().is_joined_explicitly();
-        is_joined.then(|| state.roster_mut().announce_host())
+        let is_joined = state.connection.is_joined_explicitly();
+        is_joined.then(|| state.roster.announce_host())
     });
     if let Some(host) = host {
         session.emit("host_changed", &[i64::from(host.0).to_variant()]);
@@ -61,9 +61,9 @@ pub(super) fn announce(session: &SessionHandle) {
 /// leader has just confirmed the previous host's last values.
 fn hand_over(session: &SessionHandle, change: impl FnOnce(&mut SessionState)) {
     let restarted = session.with(|state| {
-        let before = state.roster().acting_host();
+        let before = state.roster.acting_host();
         change(state);
-        if [before, state.roster().acting_host()] == [PlayerId::SERVER; 2] {
+        if [before, state.roster.acting_host()] == [PlayerId::SERVER; 2] {
             return Vec::new();
         }
         update_authority(state, before)
@@ -77,14 +77,13 @@ fn hand_over(session: &SessionHandle, change: impl FnOnce(&mut SessionState)) {
 
 /// Updates this player's rights. Returns the unowned nodes that the host streams.
 fn update_authority(state: &mut SessionState, before: PlayerId) -> Vec<NodeId> {
-    let parts = state.parts();
-    let me = parts.connection.me();
+    let me = state.connection.me();
     let mut streamed = Vec::new();
-    for (id, replicated) in parts.replicated.iter() {
-        let Some(node) = parts.scene.get_mut(id) else {
+    for (id, replicated) in state.replicated.iter() {
+        let Some(node) = state.scene.get_mut(id) else {
             continue;
         };
-        node.set_governed(parts.roster.governs(me, replicated.spawn().policy));
+        node.set_governed(state.roster.governs(me, replicated.spawn().policy));
         if replicated.owner() != PlayerId::SERVER || node.is_held_by(me) {
             continue;
         }
@@ -93,7 +92,7 @@ fn update_authority(state: &mut SessionState, before: PlayerId) -> Vec<NodeId> {
             binding.mark_lost();
         }
     }
-    parts.scene.all_changed();
+    state.scene.all_changed();
     streamed.sort_unstable();
     streamed
 }

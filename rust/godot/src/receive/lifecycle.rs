@@ -32,7 +32,7 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     binding::run(session, BindingTime::BetweenCommits);
     if joined.resumed {
         session.emit("session_resumed", &[]);
-    } else if !session.with(|state| state.waiting_mut().outdated_mut().postpone_join()) {
+    } else if !session.with(|state| state.waiting.outdated_mut().postpone_join()) {
         finish_join(session);
     }
 }
@@ -41,7 +41,7 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
 pub(crate) fn finish_join(session: &SessionHandle) {
     // A handler of `session_joined` must find a carried avatar owned, or it would spawn another.
     let is_postponed = session.with(|state| {
-        let change = state.room_requests_mut().change_mut();
+        let change = state.room_requests.change_mut();
         let change = change.filter(|change| change.stage() == ChangeStage::Joining);
         change
             .map(|change| change.set_stage(ChangeStage::Claiming(clock::now() + CLAIM_TIME_MAX)))
@@ -52,8 +52,8 @@ pub(crate) fn finish_join(session: &SessionHandle) {
     }
     let (answer, code) = session.with(|state| {
         (
-            state.room_requests_mut().take_entry(),
-            room::code(state.connection().room()),
+            state.room_requests.take_entry(),
+            room::code(state.connection.room()),
         )
     });
     show_joined(session);
@@ -67,7 +67,7 @@ pub(crate) fn show_joined(session: &SessionHandle) {
     let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
     let scene = tree.and_then(|tree| tree.get_current_scene());
     let scene = scene.map(|scene| scene.instance_id());
-    let joined = session.with(|state| state.connection_mut().joined_in(scene));
+    let joined = session.with(|state| state.connection.joined_in(scene));
     if let Some(player) = joined {
         session.emit("session_joined", &[i64::from(player.0).to_variant()]);
         host_role::announce(session);
@@ -77,8 +77,8 @@ pub(crate) fn show_joined(session: &SessionHandle) {
 /// Emits `server_changed`, except for the first server, which is part of joining.
 pub(super) fn server_changed(session: &SessionHandle, server: ServerId) {
     let is_change = session.with(|state| {
-        let before = state.roster_mut().set_server(server);
-        state.connection().is_joined() && before != server
+        let before = state.roster.set_server(server);
+        state.connection.is_joined() && before != server
     });
     if is_change {
         session.emit("server_changed", &[i64::from(server.0).to_variant()]);
@@ -95,8 +95,8 @@ pub(super) fn changes_skipped(session: &SessionHandle) {
 }
 
 pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &CloseReason) {
-    session.with(|state| state.connection_mut().set_fault(close_code(reason)));
-    if session.with(|state| state.connection_mut().reconnecting()) {
+    session.with(|state| state.connection.set_fault(close_code(reason)));
+    if session.with(|state| state.connection.reconnecting()) {
         session.emit(
             "session_lost",
             vslice![close_code(reason), reason.to_string()],
@@ -118,7 +118,7 @@ impl Remains {
     /// Ends the session without running a script. See [`SessionState::end_session`].
     pub(crate) fn of(state: &mut SessionState, restores: bool) -> Self {
         Self {
-            unanswered: state.proposals_mut().take_all(),
+            unanswered: state.proposals.take_all(),
             roots: state.end_session(restores),
         }
     }
@@ -149,14 +149,14 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
     let remains = session.with(|state| Remains::of(state, false));
     // Taken before any signal, because a handler may already request another room.
     let answer = session.with(|state| {
-        let requests = state.room_requests_mut();
+        let requests = &mut state.room_requests;
         if let Some(change) = requests.change_mut() {
             change.session_ended();
         }
         requests.take_entry()
     });
     remains.clear(session);
-    session.with(|state| state.connection_mut().set_fault(end_code(reason)));
+    session.with(|state| state.connection.set_fault(end_code(reason)));
     let is_game_server = game_server::has_started();
     if is_game_server {
         end_game_server(reason);
@@ -198,8 +198,8 @@ pub(super) fn player_joined(session: &SessionHandle, player: PlayerEntry) {
     let (id, name) = (player.player, GString::from(&player.name));
     session.with(|state| state.peer().greet(id));
     let is_listed =
-        !player.is_game_server() && !session.with(|state| state.connection().is_implicit());
-    if session.with(|state| state.roster_mut().add_player(player)) && is_listed {
+        !player.is_game_server() && !session.with(|state| state.connection.is_implicit());
+    if session.with(|state| state.roster.add_player(player)) && is_listed {
         session.emit(
             "player_joined",
             &[i64::from(id.0).to_variant(), name.to_variant()],
@@ -212,11 +212,11 @@ pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
     messages::run(session, None);
     session.with(|state| {
         state.peer().forget(player);
-        state.roster_mut().remove_player(player);
-        state.clock_mut().remove_player(player);
-        state.simulators_mut().remove(player);
+        state.roster.remove_player(player);
+        state.clock.remove_player(player);
+        state.simulators.remove(player);
     });
-    if !session.with(|state| state.roster().is_game_server(player)) {
+    if !session.with(|state| state.roster.is_game_server(player)) {
         session.emit("player_left", &[i64::from(player.0).to_variant()]);
     }
 }

@@ -15,7 +15,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
         state.collect_messages();
     });
     while let Some(message) = session.with(SessionState::next_message) {
-        if !session.with(|state| state.roster().players().contains_key(&message.from)) {
+        if !session.with(|state| state.roster.players().contains_key(&message.from)) {
             continue;
         }
         if message.channel.service == Service::Call {
@@ -35,10 +35,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
 pub(super) fn dropped(session: &SessionHandle, player: PlayerId) {
     let is_new = session.with(|state| {
         state.peer().end_link(player);
-        state
-            .reported_mut()
-            .remote_error(("dropped", player))
-            .is_some()
+        state.reported.remote_error(("dropped", player)).is_some()
     });
     if is_new && !session.has_listeners("messages_dropped") {
         godot_warn!(

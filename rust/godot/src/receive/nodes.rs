@@ -29,7 +29,7 @@ pub(super) fn spawn(session: &SessionHandle, spawned: SpawnedNode) {
     let id = spawned.spawn.node;
     view::make_room(session, id);
     let is_own = |state: &mut SessionState| {
-        state.replicated().contains(id) && !host_check::has_overtaken(state, &spawned.spawn)
+        state.replicated.contains(id) && !host_check::has_overtaken(state, &spawned.spawn)
     };
     if session.with(is_own) {
         confirm_own(session, spawned);
@@ -37,15 +37,15 @@ pub(super) fn spawn(session: &SessionHandle, spawned: SpawnedNode) {
     }
     let is_missing = session.with(|state| {
         host_check::note(state, &spawned.spawn);
-        if state.replicated().contains(id) {
+        if state.replicated.contains(id) {
             state.unbind(id);
         }
-        state.replicated_mut().add_confirmed(spawned);
-        let is_here = state.scene().contains(id);
+        state.replicated.add_confirmed(spawned);
+        let is_here = state.scene.contains(id);
         if is_here {
-            state.waiting_mut().queue_binding(id);
+            state.waiting.queue_binding(id);
         }
-        let node = state.replicated().get(id);
+        let node = state.replicated.get(id);
         !is_here && node.is_some_and(|node| node.scene().is_some())
     });
     if is_missing {
@@ -59,10 +59,10 @@ pub(super) fn reshape(session: &SessionHandle, reshaped: SpawnedNode) {
     let id = reshaped.spawn.node;
     session.with(|state| {
         state.unbind(id);
-        state.references_mut().forget(id);
-        state.reported_mut().forget(id);
-        state.waiting_mut().outdated_mut().decided(id);
-        state.replicated_mut().add_confirmed(reshaped);
+        state.references.forget(id);
+        state.reported.forget(id);
+        state.waiting.outdated_mut().decided(id);
+        state.replicated.add_confirmed(reshaped);
     });
     binding::bind_if_possible(session, id, BindingTime::WithinCommit);
 }
@@ -74,12 +74,12 @@ pub(super) fn reshape(session: &SessionHandle, reshaped: SpawnedNode) {
 /// still use them.
 pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
     let is_postponed = session.with(|state| {
-        let scene = state.scene().get(id).and_then(|node| node.spawned_with());
+        let scene = state.scene.get(id).and_then(|node| node.spawned_with());
         let is_part = scene.is_some_and(|scene| scene != id);
-        let channel = state.connection_mut().channel();
+        let channel = state.connection.channel();
         is_part
             && channel.is_some_and(|channel| channel.is_within_departure())
-            && state.waiting_mut().postpone_part(id)
+            && state.waiting.postpone_part(id)
     });
     if is_postponed {
         0
@@ -90,7 +90,7 @@ pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
 
 /// After a player has left, despawns the postponed nodes whose spawned scene still exists.
 pub(super) fn despawn_postponed(session: &SessionHandle) {
-    while let Some(id) = session.with(|state| state.waiting_mut().next_postponed_part()) {
+    while let Some(id) = session.with(|state| state.waiting.next_postponed_part()) {
         despawn(session, id);
     }
 }
@@ -98,16 +98,15 @@ pub(super) fn despawn_postponed(session: &SessionHandle) {
 /// Despawns a node and its descendants. Returns the number of engine nodes that will be freed.
 pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
     let nodes = session.with(|state| {
-        let is_outside = state.view().is_outside(top) && !state.replicated().contains(top);
+        let is_outside = state.view.is_outside(top) && !state.replicated.contains(top);
         if is_outside {
             vec![top]
         } else {
-            state.replicated().subtree(top)
+            state.replicated.subtree(top)
         }
     });
     for id in &nodes {
-        if let Some(home) = session.with(|state| state.scene().get(*id)?.home().map(str::to_owned))
-        {
+        if let Some(home) = session.with(|state| state.scene.get(*id)?.home().map(str::to_owned)) {
             returning::remember(session, *id, home);
         }
     }
@@ -117,7 +116,7 @@ pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
             node.emit("despawned", &[]);
         }
     }
-    let spawned = session.with(|state| state.spawner_of(top).zip(state.directory().root(top)));
+    let spawned = session.with(|state| state.spawner_of(top).zip(state.directory.root(top)));
     if let Some((spawner, root)) = spawned {
         spawner.emit("despawned", &[root.to_variant()]);
     }
@@ -135,19 +134,19 @@ pub(super) fn leave(session: &SessionHandle, top: NodeId) -> usize {
 pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
     for &top in nodes {
         let known = session.with(|state| {
-            state.waiting_mut().finish_ending(top);
+            state.waiting.finish_ending(top);
             if !top.is_part() {
-                state.view_mut().doubt(top);
+                state.view.doubt(top);
             }
-            let node = state.replicated().get(top);
+            let node = state.replicated.get(top);
             // Skip an unconfirmed node: it is this player's pending replacement.
             let is_known = node.is_some_and(|node| node.is_confirmed());
-            is_known.then(|| state.replicated().subtree(top))
+            is_known.then(|| state.replicated.subtree(top))
         });
         let known = known.unwrap_or_default();
         for &id in &known {
             let is_spawned = |state: &mut SessionState| {
-                let node = state.replicated().get(id);
+                let node = state.replicated.get(id);
                 node.is_some_and(|node| node.scene().is_some())
             };
             if session.with(is_spawned) {
@@ -156,8 +155,8 @@ pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
         }
         session.with(|state| {
             state.end_scene(&known);
-            state.waiting_mut().bring_back(&[top]);
-            state.waiting_mut().bring_back(&known);
+            state.waiting.bring_back(&[top]);
+            state.waiting.bring_back(&known);
         });
     }
 }
@@ -165,11 +164,11 @@ pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
 /// Resets the world and reloads the current scene.
 pub(super) fn reset_world(session: &SessionHandle) {
     let all: Vec<_> = session.with(|state| {
-        state.waiting_mut().finish_ending(NodeId::ROOT);
-        state.replicated().iter().map(|(id, _)| id).collect()
+        state.waiting.finish_ending(NodeId::ROOT);
+        state.replicated.iter().map(|(id, _)| id).collect()
     });
     end_scene(session, &all);
-    session.with(|state| state.waiting_mut().clear_homes());
+    session.with(|state| state.waiting.clear_homes());
     let scene_tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
     if let Some(mut scene_tree) = scene_tree
         && scene_tree.get_current_scene().is_some()
@@ -191,17 +190,17 @@ fn free(session: &SessionHandle, nodes: &[NodeId]) -> usize {
     let mut seen = HashSet::new();
     session.with(|state| {
         state.forget(nodes);
-        for root in nodes.iter().filter_map(|id| state.directory().root(*id)) {
+        for root in nodes.iter().filter_map(|id| state.directory.root(*id)) {
             if seen.contains(&root.instance_id()) {
                 continue;
             }
             let mut stack = vec![root.clone()];
             while let Some(node) = stack.pop() {
                 if seen.insert(node.instance_id()) {
-                    let id = state.directory().id_of(node.instance_id());
+                    let id = state.directory.id_of(node.instance_id());
                     let is_moved = |id: &NodeId| {
-                        let other = state.directory().root(*id);
-                        state.replicated().contains(*id) && other.is_some_and(|it| it != root)
+                        let other = state.directory.root(*id);
+                        state.replicated.contains(*id) && other.is_some_and(|it| it != root)
                     };
                     moved_here.extend(id.filter(is_moved));
                     stack.extend(node.get_children().iter_shared());
@@ -220,14 +219,14 @@ fn free(session: &SessionHandle, nodes: &[NodeId]) -> usize {
 }
 
 pub(super) fn reparent(session: &SessionHandle, id: NodeId, parent: ParentRef) {
-    session.with(|state| state.replicated_mut().set_parent(id, parent));
+    session.with(|state| state.replicated.set_parent(id, parent));
     show_parent(session, id);
 }
 
 /// Like [`reparent`], but defers the move until the node is rebound at the end of the frame.
 pub(super) fn reparent_later(session: &SessionHandle, id: NodeId, parent: ParentRef) {
     session.with(|state| {
-        state.replicated_mut().set_parent(id, parent);
+        state.replicated.set_parent(id, parent);
         state.unbind(id);
     });
 }
@@ -235,19 +234,19 @@ pub(super) fn reparent_later(session: &SessionHandle, id: NodeId, parent: Parent
 /// Moves a node to its confirmed parent, unless this player has a pending reparent for it.
 pub(super) fn show_parent(session: &SessionHandle, id: NodeId) {
     let is_due = session.with(|state| {
-        state.replicated().contains(id) && !state.proposals().has(&OptimisticChange::Reparent(id))
+        state.replicated.contains(id) && !state.proposals.has(&OptimisticChange::Reparent(id))
     });
     if is_due && !instantiate::follow_parent(session, id) {
         session.with(|state| {
             // The node waits for its parent, like a new node.
             state.unbind(id);
             // A spawned scene may have been freed locally along with its carrier.
-            let is_lost = !state.scene().contains(id)
+            let is_lost = !state.scene.contains(id)
                 && state.spawner_of(id).is_some()
-                && !state.proposals().has_node(id)
-                && !state.waiting().has_changes();
+                && !state.proposals.has_node(id)
+                && !state.waiting.has_changes();
             if is_lost {
-                state.waiting_mut().queue_instantiation(id);
+                state.waiting.queue_instantiation(id);
             }
         });
     }
@@ -256,11 +255,11 @@ pub(super) fn show_parent(session: &SessionHandle, id: NodeId) {
 /// Restores a node that the game freed but the session kept.
 pub(super) fn restore(session: &SessionHandle, id: NodeId) {
     let is_missing = session.with(|state| {
-        let is_missing = state.replicated().contains(id)
-            && !state.scene().contains(id)
-            && !state.proposals().has(&OptimisticChange::Despawn(id));
+        let is_missing = state.replicated.contains(id)
+            && !state.scene.contains(id)
+            && !state.proposals.has(&OptimisticChange::Despawn(id));
         if is_missing {
-            state.waiting_mut().bring_back(&[id]);
+            state.waiting.bring_back(&[id]);
         }
         is_missing
     });
@@ -298,7 +297,7 @@ pub(super) fn show(session: &SessionHandle, confirmed: &ConfirmedProperty) -> Op
 
 pub(super) fn change_owner(session: &SessionHandle, id: NodeId, from: PlayerId, to: PlayerId) {
     let shown = session.with(|state| {
-        state.replicated_mut().set_owner(id, to);
+        state.replicated.set_owner(id, to);
         state.expect_movement(id);
         confirm::change_owner(state, id, to)
     });
@@ -334,13 +333,13 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
     } = spawned;
     let id = spawn.node;
     let from = session.with(|state| {
-        state.replicated_mut().confirm(id);
-        state.replicated_mut().set_audience(id, audience);
-        state.replicated_mut().set_location(id, location);
+        state.replicated.confirm(id);
+        state.replicated.set_audience(id, audience);
+        state.replicated.set_location(id, location);
         if simulator != Simulator::default() {
             state.set_simulator(id, simulator, clock::now());
         }
-        let node = state.replicated().get(id);
+        let node = state.replicated.get(id);
         node.map_or(PlayerId::SERVER, |node| node.owner())
     });
     reparent(session, id, spawn.parent);

@@ -62,13 +62,12 @@ impl PlayoutPass {
         // Events are applied after a frame's ticks, so a tick sees older data.
         let tick = Engine::singleton().get_physics_frames().saturating_sub(1);
         session.with(|state| {
-            let parts = state.parts();
-            for stream in parts.streams.platforms_mut() {
-                let shown_at = parts.clock.shown_in_tick(stream.sender(), tick);
+            for stream in state.streams.platforms_mut() {
+                let shown_at = state.clock.shown_in_tick(stream.sender(), tick);
                 self.others
                     .extend(stream.play(shown_at).map(|value| PropertyWrite {
                         target: stream.target().clone(),
-                        value: variant::to_engine(&value, parts.directory),
+                        value: variant::to_engine(&value, &state.directory),
                     }));
             }
         });
@@ -76,33 +75,32 @@ impl PlayoutPass {
     }
 
     fn sample(&mut self, state: &mut SessionState) {
-        let parts = state.parts();
-        let me = parts.connection.me();
-        parts.scene.for_each_tracker(|node| {
+        let me = state.connection.me();
+        state.scene.for_each_tracker(|node| {
             // Without a session, a tracker is captured even if nobody owns it.
             let is_captured = node.tracker().is_some_and(|it| it.is_capturing());
             if !node.is_held_by(me) && !is_captured {
                 let sender = node.ownership().map(NodeOwnership::sender);
-                let shown_at = parts.clock.shown_at(sender.unwrap_or_default());
+                let shown_at = state.clock.shown_at(sender.unwrap_or_default());
                 self.sample_tracker(node, shown_at);
             }
         });
-        for stream in parts.streams.iter_mut().filter(|it| !it.moves_platform()) {
-            if stream.is_body() && is_simulated(parts.scene, stream.node()) {
+        for stream in state.streams.iter_mut().filter(|it| !it.moves_platform()) {
+            if stream.is_body() && is_simulated(&state.scene, stream.node()) {
                 stream.left_to_scene();
             }
-            if let Some(value) = stream.play(parts.clock.shown_at(stream.sender())) {
-                if let Value::Body(state) = value {
-                    let body = parts.scene.alive(stream.node()).and_then(SceneNode::body);
+            if let Some(value) = stream.play(state.clock.shown_at(stream.sender())) {
+                if let Value::Body(sample) = value {
+                    let body = state.scene.alive(stream.node()).and_then(SceneNode::body);
                     self.bodies
-                        .extend(body.map(|body| (body.engine_body(), state)));
+                        .extend(body.map(|body| (body.engine_body(), sample)));
                     continue;
                 }
                 match stream.spatial().zip(variant::to_transform(&value)) {
                     Some(transform) => self.transforms.push(transform),
                     None => self.others.push(PropertyWrite {
                         target: stream.target().clone(),
-                        value: variant::to_engine(&value, parts.directory),
+                        value: variant::to_engine(&value, &state.directory),
                     }),
                 }
             }

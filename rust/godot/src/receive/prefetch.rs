@@ -18,7 +18,7 @@ pub(super) const EVENTS: usize = 32;
 /// Prepares the confirmed values among the next [`EVENTS`] events. Changes no state.
 pub(super) fn upcoming_values(state: &mut SessionState) {
     let mut keys = SmallVec::<[_; EVENTS]>::new();
-    if let Some(channel) = state.connection_mut().channel() {
+    if let Some(channel) = state.connection.channel() {
         channel.peek(EVENTS, |event| {
             if let SessionEvent::PropertySet { node, property, .. } = *event {
                 keys.push(PropertyKey { node, property });
@@ -27,10 +27,7 @@ pub(super) fn upcoming_values(state: &mut SessionState) {
     }
     let mut found = SmallVec::<[_; EVENTS]>::new();
     for at in keys {
-        let nodes = state
-            .scene()
-            .get(at.node)
-            .zip(state.replicated().get(at.node));
+        let nodes = state.scene.get(at.node).zip(state.replicated.get(at.node));
         found.extend(nodes.map(|nodes| (nodes, usize::from(at.property.0))));
     }
     let mut listed = SmallVec::<[_; EVENTS]>::new();

@@ -13,7 +13,7 @@ use crate::{
 /// of the session time `at`.
 pub(super) fn jumped(session: &SessionHandle, at: Micros) {
     let streamed = session.with(|state| {
-        state.clock_mut().jump_to_recorded(at);
+        state.clock.jump_to_recorded(at);
         // A node may have been declared and despawned in the skipped time.
         state.queue_unbound();
         state.drop_live_data()
@@ -25,11 +25,11 @@ pub(super) fn jumped(session: &SessionHandle, at: Micros) {
 
 pub(super) fn played(session: &SessionHandle, point: PlaybackPoint) {
     let found = session.with(|state| {
-        let replay = state.connection_mut().replay_mut()?;
+        let replay = state.connection.replay_mut()?;
         let progress = replay.played(point)?;
         let warning = replay.warning().filter(|_| progress.has_finished);
         let warning = warning.map(GString::from);
-        state.clock_mut().set_recorded(progress.session_time);
+        state.clock.set_recorded(progress.session_time);
         Some((progress, warning))
     });
     let Some((progress, warning)) = found else {

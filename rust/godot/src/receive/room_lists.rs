@@ -8,7 +8,7 @@ use crate::{engine::room, state::SessionHandle};
 
 /// Answers every request whose list has arrived or failed.
 pub(crate) fn run(session: &SessionHandle) {
-    while let Some((answer, result)) = session.with(|state| state.room_requests_mut().take_list()) {
+    while let Some((answer, result)) = session.with(|state| state.room_requests.take_list()) {
         let rooms = result.inspect_err(|reason| failed(session, reason));
         let rooms: Array<VarDictionary> = rooms.iter().flatten().map(room::dictionary).collect();
         answer.give(rooms.to_variant());

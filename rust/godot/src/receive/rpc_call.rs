@@ -54,9 +54,9 @@ pub(crate) fn run(session: &SessionHandle, called: &MethodCall) {
         caller,
     } = called;
     let found = session.with(|state| {
-        let is_own = *caller == state.connection().me();
+        let is_own = *caller == state.connection.me();
         let is_authority = state.is_authority(*node, *caller);
-        Some((state.directory().root(*node)?, is_own, is_authority))
+        Some((state.directory.root(*node)?, is_own, is_authority))
     });
     let Some((root, is_own, is_authority)) = found else {
         return;
@@ -91,7 +91,7 @@ pub(super) fn run_unreliable(session: &SessionHandle, caller: PlayerId, bytes: &
     };
     let root = session.with(|state| {
         state
-            .directory()
+            .directory
             .root(node)
             .filter(|_| state.admits_call(node, caller))
     });
@@ -121,7 +121,7 @@ pub(super) fn run_unreliable(session: &SessionHandle, caller: PlayerId, bytes: &
 /// Reports an error if this player has lost authority, so that the receivers refused the call. Used
 /// for calls that do not run locally.
 pub(crate) fn check_delivered(session: &SessionHandle, node: NodeId, method: &str) {
-    if !session.with(|state| state.is_authority(node, state.connection().me())) {
+    if !session.with(|state| state.is_authority(node, state.connection.me())) {
         report_lost_authority(session, node, method);
     }
 }
@@ -135,11 +135,11 @@ pub(crate) fn invoke(
     caller: PlayerId,
 ) {
     let found = session.with(|state| {
-        let root = state.directory().root(node)?;
+        let root = state.directory.root(node)?;
         let arguments = arguments.iter();
-        let arguments = arguments.map(|value| variant::to_variant(value, state.directory()));
+        let arguments = arguments.map(|value| variant::to_variant(value, &state.directory));
         let arguments: Vec<_> = arguments.collect();
-        Some((root, arguments, state.roster_mut().replace_caller(caller)))
+        Some((root, arguments, state.roster.replace_caller(caller)))
     });
     let Some((root, mut arguments, outer)) = found else {
         return;
@@ -147,7 +147,7 @@ pub(crate) fn invoke(
     typed::convert_arguments(&root, method, &mut arguments);
     // `callv` would print an error for each failed call, which would let a peer flood the log.
     let has_run = NodeRef::new(&root).call(method, &arguments).is_some();
-    session.with(|state| state.roster_mut().replace_caller(outer));
+    session.with(|state| state.roster.replace_caller(outer));
     if !has_run {
         let message = format!(
             "a call of \"{method}\" by {} was ignored: the number or the types of its arguments do not match the method's parameters",

@@ -16,9 +16,9 @@ pub(super) fn apply(
     now: Micros,
 ) -> Option<SessionEvent> {
     match event {
-        SessionEvent::Clock(estimate) => state.clock_mut().set_estimate(estimate),
-        SessionEvent::Room(room) => state.connection_mut().set_room(room),
-        SessionEvent::Servers(servers) => state.roster_mut().set_servers(servers),
+        SessionEvent::Clock(estimate) => state.clock.set_estimate(estimate),
+        SessionEvent::Room(room) => state.connection.set_room(room),
+        SessionEvent::Servers(servers) => state.roster.set_servers(servers),
         SessionEvent::Stats(stats) => state.set_client_stats(stats),
         SessionEvent::Inspection(inspection) => {
             if let Some(log) = state.debug_log() {
@@ -41,7 +41,7 @@ pub(super) fn apply(
             }
         }
         SessionEvent::PlayoutDelay { player, delay } => {
-            state.clock_mut().set_playout_delay(player, delay);
+            state.clock.set_playout_delay(player, delay);
         }
         SessionEvent::LiveValue {
             node,
@@ -53,20 +53,16 @@ pub(super) fn apply(
             live_value(state, at, stamp, value, now);
         }
         SessionEvent::SimulatorChanged { node, to } => state.set_simulator(node, to, now),
-        SessionEvent::Located { node, location } => {
-            state.replicated_mut().set_location(node, location)
-        }
+        SessionEvent::Located { node, location } => state.replicated.set_location(node, location),
         SessionEvent::AudienceChanged { node, audience } => {
-            state.replicated_mut().set_audience(node, Some(audience));
+            state.replicated.set_audience(node, Some(audience));
             audience::reconcile(state, node);
         }
         SessionEvent::CommitEnd(end) => {
-            state.replicated_mut().set_log_index(end.log_index);
+            state.replicated.set_log_index(end.log_index);
 
-            state
-                .frame_stats_mut()
-                .commit_applied(now - end.received_at);
-            let runs_scripts = end.own.is_some() || state.roster().has_new_host();
+            state.frame_stats.commit_applied(now - end.received_at);
+            let runs_scripts = end.own.is_some() || state.roster.has_new_host();
             return runs_scripts.then_some(SessionEvent::CommitEnd(end));
         }
         event => return Some(event),
@@ -75,15 +71,14 @@ pub(super) fn apply(
 }
 
 fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: Value, now: Micros) {
-    let parts = state.parts();
-    let Some(value) = parts.streams.push(at, stamp, value) else {
+    let Some(value) = state.streams.push(at, stamp, value) else {
         return;
     };
-    let me = parts.connection.me();
-    let Some(node) = parts.scene.get_mut(at.node) else {
+    let me = state.connection.me();
+    let Some(node) = state.scene.get_mut(at.node) else {
         return;
     };
-    let sender = node.sender(|| parts.roster.acting_host());
+    let sender = node.sender(|| state.roster.acting_host());
     let sender = sender.unwrap_or_default();
     let followed = node.followed_mut(me);
     let property = followed.and_then(|binding| binding.property_mut(at.property));
@@ -92,24 +87,24 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
     };
     let is_body = property.is_body();
     // A recording's bodies are not simulated, and play their states like any other value.
-    let motion = if let (&Value::Body(body), false) = (&value, parts.connection.is_replaying()) {
+    let motion = if let (&Value::Body(body), false) = (&value, state.connection.is_replaying()) {
         BodyMotion::Simulated(body)
     } else {
         if let Some(live) = property.live_mut() {
             live.left_to_others();
         }
         let property = (property.target(), is_body);
-        parts.streams.begin(at, property, sender, (stamp, value));
+        state.streams.begin(at, property, sender, (stamp, value));
         BodyMotion::Held
     };
     if let Some(body) = node.body_mut().filter(|_| is_body) {
         body.received(sender, stamp, motion);
-        parts.simulators.record_activity(sender, now);
+        state.simulators.record_activity(sender, now);
     }
 }
 
 fn tracker(state: &mut SessionState, node: NodeId) -> Option<&mut Tracker> {
-    let node = state.scene_mut().get_mut(node)?;
+    let node = state.scene.get_mut(node)?;
     let receives_live = node.receives_live();
     node.tracker_mut().filter(|_| receives_live)
 }

@@ -18,10 +18,10 @@ use crate::{
 /// nodes are hidden. Returns the nodes to free, parents first.
 pub(super) fn leave(session: &SessionHandle, top: NodeId) -> Vec<NodeId> {
     let (freed, kept): (Vec<_>, Vec<_>) = session.with(|state| {
-        let nodes = state.replicated().subtree(top);
+        let nodes = state.replicated.subtree(top);
         let leaving: HashSet<_> = nodes.iter().copied().collect();
         nodes.into_iter().partition(|id| {
-            let local = state.scene().get(*id);
+            let local = state.scene.get(*id);
             local.is_none_or(|node| {
                 node.spawned_with()
                     .is_some_and(|scene| leaving.contains(&scene))
@@ -35,15 +35,15 @@ pub(super) fn leave(session: &SessionHandle, top: NodeId) -> Vec<NodeId> {
     }
     for &id in freed.iter().rev() {
         let node = session.with(|state| {
-            state.references_mut().left(id);
+            state.references.left(id);
             let node = state.synced_node(id)?;
             // The node's removal is then not taken for a despawn by the game.
             node.class().mark_despawned();
-            (!state.view().is_outside(id)).then_some(node)
+            (!state.view.is_outside(id)).then_some(node)
         });
         node.inspect(|node| node.emit("left_view", &[]));
         // As with `MultiplayerSpawner`, each `spawned` is followed by one `despawned`.
-        let spawned = session.with(|state| state.spawner_of(id).zip(state.directory().root(id)));
+        let spawned = session.with(|state| state.spawner_of(id).zip(state.directory.root(id)));
         if let Some((spawner, root)) = spawned {
             spawner.emit("despawned", &[root.to_variant()]);
         }
@@ -55,14 +55,14 @@ pub(super) fn leave(session: &SessionHandle, top: NodeId) -> Vec<NodeId> {
 fn move_out_of_spawned(session: &SessionHandle, id: NodeId) -> Option<()> {
     let tree_root = hierarchy::tree_root()?;
     let (mut root, parent) = session.with(|state| {
-        let node = state.scene().alive(id)?;
+        let node = state.scene.alive(id)?;
         let home = node
             .home()?
             .rsplit_once('/')
             .and_then(|(path, _)| tree_root.get_node_or_null(path));
         let is_spawned = |above: &Gd<Node>| {
             state
-                .directory()
+                .directory
                 .id_of(above.instance_id())
                 .is_some_and(|id| !id.is_derived())
         };
@@ -77,7 +77,7 @@ fn move_out_of_spawned(session: &SessionHandle, id: NodeId) -> Option<()> {
 /// Removes the former instance of a scene that reenters the view in the frame in which it left.
 pub(super) fn make_room(session: &SessionHandle, id: NodeId) {
     let former = session.with(|state| {
-        let node = state.scene().alive(id).filter(|_| !id.is_derived())?;
+        let node = state.scene.alive(id).filter(|_| !id.is_derived())?;
         node.handle()
             .class()
             .is_despawned()
@@ -93,22 +93,22 @@ pub(super) fn make_room(session: &SessionHandle, id: NodeId) {
 pub(super) fn withheld(state: &SessionState, top: NodeId) -> Vec<NodeId> {
     let is_withheld = |id: &NodeId| {
         state
-            .replicated()
+            .replicated
             .get(*id)
             .is_some_and(|node| !node.is_confirmed())
     };
     if is_withheld(&top) {
-        let is_repeated = state.proposals().has(&OptimisticChange::Declare(top));
+        let is_repeated = state.proposals.has(&OptimisticChange::Declare(top));
         return if is_repeated { Vec::new() } else { vec![top] };
     }
     let is_part = |id: &NodeId| {
         state
-            .scene()
+            .scene
             .get(*id)
             .is_some_and(|node| node.spawned_with() == Some(top))
     };
     state
-        .replicated()
+        .replicated
         .children(top)
         .filter(is_withheld)
         .filter(is_part)
@@ -116,7 +116,7 @@ pub(super) fn withheld(state: &SessionState, top: NodeId) -> Vec<NodeId> {
 }
 
 pub(super) fn muted_changed(session: &SessionHandle, player: PlayerId, is_muted: bool) {
-    if session.with(|state| state.roster_mut().set_muted(player, is_muted)) {
+    if session.with(|state| state.roster.set_muted(player, is_muted)) {
         session.emit(
             "player_muted_changed",
             vslice![i64::from(player.0), is_muted],
@@ -125,7 +125,7 @@ pub(super) fn muted_changed(session: &SessionHandle, player: PlayerId, is_muted:
 }
 
 pub(super) fn team_changed(session: &SessionHandle, player: PlayerId, team: Team) {
-    if session.with(|state| state.roster_mut().set_team(player, team)) {
+    if session.with(|state| state.roster.set_team(player, team)) {
         session.emit(
             "player_team_changed",
             vslice![i64::from(player.0), i64::from(team.0)],

@@ -21,7 +21,7 @@ pub(crate) fn add_steps(
     steps: &mut Vec<Mutation>,
 ) {
     let mut located = Vec::new();
-    for (node, local) in nodes.filter_map(|id| Some((id, state.scene().alive(id)?))) {
+    for (node, local) in nodes.filter_map(|id| Some((id, state.scene.alive(id)?))) {
         let (authored, audience) = (
             local.config().policy.visibility,
             local.handle().class().audience(),
@@ -77,7 +77,7 @@ pub(crate) fn add_steps(
 /// node's authority, it first proposes what a script has set before the node was in the session.
 pub(crate) fn reconcile(state: &mut SessionState, node: NodeId) {
     let known = state
-        .replicated()
+        .replicated
         .get(node)
         .filter(|known| known.is_confirmed());
     let Some((mut audience, local)) = known.map(|it| it.audience()).zip(state.synced_node(node))
@@ -85,12 +85,12 @@ pub(crate) fn reconcile(state: &mut SessionState, node: NodeId) {
         return;
     };
     if audience.visibility.radius_cm > 0 {
-        state.view_mut().ranged_mut().insert(node);
-        state.view_mut().moving_mut().insert(node);
+        state.view.ranged_mut().insert(node);
+        state.view.moving_mut().insert(node);
     }
-    let is_pending = state.proposals().has(&OptimisticChange::Visibility(node));
+    let is_pending = state.proposals.has(&OptimisticChange::Visibility(node));
     let mut unsent = local.class().take_unsent();
-    if state.is_authority(node, state.connection().me()) {
+    if state.is_authority(node, state.connection.me()) {
         unsent.retain(|change| { if matches!(*change, VisibilityChange::Player(player, true) if !is_present(state, player)) { return false; }
             let before = audience.clone();
             audience.apply(*change);
@@ -115,7 +115,7 @@ pub(crate) fn reconcile(state: &mut SessionState, node: NodeId) {
 }
 
 fn is_present(state: &SessionState, player: PlayerId) -> bool {
-    state.roster().players().contains_key(&player)
+    state.roster.players().contains_key(&player)
 }
 
 /// Finds a public part of a spawned scene below a private one. In the session, all parts are
@@ -125,7 +125,7 @@ pub(crate) fn exposed_part(state: &SessionState, instance: &SceneInstance) -> Op
         let parts = instance
             .nodes
             .iter()
-            .filter_map(|(id, _)| Some((*id, state.scene().alive(*id)?)));
+            .filter_map(|(id, _)| Some((*id, state.scene.alive(*id)?)));
         parts.filter(move |(_, node)| {
             *node.root() != instance.root && node.config().policy.visibility.is_public == is_public
         })

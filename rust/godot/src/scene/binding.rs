@@ -47,7 +47,7 @@ enum BindingAction {
 /// Binds all nodes that can be bound, and declares nodes that the session does not have yet.
 pub(crate) fn run(session: &SessionHandle, time: BindingTime) {
     let unbound = session.with(|state| {
-        if state.connection().is_idle() {
+        if state.connection.is_idle() {
             Vec::new()
         } else {
             state.take_unbound()
@@ -65,15 +65,15 @@ pub(crate) fn bind_if_possible(session: &SessionHandle, id: NodeId, time: Bindin
         BindingAction::Bind => bind(session, id),
         BindingAction::Declare => declare(session, id),
         BindingAction::Conceal => view::presume_outside(session, id),
-        BindingAction::Wait => session.with(|state| state.waiting_mut().queue_binding(id)),
+        BindingAction::Wait => session.with(|state| state.waiting.queue_binding(id)),
         BindingAction::Free => free_part(session, id),
-        BindingAction::Forget => session.with(|state| state.waiting_mut().cancel_binding(id)),
+        BindingAction::Forget => session.with(|state| state.waiting.cancel_binding(id)),
     }
 }
 
 /// Updates properties that refer to nodes which have since entered the scene.
 fn show_resolved_references(session: &SessionHandle) {
-    for at in session.with(|state| state.references_mut().take_resolved()) {
+    for at in session.with(|state| state.references.take_resolved()) {
         if let Some(write) = session.with(|state| confirm::confirm_again(state, at)) {
             write.apply();
         }
@@ -81,13 +81,13 @@ fn show_resolved_references(session: &SessionHandle) {
 }
 
 fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAction {
-    let Some(node) = state.scene().alive(id) else {
+    let Some(node) = state.scene.alive(id) else {
         return BindingAction::Forget;
     };
-    if state.waiting().is_ending(id) {
+    if state.waiting.is_ending(id) {
         return BindingAction::Wait;
     }
-    if state.replicated().contains(id) {
+    if state.replicated.contains(id) {
         // Joints and scripts that become ready later must see the pose stored in the scene file.
         let is_opening = node.spawned_with().is_none()
             && self_and_ancestors(node.root()).any(|above| !above.is_node_ready());
@@ -98,12 +98,12 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
         };
     }
     let is_confirmed = |scene: NodeId| {
-        let root = state.replicated().get(scene);
+        let root = state.replicated.get(scene);
         root.is_some_and(|root| root.is_confirmed())
     };
     match node.spawned_with() {
-        _ if !state.connection().is_up() => BindingAction::Wait,
-        _ if state.view().is_outside(id) => BindingAction::Forget,
+        _ if !state.connection.is_up() => BindingAction::Wait,
+        _ if state.view.is_outside(id) => BindingAction::Forget,
         None if state.takes_proposals(id) => BindingAction::Wait,
         None if view::is_presumed_outside(state, id) => BindingAction::Conceal,
         None => BindingAction::Declare,
@@ -120,9 +120,9 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
 
 fn free_part(session: &SessionHandle, id: NodeId) {
     let root = session.with(|state| {
-        let scene = state.scene().get(id)?.spawned_with()?;
-        let root = state.directory().root(id)?;
-        (state.directory().root(scene).as_ref() != Some(&root)).then_some(root)
+        let scene = state.scene.get(id)?.spawned_with()?;
+        let root = state.directory.root(id)?;
+        (state.directory.root(scene).as_ref() != Some(&root)).then_some(root)
     });
     if let Some(mut root) = root {
         root.queue_free();
@@ -173,20 +173,20 @@ fn bind(session: &SessionHandle, id: NodeId) {
 
 fn bind_properties(session: &SessionHandle, id: NodeId) {
     let is_own_proposal = session.with(|state| {
-        state.waiting_mut().stop_waiting(id);
-        let node = state.replicated().get(id);
+        state.waiting.stop_waiting(id);
+        let node = state.replicated.get(id);
         node.is_some_and(|node| !node.is_confirmed())
     });
     if !is_own_proposal && host_check::replaces(session, id) {
         return;
     }
 
-    if session.with(|state| state.waiting_mut().take_moved(id)) && is_elsewhere(session, id) {
+    if session.with(|state| state.waiting.take_moved(id)) && is_elsewhere(session, id) {
         let message = "the node was reparented only locally, so it is moved back. Use reparent_synced() instead of reparent()";
         report::error_at(session, id, message);
     }
     if is_own_proposal || instantiate::follow_parent(session, id) {
-        session.with(|state| state.waiting_mut().clear_unloaded(id));
+        session.with(|state| state.waiting.clear_unloaded(id));
     } else if waits_for_parent(session, id) {
         return;
     }
@@ -211,9 +211,9 @@ fn bind_properties(session: &SessionHandle, id: NodeId) {
         return;
     }
     let root = session.with(|state| {
-        state.write_order_mut().begin_applying(id);
-        let is_unloaded = state.waiting().is_unloaded(id);
-        state.directory().root(id).filter(|_| is_unloaded)
+        state.write_order.begin_applying(id);
+        let is_unloaded = state.waiting.is_unloaded(id);
+        state.directory.root(id).filter(|_| is_unloaded)
     });
     // If the node was taken out of a freed carrier, its confirmed transform is still relative to
     // that carrier.
@@ -225,7 +225,7 @@ fn bind_properties(session: &SessionHandle, id: NodeId) {
             session.with(|state| confirm::read_back(state, read_back));
         }
     }
-    session.with(|state| state.write_order_mut().end_applying());
+    session.with(|state| state.write_order.end_applying());
     if let Some((pose, root)) = kept
         && session.with(|state| tree::rehomes(state, id))
     {
@@ -239,11 +239,8 @@ fn is_elsewhere(session: &SessionHandle, id: NodeId) -> bool {
         return false;
     };
     session.with(|state| {
-        let parent = state
-            .directory()
-            .root(id)
-            .and_then(|root| root.get_parent());
-        let known = state.replicated().get(id).map(|node| &node.spawn().parent);
+        let parent = state.directory.root(id).and_then(|root| root.get_parent());
+        let known = state.replicated.get(id).map(|node| &node.spawn().parent);
         known.is_some_and(|known| tree::resolve_parent(state, known, &tree_root) != parent)
     })
 }
@@ -255,14 +252,13 @@ fn is_elsewhere(session: &SessionHandle, id: NodeId) -> bool {
 /// only one player has does not stop it from syncing for the others.
 fn waits_for_parent(session: &SessionHandle, id: NodeId) -> bool {
     let found = session.with(|state| {
-        state.waiting_mut().await_parent(id);
-        let parent = &state.replicated().get(id)?.spawn().parent;
+        state.waiting.await_parent(id);
+        let parent = &state.replicated.get(id)?.spawn().parent;
         // The game may have freed the parent. Wait until the session has despawned or kept both
         // nodes.
-        let is_undecided =
-            state.proposals().has_node(parent.anchor) || state.waiting().has_changes();
+        let is_undecided = state.proposals.has_node(parent.anchor) || state.waiting.has_changes();
         let path = parent.path.escape_debug().to_string();
-        (!is_undecided).then(|| (path, state.waiting().is_unloaded(id)))
+        (!is_undecided).then(|| (path, state.waiting.is_unloaded(id)))
     });
     let Some((path, is_unloaded)) = found else {
         return true;
@@ -282,8 +278,7 @@ fn confirmed_values(
     state: &mut SessionState,
     id: NodeId,
 ) -> Result<Vec<(EngineValue, LogIndex)>, String> {
-    let parts = state.parts();
-    let (Some(replicated), Some(node)) = (parts.replicated.get(id), parts.scene.get(id)) else {
+    let (Some(replicated), Some(node)) = (state.replicated.get(id), state.scene.get(id)) else {
         return Ok(Vec::new());
     };
     let specs = &replicated.spawn().properties;
@@ -306,8 +301,8 @@ fn confirmed_values(
     let mut values = Vec::with_capacity(synced.len());
     let properties = synced.iter().zip(replicated.versions());
     for (at, (spec, version)) in PropertyKey::all_of(id).zip(properties) {
-        parts.references.add(at, &spec.value, parts.directory);
-        values.push((variant::to_engine(&spec.value, parts.directory), *version));
+        state.references.add(at, &spec.value, &state.directory);
+        values.push((variant::to_engine(&spec.value, &state.directory), *version));
     }
     Ok(values)
 }
@@ -317,22 +312,21 @@ fn attach(
     id: NodeId,
     properties: impl Iterator<Item = (PropertyTarget, (EngineValue, LogIndex))>,
 ) {
-    let parts = state.parts();
-    let me = parts.connection.me();
-    let Some(replicated) = parts.replicated.get(id) else {
+    let me = state.connection.me();
+    let Some(replicated) = state.replicated.get(id) else {
         return;
     };
     let ownership = NodeOwnership::new(replicated.owner(), replicated.simulator());
     let is_held = replicated.owner() != PlayerId::SERVER;
-    let is_governed = parts.roster.governs(me, replicated.spawn().policy);
+    let is_governed = state.roster.governs(me, replicated.spawn().policy);
     let is_at_rest =
         replicated.is_confirmed() && (is_held || replicated.simulator() == Simulator::default());
     // The simulator's updates were not tracked while the node was outside the scene, so restart the
     // simulator's timeout.
-    parts
+    state
         .simulators
         .record_activity(replicated.simulator().player, clock::now());
-    let Some(node) = parts.scene.get_mut(id) else {
+    let Some(node) = state.scene.get_mut(id) else {
         return;
     };
     let lanes = node.config().properties.iter().map(|(_, lane)| *lane);
@@ -347,12 +341,12 @@ fn attach(
     if let Some(body) = node.body_mut().filter(|_| is_at_rest) {
         body.confirmed(false);
     }
-    if let Some(body) = node.body_mut().filter(|_| parts.connection.is_replaying()) {
+    if let Some(body) = node.body_mut().filter(|_| state.connection.is_replaying()) {
         body.follow_recording();
     }
     let receives_live = node.receives_live();
-    parts.scene.changed(id);
-    if let Some(channel) = parts.connection.channel().filter(|_| !receives_live) {
+    state.scene.changed(id);
+    if let Some(channel) = state.connection.channel().filter(|_| !receives_live) {
         channel.set_interest(id, false);
     }
 }
@@ -360,9 +354,9 @@ fn attach(
 /// Adds a scene node to the session. If another player declares it first, that declaration wins.
 fn declare(session: &SessionHandle, id: NodeId) {
     // A recording rejects the node, but its answer tells whether the node was despawned.
-    let is_replaying = session.with(|state| state.connection().is_replaying());
+    let is_replaying = session.with(|state| state.connection.is_replaying());
     if let Some(spawn) = declaration::propose_declared(session, id).filter(|_| !is_replaying) {
-        session.with(|state| state.replicated_mut().add_proposed(spawn));
+        session.with(|state| state.replicated.add_proposed(spawn));
         bind(session, id);
     }
 }
@@ -378,7 +372,7 @@ pub(crate) fn redeclare(session: &SessionHandle) {
         scene.is_none_or(|scene| scene != root && !scene.is_ancestor_of(root))
     };
     let outside = session.with(|state| {
-        let nodes = state.scene().iter();
+        let nodes = state.scene.iter();
         let declared = nodes.filter(|(_, node)| node.spawned_with().is_none());
         let outside = declared.filter(|(_, node)| is_outside(node.root()));
         let outside = outside.map(|(id, _)| id).collect();

@@ -26,21 +26,21 @@ const PATIENCE: Micros = Micros::from_secs(1);
 
 /// Handles a node that the session has detached. `reparent` moves it to its new parent.
 pub(crate) fn detach(session: &SessionHandle, id: NodeId, reparent: impl FnOnce()) {
-    let root = session.with(|state| state.directory().root(id));
+    let root = session.with(|state| state.directory.root(id));
     let pose = root.as_ref().and_then(GlobalPose::of);
     reparent();
     if pose.is_none() {
         return;
     }
     session.with(|state| {
-        let earlier = state.waiting_mut().take_detached(id);
+        let earlier = state.waiting.take_detached(id);
         let node = DetachedNode {
             pose,
             replaced: earlier.map(|node| node.replaced).unwrap_or_default(),
             due_at: clock::now() + PATIENCE,
             has_proposed: false,
         };
-        state.waiting_mut().add_detached(id, node);
+        state.waiting.add_detached(id, node);
     });
     advance(session, id, |node, id| assume_pose(session, node, id));
 }
@@ -48,9 +48,9 @@ pub(crate) fn detach(session: &SessionHandle, id: NodeId, reparent: impl FnOnce(
 /// Proposes or reverts provisional transforms. Runs between commits, when ownership is final.
 pub(crate) fn run(session: &SessionHandle) {
     let detached: Vec<_> = session.with(|state| {
-        let channel = state.connection_mut().channel();
+        let channel = state.connection.channel();
         let is_final = channel.is_some_and(|channel| !channel.is_within_commit());
-        let ids = state.waiting().detached();
+        let ids = state.waiting.detached();
         ids.take_while(|_| is_final).collect()
     });
     for id in detached {
@@ -67,10 +67,10 @@ fn advance(
     id: NodeId,
     step: impl FnOnce(&mut DetachedNode, NodeId) -> bool,
 ) {
-    if let Some(mut node) = session.with(|state| state.waiting_mut().take_detached(id))
+    if let Some(mut node) = session.with(|state| state.waiting.take_detached(id))
         && step(&mut node, id)
     {
-        session.with(|state| state.waiting_mut().add_detached(id, node));
+        session.with(|state| state.waiting.add_detached(id, node));
     }
 }
 
@@ -80,15 +80,12 @@ fn assume_pose(session: &SessionHandle, detached: &mut DetachedNode, id: NodeId)
     let Some(pose) = detached.pose else {
         return true;
     };
-    if session.with(|state| state.proposals().has(&OptimisticChange::Reparent(id))) {
+    if session.with(|state| state.proposals.has(&OptimisticChange::Reparent(id))) {
         // The pending reparent carries its own values.
         return false;
     }
     let bound = session.with(|state| {
-        let node = state
-            .scene()
-            .alive(id)
-            .filter(|it| it.binding().is_some())?;
+        let node = state.scene.alive(id).filter(|it| it.binding().is_some())?;
         let listed = &node.config().properties;
         let mut targets = confirm::targets(state, id);
         targets.retain(|(property, _)| pose::is_local_of_root(&listed[usize::from(property.0)].0));
@@ -103,10 +100,10 @@ fn assume_pose(session: &SessionHandle, detached: &mut DetachedNode, id: NodeId)
     for (property, target) in targets {
         let (at, kept) = (PropertyKey { node: id, property }, target.get());
         let replaced = session.with(|state| {
-            let kept = variant::to_value(&kept, state.directory()).ok()?;
+            let kept = variant::to_value(&kept, &state.directory).ok()?;
             let replaced = (
                 property,
-                state.replicated().value(at)?.clone(),
+                state.replicated.value(at)?.clone(),
                 version(state, at)?,
             );
             confirm::confirm_value(state, at, kept, replaced.2);
@@ -143,7 +140,7 @@ fn settle(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) ->
                 changes,
             });
         }
-        !is_due || state.proposals().has(&OptimisticChange::Rest(node))
+        !is_due || state.proposals.has(&OptimisticChange::Rest(node))
     });
     if !is_waiting {
         give_up(session, detached, node);
@@ -153,7 +150,7 @@ fn settle(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) ->
 
 /// Builds the transaction that confirms the provisional values, if this player may write them.
 fn transaction(detached: &DetachedNode, state: &SessionState, node: NodeId) -> Option<Transaction> {
-    let (me, known) = (state.connection().me(), state.replicated().get(node)?);
+    let (me, known) = (state.connection.me(), state.replicated.get(node)?);
     let (owner, policy) = (known.owner(), known.spawn().policy);
     if ![me, PlayerId::SERVER].contains(&owner) {
         return None;
@@ -161,7 +158,7 @@ fn transaction(detached: &DetachedNode, state: &SessionState, node: NodeId) -> O
     let mut guards = vec![Guard::OwnerIs { node, owner }];
     let mut properties = Vec::new();
     for &(property, _, version) in &detached.replaced {
-        let assumed = state.replicated().value(PropertyKey { node, property })?;
+        let assumed = state.replicated.value(PropertyKey { node, property })?;
         properties.push((property, assumed.clone()));
         guards.push(Guard::VersionIs {
             node,
@@ -171,7 +168,7 @@ fn transaction(detached: &DetachedNode, state: &SessionState, node: NodeId) -> O
     }
     let set = Mutation::SetProperties { node, properties };
     let myself = state.myself();
-    let ownership = state.scene().get(node)?.ownership()?;
+    let ownership = state.scene.get(node)?.ownership()?;
     let steps = if ownership.may_write(policy, myself) {
         vec![set]
     } else if ownership.could_take_and_write(policy) {
@@ -194,6 +191,6 @@ fn give_up(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) {
 }
 
 fn version(state: &SessionState, at: PropertyKey) -> Option<LogIndex> {
-    let versions = state.replicated().get(at.node)?.versions();
+    let versions = state.replicated.get(at.node)?.versions();
     versions.get(usize::from(at.property.0)).copied()
 }

@@ -53,7 +53,7 @@ pub(crate) fn confirm(
     signal: &StringName,
 ) -> ConfirmedProperty {
     let write = confirm_value(state, at, value, version);
-    let node = state.scene().get(at.node).map(|node| node.handle());
+    let node = state.scene.get(at.node).map(|node| node.handle());
     let listened = node.filter(|node| raw::is_connected(node.instance_id_unchecked(), signal));
     ConfirmedProperty {
         at,
@@ -71,15 +71,14 @@ pub(crate) fn confirm_value(
 ) -> Option<PropertyWrite> {
     let value = owner_only::substitute(state, at, &value, version).unwrap_or(value);
     let is_revealed = owner_only::is_withheld(state, at) && version != LogIndex::ZERO;
-    let parts = state.parts();
-    let me = parts.connection.me();
-    let is_own_write = parts.proposals.has_write(at);
+    let me = state.connection.me();
+    let is_own_write = state.proposals.has_write(at);
     let is_pose = !matches!(value, Value::Body(_));
-    let confirmed = parts.replicated.value_mut(at)?;
-    let shown = variant::to_engine(&value, parts.directory);
-    parts.references.add(at, &value, parts.directory);
+    let confirmed = state.replicated.value_mut(at)?;
+    let shown = variant::to_engine(&value, &state.directory);
+    state.references.add(at, &value, &state.directory);
     let is_other = confirmed.replace(value, version);
-    let node = parts.scene.get_mut(at.node)?;
+    let node = state.scene.get_mut(at.node)?;
     let is_held = node.is_streamed_by(me);
     // If this player has requested the node, the former owner's last write is older than the local
     // writes.
@@ -99,11 +98,11 @@ pub(crate) fn confirm_value(
         if !is_own_write {
             // End the stream, or it would start playing when this player takes the body out of a
             // snap zone.
-            parts.streams.end(at);
+            state.streams.end(at);
         }
         let write = is_jump.then(|| property.write(shown));
         let body = node.body_mut()?;
-        if is_jump || is_own_write || !is_pose || !body.is_thrown(parts.clock.now()) {
+        if is_jump || is_own_write || !is_pose || !body.is_thrown(state.clock.now()) {
             body.confirmed(is_own_write);
         }
         if is_jump {
@@ -125,33 +124,33 @@ pub(crate) fn confirm_value(
     };
     let is_live = property.is_live();
     if is_live && shown.is_some() {
-        parts.streams.end(at);
+        state.streams.end(at);
     }
     let write = shown.map(|value| property.write(value));
     if is_live {
-        parts.scene.recheck(at.node);
+        state.scene.recheck(at.node);
     }
     write
 }
 
 /// Resolves a property again after a node that it refers to has entered the scene.
 pub(crate) fn confirm_again(state: &mut SessionState, at: PropertyKey) -> Option<PropertyWrite> {
-    let versions = state.replicated().get(at.node)?.versions();
+    let versions = state.replicated.get(at.node)?.versions();
     let version = *versions.get(usize::from(at.property.0))?;
-    let value = state.replicated().value(at)?.clone();
+    let value = state.replicated.value(at)?.clone();
     confirm_value(state, at, value, version)
 }
 
 /// Stores a property's read-back value, so that it does not count as a local change.
 pub(crate) fn read_back(state: &mut SessionState, ReadBack { at, value }: ReadBack) {
-    if let Some(property) = state.scene_mut().property_mut(at) {
+    if let Some(property) = state.scene.property_mut(at) {
         property.set_read_back(value);
     }
 }
 
 /// The property's path as listed in the inspector, if the node is in the local scene.
 pub(crate) fn property_path(state: &SessionState, at: PropertyKey) -> Option<&String> {
-    let listed = &state.scene().alive(at.node)?.config().properties;
+    let listed = &state.scene.alive(at.node)?.config().properties;
     listed.get(usize::from(at.property.0)).map(|(path, _)| path)
 }
 
@@ -163,12 +162,12 @@ pub(crate) fn wrote(
     seq: ClientSeq,
 ) {
     for (property, value) in properties {
-        let shown = variant::to_engine(value, state.directory());
+        let shown = variant::to_engine(value, &state.directory);
         let at = PropertyKey {
             node: id,
             property: *property,
         };
-        if let Some(property) = state.scene_mut().property_mut(at) {
+        if let Some(property) = state.scene.property_mut(at) {
             property.wrote(shown, seq);
         }
     }
@@ -182,8 +181,8 @@ pub(crate) fn predicted(
     at: PropertyKey,
     value: &Value,
 ) -> Option<PropertyWrite> {
-    let value = variant::to_engine(value, state.directory());
-    state.scene_mut().property_mut(at)?.predicted(value, seq)
+    let value = variant::to_engine(value, &state.directory);
+    state.scene.property_mut(at)?.predicted(value, seq)
 }
 
 /// Clears this player's pending write to a confirmed property, after [`confirm_value`] has applied
@@ -193,7 +192,7 @@ pub(crate) fn own_write_decided(
     at: PropertyKey,
     seq: ClientSeq,
 ) -> Option<PropertyWrite> {
-    state.scene_mut().property_mut(at)?.decided(seq)
+    state.scene.property_mut(at)?.decided(seq)
 }
 
 /// Handles the rejection of this player's write. Returns the write that reverts it.
@@ -202,7 +201,7 @@ pub(crate) fn write_rejected(
     at: PropertyKey,
     seq: ClientSeq,
 ) -> Option<PropertyWrite> {
-    if let Some(live) = state.scene_mut().property_mut(at)?.live_mut() {
+    if let Some(live) = state.scene.property_mut(at)?.live_mut() {
         // Wait for the rest time before proposing the value again, because an immediate retry may
         // be rejected too.
         live.unsettle(clock::now());
@@ -217,9 +216,8 @@ pub(crate) fn change_owner(
     id: NodeId,
     to: PlayerId,
 ) -> Vec<PropertyWrite> {
-    let parts = state.parts();
-    let (me, is_mine) = (parts.connection.me(), parts.connection.is_mine(to));
-    let node = parts.scene.get_mut(id).filter(|node| node.is_alive());
+    let (me, is_mine) = (state.connection.me(), state.connection.is_mine(to));
+    let node = state.scene.get_mut(id).filter(|node| node.is_alive());
     let Some(node) = node else { return Vec::new() };
     let mut shown = Vec::new();
     if let Some(binding) = node.binding_mut() {
@@ -239,12 +237,12 @@ pub(crate) fn change_owner(
                 continue;
             }
             live.change_owner(is_mine);
-            let newest = parts.streams.end(at);
+            let newest = state.streams.end(at);
             if is_body || was_held {
                 live.resend();
                 continue;
             }
-            let newest = newest.map(|value| variant::to_engine(&value, parts.directory));
+            let newest = newest.map(|value| variant::to_engine(&value, &state.directory));
             shown.extend(newest.map(|value| property.write(value)));
         }
     }
@@ -253,28 +251,27 @@ pub(crate) fn change_owner(
     }
     node.apply_authority(me);
     let is_still_sent = node.body_role(me) == Some(BodyRole::Own);
-    if !is_still_sent && let Some(channel) = parts.connection.channel() {
+    if !is_still_sent && let Some(channel) = state.connection.channel() {
         channel.forget_live(id);
     }
-    parts.scene.changed(id);
+    state.scene.changed(id);
     shown
 }
 
 /// Ends the streams of a reparented node, whose coordinates are now relative to another parent.
 /// Returns writes that preserve its confirmed properties.
 pub(crate) fn reparented(state: &mut SessionState, id: NodeId) -> Vec<PropertyWrite> {
-    let parts = state.parts();
-    let Some(node) = parts.scene.get_mut(id) else {
+    let Some(node) = state.scene.get_mut(id) else {
         return Vec::new();
     };
     if let Some(tracker) = node.tracker_mut() {
         tracker.forget_remote();
     }
     let mut shown = Vec::new();
-    for (at, property) in PropertyKey::all_of(id).zip(parts.scene.properties_mut(id)) {
+    for (at, property) in PropertyKey::all_of(id).zip(state.scene.properties_mut(id)) {
         match property.shown() {
             Some(write) => shown.push(write),
-            None => _ = parts.streams.end(at),
+            None => _ = state.streams.end(at),
         }
     }
     shown
@@ -282,21 +279,20 @@ pub(crate) fn reparented(state: &mut SessionState, id: NodeId) -> Vec<PropertyWr
 
 /// Resets a node's live properties to their confirmed values, and returns the writes.
 pub(crate) fn reset_live(state: &mut SessionState, id: NodeId) -> Vec<PropertyWrite> {
-    let parts = state.parts();
-    let Some(node) = parts.replicated.get(id) else {
+    let Some(node) = state.replicated.get(id) else {
         return Vec::new();
     };
-    parts.scene.recheck(id);
+    state.scene.recheck(id);
     let confirmed = node.spawn().properties.iter();
     let mut shown = Vec::new();
-    let properties = parts.scene.properties_mut(id).iter_mut();
+    let properties = state.scene.properties_mut(id).iter_mut();
     for (at, (property, spec)) in PropertyKey::all_of(id).zip(properties.zip(confirmed)) {
         if !property.is_body()
             && let Some(live) = property.live_mut()
         {
-            let value = variant::to_engine(&spec.value, parts.directory);
+            let value = variant::to_engine(&spec.value, &state.directory);
             live.rest_at(value.clone());
-            parts.streams.end(at);
+            state.streams.end(at);
             shown.push(property.write(value));
         }
     }
@@ -305,8 +301,8 @@ pub(crate) fn reset_live(state: &mut SessionState, id: NodeId) -> Vec<PropertyWr
 
 /// Marks a live property as resting at a confirmed value, and ends its stream.
 pub(crate) fn rest_at(state: &mut SessionState, at: PropertyKey, value: EngineValue) {
-    state.streams_mut().end(at);
-    let property = state.scene_mut().property_mut(at);
+    state.streams.end(at);
+    let property = state.scene.property_mut(at);
     if let Some(live) = property.and_then(SyncedProperty::live_mut) {
         live.rest_at(value);
     }
@@ -317,7 +313,7 @@ pub(crate) fn other_confirmed(
     state: &SessionState,
     at: PropertyKey,
 ) -> impl Iterator<Item = (PropertyKey, PropertyTarget)> {
-    let binding = state.scene().get(at.node).and_then(SceneNode::binding);
+    let binding = state.scene.get(at.node).and_then(SceneNode::binding);
     let properties = binding.into_iter().flat_map(|binding| binding.properties());
     PropertyKey::all_of(at.node)
         .zip(properties)
@@ -327,7 +323,7 @@ pub(crate) fn other_confirmed(
 
 /// The resolved targets of all of the node's synced properties.
 pub(crate) fn targets(state: &SessionState, id: NodeId) -> Vec<(PropertyId, PropertyTarget)> {
-    let node = state.scene().get(id);
+    let node = state.scene.get(id);
     node.map(|node| node.targets_where(|_| true))
         .unwrap_or_default()
 }
@@ -337,8 +333,8 @@ pub(crate) fn held_live_targets(
     state: &SessionState,
     id: NodeId,
 ) -> Vec<(PropertyId, PropertyTarget)> {
-    let node = state.scene().alive(id);
-    let held = node.filter(|node| node.is_streamed_by(state.connection().me()));
+    let node = state.scene.alive(id);
+    let held = node.filter(|node| node.is_streamed_by(state.connection.me()));
     held.map_or_else(Vec::new, |node| {
         // A body that physics is moving has not come to rest.
         let is_flying = node.body().is_some_and(|body| !body.is_held_still());
@@ -355,13 +351,13 @@ pub(crate) fn unconfirmed(
     values: Vec<(PropertyId, EngineValue)>,
 ) -> Vec<(PropertyId, Value)> {
     let values = values.into_iter().filter_map(|(property, value)| {
-        Some((property, variant::to_value(&value, state.directory()).ok()?))
+        Some((property, variant::to_value(&value, &state.directory).ok()?))
     });
     values
         .filter(|(property, value)| {
             let property = *property;
             let at = PropertyKey { node, property };
-            state.scene().has_streamed(at) || state.replicated().value(at) != Some(value)
+            state.scene.has_streamed(at) || state.replicated.value(at) != Some(value)
         })
         .collect()
 }
@@ -378,9 +374,7 @@ pub(crate) fn propose_settled(
     }
     for (property, _) in &properties {
         let (node, property) = (id, *property);
-        let property = state
-            .scene_mut()
-            .property_mut(PropertyKey { node, property });
+        let property = state.scene.property_mut(PropertyKey { node, property });
         if let Some(live) = property.and_then(SyncedProperty::live_mut) {
             live.proposed();
         }
@@ -399,6 +393,6 @@ pub(crate) fn propose_settled(
 
 /// Whether every live property of the node is confirmed or has been proposed.
 pub(crate) fn is_at_rest(state: &mut SessionState, id: NodeId) -> bool {
-    let mut properties = state.scene_mut().properties_mut(id).iter();
+    let mut properties = state.scene.properties_mut(id).iter();
     properties.all(|property| property.live().is_none_or(LiveProperty::is_settled))
 }

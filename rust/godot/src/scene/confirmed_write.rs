@@ -22,7 +22,7 @@ pub(crate) fn set_confirmed(
     let is_scripted = write.target.is_scripted();
     if is_scripted {
         session.with(|state| {
-            state.write_order_mut().begin_applying(at.node);
+            state.write_order.begin_applying(at.node);
             others.extend(confirm::other_confirmed(state, at));
         });
     }
@@ -43,7 +43,7 @@ pub(crate) fn set_confirmed(
     }
     let read_back = ReadBack::new(at, write.target.get());
     if is_scripted {
-        session.with(|state| state.write_order_mut().end_applying());
+        session.with(|state| state.write_order.end_applying());
     }
     read_back
 }

@@ -39,10 +39,10 @@ pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Sp
 /// removal of the old node, so that proposals from `_ready()` can refer to the new node.
 pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
     let is_reloaded = session.with(|state| {
-        let node = state.scene().alive(id);
+        let node = state.scene.alive(id);
         node.is_some_and(|node| node.spawned_with().is_none() && node.binding().is_none())
-            && state.waiting().is_ending(id)
-            && !state.proposals().has(&OptimisticChange::Declare(id))
+            && state.waiting.is_ending(id)
+            && !state.proposals.has(&OptimisticChange::Declare(id))
     });
     if is_reloaded {
         propose_declared(session, id);
@@ -54,16 +54,16 @@ pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
 pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
     let found = session.with(|state| {
         let own = state
-            .scene()
+            .scene
             .get(id)
             .filter(|it| it.spawned_with().is_none())?;
         let (own, theirs) = (
             own.config().policy,
-            state.replicated().get(id)?.spawn().policy,
+            state.replicated.get(id)?.spawn().policy,
         );
         let node = state.synced_node(id).filter(|_| own != theirs)?;
         state
-            .reported_mut()
+            .reported
             .other_settings()
             .then_some((node, own, theirs))
     });
@@ -84,15 +84,15 @@ pub(crate) fn read_properties(session: &SessionHandle, id: NodeId) -> Option<Vec
     let targets = resolve(session, id)?;
     let values: Vec<_> = targets.iter().map(PropertyTarget::get).collect();
     session.with(|state| {
-        let listed = state.scene().get(id)?.config().properties.iter();
+        let listed = state.scene.get(id)?.config().properties.iter();
         let specs = listed
             .zip(&values)
             .map(|((path, lane), value)| PropertySpec {
                 path: path.clone(),
                 lane: *lane,
-                value: match state.view().was_visible(id).filter(|_| path == "visible") {
+                value: match state.view.was_visible(id).filter(|_| path == "visible") {
                     Some(was_visible) => Value::Bool(was_visible),
-                    None => variant::to_value(value, state.directory()).unwrap_or(Value::Nil),
+                    None => variant::to_value(value, &state.directory).unwrap_or(Value::Nil),
                 },
             });
         Some(specs.collect())
@@ -105,7 +105,7 @@ pub(crate) fn authored_spawn(
     id: NodeId,
     properties: Vec<PropertySpec>,
 ) -> Option<Spawn> {
-    let node = state.scene().alive(id)?;
+    let node = state.scene.alive(id)?;
     let parent = node.root().get_parent().map_or(
         ParentRef {
             anchor: NodeId::ROOT,
@@ -127,7 +127,7 @@ pub(crate) fn authored_spawn(
 /// Resolves a node's property paths in the scene. Reports the first invalid path.
 pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertyTarget>> {
     let (root, properties) = session.with(|state| {
-        let node = state.scene().alive(id)?;
+        let node = state.scene.alive(id)?;
         Some((node.root().clone(), node.config().properties.clone()))
     })?;
     let mut targets = Vec::with_capacity(properties.len());
@@ -149,7 +149,7 @@ pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<Propert
 /// Disables a property that cannot be synced, and reports the error once. The node's other
 /// properties are still synced.
 pub(crate) fn turn_off(session: &SessionHandle, at: PropertyKey, fault: &str) -> PropertyTarget {
-    if session.with(|state| state.reported_mut().refused_property(at)) {
+    if session.with(|state| state.reported.refused_property(at)) {
         let message = format!(
             "{fault}. Every player keeps their own value; the node's other properties are synced."
         );

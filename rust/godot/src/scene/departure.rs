@@ -41,10 +41,10 @@ pub(crate) fn left_tree(
         let cargo = Cargo::new(root.clone());
         // The session decides whether a spawned scene is despawned along with its carrier.
         if id.is_derived() || !is_below_despawn(session, root) {
-            let is_offline = session.with(|state| state.connection().is_idle());
+            let is_offline = session.with(|state| state.connection.is_idle());
             let session = session.clone();
             cargo.unload_before_deletion(home, is_offline, move || {
-                session.with(|state| state.waiting_mut().mark_unloaded(id));
+                session.with(|state| state.waiting.mark_unloaded(id));
             });
         }
         id.is_derived().then_some(cargo)
@@ -59,8 +59,8 @@ pub(crate) fn left_tree(
     let root_path = root.as_ref().filter(in_tree).map(|root| root.get_path());
     let root_path = format!("{}/", root_path.unwrap_or_else(|| node.get_path()));
     session.with(|state| {
-        let me = state.connection().me();
-        let left = state.scene().get(id);
+        let me = state.connection.me();
+        let left = state.scene.get(id);
         let left = left.and_then(|left| Some((left, left.ownership()?)));
         let departure = Departure {
             id,
@@ -90,8 +90,8 @@ pub(crate) fn left_tree(
             }),
         };
         state.unregister(id, node.instance_id());
-        if state.connection().is_joined() && state.replicated().contains(id) {
-            state.waiting_mut().add_departure(departure);
+        if state.connection.is_joined() && state.replicated.contains(id) {
+            state.waiting.add_departure(departure);
         }
     });
 }
@@ -99,12 +99,12 @@ pub(crate) fn left_tree(
 /// Whether the root of a synced node at or above `root` is queued for deletion.
 fn is_below_despawn(session: &SessionHandle, root: &Gd<Node>) -> bool {
     let mut queued = self_and_ancestors(root).filter(|node| node.is_queued_for_deletion());
-    queued.any(|node| session.with(|state| state.directory().id_of(node.instance_id()).is_some()))
+    queued.any(|node| session.with(|state| state.directory.id_of(node.instance_id()).is_some()))
 }
 
 /// Notifies the session about the nodes that left the tree.
 pub(crate) fn run(session: &SessionHandle) {
-    let mut departed = session.with(|state| state.waiting_mut().take_departures());
+    let mut departed = session.with(|state| state.waiting.take_departures());
     // Sort so that each node is followed by its former descendants.
     departed.sort_by(|one, other| order(one).cmp(&order(other)));
     let mut ended = Vec::new();
@@ -135,7 +135,7 @@ pub(crate) fn run(session: &SessionHandle) {
                 report_removal(departure);
                 let_go(session, departure);
             }
-            DepartureCause::SceneEnded if session.with(|state| state.connection().is_hosting()) => {
+            DepartureCause::SceneEnded if session.with(|state| state.connection.is_hosting()) => {
                 ended.push(departure.id);
             }
             DepartureCause::SceneEnded if session.with(|state| is_own_spawn(departure, state)) => {
@@ -152,7 +152,7 @@ pub(crate) fn run(session: &SessionHandle) {
 /// back, it is spawned again.
 pub(crate) fn run_if_final(session: &SessionHandle) {
     let is_due = session.with(|state| {
-        let departed = state.waiting().departures();
+        let departed = state.waiting.departures();
         !departed.is_empty() && departed.iter().rev().all(|it| is_final(it, departed))
     });
     if is_due {
@@ -188,7 +188,7 @@ fn order(departure: &Departure) -> (&str, bool) {
 fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
     let is_in_tree = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
     let is_back = |state: &mut SessionState| {
-        let known = state.scene().get(departure.id);
+        let known = state.scene.get(departure.id);
         known.is_some_and(|known| known.handle().instance_id_unchecked() == departure.node)
     };
     // The children of the tree's root are whole scenes.
@@ -213,10 +213,10 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
 /// Whether the node must be despawned when its scene is unloaded: it is a spawned node that this
 /// player owns, in a session hosted by a player.
 fn is_own_spawn(departure: &Departure, state: &SessionState) -> bool {
-    let replicated = state.replicated().get(departure.id);
+    let replicated = state.replicated.get(departure.id);
     let is_own_spawn = replicated
-        .is_some_and(|node| node.scene().is_some() && state.connection().is_mine(node.owner()));
-    is_own_spawn && state.roster().is_hosted()
+        .is_some_and(|node| node.scene().is_some() && state.connection.is_mine(node.owner()));
+    is_own_spawn && state.roster.is_hosted()
 }
 
 fn let_go(session: &SessionHandle, departure: &Departure) {
@@ -227,8 +227,8 @@ fn let_go(session: &SessionHandle, departure: &Departure) {
 
 fn moved(session: &SessionHandle, departure: &Departure) {
     let root = session.with(|state| {
-        state.waiting_mut().mark_moved(departure.id);
-        state.directory().root(departure.id)
+        state.waiting.mark_moved(departure.id);
+        state.directory.root(departure.id)
     });
     // The former root may have been freed.
     let former = departure.root.as_ref().map(Gd::instance_id_unchecked);
@@ -268,11 +268,11 @@ fn despawn<'a>(
         proposal.changes.extend(freed);
         session.with(|state| {
             state.propose(proposal);
-            decided.extend(state.replicated().subtree(departure.id));
+            decided.extend(state.replicated.subtree(departure.id));
         });
         return decided;
     }
-    if session.with(|state| state.replicated().contains(departure.id)) {
+    if session.with(|state| state.replicated.contains(departure.id)) {
         let advice = match (departure.is_protected, departure.may_write) {
             (true, true) => "The node is part of the scene file: enable players_can_despawn",
             (true, false) => {
@@ -307,8 +307,8 @@ fn keep_pooled<'a>(
             let id = departure.id;
             let is_kept = id == top.id
                 || session.with(|state| {
-                    let node = state.replicated().get(id);
-                    node.is_some_and(|node| node.owner() == state.connection().me())
+                    let node = state.replicated.get(id);
+                    node.is_some_and(|node| node.owner() == state.connection.me())
                 });
             if is_kept {
                 pool::keep(session, id, &root, departure.listed);

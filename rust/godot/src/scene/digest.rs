@@ -15,7 +15,7 @@ use crate::{
 /// the node's id, owner, parent, name and local property values.
 pub(crate) fn of_scene(session: &SessionHandle) -> u64 {
     let nodes: Vec<NodeId> =
-        session.with(|state| state.replicated().iter().map(|(id, _)| id).collect());
+        session.with(|state| state.replicated.iter().map(|(id, _)| id).collect());
     nodes
         .into_iter()
         .map(|id| of_node(session, id))
@@ -28,10 +28,10 @@ fn of_node(session: &SessionHandle, id: NodeId) -> u64 {
     let values: Vec<_> = targets.iter().map(|(_, target)| target.get()).collect();
     session.with(|state| {
         let mut bytes = id.0.to_le_bytes().to_vec();
-        if let Some(node) = state.replicated().get(id) {
+        if let Some(node) = state.replicated.get(id) {
             bytes.extend_from_slice(&node.owner().0.to_le_bytes());
         }
-        if let Some(root) = state.directory().root(id) {
+        if let Some(root) = state.directory.root(id) {
             put_text(&mut bytes, &root.get_name().to_string());
             if let Some(parent) = root.get_parent() {
                 let parent = tree::parent_ref(state, &parent);
@@ -40,7 +40,7 @@ fn of_node(session: &SessionHandle, id: NodeId) -> u64 {
             }
         }
         for value in &values {
-            match variant::to_value(value, state.directory()) {
+            match variant::to_value(value, &state.directory) {
                 Ok(value) => value.encode(&mut bytes),
                 Err(_) => bytes.push(u8::MAX),
             }

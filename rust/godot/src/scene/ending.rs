@@ -15,7 +15,7 @@ const NODES_PER_TRANSACTION: usize = 256;
 pub(crate) fn propose_end(state: &mut SessionState, nodes: &[NodeId]) -> Option<ClientSeq> {
     let mut sequence = None;
     for nodes in nodes.chunks(NODES_PER_TRANSACTION) {
-        state.waiting_mut().begin_ending(nodes);
+        state.waiting.begin_ending(nodes);
         let ended = nodes.iter().copied().map(OptimisticChange::EndScene);
         let changes = ended.collect();
         let nodes = nodes.to_vec();
@@ -31,7 +31,7 @@ pub(crate) fn propose_end(state: &mut SessionState, nodes: &[NodeId]) -> Option<
 /// the permission until the spawner is in the host's scene. Returns whether the node is being
 /// removed.
 pub(crate) fn end_forbidden(state: &mut SessionState, id: NodeId) -> bool {
-    let is_forbidden = state.connection().is_hosting() && is_forbidden(state, id);
+    let is_forbidden = state.connection.is_hosting() && is_forbidden(state, id);
     if is_forbidden {
         propose_end(state, &[id]);
     }
@@ -41,10 +41,10 @@ pub(crate) fn end_forbidden(state: &mut SessionState, id: NodeId) -> bool {
 /// Whether another player spawned the node without permission, according to the local spawner's
 /// access rule.
 fn is_forbidden(state: &SessionState, id: NodeId) -> bool {
-    let spawner = state.replicated().get(id).and_then(ReplicatedNode::scene);
+    let spawner = state.replicated.get(id).and_then(ReplicatedNode::scene);
     spawner.zip(id.spawner()).is_some_and(|((spawner, _), by)| {
-        let roles = state.roster().roles(by);
-        let access = state.scene().spawn_access();
+        let roles = state.roster.roles(by);
+        let access = state.scene.spawn_access();
         is_spawned_by_guest(state, id) && !access.allows(spawner.spawner, roles)
     })
 }
@@ -55,5 +55,5 @@ fn is_forbidden(state: &SessionState, id: NodeId) -> bool {
 pub(super) fn is_spawned_by_guest(state: &SessionState, scene: NodeId) -> bool {
     scene
         .spawner()
-        .is_some_and(|by| by > state.connection().me() && by != PlayerId::VISITOR)
+        .is_some_and(|by| by > state.connection.me() && by != PlayerId::VISITOR)
 }

@@ -17,22 +17,20 @@ use crate::{
 /// Records a scene node that a guest has declared, for [`replaces`].
 pub(crate) fn note(state: &mut SessionState, spawn: &Spawn) {
     // The host's own replacement directly follows the removal of the old node.
-    let is_replacement = state
-        .proposals()
-        .has(&OptimisticChange::EndScene(spawn.node))
-        || (state.takes_proposals(spawn.node) && !state.replicated().contains(spawn.node));
-    let is_hosted = state.connection().is_hosting() && state.connection().is_joined();
+    let is_replacement = state.proposals.has(&OptimisticChange::EndScene(spawn.node))
+        || (state.takes_proposals(spawn.node) && !state.replicated.contains(spawn.node));
+    let is_hosted = state.connection.is_hosting() && state.connection.is_joined();
     if is_hosted && spawn.origin == Origin::Authored && !is_replacement {
         let parent = spawn.parent.clone();
-        state.waiting_mut().add_unchecked(spawn.node, parent);
+        state.waiting.add_unchecked(spawn.node, parent);
     }
 }
 
 /// Whether a guest's conflicting declaration arrived just before the host's own.
 pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
-    let ours = state.replicated().get(theirs.node);
+    let ours = state.replicated.get(theirs.node);
     let ours = ours.filter(|ours| !ours.is_confirmed() && theirs.origin == Origin::Authored);
-    state.connection().is_hosting()
+    state.connection.is_hosting()
         && ours.is_some_and(|ours| {
             let ours = ours.spawn();
             (&ours.parent, ours.policy) != (&theirs.parent, theirs.policy)
@@ -45,10 +43,10 @@ pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
 /// for now.
 pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
     let found = session.with(|state| {
-        let is_confirmed = state.replicated().get(id)?.is_confirmed();
-        let node = state.scene().get(id);
-        let node = node.filter(|_| is_confirmed && state.connection().is_hosting())?;
-        Some((node.spawned_with(), state.waiting_mut().take_unchecked(id)))
+        let is_confirmed = state.replicated.get(id)?.is_confirmed();
+        let node = state.scene.get(id);
+        let node = node.filter(|_| is_confirmed && state.connection.is_hosting())?;
+        Some((node.spawned_with(), state.waiting.take_unchecked(id)))
     });
     match found {
         Some((Some(scene), _)) => ends_spawned(session, id, scene),
@@ -62,10 +60,10 @@ pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
 
 fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
     let is_forged = session.with(|state| {
-        let ours = state.scene().get(id).map(|node| node.config().policy);
-        let theirs = state.replicated().get(id).map(|node| node.spawn().policy);
+        let ours = state.scene.get(id).map(|node| node.config().policy);
+        let theirs = state.replicated.get(id).map(|node| node.spawn().policy);
         let is_forged = ending::is_spawned_by_guest(state, scene) && ours != theirs;
-        if is_forged && !state.waiting().is_ending(scene) {
+        if is_forged && !state.waiting.is_ending(scene) {
             ending::propose_end(state, &[scene]);
         }
         is_forged
@@ -82,10 +80,7 @@ fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
 fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRef) -> Option<()> {
     let tree_root = hierarchy::tree_root()?;
     let (is_forged, has_fixed_values) = session.with(|state| {
-        let (ours, theirs) = (
-            state.scene().alive(id)?,
-            state.replicated().get(id)?.spawn(),
-        );
+        let (ours, theirs) = (state.scene.alive(id)?, state.replicated.get(id)?.spawn());
         let is_misplaced =
             tree::resolve_parent(state, declared_below, &tree_root) != ours.root().get_parent();
         let listed = ours.config().properties.iter();
@@ -102,11 +97,11 @@ fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRe
     }
     let properties = declaration::read_properties(session, id)?;
     session.with(|state| {
-        if !is_forged && state.replicated().get(id)?.spawn().properties == properties {
+        if !is_forged && state.replicated.get(id)?.spawn().properties == properties {
             return None;
         }
         let ours = declaration::authored_spawn(state, id, properties)?;
-        state.waiting_mut().begin_ending(&[id]);
+        state.waiting.begin_ending(&[id]);
         let steps = vec![
             Mutation::EndScene { nodes: vec![id] },
             Mutation::Spawn(ours),

@@ -43,7 +43,7 @@ pub(crate) fn create(
             (root, file, format!("scene \"{path}\""))
         }
         Blueprint::Function(data) => {
-            let data = session.with(|state| variant::to_variant(data, state.directory()));
+            let data = session.with(|state| variant::to_variant(data, &state.directory));
             let root = spawner.class().call_function(&data)?;
             let described = "the node returned by spawn_function".to_owned();
             (root, String::new(), described)

@@ -51,7 +51,7 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
         Ok(root) => instance::emit_spawned(session, &spawner, &root),
         // The node waits for a new parent.
         Err(_) if !parent.is_instance_valid() => {
-            session.with(|state| state.waiting_mut().queue_instantiation(id));
+            session.with(|state| state.waiting.queue_instantiation(id));
         }
         Err(fault) => report::remote_error_of(session, &spawner, &fault.to_string()),
     }
@@ -60,7 +60,7 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
 /// Instantiates waiting nodes whose spawner and parent now exist. The nodes that have left the tree
 /// must be processed first.
 pub(crate) fn instantiate_waiting(session: &SessionHandle) {
-    let waiting = session.with(|state| state.waiting_mut().take_uninstantiated());
+    let waiting = session.with(|state| state.waiting.take_uninstantiated());
     for id in waiting {
         instantiate(session, id);
     }
@@ -73,8 +73,8 @@ pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
         return false;
     };
     let found = session.with(|state| {
-        let root = state.directory().root(id)?;
-        let parent = &state.replicated().get(id)?.spawn().parent;
+        let root = state.directory.root(id)?;
+        let parent = &state.replicated.get(id)?.spawn().parent;
         Some((root, tree::resolve_parent(state, parent, &tree_root)?))
     });
     let Some((mut root, parent)) = found else {
@@ -92,11 +92,11 @@ pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
     if root.is_ancestor_of(&parent) && !move_out_of(session, &root, &parent) {
         return false;
     }
-    session.with(|state| state.write_order_mut().begin_applying(id));
+    session.with(|state| state.write_order.begin_applying(id));
     reparent_here(session, &mut root, &parent);
     let shown = session.with(|state| confirm::reparented(state, id));
     shown.iter().for_each(PropertyWrite::apply);
-    session.with(|state| state.write_order_mut().end_applying());
+    session.with(|state| state.write_order.end_applying());
     true
 }
 
@@ -105,10 +105,10 @@ pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
 fn move_out_of(session: &SessionHandle, root: &Gd<Node>, below: &Gd<Node>) -> bool {
     let between = self_and_ancestors(below).take_while(|node| node != root);
     let between: Vec<_> = session.with(|state| {
-        let ids = between.filter_map(|node| state.directory().id_of(node.instance_id()));
+        let ids = between.filter_map(|node| state.directory.id_of(node.instance_id()));
         // Each node is deeper in the tree than `root`, so the recursion terminates.
         let is_deeper = |id: &NodeId| {
-            let other = state.directory().root(*id);
+            let other = state.directory.root(*id);
             other.is_some_and(|other| root.is_ancestor_of(&other))
         };
         ids.filter(is_deeper).collect()
@@ -122,9 +122,9 @@ fn move_out_of(session: &SessionHandle, root: &Gd<Node>, below: &Gd<Node>) -> bo
 /// Reparents `root` locally, keeping its global transform. Its `SyncedNode`s stay registered.
 pub(crate) fn reparent_here(session: &SessionHandle, root: &mut Gd<Node>, parent: &Gd<Node>) {
     let moving = Some(root.clone());
-    let before = session.with(|state| state.scene_mut().set_moving(moving));
+    let before = session.with(|state| state.scene.set_moving(moving));
     root.reparent(parent);
-    session.with(|state| state.scene_mut().set_moving(before));
+    session.with(|state| state.scene.set_moving(before));
 }
 
 fn find_parent(
@@ -133,26 +133,26 @@ fn find_parent(
 ) -> Option<(Spawn, u16, SpawnerHandle, Gd<Node>)> {
     let root = hierarchy::tree_root()?;
     let (spawn, scene, spawner, parent) = session.with(|state| {
-        if state.waiting().is_ending(id) || state.scene().contains(id) {
+        if state.waiting.is_ending(id) || state.scene.contains(id) {
             return None;
         }
-        let node = state.replicated().get(id)?;
+        let node = state.replicated.get(id)?;
         let (spawner, scene) = node.scene()?;
-        let spawner = state.scene().spawner(spawner);
+        let spawner = state.scene.spawner(spawner);
         let parent = tree::resolve_parent(state, &node.spawn().parent, &root);
         let anchor = node.spawn().parent.anchor;
         // The sender of a transferred scene could not check the path, so it may never exist here.
         let may_fall_back = id.spawner() == Some(PlayerId::VISITOR)
-            && (anchor == NodeId::ROOT || state.directory().root(anchor).is_some());
+            && (anchor == NodeId::ROOT || state.directory.root(anchor).is_some());
         let Some(spawner) = spawner.filter(|_| parent.is_some() || may_fall_back) else {
-            state.waiting_mut().queue_instantiation(id);
+            state.waiting.queue_instantiation(id);
             return None;
         };
         Some((node.spawn().clone(), scene, spawner.clone(), parent))
     })?;
     let parent = parent.or_else(|| fallback_parent(session, &spawner, &spawn));
     if parent.is_none() {
-        session.with(|state| state.waiting_mut().queue_instantiation(id));
+        session.with(|state| state.waiting.queue_instantiation(id));
     }
     Some((spawn, scene, spawner, parent?))
 }
@@ -245,7 +245,7 @@ fn set_value(session: &SessionHandle, root: &Gd<Node>, spec: &PropertySpec) {
 
 fn set_target(session: &SessionHandle, target: &PropertyTarget, value: &Value) {
     if *value != Value::Nil || unsendable(session, target).is_none() {
-        target.set(&session.with(|state| variant::to_engine(value, state.directory())));
+        target.set(&session.with(|state| variant::to_engine(value, &state.directory)));
     }
 }
 
@@ -254,6 +254,6 @@ fn set_target(session: &SessionHandle, target: &PropertyTarget, value: &Value) {
 pub(crate) fn unsendable(session: &SessionHandle, target: &PropertyTarget) -> Option<Unsupported> {
     let value = target.read()?;
     session
-        .with(|state| variant::to_value(&value, state.directory()))
+        .with(|state| variant::to_value(&value, &state.directory))
         .err()
 }

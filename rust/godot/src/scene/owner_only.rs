@@ -38,7 +38,7 @@ fn read(session: &SessionHandle, root: &Gd<Node>, path: &str) -> Option<Value> {
     }
     let value = PropertyTarget::resolve(root, path).ok()?.read()?;
     session
-        .with(|state| variant::to_value(&value, state.directory()))
+        .with(|state| variant::to_value(&value, &state.directory))
         .ok()
 }
 
@@ -53,7 +53,7 @@ pub(super) fn substitute(
         return None;
     }
     state
-        .scene()
+        .scene
         .alive(at.node)?
         .handle()
         .class()
@@ -64,7 +64,7 @@ pub(super) fn substitute(
 pub(crate) fn is_awaited(state: &SessionState, at: PropertyKey) -> bool {
     let is_requested = || {
         state
-            .scene()
+            .scene
             .get(at.node)?
             .ownership()
             .filter(|it| it.is_requested())
@@ -74,7 +74,7 @@ pub(crate) fn is_awaited(state: &SessionState, at: PropertyKey) -> bool {
 
 /// Whether the stored value of a property stands in for one that this player has not received.
 pub(super) fn is_withheld(state: &SessionState, at: PropertyKey) -> bool {
-    state.replicated().get(at.node).is_some_and(|known| {
+    state.replicated.get(at.node).is_some_and(|known| {
         known.spawn().policy.visibility.is_owner_only(at.property)
             && known.is_confirmed()
             && known.versions().get(usize::from(at.property.0)) == Some(&LogIndex::ZERO)
@@ -84,7 +84,7 @@ pub(super) fn is_withheld(state: &SessionState, at: PropertyKey) -> bool {
 /// Replaces the withheld values of a node that is about to be bound. Runs getters.
 pub(super) fn fill(session: &SessionHandle, id: NodeId) {
     let node = session.with(|state| {
-        let node = state.scene().alive(id)?;
+        let node = state.scene.alive(id)?;
         (node.config().policy.visibility.owner_only != 0)
             .then(|| (node.handle().clone(), node.config().properties.len()))
     });
@@ -93,12 +93,12 @@ pub(super) fn fill(session: &SessionHandle, id: NodeId) {
     for at in PropertyKey::all_of(id).take(listed) {
         session.with(|state| {
             let known = state
-                .replicated()
+                .replicated
                 .get(id)
                 .filter(|known| known.is_confirmed())?;
             let version = *known.versions().get(usize::from(at.property.0))?;
-            let own = substitute(state, at, state.replicated().value(at)?, version)?;
-            Some(state.replicated_mut().value_mut(at)?.replace(own, version))
+            let own = substitute(state, at, state.replicated.value(at)?, version)?;
+            Some(state.replicated.value_mut(at)?.replace(own, version))
         });
     }
 }

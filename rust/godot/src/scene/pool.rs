@@ -28,7 +28,7 @@ use crate::{
 /// reenters. `listed` is its number of synced properties.
 pub(crate) fn keep(session: &SessionHandle, id: NodeId, root: &Gd<Node>, listed: usize) {
     let pooled = session.with(|state| {
-        let node = state.replicated().get(id)?;
+        let node = state.replicated.get(id)?;
         let initial = node.spawn().properties.iter().skip(listed);
         Some(PooledScene {
             id,
@@ -66,13 +66,11 @@ fn await_return(session: &SessionHandle, pooled: PooledScene) {
 fn renew(session: &SessionHandle, mut pooled: PooledScene) {
     let renewed = session.with(|state| {
         let changes = [OptimisticChange::Despawn, OptimisticChange::FreedBelow];
-        let is_pending = changes
-            .iter()
-            .any(|it| state.proposals().has(&it(pooled.id)));
-        let was_kept = state.scene().contains(pooled.id) && !is_pending;
+        let is_pending = changes.iter().any(|it| state.proposals.has(&it(pooled.id)));
+        let was_kept = state.scene.contains(pooled.id) && !is_pending;
         Some((
-            state.connection_mut().next_spawn_id()?,
-            state.connection().me(),
+            state.connection.next_spawn_id()?,
+            state.connection.me(),
             was_kept,
         ))
     });
@@ -98,7 +96,7 @@ fn renew(session: &SessionHandle, mut pooled: PooledScene) {
         return;
     }
     let returned = ReturnedScene { pooled, instance };
-    session.with(|state| state.waiting_mut().add_returned(returned));
+    session.with(|state| state.waiting.add_returned(returned));
 }
 
 fn file(pooled: &PooledScene) -> String {
@@ -114,7 +112,7 @@ pub(crate) fn take_returned(
     session: &SessionHandle,
     propose: impl Fn(SpawnerHandle, SceneInstance, u16, Vec<PropertySpec>),
 ) {
-    let returned = session.with(|state| state.waiting_mut().take_returned());
+    let returned = session.with(|state| state.waiting.take_returned());
     for ReturnedScene { pooled, instance } in returned {
         let Some(&(id, _)) = instance.nodes.first().filter(|_| instance.is_alive()) else {
             continue;
@@ -132,7 +130,7 @@ pub(crate) fn take_returned(
         if instance.nodes.iter().any(is_entering) {
             session.with(|state| {
                 state
-                    .waiting_mut()
+                    .waiting
                     .add_returned(ReturnedScene { pooled, instance })
             });
             continue;

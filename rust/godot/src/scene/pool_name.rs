@@ -27,8 +27,8 @@ pub(crate) fn restore(session: &SessionHandle, root: &Gd<Node>, name: &str, pare
     // The despawned instance keeps its name until it is freed.
     if let Some(mut former) = parent.get_node_or_null(name) {
         let is_in_session = session.with(|state| {
-            let id = state.directory().id_of(former.instance_id());
-            id.is_none_or(|id| state.replicated().contains(id))
+            let id = state.directory.id_of(former.instance_id());
+            id.is_none_or(|id| state.replicated.contains(id))
         });
         if is_in_session {
             return;

@@ -52,7 +52,7 @@ pub(crate) fn warning(node: &NodeHandle, message: &str) {
 /// every frame.
 pub(crate) fn error_once(session: &SessionHandle, node: &impl Subject, message: &str) {
     let key = (node.identity().0, message);
-    if session.with(|state| state.reported_mut().message(key)) {
+    if session.with(|state| state.reported.message(key)) {
         error(node, message);
     }
 }
@@ -78,7 +78,7 @@ pub(crate) fn remote_error_of(session: &SessionHandle, node: &impl Subject, mess
 }
 
 fn admits_remote_error(session: &SessionHandle, key: impl Hash) -> bool {
-    let Some(remaining) = session.with(|state| state.reported_mut().remote_error(key)) else {
+    let Some(remaining) = session.with(|state| state.reported.remote_error(key)) else {
         return false;
     };
     if remaining == 0 {

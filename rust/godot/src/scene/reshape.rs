@@ -25,7 +25,7 @@ const PATIENCE: Micros = Micros::from_secs(3);
 /// the host. Returns whether the node must stay unbound for now.
 pub(super) fn waits(session: &SessionHandle, id: NodeId, targets: &[PropertyTarget]) -> bool {
     let Some(reshape) = plan(session, id, targets) else {
-        session.with(|state| state.waiting_mut().outdated_mut().remove(id));
+        session.with(|state| state.waiting.outdated_mut().remove(id));
         return false;
     };
     let keeps_values = reshape.properties.iter().all(|shape| shape.value.is_none());
@@ -50,16 +50,13 @@ pub(crate) fn run(session: &SessionHandle) {
         let is_host = is_host(state);
         (
             is_host,
-            state
-                .waiting_mut()
-                .outdated_mut()
-                .take_due(is_host, clock::now()),
+            state.waiting.outdated_mut().take_due(is_host, clock::now()),
         )
     });
     for id in due {
         let is_bound = session.with(|state| {
             state
-                .scene()
+                .scene
                 .get(id)
                 .is_some_and(|node| node.binding().is_some())
         });
@@ -95,13 +92,13 @@ pub(super) fn suits(
 }
 
 fn is_host(state: &SessionState) -> bool {
-    state.roster().acts_as_server(state.connection().me())
+    state.roster.acts_as_server(state.connection.me())
 }
 
 fn advance(state: &mut SessionState, reshape: Reshape) -> Option<UpdateStage> {
     let id = reshape.node;
-    let stage = match state.waiting_mut().outdated_mut().stage(id) {
-        _ if !state.connection().is_joined() => return None,
+    let stage = match state.waiting.outdated_mut().stage(id) {
+        _ if !state.connection.is_joined() => return None,
         Some(stage @ (UpdateStage::Proposed | UpdateStage::Decided)) => stage,
         _ if is_host(state) => {
             state.propose(Proposal::new(
@@ -113,13 +110,13 @@ fn advance(state: &mut SessionState, reshape: Reshape) -> Option<UpdateStage> {
         Some(stage) => stage,
         None => UpdateStage::Awaited(clock::now() + PATIENCE),
     };
-    state.waiting_mut().outdated_mut().set(id, stage);
+    state.waiting.outdated_mut().set(id, stage);
     Some(stage)
 }
 
 /// Whether each local property has the same id and lane in the session, so that it can be synced.
 fn has_same_ids(state: &SessionState, id: NodeId) -> bool {
-    let nodes = state.replicated().get(id).zip(state.scene().get(id));
+    let nodes = state.replicated.get(id).zip(state.scene.get(id));
     nodes.is_some_and(|(theirs, ours)| {
         let (theirs, ours) = (&theirs.spawn().properties, &ours.config().properties);
         let mut pairs = theirs.iter().zip(ours);
@@ -150,8 +147,8 @@ fn plan_with(
     are_typed: &[bool],
 ) -> Option<Reshape> {
     let (theirs, ours) = (
-        state.replicated().get(id)?.spawn(),
-        state.scene().get(id)?.config(),
+        state.replicated.get(id)?.spawn(),
+        state.scene.get(id)?.config(),
     );
     let stored = theirs
         .properties
@@ -171,6 +168,6 @@ fn plan_with(
 fn local_value(session: &SessionHandle, target: &PropertyTarget) -> Option<Value> {
     let value = target.read()?;
     session
-        .with(|state| variant::to_value(&value, state.directory()))
+        .with(|state| variant::to_value(&value, &state.directory))
         .ok()
 }

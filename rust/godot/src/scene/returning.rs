@@ -29,12 +29,12 @@ pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
     });
     let scenes = scenes.collect();
     let location = HomeLocation { path: home, scenes };
-    session.with(|state| state.waiting_mut().remember_home(id, location));
+    session.with(|state| state.waiting.remember_home(id, location));
 }
 
 /// Restores the nodes that are scheduled to be restored. Runs once per frame.
 pub(crate) fn run(session: &SessionHandle) {
-    let returning = session.with(|state| state.waiting_mut().take_returning());
+    let returning = session.with(|state| state.waiting.take_returning());
     let Some(tree_root) = hierarchy::tree_root().filter(|_| !returning.is_empty()) else {
         return;
     };
@@ -44,7 +44,7 @@ pub(crate) fn run(session: &SessionHandle) {
         match tree_root.get_node_or_null(&path) {
             // The node was despawned in this frame.
             Some(node) if node.is_queued_for_deletion() => {
-                session.with(|state| state.waiting_mut().postpone_return(path, location));
+                session.with(|state| state.waiting.postpone_return(path, location));
             }
             // The node was restored along with an ancestor, or its scene was reloaded.
             Some(_) => {}

@@ -60,7 +60,7 @@ fn value(session: &SessionHandle, root: &Gd<Node>, path: &str) -> Option<Value> 
     }
     let value = PropertyTarget::resolve(root, path).ok()?.read()?;
     session
-        .with(|state| variant::to_value(&value, state.directory()))
+        .with(|state| variant::to_value(&value, &state.directory))
         .ok()
 }
 

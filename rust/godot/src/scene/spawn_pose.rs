@@ -67,7 +67,7 @@ fn spec(session: &SessionHandle, path: &str, value: &Variant) -> Option<Property
         path: path.to_owned(),
         lane: Lane::Spawn,
         value: session
-            .with(|state| variant::to_value(value, state.directory()))
+            .with(|state| variant::to_value(value, &state.directory))
             .ok()?,
     })
 }

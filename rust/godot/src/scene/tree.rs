@@ -46,7 +46,7 @@ pub(crate) fn resolve_parent(
     let anchor = if parent.anchor == NodeId::ROOT {
         tree_root.clone()
     } else {
-        state.directory().root(parent.anchor)?
+        state.directory.root(parent.anchor)?
     };
     if parent.path.is_empty() {
         return Some(anchor);
@@ -56,7 +56,7 @@ pub(crate) fn resolve_parent(
     // depth limit and despawn rules consider only anchors.
     parent.path.split('/').try_fold(anchor, |node, name| {
         let child = is_node_name(name).then(|| node.get_node_or_null(name))??;
-        let id = state.directory().id_of(child.instance_id());
+        let id = state.directory.id_of(child.instance_id());
         id.is_none_or(NodeId::is_derived).then_some(child)
     })
 }
@@ -64,21 +64,21 @@ pub(crate) fn resolve_parent(
 /// Whether this player is responsible for proposing automatic changes to a node. That is the node's
 /// owner, or else the host, or else the player who joined first.
 pub(crate) fn is_first_choice(state: &SessionState, node: NodeId) -> bool {
-    let owner = state.replicated().get(node).map(|node| node.owner());
+    let owner = state.replicated.get(node).map(|node| node.owner());
     let owner = owner.filter(|owner| *owner != PlayerId::SERVER);
-    owner.or_else(|| state.roster().simulators().next()) == Some(state.connection().me())
+    owner.or_else(|| state.roster.simulators().next()) == Some(state.connection.me())
 }
 
 /// Whether this player must propose a new parent for a bound node, because the game has freed its
 /// carrier.
 pub(crate) fn rehomes(state: &SessionState, id: NodeId) -> bool {
-    state.waiting().is_unloaded(id) && is_first_choice(state, id) && state.may_write(id)
+    state.waiting.is_unloaded(id) && is_first_choice(state, id) && state.may_write(id)
 }
 
 /// The spawner's nodes that are not in the local scene.
 pub(crate) fn missing_of(state: &SessionState, spawner: SpawnerId) -> Vec<NodeId> {
-    let spawned = state.replicated().spawned_by(spawner);
-    spawned.filter(|id| !state.scene().contains(*id)).collect()
+    let spawned = state.replicated.spawned_by(spawner);
+    spawned.filter(|id| !state.scene.contains(*id)).collect()
 }
 
 /// A synced node's path for messages: its current path, or else its last known path, or else its
@@ -86,8 +86,8 @@ pub(crate) fn missing_of(state: &SessionState, spawner: SpawnerId) -> Vec<NodeId
 pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
     let node = state.synced_node(id).filter(|node| node.is_inside_tree());
     node.map(|node| node.get_path().to_string())
-        .or_else(|| state.reported().former_path(id).map(str::to_owned))
-        .or_else(|| state.replicated().path(id))
+        .or_else(|| state.reported.former_path(id).map(str::to_owned))
+        .or_else(|| state.replicated.path(id))
         .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
 }
 
@@ -95,9 +95,9 @@ pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
 /// qualifies until it is freed, so that the session rejects nodes added below it. A node of a
 /// reloaded scene does not qualify until the node that it replaces has left the session.
 fn anchor_at(state: &SessionState, node: &Gd<Node>) -> Option<NodeId> {
-    let id = state.directory().id_of(node.instance_id())?;
-    let is_current = state.replicated().contains(id) && !state.waiting().is_ending(id);
-    let is_known = !id.is_derived() || is_current || state.view().is_outside(id);
+    let id = state.directory.id_of(node.instance_id())?;
+    let is_current = state.replicated.contains(id) && !state.waiting.is_ending(id);
+    let is_known = !id.is_derived() || is_current || state.view.is_outside(id);
     (is_known || node.is_queued_for_deletion()).then_some(id)
 }
 

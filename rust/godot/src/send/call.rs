@@ -47,7 +47,7 @@ pub(crate) fn everyone(
     let local = immediate.then(|| (call.rpc.name.clone(), call.arguments.clone()));
     let id = node.class().id();
     let sequence = call.propose(session, node, "call_synced");
-    let me = session.with(|state| state.connection().me());
+    let me = session.with(|state| state.connection.me());
     if let Some((id, (name, arguments))) = id.zip(local).filter(|_| sequence != 0) {
         rpc_call::invoke(session, id, &name, &arguments, me);
     }
@@ -69,7 +69,7 @@ pub(crate) fn one_player(
     let player = u32::try_from(player_id).map(PlayerId).ok();
     let player = player.filter(|player| {
         session.with(|state| {
-            !state.connection().is_joined() || state.roster().players().contains_key(player)
+            !state.connection.is_joined() || state.roster.players().contains_key(player)
         })
     });
     let Some(player) = player else {
@@ -117,7 +117,7 @@ impl OutgoingCall {
             report::error_once(session, node, &message);
         });
         let rpc = rpc.ok()?;
-        let arguments = session.with(|state| variant::to_values(args, state.directory()));
+        let arguments = session.with(|state| variant::to_values(args, &state.directory));
         let arguments = arguments.inspect_err(|fault| {
             let message = format!("{api}(\"{method}\"): invalid argument: {fault}");
             report::error(node, &message);
@@ -132,23 +132,23 @@ impl OutgoingCall {
     /// Sends the call as a message, if the method is unreliable and no server needs to see the
     /// call.
     fn send_unreliably(&self, state: &mut SessionState, node: NodeId) -> Option<()> {
-        let me = state.connection().me();
+        let me = state.connection.me();
         // Only the server knows who has a node that is private or has a radius.
         let is_everywhere = |node: &ReplicatedNode| {
             node.is_confirmed()
                 && node.visibility().radius_cm == 0
-                && !state.proposals().may_change_access(node.spawn().node)
+                && !state.proposals.may_change_access(node.spawn().node)
         };
         let is_direct = self.rpc.delivery != Delivery::Reliable
             && state.admits_call(node, me)
-            && state.replicated().ancestry(node).all(is_everywhere);
+            && state.replicated.ancestry(node).all(is_everywhere);
         let call = is_direct.then(|| UnreliableCall {
             node,
             method: self.rpc.name.to_string(),
             arguments: self.arguments.clone(),
         });
         let bytes = control::encode(&call.filter(UnreliableCall::is_within_limits)?).ok()?;
-        state.connection_mut().send_message(OutgoingMessage {
+        state.connection.send_message(OutgoingMessage {
             to: match self.receivers {
                 Receivers::Everyone | Receivers::Others => Recipients::Others,
                 Receivers::Player(player) => Recipients::One(player),
@@ -170,7 +170,7 @@ impl OutgoingCall {
                 .with(|state| self.send_unreliably(state, *id))
                 .is_some()
         }) {
-            let me = session.with(|state| state.connection().me());
+            let me = session.with(|state| state.connection.me());
             if self.rpc.is_call_local && self.receivers.include(me, me) {
                 rpc_call::invoke(session, id, &self.rpc.name, &self.arguments, me);
             }
@@ -178,7 +178,7 @@ impl OutgoingCall {
         }
         propose::propose(session, node, api, |node, state| {
             let method = self.rpc.name.to_string();
-            let me = state.connection().me();
+            let me = state.connection.me();
             // If the call also runs locally, `rpc_call::run` checks the authority when the call
             // arrives.
             let change = if self.rpc.is_any_peer || self.receivers.include(me, me) {
@@ -212,7 +212,7 @@ fn check(
     let rpc = find(node, method)?;
     let id = node.class().id();
     session.with(|state| {
-        if receivers == Receivers::Player(state.connection().me()) && !rpc.is_call_local {
+        if receivers == Receivers::Player(state.connection.me()) && !rpc.is_call_local {
             Err(CallRefusal::RemoteOnly)
         } else if !rpc.is_any_peer && id.is_some_and(|id| lacks_authority(state, id)) {
             Err(CallRefusal::NotAuthority)
@@ -225,7 +225,7 @@ fn check(
 /// Whether this player is not the node's authority, and has no pending proposal that could change
 /// that.
 pub(super) fn lacks_authority(state: &SessionState, node: NodeId) -> bool {
-    state.replicated().contains(node)
-        && !state.is_authority(node, state.connection().me())
-        && !state.proposals().may_transfer(node)
+    state.replicated.contains(node)
+        && !state.is_authority(node, state.connection.me())
+        && !state.proposals.may_transfer(node)
 }

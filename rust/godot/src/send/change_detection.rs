@@ -131,7 +131,7 @@ impl ChangeDetector {
         }
         session.with(|state| {
             state.restore_watch_list(list);
-            state.write_order_mut().end_frame();
+            state.write_order.end_frame();
         });
         for write in self.found.reverts.drain(..) {
             write.apply();
@@ -149,10 +149,10 @@ impl ChangeDetector {
     /// that is the majority, because it includes other players' nodes.
     fn compare_all(&mut self, state: &mut SessionState, list: &mut WatchList, now: Micros) {
         self.turn = (self.turn + 1) % TURNS;
-        let grace = Micros(3 * state.clock().round_trip().0) + DIVERGENCE_GRACE;
-        let roles = state.roster().roles(state.connection().me()).to_vec();
+        let grace = Micros(3 * state.clock.round_trip().0) + DIVERGENCE_GRACE;
+        let roles = state.roster.roles(state.connection.me()).to_vec();
         let me = state.myself_with(&roles);
-        let frame = state.clock().frame_time(now);
+        let frame = state.clock.frame_time(now);
         let mut values = self.values.iter();
         let nodes = list
             .all_mut()
@@ -166,13 +166,12 @@ impl ChangeDetector {
                 continue;
             }
             let id = properties[0].at.node;
-            let parts = state.parts();
-            let node = parts.scene.get_mut(id);
+            let node = state.scene.get_mut(id);
             let mut compared = node.and_then(|node| {
                 let rights = WriteRights::of(node, me)?;
                 let binding = node.binding_mut()?;
                 let comparison = Comparison {
-                    directory: parts.directory,
+                    directory: &state.directory,
                     rights,
                     frame,
                     grace,
@@ -359,15 +358,15 @@ impl Findings {
         if !self.settled.is_empty() {
             confirm::propose_settled(state, node, std::mem::take(&mut self.settled));
             if confirm::is_at_rest(state, node)
-                && let Some(channel) = state.connection_mut().channel()
+                && let Some(channel) = state.connection.channel()
             {
                 channel.forget_live(node);
             }
         }
         for (property, stamp, value) in self.streamed.drain(..) {
-            let binding = state.scene().get(node).and_then(SceneNode::binding);
+            let binding = state.scene.get(node).and_then(SceneNode::binding);
             let mark = binding.map(NodeBinding::mark);
-            if let Some((channel, mark)) = state.connection_mut().channel().zip(mark) {
+            if let Some((channel, mark)) = state.connection.channel().zip(mark) {
                 channel.set_live_marked(node, property, stamp, mark, value);
             }
         }
@@ -407,7 +406,7 @@ if is_awaited { report_once(session, at, "it is owner-only, and its real value a
         session.with(|state| {
             if !jumped.is_empty()
                 && state.may_write(ancestor)
-                && state.write_order_mut().is_first_jump(ancestor)
+                && state.write_order.is_first_jump(ancestor)
             {
                 propose(state, ancestor, jumped, None);
             }
@@ -492,7 +491,7 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
 /// Reports a refused write once per property, because the game may repeat the write every frame.
 fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
     let path = session.with(|state| {
-        let is_first = state.reported_mut().refused_property(at);
+        let is_first = state.reported.refused_property(at);
         property_path(state, at)
             .filter(|_| is_first)
             .map(str::to_owned)
@@ -505,13 +504,13 @@ fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
 }
 
 fn property_path(state: &SessionState, at: PropertyKey) -> Option<&str> {
-    let properties = &state.scene().get(at.node)?.config().properties;
+    let properties = &state.scene.get(at.node)?.config().properties;
     Some(&properties.get(usize::from(at.property.0))?.0)
 }
 
 /// Shows a sleeping body at its exact confirmed pose.
 fn show_exactly(session: &SessionHandle, id: NodeId, write: &PropertyWrite) {
-    let body = session.with(|state| Some(state.scene().alive(id)?.body()?.engine_body()));
+    let body = session.with(|state| Some(state.scene.alive(id)?.body()?.engine_body()));
     if let Some(mut body) = body {
         body.without_physics(|| write.apply());
     }

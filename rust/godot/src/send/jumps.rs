@@ -40,8 +40,8 @@ pub(crate) fn append(
     now: Micros,
 ) {
     let targets = session.with(|state| {
-        let held = state.scene().get(node);
-        let held = held.filter(|held| held.is_streamed_by(state.connection().me()))?;
+        let held = state.scene.get(node);
+        let held = held.filter(|held| held.is_streamed_by(state.connection.me()))?;
         Some(held.targets_where(SyncedProperty::is_live))
     });
     for (property, target) in targets.unwrap_or_default() {
@@ -62,12 +62,12 @@ fn jumped(
     written: &[(PropertyId, Value)],
     now: Micros,
 ) -> Option<Value> {
-    let node = state.scene().alive(at.node)?;
+    let node = state.scene.alive(at.node)?;
     let binding = node.binding()?;
     let property = binding.properties().get(usize::from(at.property.0))?;
     let live = property.live()?;
     let is_teleport = binding.was_teleported_in(Engine::singleton().get_process_frames());
-    let to_value = |value: &EngineValue| variant::to_value(value, state.directory()).ok();
+    let to_value = |value: &EngineValue| variant::to_value(value, &state.directory).ok();
     let body = node.body().filter(|_| property.is_body());
     if let Some(body) = body.filter(|body| !body.is_held_still()) {
         return (is_teleport || body.was_moved_by_script()).then(|| to_value(value))?;
@@ -118,15 +118,10 @@ impl Step<'_> {
 
 /// The node's nearest ancestor that this player holds.
 pub(crate) fn held_ancestor(state: &SessionState, node: NodeId) -> Option<NodeId> {
-    let anchor = |id: &NodeId| Some(state.replicated().get(*id)?.spawn().parent.anchor);
+    let anchor = |id: &NodeId| Some(state.replicated.get(*id)?.spawn().parent.anchor);
     let mut ancestors = std::iter::successors(anchor(&node), anchor).take(MAX_TREE_DEPTH);
-    let me = state.connection().me();
-    ancestors.find(|id| {
-        state
-            .scene()
-            .get(*id)
-            .is_some_and(|it| it.is_streamed_by(me))
-    })
+    let me = state.connection.me();
+    ancestors.find(|id| state.scene.get(*id).is_some_and(|it| it.is_streamed_by(me)))
 }
 
 #[cfg(test)]

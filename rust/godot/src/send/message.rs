@@ -20,15 +20,15 @@ pub(crate) fn send(
     channel: i64,
 ) -> Result<(), String> {
     let (delivery, number) = transfer::check(transfer_mode, channel, bytes.len())?;
-    if state.connection().is_offline() {
+    if state.connection.is_offline() {
         return Ok(());
     }
-    if !state.connection().is_joined() {
+    if !state.connection.is_joined() {
         return Err("the session has not joined yet. Wait for session_joined".to_owned());
     }
     let find = |id: &i64| {
         let player = u32::try_from(*id).ok().map(PlayerId);
-        let player = player.filter(|player| state.roster().players().contains_key(player));
+        let player = player.filter(|player| state.roster.players().contains_key(player));
         player.ok_or_else(|| format!("player {id} is not in the session"))
     };
     let to = match players {
@@ -41,7 +41,7 @@ pub(crate) fn send(
             Recipients::Listed(players)
         }
     };
-    state.connection_mut().send_message(OutgoingMessage {
+    state.connection.send_message(OutgoingMessage {
         to,
         channel: Channel {
             service: Service::Script,

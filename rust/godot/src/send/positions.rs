@@ -21,12 +21,11 @@ impl PositionPass {
             return;
         }
         self.due_at = now + POSITION_INTERVAL;
-        let parts = state.parts();
-        let me = parts.connection.me();
-        let Some(channel) = parts.connection.channel() else {
+        let me = state.connection.me();
+        let Some(channel) = state.connection.channel() else {
             return;
         };
-        for (id, node) in parts
+        for (id, node) in state
             .scene
             .iter()
             .filter(|(_, node)| is_streaming(node, me))

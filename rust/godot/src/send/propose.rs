@@ -63,7 +63,7 @@ pub(crate) fn propose(
 pub(crate) fn request_ownership(session: &SessionHandle, node: &NodeHandle) -> i64 {
     let id = node.class().id();
     let sequence = propose(session, node, "request_ownership", |node, state| {
-        let to = state.connection().me();
+        let to = state.connection.me();
         Proposal::new(
             Mutation::TransferOwnership { node, to },
             OptimisticChange::Ownership(node),
@@ -98,8 +98,8 @@ pub(crate) fn give_ownership(session: &SessionHandle, node: &NodeHandle, to: Pla
 /// Freezes or unfreezes the node's body according to its current ownership.
 pub(crate) fn apply_authority(session: &SessionHandle, id: NodeId) {
     session.with(|state| {
-        let me = state.connection().me();
-        if let Some(node) = state.scene_mut().get_mut(id) {
+        let me = state.connection.me();
+        if let Some(node) = state.scene.get_mut(id) {
             node.apply_authority(me);
         }
     });
@@ -125,13 +125,9 @@ pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &
     // Do not move the node below a parent that is queued for deletion: the node would be freed too,
     // even if the session rejects the reparent.
     if !self_and_ancestors(new_parent).any(|above| above.is_queued_for_deletion()) {
-        session.with(|state| {
-            state
-                .write_order_mut()
-                .begin_applying(id.unwrap_or_default())
-        });
+        session.with(|state| state.write_order.begin_applying(id.unwrap_or_default()));
         instantiate::reparent_here(session, &mut root, new_parent);
-        session.with(|state| state.write_order_mut().end_applying());
+        session.with(|state| state.write_order.end_applying());
     }
     let Some(id) = id else { return 0 };
     let values = read_all(session.with(|state| confirm::targets(state, id)));
@@ -142,19 +138,18 @@ pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &
 
 /// Whether the node is in the session, or there is no session.
 fn is_known(session: &SessionHandle, id: Option<NodeId>) -> bool {
-    session.with(|state| {
-        state.connection().is_idle() || id.is_some_and(|id| state.takes_proposals(id))
-    })
+    session
+        .with(|state| state.connection.is_idle() || id.is_some_and(|id| state.takes_proposals(id)))
 }
 
 /// Whether the node was spawned in a session that has ended, and is about to be freed.
 fn is_left_over(session: &SessionHandle, node: &NodeHandle) -> bool {
-    node.class().spawned_with().is_some() && session.with(|state| state.connection().is_offline())
+    node.class().spawned_with().is_some() && session.with(|state| state.connection.is_offline())
 }
 
 /// Explains why a node takes no proposals.
 fn absence(session: &SessionHandle, id: Option<NodeId>) -> &'static str {
-    let is_outside = session.with(|state| id.is_some_and(|id| state.view().is_outside(id)));
+    let is_outside = session.with(|state| id.is_some_and(|id| state.view.is_outside(id)));
     if is_outside {
         view::OUTSIDE
     } else {
@@ -201,7 +196,7 @@ fn propose_reparent(
     values: Vec<(PropertyId, EngineValue)>,
 ) -> Option<ClientSeq> {
     state
-        .scene()
+        .scene
         .alive(id)
         .filter(|_| new_parent.is_instance_valid())?;
     let parent = tree::parent_ref(state, new_parent);

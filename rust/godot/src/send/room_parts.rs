@@ -154,7 +154,7 @@ fn scene_transfer(
     let id = node
         .class()
         .id()
-        .filter(|id| state.replicated().contains(*id));
+        .filter(|id| state.replicated.contains(*id));
     let id = id.ok_or("it is not in the session. Wait for SyncedSession.session_joined")?;
     if id.is_part() {
         return Err("it is a part of a spawned scene. Pass the SyncedNode of that scene's root");
@@ -191,10 +191,10 @@ fn moved_nodes(session: &SessionHandle, top: NodeId, root: &Gd<Node>) -> BTreeSe
     let below = SyncedParts::of(session, root).nodes.into_iter();
     let below = below.filter_map(|node| node.class().id());
     session.with(|state| {
-        let is_kept = |id: &NodeId| !state.proposals().has(&OptimisticChange::Reparent(*id));
-        let confirmed = state.replicated().subtree(top).into_iter().filter(is_kept);
+        let is_kept = |id: &NodeId| !state.proposals.has(&OptimisticChange::Reparent(*id));
+        let confirmed = state.replicated.subtree(top).into_iter().filter(is_kept);
         let is_spawned =
-            |id: &NodeId| state.replicated().contains(*id) && (id.is_part() || !id.is_derived());
+            |id: &NodeId| state.replicated.contains(*id) && (id.is_part() || !id.is_derived());
         confirmed.chain(below).filter(is_spawned).collect()
     })
 }
@@ -222,7 +222,7 @@ fn present_values(
     transfer: &SceneTransfer,
 ) -> Vec<(PropertyId, Value)> {
     let found = session.with(|state| {
-        let node = state.scene().alive(id).filter(|_| state.may_write(id))?;
+        let node = state.scene.alive(id).filter(|_| state.may_write(id))?;
         Some((
             node.root().clone(),
             node.config().properties.clone(),
@@ -249,12 +249,12 @@ fn present_values(
             });
     let values = values.collect();
     session.with(|state| {
-        if !state.proposals().has_node(id) {
+        if !state.proposals.has_node(id) {
             return confirm::unconfirmed(state, id, values);
         }
         // A pending change, such as a reparent, may replace a value that is confirmed now.
         let send = |(property, value): (_, EngineValue)| {
-            Some((property, variant::to_value(&value, state.directory()).ok()?))
+            Some((property, variant::to_value(&value, &state.directory).ok()?))
         };
         values.into_iter().filter_map(send).collect()
     })

@@ -83,7 +83,7 @@ pub(crate) fn spawn_custom(
     data: &Variant,
     owned: bool,
 ) -> Result<Gd<Node>, SpawnFault> {
-    let value = session.with(|state| variant::to_value(data, state.directory()));
+    let value = session.with(|state| variant::to_value(data, &state.directory));
     let value = value.map_err(SpawnFault::Data)?;
     let instance = instantiate(session, spawner, Blueprint::Function(&value), owned)?;
     let data = PropertySpec {
@@ -105,12 +105,7 @@ fn instantiate(
         return Err(SpawnFault::NoSpawner);
     }
     propose_returned(session);
-    let id = session.with(|state| {
-        Some((
-            state.connection_mut().next_spawn_id()?,
-            state.connection().me(),
-        ))
-    });
+    let id = session.with(|state| Some((state.connection.next_spawn_id()?, state.connection.me())));
     let (id, me) = id.ok_or(SpawnFault::NoSession)?;
     let owner = if owned { me } else { PlayerId::SERVER };
     instance::create(session, spawner, blueprint, id, owner).map_err(SpawnFault::Scene)
@@ -137,9 +132,9 @@ fn add(
     let (spawner_id, mut parent) = destination?;
     // Scripts may free the root and the spawner when the scene enters the tree.
     let (root, spawner) = (instance.root.clone(), spawner.clone());
-    let outer = session.with(|state| state.waiting_mut().replace_nested_spawns(Some(Vec::new())));
+    let outer = session.with(|state| state.waiting.replace_nested_spawns(Some(Vec::new())));
     let added = instance::add_to(&instance, &mut parent);
-    let inner = session.with(|state| state.waiting_mut().replace_nested_spawns(outer));
+    let inner = session.with(|state| state.waiting.replace_nested_spawns(outer));
     added.map_err(SpawnFault::Scene)?;
     let own = instance.nodes.first().map(|(id, _)| *id);
     let parts = &mut instance.nodes;
@@ -198,7 +193,7 @@ fn confirm_in_order(
     inner: Vec<SpawnedInstance>,
 ) -> Result<(), SpawnFault> {
     let all = std::iter::once(spawned).chain(inner);
-    let due = session.with(|state| state.waiting_mut().defer_if_nested(all));
+    let due = session.with(|state| state.waiting.defer_if_nested(all));
     let mut due = due.into_iter();
     due.next()
         .map_or(Ok(()), |mut first| confirm(session, &mut first))?;
@@ -312,7 +307,7 @@ fn initial_property(
             "\"{path}\" is not set: a spawn sets only the transform, synced properties and exported variables. Add @export to the variable, or add \"{path}\" to the spawner's spawn_properties"
         ));
     }
-    let value = session.with(|state| variant::to_value(value, state.directory()));
+    let value = session.with(|state| variant::to_value(value, &state.directory));
     Ok(PropertySpec {
         path: path.to_owned(),
         lane: Lane::Spawn,
@@ -340,7 +335,7 @@ fn propose(
         let top = instance.nodes.first()?.0;
         let mut spawns = Vec::with_capacity(properties.len());
         for ((id, _), properties) in instance.nodes.iter().zip(properties) {
-            let node = state.scene().alive(*id)?;
+            let node = state.scene.alive(*id)?;
             let (origin, parent, name) = if *id == top {
                 (
                     origin,
@@ -400,7 +395,7 @@ fn propose_all(
         if let Some(node) = state.synced_node(spawn.node) {
             node.class().take_unsent();
         }
-        state.replicated_mut().add_proposed(spawn);
+        state.replicated.add_proposed(spawn);
     }
     Some(())
 }

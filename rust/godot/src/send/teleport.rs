@@ -20,12 +20,9 @@ pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) {
         root.reset_physics_interpolation();
     }
     let Some(id) = id else { return };
-    if session.with(|state| {
-        !mark(state, id)
-            && state
-                .reported_mut()
-                .node_error(id, NodeError::RefusedTeleport)
-    }) {
+    if session
+        .with(|state| !mark(state, id) && state.reported.node_error(id, NodeError::RefusedTeleport))
+    {
         let message = "teleport: this player does not own the node. Call request_ownership() first";
         report::error_at(session, id, message);
     }
@@ -33,8 +30,8 @@ pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) {
 
 /// Returns `false` if this player may not move the node.
 fn mark(state: &mut SessionState, id: NodeId) -> bool {
-    let me = state.connection().me();
-    let Some(node) = state.scene_mut().get_mut(id).filter(|node| node.is_alive()) else {
+    let me = state.connection.me();
+    let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive()) else {
         return true;
     };
     // An unbound node is not visible to other players.
@@ -46,9 +43,9 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
         return false;
     }
     node.teleported();
-    state.write_order_mut().teleported(id);
+    state.write_order.teleported(id);
     if is_claimed {
-        let since = state.replicated().log_index();
+        let since = state.replicated.log_index();
         let (nodes, claim) = (vec![id], SimulationClaim::Touch { since });
         let change = OptimisticChange::Simulate(id, claim);
         state.propose(Proposal::new(Mutation::Simulate { nodes, claim }, change));

@@ -70,9 +70,9 @@ fn check(
     let Some(id) = node.class().id() else {
         return Ok(ChangeStatus::Unsent);
     };
-    let fault = if state.view().is_outside(id) {
+    let fault = if state.view.is_outside(id) {
         view::OUTSIDE
-    } else if !state.connection().is_joined() || !state.replicated().contains(id) {
+    } else if !state.connection.is_joined() || !state.replicated.contains(id) {
         return Ok(ChangeStatus::Unsent);
     } else if call::lacks_authority(state, id) {
         "only the node's authority can change who sees it: its owner, or the host while nobody owns it. Check is_authority() first"
@@ -80,7 +80,7 @@ fn check(
         return Ok(ChangeStatus::Proposed);
     };
     // Code that runs for every player, such as `_ready()`, takes effect at the authority.
-    if state.scene().runs_shared_code() {
+    if state.scene.runs_shared_code() {
         Ok(ChangeStatus::Refused)
     } else {
         Err(fault)
@@ -94,7 +94,7 @@ fn check(
 pub(crate) fn set_team(session: &SessionHandle, player_id: i64, team: i64) -> Result<i64, String> {
     let team = to_team(team)?;
     change_player(session, player_id, |state, player| {
-        if !state.roster().acts_as_server(state.connection().me()) {
+        if !state.roster.acts_as_server(state.connection.me()) {
             return Err(
                 "only the host can assign teams, and a dedicated server must grant it host_rights. Check is_host() first",
             );
@@ -113,7 +113,7 @@ pub(crate) fn set_muted(
     is_muted: bool,
 ) -> Result<i64, String> {
     change_player(session, player_id, |state, player| {
-        let (roster, me) = (state.roster(), state.connection().me());
+        let (roster, me) = (&state.roster, state.connection.me());
         if !roster.acts_as_server(me) && !is_moderator(roster.roles(me)) {
             return Err(
                 "only the host and players with the role \"moderator\" can mute a player for everyone. To stop hearing a player, call mute_voice()",
@@ -133,7 +133,7 @@ fn change_player(
     session.with(|state| {
         let player = PlayerId(player_id.try_into().unwrap_or_default());
         let mutation = mutation(state, player)?;
-        if !state.roster().players().contains_key(&player) {
+        if !state.roster.players().contains_key(&player) {
             return Err(format!("player {player_id} is not in the session"));
         }
         let change = OptimisticChange::Visibility(NodeId::ROOT);

@@ -22,10 +22,10 @@ use crate::{
 pub(crate) fn flush(session: &SessionHandle, subject: Option<NodeId>) {
     departure::run_if_final(session);
     let taken = session.with(|state| {
-        if !state.connection().is_joined() {
+        if !state.connection.is_joined() {
             return None;
         }
-        let order = state.write_order_mut();
+        let order = &mut state.write_order;
         subject.into_iter().for_each(|node| order.touched(node));
         let nodes: Option<Vec<_>> = order.limited_to().map(Iterator::collect);
         Some((state.take_watch_list()?, nodes))
@@ -33,12 +33,10 @@ pub(crate) fn flush(session: &SessionHandle, subject: Option<NodeId>) {
     let Some((list, nodes)) = taken else { return };
     let values = read(&list, nodes.as_deref());
     let written: Vec<_> = session.with(|state| {
-        state
-            .write_order_mut()
-            .searched(values.len(), list.all().len());
+        state.write_order.searched(values.len(), list.all().len());
         let nodes = values.chunk_by(|(one, _), (next, _)| one.node == next.node);
         let mut written: Vec<_> = nodes.filter_map(|values| written(state, values)).collect();
-        for node in state.write_order_mut().take_teleported() {
+        for node in state.write_order.take_teleported() {
             let is_listed = written.iter().any(|(other, _)| *other == node);
             if !is_listed && state.may_write(node) {
                 written.push((node, Vec::new()));
@@ -74,17 +72,16 @@ fn written(
     state: &mut SessionState,
     values: &[(PropertyKey, EngineValue)],
 ) -> Option<(NodeId, Vec<(PropertyId, Value)>)> {
-    let parts = state.parts();
     let written = values.iter().filter_map(|(at, value)| {
-        let property = parts.scene.property_mut(*at)?;
+        let property = state.scene.property_mut(*at)?;
         let value = property.is_written(value).then_some(value)?;
-        let value = variant::to_value(value, parts.directory);
+        let value = variant::to_value(value, &state.directory);
         Some((at.property, value.ok()?))
     });
     let written: Vec<_> = written.collect();
     let node = values[0].0.node;
-    if !written.is_empty() && !state.write_order().is_applying(node) && state.may_write(node) {
-        state.write_order_mut().touched(node);
+    if !written.is_empty() && !state.write_order.is_applying(node) && state.may_write(node) {
+        state.write_order.touched(node);
         return Some((node, written));
     }
     None

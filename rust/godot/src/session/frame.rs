@@ -63,16 +63,16 @@ impl EarlyFrame {
         server_log::print_new();
         self.heartbeats.run(
             clock::now(),
-            session.with(|state| state.connection().is_joined()),
+            session.with(|state| state.connection.is_joined()),
         );
         room_lists::run(session);
         session.with(|state| {
             state
-                .connection_mut()
+                .connection
                 .set_away(AwayReason::Headset, openxr::is_unattended())
         });
         saved_world::report_finished(session);
-        if session.with(|state| state.connection().is_idle()) {
+        if session.with(|state| state.connection.is_idle()) {
             session.with(SessionState::begin_frame);
             return;
         }
@@ -83,7 +83,7 @@ impl EarlyFrame {
         session.as_shared_code(|| messages::run(session, Some(budget)));
         session.with(SessionState::begin_frame);
         self.playout.run(session);
-        session.with(|state| state.frame_stats_mut().early_done(meter.cost(updates)));
+        session.with(|state| state.frame_stats.early_done(meter.cost(updates)));
     }
 
     /// Runs in each physics tick. A frame can have any number of ticks, including none. `delta` is
@@ -92,7 +92,7 @@ impl EarlyFrame {
         let meter = CostMeter::start();
         self.playout.run_physics(session);
         self.physics.run(session, delta);
-        session.with(|state| state.frame_stats_mut().tick_done(meter.cost(0)));
+        session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }
 
     /// Runs after the physics ticks of a frame, before any script of the frame.
@@ -107,13 +107,13 @@ impl LateFrame {
         let meter = CostMeter::start();
         session.with(|state| {
             self.bodies.detect_pushes(state, clock::now());
-            state.frame_stats_mut().tick_done(meter.cost(0));
+            state.frame_stats.tick_done(meter.cost(0));
         });
     }
 
     /// Moves the nodes that follow this player's controllers, and sends local changes.
     pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features) {
-        let Some(early) = session.with(|state| state.frame_stats_mut().take_early()) else {
+        let Some(early) = session.with(|state| state.frame_stats.take_early()) else {
             // Trackers and grabs also work without a session.
             self.run_features(session, features);
             self.run_voice(session, features);
@@ -127,7 +127,7 @@ impl LateFrame {
         departure::run(session);
         returning::run(session);
         spawn::propose_returned(session);
-        let time = session.with(|state| match state.connection_mut().channel() {
+        let time = session.with(|state| match state.connection.channel() {
             Some(channel) if channel.is_within_commit() => BindingTime::WithinCommit,
             _ => BindingTime::BetweenCommits,
         });
@@ -140,10 +140,10 @@ impl LateFrame {
         self.run_voice(session, features);
         session.with(|state| {
             self.positions.run(state, clock::now());
-            if let Some(channel) = state.connection_mut().channel() {
+            if let Some(channel) = state.connection.channel() {
                 channel.flush();
             }
-            state.frame_stats_mut().frame_done(early, meter.cost(0));
+            state.frame_stats.frame_done(early, meter.cost(0));
         });
     }
 

@@ -34,13 +34,13 @@ const fn monitor(
 /// In the order in which the debugger lists them.
 const MONITORS: [PerformanceMonitor; 21] = [
     monitor("synced_node/ping", MonitorType::TIME, |state| {
-        state.link().round_trip().as_secs_f64()
+        state.link.round_trip().as_secs_f64()
     }),
     monitor("synced_node/bandwidth_up", MonitorType::MEMORY, |state| {
-        state.link().sent()
+        state.link.sent()
     }),
     monitor("synced_node/bandwidth_down", MonitorType::MEMORY, |state| {
-        state.link().received()
+        state.link.received()
     }),
     monitor("synced_node/capture_hz", MonitorType::QUANTITY, |state| {
         slowest(state).map_or(0.0, |sampling| sampling.hz)
@@ -80,23 +80,23 @@ const MONITORS: [PerformanceMonitor; 21] = [
         live(state).down_loss as f64 / LOSS_WHOLE
     }),
     monitor("synced_node/playout_delay", MonitorType::TIME, |state| {
-        state.clock().delay_max().as_secs_f64()
+        state.clock.delay_max().as_secs_f64()
     }),
     monitor("synced_node/playout_jitter", MonitorType::TIME, |state| {
         Micros(live(state).jitter_us_max).as_secs_f64()
     }),
     monitor("synced_node/playout_late", MonitorType::PERCENTAGE, late),
     monitor("synced_node/frame_time", MonitorType::TIME, |state| {
-        state.frame_stats_mut().take_longest().as_secs_f64()
+        state.frame_stats.take_longest().as_secs_f64()
     }),
     monitor("synced_node/updates", MonitorType::QUANTITY, |state| {
-        state.frame_stats_mut().take_updates() as f64
+        state.frame_stats.take_updates() as f64
     }),
     monitor("synced_node/apply_latency", MonitorType::TIME, |state| {
-        Micros(state.frame_stats().apply_summary().p50_us).as_secs_f64()
+        Micros(state.frame_stats.apply_summary().p50_us).as_secs_f64()
     }),
     monitor("synced_node/server", MonitorType::QUANTITY, |state| {
-        f64::from(state.roster().server().0)
+        f64::from(state.roster.server().0)
     }),
     monitor(
         "synced_node/servers_watched",
@@ -137,7 +137,7 @@ pub(crate) fn remove() {
 }
 
 fn trackers(state: &SessionState) -> impl Iterator<Item = &Tracker> {
-    state.scene().trackers().map(|(.., tracker)| tracker)
+    state.scene.trackers().map(|(.., tracker)| tracker)
 }
 
 /// The sampling rate of this player's slowest controller.

@@ -31,12 +31,12 @@ impl RetryPass {
     pub(crate) fn run(&mut self, session: &SessionHandle, time: BindingTime) {
         in_turn(
             &mut self.uninstantiated,
-            |last| session.with(|state| state.waiting_mut().next_uninstantiated(last)),
+            |last| session.with(|state| state.waiting.next_uninstantiated(last)),
             |id| instantiate::instantiate(session, id),
         );
         in_turn(
             &mut self.parentless,
-            |last| session.with(|state| state.waiting_mut().next_parentless(last)),
+            |last| session.with(|state| state.waiting.next_parentless(last)),
             |id| retry_parent(session, id, time),
         );
     }
@@ -47,11 +47,8 @@ fn retry_parent(session: &SessionHandle, id: NodeId, time: BindingTime) {
         return;
     };
     let bound = session.with(|state| {
-        let node = state
-            .scene()
-            .alive(id)
-            .filter(|it| it.binding().is_some())?;
-        let wanted = &state.replicated().get(id)?.spawn().parent;
+        let node = state.scene.alive(id).filter(|it| it.binding().is_some())?;
+        let wanted = &state.replicated.get(id)?.spawn().parent;
         let wanted = tree::resolve_parent(state, wanted, &tree_root);
         let rehomes = tree::rehomes(state, id);
         Some((
@@ -66,11 +63,11 @@ fn retry_parent(session: &SessionHandle, id: NodeId, time: BindingTime) {
         return;
     };
     match wanted {
-        None if !rehomes => session.with(|state| state.waiting_mut().await_parent(id)),
+        None if !rehomes => session.with(|state| state.waiting.await_parent(id)),
         // Rebinding moves the node, and sets its values for the new parent.
         Some(wanted) if wanted != present => session.with(|state| state.unbind(id)),
         _ => {
-            session.with(|state| state.waiting_mut().clear_unloaded(id));
+            session.with(|state| state.waiting.clear_unloaded(id));
             if rehomes {
                 propose::reparent(session, &node, &present);
             }

@@ -61,19 +61,19 @@ pub(crate) fn begin(
     session.with(|state| {
         let ids = nodes
             .iter()
-            .map(|node| state.directory().id_of(node.instance_id_unchecked()));
-        let carried: Option<Vec<_>> = ids.map(|id| state.scene().alive(id?)).collect();
+            .map(|node| state.directory.id_of(node.instance_id_unchecked()));
+        let carried: Option<Vec<_>> = ids.map(|id| state.scene.alive(id?)).collect();
         let carried = carried.ok_or("a carried node has been freed")?;
         let were_owned = carried
             .iter()
-            .map(|node| node.is_held_by(state.connection().me()))
+            .map(|node| node.is_held_by(state.connection.me()))
             .collect();
         let roots: Vec<_> = carried.iter().map(|node| node.root().clone()).collect();
         features
             .carried
             .with(|holds| holds.leave(state, &features.grabs.borrow(), &roots));
         let mut route = state
-            .connection()
+            .connection
             .threads()
             .ok_or(NO_SESSION)?
             .route()
@@ -81,9 +81,7 @@ pub(crate) fn begin(
         route.config.room = destination(room, Password(password));
         let seq = state.propose(proposal).ok_or(NO_SESSION)?;
         let (answer, change) = (RoomAnswer::new(), RoomChange::new(seq, route, were_owned));
-        state
-            .room_requests_mut()
-            .begin_change(answer.clone(), change);
+        state.room_requests.begin_change(answer.clone(), change);
         Ok(answer)
     })
 }
@@ -91,14 +89,14 @@ pub(crate) fn begin(
 const NO_SESSION: &str = "there is no session. Call join_room() instead";
 
 fn check_player(state: &SessionState) -> Result<(), &'static str> {
-    if state.room_requests().change().is_some() {
+    if state.room_requests.change().is_some() {
         return Err("the player is already changing rooms. Check is_changing_room() first");
     }
-    if state.roster().is_game_server(state.connection().me()) {
+    if state.roster.is_game_server(state.connection.me()) {
         return Err("a game server cannot leave its room. Check is_game_server() first");
     }
-    state.connection().threads().ok_or(NO_SESSION)?;
-    let me = state.roster().players().get(&state.connection().me());
+    state.connection.threads().ok_or(NO_SESSION)?;
+    let me = state.roster.players().get(&state.connection.me());
     match me.ok_or(NO_SESSION)?.identity {
         Some(_) => Ok(()),
         None => Err(
@@ -108,7 +106,7 @@ fn check_player(state: &SessionState) -> Result<(), &'static str> {
 }
 
 fn synced_node(state: &SessionState, node: &Variant) -> Option<NodeHandle> {
-    state.synced_node(state.directory().id_of(node.object_id()?)?)
+    state.synced_node(state.directory.id_of(node.object_id()?)?)
 }
 
 /// The request that joins the room which a transaction finds by this text.
@@ -126,14 +124,12 @@ fn destination(room: &str, password: Password) -> RoomRequest {
 
 /// Advances the room change. Runs once per frame, after the game's scripts.
 pub(super) fn run(session: &SessionHandle, features: &Features) {
-    match session.with(|state| state.room_requests().change().map(|it| it.stage())) {
+    match session.with(|state| state.room_requests.change().map(|it| it.stage())) {
         Some(ChangeStage::Committed) => {
             written::flush(session, None);
             session.with(|state| {
-                state.connection_mut().leave();
-                state
-                    .room_requests_mut()
-                    .advance_change(ChangeStage::Leaving);
+                state.connection.leave();
+                state.room_requests.advance_change(ChangeStage::Leaving);
             });
         }
         Some(ChangeStage::Left) => {
@@ -145,15 +141,14 @@ pub(super) fn run(session: &SessionHandle, features: &Features) {
         }
         Some(ChangeStage::Claiming(until)) if clock::now() >= until || session.with(owns_all) => {
             let stage = ChangeStage::Arriving(clock::now() + ARRIVAL_TIME_MAX);
-            session.with(|state| state.room_requests_mut().advance_change(stage));
+            session.with(|state| state.room_requests.advance_change(stage));
             session.as_shared_code(|| lifecycle::finish_join(session));
         }
         Some(ChangeStage::Arriving(until)) if clock::now() >= until || session.with(shows_all) => {
             arrive(session, features)
         }
         Some(ChangeStage::Failed) => {
-            if let Some((answer, _)) = session.with(|state| state.room_requests_mut().take_change())
-            {
+            if let Some((answer, _)) = session.with(|state| state.room_requests.take_change()) {
                 answer.give(VarDictionary::new().to_variant());
             }
         }
@@ -163,53 +158,48 @@ pub(super) fn run(session: &SessionHandle, features: &Features) {
 }
 
 fn join(state: &mut SessionState) -> Result<(), StartFault> {
-    let route = state.room_requests().change().map(|it| it.route().clone());
-    state
-        .room_requests_mut()
-        .advance_change(ChangeStage::Failed);
+    let route = state.room_requests.change().map(|it| it.route().clone());
+    state.room_requests.advance_change(ChangeStage::Failed);
     // A handler of `session_left` may have started another session.
-    let Some(mut route) = route.filter(|_| state.connection().is_idle()) else {
+    let Some(mut route) = route.filter(|_| state.connection.is_idle()) else {
         return Ok(());
     };
-    route.config.observers = state.view_mut().begin_session();
+    route.config.observers = state.view.begin_session();
     let (live, playout) = (route.config.live, route.config.playout);
-    state.connection_mut().set_fault(fault::INVALID_OPTION);
-    let threads = network::connect(route, state.connection().seen_before())?;
-    state.connection_mut().begin(threads.into());
+    state.connection.set_fault(fault::INVALID_OPTION);
+    let threads = network::connect(route, state.connection.seen_before())?;
+    state.connection.begin(threads.into());
     state
-        .clock_mut()
+        .clock
         .begin(StreamSettings { live, playout }.initial_delay());
     // Such a handler may also have changed the scene, whose scripts may ask for a session again.
     state.scene_reopened();
-    state
-        .room_requests_mut()
-        .advance_change(ChangeStage::Joining);
+    state.room_requests.advance_change(ChangeStage::Joining);
     Ok(())
 }
 
 fn owns_all(state: &mut SessionState) -> bool {
-    let change = state.room_requests().change();
+    let change = state.room_requests.change();
     let reserved = change.into_iter().flat_map(RoomChange::reserved);
-    let mut present = reserved.filter_map(|id| state.replicated().get(id));
-    present.all(|node| state.connection().is_mine(node.owner()))
+    let mut present = reserved.filter_map(|id| state.replicated.get(id));
+    present.all(|node| state.connection.is_mine(node.owner()))
 }
 
 /// Whether each carried scene is in the local scene, unless the room has despawned it.
 fn shows_all(state: &mut SessionState) -> bool {
-    let change = state.room_requests().change();
+    let change = state.room_requests.change();
     let mut arrived = change.into_iter().flat_map(RoomChange::arrived);
     arrived.all(|id| {
-        !state.replicated().contains(*id)
+        !state.replicated.contains(*id)
             || state
-                .scene()
+                .scene
                 .alive(*id)
                 .is_some_and(|node| node.binding().is_some())
     })
 }
 
 fn arrive(session: &SessionHandle, features: &Features) {
-    let Some((answer, change)) = session.with(|state| state.room_requests_mut().take_change())
-    else {
+    let Some((answer, change)) = session.with(|state| state.room_requests.take_change()) else {
         return;
     };
     session.with(|state| {
@@ -224,7 +214,7 @@ fn arrive(session: &SessionHandle, features: &Features) {
         let nodes: VarArray = nodes
             .map(|node| node.map_or_else(Variant::nil, |node| node.to_variant()))
             .collect();
-        result.set("code", &room::code(state.connection().room()).to_variant());
+        result.set("code", &room::code(state.connection.room()).to_variant());
         result.set("nodes", &nodes.to_variant());
     });
     answer.give(result.to_variant());

@@ -55,9 +55,9 @@ pub(crate) fn load(path: &str, game: &str) -> Result<World, String> {
 /// Starts a thread that saves the world with all changes that this player has made so far.
 pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, String)> {
     let game = session.with(|state| {
-        let world = state.connection().hosted_world()?;
+        let world = state.connection.hosted_world()?;
         state
-            .connection()
+            .connection
             .is_joined_explicitly()
             .then(|| world.game.clone())
     });
@@ -67,7 +67,7 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
     })?;
     written::flush(session, None);
     let live_values = live_values(session);
-    if session.with(|state| state.world_save_mut().is_running()) {
+    if session.with(|state| state.world_save.is_running()) {
         let message = "the previous save is still running. Wait for world_saved";
         return Err((Error::ERR_BUSY, message.to_owned()));
     }
@@ -99,8 +99,8 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
         )
     })?;
     session.with(|state| {
-        state.world_save_mut().begin(path.to_owned(), thread);
-        if let Some(channel) = state.connection_mut().channel() {
+        state.world_save.begin(path.to_owned(), thread);
+        if let Some(channel) = state.connection.channel() {
             channel.copy_world(sender);
             channel.flush();
         }
@@ -110,7 +110,7 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
 
 /// Emits `world_saved` if a save has finished.
 pub(super) fn report_finished(session: &SessionHandle) {
-    let Some((path, result)) = session.with(|state| state.world_save_mut().take_finished()) else {
+    let Some((path, result)) = session.with(|state| state.world_save.take_finished()) else {
         return;
     };
     let error = result.map_or_else(
@@ -127,10 +127,7 @@ pub(super) fn report_finished(session: &SessionHandle) {
 /// they last came to rest.
 fn live_values(session: &SessionHandle) -> Vec<Mutation> {
     let nodes: Vec<_> = session.with(|state| {
-        let nodes = state
-            .scene()
-            .iter()
-            .filter(|(_, node)| node.receives_live());
+        let nodes = state.scene.iter().filter(|(_, node)| node.receives_live());
         nodes
             .map(|(id, node)| (id, node.targets_where(SyncedProperty::is_live)))
             .collect()
@@ -138,7 +135,7 @@ fn live_values(session: &SessionHandle) -> Vec<Mutation> {
     let writes = nodes.into_iter().filter_map(|(node, targets)| {
         let values = targets.into_iter().filter_map(|(property, target)| {
             let value = target.read()?;
-            let value = session.with(|state| variant::to_value(&value, state.directory()));
+            let value = session.with(|state| variant::to_value(&value, &state.directory));
             Some((property, value.ok()?))
         });
         let properties: Vec<_> = values.collect();

@@ -19,7 +19,7 @@ pub(crate) fn dictionary(state: &SessionState) -> VarDictionary {
     }
     all.set("frame", &frame(state));
     all.set("capture", &from_json(&capture(state)));
-    if let Some(threads) = state.connection().threads() {
+    if let Some(threads) = state.connection.threads() {
         let counters = threads.transport_stats().counters();
         let mut counters = serde_json::to_value(counters).unwrap_or_default();
         counters["kind"] = transport(state).into();
@@ -30,7 +30,7 @@ pub(crate) fn dictionary(state: &SessionState) -> VarDictionary {
 
 /// Returns the name of the transport to the server, which is empty without a network.
 pub(crate) fn transport(state: &SessionState) -> &'static str {
-    match state.connection().threads() {
+    match state.connection.threads() {
         Some(threads) if threads.transport_stats().is_tunneled() => "tcp",
         Some(_) => "udp",
         None => "",
@@ -42,7 +42,7 @@ fn client(stats: &ClientStats) -> Variant {
 }
 
 fn frame(state: &SessionState) -> VarDictionary {
-    let stats = state.frame_stats();
+    let stats = &state.frame_stats;
     let (total, (frames, over_budget)) = (stats.total(), stats.frames());
     let count = |number: u64| number.cast_signed();
     vdict! {
@@ -52,14 +52,14 @@ fn frame(state: &SessionState) -> VarDictionary {
         "frames" => count(frames),
         "frames_over_budget" => count(over_budget),
         "allocations" => count(total.allocations),
-        "nodes" => state.scene().iter().len() as i64,
+        "nodes" => state.scene.iter().len() as i64,
     }
 }
 
 /// Statistics of the OpenXR sampling thread, or else of a single controller's thread, and of each
 /// controller's samples.
 fn capture(state: &SessionState) -> serde_json::Value {
-    let trackers = || state.scene().trackers().map(|(.., tracker)| tracker);
+    let trackers = || state.scene.trackers().map(|(.., tracker)| tracker);
     let thread = openxr::report().or_else(|| trackers().find_map(Tracker::thread_report));
     let mut report = thread.unwrap_or_else(|| json!({ "source": "frame" }));
     report["trackers"] = trackers().filter_map(Tracker::report).collect();

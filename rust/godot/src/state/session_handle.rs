@@ -52,9 +52,9 @@ impl SessionHandle {
     /// Runs scripts that make the same changes on every client. The nodes that they copy or rename
     /// are not reported as local changes.
     pub(crate) fn as_shared_code<T>(&self, run: impl FnOnce() -> T) -> T {
-        let before = self.with(|state| state.scene_mut().set_runs_shared_code(true));
+        let before = self.with(|state| state.scene.set_runs_shared_code(true));
         let result = run();
-        self.with(|state| state.scene_mut().set_runs_shared_code(before));
+        self.with(|state| state.scene.set_runs_shared_code(before));
         result
     }
 

@@ -60,91 +60,54 @@ use crate::engine::{directory::NodeDirectory, game_server, hierarchy, raw::tick_
 const INBOX_MAX: usize = 4_096;
 
 /// The main thread's view of the session. The fields are in the order in which a frame uses them.
+///
+/// The open fields are parts that protect their own state, so a caller can borrow several at once.
 #[derive(Debug, Default)]
 pub(crate) struct SessionState {
-    connection: SessionConnection,
-    room_requests: RoomRequests,
-    roster: SessionRoster,
-    clock: SessionClock,
+    pub connection: SessionConnection,
+    pub room_requests: RoomRequests,
+    pub roster: SessionRoster,
+    pub clock: SessionClock,
     peer: PeerState,
     /// Messages for scripts and calls that the peer's poll has come across.
     inbox: MessageQueue,
     /// The session's nodes, whether or not they are in the local scene.
-    replicated: ReplicatedNodes,
+    pub replicated: ReplicatedNodes,
     /// The local scene's nodes, whether or not they are in the session.
-    scene: SceneNodes,
-    streams: LiveStreams,
+    pub scene: SceneNodes,
+    pub streams: LiveStreams,
     /// Taken out while its properties are read, since a getter may call back into the session.
     watch_list: WatchListSlot,
-    write_order: WriteOrder,
-    directory: NodeDirectory,
-    references: NodeReferences,
-    waiting: WaitingNodes,
-    view: LocalView,
-    simulators: SimulatorActivity,
+    pub write_order: WriteOrder,
+    pub directory: NodeDirectory,
+    pub references: NodeReferences,
+    pub waiting: WaitingNodes,
+    pub view: LocalView,
+    pub simulators: SimulatorActivity,
     /// This player's pending proposals.
-    proposals: PendingProposals,
-    reported: ReportedErrors,
-    frame_stats: FrameStats,
+    pub proposals: PendingProposals,
+    pub reported: ReportedErrors,
+    pub frame_stats: FrameStats,
     client_stats: Option<Box<ClientStats>>,
-    link: LinkMeter,
+    pub link: LinkMeter,
     /// `None` unless the editor's debugger is recording.
     debug_log: Option<DebugLog>,
     /// The frame in which the session last reloaded the scene.
     reopened_at: Option<u64>,
     /// The nodes that this player already owned when it returned to the session.
     inherited: HashSet<NodeId>,
-    world_save: WorldSave,
-}
-
-/// Disjoint borrows of the parts of [`SessionState`].
-#[derive(Debug)]
-pub(crate) struct StateParts<'a> {
-    pub connection: &'a mut SessionConnection,
-    pub roster: &'a SessionRoster,
-    pub clock: &'a SessionClock,
-    pub replicated: &'a mut ReplicatedNodes,
-    pub scene: &'a mut SceneNodes,
-    pub streams: &'a mut LiveStreams,
-    pub directory: &'a NodeDirectory,
-    pub references: &'a mut NodeReferences,
-    pub simulators: &'a mut SimulatorActivity,
-    pub proposals: &'a PendingProposals,
+    pub world_save: WorldSave,
 }
 
 impl SessionState {
     /// Session time starts as system time, so that it barely jumps when a session starts.
     pub(crate) fn new() -> Self {
         let mut state = Self::default();
-        state.clock_mut().set_estimate(ClockEstimate {
+        state.clock.set_estimate(ClockEstimate {
             offset_us: process_clock::unix_now().offset_from(process_clock::now()),
             ..ClockEstimate::default()
         });
         state
-    }
-
-    pub(crate) const fn connection(&self) -> &SessionConnection {
-        &self.connection
-    }
-
-    pub(crate) const fn connection_mut(&mut self) -> &mut SessionConnection {
-        &mut self.connection
-    }
-
-    pub(crate) const fn room_requests(&self) -> &RoomRequests {
-        &self.room_requests
-    }
-
-    pub(crate) const fn room_requests_mut(&mut self) -> &mut RoomRequests {
-        &mut self.room_requests
-    }
-
-    pub(crate) const fn roster(&self) -> &SessionRoster {
-        &self.roster
-    }
-
-    pub(crate) const fn roster_mut(&mut self) -> &mut SessionRoster {
-        &mut self.roster
     }
 
     pub(crate) fn peer(&mut self) -> Peer<'_> {
@@ -169,114 +132,6 @@ impl SessionState {
         self.inbox.pop()
     }
 
-    pub(crate) const fn clock(&self) -> &SessionClock {
-        &self.clock
-    }
-
-    pub(crate) const fn clock_mut(&mut self) -> &mut SessionClock {
-        &mut self.clock
-    }
-
-    pub(crate) const fn replicated(&self) -> &ReplicatedNodes {
-        &self.replicated
-    }
-
-    pub(crate) const fn replicated_mut(&mut self) -> &mut ReplicatedNodes {
-        &mut self.replicated
-    }
-
-    pub(crate) const fn scene(&self) -> &SceneNodes {
-        &self.scene
-    }
-
-    pub(crate) const fn scene_mut(&mut self) -> &mut SceneNodes {
-        &mut self.scene
-    }
-
-    pub(crate) const fn streams_mut(&mut self) -> &mut LiveStreams {
-        &mut self.streams
-    }
-
-    pub(crate) const fn write_order(&self) -> &WriteOrder {
-        &self.write_order
-    }
-
-    pub(crate) const fn write_order_mut(&mut self) -> &mut WriteOrder {
-        &mut self.write_order
-    }
-
-    pub(crate) const fn directory(&self) -> &NodeDirectory {
-        &self.directory
-    }
-
-    pub(crate) const fn references_mut(&mut self) -> &mut NodeReferences {
-        &mut self.references
-    }
-
-    pub(crate) const fn waiting(&self) -> &WaitingNodes {
-        &self.waiting
-    }
-
-    pub(crate) const fn waiting_mut(&mut self) -> &mut WaitingNodes {
-        &mut self.waiting
-    }
-
-    pub(crate) const fn view(&self) -> &LocalView {
-        &self.view
-    }
-
-    pub(crate) const fn view_mut(&mut self) -> &mut LocalView {
-        &mut self.view
-    }
-
-    pub(crate) const fn simulators_mut(&mut self) -> &mut SimulatorActivity {
-        &mut self.simulators
-    }
-
-    pub(crate) const fn proposals(&self) -> &PendingProposals {
-        &self.proposals
-    }
-
-    pub(crate) const fn proposals_mut(&mut self) -> &mut PendingProposals {
-        &mut self.proposals
-    }
-
-    pub(crate) const fn reported(&self) -> &ReportedErrors {
-        &self.reported
-    }
-
-    pub(crate) const fn reported_mut(&mut self) -> &mut ReportedErrors {
-        &mut self.reported
-    }
-
-    pub(crate) const fn frame_stats(&self) -> &FrameStats {
-        &self.frame_stats
-    }
-
-    pub(crate) const fn frame_stats_mut(&mut self) -> &mut FrameStats {
-        &mut self.frame_stats
-    }
-
-    pub(crate) const fn world_save_mut(&mut self) -> &mut WorldSave {
-        &mut self.world_save
-    }
-
-    /// Borrows several parts at the same time.
-    pub(crate) const fn parts(&mut self) -> StateParts<'_> {
-        StateParts {
-            connection: &mut self.connection,
-            roster: &self.roster,
-            clock: &self.clock,
-            replicated: &mut self.replicated,
-            scene: &mut self.scene,
-            streams: &mut self.streams,
-            directory: &self.directory,
-            references: &mut self.references,
-            simulators: &mut self.simulators,
-            proposals: &self.proposals,
-        }
-    }
-
     /// The latest statistics from the network thread.
     pub(crate) fn client_stats(&self) -> Option<&ClientStats> {
         self.client_stats.as_deref()
@@ -288,10 +143,6 @@ impl SessionState {
             let counters = threads.transport_stats().counters();
             self.link.update(process_clock::now(), counters);
         }
-    }
-
-    pub(crate) const fn link(&self) -> &LinkMeter {
-        &self.link
     }
 
     /// Starts or stops collecting for the debugger. Each new session needs another call.

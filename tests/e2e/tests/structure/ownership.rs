@@ -2,11 +2,12 @@
 //!
 //! A struct is *stateful* if it has a method that takes `&mut self` and is not a plain value. A
 //! *plain value* (a message, a configuration, a set of counters) has no private field, and derives
-//! one of [`VALUE_TRAITS`].
+//! one of [`VALUE_TRAITS`]. A *part* is a struct of the same crate that has only private fields. A part
+//! protects itself, so the structs in [`GROUPS`] need no accessors for their parts.
 
 use std::collections::BTreeSet;
 
-use syn::{ImplItem, Item, ItemImpl, ItemStruct, Type, Visibility};
+use syn::{Field, ImplItem, Item, ItemImpl, ItemStruct, Type, Visibility};
 
 use crate::{
     modules::{Crate, Definition, is_test_only, segments},
@@ -14,6 +15,9 @@ use crate::{
 };
 
 const VALUE_TRAITS: [&str; 4] = ["Copy", "PartialEq", "Serialize", "Deserialize"];
+
+/// Stateful structs that group parts. A field of theirs may be open if it is a part.
+const GROUPS: [&str; 1] = ["SessionState"];
 
 /// Types of `server_core` whose methods must all be in the file that defines the type.
 const SINGLE_FILE_TYPES: [&str; 2] = ["Server", "Room"];
@@ -44,17 +48,29 @@ fn mutates(block: &ItemImpl) -> bool {
     })
 }
 
-fn open_fields(item: &ItemStruct) -> Vec<String> {
+/// Returns the fields that are not private, with their names or numbers.
+fn open_fields(item: &ItemStruct) -> Vec<(String, &Field)> {
     let fields = item.fields.iter().enumerate();
     fields
         .filter(|(_, field)| !matches!(field.vis, Visibility::Inherited))
         .map(|(index, field)| {
-            field
-                .ident
-                .as_ref()
-                .map_or(index.to_string(), ToString::to_string)
+            let name = field.ident.as_ref();
+            (name.map_or(index.to_string(), ToString::to_string), field)
         })
         .collect()
+}
+
+/// Whether `field`, of a struct in `module`, is a part.
+fn is_part(krate: &Crate, module: &[String], field: &Field) -> bool {
+    let Type::Path(ty) = &field.ty else {
+        return false;
+    };
+    let Some((home, name)) = krate.resolve(module, &segments(&ty.path)) else {
+        return false;
+    };
+    krate.modules[&home].items.iter().any(|item| {
+        matches!(item, Item::Struct(item) if item.ident == name && open_fields(item).is_empty())
+    })
 }
 
 fn is_plain_value(item: &ItemStruct) -> bool {
@@ -88,8 +104,13 @@ fn stateful_structs(krate: &Crate) -> Vec<(&str, Definition, &ItemStruct)> {
 }
 
 fn exposed_state(krate: &Crate) -> Vec<String> {
-    let describe = |(file, (_, name), item)| {
-        let open = open_fields(item);
+    let describe = |(file, (module, name), item): (&str, Definition, &ItemStruct)| {
+        let is_group = GROUPS.contains(&name.as_str());
+        let open: Vec<_> = open_fields(item)
+            .into_iter()
+            .filter(|(_, field)| !(is_group && is_part(krate, &module, field)))
+            .map(|(name, _)| name)
+            .collect();
         (!open.is_empty()).then(|| format!("{file}: {name} exposes {}", open.join(", ")))
     };
     stateful_structs(krate)
@@ -124,7 +145,7 @@ fn scattered_methods(krate: &Crate) -> BTreeSet<String> {
 }
 
 #[test]
-fn stateful_structs_have_only_private_fields() {
+fn stateful_structs_expose_no_unprotected_state() {
     assert_none(
         "make these fields private, or make the struct plain data without `&mut self` methods",
         workspace::crates().iter().flat_map(exposed_state),
@@ -155,6 +176,24 @@ fn open_fields_are_reported_unless_the_struct_is_plain_data() {
     assert_eq!(
         exposed_state(&Crate::example(&[("lib.rs", source)])),
         ["lib.rs: Open exposes a", "lib.rs: Mixed exposes 0"]
+    );
+}
+
+#[test]
+fn only_a_group_may_expose_fields_and_only_its_parts() {
+    let source = "
+        struct Part { a: u8 }
+        struct Record { pub a: u8 }
+        struct SessionState { pub part: Part, pub record: Record, pub count: u8 }
+        impl SessionState { fn step(&mut self) {} }
+        struct Other { pub part: Part }
+        impl Other { fn step(&mut self) {} }";
+    assert_eq!(
+        exposed_state(&Crate::example(&[("lib.rs", source)])),
+        [
+            "lib.rs: SessionState exposes record, count",
+            "lib.rs: Other exposes part"
+        ]
     );
 }
 

@@ -23,9 +23,9 @@ impl SyncedNode {
     pub(super) fn report_copy(&self) {
         let frame = Engine::singleton().get_process_frames();
         let is_reported = context::session().with(|state| {
-            state.connection().is_joined()
-                && !state.scene().runs_shared_code()
-                && state.reported_mut().message(("copy", frame))
+            state.connection.is_joined()
+                && !state.scene.runs_shared_code()
+                && state.reported.message(("copy", frame))
         });
         if is_reported {
             let message = "the node was copied with duplicate(), so it is synced only if every player adds a copy at the same path. To add it for everyone, list its scene in a SyncedSpawner and call spawn()";
@@ -41,13 +41,10 @@ impl SyncedNode {
         let former = std::mem::replace(&mut self.root_name, root.get_name());
         let is_local = former != self.root_name
             && context::session().with(|state| {
-                let node = state
-                    .scene()
-                    .get(id)
-                    .filter(|node| node.binding().is_some());
+                let node = state.scene.get(id).filter(|node| node.binding().is_some());
                 node.is_some_and(|node| node.property_id("name").is_none())
-                    && !state.scene().runs_shared_code()
-                    && state.reported_mut().message(("rename", root.instance_id()))
+                    && !state.scene.runs_shared_code()
+                    && state.reported.message(("rename", root.instance_id()))
             });
         if is_local {
             let message = format!(

@@ -44,7 +44,7 @@ impl SyncedNode {
     fn is_owner(&self) -> bool {
         context::session().with(|state| {
             self.known_owner(state)
-                .is_some_and(|owner| state.connection().is_mine(owner))
+                .is_some_and(|owner| state.connection.is_mine(owner))
         })
     }
 
@@ -54,7 +54,7 @@ impl SyncedNode {
     #[func]
     fn is_authority(&self) -> bool {
         let is_unowned = |state: &mut SessionState| {
-            let node = self.id.and_then(|id| state.scene().get(id));
+            let node = self.id.and_then(|id| state.scene.get(id));
             let myself = state.myself();
             // A spawned scene is not registered before it enters the tree.
             let governs = node.map_or(myself.acts_as_server, |node| {
@@ -175,7 +175,7 @@ impl SyncedNode {
     /// rejected yet.
     #[func]
     fn is_pending(&self) -> bool {
-        let is_pending = |id| context::session().with(|state| state.proposals().has_node(id));
+        let is_pending = |id| context::session().with(|state| state.proposals.has_node(id));
         self.id.is_some_and(is_pending)
     }
 
@@ -190,7 +190,7 @@ impl SyncedNode {
         let Some(id) = id else { return 0 };
         context::session()
             .with(|state| {
-                let node = state.scene().get(id)?;
+                let node = state.scene.get(id)?;
                 let index = usize::from(node.property_id(&path)?.0);
                 let version = node.binding()?.properties().get(index)?.version();
                 i64::try_from(version.0).ok()
@@ -211,7 +211,7 @@ impl SyncedNode {
     }
 
     fn known_owner(&self, state: &SessionState) -> Option<PlayerId> {
-        let replicated = self.id.and_then(|id| state.replicated().get(id));
+        let replicated = self.id.and_then(|id| state.replicated.get(id));
         let spawned = self.spawned.as_ref().filter(|_| !self.is_despawned);
         replicated
             .map(|node| node.owner())

@@ -75,6 +75,6 @@ impl SyncedNode {
 
     fn with_tracker<R>(&self, f: impl FnOnce(&mut Tracker) -> R) -> Option<R> {
         let id = self.id()?;
-        context::session().with(|state| state.scene_mut().get_mut(id)?.tracker_mut().map(f))
+        context::session().with(|state| state.scene.get_mut(id)?.tracker_mut().map(f))
     }
 }

@@ -89,7 +89,7 @@ impl SyncedNode {
     /// reparented.
     fn is_moving(&self) -> bool {
         let node = self.to_gd().upcast();
-        self.id.is_some() && context::session().with(|state| state.scene().is_moving(&node))
+        self.id.is_some() && context::session().with(|state| state.scene.is_moving(&node))
     }
 
     fn register(&mut self) -> Result<(), String> {
@@ -153,7 +153,7 @@ impl SyncedNode {
     fn home_id(&mut self, root: &Gd<Node>) -> Result<NodeId, String> {
         let path = path_from_root(&self.base());
         if let Some((home, _)) = &self.home
-            && context::session().with(|state| state.replicated().contains(*home))
+            && context::session().with(|state| state.replicated.contains(*home))
         {
             return Ok(*home);
         }

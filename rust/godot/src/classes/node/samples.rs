@@ -54,7 +54,7 @@ impl SyncedNode {
         let Ok(time) = u64::try_from(time_usec).map(Micros) else {
             return VarDictionary::new();
         };
-        self.read_tracker(|state, _, tracker| tracker.sample_at(time, state.clock().offset_us()))
+        self.read_tracker(|state, _, tracker| tracker.sample_at(time, state.clock.offset_us()))
             .map(|frame| samples::dictionary(&frame))
             .unwrap_or_default()
     }
@@ -66,7 +66,7 @@ impl SyncedNode {
     fn get_trajectory(&self, from_usec: i64, to_usec: i64) -> Gd<SyncedTrajectory> {
         let [from, to] = [from_usec, to_usec].map(|usec| Micros(usec.max(0).cast_unsigned()));
         let frames: Option<Vec<InputFrame>> = self.read_tracker(|state, _, tracker| {
-            let offset_us = state.clock().offset_us();
+            let offset_us = state.clock.offset_us();
             Some(tracker.range(from, to, offset_us).collect())
         });
         SyncedTrajectory::of(frames.unwrap_or_default())
@@ -89,7 +89,7 @@ impl SyncedNode {
     #[func]
     fn get_hand_joints(&self) -> Array<Transform3D> {
         let joints = self.read_tracker(|state, node, tracker| {
-            tracker.joints_at(state.shown_at(node), state.clock().offset_us())
+            tracker.joints_at(state.shown_at(node), state.clock.offset_us())
         });
         let joints = joints.into_iter().flatten();
         joints
@@ -99,7 +99,7 @@ impl SyncedNode {
 
     fn read_node<R>(&self, read: impl FnOnce(&SessionState, &SceneNode) -> Option<R>) -> Option<R> {
         let id = self.id()?;
-        context::session().with(|state| read(state, state.scene().get(id)?))
+        context::session().with(|state| read(state, state.scene.get(id)?))
     }
 
     fn read_tracker<R>(

@@ -73,7 +73,7 @@ impl SyncedNode {
     /// its properties are neither sent nor received. Returns `true` without a session.
     #[func]
     fn is_in_view(&self) -> bool {
-        let is_outside = |id| context::session().with(|state| state.view().is_outside(id));
+        let is_outside = |id| context::session().with(|state| state.view.is_outside(id));
         !self.is_despawned && !self.id.is_some_and(is_outside)
     }
 }

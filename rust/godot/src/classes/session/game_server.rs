@@ -48,7 +48,7 @@ impl SyncedSession {
     /// Joins unless a script has done so while the main scene became ready.
     #[func(gd_self, rename = _join_as_game_server)]
     fn join_as_game_server(this: Gd<Self>) {
-        if context::session().with(|state| state.connection().is_offline()) {
+        if context::session().with(|state| state.connection.is_offline()) {
             Self::begin(this, "is_game_server", |_, _| {
                 Err::<NetworkThreads, _>(
                     "the ticket was removed from the environment"
@@ -93,6 +93,6 @@ impl SyncedSession {
         route.config.host_token = Some(key);
         // Hidden state does not belong in the cache, and the emulated network is that of players.
         (route.config.cache_bytes, route.conditioner) = (0, None);
-        network::connect(route, self.state.borrow().connection().seen_before())
+        network::connect(route, self.state.borrow().connection.seen_before())
     }
 }

@@ -22,7 +22,7 @@ impl SyncedSession {
     #[func]
     fn get_state(&self) -> StateValue {
         let state = self.state.borrow();
-        StateValue(match state.connection().state() {
+        StateValue(match state.connection.state() {
             ConnectionState::Offline => Self::STATE_OFFLINE,
             ConnectionState::Connecting => Self::STATE_CONNECTING,
             ConnectionState::Joined => Self::STATE_JOINED,
@@ -51,14 +51,14 @@ impl SyncedSession {
     #[func]
     fn get_fault(&self) -> GString {
         let state = self.state.borrow();
-        state.connection().fault().into()
+        state.connection.fault().into()
     }
 
     /// Returns `true` if this player is in a session, even while its connection is being resumed.
     #[func]
     fn is_joined(&self) -> bool {
         let state = self.state.borrow();
-        state.connection().is_joined_explicitly()
+        state.connection.is_joined_explicitly()
     }
 
     /// Returns `true` if the session's server runs inside this game. For game logic, use
@@ -66,7 +66,7 @@ impl SyncedSession {
     #[func]
     pub(super) fn is_hosting(&self) -> bool {
         let state = self.state.borrow();
-        state.connection().is_hosting() && !state.connection().is_implicit()
+        state.connection.is_hosting() && !state.connection.is_implicit()
     }
 
     /// Returns this player's id in the session, `1` without a session, and `0` while connecting.
@@ -76,7 +76,7 @@ impl SyncedSession {
         if state.is_alone() {
             return ONLY_PLAYER;
         }
-        i64::from(state.connection().me().0)
+        i64::from(state.connection.me().0)
     }
 
     /// Returns the caller's player id inside a method that was called by
@@ -88,10 +88,10 @@ impl SyncedSession {
     #[func]
     fn get_remote_sender_id(&self) -> i64 {
         let state = self.state.borrow();
-        let caller = state.roster().caller();
+        let caller = state.roster.caller();
         // Otherwise any player could pass for a mod, by calling the same method with `rpc()`.
         let is_unchecked =
-            caller == PlayerId::SERVER && !state.connection().is_offline() && rpc::is_running();
+            caller == PlayerId::SERVER && !state.connection.is_offline() && rpc::is_running();
         if is_unchecked { -1 } else { caller.0.into() }
     }
 
@@ -103,7 +103,7 @@ impl SyncedSession {
         if state.is_alone() {
             return vdict! { ONLY_PLAYER => &self.player_name };
         }
-        let players = state.roster().listed_players();
+        let players = state.roster.listed_players();
         players
             .map(|(id, player)| {
                 let name = GString::from(&player.name);
@@ -122,7 +122,7 @@ impl SyncedSession {
         } else {
             player_id
         };
-        let players = state.roster().players().values();
+        let players = state.roster.players().values();
         let player = players.filter(|player| i64::from(player.player.0) == id);
         let roles = player.flat_map(|player| &player.roles);
         roles.map(|role| GString::from(role.as_str())).collect()
@@ -133,14 +133,14 @@ impl SyncedSession {
     #[func]
     fn get_server_id(&self) -> i64 {
         let state = self.state.borrow();
-        i64::from(state.roster().server().0)
+        i64::from(state.roster.server().0)
     }
 
     /// Returns the session's servers as `host:port`, by server id. Empty for a standalone server.
     #[func]
     fn get_servers(&self) -> VarDictionary {
         let state = self.state.borrow();
-        let servers = state.roster().servers().iter();
+        let servers = state.roster.servers().iter();
         servers
             .map(|entry| {
                 let address = GString::from(&entry.address);
@@ -153,7 +153,7 @@ impl SyncedSession {
     #[func]
     fn get_round_trip_msec(&self) -> f64 {
         let state = self.state.borrow();
-        state.clock().round_trip().as_secs_f64() * 1e3
+        state.clock.round_trip().as_secs_f64() * 1e3
     }
 
     /// Returns how this game reaches its server: `"udp"`, or `"tcp"` where the network blocks UDP.
@@ -179,7 +179,7 @@ impl SyncedSession {
                 .bind()
                 .state
                 .borrow()
-                .clock()
+                .clock
                 .tick_time(engine.get_physics_frames());
             if let Some(time) = tick_time {
                 return time.0.cast_signed();
@@ -187,12 +187,7 @@ impl SyncedSession {
             // The drivers measure the ticks every frame, even without a session.
             driver::add_to_tree(&mut this);
         }
-        let now = this
-            .bind()
-            .state
-            .borrow()
-            .clock()
-            .session_time(clock::now());
+        let now = this.bind().state.borrow().clock.session_time(clock::now());
         now.0.cast_signed()
     }
 
@@ -202,7 +197,7 @@ impl SyncedSession {
     #[func]
     fn get_invite_url(&self) -> GString {
         let state = self.state.borrow();
-        let threads = state.connection().threads();
+        let threads = state.connection.threads();
         threads
             .map(|threads| GString::from(&threads.invite().to_string()))
             .unwrap_or_default()

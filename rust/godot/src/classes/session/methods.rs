@@ -172,7 +172,7 @@ impl SyncedSession {
                 &identity_dir(),
                 session.emulated_network.begin_session()?,
                 config,
-                session.state.borrow().connection().seen_before(),
+                session.state.borrow().connection.seen_before(),
             )
         })
     }
@@ -199,7 +199,7 @@ impl SyncedSession {
         context::session().ensure();
         written::flush(&context::session(), None);
         let sequence = context::session().with(|state| {
-            let is_host = state.connection().is_hosting();
+            let is_host = state.connection.is_hosting();
             is_host.then(|| ending::propose_end(state, &[NodeId::ROOT]))
         });
         match sequence.flatten() {
@@ -224,17 +224,15 @@ impl SyncedSession {
     #[func(gd_self)]
     fn leave(_this: Gd<Self>) {
         let session = context::session();
-        if session.with(|state| state.connection().is_implicit()) {
+        if session.with(|state| state.connection.is_implicit()) {
             return session
                 .with(|state| Remains::of(state, false))
                 .clear(&session);
         }
         written::flush(&context::session(), None);
         context::session().with(|state| {
-            state.connection_mut().leave();
-            state
-                .room_requests_mut()
-                .advance_change(ChangeStage::Failed);
+            state.connection.leave();
+            state.room_requests.advance_change(ChangeStage::Failed);
         });
     }
 }
@@ -253,10 +251,10 @@ impl SyncedSession {
         features.xr_tools.with(std::mem::take);
         features.voices.with(std::mem::take);
         let mut state = context::session().with(std::mem::take);
-        let mut connection = std::mem::take(state.connection_mut());
+        let mut connection = std::mem::take(&mut state.connection);
         // Dropping the state waits for a save, which may still need its copy of the world.
         connection.end_local();
-        let room_requests = std::mem::take(state.room_requests_mut());
+        let room_requests = std::mem::take(&mut state.room_requests);
         // Stops the capture threads, which are joined next.
         drop(state);
         tracker::shut_down();
@@ -305,7 +303,7 @@ pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<Ho
             .has("scene_rules")
             .then(|| load_scene_rules(&options.text("scene_rules", "")?))
             .transpose()?,
-        spawn_access: state.scene().spawn_access().clone(),
+        spawn_access: state.scene.spawn_access().clone(),
         world_file: options
             .has("world_file")
             .then(|| options.text("world_file", ""))

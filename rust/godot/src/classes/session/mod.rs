@@ -326,7 +326,7 @@ impl SyncedSession {
     #[func]
     fn is_replay_paused(&self) -> bool {
         let state = self.state.borrow();
-        state.connection().replay().is_some_and(Replay::is_paused)
+        state.connection.replay().is_some_and(Replay::is_paused)
     }
 
     #[func]
@@ -337,7 +337,7 @@ impl SyncedSession {
     #[func]
     fn get_replay_speed(&self) -> f64 {
         let state = self.state.borrow();
-        state.connection().replay().map_or(1.0, Replay::speed)
+        state.connection.replay().map_or(1.0, Replay::speed)
     }
 
     #[func]

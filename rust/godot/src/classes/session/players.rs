@@ -17,7 +17,7 @@ impl SyncedSession {
     #[func]
     fn is_host(&self) -> bool {
         let state = self.state.borrow();
-        state.is_alone() || state.connection().is_mine(state.roster().host())
+        state.is_alone() || state.connection.is_mine(state.roster.host())
     }
 
     /// Returns the host's player id, `1` without a session, and `0` while connecting.
@@ -27,7 +27,7 @@ impl SyncedSession {
         if state.is_alone() {
             return ONLY_PLAYER;
         }
-        i64::from(state.roster().host().0)
+        i64::from(state.roster.host().0)
     }
 
     /// Marks this player as away, for example while a pause menu is open. A host who is away hands
@@ -35,14 +35,14 @@ impl SyncedSession {
     #[func]
     fn set_away(&self, away: bool) {
         self.state
-            .with(|state| state.connection_mut().set_away(AwayReason::Script, away));
+            .with(|state| state.connection.set_away(AwayReason::Script, away));
     }
 
     /// Returns `true` if this player is away: after [method set_away], while the application is
     /// paused, and while the headset is off or has no focus.
     #[func]
     fn is_away(&self) -> bool {
-        self.state.borrow().connection().is_away()
+        self.state.borrow().connection.is_away()
     }
 
     /// Returns a player's identity as 32 hexadecimal digits. Unlike the player id, it is the same
@@ -54,10 +54,10 @@ impl SyncedSession {
     fn get_player_identity(&self, #[opt(default = 0)] player_id: i64) -> GString {
         let state = self.state.borrow();
         let id = match player_id {
-            0 => Some(state.connection().me()),
+            0 => Some(state.connection.me()),
             id => u32::try_from(id).ok().map(PlayerId),
         };
-        let identity = id.and_then(|id| state.roster().players().get(&id)?.identity);
+        let identity = id.and_then(|id| state.roster.players().get(&id)?.identity);
         identity
             .map(|identity| GString::from(&identity.to_string()))
             .unwrap_or_default()
@@ -68,6 +68,6 @@ impl SyncedSession {
     /// id as before, and owns the same nodes.
     #[func]
     fn has_returned(&self) -> bool {
-        self.state.borrow().connection().has_returned()
+        self.state.borrow().connection.has_returned()
     }
 }

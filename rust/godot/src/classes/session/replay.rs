@@ -29,7 +29,7 @@ impl SyncedSession {
     /// make other changes.
     #[func]
     fn is_replaying(&self) -> bool {
-        self.state.borrow().connection().is_replaying()
+        self.state.borrow().connection.is_replaying()
     }
 
     /// Moves the playback of a recording forward or back, to `position` seconds after its start.
@@ -60,7 +60,7 @@ impl SyncedSession {
     pub(super) fn control_replay(&self, member: &str, control: impl FnOnce(&mut Replay)) {
         let done = self
             .state
-            .with(|state| state.connection_mut().replay_mut().map(control));
+            .with(|state| state.connection.replay_mut().map(control));
         if done.is_none() {
             godot_error!(
                 "SyncedSession.{member}: no recording is being played. Call play_recording() first"
@@ -70,7 +70,7 @@ impl SyncedSession {
 
     fn replay_seconds(&self, time: impl FnOnce(&Replay) -> Micros) -> f64 {
         let state = self.state.borrow();
-        let time = state.connection().replay().map(time);
+        let time = state.connection.replay().map(time);
         time.unwrap_or_default().as_secs_f64()
     }
 }

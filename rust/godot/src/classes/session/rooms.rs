@@ -84,10 +84,9 @@ impl SyncedSession {
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
     ) -> Signal {
         let code = code.to_string().parse::<RoomCode>();
-        if code.is_err() && context::session().with(|state| state.connection().is_offline()) {
+        if code.is_err() && context::session().with(|state| state.connection.is_offline()) {
             // A player's typing error is no error in the script, so it is reported like a refusal.
-            context::session()
-                .with(|state| state.connection_mut().set_fault(fault::MALFORMED_CODE));
+            context::session().with(|state| state.connection.set_fault(fault::MALFORMED_CODE));
             this.call_deferred(
                 "emit_signal",
                 vslice![
@@ -171,7 +170,7 @@ impl SyncedSession {
     ) -> Signal {
         let session = context::session();
         let no_rooms = Array::<VarDictionary>::new().to_variant();
-        if !session.with(|state| state.room_requests_mut().may_begin_list()) {
+        if !session.with(|state| state.room_requests.may_begin_list()) {
             room_lists::failed(
                 &session,
                 &EndReason::Refused(Refusal::Room(RoomRefusal::TooManyAttempts)),
@@ -182,11 +181,7 @@ impl SyncedSession {
         match started {
             Ok(browser) => {
                 let answer = RoomAnswer::new();
-                session.with(|state| {
-                    state
-                        .room_requests_mut()
-                        .begin_list(answer.clone(), browser)
-                });
+                session.with(|state| state.room_requests.begin_list(answer.clone(), browser));
                 driver::add_to_tree(&mut this);
                 answer.signal()
             }
@@ -246,7 +241,7 @@ impl SyncedSession {
             Ok(answer) => answer.signal(),
             Err(message) => {
                 godot_error!("SyncedSession.change_room: {message}");
-                session.with(|state| state.connection_mut().set_fault(fault::INVALID_OPTION));
+                session.with(|state| state.connection.set_fault(fault::INVALID_OPTION));
                 Self::answer_soon(this, &VarDictionary::new().to_variant())
             }
         }
@@ -256,7 +251,7 @@ impl SyncedSession {
     /// change from the end of play in a handler of [signal session_left].
     #[func]
     fn is_changing_room(&self) -> bool {
-        self.state.borrow().room_requests().change().is_some()
+        self.state.borrow().room_requests.change().is_some()
     }
 
     /// Replaces this session's token with a renewed one. Other rooms check the token in each
@@ -266,10 +261,10 @@ impl SyncedSession {
     fn set_token(&self, token: GString) {
         let token = SignedToken(token.to_string().trim().to_owned());
         self.state.with(|state| {
-            if let Some(change) = state.room_requests_mut().change_mut() {
+            if let Some(change) = state.room_requests.change_mut() {
                 change.set_token(token.clone());
             }
-            if let Some(threads) = state.connection_mut().threads_mut() {
+            if let Some(threads) = state.connection.threads_mut() {
                 threads.set_token(token);
             }
         });
@@ -279,7 +274,7 @@ impl SyncedSession {
     /// in a server's default room.
     #[func]
     fn get_room_code(&self) -> GString {
-        room::code(self.state.borrow().connection().room())
+        room::code(self.state.borrow().connection.room())
     }
 
     /// Returns this player's room, with the keys `code`, `name`, `public`, `has_password`,
@@ -288,10 +283,10 @@ impl SyncedSession {
     #[func]
     fn get_room_info(&self) -> VarDictionary {
         let state = self.state.borrow();
-        let Some(mut info) = state.connection().room().cloned() else {
+        let Some(mut info) = state.connection.room().cloned() else {
             return VarDictionary::new();
         };
-        info.players = state.roster().listed_players().count() as u32;
+        info.players = state.roster.listed_players().count() as u32;
         room::dictionary(&info)
     }
 
@@ -322,16 +317,16 @@ impl SyncedSession {
             )
         });
         let session = context::session();
-        let code = match (error, session.with(|state| state.connection().state())) {
+        let code = match (error, session.with(|state| state.connection.state())) {
             (Error::OK, ConnectionState::Connecting) => {
                 let answer = RoomAnswer::new();
-                session.with(|state| state.room_requests_mut().begin_entry(answer.clone()));
+                session.with(|state| state.room_requests.begin_entry(answer.clone()));
                 return answer.signal();
             }
             // The session has reloaded the scene whose script entered the room.
             (Error::OK, _) => this.bind().get_room_code(),
             (_, ConnectionState::Offline) => {
-                session.with(|state| state.connection_mut().set_fault(fault::INVALID_OPTION));
+                session.with(|state| state.connection.set_fault(fault::INVALID_OPTION));
                 GString::new()
             }
             _ => GString::new(),

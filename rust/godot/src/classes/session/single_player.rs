@@ -54,7 +54,7 @@ impl SyncedSession {
     /// Starts the implicit session if there is no other, and joins it before returning.
     pub(in crate::classes) fn ensure_session() {
         let session = context::session();
-        let is_due = |state: &mut SessionState| state.connection().is_idle() && state.is_alone();
+        let is_due = |state: &mut SessionState| state.connection.is_idle() && state.is_alone();
         if !session.with(is_due) || godot::init::is_editor_hint() || game_server::ticket().is_some()
         {
             return;

@@ -50,7 +50,7 @@ impl SyncedSession {
         let ticket = game_server::ticket();
         let is_quick = method == "quick_start" && ticket.is_none();
         let (is_offline, is_reopened) = context::session()
-            .with(|state| (state.connection().is_offline(), state.is_scene_reopened()));
+            .with(|state| (state.connection.is_offline(), state.is_scene_reopened()));
         if !is_offline && (is_reopened || is_quick || ticket.is_some()) {
             this.call_deferred("_show_joined", &[]);
             return Error::OK;
@@ -74,12 +74,12 @@ impl SyncedSession {
             Ok((link, streams)) => {
                 let (remains, is_hosting) = context::session().with(|state| {
                     let remains = state
-                        .connection()
+                        .connection
                         .is_implicit()
                         .then(|| Remains::of(state, true));
-                    state.connection_mut().begin(link);
-                    state.clock_mut().begin(streams.initial_delay());
-                    (remains, state.connection().is_hosting())
+                    state.connection.begin(link);
+                    state.clock.begin(streams.initial_delay());
+                    (remains, state.connection.is_hosting())
                 });
                 if is_quick && is_hosting {
                     godot_print!(
@@ -135,7 +135,7 @@ impl SyncedSession {
         room: RoomRequest,
     ) -> Result<NetworkThreads, StartFault> {
         let route = self.route(url, options, streams, room)?;
-        network::connect(route, self.state.borrow().connection().seen_before())
+        network::connect(route, self.state.borrow().connection.seen_before())
     }
 
     pub(super) fn route(
@@ -191,7 +191,7 @@ impl SyncedSession {
             standby_connections: standby_connections(self.standby_connections)?,
             cache_bytes: room_cache::size_bytes(self.cache_size_mb)?,
             device: device_key::of_profile(options, &identity_dir())?,
-            observers: self.state.with(|state| state.view_mut().begin_session()),
+            observers: self.state.with(|state| state.view.begin_session()),
             ..SessionConfig::new(self.game(), name)
         };
         let span = options.integer("reconnect_msec", 0, 0..=86_400_000)?;

@@ -23,7 +23,7 @@ impl SyncedSession {
         match observers(&nodes) {
             Ok(nodes) => self
                 .state
-                .with(|state| state.view_mut().set_observer_nodes(nodes)),
+                .with(|state| state.view.set_observer_nodes(nodes)),
             Err(fault) => godot_error!("SyncedSession.set_observers: {fault}"),
         }
     }
@@ -102,10 +102,10 @@ impl SyncedSession {
     fn read_player<T: Default>(&self, player_id: i64, read: impl FnOnce(&PlayerEntry) -> T) -> T {
         let state = self.state.borrow();
         let id = match player_id {
-            0 => Some(state.connection().me()),
+            0 => Some(state.connection.me()),
             id => u32::try_from(id).ok().map(PlayerId),
         };
-        let player = id.and_then(|id| state.roster().players().get(&id));
+        let player = id.and_then(|id| state.roster.players().get(&id));
         player.map(read).unwrap_or_default()
     }
 }

@@ -71,13 +71,13 @@ impl SyncedSpawner {
         };
         written::flush(&context::session(), None);
         context::session().with(|state| {
-            let spawned: Vec<_> = state.replicated().spawned_by(spawner).collect();
-            if state.connection().is_hosting() {
+            let spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
+            if state.connection.is_hosting() {
                 ending::propose_end(state, &spawned);
                 return;
             }
             for id in spawned {
-                let me = state.connection().me();
+                let me = state.connection.me();
                 if me != PlayerId::SERVER && state.is_authority(id, me) {
                     state.propose(Proposal::despawn(id));
                 }
@@ -128,11 +128,8 @@ impl SyncedSpawner {
         }
         let (id, access) = (self.scene_id(), self.access());
         self.id = Some(id);
-        context::session().with(|state| {
-            state
-                .scene_mut()
-                .add_spawner(id, handles::spawner(&this), access)
-        });
+        context::session()
+            .with(|state| state.scene.add_spawner(id, handles::spawner(&this), access));
         self.base_mut().call_deferred("_instantiate_waiting", &[]);
     }
 
@@ -145,7 +142,7 @@ impl SyncedSpawner {
         if !self.is_moving()
             && let Some(id) = self.id.take()
         {
-            context::session().with(|state| state.scene_mut().remove_spawner(id));
+            context::session().with(|state| state.scene.remove_spawner(id));
         }
     }
 
@@ -153,7 +150,7 @@ impl SyncedSpawner {
     /// reparented.
     fn is_moving(&self) -> bool {
         let node = self.to_gd().upcast();
-        self.id.is_some() && context::session().with(|state| state.scene().is_moving(&node))
+        self.id.is_some() && context::session().with(|state| state.scene.is_moving(&node))
     }
 }
 

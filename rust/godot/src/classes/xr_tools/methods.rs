@@ -75,7 +75,7 @@ impl SyncedXrTools {
         self.shown_for = PlayerId::SERVER;
         if let Some(shown) = self.shown.take() {
             context::session().with(|state| {
-                if state.replicated().contains(shown) {
+                if state.replicated.contains(shown) {
                     state.propose(Proposal::despawn(shown));
                 }
             });

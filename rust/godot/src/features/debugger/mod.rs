@@ -67,7 +67,7 @@ impl DebugFeed {
             self.timeline.drain(..excess);
             inspection.omitted += excess as u64;
 
-            let apply = self.apply.next(state.frame_stats().apply_latencies());
+            let apply = self.apply.next(state.frame_stats.apply_latencies());
             let sample = rows::sample(state, &inspection, apply);
             self.nodes = inspection.nodes.into_iter();
             return Some(vdict! { "sample" => &sample });

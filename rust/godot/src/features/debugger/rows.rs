@@ -46,8 +46,8 @@ pub(super) fn sample(
 ) -> VarDictionary {
     let live = state.client_stats().map(|it| it.live).unwrap_or_default();
     let [capture, to_server, from_server, confirm] = inspection.stages;
-    let (link, playout) = (state.link(), state.clock().delay_max());
-    let room = state.connection().room();
+    let (link, playout) = (&state.link, state.clock.delay_max());
+    let room = state.connection.room();
     vdict! {
         "seconds" => inspection.span.as_secs_f64(),
         "round_trip" => msec(link.round_trip()),
@@ -62,12 +62,12 @@ pub(super) fn sample(
         "playout" => if playout == Micros::ZERO { f64::NAN } else { msec(playout) },
         "confirm" => confirm.unwrap_or(f64::NAN),
         "apply" => apply.unwrap_or(f64::NAN),
-        "nodes" => state.scene().iter().len() as i64,
+        "nodes" => state.scene.iter().len() as i64,
         "active_nodes" => inspection.active_nodes as i64,
         "omitted" => inspection.omitted.cast_signed(),
         "room" => &room.map(|room| text(&room.code.to_string())).unwrap_or_default(),
-        "me" => state.connection().me().0,
-        "host" => state.roster().host().0,
+        "me" => state.connection.me().0,
+        "host" => state.roster.host().0,
         "players" => &players(state, inspection),
     }
 }
@@ -81,9 +81,9 @@ fn players(state: &SessionState, inspection: &Inspection) -> VarArray {
             .binary_search_by_key(&entry.player, |link| link.player);
         found.ok().map(|index| inspection.players[index])
     };
-    let mut entries: Vec<_> = state.roster().players().values().collect();
+    let mut entries: Vec<_> = state.roster.players().values().collect();
     entries.sort_by_cached_key(|entry| {
-        let is_me = entry.player == state.connection().me();
+        let is_me = entry.player == state.connection.me();
         std::cmp::Reverse((is_me, link(entry).map(|it| (it.loss, it.delay))))
     });
     let row = |entry: &PlayerEntry| {
@@ -112,15 +112,15 @@ pub(super) fn node(state: &SessionState, id: NodeId, bytes: Option<[usize; 4]>) 
 
 /// Returns `[Unix time in seconds, kind, player, path, text, count]`.
 pub(super) fn entry(state: &SessionState, entry: Entry) -> Variant {
-    let at = state.clock().session_time(entry.at()).as_secs_f64();
+    let at = state.clock.session_time(entry.at()).as_secs_f64();
     let path = |id, name: Option<String>| {
-        let path = root_path(state, id).or_else(|| state.replicated().path(id));
+        let path = root_path(state, id).or_else(|| state.replicated.path(id));
         path.or(name).unwrap_or_else(|| tree::path_of(state, id))
     };
     let (kind, player, path, details, count) = match entry {
         Entry::Rejection(it) => {
             let path = it.node.map(|id| path(id, None));
-            let me = state.connection().me();
+            let me = state.connection.me();
             (EntryKind::Rejection, me, path, it.text, it.count)
         }
         Entry::Change(it) => {
@@ -143,23 +143,23 @@ pub(super) fn entry(state: &SessionState, entry: Entry) -> Variant {
 
 /// Returns `[root, owner, visibility radius in meters]`, or nothing if the node is not in the view.
 pub(crate) fn overlay_row(state: &SessionState, id: NodeId) -> Option<VarArray> {
-    let (root, node) = (state.scene().alive(id)?.root(), state.replicated().get(id)?);
+    let (root, node) = (state.scene.alive(id)?.root(), state.replicated.get(id)?);
     let radius = f64::from(node.visibility().radius_cm) / 100.0;
     Some(varray![root, node.owner().0, radius])
 }
 
 /// The path of the node that a `SyncedNode` replicates, if that is in the tree.
 pub(super) fn root_path(state: &SessionState, id: NodeId) -> Option<String> {
-    let root = state.scene().alive(id)?.root();
+    let root = state.scene.alive(id)?.root();
     root.is_inside_tree().then(|| root.get_path().to_string())
 }
 
 /// Returns the owner, and the player who moves the node: its owner, its simulator or the host.
 fn holders(state: &SessionState, id: NodeId) -> (PlayerId, PlayerId) {
-    let Some(node) = state.replicated().get(id) else {
+    let Some(node) = state.replicated.get(id) else {
         return (PlayerId::SERVER, PlayerId::SERVER);
     };
-    let host = Some(state.roster().host()).filter(|host| state.is_authority(id, *host));
+    let host = Some(state.roster.host()).filter(|host| state.is_authority(id, *host));
     let mut candidates = [node.owner(), node.simulator().player]
         .into_iter()
         .chain(host);
@@ -175,7 +175,7 @@ fn details(state: &SessionState, entry: &TimelineEntry) -> String {
     let show = |value| {
         let mut has_nodes = false;
         variant::referred_nodes(value, &mut |_| has_nodes = true);
-        let variant = variant::to_variant(value, state.directory());
+        let variant = variant::to_variant(value, &state.directory);
         match (value, variant.get_type()) {
             (Value::Node(id), _) => tree::path_of(state, *id),
             (_, kind) if has_nodes => format!("{kind:?} with nodes"),

@@ -13,7 +13,7 @@ pub(crate) struct Sweep(vec::IntoIter<NodeId>);
 impl Sweep {
     /// Begins a sweep over at most `count` nodes.
     pub(crate) fn new(state: &SessionState, count: usize) -> Self {
-        let ids = state.scene().iter().map(|(id, _)| id).take(count);
+        let ids = state.scene.iter().map(|(id, _)| id).take(count);
         Self(Vec::from_iter(ids).into_iter())
     }
 

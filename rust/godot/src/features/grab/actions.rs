@@ -19,14 +19,14 @@ use crate::{
 /// Registers a `SyncedGrab` that has entered the tree.
 pub(crate) fn entered(session: &SessionHandle, grabs: &Shared<Grabs>, grab: GrabHandle) {
     grabs.with(|grabs| grabs.entered(grab));
-    session.with(|state| state.scene_mut().set_handles_denials(true));
+    session.with(|state| state.scene.set_handles_denials(true));
 }
 
 /// Unregisters a `SyncedGrab` that leaves the tree.
 pub(crate) fn left(session: &SessionHandle, grabs: &Shared<Grabs>, grab: InstanceId) {
     grabs.with(|grabs| grabs.left(grab));
     let are_used = grabs.borrow().are_used();
-    session.with(|state| state.scene_mut().set_handles_denials(are_used));
+    session.with(|state| state.scene.set_handles_denials(are_used));
 }
 
 /// Puts a node into a hand. Returns false if another player owns the node and the session would
@@ -49,7 +49,7 @@ pub(crate) fn begin(
     let is_foreign = |state: &mut SessionState| {
         let status = OwnershipStatus::of(state, hand);
         matches!(status, OwnershipStatus::Theirs(_) | OwnershipStatus::Free)
-            && !state.connection().is_implicit()
+            && !state.connection.is_implicit()
     };
     if session.with(is_foreign) {
         return Err("this player does not own the hand".to_owned());
@@ -117,11 +117,7 @@ pub(crate) fn end(session: &SessionHandle, grabs: &Shared<Grabs>, grab: &GrabHan
 fn samples(session: &SessionHandle, hold: &Hold) -> Vec<InputFrame> {
     session
         .with(|state| {
-            let node = hold
-                .hand()
-                .class()
-                .id()
-                .and_then(|id| state.scene().get(id));
+            let node = hold.hand().class().id().and_then(|id| state.scene.get(id));
             let tracker = node.and_then(|node| node.tracker());
             tracker.map(|tracker| tracker.recent().copied().collect())
         })
@@ -151,7 +147,7 @@ pub(super) fn release(session: &SessionHandle, hold: &Hold, throw: Throw) {
 
 fn release_ownership(session: &SessionHandle, hold: &Hold) {
     let status = session.with(|state| {
-        let is_joined = state.connection().is_joined();
+        let is_joined = state.connection.is_joined();
         is_joined.then(|| OwnershipStatus::of(state, hold.synced()))
     });
     let is_own = matches!(
@@ -171,8 +167,8 @@ pub(super) fn revert(session: &SessionHandle, hold: &Hold) {
     };
     propose::apply_authority(session, id);
     session.with(|state| {
-        let me = state.connection().me();
-        if let Some(node) = state.scene_mut().get_mut(id) {
+        let me = state.connection.me();
+        if let Some(node) = state.scene.get_mut(id) {
             node.body_let_go(me);
         }
     });

@@ -59,7 +59,7 @@ impl AutoGrab {
         std::mem::swap(&mut self.grips, &mut self.grips_before);
         self.grips.clear();
         self.hands.clear();
-        for (id, node, tracker) in state.scene().trackers() {
+        for (id, node, tracker) in state.scene.trackers() {
             if !(tracker.is_capturing() && tracker.is_hand() && node.is_alive()) {
                 continue;
             }

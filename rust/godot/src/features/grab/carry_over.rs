@@ -42,7 +42,7 @@ impl HandKey {
     fn of(state: &SessionState, id: NodeId, node: &SceneNode) -> Option<Self> {
         let place = match node.handle().class().assigned() {
             Some(part) => {
-                let (spawner, scene) = state.replicated().get(part.scene)?.scene()?;
+                let (spawner, scene) = state.replicated.get(part.scene)?.scene()?;
                 (spawner.spawner, scene, part.path)
             }
             None => (id, 0, String::new()),
@@ -56,9 +56,9 @@ impl HandKey {
     /// This player's node in the same place, or else any other that follows the same controller.
     fn find(&self, state: &SessionState) -> Option<NodeHandle> {
         let own = state
-            .scene()
+            .scene
             .iter()
-            .filter(|(_, node)| node.is_alive() && node.is_held_by(state.connection().me()));
+            .filter(|(_, node)| node.is_alive() && node.is_held_by(state.connection.me()));
         let keyed = own.filter_map(|(id, node)| Some((Self::of(state, id, node)?, node)));
         let alike = keyed.filter(|(key, _)| {
             key == self || (key.tracker.is_some() && key.tracker == self.tracker)
@@ -91,7 +91,7 @@ impl CarriedHolds {
                 Some(CarriedHold {
                     scene,
                     grab: roots[scene].get_path_to(hold.grab().node()),
-                    hand: HandKey::of(state, hand, state.scene().get(hand)?)?,
+                    hand: HandKey::of(state, hand, state.scene.get(hand)?)?,
                     offset: hold.offset(),
                     is_automatic: hold.is_automatic(),
                 })
@@ -103,7 +103,7 @@ impl CarriedHolds {
     pub(crate) fn arrive(&mut self, state: &SessionState, grabs: &Grabs, arrived: &[NodeId]) {
         self.waiting
             .extend(self.leaving.drain(..).filter_map(|hold| {
-                let root = state.directory().root(*arrived.get(hold.scene)?)?;
+                let root = state.directory.root(*arrived.get(hold.scene)?)?;
                 let node = root.get_node_or_null(&hold.grab)?;
                 let mut known = grabs.in_scene().iter();
                 let grab = known.find(|grab| grab.instance_id_unchecked() == node.instance_id())?;

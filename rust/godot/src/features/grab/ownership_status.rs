@@ -22,20 +22,20 @@ pub(crate) enum OwnershipStatus {
 
 impl OwnershipStatus {
     pub(crate) fn of(state: &SessionState, synced: &NodeHandle) -> Self {
-        if !state.connection().is_joined() {
+        if !state.connection.is_joined() {
             return Self::Mine;
         }
         let Some(id) = synced.class().id() else {
             return Self::Unknown;
         };
-        let node = state.scene().get(id);
+        let node = state.scene.get(id);
         let Some(ownership) = node.and_then(|node| node.ownership()) else {
             return Self::Unknown;
         };
-        let is_given_away = || state.proposals().has(&OptimisticChange::GiveAway(id));
+        let is_given_away = || state.proposals.has(&OptimisticChange::GiveAway(id));
         if ownership.is_requested() {
             Self::Requested
-        } else if ownership.is_owned_by(state.connection().me()) {
+        } else if ownership.is_owned_by(state.connection.me()) {
             if is_given_away() {
                 Self::GivenAway
             } else {
@@ -66,6 +66,6 @@ pub(super) fn is_transferable(synced: &NodeHandle) -> bool {
 
 /// Like [`is_transferable`], for a node that is in the scene.
 pub(crate) fn can_be_taken(state: &SessionState, synced: &NodeHandle) -> bool {
-    let node = synced.class().id().and_then(|id| state.scene().get(id));
+    let node = synced.class().id().and_then(|id| state.scene.get(id));
     node.is_some_and(|node| node.config().policy.transfer == Transfer::Always)
 }

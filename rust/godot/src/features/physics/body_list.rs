@@ -19,20 +19,20 @@ impl BodyList {
 
     /// Rebuilds the list if nodes were added or removed. Returns whether it did.
     pub(super) fn update(&mut self, state: &SessionState) -> bool {
-        let generation = Some(state.scene().generation());
+        let generation = Some(state.scene.generation());
         if self.generation == generation {
             return false;
         }
         self.generation = generation;
         self.ids.clear();
-        self.ids.extend(state.scene().bodies());
+        self.ids.extend(state.scene.bodies());
         true
     }
 
     /// Detects which bodies the game's scripts have pushed. `now` is local time.
     pub(crate) fn detect_pushes(&mut self, state: &mut SessionState, now: Micros) {
         self.update(state);
-        let (me, log_index) = (state.connection().me(), state.replicated().log_index());
+        let (me, log_index) = (state.connection.me(), state.replicated.log_index());
         self.for_each(state, |body, ownership| {
             let has_rival = matches!(ownership.body_role(me), BodyRole::Simulated(_));
             body.detect_push(PushContext {
@@ -51,7 +51,7 @@ impl BodyList {
         mut visit: impl FnMut(&mut SharedBody, &NodeOwnership),
     ) {
         for &id in &self.ids {
-            if let Some(node) = state.scene_mut().get_mut(id).filter(|node| node.is_alive())
+            if let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive())
                 && let (Some(ownership), Some(body)) = (node.ownership().copied(), node.body_mut())
             {
                 visit(body, &ownership);

@@ -27,7 +27,7 @@ pub(super) enum Remedy {
 
 /// Returns `None` if the body is left to another player.
 pub(super) fn remedy(state: &SessionState, id: NodeId, now: Micros) -> Option<Remedy> {
-    let node = state.scene().alive(id)?;
+    let node = state.scene.alive(id)?;
     let body = node.body()?;
     let (radius, is_private) = restrictions(state, id);
     if is_at_edge(state, node, radius) && body.has_slipped(now) {
@@ -35,14 +35,14 @@ pub(super) fn remedy(state: &SessionState, id: NodeId, now: Micros) -> Option<Re
     }
     // Without host rights, the first player may not see the body, so everyone who does steps in.
     let is_unattended =
-        (radius.is_some() || is_private) && state.roster().acting_host() == PlayerId::SERVER;
-    let is_first = state.roster().simulators().next() == Some(state.connection().me());
+        (radius.is_some() || is_private) && state.roster.acting_host() == PlayerId::SERVER;
+    let is_first = state.roster.simulators().next() == Some(state.connection.me());
     (is_first || is_unattended || body.is_pushed_here(now)).then_some(Remedy::Simulate)
 }
 
 /// Returns an interrupted body if this player may simulate it, and sees what could support it.
 pub(super) fn resumable(state: &SessionState, id: NodeId) -> Option<&SharedBody> {
-    let node = state.scene().alive(id)?;
+    let node = state.scene.alive(id)?;
     let may_simulate = node.config().policy.write == Access::Owner || state.may_write(id);
     let (radius, _) = restrictions(state, id);
     node.body()
@@ -51,7 +51,7 @@ pub(super) fn resumable(state: &SessionState, id: NodeId) -> Option<&SharedBody>
 
 /// Returns the radius within which a node is visible, and whether the node is private.
 fn restrictions(state: &SessionState, id: NodeId) -> (Option<f32>, bool) {
-    let ancestry = state.replicated().ancestry(id);
+    let ancestry = state.replicated.ancestry(id);
     ancestry.fold((None, false), |(radius, is_private), above| {
         let visibility = above.visibility();
         (
@@ -65,7 +65,7 @@ fn is_at_edge(state: &SessionState, node: &SceneNode, radius: Option<f32>) -> bo
     radius.is_some_and(|radius| {
         !view::is_complete(state)
             && !state
-                .view()
+                .view
                 .is_near(node.root(), radius - EDGE_WIDTH.min(radius / 2.0))
     })
 }

@@ -62,11 +62,11 @@ impl PhysicsPass {
         let simulated = Micros((delta * 1e6) as u64);
         let length = tick_length();
         session.with(|state| {
-            if state.connection().is_replaying() {
+            if state.connection.is_replaying() {
                 self.bodies.update(state);
                 self.bodies
                     .for_each(state, |body, _| body.follow_recording());
-            } else if state.connection().is_joined() {
+            } else if state.connection.is_joined() {
                 if self.bodies.update(state) {
                     self.touch.forget();
                 }
@@ -85,11 +85,7 @@ impl PhysicsPass {
         }
         session.with(|state| self.bodies.for_each(state, |body, _| body.watch_pushes()));
         for id in self.implausible.drain(..) {
-            if !session.with(|state| {
-                state
-                    .reported_mut()
-                    .node_error(id, NodeError::ImplausibleMotion)
-            }) {
+            if !session.with(|state| state.reported.node_error(id, NodeError::ImplausibleMotion)) {
                 continue;
             }
             let message = format!(
@@ -106,10 +102,9 @@ impl PhysicsPass {
     }
 
     fn update(&mut self, state: &mut SessionState, now: Micros, length: Micros, simulated: Micros) {
-        let parts = state.parts();
-        let me = parts.connection.me();
+        let me = state.connection.me();
 
-        let log_index = parts.replicated.log_index();
+        let log_index = state.replicated.log_index();
         let puts_to_sleep = now >= self.sleep_at;
         if puts_to_sleep {
             self.sleep_at = now + SLEEP_INTERVAL;
@@ -117,14 +112,14 @@ impl PhysicsPass {
         let mut others = 0;
         self.touch.begin();
         for &id in self.bodies.ids() {
-            let Some(node) = parts.scene.get_mut(id).filter(|node| node.is_alive()) else {
+            let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive()) else {
                 continue;
             };
             let (Some(ownership), Some(body)) = (node.ownership().copied(), node.body_mut()) else {
                 continue;
             };
             let role = ownership.body_role(me);
-            let shown_at = parts.clock.shown_at_time(role.sender(), now);
+            let shown_at = state.clock.shown_at_time(role.sender(), now);
             let tick = Tick {
                 now,
                 length,
@@ -161,8 +156,8 @@ impl PhysicsPass {
             }
             let has_moved = match role {
                 BodyRole::Simulated(from) => {
-                    let silence = parts.simulators.silence(from);
-                    if is_deserted(body) && takes_over(me, from, silence, parts.roster.simulators())
+                    let silence = state.simulators.silence(from);
+                    if is_deserted(body) && takes_over(me, from, silence, state.roster.simulators())
                     {
                         self.claims.push((id, SimulationClaim::Takeover { from }));
                     }
@@ -171,7 +166,7 @@ impl PhysicsPass {
                 BodyRole::Free => {
                     if ownership.is_interrupted() && body.is_simulated() && !body.is_held_still() {
                         let silence = now.since(body.role_changed_at());
-                        if takes_over(me, PlayerId::SERVER, silence, parts.roster.simulators()) {
+                        if takes_over(me, PlayerId::SERVER, silence, state.roster.simulators()) {
                             self.interrupted.push(id);
                         }
                     }
@@ -183,11 +178,11 @@ impl PhysicsPass {
                 .add(id, body, ownership.simulator(), has_moved, now);
         }
         for ((id, property), moving) in self.moving.take(length, others) {
-            let Some(body) = parts.scene.get_mut(id).and_then(SceneNode::body_mut) else {
+            let Some(body) = state.scene.get_mut(id).and_then(SceneNode::body_mut) else {
                 continue;
             };
             body.priority().sent();
-            if let Some(channel) = parts.connection.channel() {
+            if let Some(channel) = state.connection.channel() {
                 channel.set_live_marked(id, property, now, body.mark(), Value::Body(moving));
             }
         }
@@ -210,8 +205,7 @@ impl PhysicsPass {
             match edge::remedy(state, id, now) {
                 Some(Remedy::Simulate) => self.claims.push((id, takeover)),
                 Some(Remedy::PutBack) if self.claims.iter().all(|(claimed, _)| *claimed != id) => {
-                    if let Some(body) = state.scene_mut().get_mut(id).and_then(SceneNode::body_mut)
-                    {
+                    if let Some(body) = state.scene.get_mut(id).and_then(SceneNode::body_mut) {
                         body.put_back();
                     }
                     self.misplaced.push(id);

@@ -56,7 +56,7 @@ fn transform_of(session: &SessionHandle, node: NodeId) -> Option<Mutation> {
     let properties = session.with(|state| {
         let values = values.into_iter();
         let sent = values.map(|(property, value)| {
-            let value = variant::to_value(&value, state.directory()).ok()?;
+            let value = variant::to_value(&value, &state.directory).ok()?;
             Some((property, value))
         });
         sent.collect::<Option<Vec<(PropertyId, Value)>>>()
@@ -67,7 +67,7 @@ fn transform_of(session: &SessionHandle, node: NodeId) -> Option<Mutation> {
 /// The properties that hold a body's pose.
 fn targets(session: &SessionHandle, node: NodeId) -> Vec<(PropertyId, PropertyTarget)> {
     session.with(|state| {
-        let node = state.scene().get(node);
+        let node = state.scene.get(node);
         node.map(|node| node.targets_where(SyncedProperty::is_body))
             .unwrap_or_default()
     })
@@ -77,7 +77,7 @@ fn targets(session: &SessionHandle, node: NodeId) -> Vec<(PropertyId, PropertyTa
 /// over the next ticks.
 pub(super) fn place(session: &SessionHandle, id: NodeId) {
     let found = session.with(|state| {
-        let body = state.scene().alive(id)?.body()?.engine_body();
+        let body = state.scene.alive(id)?.body()?.engine_body();
         Some((body, confirmed_transform(state, id)))
     });
     let Some((mut body, writes)) = found else {
@@ -95,7 +95,7 @@ pub(super) fn place(session: &SessionHandle, id: NodeId) {
     let confirmed = body.state();
     let tick = tick_length();
     let placement = session.with(|state| {
-        let node = state.scene_mut().get_mut(id).and_then(SceneNode::body_mut);
+        let node = state.scene.get_mut(id).and_then(SceneNode::body_mut);
         node.map_or(Placement::Later, |body| {
             body.placed(&before, &confirmed, tick)
         })
@@ -118,7 +118,7 @@ pub(super) fn place(session: &SessionHandle, id: NodeId) {
         for (at, write) in writes {
             confirm::rest_at(state, at, write.value);
         }
-        state.scene_mut().recheck(id);
+        state.scene.recheck(id);
     });
 }
 
@@ -135,12 +135,12 @@ fn set_exactly<'a>(
 }
 
 fn confirmed_transform(state: &SessionState, node: NodeId) -> Vec<(PropertyKey, PropertyWrite)> {
-    let known = state.scene().get(node);
+    let known = state.scene.get(node);
     let targets = known.map(|node| node.targets_where(SyncedProperty::is_body));
     let targets = targets.unwrap_or_default().into_iter();
     let writes = targets.filter_map(|(property, target)| {
         let at = PropertyKey { node, property };
-        let value = variant::to_engine(state.replicated().value(at)?, state.directory());
+        let value = variant::to_engine(state.replicated.value(at)?, &state.directory);
         Some((at, PropertyWrite { target, value }))
     });
     writes.collect()

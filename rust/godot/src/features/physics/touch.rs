@@ -129,7 +129,7 @@ impl TouchDetector {
             });
             let claim = match touches.max().unwrap_or(Touch::None) {
                 Touch::ByMe => {
-                    let since = self.series.touch(now, state.replicated().log_index());
+                    let since = self.series.touch(now, state.replicated.log_index());
                     SimulationClaim::Touch { since }
                 }
                 Touch::ByBody(mine) if body.joins && mine > body.simulator => {
@@ -155,8 +155,8 @@ enum Touch {
 }
 
 fn touch_by(id: NodeId, simulator: PlayerId, state: &SessionState) -> Touch {
-    let me = state.connection().me();
-    let node = state.scene().get(id);
+    let me = state.connection.me();
+    let node = state.scene.get(id);
     let Some(ownership) = node.and_then(|node| node.ownership()) else {
         return Touch::None;
     };
@@ -178,7 +178,7 @@ fn classify(collider: InstanceId, state: &SessionState) -> Collider {
     let is_character = is::<CharacterBody3D>(&collider) || is::<CharacterBody2D>(&collider);
     let mut above = Some(collider);
     while let Some(node) = above {
-        if let Some(id) = state.directory().id_of(node.instance_id()) {
+        if let Some(id) = state.directory.id_of(node.instance_id()) {
             return Collider::Synced(id);
         }
         if is::<XrOrigin3D>(&node) {

@@ -61,13 +61,13 @@ impl Listening {
         player: PlayerId,
         is_silenced: bool,
     ) -> Result<(), String> {
-        let players = state.roster().players();
+        let players = state.roster.players();
         let list = self.list(state, how);
         list.retain(|other| *other != player && players.contains_key(other));
         if !is_silenced {
             return Ok(());
         }
-        if state.connection().is_mine(player) {
+        if state.connection.is_mine(player) {
             return Err("this is the local player. Use SyncedVoice.microphone_muted".to_owned());
         }
         if !players.contains_key(&player) {
@@ -96,7 +96,7 @@ impl Listening {
 
     /// In another session, the same ids belong to other players.
     fn follow_session(&mut self, state: &SessionState) {
-        let session = state.connection().session_number();
+        let session = state.connection.session_number();
         if std::mem::replace(&mut self.session, session) != session {
             self.settings.muted.clear();
             self.settings.blocked.clear();

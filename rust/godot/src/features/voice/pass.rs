@@ -91,7 +91,7 @@ impl VoicePass {
                 let settings = listening.settings(state);
                 self.report(state, settings, is_used);
             });
-            Some(state.connection().me())
+            Some(state.connection.me())
         });
         self.active.clear();
         let mut own = None;
@@ -133,7 +133,7 @@ impl VoicePass {
         if self.session != online
             && let Some(worker) = self.worker.as_mut().filter(|worker| worker.is_ready())
         {
-            let channel = state.connection_mut().channel();
+            let channel = state.connection.channel();
             worker.connect(online.and(channel).map(|channel| channel.open_voice()));
             (self.session, self.reported) = (online, None);
         }
@@ -146,7 +146,7 @@ impl VoicePass {
             (it.speakers_max, it.channels) == (speakers_max, settings.channels)
                 && (&it.muted, &it.blocked) == (&settings.muted, &settings.blocked)
         });
-        if !is_known && let Some(channel) = state.connection_mut().channel() {
+        if !is_known && let Some(channel) = state.connection.channel() {
             let settings = VoiceSettings {
                 speakers_max,
                 ..settings.clone()
@@ -230,7 +230,7 @@ impl VoicePass {
         };
         let min_delay = session.with(|state| {
             let unmeasured = playout_delay(state, PlayerId::SERVER);
-            state.clock().delay_max().max(unmeasured)
+            state.clock.delay_max().max(unmeasured)
         });
         worker.set_pace(self.pace.lead(elapsed), min_delay);
         while let Some(event) = worker.next_event() {
@@ -279,14 +279,14 @@ impl VoicePass {
 
 /// The number of the present session, if it can have other players to talk to.
 fn online_session(state: &SessionState) -> Option<u64> {
-    let connection = state.connection();
+    let connection = &state.connection;
     (connection.is_joined() && connection.threads().is_some() && !game_server::has_started())
         .then(|| connection.session_number())
 }
 
 /// How far in the past a player's head and hands are shown.
 fn playout_delay(state: &SessionState, player: PlayerId) -> Micros {
-    state.clock().now() - state.clock().shown_at(player)
+    state.clock.now() - state.clock.shown_at(player)
 }
 
 /// In a 2D scene, the voice is where its parent is.
@@ -307,7 +307,7 @@ fn placement(voice: &VoiceHandle, is_radio: bool) -> Placement {
 
 /// A speaker whose voice is not in this game's scene is played on the bus of this player's voice.
 fn radio_placement(session: &SessionHandle, voices: &Shared<Voices>) -> Option<Placement> {
-    let me = session.with(|state| state.connection().me());
+    let me = session.with(|state| state.connection.me());
     let own = voices.borrow().of(me);
     Some(Placement {
         parent: hierarchy::tree_root()?.instance_id(),

@@ -86,17 +86,12 @@ impl Voices {
 
     /// Finds each voice's present player.
     pub(super) fn assign(&mut self, state: &SessionState) {
-        let me = state.connection().me();
+        let me = state.connection.me();
         // Scenes that arrive from another room have the ids of a visitor.
-        let trusted = [
-            me,
-            state.roster().host(),
-            PlayerId::SERVER,
-            PlayerId::VISITOR,
-        ];
+        let trusted = [me, state.roster.host(), PlayerId::SERVER, PlayerId::VISITOR];
         for entry in &mut self.entries {
             let ancestors = entry.ancestors.iter();
-            let nodes = ancestors.filter_map(|node| state.directory().id_of(*node));
+            let nodes = ancestors.filter_map(|node| state.directory.id_of(*node));
             entry.node = nodes.clone().next();
             // Another player could otherwise switch on this microphone, by handing over an avatar
             // that is not muted.
@@ -105,7 +100,7 @@ impl Voices {
                 entry.player != Some(me) && spawner.is_some_and(|it| !trusted.contains(&it))
             };
             let owner = || {
-                let owner = state.replicated().get(entry.node?)?.owner();
+                let owner = state.replicated.get(entry.node?)?.owner();
                 (owner != me || !is_foreign()).then_some(owner)
             };
             let player = entry.handle.class().player().or_else(owner);

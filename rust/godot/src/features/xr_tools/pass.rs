@@ -34,14 +34,14 @@ impl XrToolsPass {
         }
         self.lock_taken(session, tools);
         spawn_hands(session, tools);
-        let is_joined = session.with(|state| state.connection().is_joined());
+        let is_joined = session.with(|state| state.connection.is_joined());
         tools.with(|tools| tools.set_joined(is_joined));
     }
 
     /// Locks pickables that another player owns, so that they cannot be picked up locally.
     fn lock_taken(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
         session.with(|state| {
-            let seen = (state.scene().generation(), tools.borrow().pickables().len());
+            let seen = (state.scene.generation(), tools.borrow().pickables().len());
             if self.seen.replace(seen) != Some(seen) {
                 tools.with(XrTools::forget_freed);
                 let tools = tools.borrow();
@@ -79,11 +79,11 @@ fn update<R>(
 fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
     let (is_joined, me) = session.with(|state| {
         (
-            state.connection().is_joined_explicitly(),
-            state.connection().me(),
+            state.connection.is_joined_explicitly(),
+            state.connection.me(),
         )
     });
-    let is_game_server = session.with(|state| state.roster().is_game_server(me));
+    let is_game_server = session.with(|state| state.roster.is_game_server(me));
     let node = tools.with(|tools| {
         let is_shown = is_joined && tools.hands().has_hand() && !is_game_server;
         tools.nodes().first().filter(|_| is_shown).cloned()
@@ -102,7 +102,7 @@ fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
     match spawn::spawn(session, &spawner, HANDS, &VarDictionary::new(), true) {
         Ok(hands) => {
             let hands = hands.instance_id_unchecked();
-            let shown = session.with(|state| state.directory().id_of(hands));
+            let shown = session.with(|state| state.directory.id_of(hands));
             if node.is_instance_valid() {
                 node.class().set_shown_hands(shown);
             }

@@ -123,7 +123,7 @@ pub(super) fn dropped(session: &SessionHandle, tools: &Shared<XrTools>, pickable
 
 /// Freezes the body again if another player holds it.
 fn let_go(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
-    let me = session.with(|state| state.connection().me());
+    let me = session.with(|state| state.connection.me());
     with_node(session, tools, pickable, |node| node.body_let_go(me));
 }
 
@@ -139,7 +139,7 @@ fn with_node<R>(
         let pickable = pickable.filter(|pickable| pickable.is_alive())?;
         pickable.synced().class().id()
     })?;
-    session.with(|state| state.scene_mut().get_mut(id).map(f))
+    session.with(|state| state.scene.get_mut(id).map(f))
 }
 
 /// Verifies a holder's `has_picked_up` signal. If the pickable was disabled in the meantime, the

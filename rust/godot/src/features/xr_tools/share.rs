@@ -125,7 +125,7 @@ fn share_pickable(
 /// parts.
 fn is_in_spawned_scene(session: &SessionHandle, node: &Gd<Node>) -> bool {
     session.with(|state| {
-        let mut ids = self_and_ancestors(node).map(|it| state.directory().id_of(it.instance_id()));
+        let mut ids = self_and_ancestors(node).map(|it| state.directory.id_of(it.instance_id()));
         ids.any(|id| id.is_some_and(|id| id.spawner().is_some()))
     })
 }

@@ -43,7 +43,7 @@ pub(crate) fn seat(
         script::call(zone, "pick_up_object", vslice![pickable]);
     }
     script::set(&pickable, "enabled", &is_enabled);
-    if session.with(|state| state.connection().is_joined()) && !tools.borrow().was_joined() {
+    if session.with(|state| state.connection.is_joined()) && !tools.borrow().was_joined() {
         silence(zone);
     }
 }
