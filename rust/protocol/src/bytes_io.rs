@@ -79,19 +79,10 @@ impl<'a> Reader<'a> {
     /// Returns [`DecodeError::Truncated`] if the input ends early, or [`DecodeError::TooLong`]
     /// naming `what` if the value exceeds `limit`.
     pub fn varint(&mut self, what: &'static str, limit: usize) -> Result<usize, DecodeError> {
-        let mut count = 0_usize;
-        for shift in [0, 7, 14] {
-            let byte = self.u8()?;
-            count |= usize::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return if count <= limit {
-                    Ok(count)
-                } else {
-                    Err(DecodeError::TooLong { what, limit })
-                };
-            }
-        }
-        Err(DecodeError::TooLong { what, limit })
+        let count = self.leb128::<3>()?.map(|count| count as usize);
+        count
+            .filter(|count| *count <= limit)
+            .ok_or(DecodeError::TooLong { what, limit })
     }
 
     /// Reads a `u32` varint (unsigned LEB128) of at most 5 bytes.
@@ -100,15 +91,49 @@ impl<'a> Reader<'a> {
     /// Returns [`DecodeError::Truncated`] if the input ends early, or [`DecodeError::OutOfRange`]
     /// naming `what` if the value does not fit in 32 bits.
     pub fn varint_u32(&mut self, what: &'static str) -> Result<u32, DecodeError> {
-        let mut count = 0_u64;
-        for shift in [0, 7, 14, 21, 28] {
+        self.leb128::<5>()?
+            .and_then(|number| u32::try_from(number).ok())
+            .ok_or(DecodeError::OutOfRange { what })
+    }
+
+    /// Reads a `u64` varint (unsigned LEB128) of at most 10 bytes.
+    ///
+    /// # Errors
+    /// Returns [`DecodeError::Truncated`] if the input ends early, or [`DecodeError::OutOfRange`]
+    /// naming `what` if the value does not fit in 64 bits.
+    pub fn varint_u64(&mut self, what: &'static str) -> Result<u64, DecodeError> {
+        self.leb128::<10>()?.ok_or(DecodeError::OutOfRange { what })
+    }
+
+    /// Returns `None` if the number has more than `BYTES_MAX` bytes or more than 64 bits.
+    #[inline]
+    fn leb128<const BYTES_MAX: u32>(&mut self) -> Result<Option<u64>, DecodeError> {
+        let mut number = 0;
+        for index in 0..BYTES_MAX {
             let byte = self.u8()?;
-            count |= u64::from(byte & 0x7f) << shift;
+            let (bits, shift) = (u64::from(byte & 0x7f), 7 * index);
+            if bits.leading_zeros() < shift {
+                break;
+            }
+            number |= bits << shift;
             if byte & 0x80 == 0 {
-                return u32::try_from(count).map_err(|_| DecodeError::OutOfRange { what });
+                return Ok(Some(number));
             }
         }
-        Err(DecodeError::OutOfRange { what })
+        Ok(None)
+    }
+
+    /// Reads a byte that is 0 for `false` or 1 for `true`.
+    ///
+    /// # Errors
+    /// Returns [`DecodeError::Truncated`] if the input ends early, or [`DecodeError::BadTag`]
+    /// naming `what` for any other byte.
+    pub fn flag(&mut self, what: &'static str) -> Result<bool, DecodeError> {
+        match self.u8()? {
+            0 => Ok(false),
+            1 => Ok(true),
+            tag => Err(DecodeError::BadTag { what, tag }),
+        }
     }
 
     /// Reads a length-prefixed UTF-8 string of at most `limit` bytes.
@@ -135,17 +160,22 @@ impl<'a> Reader<'a> {
 }
 
 /// Appends a varint for [`Reader::varint`], which only accepts values below 2^21.
-pub fn put_varint(out: &mut impl BufMut, mut count: usize) {
-    while count >= 0x80 {
-        out.put_u8((count & 0x7f) as u8 | 0x80);
-        count >>= 7;
-    }
-    out.put_u8((count & 0x7f) as u8);
+pub fn put_varint(out: &mut impl BufMut, count: usize) {
+    put_varint_u64(out, count as u64);
 }
 
 /// Appends a varint for [`Reader::varint_u32`].
-pub fn put_varint_u32(out: &mut impl BufMut, count: u32) {
-    put_varint(out, count as usize);
+pub fn put_varint_u32(out: &mut impl BufMut, number: u32) {
+    put_varint_u64(out, number.into());
+}
+
+/// Appends a varint for [`Reader::varint_u64`].
+pub fn put_varint_u64(out: &mut impl BufMut, mut number: u64) {
+    while number >= 0x80 {
+        out.put_u8((number & 0x7f) as u8 | 0x80);
+        number >>= 7;
+    }
+    out.put_u8((number & 0x7f) as u8);
 }
 
 /// The number of bytes that [`put_varint`] appends.
@@ -192,6 +222,26 @@ mod tests {
             prop_assert_eq!(reader.varint_u32("x"), Ok(count));
             prop_assert_eq!(reader.finish(), Ok(()));
         }
+
+        #[test]
+        fn every_u64_round_trips(number: u64) {
+            let mut out = Vec::new();
+            put_varint_u64(&mut out, number);
+            let mut reader = Reader::new(&out);
+            prop_assert_eq!(reader.varint_u64("x"), Ok(number));
+            prop_assert_eq!(reader.finish(), Ok(()));
+        }
+    }
+
+    #[test]
+    fn a_varint_of_more_than_64_bits_is_refused() {
+        let refused = Err(DecodeError::OutOfRange { what: "x" });
+        let mut bytes = [0xff; 10];
+        assert_eq!(Reader::new(&bytes).varint_u64("x"), refused);
+        bytes[9] = 0x02;
+        assert_eq!(Reader::new(&bytes).varint_u64("x"), refused);
+        bytes[9] = 0x01;
+        assert_eq!(Reader::new(&bytes).varint_u64("x"), Ok(u64::MAX));
     }
 
     #[test]

@@ -395,7 +395,7 @@ impl Value {
     fn decode_flat(tag: u8, reader: &mut Reader<'_>, reserved: usize) -> Result<Self, DecodeError> {
         Ok(match tag {
             0 => Self::Nil,
-            1 => Self::Bool(take_bool(reader)?),
+            1 => Self::Bool(reader.flag("bool")?),
             2 => Self::Int(reader.i64()?),
             3 => Self::Float(reader.f64()?),
             4 => Self::String(String::take(reader)?),
@@ -558,14 +558,6 @@ const fn dictionary_memory(pairs: usize) -> usize {
 
 fn text_len(text: &str) -> usize {
     varint_len(text.len()) + text.len()
-}
-
-fn take_bool(reader: &mut Reader<'_>) -> Result<bool, DecodeError> {
-    match reader.u8()? {
-        0 => Ok(false),
-        1 => Ok(true),
-        tag => Err(DecodeError::BadTag { what: "bool", tag }),
-    }
 }
 
 fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {

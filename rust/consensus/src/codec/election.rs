@@ -1,8 +1,11 @@
 //! Encodes vote and pre-vote requests and responses.
 
-use synced_protocol::{bytes_io::Reader, error::DecodeError};
+use synced_protocol::{
+    bytes_io::{Reader, put_varint_u64},
+    error::DecodeError,
+};
 
-use super::varint::{bounded_u64, put_u64, term};
+use super::bounds::{bounded_u64, term};
 
 const PRE_VOTE: u8 = 1;
 const LEADER_TRANSFER: u8 = 2;
@@ -60,7 +63,7 @@ impl VoteRequest {
         );
         let (last, committed) = (self.last, self.committed);
         for number in [self.term, last.0, last.1, committed.0, committed.1] {
-            put_u64(out, number);
+            put_varint_u64(out, number);
         }
     }
 
@@ -82,7 +85,7 @@ impl VoteResponse {
             if self.pre_vote { PRE_VOTE } else { 0 } | if self.rejected { REJECTED } else { 0 },
         );
         for number in [self.term, self.committed.0, self.committed.1] {
-            put_u64(out, number);
+            put_varint_u64(out, number);
         }
     }
 

@@ -2,7 +2,7 @@
 
 use synced_protocol::{bytes_io::Reader, error::DecodeError};
 
-use super::{varint::flag, versions::PeerVersions};
+use super::versions::PeerVersions;
 
 /// Marks a [`PeerHello`], in place of the version.
 const HELLO: u8 = 0;
@@ -63,7 +63,7 @@ impl PeerHello {
         let hello = Self {
             versions: PeerVersions { min, max },
             from: reader.u32()?,
-            wants_reply: flag(reader, "hello")?,
+            wants_reply: reader.flag("hello")?,
         };
         reader.finish().map(|()| hello)
     }

@@ -1,13 +1,13 @@
 //! Encodes heartbeats. The heartbeats of all groups to one server share a datagram.
 
 use synced_protocol::{
-    bytes_io::{Reader, put_varint},
+    bytes_io::{Reader, put_varint, put_varint_u64},
     error::DecodeError,
     id::GroupId,
     time::Micros,
 };
 
-use super::varint::{bounded_u64, put_u64, term, u32};
+use super::bounds::{bounded_u32, bounded_u64, term};
 
 /// Maximum number of heartbeats in a datagram.
 pub(crate) const MAX_HEARTBEATS: usize = 256;
@@ -42,7 +42,7 @@ impl HeartbeatBatch {
                 heartbeat.term,
                 heartbeat.committed,
             ] {
-                put_u64(out, number);
+                put_varint_u64(out, number);
             }
         }
     }
@@ -63,7 +63,7 @@ impl HeartbeatBatch {
 impl Heartbeat {
     fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         Ok(Self {
-            group: GroupId(u32(reader, "group")?),
+            group: GroupId(bounded_u32(reader, "group")?),
             term: term(reader)?,
             committed: bounded_u64(reader, "index")?,
         })

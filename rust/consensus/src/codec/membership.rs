@@ -10,7 +10,6 @@ use synced_protocol::{
     store::{MemberAddress, Members},
 };
 
-use super::varint::flag;
 use crate::members::check;
 
 /// Maximum number of replicas in a list. While a server is replaced, both its incarnations are
@@ -58,7 +57,7 @@ impl MembershipChange {
             return Ok(Self::default());
         }
         let mut reader = Reader::new(bytes);
-        let joint = flag(&mut reader, "membership change")?;
+        let joint = reader.flag("membership change")?;
         let count = reader.varint("steps", MAX_REPLICAS)?;
         let steps = (0..count)
             .map(|_| read_step(&mut reader))
@@ -104,7 +103,7 @@ pub(crate) fn read_members(reader: &mut Reader<'_>) -> Result<Members, DecodeErr
         outgoing: read_replicas(reader)?,
         learners: read_replicas(reader)?,
         learners_next: read_replicas(reader)?,
-        auto_leave: flag(reader, "members")?,
+        auto_leave: reader.flag("members")?,
         addresses: read_addresses(reader)?,
     };
     check(&members).map_err(|_| DecodeError::OutOfRange { what: "members" })?;

@@ -3,18 +3,24 @@
 //! `wire.md` in this directory specifies the format. Decoding never panics. Any input produces a
 //! value or an error, and allocates at most about 20 times its length.
 
+mod bounds;
 mod election;
 mod header;
 mod heartbeat;
 mod membership;
 mod replication;
 mod snapshot;
-mod varint;
 mod versions;
 
 use bytes::Bytes;
-use synced_protocol::{bytes_io::Reader, error::DecodeError, id::GroupId, time::Micros};
+use synced_protocol::{
+    bytes_io::{Reader, put_varint_u64},
+    error::DecodeError,
+    id::GroupId,
+    time::Micros,
+};
 
+pub(crate) use bounds::INDEX_LIMIT;
 pub(crate) use election::{VoteRequest, VoteResponse};
 pub(crate) use header::{Header, PeerHello, Preamble};
 pub(crate) use heartbeat::{HEARTBEAT_BYTES_MAX, Heartbeat, HeartbeatBatch, MAX_HEARTBEATS};
@@ -26,7 +32,6 @@ pub(crate) use snapshot::{
     MAX_SNAPSHOT_BYTES, MAX_SNAPSHOT_CHUNKS, SnapshotChunk, SnapshotOffer, SnapshotPosition,
     SnapshotResponse,
 };
-pub(crate) use varint::{INDEX_LIMIT, put_u64};
 pub use versions::{PEER_VERSION, PEER_VERSION_MIN, PeerVersions};
 
 #[cfg(test)]
@@ -114,25 +119,25 @@ impl Message {
     pub(crate) fn read(reader: &mut Reader<'_>, frame: &Bytes) -> Result<Self, DecodeError> {
         match reader.u8()? {
             tag::HEARTBEATS => {
-                let tick = Micros(varint::bounded_u64(reader, "tick")?);
+                let tick = Micros(bounds::bounded_u64(reader, "tick")?);
                 HeartbeatBatch::read(reader).map(|heartbeats| Self::Heartbeats(tick, heartbeats))
             }
             tag::HEARTBEAT_RESPONSES => {
-                let stickiness = Micros(varint::bounded_u64(reader, "promise")?);
+                let stickiness = Micros(bounds::bounded_u64(reader, "promise")?);
                 HeartbeatBatch::read(reader)
                     .map(|heartbeats| Self::HeartbeatResponses(stickiness, heartbeats))
             }
             tag::PING => Ok(Self::Ping {
                 sent_at: Micros(reader.u64()?),
-                tick: Micros(varint::bounded_u64(reader, "tick")?),
+                tick: Micros(bounds::bounded_u64(reader, "tick")?),
             }),
             tag::PONG => Ok(Self::Pong {
                 sent_at: Micros(reader.u64()?),
-                stickiness: Micros(varint::bounded_u64(reader, "promise")?),
-                epoch: varint::bounded_u64(reader, "epoch")?,
+                stickiness: Micros(bounds::bounded_u64(reader, "promise")?),
+                epoch: bounds::bounded_u64(reader, "epoch")?,
             }),
             tag => {
-                let group = GroupId(varint::u32(reader, "group")?);
+                let group = GroupId(bounds::bounded_u32(reader, "group")?);
                 GroupMessage::read(tag, reader, frame).map(|message| Self::Group(group, message))
             }
         }
@@ -144,18 +149,18 @@ impl Message {
             Self::Group(group, message) => message.put(*group, out),
             Self::Heartbeats(tick, heartbeats) => {
                 out.push(tag::HEARTBEATS);
-                put_u64(out, tick.0);
+                put_varint_u64(out, tick.0);
                 heartbeats.put(out);
             }
             Self::HeartbeatResponses(stickiness, heartbeats) => {
                 out.push(tag::HEARTBEAT_RESPONSES);
-                put_u64(out, stickiness.0);
+                put_varint_u64(out, stickiness.0);
                 heartbeats.put(out);
             }
             Self::Ping { sent_at, tick } => {
                 out.push(tag::PING);
                 out.extend_from_slice(&sent_at.0.to_le_bytes());
-                put_u64(out, tick.0);
+                put_varint_u64(out, tick.0);
             }
             Self::Pong {
                 sent_at,
@@ -164,8 +169,8 @@ impl Message {
             } => {
                 out.push(tag::PONG);
                 out.extend_from_slice(&sent_at.0.to_le_bytes());
-                put_u64(out, stickiness.0);
-                put_u64(out, *epoch);
+                put_varint_u64(out, stickiness.0);
+                put_varint_u64(out, *epoch);
             }
         }
     }
@@ -179,25 +184,25 @@ impl GroupMessage {
             tag::VOTE_REQUEST => Self::VoteRequest(VoteRequest::read(reader)?),
             tag::VOTE_RESPONSE => Self::VoteResponse(VoteResponse::read(reader)?),
             tag::TIMEOUT_NOW => Self::TimeoutNow {
-                term: varint::term(reader)?,
+                term: bounds::term(reader)?,
             },
             tag::SNAPSHOT_OFFER => Self::SnapshotOffer(SnapshotOffer::read(reader)?),
             tag::SNAPSHOT_CHUNK => Self::SnapshotChunk(SnapshotChunk::read(reader, frame)?),
             tag::SNAPSHOT_RESPONSE => Self::SnapshotResponse(SnapshotResponse::read(reader)?),
             tag::COMMITTED => Self::Committed {
-                term: varint::term(reader)?,
-                index: varint::bounded_u64(reader, "index")?,
+                term: bounds::term(reader)?,
+                index: bounds::bounded_u64(reader, "index")?,
             },
             tag::FORTIFY => Self::Fortify {
-                term: varint::term(reader)?,
-                tick: Micros(varint::bounded_u64(reader, "tick")?),
+                term: bounds::term(reader)?,
+                tick: Micros(bounds::bounded_u64(reader, "tick")?),
             },
             tag::FORTIFY_RESPONSE => Self::FortifyResponse {
-                term: varint::term(reader)?,
-                epoch: varint::bounded_u64(reader, "epoch")?,
+                term: bounds::term(reader)?,
+                epoch: bounds::bounded_u64(reader, "epoch")?,
             },
             tag::DEFORTIFY => Self::Defortify {
-                term: varint::term(reader)?,
+                term: bounds::term(reader)?,
             },
             tag => {
                 return Err(DecodeError::BadTag {
@@ -211,13 +216,13 @@ impl GroupMessage {
     /// Appends the message to a frame.
     pub(crate) fn put(&self, group: GroupId, out: &mut Vec<u8>) {
         out.push(self.tag());
-        put_u64(out, group.0.into());
+        put_varint_u64(out, group.0.into());
         match self {
             Self::AppendEntries(append) => append.put(out),
             Self::AppendResponse(response) => response.put(out),
             Self::VoteRequest(request) => request.put(out),
             Self::VoteResponse(response) => response.put(out),
-            Self::TimeoutNow { term } | Self::Defortify { term } => put_u64(out, *term),
+            Self::TimeoutNow { term } | Self::Defortify { term } => put_varint_u64(out, *term),
             Self::SnapshotOffer(offer) => offer.put(out),
             Self::SnapshotChunk(chunk) => chunk.put(out),
             Self::SnapshotResponse(response) => response.put(out),
@@ -227,8 +232,8 @@ impl GroupMessage {
                 tick: Micros(value),
             }
             | Self::FortifyResponse { term, epoch: value } => {
-                put_u64(out, *term);
-                put_u64(out, *value);
+                put_varint_u64(out, *term);
+                put_varint_u64(out, *value);
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    bytes_io::{Reader, put_varint},
+    bytes_io::{Reader, put_varint, put_varint_u64},
     error::DecodeError,
     id::{LogIndex, Term},
     limits::MAX_FRAME_BYTES,
@@ -10,8 +10,8 @@ use synced_protocol::{
 };
 
 use super::{
+    bounds::{bounded_u64, term},
     membership::MembershipChange,
-    varint::{bounded_u64, flag, put_u64, term},
 };
 
 /// Maximum number of entries in a message.
@@ -70,7 +70,7 @@ impl AppendEntries {
 
     pub(crate) fn put(&self, out: &mut Vec<u8>) {
         for number in [self.term, self.previous.0, self.previous.1, self.committed] {
-            put_u64(out, number);
+            put_varint_u64(out, number);
         }
         put_varint(out, self.entries.len());
         for entry in &self.entries {
@@ -85,7 +85,7 @@ fn put_entry(out: &mut Vec<u8>, entry: &RaftEntry) {
         EntryKind::Normal => 0,
         EntryKind::Membership => 1,
     });
-    put_u64(out, entry.term.0);
+    put_varint_u64(out, entry.term.0);
     put_varint(out, entry.data.len());
     out.extend_from_slice(&entry.data);
 }
@@ -127,12 +127,12 @@ fn read_entry(
 impl AppendResponse {
     pub(crate) fn put(self, out: &mut Vec<u8>) {
         for number in [self.term, self.index, self.committed] {
-            put_u64(out, number);
+            put_varint_u64(out, number);
         }
         out.push(u8::from(self.rejected.is_some()));
         if let Some((hint, hint_term)) = self.rejected {
-            put_u64(out, hint);
-            put_u64(out, hint_term);
+            put_varint_u64(out, hint);
+            put_varint_u64(out, hint_term);
         }
     }
 
@@ -141,7 +141,7 @@ impl AppendResponse {
             term: term(reader)?,
             index: bounded_u64(reader, "index")?,
             committed: bounded_u64(reader, "index")?,
-            rejected: if flag(reader, "answer")? {
+            rejected: if reader.flag("answer")? {
                 Some((bounded_u64(reader, "index")?, bounded_u64(reader, "term")?))
             } else {
                 None

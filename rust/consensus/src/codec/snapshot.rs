@@ -2,15 +2,15 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    bytes_io::{Reader, put_varint},
+    bytes_io::{Reader, put_varint, put_varint_u64},
     error::DecodeError,
     limits::MAX_FRAME_BYTES,
     store::Members,
 };
 
 use super::{
+    bounds::{bounded_u32, bounded_u64, term},
     membership::{put_members, read_members},
-    varint::{bounded_u64, put_u64, term, u32},
 };
 
 /// Maximum number of chunks in a snapshot.
@@ -54,8 +54,8 @@ pub(crate) struct SnapshotResponse {
 
 impl SnapshotPosition {
     fn put(self, out: &mut Vec<u8>) {
-        put_u64(out, self.index);
-        put_u64(out, self.term);
+        put_varint_u64(out, self.index);
+        put_varint_u64(out, self.term);
     }
 
     fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
@@ -74,7 +74,7 @@ impl SnapshotPosition {
 
 fn chunk_count(reader: &mut Reader<'_>) -> Result<u32, DecodeError> {
     let (what, limit) = ("snapshot", MAX_SNAPSHOT_CHUNKS);
-    let number = u32(reader, what)?;
+    let number = bounded_u32(reader, what)?;
     if number as usize <= limit {
         Ok(number)
     } else {
@@ -84,10 +84,10 @@ fn chunk_count(reader: &mut Reader<'_>) -> Result<u32, DecodeError> {
 
 impl SnapshotOffer {
     pub(crate) fn put(&self, out: &mut Vec<u8>) {
-        put_u64(out, self.term);
+        put_varint_u64(out, self.term);
         self.position.put(out);
-        put_u64(out, self.chunks.into());
-        put_u64(out, self.bytes);
+        put_varint_u64(out, self.chunks.into());
+        put_varint_u64(out, self.bytes);
         put_members(out, &self.members);
     }
 
@@ -109,7 +109,7 @@ impl SnapshotOffer {
 impl SnapshotChunk {
     pub(crate) fn put(&self, out: &mut Vec<u8>) {
         self.position.put(out);
-        put_u64(out, self.number.into());
+        put_varint_u64(out, self.number.into());
         put_varint(out, self.bytes.len());
         out.extend_from_slice(&self.bytes);
     }
@@ -130,7 +130,7 @@ impl SnapshotChunk {
 impl SnapshotResponse {
     pub(crate) fn put(self, out: &mut Vec<u8>) {
         self.position.put(out);
-        put_u64(out, self.received.into());
+        put_varint_u64(out, self.received.into());
     }
 
     pub(crate) fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
