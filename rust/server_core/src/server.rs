@@ -25,7 +25,7 @@ use crate::{
     directory::{self, Directory, DirectoryEvent},
     feed::Feed,
     game_server::{GameServerDemand, GameServerStatus},
-    gateway::{PlayerPort, admission::TokenVerifier, bans::Ban},
+    gateway::{admission::TokenVerifier, bans::Ban, port::PlayerPort},
     lobby::Lobby,
     requests::{RequestError, RoomRef},
     room::{
@@ -277,18 +277,18 @@ impl Server {
 
     /// Requires a valid signed token from every new player.
     pub fn require_tokens(&mut self, verifier: Box<dyn TokenVerifier>) {
-        self.port.admission_mut().set_verifier(verifier);
+        self.port.admission.set_verifier(verifier);
     }
 
     /// Returns this server's bans, which may include expired ones.
     #[must_use]
     pub fn bans(&self) -> &[Ban] {
-        self.port.bans().all()
+        self.port.bans.all()
     }
 
     /// Replaces the bans with those that were saved before a restart.
     pub fn restore_bans(&mut self, bans: Vec<Ban>) {
-        self.port.bans_mut().replace(bans);
+        self.port.bans.replace(bans);
     }
 
     /// Validates all later spawns in the rooms of a game against exported scene rules.

@@ -32,9 +32,15 @@ pub const QUOTA: RateLimit = RateLimit::new(1 << 20, 128 << 10);
 /// sends the game's state to everyone.
 #[must_use]
 pub const fn cost(packet_bytes: usize, receivers: usize, is_host: bool) -> usize {
+    full_cost(packet_bytes, receivers) / if is_host { 4 } else { 1 }
+}
+
+/// The [`cost`] of a packet without the host's discount.
+#[must_use]
+pub const fn full_cost(packet_bytes: usize, receivers: usize) -> usize {
     let receivers = if receivers == 0 { 1 } else { receivers };
     // A short packet is hardly cheaper to forward than a long one.
-    (packet_bytes + 128) * receivers / if is_host { 4 } else { 1 }
+    (packet_bytes + 128) * receivers
 }
 
 /// What a receiver can expect of a message.

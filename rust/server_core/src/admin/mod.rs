@@ -95,12 +95,12 @@ impl Admin {
                 players::kick(&it, &kicked_from(&it, held, io)?, held, io)
             }),
             Request::Bans(it) => answer(it, |_| {
-                let bans = io.port.bans().all().to_vec();
+                let bans = io.port.bans.all().to_vec();
                 Ok(Bans { bans })
             }),
             Request::Ban(it) => answer(it, |it| {
                 let now = io.cluster.session_time(io.now);
-                io.port.bans_mut().add(now, it.bans);
+                io.port.bans.add(now, it.bans);
                 Ok(Empty {})
             }),
             Request::Unban(it) => answer(it, |it| players::unban(&it.who, io.port)),

@@ -9,7 +9,7 @@ use synced_protocol::{
 use synced_world::Player;
 
 use crate::{
-    gateway::{PlayerPort, bans::Ban, event::ConnectionState},
+    gateway::{bans::Ban, event::ConnectionState, port::PlayerPort},
     requests::{
         self, Empty, ErrorKind, Kick, PlayerConnection, Removal, RemovedPlayer, RequestError, Who,
     },
@@ -91,7 +91,7 @@ pub(super) fn kick(
         _ if ban == Micros::ZERO => None,
         (Who::Account(name), _) => Some(new_ban(
             name,
-            Some(io.port.admission().account(name)?),
+            Some(io.port.admission.account(name)?),
             NetworkHash::UNKNOWN,
         )?),
         (Who::Address(address), _) => Some(new_ban(
@@ -113,7 +113,7 @@ pub(super) fn kick(
             ban.refusal(now)
         });
     let bans = Vec::from_iter(new_ban);
-    io.port.bans_mut().add(now, bans.clone());
+    io.port.bans.add(now, bans.clone());
     let removed = players.iter().map(|(room, id, known)| {
         rooms.with_room(*room, io, |room, io| room.kick(*id, &refusal, io));
         RemovedPlayer {
@@ -127,7 +127,7 @@ pub(super) fn kick(
 
 pub(super) fn unban(who: &str, port: &mut PlayerPort) -> Result<Empty, RequestError> {
     let network = who.parse().ok().map(|address| port.network_hash(address));
-    if port.bans_mut().remove(who, network) {
+    if port.bans.remove(who, network) {
         Ok(Empty {})
     } else {
         Err(not_found(format!("{who:?} is not banned")))
@@ -141,7 +141,7 @@ pub(super) fn find<'a>(
     port: &PlayerPort,
 ) -> Result<Vec<(PlayerId, &'a Player)>, String> {
     let account = match target {
-        Who::Account(name) => Some(port.admission().account(name)?),
+        Who::Account(name) => Some(port.admission.account(name)?),
         _ => None,
     };
     let matches = players.filter(|(id, known)| match target {

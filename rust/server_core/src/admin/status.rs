@@ -6,7 +6,7 @@ use crate::{
     cluster::{Cluster, stats::ClusterStats},
     directory::Directory,
     game_server::GameServerStatus,
-    gateway::PlayerPort,
+    gateway::port::PlayerPort,
     lobby::Lobby,
     requests::{ActiveBan, ServerStatus},
     rooms::{Rooms, io::ServerIo},
@@ -38,7 +38,7 @@ pub(super) fn status(
     io: &ServerIo<'_>,
 ) -> ServerStatus {
     let now = io.cluster.session_time(io.now);
-    let bans = io.port.bans().active(now);
+    let bans = io.port.bans.active(now);
     let bans = bans.map(|ban| ActiveBan {
         who: ban.who.clone(),
         remaining_s: ban.seconds_left(now),

@@ -4,6 +4,13 @@ use synced_protocol::{id::PlayerId, limits::PACKET_OVERHEAD_BYTES, time::Micros}
 
 use crate::config::{MESSAGE_BURST_BYTES_MIN, MESSAGE_BURST_TIME};
 
+/// The player that a packet of messages comes from.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MessageSender {
+    pub(crate) player: PlayerId,
+    pub(crate) is_host: bool,
+}
+
 /// The bytes of messages that may be sent to one player.
 ///
 /// The last quarter of the credit is kept for the host, and the quarter before for players who have
@@ -25,7 +32,7 @@ impl MessageCredit {
         &mut self,
         now: Micros,
         rate: f32,
-        (sender, is_host): (PlayerId, bool),
+        sender: MessageSender,
         payload: usize,
     ) -> bool {
         let bytes_in = |time: Micros| rate * time.0 as f32 * 1e-6;
@@ -35,15 +42,17 @@ impl MessageCredit {
             self.senders.clear();
             self.counted_from = now;
         }
-        let index = self.senders.binary_search_by_key(&sender, |(id, _)| *id);
+        let index = self
+            .senders
+            .binary_search_by_key(&sender.player, |(id, _)| *id);
         let sent = index.map_or(0.0, |index| self.senders[index].1);
         let burst = bytes_in(MESSAGE_BURST_TIME).max(MESSAGE_BURST_BYTES_MIN as f32);
-        let share = if is_host {
+        let share = if sender.is_host {
             0.5
         } else {
             0.25 / self.senders.len().max(2) as f32
         };
-        let ceiling = match (sent < share * bytes_in(MESSAGE_BURST_TIME), is_host) {
+        let ceiling = match (sent < share * bytes_in(MESSAGE_BURST_TIME), sender.is_host) {
             (true, true) => 1.0,
             (true, false) => 0.75,
             (false, _) => 0.5,
@@ -55,7 +64,7 @@ impl MessageCredit {
         self.used += bytes;
         match index {
             Ok(index) => self.senders[index].1 += bytes,
-            Err(index) => self.senders.insert(index, (sender, bytes)),
+            Err(index) => self.senders.insert(index, (sender.player, bytes)),
         }
         true
     }
@@ -71,7 +80,8 @@ mod tests {
         for millisecond in 0..10_000 {
             let mut take = |sender, is_host, bytes| {
                 let now = Micros::from_millis(millisecond);
-                credit.take(now, 100_000.0, (PlayerId(sender), is_host), bytes)
+                let player = PlayerId(sender);
+                credit.take(now, 100_000.0, MessageSender { player, is_host }, bytes)
             };
             flooded += (3..19).filter(|sender| take(*sender, false, 53)).count() * 100;
             if millisecond % 20 == 0 {

@@ -4,16 +4,68 @@ use std::collections::VecDeque;
 
 use synced_protocol::{live::Loss, time::Micros};
 
-use crate::config::{LOSS_SAMPLES_MIN, LOSS_WINDOW, REORDERING_MAX};
+use crate::config::{LOSS_REPORT_AGE_MAX, LOSS_SAMPLES_MIN, LOSS_WINDOW, REORDERING_MAX};
 
 /// The size of the window of sequence numbers. It is a power of two, so that the window survives a
 /// wraparound.
 const SEQUENCES: usize = 4_096;
 const WORD_BITS: usize = u64::BITS as usize;
 
+/// The packet loss of one connection, in both directions.
+#[derive(Debug)]
+pub(super) struct LossMeters {
+    trackers: UplinkLossMeter,
+    /// Datagrams of values have sequence numbers of their own.
+    values: UplinkLossMeter,
+    /// The downlink loss that the client reported last, and the local time of the report.
+    report: Option<(Loss, Micros)>,
+    /// Until this time, the client may count datagrams that were omitted as lost.
+    report_invalid_until: Micros,
+}
+
+impl LossMeters {
+    pub(super) fn new() -> Self {
+        Self {
+            trackers: UplinkLossMeter::new(),
+            values: UplinkLossMeter::new(),
+            report: None,
+            report_invalid_until: Micros::ZERO,
+        }
+    }
+
+    pub(super) fn on_trackers(&mut self, now: Micros, sequence: u32) {
+        self.trackers.on_arrival(now, sequence);
+    }
+
+    pub(super) fn on_values(&mut self, now: Micros, sequence: u32) {
+        self.values.on_arrival(now, sequence);
+    }
+
+    pub(super) const fn on_report(&mut self, now: Micros, loss: Loss) {
+        self.report = Some((loss, now));
+    }
+
+    /// Records that the server has omitted datagrams, which leaves gaps in the client's sequence.
+    pub(super) fn on_omission(&mut self, now: Micros) {
+        self.report_invalid_until = now + LOSS_WINDOW + LOSS_REPORT_AGE_MAX;
+    }
+
+    /// Returns the higher loss of the client's two kinds of datagrams.
+    pub(super) fn uplink(&self, now: Micros) -> Loss {
+        self.trackers.loss(now).max(self.values.loss(now))
+    }
+
+    /// Returns the loss that the client has reported, unless the report is old or counts omissions.
+    pub(super) fn downlink(&self, now: Micros) -> Option<Loss> {
+        let (loss, at) = self.report?;
+        let is_valid = now >= self.report_invalid_until && now.since(at) <= LOSS_REPORT_AGE_MAX;
+        is_valid.then_some(loss)
+    }
+}
+
 /// Measures the loss of the datagrams that one player sends.
 #[derive(Debug)]
-pub(crate) struct UplinkLossMeter {
+struct UplinkLossMeter {
     /// A ring buffer with one bit for each of the newest [`SEQUENCES`] sequence numbers.
     arrived: Box<[u64; SEQUENCES / WORD_BITS]>,
     newest: u32,
@@ -23,7 +75,7 @@ pub(crate) struct UplinkLossMeter {
 }
 
 impl UplinkLossMeter {
-    pub(crate) fn new() -> Self {
+    fn new() -> Self {
         Self {
             arrived: Box::new([0; SEQUENCES / WORD_BITS]),
             newest: 0,
@@ -31,25 +83,25 @@ impl UplinkLossMeter {
         }
     }
 
-    pub(crate) fn on_arrival(&mut self, now: Micros, sequence: u32) {
+    fn on_arrival(&mut self, now: Micros, sequence: u32) {
         if self.marks.is_empty() {
             self.newest = sequence.wrapping_sub(1);
         }
         let ahead = sequence.wrapping_sub(self.newest).cast_signed();
         if ahead > 0 {
             let passed = (ahead as usize).min(SEQUENCES) as u32;
-            (0..passed).for_each(|back| self.set(sequence.wrapping_sub(back), false));
+            (0..passed).for_each(|back| self.clear(sequence.wrapping_sub(back)));
             self.mark(now);
             self.newest = sequence;
         }
         if ahead > -(SEQUENCES as i32) {
-            self.set(sequence, true);
+            self.set(sequence);
         }
     }
 
     /// Returns the loss during the last [`LOSS_WINDOW`], ignoring datagrams that may still arrive.
     /// Returns `NONE` if there are too few datagrams.
-    pub(crate) fn loss(&self, now: Micros) -> Loss {
+    fn loss(&self, now: Micros) -> Loss {
         let oldest = now - LOSS_WINDOW;
         let from = self.marks.iter().find(|(at, _)| *at >= oldest);
         let settled = |(at, _): &&(Micros, u32)| now.since(*at) >= REORDERING_MAX;
@@ -79,9 +131,14 @@ impl UplinkLossMeter {
         }
     }
 
-    fn set(&mut self, sequence: u32, arrived: bool) {
+    fn set(&mut self, sequence: u32) {
         let (word, bit) = bit_of(sequence);
-        self.arrived[word] = (self.arrived[word] & !bit) | (u64::from(arrived) * bit);
+        self.arrived[word] |= bit;
+    }
+
+    fn clear(&mut self, sequence: u32) {
+        let (word, bit) = bit_of(sequence);
+        self.arrived[word] &= !bit;
     }
 
     fn has(&self, sequence: u32) -> bool {

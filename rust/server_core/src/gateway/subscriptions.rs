@@ -17,12 +17,14 @@ impl UnsubscribedNodes {
         self.0.contains(&node)
     }
 
-    /// Sets a node's subscription. Once the limit is reached, further nodes stay subscribed, which
-    /// wastes only this client's bandwidth.
-    pub(super) fn set(&mut self, node: NodeId, is_unsubscribed: bool) {
-        if !is_unsubscribed {
-            self.0.remove(&node);
-        } else if self.0.len() < MAX_UNSUBSCRIBED_NODES {
+    pub(super) fn remove(&mut self, node: NodeId) {
+        self.0.remove(&node);
+    }
+
+    /// Once the limit is reached, further nodes stay subscribed, which wastes only this client's
+    /// bandwidth.
+    pub(super) fn insert(&mut self, node: NodeId) {
+        if self.0.len() < MAX_UNSUBSCRIBED_NODES {
             self.0.insert(node);
         }
     }

@@ -127,7 +127,7 @@ impl Inquiry {
         {
             opening.result = Some(opened);
             if opening.forbidden.is_none() && matches!(opened, Opened::Found(_)) {
-                io.port.attempts_mut().refund(who, Attempt::Create);
+                io.port.attempts.refund(who, Attempt::Create);
             }
         }
     }
@@ -210,9 +210,7 @@ impl Inquiry {
         };
         if let Some(room) = state.by_code(code).filter(is_visible) {
             self.has_paid_for_guess = false;
-            io.port
-                .attempts_mut()
-                .refund(self.requesters(), Attempt::Guess);
+            io.port.attempts.refund(self.requesters(), Attempt::Guess);
             return Ok(room);
         }
         if state.was_closed(code) {
@@ -361,7 +359,7 @@ impl Inquiry {
         if self.grant.is_some() {
             return Ok(());
         }
-        let grant = match io.port.admission_mut().verify(&token.0, None) {
+        let grant = match io.port.admission.verify(&token.0, None) {
             TokenVerdict::Valid(grant) => grant,
             TokenVerdict::Refused { fault, detail } => {
                 return Err(Obstacle::Refused(Box::new(Refusal::Token(fault)), detail));
@@ -372,7 +370,7 @@ impl Inquiry {
             io.cluster.session_time(io.now),
             grant.admission.map(|admission| admission.account),
         );
-        if let Some(ban) = io.port.bans().find(now, account, self.network) {
+        if let Some(ban) = io.port.bans.find(now, account, self.network) {
             return Err(ban.refusal(now).into());
         }
         self.grant = Some(*grant);
@@ -385,10 +383,7 @@ impl Inquiry {
     }
 
     fn charge(&self, attempt: Attempt, io: &mut ServerIo<'_>) -> Result<(), RoomRefusal> {
-        let is_allowed = io
-            .port
-            .attempts_mut()
-            .take(io.now, self.requesters(), attempt);
+        let is_allowed = io.port.attempts.take(io.now, self.requesters(), attempt);
         is_allowed.then_some(()).ok_or(RoomRefusal::TooManyAttempts)
     }
 }

@@ -12,6 +12,7 @@ use synced_protocol::{
 use synced_world::World;
 
 use super::{io::RoomIo, players::Players};
+use crate::gateway::messages::MessageSender;
 
 #[derive(Debug, Default)]
 pub(super) struct MessageRelay {
@@ -29,6 +30,10 @@ impl MessageRelay {
         io: &mut RoomIo<'_>,
     ) {
         let (sender, is_host) = (packets.sender, packets.sender == world.host());
+        let source = MessageSender {
+            player: sender,
+            is_host,
+        };
         let count = world.players().len();
         let mut has_remote_receiver = false;
         for packet in packets.iter() {
@@ -42,7 +47,7 @@ impl MessageRelay {
             let datagram = self.buffer.split().freeze();
             let send = |receiver| match players.connection_of(receiver) {
                 _ if receiver == sender => {}
-                Some(id) => io.gateway.forward(io.now, id, (sender, is_host), &datagram),
+                Some(id) => io.gateway.forward(io.now, id, source, &datagram),
                 None => has_remote_receiver |= world.player(receiver).is_some(),
             };
             match packet.to.listed() {

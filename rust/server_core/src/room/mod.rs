@@ -547,7 +547,7 @@ impl Room {
             {
                 missed.extend(digest_frame(digest, Occasion::Resume));
             }
-            io.gateway.send_paced(io.now, id, missed, false);
+            io.gateway.send_paced(io.now, id, missed);
             self.send_outcome(player, io);
         }
     }

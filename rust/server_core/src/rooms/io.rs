@@ -4,8 +4,8 @@ use synced_protocol::time::Micros;
 
 use super::games::Games;
 use crate::{
-    cluster::Cluster, config::ServerConfig, directory::Directory, feed::Feed, gateway::PlayerPort,
-    secret::Secret,
+    cluster::Cluster, config::ServerConfig, directory::Directory, feed::Feed,
+    gateway::port::PlayerPort, secret::Secret,
 };
 
 #[derive(Debug)]

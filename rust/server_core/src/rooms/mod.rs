@@ -32,7 +32,7 @@ use crate::{
     directory::{self, Directory, change::DirectoryChange, record::RoomRecord},
     game_server::GameServerDemand,
     gateway::{
-        Connection,
+        connection::Connection,
         event::{ClientDatagram, ClientEvent},
     },
     room::{

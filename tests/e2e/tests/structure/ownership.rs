@@ -17,7 +17,7 @@ use crate::{
 const VALUE_TRAITS: [&str; 4] = ["Copy", "PartialEq", "Serialize", "Deserialize"];
 
 /// Stateful structs that group parts. A field of theirs may be open if it is a part.
-const GROUPS: [&str; 1] = ["SessionState"];
+const GROUPS: [&str; 3] = ["Connection", "PlayerPort", "SessionState"];
 
 /// Types of `server_core` whose methods must all be in the file that defines the type.
 const SINGLE_FILE_TYPES: [&str; 2] = ["Server", "Room"];

@@ -5,9 +5,9 @@ use synced_protocol::{message::JoinKeyHash, room::RoomRefusal, time::Micros};
 use crate::{
     directory::record::RoomSettings,
     gateway::{
-        PlayerPort,
         admission::Grant,
         attempts::{Attempt, Requesters},
+        port::PlayerPort,
     },
 };
 
@@ -36,13 +36,13 @@ pub(crate) fn check_access(
     let given = port
         .password_hash(password)
         .ok_or(RoomRefusal::WrongPassword)?;
-    if !port.attempts_mut().take(now, who, Attempt::Guess) {
+    if !port.attempts.take(now, who, Attempt::Guess) {
         return Err(RoomRefusal::TooManyAttempts);
     }
     // The hashes are keyed, so the time of the comparison reveals nothing about the password.
     if given != expected {
         return Err(RoomRefusal::WrongPassword);
     }
-    port.attempts_mut().refund(who, Attempt::Guess);
+    port.attempts.refund(who, Attempt::Guess);
     Ok(())
 }

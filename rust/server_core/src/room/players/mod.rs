@@ -232,7 +232,7 @@ impl Players {
             match io
                 .gateway
                 .port_mut()
-                .admission_mut()
+                .admission
                 .verify(&hello.token.0, expiry)
             {
                 TokenVerdict::Valid(grant) => *grant,
@@ -252,12 +252,7 @@ impl Players {
             .or(admission)
             .map(|admission| admission.account);
         let (_, network) = io.gateway.address(id)?;
-        if let Some(ban) = io
-            .gateway
-            .port()
-            .bans()
-            .find(session_time, account, network)
-        {
+        if let Some(ban) = io.gateway.port().bans.find(session_time, account, network) {
             let refusal = ban.refusal(session_time);
             io.gateway.refuse(io.now, id, refusal, "");
             return None;

@@ -258,12 +258,11 @@ impl JoinSnapshots {
         snapshot.receivers.retain(|&id| {
             match &frame {
                 _ if !io.gateway.awaits_snapshot(id) => {}
-                Ok(frame) => io.gateway.send_paced(
-                    io.now,
-                    id,
-                    [frame.clone()].into_iter().chain(digest.clone()),
-                    is_last,
-                ),
+                Ok(frame) if is_last => {
+                    let frames = [frame.clone()].into_iter().chain(digest.clone());
+                    io.gateway.end_snapshot(io.now, id, frames);
+                }
+                Ok(frame) => io.gateway.send_paced(io.now, id, [frame.clone()]),
                 Err(_) => io.gateway.close(id, CloseCode::Done),
             }
             io.gateway.awaits_snapshot(id)

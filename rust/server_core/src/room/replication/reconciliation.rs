@@ -192,7 +192,6 @@ impl Reconciliations {
             io.now,
             id,
             control::encode(&ServerMessage::SketchRequest(decoder.request())),
-            false,
         );
         self.exchanges.insert(
             id,

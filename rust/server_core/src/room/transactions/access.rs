@@ -32,7 +32,7 @@ pub(super) fn verify(
     if !io.config.rooms.is_enabled {
         return Err(RoomFault::Refused(RoomRefusal::Disabled).into());
     }
-    let grant = match io.gateway.port_mut().admission_mut().verify(&token.0, None) {
+    let grant = match io.gateway.port_mut().admission.verify(&token.0, None) {
         TokenVerdict::Valid(grant) => *grant,
         TokenVerdict::Refused { fault, .. } => return Err(RoomFault::Token(fault).into()),
         TokenVerdict::Undecided => return Err(Obstacle::Wait(None)),
@@ -44,7 +44,7 @@ pub(super) fn verify(
     match io
         .gateway
         .port()
-        .bans()
+        .bans
         .find(io.cluster.session_time(io.now), account, player.network())
     {
         Some(_) => Err(RoomFault::Banned.into()),
@@ -68,14 +68,14 @@ pub(super) fn find_room(
     if !io
         .gateway
         .port_mut()
-        .attempts_mut()
+        .attempts
         .take(io.now, who, Attempt::Guess)
     {
         return Err(RoomFault::Refused(RoomRefusal::TooManyAttempts).into());
     }
     let room = look_up(&part.room, &reach, io)?;
     let port = io.gateway.port_mut();
-    port.attempts_mut().refund(who, Attempt::Guess);
+    port.attempts.refund(who, Attempt::Guess);
     if room.id == io.cluster.id() {
         return Ok(room.id);
     }

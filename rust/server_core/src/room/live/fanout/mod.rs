@@ -37,7 +37,7 @@ use self::{
 use super::{positions::NodePositions, relay::RelayWriter};
 use crate::{
     config::DETAIL_PLAN_INTERVAL,
-    gateway::{Gateway, Relayed, budget::LiveClass, event::ConnectionState},
+    gateway::{Gateway, budget::LiveClass, event::ConnectionState, outbound::datagrams::Relayed},
     room::{io::RoomIo, views::Views},
 };
 

@@ -1,0 +1,259 @@
+//! The state of one client connection.
+
+use std::{mem, net::SocketAddr};
+
+use bytes::Bytes;
+use synced_protocol::{
+    control,
+    edit::WrittenValues,
+    id::PlayerId,
+    link::{CloseCode, ConnectionId, PathStats},
+    live::Loss,
+    message::{ClientMessage, Hello, NetworkHash, ServerMessage},
+    time::Micros,
+    view::Observers,
+};
+
+use super::{
+    backlog::Backlog,
+    budget::Budget,
+    connection_limits::ConnectionLimits,
+    event::{ClientEvent, ConnectionState},
+    messages::MessageCredit,
+    packet_loss::LossMeters,
+    subscriptions::UnsubscribedNodes,
+};
+use crate::config::{
+    CLAIM_BYTES, CLAIM_FRAME_BYTES, Limits, REDIRECT_DELAY_MAX, SKETCH_FRAME_BYTES_MIN,
+};
+
+/// The state of one client connection.
+#[derive(Debug)]
+pub(crate) struct Connection {
+    /// The time by which the client must have sent its first frame, and been answered.
+    handshake_until: Micros,
+    remote: SocketAddr,
+    network: NetworkHash,
+    state: ConnectionState,
+    /// Whether the client has been a watcher. Such a client may mistake a leader update for the
+    /// response to its hello, so it is allowed to repeat the hello.
+    has_watched: bool,
+    /// When the client lost its player to a redirect, unless it has sent a hello since.
+    released_at: Option<Micros>,
+    /// Only the first frame to a client has a preface.
+    has_sent_first_frame: bool,
+    /// `None` until the client has joined, so that a stranger cannot make the server keep values.
+    written: Option<WrittenValues>,
+    pub(super) limits: ConnectionLimits,
+    pub(super) message_credit: MessageCredit,
+    pub(super) unsubscribed: UnsubscribedNodes,
+    observers: Observers,
+    /// Whether the client can apply a patch instead of its next snapshot.
+    has_world: bool,
+    pub(super) loss: LossMeters,
+    /// `None` until the driver has measured it.
+    path: Option<PathStats>,
+    pub(super) backlog: Backlog,
+    pub(super) budget: Budget,
+    /// The datagrams to send with the next relay batch.
+    batched: Vec<Bytes>,
+}
+
+impl Connection {
+    pub(super) fn new(
+        now: Micros,
+        remote: SocketAddr,
+        network: NetworkHash,
+        handshake_timeout: Micros,
+        limits: &Limits,
+    ) -> Self {
+        Self {
+            handshake_until: now + handshake_timeout,
+            remote,
+            network,
+            state: ConnectionState::AwaitingHello,
+            has_watched: false,
+            released_at: None,
+            has_sent_first_frame: false,
+            written: None,
+            limits: ConnectionLimits::new(limits, now),
+            message_credit: MessageCredit::default(),
+            unsubscribed: UnsubscribedNodes::default(),
+            observers: Observers::default(),
+            has_world: false,
+            loss: LossMeters::new(),
+            path: None,
+            backlog: Backlog::new(limits, now),
+            budget: Budget::new(limits.player_bandwidth, now),
+            batched: Vec::new(),
+        }
+    }
+
+    pub(super) const fn handshake_until(&self) -> Micros {
+        self.handshake_until
+    }
+
+    pub(super) const fn remote(&self) -> SocketAddr {
+        self.remote
+    }
+
+    pub(super) const fn network(&self) -> NetworkHash {
+        self.network
+    }
+
+    pub(super) const fn state(&self) -> ConnectionState {
+        self.state
+    }
+
+    pub(super) const fn has_watched(&self) -> bool {
+        self.has_watched
+    }
+
+    pub(super) const fn observers(&self) -> Observers {
+        self.observers
+    }
+
+    pub(super) const fn has_world(&self) -> bool {
+        self.has_world
+    }
+
+    pub(super) const fn path(&self) -> Option<PathStats> {
+        self.path
+    }
+
+    pub(super) fn set_state(&mut self, state: ConnectionState) {
+        self.state = state;
+        self.has_watched |= state == ConnectionState::Watching;
+        if state.is_joined() {
+            self.written.get_or_insert_default();
+        }
+    }
+
+    pub(super) const fn exempt_from_network_quotas(&mut self) {
+        self.network = NetworkHash::UNKNOWN;
+    }
+
+    pub(super) const fn on_path(&mut self, stats: PathStats) {
+        self.path = Some(stats);
+    }
+
+    pub(super) const fn on_hello(&mut self, hello: &Hello) {
+        (self.observers, self.has_world) = (hello.observers, hello.has_world);
+        self.released_at = None;
+    }
+
+    pub(super) const fn on_redirected(&mut self, now: Micros) {
+        self.released_at = Some(now);
+    }
+
+    /// Whether the client should have answered its redirect with a hello by now.
+    pub(super) fn is_redirect_overdue(&self, now: Micros) -> bool {
+        self.released_at
+            .is_some_and(|at| now.since(at) > REDIRECT_DELAY_MAX)
+    }
+
+    /// Decodes a frame. A proposal with edits is returned with its whole values and their frame,
+    /// so that it counts against every limit as if it had been sent whole.
+    pub(super) fn decode(
+        &mut self,
+        now: Micros,
+        frame: Bytes,
+    ) -> Result<(ClientMessage, Bytes), CloseCode> {
+        let message = control::decode(&frame).map_err(|_| CloseCode::Malformed)?;
+        let Some(written) = &mut self.written else {
+            return Ok((message, frame));
+        };
+        let has_edits = matches!(message, ClientMessage::ProposeEdits { .. });
+        let message = written.restore(message).map_err(|_| CloseCode::Malformed)?;
+        if !has_edits {
+            return Ok((message, frame));
+        }
+        let whole = control::encode(&message).map_err(|_| CloseCode::Malformed)?;
+        self.limits
+            .charge_bytes(now, whole.len().saturating_sub(frame.len()))?;
+        Ok((message, whole))
+    }
+
+    /// Charges and applies a message of a joined client, other than a proposal, a hello or a leave.
+    pub(super) fn on_request(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        player: PlayerId,
+        message: ClientMessage,
+        frame_bytes: usize,
+    ) -> Result<Option<ClientEvent>, CloseCode> {
+        match message {
+            ClientMessage::Away(is_away) => {
+                self.limits.charge_query(now)?;
+                Ok(Some(ClientEvent::Away(player, is_away)))
+            }
+            ClientMessage::Observe(observers) => {
+                self.limits.charge_subscription(now)?;
+                self.observers = observers;
+                Ok(Some(ClientEvent::Observed(id)))
+            }
+            ClientMessage::Voice(settings) if settings.is_valid() => {
+                self.limits.charge_subscription(now)?;
+                Ok(Some(ClientEvent::Voice(id, player, settings)))
+            }
+            ClientMessage::Interest { node, wanted } => {
+                self.limits.charge_subscription(now)?;
+                let is_resumed = wanted && self.unsubscribed.contains(node);
+                if wanted {
+                    self.unsubscribed.remove(node);
+                } else {
+                    self.unsubscribed.insert(node);
+                }
+                Ok(is_resumed.then_some(ClientEvent::Subscribed(id, node)))
+            }
+            ClientMessage::Cached { key, claims } => {
+                self.limits
+                    .charge_bytes(now, CLAIM_FRAME_BYTES + CLAIM_BYTES * claims.len())?;
+                Ok(Some(ClientEvent::Cached(id, key, claims)))
+            }
+            ClientMessage::Sketch(cells) => {
+                self.limits
+                    .charge_bytes(now, SKETCH_FRAME_BYTES_MIN.saturating_sub(frame_bytes))?;
+                Ok(Some(ClientEvent::Sketch(id, cells)))
+            }
+            ClientMessage::Repair {
+                occasion,
+                has_world,
+            } => {
+                self.limits.charge_query(now)?;
+                self.has_world = has_world;
+                Ok(Some(ClientEvent::Repair(id, occasion)))
+            }
+            _ => Err(CloseCode::Malformed),
+        }
+    }
+
+    /// Returns `None` if the message is too large for a frame.
+    pub(super) fn encode(&mut self, message: &ServerMessage) -> Option<Bytes> {
+        if mem::replace(&mut self.has_sent_first_frame, true) {
+            control::encode(message).ok()
+        } else {
+            control::encode_first(message).ok()
+        }
+    }
+
+    /// Keeps a datagram for the next relay batch.
+    pub(super) fn add_to_batch(&mut self, datagram: Bytes) {
+        self.batched.push(datagram);
+    }
+
+    /// Passes each datagram of the batch to `send`, with the budget that pays for it.
+    pub(super) fn flush_batch(&mut self, mut send: impl FnMut(&mut Budget, Bytes)) {
+        for datagram in self.batched.drain(..) {
+            send(&mut self.budget, datagram);
+        }
+    }
+
+    /// Returns the client's recent loss report. The report is ignored while nodes are omitted,
+    /// because the client may count the resulting gaps as losses.
+    pub(super) fn recent_loss(&self, now: Micros) -> Option<Loss> {
+        let is_complete = self.state.is_joined() && self.unsubscribed.is_empty();
+        self.loss.downlink(now).filter(|_| is_complete)
+    }
+}

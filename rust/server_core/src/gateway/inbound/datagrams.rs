@@ -1,0 +1,162 @@
+//! Checks the datagrams of clients and charges them to their quotas.
+
+use synced_protocol::{
+    link::{CloseCode, ConnectionId},
+    live::Datagram,
+    messaging::{self, Packet},
+    time::Micros,
+};
+
+use crate::{
+    config::{NETWORK_MESSAGES, NETWORK_STREAMS_DATAGRAM_BYTES_MIN},
+    gateway::{
+        Gateway,
+        event::{ClientDatagram, ConnectionState},
+        network_limits::QuotaVerdict,
+    },
+    rate_limit::RateVerdict,
+};
+
+impl Gateway<'_> {
+    /// Decodes a datagram's header and applies the rate limits. A violation closes the connection.
+    pub(crate) fn on_datagram<'a>(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        bytes: &'a [u8],
+    ) -> Option<ClientDatagram<'a>> {
+        self.read_datagram(now, id, bytes).unwrap_or_else(|code| {
+            self.close(id, code);
+            None
+        })
+    }
+
+    fn read_datagram<'a>(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        bytes: &'a [u8],
+    ) -> Result<Option<ClientDatagram<'a>>, CloseCode> {
+        let Some(client) = self.clients.connections.get_mut(&id) else {
+            return Ok(None);
+        };
+        self.port.counters.count_datagram(bytes.len());
+        let datagram = Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)?;
+        if let (Datagram::Messages(packets), ConnectionState::Joined(player)) =
+            (&datagram, client.state())
+        {
+            if packets.sender != player {
+                return Err(CloseCode::Malformed);
+            }
+            // Messages beyond their own quota count against the other limits, which end a flood.
+            if client.limits.has_message_quota(now) {
+                return Ok(Some(ClientDatagram::Messages(*packets)));
+            }
+        }
+        client.limits.charge_bytes(now, bytes.len())?;
+        match client.limits.check_datagram(now) {
+            RateVerdict::Allowed => {}
+            RateVerdict::Flooding => return Err(CloseCode::Flooding),
+            RateVerdict::Throttled => {
+                self.port.counters.count_throttled();
+                return Ok(None);
+            }
+        }
+        let datagram = match datagram {
+            Datagram::Ping { sent_at, down_loss } => {
+                // Only a client that considers itself served pings. Its redirect is stuck behind
+                // other frames while its grace period runs out, but a close overtakes them.
+                if client.is_redirect_overdue(now) {
+                    return Err(CloseCode::TooSlow);
+                }
+                client.loss.on_report(now, down_loss);
+                return Ok(Some(ClientDatagram::Ping { sent_at }));
+            }
+            Datagram::Messages(_) => {
+                self.port.counters.count_throttled();
+                return Ok(None);
+            }
+            datagram @ (Datagram::Up(_)
+            | Datagram::Positions(_)
+            | Datagram::Speech(_)
+            | Datagram::Values(_)
+            | Datagram::Check(_)
+            | Datagram::Ack(_)) => datagram,
+            _ => return Err(CloseCode::Malformed),
+        };
+        let ConnectionState::Joined(player) = client.state() else {
+            return Ok(None);
+        };
+        let accepted = match datagram {
+            Datagram::Up(live) => {
+                client.loss.on_trackers(now, live.sequence);
+                ClientDatagram::Live { player, live }
+            }
+            Datagram::Values(values) => {
+                client.loss.on_values(now, values.sequence);
+                ClientDatagram::Values(player, values)
+            }
+            // Acknowledgements and answers are caused by the values of others, so they use no
+            // quota.
+            Datagram::Check(check) if check.is_answer() => {
+                return Ok(Some(ClientDatagram::Check(player, check)));
+            }
+            Datagram::Ack(ack) => return Ok(Some(ClientDatagram::Ack(ack))),
+            Datagram::Check(check) => ClientDatagram::Check(player, check),
+            Datagram::Speech(speech) => ClientDatagram::Speech(speech),
+            Datagram::Positions(report) if report.player == player => {
+                ClientDatagram::Positions(report)
+            }
+            _ => return Ok(None),
+        };
+        let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
+        if let QuotaVerdict::Exceeded { should_log } = self.clients.stream_quotas.take_with(
+            &mut self.port.stream_quotas,
+            now,
+            client.network(),
+            cost,
+        ) {
+            self.port.counters.count_throttled();
+            if should_log {
+                let (player, address) = (player.0, client.remote().ip());
+                tracing::warn!(player, %address, "this address exceeds its quota of live data; further datagrams are dropped");
+            }
+            return Ok(None);
+        }
+        Ok(Some(accepted))
+    }
+
+    /// Charges a client for a packet in a room with `players` players. Returns `false` if the
+    /// client or its network has no quota left.
+    pub(crate) fn admit_packet(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        packet: &Packet<'_>,
+        players: usize,
+        is_host: bool,
+    ) -> bool {
+        let client = self.clients.connections.get_mut(&id);
+        let Some(client) = client.filter(|client| client.limits.has_message_quota(now)) else {
+            return false;
+        };
+        let (length, receivers) = (packet.chunks.len(), packet.to.receivers(players));
+        client
+            .limits
+            .charge_messages(now, messaging::cost(length, receivers, is_host));
+        let bytes = messaging::full_cost(length, receivers).min(NETWORK_MESSAGES.burst as usize);
+        let verdict = self.clients.message_quotas.take_with(
+            &mut self.port.message_quotas,
+            now,
+            client.network(),
+            bytes,
+        );
+        if verdict == (QuotaVerdict::Exceeded { should_log: true }) {
+            tracing::warn!(address = %client.remote().ip(), "this address exceeds its quota of messages; further ones are delayed or dropped");
+        }
+        if verdict != QuotaVerdict::Taken {
+            self.port.counters.count_throttled();
+        }
+        verdict == QuotaVerdict::Taken
+    }
+}

@@ -1,0 +1,311 @@
+//! Turns the frames of clients, and the timers, into events for the room.
+
+mod datagrams;
+
+use bytes::Bytes;
+use synced_protocol::{
+    control::{self, FirstFrame, PROTOCOL_VERSION},
+    id::{ClientSeq, PlayerId},
+    link::{CloseCode, ConnectionId},
+    message::{ClientMessage, Hello, Refusal},
+    mutation::Transaction,
+    time::Micros,
+};
+
+use super::{
+    Gateway, Timer,
+    event::{ClientEvent, ConnectionState, Proposal},
+    network_limits::QuotaVerdict,
+    pacing::{Paced, WaitingProposal},
+};
+use crate::{
+    config::{MEMORY_PER_CHANGE_BYTE, NETWORK_PACE, STEP_BYTES_MIN, TOKEN_RETRY},
+    rate_limit::RateVerdict,
+};
+
+impl Gateway<'_> {
+    /// Decodes a frame and applies the rate limits. A violation closes the connection.
+    pub(crate) fn on_frame(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        frame: Bytes,
+    ) -> Option<ClientEvent> {
+        let event = self.read_frame(now, id, frame).unwrap_or_else(|code| {
+            self.close(id, code);
+            None
+        });
+        if let (Some(ClientEvent::Hello(_, hello)), Some(client)) =
+            (&event, self.clients.connections.get_mut(&id))
+        {
+            client.on_hello(hello);
+        }
+        event
+    }
+
+    fn read_frame(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        frame: Bytes,
+    ) -> Result<Option<ClientEvent>, CloseCode> {
+        use ConnectionState::{AwaitingHello, Joined, Watching};
+
+        let Some(client) = self.clients.connections.get_mut(&id) else {
+            return Ok(None);
+        };
+        self.port.counters.count_frame(frame.len());
+        client.limits.charge_bytes(now, frame.len())?;
+        if client.state() == AwaitingHello {
+            return self.read_first_frame(now, id, &frame);
+        }
+        let (message, frame) = client.decode(now, frame)?;
+        match (client.state(), message) {
+            (Joined(player), ClientMessage::Propose { seq, transaction }) => {
+                self.limit_proposal(now, id, player, seq, transaction, frame)
+            }
+            (Watching, ClientMessage::Watch { room }) => {
+                client.limits.charge_query(now)?;
+                Ok(Some(ClientEvent::Watch(id, room)))
+            }
+            (Watching, ClientMessage::Leave) => Err(CloseCode::Done),
+            // The client has just been redirected. It will resend these messages on its next
+            // connection.
+            (
+                Watching,
+                ClientMessage::Propose { .. }
+                | ClientMessage::Interest { .. }
+                | ClientMessage::Away(_)
+                | ClientMessage::Observe(_)
+                | ClientMessage::Voice(_)
+                | ClientMessage::Cached { .. }
+                | ClientMessage::Sketch(_)
+                | ClientMessage::Repair { .. },
+            ) => Ok(None),
+            (_, ClientMessage::Leave) => Ok(Some(ClientEvent::Leave(id))),
+            (state, ClientMessage::Hello(hello)) if client.has_watched() => {
+                client.limits.charge_query(now)?;
+                if state.is_joined() {
+                    // The client has missed its welcome, so the handshake starts over.
+                    self.release(id);
+                } else if state != Watching {
+                    return Ok(None);
+                }
+                Ok(Some(ClientEvent::Hello(id, Box::new(hello))))
+            }
+            (Joined(player), message) => client.on_request(now, id, player, message, frame.len()),
+            _ => Err(CloseCode::Malformed),
+        }
+    }
+
+    fn read_first_frame(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        frame: &[u8],
+    ) -> Result<Option<ClientEvent>, CloseCode> {
+        match control::decode_first(frame).map_err(|_| CloseCode::Malformed)? {
+            FirstFrame::SameVersion(ClientMessage::Hello(hello)) => {
+                Ok(Some(ClientEvent::Hello(id, Box::new(hello))))
+            }
+            FirstFrame::SameVersion(ClientMessage::Watch { room }) => {
+                self.set_state(id, ConnectionState::Watching);
+                Ok(Some(ClientEvent::Watch(id, room)))
+            }
+            FirstFrame::SameVersion(ClientMessage::ListRooms(query)) => {
+                Ok(Some(ClientEvent::ListRooms(id, Box::new(query))))
+            }
+            FirstFrame::SameVersion(_) => Err(CloseCode::Malformed),
+            FirstFrame::OtherVersion(client) => {
+                let server = PROTOCOL_VERSION;
+                self.refuse(now, id, Refusal::ProtocolVersion { server, client }, "");
+                Ok(None)
+            }
+        }
+    }
+
+    /// Applies the limits of the connection and of its network. Returns `None` if the proposal has
+    /// to wait for the pacer.
+    fn limit_proposal(
+        &mut self,
+        now: Micros,
+        connection: ConnectionId,
+        player: PlayerId,
+        seq: ClientSeq,
+        transaction: Transaction,
+        frame: Bytes,
+    ) -> Result<Option<ClientEvent>, CloseCode> {
+        let Some(client) = self.clients.connections.get_mut(&connection) else {
+            return Ok(None);
+        };
+        let cost = frame.len().max(STEP_BYTES_MIN * transaction.steps.len());
+        let cost = cost.max(transaction.memory_bytes() / MEMORY_PER_CHANGE_BYTE);
+        let rate = client.limits.check_proposal(now);
+        let quota = self.clients.change_quotas.take_with(
+            &mut self.port.change_quotas,
+            now,
+            client.network(),
+            cost,
+        );
+        if quota == (QuotaVerdict::Exceeded { should_log: true }) {
+            let (player, address) = (player.0, client.remote().ip());
+            tracing::warn!(player, %address, "this address exceeds its quota of changes; further proposals are rejected");
+        }
+        if rate == RateVerdict::Flooding {
+            return Err(CloseCode::Flooding);
+        }
+        let is_allowed = rate == RateVerdict::Allowed && quota == QuotaVerdict::Taken;
+        let (site, cost) = (
+            client.network().site(),
+            cost.min(NETWORK_PACE.burst as usize),
+        );
+        let content = if is_allowed && self.clients.pacer.try_pass(now, site, cost) {
+            Some((transaction, frame))
+        } else {
+            let frame = is_allowed.then_some(frame);
+            let waiting = WaitingProposal {
+                connection,
+                player,
+                seq,
+                cost,
+                frame,
+            };
+            match self.clients.pacer.enqueue(now, site, waiting) {
+                Paced::Rejected => None,
+                Paced::Waits(due) => {
+                    self.clients.timers.set(due, Timer::Pace(site));
+                    return Ok(None);
+                }
+                Paced::Flooding => return Err(CloseCode::Flooding),
+            }
+        };
+        Ok(Some(ClientEvent::Proposal(Proposal {
+            connection,
+            player,
+            seq,
+            content,
+        })))
+    }
+
+    /// Charges a client's network for the existing nodes that its proposal has sent to others.
+    pub(crate) fn charge_revealed(&mut self, now: Micros, id: ConnectionId, bytes: usize) {
+        if let Some((_, network)) = self.address(id).filter(|_| bytes > 0) {
+            self.clients.change_quotas.overdraw(now, network, bytes);
+            self.port.change_quotas.overdraw(now, network, bytes);
+        }
+    }
+
+    /// Retries a hello after [`TOKEN_RETRY`], because its token could not be verified yet.
+    pub(crate) fn retry_hello(&mut self, now: Micros, id: ConnectionId, hello: Hello) {
+        self.port.admission.defer(id, hello);
+        self.clients
+            .timers
+            .set(now + TOKEN_RETRY, Timer::TokenRetry(id));
+    }
+
+    /// Runs due timers until one of them yields an event for the room.
+    pub(crate) fn poll_timers(&mut self, now: Micros) -> Option<ClientEvent> {
+        loop {
+            match self.clients.timers.pop_due(now)? {
+                Timer::Handshake(id) => {
+                    if self.state(id) == Some(ConnectionState::AwaitingHello) {
+                        self.close(id, CloseCode::HandshakeTimeout);
+                    }
+                }
+                Timer::Backlog(id) => self.send_backlog(now, id),
+                Timer::LeaderUpdate(id) => return Some(ClientEvent::LeaderQuery(id)),
+                Timer::TokenRetry(id) => {
+                    if let Some(hello) = self.port.admission.take_deferred(id)
+                        && self.state(id).is_some_and(|state| !state.is_player())
+                    {
+                        return Some(ClientEvent::Hello(id, Box::new(hello)));
+                    }
+                }
+                Timer::Pace(site) => {
+                    let due = self.clients.pacer.pop_due(now, site);
+                    if let Some(at) = self.clients.pacer.next_at(now, site) {
+                        self.clients.timers.set(at, Timer::Pace(site));
+                    }
+                    if let Some(proposal) = due {
+                        return Some(ClientEvent::Proposal(proposal));
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use synced_protocol::{link::Output, message::Game};
+
+    use super::*;
+    use crate::{
+        config::ServerConfig,
+        gateway::{Clients, port::PlayerPort},
+        secret::Secret,
+    };
+
+    const NOW: Micros = Micros::from_secs(100);
+    const ID: ConnectionId = ConnectionId(1);
+    const JOINED: ConnectionState = ConnectionState::Joined(PlayerId(1));
+
+    fn with_client(state: ConnectionState) -> (PlayerPort, Clients) {
+        let game = Game {
+            name: "test".to_owned(),
+            version: "1".to_owned(),
+        };
+        let (mut port, mut clients) = (
+            PlayerPort::new(&ServerConfig::new(game), Secret::new([1; 32])),
+            Clients::new(),
+        );
+        let mut gateway = Gateway::new(&mut port, &mut clients);
+        gateway.on_connected(NOW, ID, ([192, 0, 2, 1], 4000).into());
+        gateway.set_state(ID, state);
+        (port, clients)
+    }
+
+    #[test]
+    fn a_malformed_frame_closes_and_releases_the_connection_once() {
+        let (mut port, mut clients) = with_client(JOINED);
+        let mut gateway = Gateway::new(&mut port, &mut clients);
+        for _ in 0..2 {
+            assert!(
+                gateway
+                    .on_frame(NOW, ID, Bytes::from_static(&[0xff]))
+                    .is_none()
+            );
+        }
+        let closed = gateway.port_mut().poll_output();
+        assert!(matches!(
+            closed,
+            Some(Output::Close {
+                code: CloseCode::Malformed,
+                ..
+            })
+        ));
+        assert_eq!(
+            [gateway.poll_released(), gateway.poll_released()],
+            [Some((ID, JOINED)), None]
+        );
+    }
+
+    #[test]
+    fn only_joined_clients_can_propose() {
+        let (seq, transaction) = (ClientSeq(1), Transaction::default());
+        let frame = control::encode(&ClientMessage::Propose { seq, transaction }).unwrap();
+        for (state, is_passed_on, stays_open) in [
+            (JOINED, true, true),
+            (ConnectionState::Watching, false, true),
+            (ConnectionState::Joining(PlayerId(1)), false, false),
+        ] {
+            let (mut port, mut clients) = with_client(state);
+            let mut gateway = Gateway::new(&mut port, &mut clients);
+            let event = gateway.on_frame(NOW, ID, frame.clone());
+            assert_eq!(
+                (event.is_some(), gateway.state(ID).is_some()),
+                (is_passed_on, stays_open)
+            );
+        }
+    }
+}

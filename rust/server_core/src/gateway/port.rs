@@ -1,0 +1,188 @@
+//! The state that the clients of all rooms share: routes, admission, quotas and the outbox.
+
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
+};
+
+use bytes::Bytes;
+use synced_protocol::{
+    id::GroupId,
+    link::{ConnectionId, Output},
+    log_throttle::LogThrottle,
+    message::{JoinKeyHash, NetworkHash, Refusal},
+    room::RoomCode,
+    time::Micros,
+};
+
+use super::{
+    admission::Admission,
+    attempts::Attempts,
+    bans::BanList,
+    budget::{Budget, LiveClass},
+    connection::Connection,
+    counters::Counters,
+    network_limits::{self, NetworkLimits},
+    outbox::Outbox,
+    overload::Overload,
+};
+use crate::{
+    config::{
+        Limits, NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_STREAMS, REFUSALS_LOGGED_MAX,
+        ServerConfig,
+    },
+    secret::Secret,
+    stats::{BudgetStats, ServerStats},
+};
+
+/// The state that all client connections of a server share.
+#[derive(Debug)]
+pub(crate) struct PlayerPort {
+    limits: Limits,
+    handshake_timeout: Micros,
+    secret: Secret,
+    /// The room of each connection that has left the lobby.
+    routes: BTreeMap<ConnectionId, GroupId>,
+    pub(super) outbox: Outbox,
+    overload: Overload,
+    pub(crate) admission: Admission,
+    pub(crate) attempts: Attempts,
+    /// The quotas of each network in all rooms together.
+    pub(super) change_quotas: NetworkLimits,
+    pub(super) stream_quotas: NetworkLimits,
+    pub(super) message_quotas: NetworkLimits,
+    pub(crate) bans: BanList,
+    refusal_log: LogThrottle<(IpAddr, Refusal)>,
+    pub(super) counters: Counters,
+    is_stopping: bool,
+}
+
+impl PlayerPort {
+    pub(crate) fn new(config: &ServerConfig, secret: Secret) -> Self {
+        Self {
+            limits: config.limits,
+            handshake_timeout: config.handshake_timeout,
+            secret: secret.inverted(),
+            routes: BTreeMap::new(),
+            outbox: Outbox::default(),
+            overload: Overload::default(),
+            admission: Admission::default(),
+            attempts: Attempts::default(),
+            change_quotas: NetworkLimits::for_all_rooms(NETWORK_CHANGES),
+            stream_quotas: NetworkLimits::for_all_rooms(NETWORK_STREAMS),
+            message_quotas: NetworkLimits::for_all_rooms(NETWORK_MESSAGES),
+            bans: BanList::default(),
+            refusal_log: LogThrottle::new(REFUSALS_LOGGED_MAX),
+            counters: Counters::default(),
+            is_stopping: false,
+        }
+    }
+
+    /// Returns the state of a client that has just connected.
+    pub(super) fn new_connection(&self, now: Micros, remote: SocketAddr) -> Connection {
+        let network = self.network_hash(remote.ip());
+        Connection::new(now, remote, network, self.handshake_timeout, &self.limits)
+    }
+
+    /// Returns the hash of an address's network. Only servers with the same secret can compute it.
+    pub(crate) fn network_hash(&self, address: IpAddr) -> NetworkHash {
+        network_limits::network_hash(self.secret, address)
+    }
+
+    /// Returns the hash under which a room's password is stored, or `None` for an empty password.
+    pub(crate) fn password_hash(&self, password: &str) -> Option<[u8; 32]> {
+        (!password.is_empty()).then(|| self.secret.hash("password", password.as_bytes()))
+    }
+
+    /// Returns the code for the room that a request creates. Only servers can predict it.
+    pub(crate) fn room_code(&self, request: JoinKeyHash) -> RoomCode {
+        let [b0, b1, b2, b3, ..] = self.secret.hash("code", &request.0);
+        u32::from_le_bytes([b0, b1, b2, b3]).into()
+    }
+
+    /// Returns the room of a connection, or `None` if it is in the lobby or closed.
+    pub(crate) fn room_of(&self, id: ConnectionId) -> Option<GroupId> {
+        self.routes.get(&id).copied()
+    }
+
+    /// Records that a connection has moved to `room`. `None` means the lobby, or that it is closed.
+    pub(super) fn route(&mut self, id: ConnectionId, room: Option<GroupId>) {
+        match room {
+            Some(room) => self.routes.insert(id, room),
+            None => self.routes.remove(&id),
+        };
+    }
+
+    /// Returns the number of connections in all rooms.
+    pub(crate) fn connection_count(&self) -> usize {
+        self.routes.len()
+    }
+
+    pub(crate) const fn begin_stop(&mut self) {
+        self.is_stopping = true;
+    }
+
+    pub(crate) const fn is_stopping(&self) -> bool {
+        self.is_stopping
+    }
+
+    pub(crate) fn poll_output(&mut self) -> Option<Output> {
+        self.outbox.pop()
+    }
+
+    pub(crate) fn on_load(&mut self, busy_percent: u8) {
+        self.overload.on_load(busy_percent);
+    }
+
+    /// Returns the bytes per second to which the server's load limits each player's live data.
+    pub(super) fn load_limit(&self) -> Option<u32> {
+        self.overload.ceiling()
+    }
+
+    /// Queues live data, and charges it to its receiver's budget and to the server's load.
+    pub(super) fn send_live(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        budget: &mut Budget,
+        class: LiveClass,
+        bytes: Bytes,
+    ) {
+        *budget = budget.with_load_limit(self.overload.ceiling());
+        budget.charge_datagram(now, class, bytes.len());
+        self.overload.on_sent(bytes.len(), budget.live_usage());
+        self.outbox.datagram(id, bytes);
+    }
+
+    /// Logs a refusal, unless the same address has recently been refused for the same reason.
+    pub(super) fn log_refusal(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        remote: SocketAddr,
+        refusal: &Refusal,
+        detail: &str,
+    ) {
+        if let Some(suppressed) = self.refusal_log.check(now, (remote.ip(), refusal.clone())) {
+            tracing::info!(connection = id.0, %remote, suppressed, detail, "refused: {refusal}");
+        }
+    }
+
+    /// Returns the statistics of the budgets, to which the rooms add their players.
+    pub(crate) fn budget_stats(&self) -> BudgetStats {
+        let (player_bandwidth, overload_limit) =
+            (self.limits.player_bandwidth, self.overload.ceiling());
+        BudgetStats {
+            player_bandwidth,
+            lowest: player_bandwidth.min(overload_limit.unwrap_or(u32::MAX)),
+            busy_percent: self.overload.busy_percent(),
+            overload_limit,
+            ..BudgetStats::default()
+        }
+    }
+
+    pub(crate) fn add_stats(&self, stats: &mut ServerStats) {
+        self.counters.add_stats(stats);
+        stats.sent = self.outbox.sent();
+    }
+}
