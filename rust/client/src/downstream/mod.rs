@@ -1,7 +1,7 @@
 //! Receives other players' live datagrams.
 
+mod bundles;
 mod continuity;
-mod digests;
 mod heap_budget;
 mod loss_meter;
 mod remote_player;

@@ -7,7 +7,7 @@ use crate::{config::PlayoutConfig, playout::PlayoutDelay, stats::Counters};
 
 /// How long the notice of a coarser level holds. Servers repeat it until the level changes.
 const NOTICE_LIFETIME: Micros = Micros::from_millis(800);
-/// The longest network delay that is assumed on the basis of one digest.
+/// The longest network delay that is assumed on the basis of one bundle.
 const GUESS_MAX: Micros = Micros::from_millis(100);
 
 /// Statistics of the datagrams received from one player.

@@ -74,7 +74,7 @@ impl TrackerStreams {
         })
     }
 
-    /// Emits the samples of a digest that are new. Returns the time of the newest sample before and
+    /// Emits the samples of a bundle that are new. Returns the time of the newest sample before and
     /// after them.
     pub(super) fn receive_frames(
         &mut self,

@@ -5,7 +5,7 @@ use synced_protocol::{
     error::DecodeError,
     id::{NodeId, PlayerId, PropertyId},
     link::{ConnectionId, Output},
-    live::{Datagram, Digest, Pong, encode_ping},
+    live::{Datagram, Pong, TrackerBundle, encode_ping},
     message::{LiveEntry, LivePose},
     push::{ValueCheck, ValuesDatagram},
     time::Micros,
@@ -220,7 +220,7 @@ impl Session {
         }
     }
 
-    fn handle_digest(&mut self, digest: &Digest<'_>) -> Result<(), DecodeError> {
+    fn handle_bundle(&mut self, bundle: &TrackerBundle<'_>) -> Result<(), DecodeError> {
         let (Phase::Up { .. }, Some(world), Some(clock)) =
             (&self.phase, &self.replica, &self.clock)
         else {
@@ -231,7 +231,7 @@ impl Session {
         let emit = |event| _ = emit_live_event(events, &mut unread, event);
         let result = self
             .downstream
-            .receive_digest(digest, at, world, counters, emit);
+            .receive_bundle(bundle, at, world, counters, emit);
         counters.live_unread += unread;
         result
     }
@@ -275,7 +275,7 @@ impl Session {
                 self.handle_check(&check);
                 Ok(())
             }
-            Datagram::Digest(digest) => self.handle_digest(&digest),
+            Datagram::TrackerBundle(bundle) => self.handle_bundle(&bundle),
             Datagram::Demand(demand) => {
                 for entry in demand.entries() {
                     let (player, level) = entry?;

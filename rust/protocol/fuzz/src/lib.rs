@@ -12,7 +12,7 @@ use synced_protocol::{
         decode_joints, encode_batch, encode_joints,
     },
     limits::MAX_VALUE_DEPTH,
-    live::{BlockKind, Datagram, DigestItem, LiveDatagram, encode_ping, encode_pong, relay_header},
+    live::{BlockKind, Datagram, BundleItem, LiveDatagram, encode_ping, encode_pong, relay_header},
     time::Micros,
     value::Value,
 };
@@ -95,9 +95,9 @@ pub fn datagram(bytes: &[u8]) {
             assert!(entries.all(|(_, position)| position.iter().all(|number| number.is_finite())));
         }
         Ok(Datagram::Demand(demand)) => assert!(demand.entries().count() <= bytes.len()),
-        Ok(Datagram::Digest(digest)) => {
-            let _ = digest.read(|item| {
-                if let DigestItem::Record(_, record) = item {
+        Ok(Datagram::TrackerBundle(bundle)) => {
+            let _ = bundle.read(|item| {
+                if let BundleItem::Record(_, record) = item {
                     record.frames.iter().for_each(assert_sound);
                 }
                 Ok(())

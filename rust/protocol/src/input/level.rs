@@ -4,8 +4,8 @@ use crate::{curve::HERMITE_SPAN_MAX, error::DecodeError, time::Micros};
 
 /// The error that a headset cannot show, in meters per meter of distance: about one pixel.
 pub const PIXEL_ERROR_PER_M: f32 = 0.7e-3;
-/// The time between two [digests](crate::live::Digest) to one player.
-pub const DIGEST_INTERVAL: Micros = Micros::from_millis(20);
+/// The time between two [tracker bundles](crate::live::TrackerBundle) to one player.
+pub const BUNDLE_INTERVAL: Micros = Micros::from_millis(20);
 /// An orientation's error counts as the error of a point at this distance, in meters.
 const LEVER_M: f32 = 0.15;
 /// From the third level on, these are multiples of the longest interval between a sender's
@@ -59,7 +59,7 @@ impl Level {
     pub const fn delay(self) -> Micros {
         match self {
             Self::EXACT => Micros::ZERO,
-            _ => Micros(self.interval().0 + DIGEST_INTERVAL.0),
+            _ => Micros(self.interval().0 + BUNDLE_INTERVAL.0),
         }
     }
 

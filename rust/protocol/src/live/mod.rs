@@ -9,8 +9,8 @@
 
 mod aim;
 mod block;
+mod bundle;
 mod demand;
-mod digest;
 mod loss;
 mod node_ref;
 
@@ -20,8 +20,8 @@ mod read;
 mod write;
 
 pub use block::{Block, BlockKind};
+pub use bundle::{BundleItem, BundleWriter, Group, MAX_RECORD_FRAMES, Record, TrackerBundle};
 pub use demand::{DEMAND_LIFETIME, Demand};
-pub use digest::{Digest, DigestItem, DigestWriter, Group, MAX_RECORD_FRAMES, Record};
 pub use loss::Loss;
 pub use node_ref::NodeRef;
 pub use positions::Positions;
@@ -46,7 +46,7 @@ const KIND_DOWN: u8 = 2;
 const KIND_PING: u8 = 3;
 const KIND_PONG: u8 = 4;
 const KIND_POSITIONS: u8 = 5;
-const KIND_DIGEST: u8 = 6;
+const KIND_BUNDLE: u8 = 6;
 const KIND_DEMAND: u8 = 7;
 
 const BLOCK_INPUT: u8 = 1;

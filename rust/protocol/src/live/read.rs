@@ -1,9 +1,9 @@
 //! Reads datagrams without copying them.
 
 use super::{
-    BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, Block, BlockKind, Demand, Digest, KIND_DEMAND,
-    KIND_DIGEST, KIND_DOWN, KIND_PING, KIND_PONG, KIND_POSITIONS, KIND_UP, Loss,
-    MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE, Positions, aim,
+    BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, Block, BlockKind, Demand, KIND_BUNDLE, KIND_DEMAND,
+    KIND_DOWN, KIND_PING, KIND_PONG, KIND_POSITIONS, KIND_UP, Loss, MAX_UP_DATAGRAM_BYTES,
+    MAX_VALUE_AGE, Positions, TrackerBundle, aim,
 };
 use crate::{
     bytes_io::Reader,
@@ -47,7 +47,7 @@ pub enum Datagram<'a> {
     /// The positions of a player's streamed nodes, for servers.
     Positions(Positions<'a>),
     /// Reduced trackers of other players, from a server to a client.
-    Digest(Digest<'a>),
+    TrackerBundle(TrackerBundle<'a>),
     /// The detail that receivers need, from a server to a client or another server.
     Demand(Demand<'a>),
     /// Checksums of live values, between a client and its server.
@@ -126,9 +126,9 @@ impl<'a> Datagram<'a> {
                 });
             }
             KIND_POSITIONS => return Positions::take(bytes, &mut reader).map(Self::Positions),
-            KIND_DIGEST => {
+            KIND_BUNDLE => {
                 let sent_at = Micros(reader.u64()?);
-                return Ok(Self::Digest(Digest {
+                return Ok(Self::TrackerBundle(TrackerBundle {
                     sent_at,
                     body: reader.rest(),
                 }));

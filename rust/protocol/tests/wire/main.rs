@@ -8,8 +8,8 @@
 mod allocations;
 mod batches;
 mod between_rooms;
+mod bundles;
 mod datagrams;
-mod digests;
 mod document;
 mod golden;
 mod handshake;

@@ -56,7 +56,7 @@ pub struct Received {
     pub voices: Vec<VoiceDatagram>,
     /// The samples and playout delays of other players.
     pub streams: Vec<SessionEvent>,
-    pub digests: usize,
+    pub bundles: usize,
     pub welcomes: Vec<Welcome>,
     pub leader_updates: Vec<Leader>,
     /// Pongs, with their time of arrival and their sender.
@@ -88,8 +88,8 @@ pub struct Player {
     /// The number of live datagrams that the client has sent.
     pub live_sent: usize,
     pub frame_bytes_sent: usize,
-    /// Whether two of every three digests are lost.
-    pub drops_digests: bool,
+    /// Whether two of every three bundles are lost.
+    pub drops_bundles: bool,
     /// Whether the client never sees updates, as if it had a bug.
     pub ignores_updates: bool,
     /// Whether the client never sees requests for its sketch.
@@ -117,7 +117,7 @@ impl Player {
             false_cursor: None,
             live_sent: 0,
             frame_bytes_sent: 0,
-            drops_digests: false,
+            drops_bundles: false,
             ignores_updates: false,
             ignores_sketch_requests: false,
             suspended: None,
@@ -335,9 +335,9 @@ impl Logic for Player {
                 Datagram::Down { .. } | Datagram::Values(_) => self.received.relayed += 1,
                 Datagram::Ack(_) | Datagram::Check(_) => {}
 
-                Datagram::Digest(_) => {
-                    self.received.digests += 1;
-                    if self.drops_digests && !self.received.digests.is_multiple_of(3) {
+                Datagram::TrackerBundle(_) => {
+                    self.received.bundles += 1;
+                    if self.drops_bundles && !self.received.bundles.is_multiple_of(3) {
                         return;
                     }
                 }

@@ -289,10 +289,10 @@ fn the_nearest_keeps_its_detail_in_a_crowd_that_exceeds_the_budget_at_any_level(
 }
 
 #[test]
-fn presses_and_jumps_survive_lost_digests() {
+fn presses_and_jumps_survive_lost_bundles() {
     let mut scene = Scene::new(1, 2_000_000, &[10.0]);
     scene.play(4_000, 0.0);
-    scene.net.client_mut(scene.viewer).drops_digests = true;
+    scene.net.client_mut(scene.viewer).drops_bundles = true;
     for _ in 0..3 {
         scene.jumps = true;
         let (seen, _) = scene.play(1_000, 0.0);
@@ -319,7 +319,7 @@ fn hidden_trackers_are_not_sent_and_arrive_when_shown_even_if_they_have_paused()
     };
     let counts = |scene: &Scene| {
         let received = scene.net.received(scene.viewer);
-        [received.relayed, received.digests]
+        [received.relayed, received.bundles]
     };
     scene.play(2_000, 0.0);
     show(&mut scene, false);

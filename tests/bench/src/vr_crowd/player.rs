@@ -286,7 +286,7 @@ impl VrPlayer {
             self.wire.add(now, bytes.len());
         }
         self.screen.is_some()
-            || !matches!(event, Event::Datagram { bytes, .. } if matches!(Datagram::decode(bytes), Ok(Datagram::Down { .. } | Datagram::Digest { .. } | Datagram::Voice(_))))
+            || !matches!(event, Event::Datagram { bytes, .. } if matches!(Datagram::decode(bytes), Ok(Datagram::Down { .. } | Datagram::TrackerBundle { .. } | Datagram::Voice(_))))
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! datagram -> Sender -+- exact level: relayed at once ------------------------> receiver
-//!                     +- Track, encoded once per level -> Queue -> digest ----> receiver
+//!                     +- Track, encoded once per level -> Queue -> bundle ----> receiver
 //! observers, positions, budget -> plan -> the Link of each sender and receiver -> demand
 //! ```
 //!
@@ -20,10 +20,10 @@ use bytes::{Bytes, BytesMut};
 use synced_protocol::{
     error::DecodeError,
     id::{NodeId, PlayerId},
-    input::{DIGEST_INTERVAL, InputFrame, Level},
+    input::{BUNDLE_INTERVAL, InputFrame, Level},
     limits::{MAX_DATAGRAM_BYTES, PACKET_OVERHEAD_BYTES},
     link::ConnectionId,
-    live::{BlockKind, DEMAND_LIFETIME, Demand, DigestWriter, NodeRef},
+    live::{BlockKind, BundleWriter, DEMAND_LIFETIME, Demand, NodeRef},
     time::Micros,
 };
 use synced_world::World;
@@ -68,7 +68,7 @@ pub(super) struct Fanout {
     report_at: Micros,
     encoder: Encoder,
     candidates: Vec<Candidate>,
-    digest: DigestWriter,
+    bundle: BundleWriter,
     demand: Vec<u8>,
     chunk: BytesMut,
 }
@@ -146,7 +146,7 @@ impl Fanout {
         let Some(sender) = self.senders.get_mut(&player) else {
             return;
         };
-        self.tick_at.get_or_insert(now + DIGEST_INTERVAL);
+        self.tick_at.get_or_insert(now + BUNDLE_INTERVAL);
         sender.count(now, sent_at, datagram.len());
         let mut is_relayed = false;
         for (link, receiver) in sender.links_mut().iter_mut().zip(&mut self.receivers) {
@@ -277,7 +277,7 @@ impl Fanout {
                 self.plan(now, index, surroundings, gateway);
                 // Spread the later plans of players who arrive together.
                 self.receivers[index].plan_at =
-                    now + Micros(DIGEST_INTERVAL.0 * index as u64 % DETAIL_PLAN_INTERVAL.0);
+                    now + Micros(BUNDLE_INTERVAL.0 * index as u64 % DETAIL_PLAN_INTERVAL.0);
             }
         }
     }
@@ -289,7 +289,7 @@ impl Fanout {
         self.tick_at
     }
 
-    /// Sends the digests and demands of the next turn, if it is due.
+    /// Sends the bundles and demands of the next turn, if it is due.
     pub(super) fn tick(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
         let now = io.now;
         let Some(due_at) = self.tick_at.filter(|at| *at <= now) else {
@@ -298,7 +298,7 @@ impl Fanout {
         self.update_receivers(now, surroundings, io.gateway);
         let turns = (self.receivers.len() / RECEIVERS_PER_TURN_MIN).clamp(1, TURNS_MAX);
         self.turn = (self.turn + 1) % turns;
-        let step = Micros(DIGEST_INTERVAL.0 / turns as u64);
+        let step = Micros(BUNDLE_INTERVAL.0 / turns as u64);
         self.tick_at = Some(if due_at + step > now {
             due_at + step
         } else {
@@ -380,8 +380,8 @@ impl Fanout {
             }
         }
         let rate = gateway.live_rate(now, id, LiveClass::Trackers) as f32;
-        let headers = (PACKET_OVERHEAD_BYTES + DigestWriter::HEADER_BYTES) as f32
-            / DIGEST_INTERVAL.as_secs_f64() as f32;
+        let headers = (PACKET_OVERHEAD_BYTES + BundleWriter::HEADER_BYTES) as f32
+            / BUNDLE_INTERVAL.as_secs_f64() as f32;
         let budget = (rate - headers).max(rate / 2.0);
         let planned = plan::with_reserve(&self.candidates, budget * PLANNED_SHARE);
         receiver.is_short = plan::choose(&mut self.candidates, planned);
@@ -427,7 +427,7 @@ impl Fanout {
         (receiver.planned_at, receiver.plan_at) = (now, now + DETAIL_PLAN_INTERVAL);
     }
 
-    /// Sends one receiver its digests, and the demand for its own trackers.
+    /// Sends one receiver its bundles, and the demand for its own trackers.
     fn serve(&mut self, index: usize, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
         let (now, receiver, gateway) = (io.now, &mut self.receivers[index], &mut *io.gateway);
         let (id, class) = (receiver.connection, LiveClass::Trackers);
@@ -444,7 +444,7 @@ impl Fanout {
         }
         // A packet costs about the same CPU time whatever its size, so a low budget fills fewer.
         let can_wait = receiver.is_short
-            && now.since(receiver.served_at).0 < 3 * DIGEST_INTERVAL.0 / 2
+            && now.since(receiver.served_at).0 < 3 * BUNDLE_INTERVAL.0 / 2
             && receiver.queue.bytes() < MAX_DATAGRAM_BYTES / 2;
         let is_affordable = || {
             gateway.live_allowance(now, id, class)
@@ -462,8 +462,8 @@ impl Fanout {
             );
             receiver
                 .queue
-                .flush(times, allowance, &mut self.digest, |digest| {
-                    gateway.send_live(now, id, class, share(&mut self.chunk, digest))
+                .flush(times, allowance, &mut self.bundle, |bundle| {
+                    gateway.send_live(now, id, class, share(&mut self.chunk, bundle))
                 });
         }
     }

@@ -1,18 +1,18 @@
-//! The records that wait for one receiver's next digest, and their accumulating priorities.
+//! The records that wait for one receiver's next bundle, and their accumulating priorities.
 
 use std::cmp::Reverse;
 
 use bytes::Bytes;
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    input::{DIGEST_INTERVAL, Level},
+    input::{BUNDLE_INTERVAL, Level},
     limits::MAX_DATAGRAM_BYTES,
-    live::{DigestWriter, Group},
+    live::{BundleWriter, Group},
     time::Micros,
 };
 
 /// A record that has waited this long is replaced by the next one of its tracker.
-const STALE: Micros = Micros(2 * DIGEST_INTERVAL.0);
+const STALE: Micros = Micros(2 * BUNDLE_INTERVAL.0);
 /// The same for a record with a button change or a jump.
 const STALE_EVENT: Micros = Micros::from_secs(1);
 /// The usual size of a group's header.
@@ -61,7 +61,7 @@ impl QueuedRecord {
         } else {
             1.0
         };
-        ((now.since(self.since) + DIGEST_INTERVAL).0 as f32 * weight / self.distance_m) as u64
+        ((now.since(self.since) + BUNDLE_INTERVAL).0 as f32 * weight / self.distance_m) as u64
     }
 }
 
@@ -80,13 +80,13 @@ impl Queue {
         self.updates.is_empty() && self.notices.is_empty()
     }
 
-    /// The approximate size of the digests that the records need.
+    /// The approximate size of the bundles that the records need.
     pub(super) fn bytes(&self) -> usize {
         let sizes = self
             .updates
             .iter()
             .map(|update| update.record.len() + HEADER_BYTES);
-        DigestWriter::HEADER_BYTES + sizes.sum::<usize>()
+        BundleWriter::HEADER_BYTES + sizes.sum::<usize>()
     }
 
     pub(super) fn push(&mut self, updates: &[QueuedRecord], distance_m: f32) {
@@ -99,7 +99,7 @@ impl Queue {
             }));
     }
 
-    /// Announces a coarser level in the next digest.
+    /// Announces a coarser level in the next bundle.
     pub(super) fn notify(&mut self, player: PlayerId, level: Level) {
         self.notices.push((player, level));
     }
@@ -109,12 +109,12 @@ impl Queue {
         self.updates.retain(|update| is_shown(update.node));
     }
 
-    /// Passes digests of at most `allowance` bytes in total to `send`. The other records wait.
+    /// Passes bundles of at most `allowance` bytes in total to `send`. The other records wait.
     pub(super) fn flush(
         &mut self,
         (now, session_time): (Micros, Micros),
         mut allowance: usize,
-        writer: &mut DigestWriter,
+        writer: &mut BundleWriter,
         mut send: impl FnMut(&[u8]),
     ) {
         if self.bytes() > allowance {
@@ -140,9 +140,9 @@ impl Queue {
                 .next_if(|it| writer.add(notice(*it), &[], bytes_max))
                 .is_some()
             {}
-            let Some(digest) = writer.bytes() else { break };
-            allowance -= digest.len();
-            send(digest);
+            let Some(bundle) = writer.bytes() else { break };
+            allowance -= bundle.len();
+            send(bundle);
         }
         let sent = self.urgent.len() - updates.len();
         self.updates.extend(self.urgent.drain(..).skip(sent));
@@ -151,7 +151,7 @@ impl Queue {
     /// Replaces stale records, and takes about `count` of the most urgent ones, in order.
     ///
     /// The others stay sorted by node, so that the next call only merges the new ones. Sorting them
-    /// all for each digest would cost most when the server is overloaded.
+    /// all for each bundle would cost most when the server is overloaded.
     fn take_urgent(&mut self, now: Micros, count: usize) {
         self.updates
             .sort_by_key(|update| (update.node, update.group.time));

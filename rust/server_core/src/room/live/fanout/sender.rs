@@ -16,7 +16,7 @@ use super::{
 };
 use crate::config::{DETAIL_PLAN_INTERVAL, REDUCED_TRACKERS_MAX};
 
-/// Records and digests share buffers of this size.
+/// Records and bundles share buffers of this size.
 const CHUNK_BYTES: usize = 32 * 1024;
 /// The assumed size of a record until one has been measured, and the size of a group's header.
 const RECORD_BYTES: f32 = 18.0;

@@ -3,7 +3,7 @@
 use synced_protocol::{
     error::DecodeError,
     input::Level,
-    live::{Digest, DigestItem, Group},
+    live::{BundleItem, Group, TrackerBundle},
     time::Micros,
 };
 use synced_world::{Node, World};
@@ -12,23 +12,23 @@ use super::{DatagramSummary, Downstream, TRACKER_PAUSE, remote};
 use crate::{event::SessionEvent, stats::Counters};
 
 impl Downstream {
-    /// Emits events for the new data in a digest that arrived at session time `at`.
+    /// Emits events for the new data in a bundle that arrived at session time `at`.
     ///
     /// # Errors
     /// Returns a `DecodeError` if an item is malformed. Earlier items have already been emitted.
-    pub(crate) fn receive_digest(
+    pub(crate) fn receive_bundle(
         &mut self,
-        digest: &Digest<'_>,
+        bundle: &TrackerBundle<'_>,
         at: Micros,
         world: &World,
         counters: &mut Counters,
         mut emit: impl FnMut(SessionEvent),
     ) -> Result<(), DecodeError> {
         let mut measured = None;
-        digest.read(|item| {
+        bundle.read(|item| {
             let (group, record) = match item {
-                DigestItem::Record(group, record) => (group, record),
-                DigestItem::Notice(player, level) => {
+                BundleItem::Record(group, record) => (group, record),
+                BundleItem::Notice(player, level) => {
                     if let Some(remote) = self.remotes.get_mut(&player) {
                         remote.notice(at, level);
                         remote

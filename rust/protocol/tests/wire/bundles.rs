@@ -1,4 +1,4 @@
-//! Positions, demands and digests.
+//! Positions, demands and tracker bundles.
 
 use glam::{Quat, Vec3};
 use synced_protocol::{
@@ -6,7 +6,7 @@ use synced_protocol::{
     error::DecodeError,
     id::PlayerId,
     input::{Controls, InputFrame, Level, Pose},
-    live::{Datagram, Demand, DigestItem, DigestWriter, Group, NodeRef, Positions, Record},
+    live::{BundleItem, BundleWriter, Datagram, Demand, Group, NodeRef, Positions, Record},
     time::Micros,
 };
 
@@ -55,11 +55,11 @@ fn demand() {
     );
 }
 
-fn digest(group: Group, record: &Record<'_>, sent_at: Micros) -> Vec<u8> {
-    let (mut writer, mut encoded) = (DigestWriter::default(), Vec::new());
+fn bundle(group: Group, record: &Record<'_>, sent_at: Micros) -> Vec<u8> {
+    let (mut writer, mut encoded) = (BundleWriter::default(), Vec::new());
     record.encode(group, &mut encoded);
     writer.begin(sent_at);
-    assert!(!writer.add(group, &encoded, DigestWriter::HEADER_BYTES + encoded.len()));
+    assert!(!writer.add(group, &encoded, BundleWriter::HEADER_BYTES + encoded.len()));
     assert!(writer.add(group, &encoded, 1_000) && writer.add(group, &encoded, 1_000));
     assert!(writer.add(
         Group {
@@ -73,7 +73,7 @@ fn digest(group: Group, record: &Record<'_>, sent_at: Micros) -> Vec<u8> {
 }
 
 #[test]
-fn a_digest_with_two_records_and_a_notice() {
+fn a_bundle_with_two_records_and_a_notice() {
     let group = Group {
         player: PlayerId(2),
         level: Level::COARSEST,
@@ -97,7 +97,7 @@ fn a_digest_with_two_records_and_a_notice() {
         00 09 5104bfe80000  # own node 9 with one sample
         00 09 5104bfe80000
         03 08               # a notice for player 3");
-    assert_eq!(digest(group, &record, Micros(5_500)), golden);
+    assert_eq!(bundle(group, &record, Micros(5_500)), golden);
 }
 
 #[test]
@@ -131,13 +131,13 @@ fn records_keep_the_error_of_their_level_and_everything_else_exactly() {
             aim,
             joints,
         };
-        let bytes = digest(group, &record, Micros(9_900_001));
-        let Ok(Datagram::Digest(digest)) = Datagram::decode(&bytes) else {
-            panic!("not a digest")
+        let bytes = bundle(group, &record, Micros(9_900_001));
+        let Ok(Datagram::TrackerBundle(bundle)) = Datagram::decode(&bytes) else {
+            panic!("not a bundle")
         };
         let mut samples = 0;
-        let read = digest.read(|item| {
-            let DigestItem::Record(found, decoded) = item else {
+        let read = bundle.read(|item| {
+            let BundleItem::Record(found, decoded) = item else {
                 return Ok(());
             };
             assert_eq!(

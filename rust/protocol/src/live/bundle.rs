@@ -1,10 +1,10 @@
-//! Digests: the trackers of many players at reduced levels of detail, in one datagram.
+//! Tracker bundles: the trackers of many players at reduced levels of detail, in one datagram.
 //!
-//! A server encodes a [`Record`] once per tracker and level, and copies it into the digest of each
-//! player who needs it. No record depends on another, so a lost digest harms no later one.
+//! A server encodes a [`Record`] once per tracker and level, and copies it into the bundle of each
+//! player who needs it. No record depends on another, so a lost bundle harms no later one.
 
 use super::{
-    KIND_DIGEST, MAX_VALUE_AGE, NodeRef, aim, node_ref::FORM_BITS, positions::take_player,
+    KIND_BUNDLE, MAX_VALUE_AGE, NodeRef, aim, node_ref::FORM_BITS, positions::take_player,
 };
 use crate::{
     bits::{BitReader, BitWriter, unzigzag, zigzag},
@@ -75,9 +75,9 @@ impl Record<'_> {
     }
 }
 
-/// An item of a [`Digest`].
+/// An item of a [`TrackerBundle`].
 #[derive(Debug, Clone, Copy)]
-pub enum DigestItem<'a> {
+pub enum BundleItem<'a> {
     /// The player's trackers are about to change to this coarser level, which needs a longer
     /// playout delay.
     Notice(PlayerId, Level),
@@ -87,21 +87,21 @@ pub enum DigestItem<'a> {
 
 /// A datagram with reduced trackers.
 #[derive(Debug, Clone, Copy)]
-pub struct Digest<'a> {
+pub struct TrackerBundle<'a> {
     /// The send time, in session time.
     pub sent_at: Micros,
     pub(super) body: &'a [u8],
 }
 
-impl Digest<'_> {
+impl TrackerBundle<'_> {
     /// Passes each item to `each`.
     ///
     /// # Errors
-    /// Returns the first error of `each`, or a [`DecodeError`] if the digest is malformed. Earlier
+    /// Returns the first error of `each`, or a [`DecodeError`] if the bundle is malformed. Earlier
     /// items have already been passed on.
     pub fn read(
         &self,
-        mut each: impl FnMut(DigestItem<'_>) -> Result<(), DecodeError>,
+        mut each: impl FnMut(BundleItem<'_>) -> Result<(), DecodeError>,
     ) -> Result<(), DecodeError> {
         let reader = &mut Reader::new(self.body);
         let mut frames = [InputFrame::default(); MAX_RECORD_FRAMES];
@@ -112,7 +112,7 @@ impl Digest<'_> {
                 byte >> COUNT_SHIFT,
             );
             if count == 0 {
-                each(DigestItem::Notice(player, level))?;
+                each(BundleItem::Notice(player, level))?;
                 continue;
             }
             let age_ms = unzigzag(reader.varint_u32("age of a group")?);
@@ -123,7 +123,7 @@ impl Digest<'_> {
                 time,
             };
             for _ in 0..count {
-                each(DigestItem::Record(
+                each(BundleItem::Record(
                     group,
                     take_record(group, reader, &mut frames)?,
                 ))?;
@@ -168,29 +168,29 @@ fn take_record<'a: 'b, 'b>(
     })
 }
 
-/// Builds a digest in a reused buffer.
+/// Builds a bundle in a reused buffer.
 #[derive(Debug, Default)]
-pub struct DigestWriter {
+pub struct BundleWriter {
     out: Vec<u8>,
     sent_at: Micros,
     /// The last group, and the position of its count.
     group: Option<(Group, usize)>,
 }
 
-impl DigestWriter {
-    /// The size of a digest without items.
+impl BundleWriter {
+    /// The size of a bundle without items.
     pub const HEADER_BYTES: usize = 1 + 8;
 
-    /// Starts a digest at a session time.
+    /// Starts a bundle at a session time.
     pub fn begin(&mut self, sent_at: Micros) {
         self.out.clear();
-        self.out.push(KIND_DIGEST);
+        self.out.push(KIND_BUNDLE);
         self.out.extend_from_slice(&sent_at.0.to_le_bytes());
         (self.sent_at, self.group) = (sent_at, None);
     }
 
-    /// Adds an [encoded](Record::encode) record, or a [notice](DigestItem::Notice) of the group's
-    /// level if `record` is empty. Returns `false` and changes nothing if the digest would exceed
+    /// Adds an [encoded](Record::encode) record, or a [notice](BundleItem::Notice) of the group's
+    /// level if `record` is empty. Returns `false` and changes nothing if the bundle would exceed
     /// `bytes_max`.
     pub fn add(&mut self, group: Group, record: &[u8], bytes_max: usize) -> bool {
         let before = self.out.len();
@@ -211,7 +211,7 @@ impl DigestWriter {
         true
     }
 
-    /// The encoded digest, or `None` if it has no items.
+    /// The encoded bundle, or `None` if it has no items.
     #[must_use]
     pub fn bytes(&self) -> Option<&[u8]> {
         (self.out.len() > Self::HEADER_BYTES).then_some(&self.out)
