@@ -8,7 +8,7 @@
 //! - [`cluster`]: Raft, the other servers, and the clock;
 //! - `directory`: the replicated list of servers and rooms, and their placement;
 //! - `lobby`: finds or creates the room that a new connection asks for;
-//! - `rooms`: opens, schedules, unloads and deletes this server's replicas of rooms;
+//! - `room_table`: opens, schedules, unloads and deletes this server's replicas of rooms;
 //! - `room`: one world with its players, rules, log and live values;
 //! - `admin`: executes the [`requests`] of operators;
 //! - `feed`: passes on the log entries of watched rooms.
@@ -41,7 +41,7 @@ mod lobby;
 mod rate_limit;
 pub mod requests;
 mod room;
-mod rooms;
+mod room_table;
 mod secret;
 mod server;
 mod stats;

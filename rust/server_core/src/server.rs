@@ -36,7 +36,7 @@ use crate::{
             scene_rules::{SceneRules, SpawnAccess},
         },
     },
-    rooms::{Rooms, games::Games, io::ServerIo, router::Router},
+    room_table::{Rooms, games::Games, io::ServerIo, router::Router},
     secret::Secret,
     stats::ServerStats,
     timers::earliest,

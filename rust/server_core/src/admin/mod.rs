@@ -27,7 +27,7 @@ use crate::{
         Request, RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
     },
     room::{Room, io::RoomIo},
-    rooms::{Availability, Rooms, io::ServerIo, referral::referral},
+    room_table::{Availability, Rooms, io::ServerIo, referral::referral},
 };
 
 const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too \

@@ -14,7 +14,7 @@ use crate::{
         self, Empty, ErrorKind, Kick, PlayerConnection, Removal, RemovedPlayer, RequestError, Who,
     },
     room::{Room, io::RoomIo},
-    rooms::{Rooms, io::ServerIo},
+    room_table::{Rooms, io::ServerIo},
 };
 
 /// Lists the players of a room who are connected to this server.

@@ -25,7 +25,7 @@ use crate::{
         RequestError, Room, RoomPage, RoomRef,
     },
     room::game_server_key,
-    rooms::{Rooms, io::ServerIo},
+    room_table::{Rooms, io::ServerIo},
 };
 
 /// The number of rooms per response.

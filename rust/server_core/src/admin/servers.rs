@@ -7,7 +7,7 @@ use synced_protocol::{id::ServerId, limits::MAX_SERVERS, peer::PeerAddress, stor
 use crate::{
     directory::{self, change::DirectoryChange, record::ServerRecord},
     requests::{Member, NewServer, RequestError, ServerIds},
-    rooms::io::ServerIo,
+    room_table::io::ServerIo,
 };
 
 pub(super) fn list(io: &ServerIo<'_>) -> Vec<Member> {

@@ -9,7 +9,7 @@ use crate::{
     gateway::port::PlayerPort,
     lobby::Lobby,
     requests::{ActiveBan, ServerStatus},
-    rooms::{Rooms, io::ServerIo},
+    room_table::{Rooms, io::ServerIo},
     stats::ServerStats,
 };
 

@@ -37,10 +37,10 @@ pub const PLAYERS_MORE_MAX: usize = 4;
 /// election takes.
 pub const LEADERLESS_MAX: Micros = Micros::from_millis(100);
 /// The interval at which live values are replicated to the other servers.
-pub const LIVE_REPLICATION_INTERVAL: Micros = Micros::from_millis(100);
+pub const PEER_SYNC_INTERVAL: Micros = Micros::from_millis(100);
 /// The maximum size of one update of live values to one peer, in bytes. The rest follows in the
 /// next update.
-pub const LIVE_REPLICATION_BYTES_MAX: usize = 256 * 1024;
+pub const PEER_SYNC_BYTES_MAX: usize = 256 * 1024;
 /// How long a leader that is shutting down waits for another server to take over.
 pub const HANDOVER_MAX: Micros = Micros::from_millis(500);
 

@@ -22,7 +22,7 @@ use crate::{
         event::ClientEvent,
     },
     room::{check_access, hash_join_key, is_resume_token},
-    rooms::io::ServerIo,
+    room_table::io::ServerIo,
 };
 
 /// How long a server waits for a code to appear in its copy of the directory, before it spends a

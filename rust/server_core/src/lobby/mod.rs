@@ -23,7 +23,7 @@ use crate::{
         Clients, Gateway,
         event::{ClientDatagram, ClientEvent},
     },
-    rooms::{Availability, Rooms, io::ServerIo, referral::referral},
+    room_table::{Availability, Rooms, io::ServerIo, referral::referral},
     timers::earliest,
 };
 

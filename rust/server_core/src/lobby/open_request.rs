@@ -10,7 +10,7 @@ use crate::{
         change::{OpenRequest, RoomSearch},
         record::{GameReach, RoomSettings},
     },
-    rooms::io::ServerIo,
+    room_table::io::ServerIo,
 };
 
 /// Returns the search and the options of a request that may create a room, or `None` for other

@@ -13,7 +13,7 @@ pub(crate) mod log;
 mod messages;
 mod players;
 mod proposals;
-mod replication;
+mod publish;
 pub(crate) mod rules;
 mod transactions;
 mod views;
@@ -61,8 +61,8 @@ use self::{
     messages::MessageRelay,
     players::{PlayerEvent, Players},
     proposals::Proposals,
-    replication::{
-        audit::{Audits, digest_frame},
+    publish::{
+        audit::{ViewAudits, digest_frame},
         edits::CommitEdits,
         join_snapshot::JoinSnapshots,
         publisher::Publisher,
@@ -105,7 +105,7 @@ pub(crate) struct Room {
     publisher: Publisher,
     views: Views,
     join_snapshots: JoinSnapshots,
-    audits: Audits,
+    audits: ViewAudits,
     live: LiveLane,
     messages: MessageRelay,
     voice: VoiceRelay,
@@ -131,7 +131,7 @@ impl Room {
             publisher: Publisher::new(limits),
             views: Views::default(),
             join_snapshots: JoinSnapshots::new(secret),
-            audits: Audits::default(),
+            audits: ViewAudits::default(),
             live: LiveLane::new(),
             messages: MessageRelay::default(),
             voice: VoiceRelay::default(),

@@ -34,7 +34,7 @@ enum Role {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     /// The guest waits for an answer.
-    Hailing,
+    Connecting,
     /// `peer_connected` is due.
     Accepted,
     Open,
@@ -283,7 +283,7 @@ impl<'a> Peer<'a> {
         let Some(link) = link.filter(|link| link.number == number && !link.has_ended) else {
             return false;
         };
-        if link.stage == Stage::Hailing {
+        if link.stage == Stage::Connecting {
             link.stage = Stage::Accepted;
         }
         true
@@ -303,14 +303,14 @@ impl<'a> Peer<'a> {
 
     /// Opens and answers links. This waits for a poll, because a game may assign its peer late.
     pub(crate) fn connect(&mut self, is_refusing: bool) {
-        let has_failed = |link: &Link| link.has_ended && link.stage == Stage::Hailing;
+        let has_failed = |link: &Link| link.has_ended && link.stage == Stage::Connecting;
         match (self.state.role, self.state.server) {
             (Role::Guest, _) if self.state.links.values().all(has_failed) => self.close(),
             (Role::Undecided, Some(server)) if self.connection.is_joined_explicitly() => {
                 let number = self.state.last_number % u8::MAX + 1;
                 self.state.last_number = number;
                 self.state.role = Role::Guest;
-                self.add_link(server, number, Stage::Hailing);
+                self.add_link(server, number, Stage::Connecting);
                 self.send_control(Recipients::One(server), PeerControl::Hello(number));
             }
             (Role::Server, _) => {

@@ -52,7 +52,7 @@ impl Digests {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Audit {
+pub(super) struct ReplicaAudit {
     own: Digests,
     peers: BTreeMap<ServerId, Digests>,
     /// The period of the last entry.
@@ -65,7 +65,7 @@ pub(super) struct Audit {
     log_throttle: LogThrottle,
 }
 
-impl Audit {
+impl ReplicaAudit {
     pub(super) const fn deadline(&self) -> Option<Micros> {
         self.due_at
     }

@@ -21,7 +21,7 @@ use synced_protocol::{
 use synced_world::World;
 
 use self::{
-    audit::{Audit, Verdict},
+    audit::{ReplicaAudit, Verdict},
     exchange::{Channel, Fetch, FetchError},
     sources::Sources,
 };
@@ -42,7 +42,7 @@ const LOGGED_ITEMS_MAX: usize = 16;
 
 #[derive(Debug)]
 pub(super) struct Agreement {
-    audit: Audit,
+    audit: ReplicaAudit,
     sources: Sources,
     task: Option<Box<Task>>,
     /// The next repair or inspection, and its time.
@@ -87,7 +87,7 @@ enum Phase {
 impl Agreement {
     pub(super) fn new(secret: Secret) -> Self {
         Self {
-            audit: Audit::default(),
+            audit: ReplicaAudit::default(),
             sources: Sources::new(secret),
             task: None,
             planned: None,

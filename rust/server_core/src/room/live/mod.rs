@@ -4,10 +4,10 @@
 pub(super) mod catch_up;
 mod fanout;
 mod final_values;
+mod peer_sync;
 mod positions;
 mod push;
 mod relay;
-mod replication;
 mod trackers;
 mod validation;
 mod values;
@@ -33,10 +33,10 @@ use synced_world::{Effect, Node, World};
 use self::{
     catch_up::LiveCatchUp,
     fanout::{Fanout, Surroundings},
+    peer_sync::PeerSync,
     positions::NodePositions,
     push::{Recipients, ValuePush},
     relay::RelayWriter,
-    replication::LiveReplication,
     trackers::{InputArrival, Trackers},
     validation::{InputViolation, check_aim, check_joints, check_value},
     values::LiveValues,
@@ -58,7 +58,7 @@ pub(super) struct LiveLane {
     push: ValuePush,
     fanout: Fanout,
     writer: RelayWriter,
-    replication: LiveReplication,
+    peer_sync: PeerSync,
     /// The highest [`LiveSnapshot::required_index`] of the stored values.
     required_index: LogIndex,
     log_throttle: LogThrottle<PlayerId>,
@@ -77,7 +77,7 @@ impl LiveLane {
             push: ValuePush::default(),
             fanout: Fanout::default(),
             writer: RelayWriter::default(),
-            replication: LiveReplication::default(),
+            peer_sync: PeerSync::default(),
             required_index: LogIndex::ZERO,
             log_throttle: LogThrottle::new(MAX_PLAYERS),
 
@@ -485,17 +485,17 @@ impl LiveLane {
     }
 
     pub(super) fn add_peer(&mut self, server: ServerId) {
-        self.replication.add_peer(server);
+        self.peer_sync.add_peer(server);
     }
 
     /// Makes sure that an update is scheduled, because values may change or a server may lack them.
     pub(super) fn wake(&mut self, now: Micros) {
-        self.replication.wake(now);
+        self.peer_sync.wake(now);
     }
 
     /// Sets the servers that receive the values, and keeps the progress of those that already do.
     pub(super) fn set_peers(&mut self, servers: &[ServerId]) {
-        self.replication.set_peers(servers);
+        self.peer_sync.set_peers(servers);
     }
 
     pub(super) const fn blocks_relayed(&self) -> u64 {
@@ -510,18 +510,18 @@ impl LiveLane {
     }
 
     pub(super) fn remove_peer(&mut self, server: ServerId) {
-        self.replication.remove_peer(server);
+        self.peer_sync.remove_peer(server);
     }
 
     pub(super) const fn deadline(&self) -> Option<Micros> {
-        self.replication.deadline()
+        self.peer_sync.deadline()
     }
 
     /// Sends the other servers the values that have changed, if an update is due.
     pub(super) fn replicate(&mut self, required_index: LogIndex, io: &mut RoomIo<'_>) {
         let has_clients = io.gateway.connections().len() > 0;
         for (server, frame) in
-            self.replication
+            self.peer_sync
                 .poll(io.now, has_clients, &mut self.values, &mut self.trackers)
         {
             io.cluster.replicate_live_values(

@@ -19,14 +19,14 @@ const PAUSE: Micros = Micros::from_millis(10);
 
 /// The audits of a room. A room without commits has none.
 #[derive(Debug, Default)]
-pub(crate) struct Audits {
+pub(crate) struct ViewAudits {
     next_at: Option<Micros>,
     /// The players that remain in the current audit, and the time of its next step.
     remaining: Vec<ConnectionId>,
     step_at: Micros,
 }
 
-impl Audits {
+impl ViewAudits {
     pub(crate) fn on_commit(&mut self, now: Micros, has_players: bool) {
         if has_players {
             self.next_at.get_or_insert(now + AUDIT_INTERVAL);

@@ -107,11 +107,11 @@ impl Router {
         if rooms.world(room).is_none() && rooms.open(room, io) != Availability::Loaded {
             return;
         }
-        rooms.act(room, io, |state, steward, io| {
+        rooms.act(room, io, |state, lifecycle, io| {
             if io.cluster.is_leader() {
                 return state.on_transaction_message(message, io);
             }
-            steward.keep_awake(io.now);
+            lifecycle.keep_awake(io.now);
             // A message is forwarded only once, so that two followers cannot pass it back and
             // forth.
             if let Some(leader) = io

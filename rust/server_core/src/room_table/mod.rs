@@ -24,7 +24,7 @@ use synced_world::World;
 
 use self::{
     io::ServerIo,
-    replica::{Replica, Steward},
+    replica::{Replica, RoomLifecycle},
     upkeep::Residence,
 };
 use crate::{
@@ -236,7 +236,7 @@ impl Rooms {
         &mut self,
         id: GroupId,
         io: &mut ServerIo<'_>,
-        action: impl FnOnce(&mut Room, &mut Steward, &mut RoomIo<'_>) -> T,
+        action: impl FnOnce(&mut Room, &mut RoomLifecycle, &mut RoomIo<'_>) -> T,
     ) -> Option<T> {
         let slot = self.loaded.get_mut(&id)?;
         let is_first = !std::mem::replace(&mut slot.is_touched, true);
@@ -246,11 +246,11 @@ impl Rooms {
         }
         Some(
             slot.replica
-                .act(&mut self.latencies, io, |room, steward, io| {
+                .act(&mut self.latencies, io, |room, lifecycle, io| {
                     if has_timers {
-                        steward.run_timers(room, io);
+                        lifecycle.run_timers(room, io);
                     }
-                    action(room, steward, io)
+                    action(room, lifecycle, io)
                 }),
         )
     }
@@ -263,9 +263,9 @@ impl Rooms {
         event: ClientEvent,
         io: &mut ServerIo<'_>,
     ) {
-        self.act(id, io, |room, steward, io| {
+        self.act(id, io, |room, lifecycle, io| {
             io.gateway.adopt(connection, client, Some(id));
-            steward.on_client_event(event, room, io);
+            lifecycle.on_client_event(event, room, io);
         });
     }
 
@@ -276,9 +276,9 @@ impl Rooms {
         frame: Bytes,
         io: &mut ServerIo<'_>,
     ) {
-        self.act(id, io, |room, steward, io| {
+        self.act(id, io, |room, lifecycle, io| {
             if let Some(event) = io.gateway.on_frame(io.now, connection, frame) {
-                steward.on_client_event(event, room, io);
+                lifecycle.on_client_event(event, room, io);
             }
         });
     }
@@ -327,26 +327,26 @@ impl Rooms {
         message: RoomMessage<'_>,
         io: &mut ServerIo<'_>,
     ) {
-        self.act(id, io, |room, steward, io| {
-            steward.on_peer_message(from, message, room, io)
+        self.act(id, io, |room, lifecycle, io| {
+            lifecycle.on_peer_message(from, message, room, io)
         });
     }
 
     pub(crate) fn on_raft_event(&mut self, id: GroupId, event: RaftEvent, io: &mut ServerIo<'_>) {
         self.insert_if_running(id, io);
-        self.act(id, io, |room, steward, io| {
-            steward.on_raft_event(event, room, io)
+        self.act(id, io, |room, lifecycle, io| {
+            lifecycle.on_raft_event(event, room, io)
         });
     }
 
     /// Keeps a room loaded and its lease valid for a moment, because an operator works with it.
     pub(crate) fn keep_awake(&mut self, id: GroupId, io: &mut ServerIo<'_>) {
-        self.act(id, io, |_, steward, io| steward.keep_awake(io.now));
+        self.act(id, io, |_, lifecycle, io| lifecycle.keep_awake(io.now));
     }
 
     pub(crate) fn on_cluster_changed(&mut self, io: &mut ServerIo<'_>) {
         for id in self.loaded_ids() {
-            self.act(id, io, |_, steward, io| steward.on_cluster_changed(io));
+            self.act(id, io, |_, lifecycle, io| lifecycle.on_cluster_changed(io));
         }
     }
 
@@ -395,8 +395,8 @@ impl Rooms {
         let others_active = self.active > 0;
         let residence = slot
             .replica
-            .act(&mut self.latencies, io, |room, steward, io| {
-                steward.settle(room, || directory.state().room(id), others_active, io)
+            .act(&mut self.latencies, io, |room, lifecycle, io| {
+                lifecycle.settle(room, || directory.state().room(id), others_active, io)
             });
         self.active += usize::from(slot.replica.is_active());
         let deadline = slot.replica.deadline();

@@ -47,14 +47,14 @@ pub(super) struct Replica {
     clients: Clients,
     group: RoomGroup,
     settings: Option<Arc<RoomSettings>>,
-    steward: Steward,
+    lifecycle: RoomLifecycle,
     /// Adds the room's code to log lines.
     span: Span,
 }
 
 /// The state around a room that the room itself does not know of.
 #[derive(Debug)]
-pub(super) struct Steward {
+pub(super) struct RoomLifecycle {
     upkeep: Upkeep,
     /// The hellos that wait until this server can serve the room, each with its deadline.
     held: VecDeque<(ConnectionId, Box<Hello>, Micros)>,
@@ -73,7 +73,7 @@ impl Replica {
             clients: Clients::new(),
             group: RoomGroup::new(record.id, code, io.cluster),
             settings: record.settings.clone(),
-            steward: Steward {
+            lifecycle: RoomLifecycle {
                 upkeep: Upkeep::new(io.now),
                 held: VecDeque::new(),
                 poll_at: None,
@@ -94,15 +94,15 @@ impl Replica {
     }
 
     pub(super) const fn is_active(&self) -> bool {
-        self.steward.upkeep.is_active()
+        self.lifecycle.upkeep.is_active()
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {
         earliest([
             self.room.deadline(),
             self.clients.deadline(),
-            self.steward.upkeep.deadline(),
-            self.steward.poll_at,
+            self.lifecycle.upkeep.deadline(),
+            self.lifecycle.poll_at,
         ])
     }
 
@@ -146,7 +146,7 @@ impl Replica {
         &mut self,
         latencies: &mut Latencies,
         io: &mut ServerIo<'_>,
-        action: impl FnOnce(&mut Room, &mut Steward, &mut RoomIo<'_>) -> T,
+        action: impl FnOnce(&mut Room, &mut RoomLifecycle, &mut RoomIo<'_>) -> T,
     ) -> T {
         let _span = self.span.enter();
         let mut io = RoomIo {
@@ -159,7 +159,7 @@ impl Replica {
             latencies,
             feed: io.feed,
         };
-        action(&mut self.room, &mut self.steward, &mut io)
+        action(&mut self.room, &mut self.lifecycle, &mut io)
     }
 
     /// Adopts a change to the room's record.
@@ -169,7 +169,7 @@ impl Replica {
         latencies: &mut Latencies,
         io: &mut ServerIo<'_>,
     ) {
-        self.steward.upkeep.check_by(io.now);
+        self.lifecycle.upkeep.check_by(io.now);
         if self.settings != record.settings {
             self.settings.clone_from(&record.settings);
             self.apply_game(latencies, io);
@@ -210,7 +210,7 @@ impl Replica {
     }
 }
 
-impl Steward {
+impl RoomLifecycle {
     /// Runs the timers that are due. This precedes each event of the room.
     pub(super) fn run_timers(&mut self, room: &mut Room, io: &mut RoomIo<'_>) {
         while let Some(event) = io.gateway.poll_timers(io.now) {

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use synced_protocol::{id::ServerId, replica::LiveSnapshot, time::Micros};
 
 use super::{catch_up::LiveCatchUp, trackers::Trackers, values::LiveValues};
-use crate::cluster::config::{LIVE_REPLICATION_BYTES_MAX, LIVE_REPLICATION_INTERVAL};
+use crate::cluster::config::{PEER_SYNC_BYTES_MAX, PEER_SYNC_INTERVAL};
 
 #[derive(Debug, Default)]
-pub(super) struct LiveReplication {
+pub(super) struct PeerSync {
     peers: BTreeMap<ServerId, PeerProgress>,
     /// `None` while no value can change, so that an idle server does not wake up.
     next_update_at: Option<Micros>,
@@ -21,7 +21,7 @@ struct PeerProgress {
     has_all: bool,
 }
 
-impl LiveReplication {
+impl PeerSync {
     pub(super) fn add_peer(&mut self, server: ServerId) {
         self.peers.insert(server, PeerProgress::default());
     }
@@ -63,13 +63,13 @@ impl LiveReplication {
             self.next_update_at = None;
             return outgoing;
         }
-        self.next_update_at = Some(now + LIVE_REPLICATION_INTERVAL);
+        self.next_update_at = Some(now + PEER_SYNC_INTERVAL);
         let tick = values.advance_tick();
         trackers.advance_tick();
         for (&server, peer) in &mut self.peers {
-            let frames =
-                peer.catch_up
-                    .next_frames(tick, LIVE_REPLICATION_BYTES_MAX, values, trackers);
+            let frames = peer
+                .catch_up
+                .next_frames(tick, PEER_SYNC_BYTES_MAX, values, trackers);
             peer.has_all = frames.is_empty() && peer.catch_up.is_complete();
             outgoing.extend(frames.into_iter().map(|frame| (server, frame)));
         }
