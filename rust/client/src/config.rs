@@ -49,7 +49,7 @@ pub struct SessionConfig {
     /// arrived.
     pub handshake_timeout: Micros,
     /// The memory for units that have left the range, in bytes. With 0, a unit is sent in full each
-    /// time it enters. At most [`CACHED_AREAS_MEMORY_MAX`](crate::limits::CACHED_AREAS_MEMORY_MAX)
+    /// time it enters. At most [`CACHED_UNITS_MEMORY_MAX`](crate::limits::CACHED_UNITS_MEMORY_MAX)
     /// is used.
     pub cache_bytes: usize,
 }

@@ -10,7 +10,7 @@
 //! | [`mod@session_channel`] | passes commands and events between threads without blocking |
 //! | [`spectator`] | turns a recording into the events of a session |
 //! | [`RoomBrowser`] | lists the public rooms of a game |
-//! | [`cache`] | the rooms and areas that the player has visited |
+//! | [`cache`] | the rooms and units that the player has visited |
 //! | [`messages`] | bytes to and from other players, outside the log |
 //! | [`feed`] | samples of a tracked controller |
 //! | [`reconcile`] | client-side prediction of the player's own writes |

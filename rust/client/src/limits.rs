@@ -22,7 +22,7 @@ const MIB: usize = 1024 * 1024;
 /// - 49 MiB ([`SNAPSHOT_LIVE_MEMORY_MAX`]): the live values and poses of a snapshot.
 /// - 64 MiB (4 × [`LIVE_HEAP_MEMORY_MAX`]): four copies of the newest live strings and arrays.
 /// - 24 MiB (1.5 × [`PLAYOUT_MEMORY_MAX`]): older values in playout buffers.
-/// - 32 MiB ([`CACHED_AREAS_MEMORY_MAX`]): the cached units that are out of range.
+/// - 32 MiB ([`CACHED_UNITS_MEMORY_MAX`]): the cached units that are out of range.
 /// - 160 MiB ([`MESSAGES_INCOMPLETE_BYTES_MAX`] + [`MESSAGES_UNREAD_BYTES_MAX`] +
 ///   [`EVENT_RING_MEMORY_MAX`] + [`MESSAGES_COLLECTED_BYTES_MAX`] + [`PEER_UNREAD_BYTES_MAX`]): the
 ///   messages of other players.
@@ -38,7 +38,7 @@ pub const HOSTILE_SERVER_MEMORY_MAX: usize = 6 * MAX_WORLD_MEMORY_BYTES
     + SNAPSHOT_LIVE_MEMORY_MAX
     + 4 * LIVE_HEAP_MEMORY_MAX
     + 3 * PLAYOUT_MEMORY_MAX / 2
-    + CACHED_AREAS_MEMORY_MAX
+    + CACHED_UNITS_MEMORY_MAX
     + MESSAGES_INCOMPLETE_BYTES_MAX
     + MESSAGES_UNREAD_BYTES_MAX
     + EVENT_RING_MEMORY_MAX
@@ -175,9 +175,9 @@ const _: () = assert!(PROPOSAL_BURST_BYTES_MAX as usize > 2 * MAX_MUTATION_BYTES
 const _: () = assert!(1_000_000 / BATCH_INTERVAL_MIN.0 <= LIVE_DATAGRAMS_PER_SECOND_MAX as u64);
 
 /// The maximum memory of the cached units that are out of range, in bytes.
-pub const CACHED_AREAS_MEMORY_MAX: usize = 32 * MIB;
+pub const CACHED_UNITS_MEMORY_MAX: usize = 32 * MIB;
 /// The maximum number of these units. Each report of the observers examines all of them.
-pub const CACHED_AREAS_MAX: usize = 16_384;
+pub const CACHED_UNITS_MAX: usize = 16_384;
 /// A smaller room is not stored, because its snapshot arrives sooner than a patch. In bytes.
 pub const CACHE_FILE_BYTES_MIN: usize = 8 * 1024;
 

@@ -11,7 +11,7 @@ use synced_protocol::{
 use synced_world::{Effect, World};
 
 use crate::{
-    cache::Areas,
+    cache::CachedUnits,
     event::{MethodCall, SessionEvent},
     event_queue::EventQueue,
     world_diff::event_of,
@@ -66,7 +66,7 @@ pub(crate) fn apply(
     world: &mut World,
     (earlier, update): (UpdateParts, Update),
     me: PlayerId,
-    areas: &mut Areas,
+    units: &mut CachedUnits,
     effects: &mut Vec<Effect>,
     events: &mut EventQueue,
 ) -> Result<Calls, Diverged> {
@@ -77,7 +77,7 @@ pub(crate) fn apply(
     for change in earlier.into_changes().chain(update.changes) {
         match (change, update.cause) {
             (ViewChange::Recall { copy, first, count }, Cause::Range) => {
-                for node in areas
+                for node in units
                     .recall(copy, first as usize, count as usize)
                     .ok_or(Diverged)?
                 {
@@ -92,7 +92,7 @@ pub(crate) fn apply(
             }
             (change, cause) => {
                 if let (ViewChange::Leave(unit), Cause::Range) = (&change, cause) {
-                    areas.keep(world, *unit);
+                    units.keep(world, *unit);
                 }
                 if let ViewChange::Call {
                     node,
@@ -110,9 +110,9 @@ pub(crate) fn apply(
         }
     }
     if let (Some(Effect::Spawned { node }), Cause::Range) = (effects.first(), update.cause) {
-        areas.entered(*node);
+        units.entered(*node);
     }
-    areas.end_update();
+    units.end_update();
     Ok(calls)
 }
 

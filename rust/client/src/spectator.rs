@@ -18,7 +18,7 @@ use synced_protocol::{
 use synced_world::{Effect, Node, World};
 
 use crate::{
-    cache::Areas,
+    cache::CachedUnits,
     command::SessionCommand,
     config::PlayoutConfig,
     downstream::{Downstream, ReceivedDatagram},
@@ -48,7 +48,7 @@ pub struct Spectator {
     playout: PlayoutConfig,
     downstream: Downstream,
     /// Stays empty, because nothing leaves a spectator's view.
-    areas: Areas,
+    units: CachedUnits,
     counters: Counters,
     effects: Vec<Effect>,
     /// The world in the last statistics.
@@ -69,7 +69,7 @@ impl Spectator {
             has_ended: false,
             playout,
             downstream: Downstream::new(playout),
-            areas: Areas::new(0, 0),
+            units: CachedUnits::new(0, 0),
             counters: Counters::default(),
             effects: Vec::new(),
             reported: None,
@@ -129,7 +129,7 @@ impl Spectator {
             &mut self.world,
             (UpdateParts::default(), update),
             SPECTATOR,
-            &mut self.areas,
+            &mut self.units,
             &mut self.effects,
             &mut self.events,
         );

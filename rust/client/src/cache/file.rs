@@ -18,7 +18,7 @@ use synced_protocol::{
 };
 use synced_world::{Node, World};
 
-use super::areas::{Area, Areas, place_of, subtree};
+use super::units::{CachedUnit, CachedUnits, place_of, subtree};
 use crate::limits::CACHE_FILE_BYTES_MIN;
 
 const MAGIC: [u8; 4] = *b"SYNC";
@@ -80,14 +80,14 @@ pub enum CacheFault {
 #[derive(Debug)]
 pub struct RoomCopy {
     world: World,
-    areas: Vec<Area>,
+    out_of_range: Vec<CachedUnit>,
 }
 
 impl RoomCopy {
-    pub(super) fn new(world: &World, areas: &Areas) -> Self {
+    pub(super) fn new(world: &World, units: &CachedUnits) -> Self {
         Self {
             world: world.clone(),
-            areas: areas.newest_first(),
+            out_of_range: units.newest_first(),
         }
     }
 
@@ -119,11 +119,11 @@ impl RoomCopy {
             .into_iter()
             .map(|unit| subtree(world, unit).collect::<Vec<_>>());
         let others = self
-            .areas
+            .out_of_range
             .iter()
-            .filter(|area| world.node(area.unit()).is_none());
+            .filter(|unit| world.node(unit.top()).is_none());
         for nodes in in_range
-            .chain(others.map(|area| area.public_nodes().collect()))
+            .chain(others.map(|unit| unit.public_nodes().collect()))
             .filter(|it| !it.is_empty())
         {
             let start = file.len();
@@ -194,7 +194,7 @@ pub struct CachedRoom {
     nodes: Vec<Node>,
     despawned: Vec<NodeId>,
     /// The newest first.
-    areas: Vec<Area>,
+    units: Vec<CachedUnit>,
 }
 
 impl CachedRoom {
@@ -237,23 +237,23 @@ impl CachedRoom {
         Some(Self {
             nodes: groups.next()?,
             despawned,
-            areas: groups
-                .map(|nodes| Area::new(nodes, true))
+            units: groups
+                .map(|nodes| CachedUnit::new(nodes, true))
                 .collect::<Option<_>>()?,
         })
     }
 
-    /// Returns the world that a player probably has in view, and adds the other units to `areas`.
+    /// Returns the world that a player probably has in view, and adds the other units to `units`.
     /// `observers` is `None` if every unit is in range.
-    pub(super) fn into_world(self, observers: Option<Observers>, areas: &mut Areas) -> World {
+    pub(super) fn into_world(self, observers: Option<Observers>, units: &mut CachedUnits) -> World {
         let is_near =
-            |area: &Area| observers.is_none_or(|observers| area.distance(&observers) <= 1.0);
-        let (near, far): (Vec<_>, Vec<_>) = self.areas.into_iter().partition(is_near);
-        far.into_iter().rev().for_each(|area| areas.add(area));
+            |unit: &CachedUnit| observers.is_none_or(|observers| unit.distance(&observers) <= 1.0);
+        let (near, far): (Vec<_>, Vec<_>) = self.units.into_iter().partition(is_near);
+        far.into_iter().rev().for_each(|unit| units.add(unit));
         World::of_cached(
             self.nodes
                 .into_iter()
-                .chain(near.into_iter().flat_map(Area::into_nodes)),
+                .chain(near.into_iter().flat_map(CachedUnit::into_nodes)),
             &self.despawned,
         )
     }

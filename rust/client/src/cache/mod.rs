@@ -1,9 +1,9 @@
-//! Keeps what a player has seen, so that a return to a room or an area transfers only what differs.
+//! Keeps what a player has seen, so that a return to a room or a unit transfers only what differs.
 //!
 //! Cached state reaches the game only after the server has confirmed that it is current.
 
-mod areas;
 mod file;
+mod units;
 
 use std::fmt;
 
@@ -14,8 +14,8 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-pub(crate) use self::areas::Areas;
 pub use self::file::{CacheFault, CacheLabel, CachedRoom, RoomCopy};
+pub(crate) use self::units::CachedUnits;
 
 /// The time from a join to the first save, and the shortest time between two saves during play.
 const SAVE_INTERVAL_MIN: Micros = Micros::from_secs(10);
@@ -42,7 +42,7 @@ pub(crate) struct DeviceCache {
     store: Option<Box<dyn RoomStore>>,
     /// When the room was last saved, or else joined.
     saved_at: Micros,
-    /// The world's digest and the version of the areas at the last save.
+    /// The world's digest and the version of the units at the last save.
     saved: Option<(u64, u32)>,
 }
 
@@ -67,21 +67,21 @@ impl DeviceCache {
             .is_some_and(|store| store.rooms().into_iter().any(fits))
     }
 
-    /// Returns the stored part of a room that is probably in view, and adds the rest to `areas`.
+    /// Returns the stored part of a room that is probably in view, and adds the rest to `units`.
     /// `observers` is `None` if every unit is in range.
     pub(crate) fn load(
         &mut self,
         now: Micros,
         room: Option<RoomCode>,
         observers: Option<Observers>,
-        areas: &mut Areas,
+        units: &mut CachedUnits,
     ) -> Option<World> {
         self.saved_at = now;
         Some(
             self.store
                 .as_mut()?
                 .load(room)?
-                .into_world(observers, areas),
+                .into_world(observers, units),
         )
     }
 
@@ -103,15 +103,15 @@ impl DeviceCache {
         now: Micros,
         room: Option<RoomCode>,
         world: &World,
-        areas: &Areas,
+        units: &CachedUnits,
     ) {
         self.saved_at = now;
-        let state = Some((world.digest(), areas.version()));
+        let state = Some((world.digest(), units.version()));
         if let Some(store) = &mut self.store
             && std::mem::replace(&mut self.saved, state) != state
             && !world.is_hosted()
         {
-            store.save(room, RoomCopy::new(world, areas));
+            store.save(room, RoomCopy::new(world, units));
         }
     }
 }

@@ -17,7 +17,7 @@ impl Session {
             let observers = (!welcome.has_all_in_range).then(|| self.observers.current());
             self.offered = self
                 .device
-                .load(self.now, self.room.code(), observers, &mut self.areas);
+                .load(self.now, self.room.code(), observers, &mut self.units);
             self.meter.counters.nodes_offered = self
                 .offered
                 .as_ref()
@@ -28,7 +28,7 @@ impl Session {
     pub(super) fn save_room(&mut self) {
         if let Some(world) = &self.replica {
             self.device
-                .save(self.now, self.room.code(), world, &self.areas);
+                .save(self.now, self.room.code(), world, &self.units);
         }
     }
 
@@ -37,7 +37,7 @@ impl Session {
         let Some(world) = &self.replica else { return };
         let report = self.observers.poll_frame(self.now);
         let claims =
-            self.areas
+            self.units
                 .poll_frames(self.now, &self.observers.current(), report.is_some(), world);
         claims
             .into_iter()

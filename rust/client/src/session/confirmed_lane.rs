@@ -135,7 +135,7 @@ impl Session {
             world,
             update,
             me,
-            &mut self.areas,
+            &mut self.units,
             &mut self.effects,
             &mut self.events,
         ) else {

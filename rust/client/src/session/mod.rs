@@ -49,7 +49,7 @@ pub use self::predicted_rules::PredictedRules;
 use self::standby_backoff::StandbyBackoff;
 use crate::{
     backoff::Backoff,
-    cache::{Areas, DeviceCache},
+    cache::{CachedUnits, DeviceCache},
     clock::ClockSync,
     cluster_view::ClusterView,
     command::SessionCommand,
@@ -93,7 +93,7 @@ pub struct Session {
     /// A world from an earlier session, until the first one has arrived.
     offered: Option<World>,
     device: DeviceCache,
-    areas: Areas,
+    units: CachedUnits,
     transfer: WorldTransfer,
     repairs: Repairs,
     backoff: Backoff,
@@ -201,7 +201,7 @@ impl Session {
             downstream: Downstream::new(config.playout),
             room: RoomChoice::new(config.room.clone()),
             observers: ObserverReports::new(config.observers),
-            areas: Areas::new(config.cache_bytes, seed),
+            units: CachedUnits::new(config.cache_bytes, seed),
             config,
             key,
             phase: Phase::Waiting {
@@ -317,7 +317,7 @@ impl Session {
     }
 
     fn emit_stats(&mut self) {
-        self.meter.counters.nodes_recalled = self.areas.recalled_nodes();
+        self.meter.counters.nodes_recalled = self.units.recalled_nodes();
         let mut stats = self.meter.stats();
         stats.live = self.live_stats();
         if let Some(world) = &self.replica {

@@ -1,4 +1,4 @@
-//! Returning to a room or an area with a cache.
+//! Returning to a room or a unit with a cache.
 
 use std::{
     collections::BTreeMap,
@@ -138,7 +138,7 @@ fn teleport(net: &mut Net, player: usize, x: f32, node: NodeId) -> (usize, Micro
 }
 
 #[test]
-fn an_area_returns_for_a_fraction_of_its_bytes_and_without_delay() {
+fn a_unit_returns_for_a_fraction_of_its_bytes_and_without_delay() {
     let mut net = Net::new(3);
     let [ann, ben] = [(); 2].map(|()| Device::default().join(&mut net, RoomRequest::Default, 0.0));
     let nodes = build(&mut net, ann, 1, Some(100.0));
@@ -177,7 +177,7 @@ fn an_area_returns_for_a_fraction_of_its_bytes_and_without_delay() {
 }
 
 #[test]
-fn a_full_cache_evicts_the_oldest_area_that_is_not_claimed() {
+fn a_full_cache_evicts_the_oldest_unit_that_is_not_claimed() {
     let mut net = Net::new(1);
     let ann = Device::default().join(&mut net, RoomRequest::Default, 0.0);
     let tops = [(1, 100.0), (201, 200.0), (401, 300.0)]
@@ -258,7 +258,7 @@ fn hall(name: &str) -> RoomRequest {
 }
 
 #[test]
-fn a_room_returns_with_its_areas_however_it_is_chosen() {
+fn a_room_returns_with_its_units_however_it_is_chosen() {
     let (mut net, device) = (Net::new(3), Device::default());
     net.are_players_local = true;
     let ann = Device::default().join(&mut net, hall("hall"), 0.0);
@@ -266,7 +266,7 @@ fn a_room_returns_with_its_areas_however_it_is_chosen() {
     let [near, far] =
         [(201, 0.0), (401, 100.0)].map(|(first, x)| build(&mut net, ann, first, Some(x))[0]);
     let ben = device.join(&mut net, hall("hall"), 0.0);
-    let (first, (first_area, _)) = (traffic(&net, ben), teleport(&mut net, ben, 100.0, far));
+    let (first, (first_unit, _)) = (traffic(&net, ben), teleport(&mut net, ben, 100.0, far));
     leave(&mut net, ben);
     let code = net.client(ben).welcome().room.as_ref().unwrap().code;
     let quick = RoomRequest::QuickMatch {
@@ -293,7 +293,7 @@ fn a_room_returns_with_its_areas_however_it_is_chosen() {
         assert_eq!((value, world.nodes().len()), (&Value::Int(number), 400));
         println!("first join: {first} bytes, return: {again} bytes");
         assert!(again < first / 15 && sees(&net, ben, near));
-        assert!(teleport(&mut net, ben, 100.0, far).0 < first_area / 10);
+        assert!(teleport(&mut net, ben, 100.0, far).0 < first_unit / 10);
         leave(&mut net, ben);
     }
 
@@ -305,7 +305,7 @@ fn a_room_returns_with_its_areas_however_it_is_chosen() {
 }
 
 #[test]
-fn a_returning_host_starts_from_all_areas() {
+fn a_returning_host_starts_from_all_units() {
     let (mut net, device) = (Net::stopped(1, |_| Default::default()), Device::default());
     net.config.host_rights = true;
     net.start_all();

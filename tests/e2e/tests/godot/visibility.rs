@@ -72,7 +72,7 @@ fn nodes_enter_and_leave_by_distance_with_hysteresis() -> Outcome {
 }
 
 #[test]
-fn an_area_returns_from_the_cache_with_its_changes() -> Outcome {
+fn a_unit_returns_from_the_cache_with_its_changes() -> Outcome {
     let session = begin("view-cache")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     let spawn = SPAWN_RANGED.replace("\"cart\"", "str(index), value = \"old\".repeat(100)");

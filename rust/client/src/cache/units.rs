@@ -17,7 +17,7 @@ use synced_protocol::{
 };
 use synced_world::{Node, World};
 
-use crate::limits::{CACHED_AREAS_MAX, CACHED_AREAS_MEMORY_MAX};
+use crate::limits::{CACHED_UNITS_MAX, CACHED_UNITS_MEMORY_MAX};
 
 /// A unit is claimed within this multiple of its radius. That allows for a unit that has moved a
 /// little, and is less than the distance at which it leaves.
@@ -31,8 +31,9 @@ const RETRY_INTERVAL: Micros = Micros::from_millis(100);
 
 /// A copy of a unit that has a position.
 #[derive(Debug, Clone)]
-pub(super) struct Area {
-    unit: NodeId,
+pub(super) struct CachedUnit {
+    /// The node that has the radius, and whose id names the unit.
+    top: NodeId,
     position: [f32; 3],
     radius: f32,
     /// Whether no ancestor of the unit is private.
@@ -43,14 +44,14 @@ pub(super) struct Area {
     nodes: Arc<Vec<Node>>,
 }
 
-impl Area {
+impl CachedUnit {
     /// Returns `None` unless the first node has a radius and a position.
     pub(super) fn new(mut nodes: Vec<Node>, is_public: bool) -> Option<Self> {
         nodes.shrink_to_fit();
         let top = nodes.first()?;
         let (position, radius) = place_of(top)?;
         Some(Self {
-            unit: top.id(),
+            top: top.id(),
             position,
             radius,
             is_public,
@@ -59,8 +60,8 @@ impl Area {
         })
     }
 
-    pub(super) const fn unit(&self) -> NodeId {
-        self.unit
+    pub(super) const fn top(&self) -> NodeId {
+        self.top
     }
 
     pub(super) fn public_nodes(&self) -> impl Iterator<Item = &Node> {
@@ -112,9 +113,9 @@ pub(super) fn subtree(world: &World, top: NodeId) -> impl Iterator<Item = &Node>
 
 /// The cached units of a session.
 #[derive(Debug)]
-pub(crate) struct Areas {
+pub(crate) struct CachedUnits {
     /// The copies by their numbers, which ascend with each departure.
-    copies: BTreeMap<u32, Area>,
+    copies: BTreeMap<u32, CachedUnit>,
     numbers: BTreeMap<NodeId, u32>,
     last_number: u32,
     memory_bytes: usize,
@@ -130,14 +131,14 @@ pub(crate) struct Areas {
     recalled_nodes: u64,
 }
 
-impl Areas {
+impl CachedUnits {
     pub(crate) fn new(memory_max: usize, key: u64) -> Self {
         Self {
             copies: BTreeMap::new(),
             numbers: BTreeMap::new(),
             last_number: 0,
             memory_bytes: 0,
-            memory_max: memory_max.min(CACHED_AREAS_MEMORY_MAX),
+            memory_max: memory_max.min(CACHED_UNITS_MEMORY_MAX),
             claimed: BTreeMap::new(),
             key,
             outdated_at: None,
@@ -156,7 +157,7 @@ impl Areas {
         self.last_number
     }
 
-    pub(super) fn newest_first(&self) -> Vec<Area> {
+    pub(super) fn newest_first(&self) -> Vec<CachedUnit> {
         self.copies.values().rev().cloned().collect()
     }
 
@@ -171,16 +172,17 @@ impl Areas {
         self.remove(unit);
         if self.memory_max > 0 {
             let is_public = world.lineage(unit).all(|node| node.visibility().is_public);
-            if let Some(area) = Area::new(subtree(world, unit).cloned().collect(), is_public) {
-                self.add(area);
+            if let Some(copy) = CachedUnit::new(subtree(world, unit).cloned().collect(), is_public)
+            {
+                self.add(copy);
             }
         }
     }
 
     /// Adds a unit, and evicts those that have left longest ago.
-    pub(super) fn add(&mut self, area: Area) {
-        self.remove(area.unit);
-        let bytes = area.memory_bytes();
+    pub(super) fn add(&mut self, unit: CachedUnit) {
+        self.remove(unit.top);
+        let bytes = unit.memory_bytes();
         let Some(number) = self
             .last_number
             .checked_add(1)
@@ -189,23 +191,23 @@ impl Areas {
             return;
         };
         (self.last_number, self.memory_bytes) = (number, self.memory_bytes + bytes);
-        self.numbers.insert(area.unit, number);
-        self.copies.insert(number, area);
-        while (self.memory_bytes > self.memory_max || self.copies.len() > CACHED_AREAS_MAX)
+        self.numbers.insert(unit.top, number);
+        self.copies.insert(number, unit);
+        while (self.memory_bytes > self.memory_max || self.copies.len() > CACHED_UNITS_MAX)
             && let Some((_, oldest)) = self
                 .copies
                 .iter()
                 .find(|(number, _)| !self.claimed.contains_key(number))
         {
-            self.remove(oldest.unit);
+            self.remove(oldest.top);
         }
     }
 
     fn remove(&mut self, unit: NodeId) {
         if let Some(number) = self.numbers.remove(&unit)
-            && let Some(area) = self.copies.remove(&number)
+            && let Some(unit) = self.copies.remove(&number)
         {
-            self.memory_bytes -= area.memory_bytes();
+            self.memory_bytes -= unit.memory_bytes();
             self.claimed.remove(&number);
         }
     }
@@ -213,11 +215,11 @@ impl Areas {
     /// Returns nodes of a copy that was claimed. An update can take no more nodes than one copy
     /// has, so a server cannot cause much work with a few bytes.
     pub(crate) fn recall(&mut self, copy: u32, first: usize, count: usize) -> Option<&[Node]> {
-        let area = self.copies.get(&copy).filter(|area| area.was_claimed)?;
-        let (current, left) = self.recalling.get_or_insert((copy, area.nodes.len()));
+        let unit = self.copies.get(&copy).filter(|unit| unit.was_claimed)?;
+        let (current, left) = self.recalling.get_or_insert((copy, unit.nodes.len()));
         *left = left.checked_sub(count).filter(|_| *current == copy)?;
         self.recalled_nodes += count as u64;
-        area.nodes.get(first..)?.get(..count)
+        unit.nodes.get(first..)?.get(..count)
     }
 
     /// Drops the copy of a unit that has come into range, which has used up its claim.
@@ -227,12 +229,12 @@ impl Areas {
 
     /// Drops the copy from which an update has recalled, even if it names another unit.
     pub(crate) fn end_update(&mut self) {
-        if let Some(area) = self
+        if let Some(unit) = self
             .recalling
             .take()
             .and_then(|(copy, _)| self.copies.get(&copy))
         {
-            self.remove(area.unit);
+            self.remove(unit.top);
         }
     }
 
@@ -251,11 +253,11 @@ impl Areas {
         self.outdated_at = None;
         let mut claims = Vec::new();
         self.claimed.retain(|&copy, _| {
-            let area = &self.copies[&copy];
+            let unit = &self.copies[&copy];
             let stays =
-                area.distance(observers) <= WITHDRAW_BEYOND && world.node(area.unit).is_none();
+                unit.distance(observers) <= WITHDRAW_BEYOND && world.node(unit.top).is_none();
             claims.extend((!stays).then(|| Claim {
-                unit: area.unit,
+                unit: unit.top,
                 copy,
                 nodes: Vec::new(),
             }));
@@ -264,30 +266,30 @@ impl Areas {
         let near = self
             .copies
             .iter_mut()
-            .map(|(copy, area)| (area.distance(observers), *copy, area));
+            .map(|(copy, unit)| (unit.distance(observers), *copy, unit));
         let mut near: Vec<_> = near
-            .filter(|(distance, copy, area)| {
+            .filter(|(distance, copy, unit)| {
                 *distance <= CLAIM_WITHIN
                     && !self.claimed.contains_key(copy)
-                    && world.node(area.unit).is_none()
+                    && world.node(unit.top).is_none()
             })
             .collect();
         near.sort_by(|one, other| one.0.total_cmp(&other.0));
         let mut cost: usize = self.claimed.values().sum();
-        for (_, copy, area) in near {
-            cost += area.cost();
+        for (_, copy, unit) in near {
+            cost += unit.cost();
             if cost > MAX_CLAIMED_NODES {
                 self.outdated_at = Some(now + RETRY_INTERVAL);
                 break;
             }
-            self.claimed.insert(copy, area.cost());
-            area.was_claimed = true;
-            let nodes = area
+            self.claimed.insert(copy, unit.cost());
+            unit.was_claimed = true;
+            let nodes = unit
                 .claimed_nodes()
                 .iter()
                 .map(|node| node.checksum_for(Sight::Full, self.key));
             claims.push(Claim {
-                unit: area.unit,
+                unit: unit.top,
                 copy,
                 nodes: nodes.collect(),
             });
