@@ -64,7 +64,8 @@ pub(crate) enum Calls {
 /// After an error, the replica and the events reflect the changes up to the invalid one.
 pub(crate) fn apply(
     world: &mut World,
-    (earlier, update): (UpdateParts, Update),
+    earlier: UpdateParts,
+    update: Update,
     me: PlayerId,
     units: &mut CachedUnits,
     effects: &mut Vec<Effect>,

@@ -127,7 +127,8 @@ impl Spectator {
         let hlc = update.hlc;
         let applied = replica::apply(
             &mut self.world,
-            (UpdateParts::default(), update),
+            UpdateParts::default(),
+            update,
             SPECTATOR,
             &mut self.units,
             &mut self.effects,

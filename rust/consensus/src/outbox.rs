@@ -113,7 +113,8 @@ impl HeartbeatDatagram {
         &mut self,
         to: ServerId,
         header: Header,
-        (sent_at, span): (Micros, Micros),
+        sent_at: Micros,
+        span: Micros,
         heartbeat: Heartbeat,
         out: &mut VecDeque<RaftOutput>,
     ) {
@@ -183,13 +184,7 @@ mod tests {
                 term: largest,
                 committed: largest,
             };
-            datagram.add(
-                TO,
-                HEADER,
-                (Micros(7), Micros(largest)),
-                heartbeat,
-                &mut out,
-            );
+            datagram.add(TO, HEADER, Micros(7), Micros(largest), heartbeat, &mut out);
         }
         datagram.pack(TO, &mut out);
         let mut read = 0;

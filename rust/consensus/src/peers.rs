@@ -221,10 +221,11 @@ impl PeerTable {
     pub(crate) fn send_heartbeat(
         &mut self,
         to: ReplicaId,
-        (now, tick): (Micros, Micros),
+        now: Micros,
+        tick: Micros,
         heartbeat: Heartbeat,
     ) {
-        self.queue_heartbeat(to, |peer| &mut peer.heartbeats, (now, tick), heartbeat);
+        self.queue_heartbeat(to, |peer| &mut peer.heartbeats, now, tick, heartbeat);
     }
 
     /// Responds to a heartbeat that the leader sent at `sent_at` on its own clock. This server
@@ -232,18 +233,25 @@ impl PeerTable {
     pub(crate) fn send_heartbeat_response(
         &mut self,
         to: ReplicaId,
-        (sent_at, stickiness): (Micros, Micros),
+        sent_at: Micros,
+        stickiness: Micros,
         heartbeat: Heartbeat,
     ) {
-        let times = (sent_at, stickiness);
-        self.queue_heartbeat(to, |peer| &mut peer.heartbeat_responses, times, heartbeat);
+        self.queue_heartbeat(
+            to,
+            |peer| &mut peer.heartbeat_responses,
+            sent_at,
+            stickiness,
+            heartbeat,
+        );
     }
 
     fn queue_heartbeat(
         &mut self,
         to: ReplicaId,
         which: fn(&mut PeerState) -> &mut HeartbeatDatagram,
-        times: (Micros, Micros),
+        sent_at: Micros,
+        span: Micros,
         heartbeat: Heartbeat,
     ) {
         let (own, versions) = (self.own, self.versions);
@@ -253,7 +261,14 @@ impl PeerTable {
         let Some(header) = peer.header(own, versions, to) else {
             return;
         };
-        which(peer).add(to.server(), header, times, heartbeat, &mut self.datagrams);
+        which(peer).add(
+            to.server(),
+            header,
+            sent_at,
+            span,
+            heartbeat,
+            &mut self.datagrams,
+        );
         self.has_unpacked = true;
     }
 

@@ -101,7 +101,7 @@ impl Host for ServerCalls<'_, '_> {
                 Some((node.map_or(0, |node| node.owner().0.into()), LOOKUP_COST))
             }
             504 => self.set_property(guest, NodeId(first), second, third),
-            505 => self.call_method(guest, NodeId(first), second, (third, fourth)),
+            505 => self.call_method(guest, NodeId(first), second, third, fourth),
             506 => {
                 let to = PlayerId(u32::try_from(second).ok()?);
                 let node = NodeId(first);
@@ -112,7 +112,7 @@ impl Host for ServerCalls<'_, '_> {
             }),
             508 => self.has_role(guest, first, second),
             509 => Some(self.draw(first)),
-            510 => self.spawn(guest, (first, second), third, fourth),
+            510 => self.spawn(guest, first, second, third, fourth),
             511 => {
                 let player = PlayerId(u32::try_from(second).ok()?);
                 self.set_visibility(NodeId(first), VisibilityChange::Player(player, third != 0))
@@ -123,19 +123,11 @@ impl Host for ServerCalls<'_, '_> {
                 let game_server = self.run.world.game_server();
                 let players =
                     players.filter(|id| *id != PlayerId::VISITOR && Some(*id) != game_server);
-                write_list(
-                    memory,
-                    (first, second),
-                    players.map(|id| id.0.to_le_bytes()),
-                )
+                write_list(memory, first, second, players.map(|id| id.0.to_le_bytes()))
             }
             514 => {
                 let children = self.run.world.children(NodeId(first));
-                write_list(
-                    memory,
-                    (second, third),
-                    children.map(|id| id.0.to_le_bytes()),
-                )
+                write_list(memory, second, third, children.map(|id| id.0.to_le_bytes()))
             }
             _ => None,
         }
@@ -198,7 +190,8 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
     fn spawn(
         &mut self,
         memory: GuestMemory<'_>,
-        (spawner, scene): (u64, u64),
+        spawner: u64,
+        scene: u64,
         properties: u64,
         count_and_owner: u64,
     ) -> Answer {
@@ -295,7 +288,8 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
         memory: GuestMemory<'_>,
         node: NodeId,
         method: u64,
-        (arguments, count): (u64, u64),
+        arguments: u64,
+        count: u64,
     ) -> Answer {
         let method = str::from_utf8(memory.text(method, MAX_NAME_BYTES)?).ok()?;
         if count > MAX_CALL_ARGUMENTS as u64 {
@@ -338,7 +332,8 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
 /// Fills a guest's array of `capacity` items, and returns the number that were written.
 fn write_list<const N: usize>(
     memory: &mut Memory,
-    (mut to, capacity): (u64, u64),
+    mut to: u64,
+    capacity: u64,
     items: impl Iterator<Item = [u8; N]>,
 ) -> Answer {
     let mut count = 0;

@@ -71,3 +71,12 @@ impl Sub for Micros {
         self.since(span)
     }
 }
+
+/// The present moment on both clocks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Now {
+    /// The time of this process, for timers.
+    pub local: Micros,
+    /// The time of the leader's clock, for the timestamps that others read.
+    pub session: Micros,
+}

@@ -63,11 +63,10 @@ impl SceneProperty<'_> {
 /// has them already. `stored` is the node's policy, and the path, lane and value of its properties.
 pub fn plan_reshape<'a, 'b>(
     node: NodeId,
-    (stored_policy, stored): (
-        Policy,
-        impl Iterator<Item = (&'a str, Lane, &'a Value)> + Clone,
-    ),
-    (policy, scene): (Policy, impl Iterator<Item = SceneProperty<'b>> + Clone),
+    stored_policy: Policy,
+    stored: impl Iterator<Item = (&'a str, Lane, &'a Value)> + Clone,
+    policy: Policy,
+    scene: impl Iterator<Item = SceneProperty<'b>> + Clone,
 ) -> Option<Reshape> {
     let mut synced = stored.clone().filter(|(_, lane, _)| *lane != Lane::Spawn);
     let is_current = |listed: SceneProperty<'_>| {

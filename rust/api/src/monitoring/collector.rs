@@ -79,7 +79,8 @@ fn server(out: &mut Encoder<'_>, stats: &ServerStats, state: State) -> fmt::Resu
         &[("version", env!("CARGO_PKG_VERSION"))],
     )?;
     out.gauges(
-        ("synced_state", "state"),
+        "synced_state",
+        "state",
         "1 for the current state of the server.",
         State::NAMES.map(|(it, name)| (name, u32::from(it == state))),
     )?;
@@ -113,7 +114,8 @@ fn players(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         stats.budget.players_congested,
     )?;
     out.counters(
-        ("synced_player_events", "event"),
+        "synced_player_events",
+        "event",
         "Changes of the sessions of players.",
         &[
             ("joined", counters.players_joined),
@@ -123,7 +125,8 @@ fn players(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         ],
     )?;
     out.counters(
-        ("synced_disconnects", "reason"),
+        "synced_disconnects",
+        "reason",
         "Connections that this server closed.",
         &[
             ("refused", stats.cut_offs.refused),
@@ -135,7 +138,8 @@ fn players(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         ],
     )?;
     out.counters(
-        ("synced_player_syncs", "method"),
+        "synced_player_syncs",
+        "method",
         "Worlds that were sent to players.",
         &[
             ("snapshot", counters.snapshots_sent),
@@ -157,7 +161,8 @@ fn rooms(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         stats.rooms.total,
     )?;
     out.gauges(
-        ("synced_rooms", "state"),
+        "synced_rooms",
+        "state",
         "This server's replicas of rooms; the states overlap.",
         [
             ("stored", stats.rooms.stored),
@@ -197,7 +202,8 @@ fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         counters.rejections,
     )?;
     out.counters(
-        ("synced_throttled", "kind"),
+        "synced_throttled",
+        "kind",
         "Input that exceeded a rate limit.",
         &[
             ("proposal", counters.proposals_throttled),
@@ -205,7 +211,8 @@ fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         ],
     )?;
     out.counters(
-        ("synced_room_transactions", "outcome"),
+        "synced_room_transactions",
+        "outcome",
         "Transactions between rooms that this server coordinated.",
         &[
             ("committed", counters.transactions_committed),
@@ -218,7 +225,8 @@ fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         counters.blocks_relayed,
     )?;
     out.counters(
-        ("synced_live_blocks_refused", "reason"),
+        "synced_live_blocks_refused",
+        "reason",
         "Blocks of live datagrams that were rejected.",
         &[
             ("authority", stats.refused.authority),
@@ -230,7 +238,8 @@ fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         ],
     )?;
     out.counters(
-        ("synced_lane_sent_bytes", "lane"),
+        "synced_lane_sent_bytes",
+        "lane",
         "Payload sent to players.",
         &[
             ("confirmed", stats.sent.frame_bytes),
@@ -238,7 +247,8 @@ fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         ],
     )?;
     out.counters(
-        ("synced_lane_received_bytes", "lane"),
+        "synced_lane_received_bytes",
+        "lane",
         "Payload received from players.",
         &[
             ("confirmed", counters.frame_bytes_received),
@@ -274,42 +284,50 @@ fn network(
         [("players", field(players)), ("peers", field(peers))]
     };
     out.counters(
-        ("synced_network_sent_bytes", "endpoint"),
+        "synced_network_sent_bytes",
+        "endpoint",
         "UDP payload sent.",
         &both(|it| it.bytes_sent),
     )?;
     out.counters(
-        ("synced_network_received_bytes", "endpoint"),
+        "synced_network_received_bytes",
+        "endpoint",
         "UDP payload received.",
         &both(|it| it.bytes_received),
     )?;
     out.counters(
-        ("synced_network_sent_packets", "endpoint"),
+        "synced_network_sent_packets",
+        "endpoint",
         "QUIC packets sent.",
         &both(|it| it.packets_sent),
     )?;
     out.counters(
-        ("synced_network_received_packets", "endpoint"),
+        "synced_network_received_packets",
+        "endpoint",
         "UDP datagrams received.",
         &both(|it| it.udp_received),
     )?;
     out.counters(
-        ("synced_network_lost_packets", "endpoint"),
+        "synced_network_lost_packets",
+        "endpoint",
         "QUIC packets that were sent and declared lost.",
         &both(|it| it.packets_lost),
     )?;
     out.counters(
-        ("synced_network_dropped_datagrams", "endpoint"),
+        "synced_network_dropped_datagrams",
+        "endpoint",
         "Outgoing datagrams that did not fit.",
         &both(|it| it.datagrams_dropped),
     )?;
     out.counters(
-        ("synced_network_refused_connections", "endpoint"),
+        "synced_network_refused_connections",
+        "endpoint",
         "Incoming connections that were refused or failed.",
         &both(|it| it.refused),
     )?;
     out.gauges(
-        ("synced_network_connections", "endpoint"),
+        "synced_network_connections",
+        "endpoint",
         "Open connections.",
         both(|it| it.connections),
     )?;
@@ -353,12 +371,14 @@ fn cluster(out: &mut Encoder<'_>, stats: &ClusterStats) -> fmt::Result {
             .chain(default_room)
     };
     out.gauges(
-        ("synced_raft_has_leader", "group"),
+        "synced_raft_has_leader",
+        "group",
         "1 if this server knows the leader.",
         leaders().map(|(group, leader)| (group, u32::from(leader.is_some()))),
     )?;
     out.gauges(
-        ("synced_raft_is_leader", "group"),
+        "synced_raft_is_leader",
+        "group",
         "1 if this server is the leader.",
         leaders().map(|(group, leader)| (group, u32::from(leader == Some(stats.server)))),
     )?;
@@ -389,22 +409,26 @@ fn cluster(out: &mut Encoder<'_>, stats: &ClusterStats) -> fmt::Result {
             .filter_map(move |peer| Some((peer.server.to_string(), field(peer)?)))
     };
     out.gauges(
-        ("synced_peer_up", "peer"),
+        "synced_peer_up",
+        "peer",
         "1 if the peer is connected.",
         peers(|peer| Some(f64::from(peer.up))),
     )?;
     out.gauges(
-        ("synced_peer_round_trip_seconds", "peer"),
+        "synced_peer_round_trip_seconds",
+        "peer",
         "The round-trip time to the peer.",
         peers(|peer| Some(peer.delay_us? as f64 / 1e6)),
     )?;
     out.gauges(
-        ("synced_peer_clock_offset_seconds", "peer"),
+        "synced_peer_clock_offset_seconds",
+        "peer",
         "The peer's wall clock minus this server's.",
         peers(|peer| Some(peer.wall_offset_us? as f64 / 1e6)),
     )?;
     out.gauges(
-        ("synced_peer_lag_entries", "peer"),
+        "synced_peer_lag_entries",
+        "peer",
         "Entries of the default room that the peer lacks; only on the leader.",
         peers(|peer| Some(peer.lag_entries? as f64)),
     )

@@ -47,7 +47,8 @@ impl<'a> Encoder<'a> {
     /// Writes a gauge for each value of one label.
     pub(super) fn gauges<L: AsRef<str>>(
         &mut self,
-        (name, label): (&str, &str),
+        name: &str,
+        label: &str,
         help: &str,
         series: impl IntoIterator<Item = (L, impl EncodeGaugeValue)>,
     ) -> fmt::Result {
@@ -64,7 +65,8 @@ impl<'a> Encoder<'a> {
     /// Writes a counter for each value of one label.
     pub(super) fn counters(
         &mut self,
-        (name, label): (&str, &str),
+        name: &str,
+        label: &str,
         help: &str,
         series: &[(&str, u64)],
     ) -> fmt::Result {

@@ -140,8 +140,14 @@ impl Downstream {
             let block = block?;
             let node = world.node(block.node);
             if let Some(node) = node.filter(|node| world.may_stream(player, node)) {
-                let block = (node.id(), block.kind);
-                self.receive_block(block, arrival, counters, &mut summary, &mut emit)?;
+                self.receive_block(
+                    node.id(),
+                    block.kind,
+                    arrival,
+                    counters,
+                    &mut summary,
+                    &mut emit,
+                )?;
             } else {
                 counters.live_foreign += 1;
             }
@@ -425,7 +431,8 @@ impl Downstream {
     /// Emits events for the new data in a block.
     fn receive_block(
         &mut self,
-        (node, block): (NodeId, BlockKind<'_>),
+        node: NodeId,
+        block: BlockKind<'_>,
         arrival: DatagramArrival,
         counters: &mut Counters,
         summary: &mut DatagramSummary,

@@ -163,8 +163,10 @@ impl Inspector {
     /// Records a message, which may be an unreliable call.
     pub(crate) fn message(
         &mut self,
-        (now, world): (Micros, &World),
-        (flow, sender): (Flow, PlayerId),
+        now: Micros,
+        world: &World,
+        flow: Flow,
+        sender: PlayerId,
         channel: Channel,
         bytes: &[u8],
     ) {

@@ -101,7 +101,7 @@ impl Session {
             self.protocol_error();
             return;
         };
-        if !self.apply((earlier, update), own) {
+        if !self.apply(earlier, update, own) {
             self.meter.counters.divergences += 1;
             self.protocol_error();
         } else if let Some(wire_seq) = wire_seq {
@@ -119,8 +119,8 @@ impl Session {
 
     /// Applies an update to the replica and emits its events. Returns `false` if the replica has
     /// diverged.
-    fn apply(&mut self, update: (UpdateParts, Update), own: Option<ClientSeq>) -> bool {
-        let Update { log_index, hlc, .. } = update.1;
+    fn apply(&mut self, earlier: UpdateParts, update: Update, own: Option<ClientSeq>) -> bool {
+        let Update { log_index, hlc, .. } = update;
         let end = CommitEnd {
             log_index,
             hlc,
@@ -133,6 +133,7 @@ impl Session {
         };
         let Ok(calls) = replica::apply(
             world,
+            earlier,
             update,
             me,
             &mut self.units,

@@ -266,9 +266,14 @@ impl Session {
             Interruption::Long
         };
         self.downstream.connected(after);
-        let refresh = (welcome.global_data_update_interval, welcome.epsilon);
-        self.upstream
-            .connected(self.now, welcome.session_time, refresh, after);
+
+        self.upstream.connected(
+            self.now,
+            welcome.session_time,
+            welcome.global_data_update_interval,
+            welcome.epsilon,
+            after,
+        );
         if let Some(search) = quiet {
             self.meter.counters.failovers += 1;
             self.meter

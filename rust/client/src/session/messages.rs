@@ -19,8 +19,14 @@ impl Session {
     pub fn poll_message(&mut self) -> Option<ReceivedMessage> {
         let message = self.messenger.pop_received()?;
         if let (Some(inspector), Some(world)) = (&mut self.meter.inspector, &self.replica) {
-            let source = (Flow::LiveReceived, message.from);
-            inspector.message((self.now, world), source, message.channel, &message.bytes);
+            inspector.message(
+                self.now,
+                world,
+                Flow::LiveReceived,
+                message.from,
+                message.channel,
+                &message.bytes,
+            );
         }
         Some(message)
     }
@@ -34,8 +40,14 @@ impl Session {
     pub(super) fn queue_message(&mut self, message: OutgoingMessage) {
         if let Some(roster) = roster(self.identity, self.replica.as_ref()) {
             if let Some(inspector) = &mut self.meter.inspector {
-                let (context, source) = ((self.now, roster.world), (Flow::LiveSent, roster.own));
-                inspector.message(context, source, message.channel, &message.bytes);
+                inspector.message(
+                    self.now,
+                    roster.world,
+                    Flow::LiveSent,
+                    roster.own,
+                    message.channel,
+                    &message.bytes,
+                );
             }
             let is_up = matches!(self.phase, Phase::Up { .. });
             self.messenger.send(self.now, roster, is_up, message);

@@ -217,10 +217,12 @@ impl Upstream {
         &mut self,
         now: Micros,
         session_time: Micros,
-        refresh: (Micros, Epsilon),
+        refresh_interval: Micros,
+        epsilon: Epsilon,
         after: Interruption,
     ) {
-        self.values.connected(now, session_time, refresh);
+        self.values
+            .connected(now, session_time, refresh_interval, epsilon);
         for tracker in &mut self.trackers {
             tracker.connected(now, after);
         }
@@ -322,9 +324,9 @@ impl Upstream {
     }
 
     fn read_trackers(&mut self, now: Micros, clock: &ClockSync, meter: &mut SessionMeter) {
-        let how = (self.pace(now), self.config.thinning, self.demand.level(now));
+        let (tick, level) = (self.pace(now), self.demand.level(now));
         for tracker in &mut self.trackers {
-            tracker.read(now, clock, how, meter);
+            tracker.read(now, clock, tick, self.config.thinning, level, meter);
         }
         self.trackers.retain(|tracker| !tracker.is_done());
     }

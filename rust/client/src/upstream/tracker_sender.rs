@@ -129,7 +129,9 @@ impl TrackerSender {
         &mut self,
         now: Micros,
         clock: &ClockSync,
-        (tick, thinning, level): (Micros, bool, Level),
+        tick: Micros,
+        thinning: bool,
+        level: Level,
         meter: &mut SessionMeter,
     ) {
         self.samples.set_level(level);

@@ -12,7 +12,7 @@ use synced_protocol::{
         ValueSender, ValueUpdate, ValueWriter,
     },
     sketch::Epsilon,
-    time::Micros,
+    time::{Micros, Now},
     value::Value,
 };
 
@@ -121,7 +121,8 @@ impl OwnValues {
         &mut self,
         now: Micros,
         session_time: Micros,
-        (refresh_interval, epsilon): (Micros, Epsilon),
+        refresh_interval: Micros,
+        epsilon: Epsilon,
     ) {
         let global_data_update_interval =
             refresh_interval.min(self.config.global_data_update_interval);
@@ -162,7 +163,10 @@ impl OwnValues {
         self.sender.repeat_lost(now);
         let is_current = |name: ValueName| self.values.contains_key(&(name.node, name.property));
         self.sender.refresh(
-            (now, session_time),
+            Now {
+                local: now,
+                session: session_time,
+            },
             self.epsilon,
             &mut self.writer,
             is_current,
@@ -209,7 +213,10 @@ impl OwnValues {
             })
         };
         let datagram = self.sender.write(
-            (now, session_time),
+            Now {
+                local: now,
+                session: session_time,
+            },
             MAX_VALUES_DATAGRAM_BYTES,
             &mut self.writer,
             newest,
@@ -303,7 +310,7 @@ mod tests {
         let all = sent(&mut values);
         values.resend(NOW, BALL.0);
         assert_eq!(sent(&mut values), [(BALL, Value::Int(2))]);
-        values.connected(NOW, NOW, (Micros::from_secs(1), Epsilon::DEFAULT));
+        values.connected(NOW, NOW, Micros::from_secs(1), Epsilon::DEFAULT);
         assert_eq!(sent(&mut values), all);
     }
 

@@ -54,10 +54,10 @@ impl AppendEntries {
         let committed = bounded_u64(reader, "index")?;
         let count = reader.varint("entries", MAX_APPEND_ENTRIES)?;
         let mut entries = Vec::with_capacity(count.min(reader.rest().len() / ENTRY_BYTES_MIN));
-        let mut last = previous;
+        let (mut last_index, mut last_term) = previous;
         for _ in 0..count {
-            let entry = read_entry(reader, frame, last, sent_in)?;
-            last = (entry.index.0, entry.term.0);
+            let entry = read_entry(reader, frame, last_index, last_term, sent_in)?;
+            (last_index, last_term) = (entry.index.0, entry.term.0);
             entries.push(entry);
         }
         Ok(Self {
@@ -93,7 +93,8 @@ fn put_entry(out: &mut Vec<u8>, entry: &RaftEntry) {
 fn read_entry(
     reader: &mut Reader<'_>,
     frame: &Bytes,
-    (index, previous_term): (u64, u64),
+    index: u64,
+    previous_term: u64,
     sent_in: u64,
 ) -> Result<RaftEntry, DecodeError> {
     let kind = match reader.u8()? {

@@ -65,7 +65,7 @@ impl Consensus {
                 let sent_at = heartbeats.sent_at;
                 for heartbeat in heartbeats.heartbeats {
                     let received = self.with_group(heartbeat.group, |group, io| {
-                        group.receive_heartbeat(io, from, (sent_at, tick), heartbeat)
+                        group.receive_heartbeat(io, from, sent_at, tick, heartbeat)
                     });
                     if received.is_none() {
                         self.want(heartbeat.group);
@@ -80,7 +80,7 @@ impl Consensus {
                 let sent_at = heartbeats.sent_at;
                 for heartbeat in heartbeats.heartbeats {
                     self.with_group(heartbeat.group, |group, io| {
-                        group.receive_heartbeat_response(io, from, (sent_at, stickiness), heartbeat)
+                        group.receive_heartbeat_response(io, from, sent_at, stickiness, heartbeat)
                     });
                 }
             }

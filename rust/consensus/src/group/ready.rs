@@ -182,15 +182,14 @@ impl Group {
         };
         match message.get_msg_type() {
             MessageType::MsgHeartbeat => {
-                let times = (io.now, self.election.tick());
-                io.peers.send_heartbeat(to, times, heartbeat);
+                io.peers
+                    .send_heartbeat(to, io.now, self.election.tick(), heartbeat);
             }
             MessageType::MsgHeartbeatResponse => {
-                let times = (
-                    self.election.heartbeat_sent_at(),
-                    self.election.stick_to_leader(io),
-                );
-                io.peers.send_heartbeat_response(to, times, heartbeat);
+                let sent_at = self.election.heartbeat_sent_at();
+                let stickiness = self.election.stick_to_leader(io);
+                io.peers
+                    .send_heartbeat_response(to, sent_at, stickiness, heartbeat);
             }
             MessageType::MsgSnapshot => self.send_snapshot(io, to, &message),
             kind => {

@@ -138,7 +138,8 @@ impl Group {
         &mut self,
         io: &mut GroupIo<'_>,
         from: ReplicaId,
-        (sent_at, tick): (Micros, Micros),
+        sent_at: Micros,
+        tick: Micros,
         heartbeat: Heartbeat,
     ) {
         if self.failure.is_some() {
@@ -184,8 +185,9 @@ impl Group {
             term: raft.term,
             committed: raft.raft_log.committed,
         };
-        let times = (sent_at, self.election.stick_to_leader(io));
-        io.peers.send_heartbeat_response(from, times, response);
+        let stickiness = self.election.stick_to_leader(io);
+        io.peers
+            .send_heartbeat_response(from, sent_at, stickiness, response);
     }
 
     /// Handles a heartbeat after this replica has failed. The replica still tracks the leader, in
@@ -210,7 +212,8 @@ impl Group {
         &mut self,
         io: &mut GroupIo<'_>,
         from: ReplicaId,
-        (sent_at, stickiness): (Micros, Micros),
+        sent_at: Micros,
+        stickiness: Micros,
         heartbeat: Heartbeat,
     ) {
         if self.failure.is_some() {

@@ -51,14 +51,15 @@ fn respond_to_heartbeat(
     term: u64,
     sent_at: Micros,
 ) {
-    respond_with_stickiness(replica, now, from, (term, STICKINESS), sent_at);
+    respond_with_stickiness(replica, now, from, term, STICKINESS, sent_at);
 }
 
 fn respond_with_stickiness(
     replica: &mut TestReplica,
     now: Micros,
     from: u16,
-    (term, stickiness): (u64, Micros),
+    term: u64,
+    stickiness: Micros,
     sent_at: Micros,
 ) {
     let heartbeat = Heartbeat {
@@ -138,9 +139,9 @@ fn invalid_responses_give_no_lease() {
 fn a_lease_never_exceeds_the_maximum_leader_stickiness() {
     let (mut replica, now) = serving_leader();
     let (term, sent_at) = (replica.status().term.0, now + Micros(1_000));
-    respond_with_stickiness(&mut replica, sent_at, 2, (term, Micros(2_000)), sent_at);
+    respond_with_stickiness(&mut replica, sent_at, 2, term, Micros(2_000), sent_at);
     assert_eq!(lease(&replica, sent_at), sent_at + Micros(1_980));
-    respond_with_stickiness(&mut replica, sent_at, 3, (term, Micros(1_000_000)), sent_at);
+    respond_with_stickiness(&mut replica, sent_at, 3, term, Micros(1_000_000), sent_at);
     assert_eq!(lease(&replica, sent_at), sent_at + Micros(62_865));
 }
 

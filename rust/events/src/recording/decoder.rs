@@ -159,10 +159,10 @@ impl Partial {
                 Ok(Some(Content::Snapshot(Box::new(world))))
             }
             (Self::None, ServerMessage::Update(update)) => {
-                self.add_update((Vec::new(), 0), update, digest)
+                self.add_update(Vec::new(), 0, update, digest)
             }
             (Self::Update(changes, bytes), ServerMessage::Update(update)) => {
-                self.add_update((changes, bytes), update, digest)
+                self.add_update(changes, bytes, update, digest)
             }
             _ => Err(Damage::OutOfOrder),
         }
@@ -170,7 +170,8 @@ impl Partial {
 
     fn add_update(
         &mut self,
-        (mut changes, mut bytes): (Vec<ViewChange>, usize),
+        mut changes: Vec<ViewChange>,
+        mut bytes: usize,
         mut update: Update,
         digest: u64,
     ) -> Result<Option<Content>, Damage> {

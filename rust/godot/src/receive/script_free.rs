@@ -93,8 +93,10 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         if let Some(live) = property.live_mut() {
             live.left_to_others();
         }
-        let property = (property.target(), is_body);
-        state.streams.begin(at, property, sender, (stamp, value));
+
+        state
+            .streams
+            .begin(at, property.target(), is_body, sender, stamp, value);
         BodyMotion::Held
     };
     if let Some(body) = node.body_mut().filter(|_| is_body) {

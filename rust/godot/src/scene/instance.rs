@@ -68,7 +68,8 @@ pub(crate) fn create(
 pub(crate) fn renew(
     session: &SessionHandle,
     root: Gd<Node>,
-    (former, id): (NodeId, NodeId),
+    former: NodeId,
+    id: NodeId,
     owner: PlayerId,
     file: &str,
 ) -> SceneInstance {

@@ -214,7 +214,7 @@ fn set_values<'a>(
             }
             Some((path, lane)) => {
                 if let Ok(target) = PropertyTarget::resolve(root, path)
-                    && reshape::suits(session, &target, (path, *lane), &spec.value)
+                    && reshape::suits(session, &target, path, *lane, &spec.value)
                 {
                     set_target(session, &target, &spec.value);
                 }

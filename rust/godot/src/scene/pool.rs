@@ -85,7 +85,8 @@ fn renew(session: &SessionHandle, mut pooled: PooledScene) {
     let instance = instance::renew(
         session,
         pooled.root.clone(),
-        (pooled.id, id),
+        pooled.id,
+        id,
         owner,
         &file(&pooled),
     );

@@ -72,7 +72,8 @@ pub(crate) fn run(session: &SessionHandle) {
 pub(super) fn suits(
     session: &SessionHandle,
     target: &PropertyTarget,
-    (path, lane): (&str, Lane),
+    path: &str,
+    lane: Lane,
     stored: &Value,
 ) -> bool {
     let local = local_value(session, target);
@@ -161,7 +162,7 @@ fn plan_with(
         default: value.as_ref().unwrap_or(&Value::Nil),
         is_typed: *is_typed,
     });
-    plan_reshape(id, (theirs.policy, stored), (ours.policy, scene))
+    plan_reshape(id, theirs.policy, stored, ours.policy, scene)
 }
 
 /// Returns `None` if the value cannot be read or sent.

@@ -88,14 +88,15 @@ impl Curve {
                 velocities,
                 rotation,
                 rates,
-            } => self.cubic(velocities, (rotation, rates), t, time),
+            } => self.cubic(velocities, rotation, rates, t, time),
         }
     }
 
     fn cubic(
         &self,
         velocities: [Vec3; 2],
-        (rotation, rates): (Vec3, [Vec3; 2]),
+        rotation: Vec3,
+        rates: [Vec3; 2],
         t: f32,
         time: Micros,
     ) -> InputFrame {

@@ -20,7 +20,11 @@ use super::{
     numbers::Numbers,
     writer::ValueWriter,
 };
-use crate::{id::mix, sketch::Epsilon, time::Micros};
+use crate::{
+    id::mix,
+    sketch::Epsilon,
+    time::{Micros, Now},
+};
 
 /// A value that has waited for bandwidth for this long counts as thinned.
 const THINNED_AFTER: Micros = Micros::from_millis(50);
@@ -206,15 +210,15 @@ impl ValueSender {
     /// receiver may still get a property; the others are forgotten.
     pub fn refresh(
         &mut self,
-        (now, session_time): (Micros, Micros),
+        now: Now,
         epsilon: Epsilon,
         writer: &mut ValueWriter,
         mut is_current: impl FnMut(ValueName) -> bool,
     ) -> Option<Bytes> {
-        if now < self.refresh_at || self.aliases.is_empty() {
+        if now.local < self.refresh_at || self.aliases.is_empty() {
             return None;
         }
-        self.refresh_at = now + self.config.refresh_interval();
+        self.refresh_at = now.local + self.config.refresh_interval();
         for alias in 0..self.slots.len() as u16 {
             let Some(slot) = &mut self.slots[usize::from(alias)] else {
                 continue;
@@ -224,14 +228,14 @@ impl ValueSender {
             } else if slot.is_lost && slot.baseline.is_some() {
                 // A receiver that lacks the baseline would keep the value in flight forever.
                 slot.needs_refresh = true;
-                slot.enqueue(now, alias, &mut self.queue);
+                slot.enqueue(now.local, alias, &mut self.queue);
             }
         }
         if self.aliases.is_empty() {
             return None;
         }
         let round = Round {
-            salt: session_time.0 as u32,
+            salt: now.session.0 as u32,
             in_flight_from: self.in_flight.oldest().unwrap_or(self.sequence),
             epsilon,
         };
@@ -241,7 +245,7 @@ impl ValueSender {
         let (slots, queue) = (&mut self.slots, &mut self.queue);
         Some(comparison.open(
             &mut SentValues {
-                now,
+                now: now.local,
                 round,
                 slots,
                 queue,
@@ -311,24 +315,24 @@ impl ValueSender {
     /// `None` if the receiver must not get it.
     pub fn write<'a>(
         &mut self,
-        (now, session_time): (Micros, Micros),
+        now: Now,
         bytes_max: usize,
         writer: &mut ValueWriter,
         mut newest: impl FnMut(ValueName, u8) -> Option<ValueUpdate<'a>>,
     ) -> Option<Bytes> {
         let sequence = self.sequence;
-        writer.begin(sequence, session_time);
+        writer.begin(sequence, now.session);
         while let Some(&Reverse((due_at, alias))) = self.queue.peek()
-            && due_at <= now
+            && due_at <= now.local
         {
             if let Some(slot) = &mut self.slots[usize::from(alias)] {
                 if let Some(mut update) = newest(slot.name, slot.detail.level) {
                     update.is_thinned |=
-                        now.since(due_at) > self.config.local_delta_max_age + THINNED_AFTER;
-                    if !slot.write((now, sequence), alias, update, bytes_max, writer) {
+                        now.local.since(due_at) > self.config.local_delta_max_age + THINNED_AFTER;
+                    if !slot.write(now.local, sequence, alias, update, bytes_max, writer) {
                         break;
                     }
-                    self.in_flight.add(now, sequence, alias);
+                    self.in_flight.add(now.local, sequence, alias);
                 } else {
                     self.remove(alias);
                 }
@@ -339,9 +343,9 @@ impl ValueSender {
         self.sequence = sequence.wrapping_add(datagram.is_some().into());
         // The rest of a large frame does not wait just because its first part filled a datagram.
         if datagram.is_some() && self.changes < self.config.local_delta_max_count {
-            self.flushed_at = now;
+            self.flushed_at = now.local;
         }
-        if self.oldest().is_none_or(|due_at| due_at > now) {
+        if self.oldest().is_none_or(|due_at| due_at > now.local) {
             self.changes = 0;
         }
         datagram
@@ -424,7 +428,8 @@ impl Slot {
     /// Returns `false` if the entry does not fit.
     fn write(
         &mut self,
-        (now, sequence): (Micros, u32),
+        now: Micros,
+        sequence: u32,
         alias: u16,
         update: ValueUpdate<'_>,
         bytes_max: usize,

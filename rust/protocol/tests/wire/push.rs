@@ -12,7 +12,7 @@ use synced_protocol::{
         ValueUpdate, ValueWriter,
     },
     sketch::Epsilon,
-    time::Micros,
+    time::{Micros, Now},
     value::Value,
 };
 
@@ -110,7 +110,15 @@ impl Ends {
         };
         let bytes = self
             .sender
-            .write((SENT_AT, SENT_AT), usize::MAX, &mut self.writer, newest)
+            .write(
+                Now {
+                    local: SENT_AT,
+                    session: SENT_AT,
+                },
+                usize::MAX,
+                &mut self.writer,
+                newest,
+            )
             .unwrap();
         assert_eq!(
             read(&mut self.receiver, &bytes).unwrap().as_ref(),
@@ -166,9 +174,15 @@ fn a_refresh_matches_golden_bytes_and_does_not_allocate() {
     let now = SENT_AT + Micros::from_secs(1);
     let (mut opening, mut answer) = (None, None);
     let allocations = measure(|| {
-        opening = ends
-            .sender
-            .refresh((now, now), Epsilon::DEFAULT, &mut ends.writer, |_| true);
+        opening = ends.sender.refresh(
+            Now {
+                local: now,
+                session: now,
+            },
+            Epsilon::DEFAULT,
+            &mut ends.writer,
+            |_| true,
+        );
         let Ok(Datagram::Check(check)) = Datagram::decode(opening.as_ref().unwrap()) else {
             panic!("{opening:?}")
         };

@@ -145,7 +145,7 @@ impl Lobby {
             Ok(Answer::Room(room)) => match rooms.open(room, io) {
                 Availability::Loaded => {
                     if let Some(client) = Gateway::new(io.port, &mut self.clients).take(id) {
-                        rooms.admit(room, (id, client), event, io);
+                        rooms.admit(room, id, client, event, io);
                     }
                     return;
                 }

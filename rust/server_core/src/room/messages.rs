@@ -26,7 +26,8 @@ impl MessageRelay {
         &mut self,
         from: Option<ConnectionId>,
         packets: &Packets<'_>,
-        (world, players): (&World, &Players),
+        world: &World,
+        players: &Players,
         io: &mut RoomIo<'_>,
     ) {
         let (sender, is_host) = (packets.sender, packets.sender == world.host());

@@ -393,11 +393,12 @@ impl Room {
 
     pub(crate) fn on_check(
         &mut self,
-        from: (ConnectionId, PlayerId),
+        from: ConnectionId,
+        player: PlayerId,
         check: &ValueCheck<'_>,
         io: &mut RoomIo<'_>,
     ) {
-        self.live.on_check(from, check, io);
+        self.live.on_check(from, player, check, io);
     }
 
     pub(crate) fn on_packets(
@@ -407,12 +408,12 @@ impl Room {
         io: &mut RoomIo<'_>,
     ) {
         self.messages
-            .forward(from, packets, (&self.world, &self.players), io);
+            .forward(from, packets, &self.world, &self.players, io);
     }
 
     pub(crate) fn on_speech(&mut self, id: ConnectionId, speech: &Speech, io: &mut RoomIo<'_>) {
         self.voice
-            .on_speech(id, speech, (&self.world, &self.views), io);
+            .on_speech(id, speech, &self.world, &self.views, io);
     }
 
     pub(crate) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
@@ -666,7 +667,7 @@ impl Room {
             }
             RoomMessage::Speech(relayed) => {
                 self.voice
-                    .on_relayed(&relayed, (&self.world, &self.views), io)
+                    .on_relayed(&relayed, &self.world, &self.views, io)
             }
             RoomMessage::Demand(demand) => self.live.on_demand(io.now, &demand),
             RoomMessage::Positions(report) => self.live.on_positions(&report, &self.world),

@@ -259,7 +259,8 @@ impl Rooms {
     pub(crate) fn admit(
         &mut self,
         id: GroupId,
-        (connection, client): (ConnectionId, Connection),
+        connection: ConnectionId,
+        client: Connection,
         event: ClientEvent,
         io: &mut ServerIo<'_>,
     ) {
@@ -302,7 +303,7 @@ impl Rooms {
                     room.on_values(connection, player, &values, io)
                 }
                 Some(ClientDatagram::Check(player, check)) => {
-                    room.on_check((connection, player), &check, io)
+                    room.on_check(connection, player, &check, io)
                 }
                 Some(ClientDatagram::Messages(packets)) => {
                     room.on_packets(Some(connection), &packets, io)

@@ -17,14 +17,16 @@ use crate::{
 pub(crate) struct Listener {
     socket: BoundSocket,
     local_addr: SocketAddr,
-    configs: (EndpointConfig, ServerConfig),
+    endpoint_config: EndpointConfig,
+    server_config: ServerConfig,
 }
 
 impl Listener {
     pub(crate) fn bind(
         listen: SocketAddr,
         network: Option<&Arc<dyn PacketNetwork>>,
-        configs: (EndpointConfig, ServerConfig),
+        endpoint_config: EndpointConfig,
+        server_config: ServerConfig,
     ) -> Result<Self, TransportError> {
         let bind_error = |source| TransportError::Bind { listen, source };
         let socket = bind_or_ipv4(listen, |address| BoundSocket::at(address, network));
@@ -32,7 +34,8 @@ impl Listener {
         Ok(Self {
             local_addr: socket.local_addr().map_err(bind_error)?,
             socket,
-            configs,
+            endpoint_config,
+            server_config,
         })
     }
 
@@ -53,7 +56,7 @@ impl Listener {
     ) -> Result<Endpoint, TransportError> {
         let endpoint = self
             .socket
-            .server_endpoint(self.configs.0, self.configs.1, layer);
+            .server_endpoint(self.endpoint_config, self.server_config, layer);
         endpoint.map_err(|error| TransportError::system("a socket poller", error))
     }
 }

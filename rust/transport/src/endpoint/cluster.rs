@@ -50,19 +50,17 @@ impl ClusterEndpoint {
             return Err(TransportError::NotAServer);
         };
         let credentials = &peers.credentials;
-        let configs = (
-            endpoint_config(credentials.identity(), "peers"),
-            quic_config::server_config(
-                credentials,
-                &peers.versions,
-                peers.http.is_some(),
-                peers.segmentation_offload,
-            )?,
-        );
+        let endpoint = endpoint_config(credentials.identity(), "peers");
+        let server = quic_config::server_config(
+            credentials,
+            &peers.versions,
+            peers.http.is_some(),
+            peers.segmentation_offload,
+        )?;
         let network = players.network.clone();
         Ok(Self {
             players: ServerEndpoint::bind(players)?,
-            listener: Listener::bind(peers.listen, network.as_ref(), configs)?,
+            listener: Listener::bind(peers.listen, network.as_ref(), endpoint, server)?,
             me,
             config: peers,
             requests: Requests::new(),

@@ -93,15 +93,13 @@ impl ServerEndpoint {
     /// bound.
     pub fn bind(config: ServerEndpointConfig) -> Result<Self, TransportError> {
         let certificate = ServedCertificate::new(&config.identity);
-        let configs = (
-            endpoint_config(&config.identity, "players"),
-            quic_config::server_config(
-                certificate.clone(),
-                config.segmentation_offload,
-                config.http.is_some(),
-            )?,
-        );
-        let listener = Listener::bind(config.listen, config.network.as_ref(), configs)?;
+        let endpoint = endpoint_config(&config.identity, "players");
+        let server = quic_config::server_config(
+            certificate.clone(),
+            config.segmentation_offload,
+            config.http.is_some(),
+        )?;
+        let listener = Listener::bind(config.listen, config.network.as_ref(), endpoint, server)?;
         let tcp = match config.tcp.filter(|_| config.network.is_none()) {
             Some(tcp) => TcpPort::bind(
                 tcp,

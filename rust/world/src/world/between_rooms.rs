@@ -201,10 +201,10 @@ impl World {
     pub fn blocker_of_intent(
         &mut self,
         now: Micros,
-        part: (&Rights, &Transaction),
+        rights: &Rights,
+        transaction: &Transaction,
         contested: &BTreeMap<NodeId, TransactionId>,
     ) -> Option<Blocker> {
-        let (rights, transaction) = part;
         self.blocker_for(now, Author::Deferred(rights), transaction, contested)
     }
 

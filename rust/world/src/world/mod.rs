@@ -268,7 +268,7 @@ impl World {
                 transaction,
             } => {
                 let now = entry.hlc.physical();
-                self.apply_transaction(now, (*player, *seq), transaction, effects)
+                self.apply_transaction(now, *player, *seq, transaction, effects)
             }
             Change::PlayerJoined {
                 player,
@@ -467,7 +467,8 @@ impl World {
     fn apply_transaction(
         &mut self,
         now: Micros,
-        (id, seq): (PlayerId, ClientSeq),
+        id: PlayerId,
+        seq: ClientSeq,
         transaction: &Transaction,
         effects: &mut Vec<Effect>,
     ) -> Result<ApplyOutcome, Rejection> {

@@ -30,7 +30,7 @@ fn plan(
         .properties()
         .iter()
         .map(|it| (it.path(), it.lane(), it.value()));
-    plan_reshape(id, (node.policy(), stored), (policy, scene.iter().copied()))
+    plan_reshape(id, node.policy(), stored, policy, scene.iter().copied())
 }
 
 #[test]

@@ -20,7 +20,7 @@ use synced_protocol::{
         Detail, Packed, PushConfig, ValueName, ValueReceiver, ValueSender, ValueUpdate, ValueWriter,
     },
     sketch::Epsilon,
-    time::Micros,
+    time::{Micros, Now},
     value::Value,
 };
 use synced_testbed::{Purpose, Random};
@@ -162,13 +162,16 @@ impl Strategy {
                     other => unreachable!("{other:?} was never sent"),
                 }
             }
+            let times = Now {
+                local: now,
+                session: now,
+            };
             if self.is_acknowledged {
                 sender.repeat_lost(now);
                 if let Some(ack) = receiver.poll_ack(now) {
                     path.send(now, writer.ack(ack));
                 }
-                if let Some(check) =
-                    sender.refresh((now, now), Epsilon::DEFAULT, &mut writer, |_| true)
+                if let Some(check) = sender.refresh(times, Epsilon::DEFAULT, &mut writer, |_| true)
                 {
                     path.send(now, check);
                 }
@@ -190,7 +193,7 @@ impl Strategy {
                     packed,
                 })
             };
-            while let Some(bytes) = sender.write((now, now), usize::MAX, &mut writer, newest) {
+            while let Some(bytes) = sender.write(times, usize::MAX, &mut writer, newest) {
                 path.send(now, bytes);
             }
             cpu += began.elapsed();

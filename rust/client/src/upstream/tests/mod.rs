@@ -42,7 +42,8 @@ impl UpstreamTest {
         upstream.connected(
             START,
             START,
-            (Micros::from_secs(1), Epsilon::DEFAULT),
+            Micros::from_secs(1),
+            Epsilon::DEFAULT,
             Interruption::Long,
         );
         Self {

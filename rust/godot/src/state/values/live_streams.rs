@@ -61,9 +61,11 @@ impl LiveStreams {
     pub(crate) fn begin(
         &mut self,
         at: PropertyKey,
-        (target, is_body): (&PropertyTarget, bool),
+        target: &PropertyTarget,
+        is_body: bool,
         sender: PlayerId,
-        (stamp, value): (Micros, Value),
+        stamp: Micros,
+        value: Value,
     ) {
         let index = *self.indices.entry(at).or_insert_with(|| {
             self.platforms += usize::from(target.moves_platform());

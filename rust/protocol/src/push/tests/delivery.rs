@@ -11,7 +11,7 @@ use crate::{
     input::Precision,
     live::Datagram,
     sketch::Epsilon,
-    time::Micros,
+    time::{Micros, Now},
     value::Value,
 };
 
@@ -69,8 +69,14 @@ impl Path {
         self.now = now + FRAME;
         self.sender.repeat_lost(now);
         self.refresh(now);
-        self.sender
-            .write((now, now), bytes_max, &mut self.writer, |name, _| {
+        self.sender.write(
+            Now {
+                local: now,
+                session: now,
+            },
+            bytes_max,
+            &mut self.writer,
+            |name, _| {
                 let (stamp, packed) = self.newest.get(&name.node)?;
                 Some(ValueUpdate {
                     name,
@@ -78,13 +84,21 @@ impl Path {
                     is_thinned: false,
                     packed,
                 })
-            })
+            },
+        )
     }
 
     fn open(&mut self, now: Micros) -> Option<Bytes> {
         let is_current = |name: ValueName| self.newest.contains_key(&name.node);
-        self.sender
-            .refresh((now, now), self.epsilon, &mut self.writer, is_current)
+        self.sender.refresh(
+            Now {
+                local: now,
+                session: now,
+            },
+            self.epsilon,
+            &mut self.writer,
+            is_current,
+        )
     }
 
     /// Runs a whole round of the refresh, if one is due.

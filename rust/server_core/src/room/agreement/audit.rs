@@ -151,7 +151,8 @@ impl ReplicaAudit {
     pub(super) fn on_digest(
         &mut self,
         from: ServerId,
-        (index, digest): (LogIndex, u64),
+        index: LogIndex,
+        digest: u64,
         asks: bool,
         io: &mut RoomIo<'_>,
     ) -> Option<Verdict> {

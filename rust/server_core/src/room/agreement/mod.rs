@@ -198,7 +198,7 @@ impl Agreement {
                 asks,
             } => {
                 if io.cluster.membership().contains(from) {
-                    let verdict = self.audit.on_digest(from, (index, digest), asks, io);
+                    let verdict = self.audit.on_digest(from, index, digest, asks, io);
                     self.on_verdict(verdict, io);
                 }
             }

@@ -172,7 +172,7 @@ impl LeaderState {
             } else {
                 self.attempt(waiter, context)
             } {
-                self.waiting.push_charged((waiter, bytes));
+                self.waiting.push_charged(waiter, bytes);
             }
         }
     }
@@ -330,7 +330,7 @@ impl LeaderState {
             ref request if self.waiting.has_space_for(request) => self.waiting.push(waiter),
             Request::Proposal {
                 from, player, seq, ..
-            } => self.refuse(from, (player, seq), Rejection::TooMany, context),
+            } => self.refuse(from, player, seq, Rejection::TooMany, context),
             Request::Vote(VoteRequest { id, .. }) => append_record(
                 Record::Prevent {
                     id,
@@ -362,7 +362,7 @@ impl LeaderState {
                 player,
                 seq,
                 transaction,
-            } => self.attempt_proposal(*from, (*player, *seq), transaction, may_wait, context),
+            } => self.attempt_proposal(*from, *player, *seq, transaction, may_wait, context),
             Request::Vote(request) => self.attempt_vote(request, may_wait, context),
             Request::Join(from, join) => {
                 let order = if may_wait {
@@ -410,7 +410,8 @@ impl LeaderState {
     fn attempt_proposal(
         &mut self,
         from: ServerId,
-        (player, seq): (PlayerId, ClientSeq),
+        player: PlayerId,
+        seq: ClientSeq,
         transaction: &mut Transaction,
         may_wait: bool,
         context: &mut LeaderContext<'_, '_>,
@@ -429,13 +430,10 @@ impl LeaderState {
         if !transaction.is_between_rooms() {
             match blocker(player, transaction, context) {
                 blocker @ Some(_) if waits_for(blocker, may_wait) => return Err(blocker),
-                Some(blocker) => self.refuse(
-                    from,
-                    (player, seq),
-                    Rejection::Locked(blocker.node),
-                    context,
-                ),
-                None => self.admit(from, (player, seq), std::mem::take(transaction), context),
+                Some(blocker) => {
+                    self.refuse(from, player, seq, Rejection::Locked(blocker.node), context)
+                }
+                None => self.admit(from, player, seq, std::mem::take(transaction), context),
             }
             return Ok(());
         }
@@ -457,7 +455,7 @@ impl LeaderState {
         if let Some(abort) = abort
             && matches!(context.latest().intents().last_of(player), Some((_, None)))
         {
-            self.refuse(from, (player, seq), abort.reason, context);
+            self.refuse(from, player, seq, abort.reason, context);
             return Ok(());
         }
         if let Some(abort) = abort {

@@ -367,7 +367,7 @@ impl LeaderState {
             && !context.latest().intents().has_locks()
             && !transaction.is_between_rooms()
         {
-            return self.admit(from, (player, seq), transaction, context);
+            return self.admit(from, player, seq, transaction, context);
         }
         self.waiting.drop_resent(from, player, seq);
         self.submit(
@@ -386,7 +386,8 @@ impl LeaderState {
     fn admit(
         &mut self,
         from: ServerId,
-        (player, seq): (PlayerId, ClientSeq),
+        player: PlayerId,
+        seq: ClientSeq,
         mut transaction: Transaction,
         context: &mut LeaderContext<'_, '_>,
     ) {
@@ -398,7 +399,8 @@ impl LeaderState {
             context.io.now,
             world,
             queued,
-            (player, seq.0),
+            player,
+            seq.0,
             &mut transaction,
         ) {
             Ok(()) => {
@@ -413,7 +415,7 @@ impl LeaderState {
                 );
                 self.react_to_accepted(context);
             }
-            Err(reason) => self.refuse(from, (player, seq), reason, context),
+            Err(reason) => self.refuse(from, player, seq, reason, context),
         }
     }
 
@@ -426,7 +428,8 @@ impl LeaderState {
     fn refuse(
         &mut self,
         from: ServerId,
-        (player, seq): (PlayerId, ClientSeq),
+        player: PlayerId,
+        seq: ClientSeq,
         reason: Rejection,
         context: &mut LeaderContext<'_, '_>,
     ) {

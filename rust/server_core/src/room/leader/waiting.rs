@@ -129,11 +129,11 @@ impl WaitList {
 
     pub(super) fn push(&mut self, waiter: Waiter) {
         let bytes = waiter.request.memory_bytes();
-        self.push_charged((waiter, bytes));
+        self.push_charged(waiter, bytes);
     }
 
     /// Adds a waiter from [`Self::take`] again.
-    pub(super) fn push_charged(&mut self, (waiter, bytes): (Waiter, usize)) {
+    pub(super) fn push_charged(&mut self, waiter: Waiter, bytes: usize) {
         self.bytes += bytes;
         if let Some(Blocker {
             node,
@@ -186,12 +186,12 @@ impl WaitList {
     }
 
     fn remove(&mut self, is_removed: impl Fn(&Request) -> bool) {
-        for charged in self
+        for (waiter, bytes) in self
             .take()
             .into_iter()
             .filter(|(waiter, _)| !is_removed(&waiter.request))
         {
-            self.push_charged(charged);
+            self.push_charged(waiter, bytes);
         }
     }
 }

@@ -116,11 +116,11 @@ impl LiveLane {
                 continue;
             }
             self.blocks_relayed += 1;
-            self.add_block(io.now, (player, node), &block, world);
+            self.add_block(io.now, player, node, &block, world);
         }
         if let Some(datagram) = self.writer.finish() {
             io.cluster.relay(&datagram);
-            self.relay((player, live.sent_at), &datagram, views, io);
+            self.relay(player, live.sent_at, &datagram, views, io);
         }
         Ok(())
     }
@@ -143,11 +143,11 @@ impl LiveLane {
                 if let BlockKind::Input { batch } = block.kind {
                     self.trackers.decode(batch, live.sent_at)?;
                 }
-                self.add_block(io.now, (player, node), &block, world);
+                self.add_block(io.now, player, node, &block, world);
             }
         }
         if let Some(datagram) = self.writer.finish() {
-            self.relay((player, live.sent_at), &datagram, views, io);
+            self.relay(player, live.sent_at, &datagram, views, io);
         }
         Ok(())
     }
@@ -235,11 +235,12 @@ impl LiveLane {
 
     pub(super) fn on_check(
         &mut self,
-        from: (ConnectionId, PlayerId),
+        from: ConnectionId,
+        player: PlayerId,
         check: &ValueCheck<'_>,
         io: &mut RoomIo<'_>,
     ) {
-        self.push.on_check(from, check, io);
+        self.push.on_check(from, player, check, io);
     }
 
     pub(super) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
@@ -271,14 +272,16 @@ impl LiveLane {
     fn add_block(
         &mut self,
         now: Micros,
-        (player, node): (PlayerId, NodeId),
+        player: PlayerId,
+        node: NodeId,
         block: &Block<'_>,
         world: &World,
     ) {
         self.writer.add(node, block);
         self.fanout.add(
             now,
-            (player, node),
+            player,
+            node,
             &block.kind,
             self.trackers.decoded(),
             world,
@@ -287,7 +290,8 @@ impl LiveLane {
 
     fn relay(
         &mut self,
-        source: (PlayerId, Micros),
+        player: PlayerId,
+        sent_at: Micros,
         datagram: &Bytes,
         views: &Views,
         io: &mut RoomIo<'_>,
@@ -300,8 +304,14 @@ impl LiveLane {
             views,
             positions: &self.positions,
         };
-        self.fanout
-            .relay(source, datagram, &mut self.writer, surroundings, io);
+        self.fanout.relay(
+            player,
+            sent_at,
+            datagram,
+            &mut self.writer,
+            surroundings,
+            io,
+        );
     }
 
     /// Records the detail at which the players of another server need trackers.

@@ -65,8 +65,15 @@ impl Trackers {
             .trackers
             .entry(node)
             .or_insert_with(|| Tracker::new(limits, now));
-        let times = (arrival.sent_at, arrival.session_time - limits.age_max);
-        let checked = match check_batch(limits, batch, times, tracker.newest, &mut self.decoded)? {
+        let (sent_at, oldest) = (arrival.sent_at, arrival.session_time - limits.age_max);
+        let checked = match check_batch(
+            limits,
+            batch,
+            sent_at,
+            oldest,
+            tracker.newest,
+            &mut self.decoded,
+        )? {
             Ok(checked) => checked,
             Err(violation) => return Ok(Err(violation)),
         };

@@ -86,7 +86,8 @@ pub(crate) struct CheckedBatch {
 pub(crate) fn check_batch(
     limits: &InputLimits,
     batch: &[u8],
-    (sent_at, oldest): (Micros, Micros),
+    sent_at: Micros,
+    oldest: Micros,
     previous: Option<SamplePoint>,
     frames: &mut Vec<InputFrame>,
 ) -> Result<Result<CheckedBatch, InputViolation>, DecodeError> {

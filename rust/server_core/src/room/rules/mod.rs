@@ -102,7 +102,8 @@ impl ActiveRules {
         now: Micros,
         world: &World,
         queued: usize,
-        (player, attempt): (PlayerId, u64),
+        player: PlayerId,
+        attempt: u64,
         transaction: &mut Transaction,
     ) -> Result<(), Rejection> {
         // Queued changes are not in `world`, so the game's rules would decide on outdated state.

@@ -93,8 +93,7 @@ fn intent_for(
         &mut transaction,
     )
     .and_then(|()| import_scenes(world, scenes, &mut transaction));
-    if let Some(blocker) = world.blocker_of_intent(session_time, (rights, &transaction), contested)
-    {
+    if let Some(blocker) = world.blocker_of_intent(session_time, rights, &transaction, contested) {
         return Err(Obstacle::Wait(Some(blocker)));
     }
     let arrivals = arrivals?;
@@ -114,7 +113,8 @@ fn intent_for(
                 now,
                 world,
                 0,
-                (PlayerId::VISITOR, request.id.started.physical().0),
+                PlayerId::VISITOR,
+                request.id.started.physical().0,
                 &mut transaction,
             )
         })?;

@@ -96,8 +96,7 @@ pub(in crate::room) fn intent_for(
         .extend(transfers.map(|transfer| Mutation::Despawn {
             node: transfer.node,
         }));
-    if let Some(blocker) = world.blocker_of_intent(session_time, (&rights, &transaction), contested)
-    {
+    if let Some(blocker) = world.blocker_of_intent(session_time, &rights, &transaction, contested) {
         return Err(Obstacle::Wait(Some(blocker)));
     }
     evaluated?;
@@ -106,7 +105,7 @@ pub(in crate::room) fn intent_for(
     if !transaction.steps.is_empty() {
         context
             .rules
-            .admit(now, world, 0, (player, seq.0), &mut transaction)
+            .admit(now, world, 0, player, seq.0, &mut transaction)
             .map_err(at_home)?;
     }
     transaction.steps.truncate(steps);
@@ -119,7 +118,7 @@ pub(in crate::room) fn intent_for(
     };
     let mut parts = Vec::with_capacity(addressed.len());
     for Addressed { index, room, part } in addressed {
-        let scenes = export(world, &rights, (index, part), &mut transaction)?;
+        let scenes = export(world, &rights, index, part, &mut transaction)?;
         let follower = known.identity().filter(|_| part.is_destination);
         parts.push(RemotePart {
             room,
@@ -189,7 +188,8 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
 fn export(
     world: &mut World,
     rights: &Rights,
-    (index, part): (u8, &RoomPart),
+    index: u8,
+    part: &RoomPart,
     transaction: &mut Transaction,
 ) -> Result<Vec<ExportedScene>, Abort> {
     export_scenes(world, rights, &part.transfers, transaction).map_err(|reason| Abort {

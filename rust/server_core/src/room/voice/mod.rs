@@ -60,7 +60,8 @@ impl VoiceRelay {
         &mut self,
         id: ConnectionId,
         speech: &Speech,
-        room: (&World, &Views),
+        world: &World,
+        views: &Views,
         io: &mut RoomIo<'_>,
     ) {
         let Some(own) = self.listeners.get(&id) else {
@@ -69,7 +70,7 @@ impl VoiceRelay {
         let speaker = own.player();
         self.blocked.clear();
         self.blocked.extend(own.blocked());
-        if self.forward(speaker, speech, room, io) {
+        if self.forward(speaker, speech, world, views, io) {
             speech.encode_relayed(speaker, &self.blocked, &mut self.buffer);
             io.cluster.relay_copy(&self.buffer);
             self.buffer.clear();
@@ -79,12 +80,13 @@ impl VoiceRelay {
     pub(super) fn on_relayed(
         &mut self,
         relayed: &RelayedSpeech<'_>,
-        room: (&World, &Views),
+        world: &World,
+        views: &Views,
         io: &mut RoomIo<'_>,
     ) -> Result<(), DecodeError> {
         self.blocked.clear();
         self.blocked.extend(relayed.blocked());
-        self.forward(relayed.speaker, &relayed.speech()?, room, io);
+        self.forward(relayed.speaker, &relayed.speech()?, world, views, io);
         Ok(())
     }
 
@@ -93,7 +95,8 @@ impl VoiceRelay {
         &mut self,
         player: PlayerId,
         speech: &Speech,
-        (world, views): (&World, &Views),
+        world: &World,
+        views: &Views,
         io: &mut RoomIo<'_>,
     ) -> bool {
         let now = io.now;

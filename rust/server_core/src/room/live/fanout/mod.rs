@@ -24,7 +24,7 @@ use synced_protocol::{
     limits::{MAX_DATAGRAM_BYTES, PACKET_OVERHEAD_BYTES},
     link::ConnectionId,
     live::{BlockKind, BundleWriter, DEMAND_LIFETIME, Demand, NodeRef},
-    time::Micros,
+    time::{Micros, Now},
 };
 use synced_world::World;
 
@@ -102,7 +102,8 @@ impl Fanout {
     pub(super) fn add(
         &mut self,
         now: Micros,
-        (player, node): (PlayerId, NodeId),
+        player: PlayerId,
+        node: NodeId,
         block: &BlockKind<'_>,
         frames: &[InputFrame],
         world: &World,
@@ -127,7 +128,7 @@ impl Fanout {
             Sender::new(now, player, self.receivers.iter().map(link).collect())
         });
         let name = NodeRef::shortest(node, player, |ids| world.only_node_in(ids));
-        if let Some(evicted) = sender.add(now, (node, name), block, frames) {
+        if let Some(evicted) = sender.add(now, node, name, block, frames) {
             self.nodes.remove(&evicted);
         }
     }
@@ -135,7 +136,8 @@ impl Fanout {
     /// Relays a datagram whose blocks have been added, and queues the records that it completes.
     pub(super) fn relay(
         &mut self,
-        (player, sent_at): (PlayerId, Micros),
+        player: PlayerId,
+        sent_at: Micros,
         datagram: &Bytes,
         writer: &mut RelayWriter,
         surroundings: Surroundings<'_>,
@@ -456,10 +458,11 @@ impl Fanout {
             receiver.queue.retain(|node| {
                 view.shows(node) && unsubscribed.is_none_or(|it| !it.contains(node))
             });
-            let (times, allowance) = (
-                (now, io.cluster.session_time(now)),
-                gateway.live_allowance(now, id, class),
-            );
+            let times = Now {
+                local: now,
+                session: io.cluster.session_time(now),
+            };
+            let allowance = gateway.live_allowance(now, id, class);
             receiver
                 .queue
                 .flush(times, allowance, &mut self.bundle, |bundle| {

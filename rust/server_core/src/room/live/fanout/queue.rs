@@ -8,7 +8,7 @@ use synced_protocol::{
     input::{BUNDLE_INTERVAL, Level},
     limits::MAX_DATAGRAM_BYTES,
     live::{BundleWriter, Group},
-    time::Micros,
+    time::{Micros, Now},
 };
 
 /// A record that has waited this long is replaced by the next one of its tracker.
@@ -112,13 +112,13 @@ impl Queue {
     /// Passes bundles of at most `allowance` bytes in total to `send`. The other records wait.
     pub(super) fn flush(
         &mut self,
-        (now, session_time): (Micros, Micros),
+        now: Now,
         mut allowance: usize,
         writer: &mut BundleWriter,
         mut send: impl FnMut(&[u8]),
     ) {
         if self.bytes() > allowance {
-            self.take_urgent(now, allowance / RECORD_BYTES_MIN);
+            self.take_urgent(now.local, allowance / RECORD_BYTES_MIN);
         } else {
             std::mem::swap(&mut self.updates, &mut self.urgent);
         }
@@ -126,7 +126,7 @@ impl Queue {
         let mut notices = self.notices.drain(..).peekable();
         loop {
             let bytes_max = allowance.min(MAX_DATAGRAM_BYTES);
-            writer.begin(session_time);
+            writer.begin(now.session);
             while updates
                 .next_if(|update| writer.add(update.group, &update.record, bytes_max))
                 .is_some()
@@ -134,7 +134,7 @@ impl Queue {
             let notice = |(player, level)| Group {
                 player,
                 level,
-                time: session_time,
+                time: now.session,
             };
             while notices
                 .next_if(|it| writer.add(notice(*it), &[], bytes_max))

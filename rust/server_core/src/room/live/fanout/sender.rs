@@ -124,7 +124,8 @@ impl Sender {
     pub(super) fn add(
         &mut self,
         now: Micros,
-        (node, name): (NodeId, NodeRef),
+        node: NodeId,
+        name: NodeRef,
         block: &BlockKind<'_>,
         frames: &[InputFrame],
     ) -> Option<NodeId> {

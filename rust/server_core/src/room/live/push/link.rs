@@ -9,7 +9,7 @@ use synced_protocol::{
         Ack, Detail, MAX_VALUES_DATAGRAM_BYTES, PushConfig, ValueCheck, ValueName, ValueReceiver,
         ValueSender, ValueUpdate, ValueWriter, ValuesDatagram,
     },
-    time::Micros,
+    time::{Micros, Now},
     value::Value,
 };
 
@@ -70,14 +70,18 @@ impl Link {
     /// Continues a refresh in either direction. The player's refresh keeps its sources alive.
     pub(super) fn on_check(
         &mut self,
-        (id, player): (ConnectionId, PlayerId),
+        id: ConnectionId,
+        player: PlayerId,
         check: &ValueCheck<'_>,
         sources: &mut Sources,
         writer: &mut ValueWriter,
         io: &mut RoomIo<'_>,
     ) {
         let (now, class) = (io.now, LiveClass::Values);
-        let times = (now, io.cluster.session_time(now));
+        let times = Now {
+            local: now,
+            session: io.cluster.session_time(now),
+        };
         let send = |datagram: Bytes| {
             // What the budget drops, the next round finds again.
             if io.gateway.live_allowance(now, id, class) > 0 {
@@ -147,7 +151,10 @@ impl Link {
                 .send_live(now, id, class, writer.ack(Ack { interval_ms, ..ack }));
         }
         self.sender.repeat_lost(now);
-        let times = (now, io.cluster.session_time(now));
+        let times = Now {
+            local: now,
+            session: io.cluster.session_time(now),
+        };
         let is_current = |name| {
             sources.get(name, 0, recipients.world).is_some()
                 && recipients.recipient(id, io.gateway).gets(name)

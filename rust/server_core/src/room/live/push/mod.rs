@@ -18,7 +18,7 @@ use synced_protocol::{
         Ack, Detail, Packed, ValueCheck, ValueName, ValueReceiver, ValueUpdate, ValueWriter,
         ValuesDatagram,
     },
-    time::Micros,
+    time::{Micros, Now},
     value::Value,
 };
 
@@ -89,6 +89,10 @@ impl ValuePush {
             return Ok(());
         }
         let (now, session_time) = (io.now, io.cluster.session_time(io.now));
+        let times = Now {
+            local: now,
+            session: session_time,
+        };
         let new_link = |id| Link::new(id, io.config.push, session_time);
         self.arrivals.clear();
         // Rejected values are acknowledged too, because sending them again would not help.
@@ -127,9 +131,9 @@ impl ValuePush {
             self.sweep_at = now + io.config.push.refresh_interval();
         }
         for arrival in &mut self.arrivals {
-            arrival.is_new =
-                self.sources
-                    .store((now, session_time), arrival.update(), sender.is_some());
+            arrival.is_new = self
+                .sources
+                .store(times, arrival.update(), sender.is_some());
         }
 
         let mut demand = INTERVAL_MAX;
@@ -184,13 +188,14 @@ impl ValuePush {
 
     pub(super) fn on_check(
         &mut self,
-        from: (ConnectionId, PlayerId),
+        from: ConnectionId,
+        player: PlayerId,
         check: &ValueCheck<'_>,
         io: &mut RoomIo<'_>,
     ) {
         // Without a link, the player's values have not arrived, and are still being repeated.
-        if let Some(link) = self.links.get_mut(&from.0) {
-            link.on_check(from, check, &mut self.sources, &mut self.writer, io);
+        if let Some(link) = self.links.get_mut(&from) {
+            link.on_check(from, player, check, &mut self.sources, &mut self.writer, io);
             self.due_at = earliest([self.due_at, link.deadline()]);
         }
     }

@@ -9,7 +9,7 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     live::MAX_VALUE_AGE,
     push::{LEVEL_MAX, Packed, ValueName, ValueUpdate},
-    time::Micros,
+    time::{Micros, Now},
 };
 use synced_world::World;
 
@@ -46,20 +46,15 @@ struct Source {
 impl Sources {
     /// Stores a value, and returns whether it is new. A new sender's clock may be behind.
     /// `is_local` is false for a value from another server.
-    pub(super) fn store(
-        &mut self,
-        times: (Micros, Micros),
-        update: ValueUpdate<'_>,
-        is_local: bool,
-    ) -> bool {
+    pub(super) fn store(&mut self, now: Now, update: ValueUpdate<'_>, is_local: bool) -> bool {
         let ValueUpdate {
             name,
             stamp,
             is_thinned,
             packed,
         } = update;
-        let (now, key) = (times.0, (name.node, name.property));
-        if self.renew(times, name, stamp, is_local)
+        let key = (name.node, name.property);
+        if self.renew(now, name, stamp, is_local)
             || self.0.len() >= STREAMED_VALUES_MAX && !self.0.contains_key(&key)
         {
             return false;
@@ -71,8 +66,8 @@ impl Sources {
             packed: packed.clone(),
             coarser: Default::default(),
             checked_at: Cell::new(None),
-            alive_at: now,
-            renewed_at: is_local.then_some(now),
+            alive_at: now.local,
+            renewed_at: is_local.then_some(now.local),
             renewed_stamp: stamp,
         };
         self.0.insert(key, source);
@@ -83,7 +78,7 @@ impl Sources {
     /// stored.
     pub(super) fn renew(
         &mut self,
-        (now, session_time): (Micros, Micros),
+        now: Now,
         name: ValueName,
         stamp: Micros,
         is_local: bool,
@@ -92,10 +87,10 @@ impl Sources {
         let Some(source) = source.filter(|it| it.player == name.player && it.stamp >= stamp) else {
             return false;
         };
-        let behind = (session_time - MAX_VALUE_AGE).since(source.renewed_stamp);
+        let behind = (now.session - MAX_VALUE_AGE).since(source.renewed_stamp);
         source.renewed_stamp = source.renewed_stamp + Micros(behind.0 & !TELEPORT_MARK);
-        source.alive_at = now;
-        source.renewed_at = source.renewed_at.max(is_local.then_some(now));
+        source.alive_at = now.local;
+        source.renewed_at = source.renewed_at.max(is_local.then_some(now.local));
         true
     }
 

@@ -15,8 +15,10 @@ use super::file::NodeRules;
 /// Returns a message if a client would refuse to spawn the scene too.
 pub(super) fn spawns_of(
     nodes: &[NodeRules],
-    (id, name): (NodeId, &str),
-    (origin, parent): (Origin, &ParentRef),
+    id: NodeId,
+    name: &str,
+    origin: Origin,
+    parent: &ParentRef,
     owner: PlayerId,
 ) -> Result<Vec<Spawn>, String> {
     if nodes.first().is_none_or(|own| !own.root.is_empty()) {

@@ -249,8 +249,9 @@ impl SceneRules {
         }
         let spawner = SpawnerId::opened(request.spawner);
         let nodes = self.spawnable(spawner.spawner, scene).unwrap_or_default();
-        let place = (Origin::Scene { spawner, scene }, &opened.parent);
-        let mut spawns = instance::spawns_of(nodes, (id, name), place, request.owner)?;
+        let origin = Origin::Scene { spawner, scene };
+        let mut spawns =
+            instance::spawns_of(nodes, id, name, origin, &opened.parent, request.owner)?;
         for (path, value) in request.properties {
             instance::set(&mut spawns, nodes, path, value)?;
         }

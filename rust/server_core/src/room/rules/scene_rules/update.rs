@@ -143,7 +143,7 @@ fn reshape_of(node: &Node, rules: &NodeRules) -> Option<Reshape> {
         default: property.value.as_ref().unwrap_or(&Value::Nil),
         is_typed: property.is_typed && property.value.is_some(),
     });
-    plan_reshape(node.id(), (node.policy(), stored), (rules.policy, scene))
+    plan_reshape(node.id(), node.policy(), stored, rules.policy, scene)
 }
 
 /// Applies a step to `trial`. Returns its encoded size and its memory, in bytes.
