@@ -29,7 +29,7 @@ impl Repairs {
     pub(crate) fn on_welcomed(&mut self, is_resumed: bool) -> Option<ClientMessage> {
         let is_doubtful = std::mem::take(&mut self.is_requested) || self.rounds > 0;
         if is_resumed && is_doubtful {
-            return self.on_digest(false, Occasion::Resume);
+            return Some(self.request(Occasion::Resume));
         }
         None
     }
@@ -55,10 +55,14 @@ impl Repairs {
             *self = Self::default();
             return None;
         }
+        Some(self.request(occasion))
+    }
+
+    fn request(&mut self, occasion: Occasion) -> ClientMessage {
         self.is_requested = true;
-        Some(ClientMessage::Repair {
+        ClientMessage::Repair {
             occasion,
             has_world: self.accepts_patch(),
-        })
+        }
     }
 }

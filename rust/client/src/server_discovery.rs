@@ -86,9 +86,13 @@ impl ServerDiscovery {
         Micros(ANSWER_TIMEOUT_MIN.0 << self.unanswered.min(16))
     }
 
-    /// Records whether the server responded in time.
-    pub(crate) const fn answered(&mut self, has_answered: bool) {
-        self.unanswered = if has_answered { 0 } else { self.unanswered + 1 };
+    pub(crate) const fn answered(&mut self) {
+        self.unanswered = 0;
+    }
+
+    /// Records that the server did not respond in time.
+    pub(crate) const fn stayed_silent(&mut self) {
+        self.unanswered += 1;
     }
 
     /// Returns the backoff after a server has announced a new leader. It is minimal, because the
@@ -143,7 +147,7 @@ impl ServerDiscovery {
     /// search that ended, if any.
     pub(crate) fn finish(&mut self, now: Micros) -> Option<ServerSearch> {
         self.up_since = Some(now);
-        self.answered(true);
+        self.answered();
         self.start_over();
         self.search.take()
     }

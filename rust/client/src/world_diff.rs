@@ -1,7 +1,7 @@
 //! The difference between two worlds as events, for a snapshot after a reconnection.
 
 use synced_protocol::{id::NodeId, message::PlayerEntry, mutation::Origin};
-use synced_world::{Effect, Node, World, push_differences};
+use synced_world::{Effect, LiveData, Node, World, push_differences};
 
 use crate::event::SessionEvent;
 
@@ -86,7 +86,7 @@ fn diff_nodes(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
     for_each_top_down(new, |node| match old.node(node.id()) {
         None => emit(SessionEvent::Spawned(Box::new(node.into()))),
         Some(before) => {
-            push_differences(before, node, false, &mut effects);
+            push_differences(before, node, LiveData::KeptIfSameShape, &mut effects);
             effects
                 .drain(..)
                 .filter_map(|effect| event_of(new, &effect))

@@ -49,6 +49,13 @@ struct PeerState {
     heartbeat_responses: HeartbeatDatagram,
 }
 
+/// Whether a hello begins an exchange or answers the peer's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Greeting {
+    Opening,
+    Reply,
+}
+
 impl PeerState {
     const fn new(incarnation: Option<u32>) -> Self {
         Self {
@@ -108,7 +115,7 @@ impl PeerTable {
 
     pub(crate) fn connected(&mut self, server: ServerId) {
         self.reset(server).is_connected = true;
-        self.send_hello(server, true);
+        self.send_hello(server, Greeting::Opening);
     }
 
     pub(crate) fn disconnected(&mut self, server: ServerId) {
@@ -138,15 +145,15 @@ impl PeerTable {
             .map(|(server, _)| *server)
             .collect();
         for server in servers {
-            self.send_hello(server, true);
+            self.send_hello(server, Greeting::Opening);
         }
     }
 
-    fn send_hello(&mut self, server: ServerId, wants_reply: bool) {
+    fn send_hello(&mut self, server: ServerId, greeting: Greeting) {
         let hello = PeerHello {
             versions: self.versions,
             from: self.own.incarnation(),
-            wants_reply,
+            wants_reply: greeting == Greeting::Opening,
         };
         let bytes = hello.encode().into();
         self.sends.push_back(RaftOutput::Send {
@@ -165,7 +172,7 @@ impl PeerTable {
             peer.versions = Some(hello.versions);
         }
         if hello.wants_reply {
-            self.send_hello(from, false);
+            self.send_hello(from, Greeting::Reply);
         }
         true
     }

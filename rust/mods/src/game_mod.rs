@@ -112,7 +112,7 @@ impl Mod {
         transaction: &mut Transaction,
         services: &mut dyn Services,
     ) -> Decision {
-        let mut run = Run::new(world, services, false);
+        let mut run = Run::read_only(world, services);
         let answer = self.ask_about_all(&mut run, world, player, transaction);
         let (mut used, _) = run.finish();
         let verdict = match answer {
@@ -178,7 +178,7 @@ impl Mod {
         services: &mut dyn Services,
         act: impl FnOnce(&mut Self, &mut Run<'_>) -> Result<(), Fault>,
     ) -> Reaction {
-        let mut run = Run::new(world, services, true);
+        let mut run = Run::acting(world, services);
         let done = act(self, &mut run);
         let (mut used, steps) = run.finish();
         let changes = done.and_then(|()| {

@@ -59,12 +59,20 @@ pub(crate) struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    pub(crate) fn new(world: &'a World, services: &'a mut dyn Services, may_act: bool) -> Self {
+    /// Begins a run that may change the world.
+    pub(crate) fn acting(world: &'a World, services: &'a mut dyn Services) -> Self {
+        Self {
+            changes: Some(Vec::new()),
+            ..Self::read_only(world, services)
+        }
+    }
+
+    pub(crate) fn read_only(world: &'a World, services: &'a mut dyn Services) -> Self {
         Self {
             world,
             services,
             used: Used::default(),
-            changes: may_act.then(Vec::new),
+            changes: None,
             random: None,
         }
     }

@@ -36,7 +36,7 @@ use crate::{
             scene_rules::{SceneRules, SpawnAccess},
         },
     },
-    room_table::{Rooms, games::Games, io::ServerIo, router::Router},
+    room_table::{Opening, Rooms, games::Games, io::ServerIo, router::Router},
     secret::Secret,
     stats::ServerStats,
     timers::earliest,
@@ -261,7 +261,7 @@ impl Server {
     }
 
     /// Sets whether the live data of a watched room is reported too.
-    pub fn watch_live(&mut self, room: GroupId, wants_live: bool) {
+    pub fn set_watches_live(&mut self, room: GroupId, wants_live: bool) {
         self.feed.set_watches_live(room, wants_live);
     }
 
@@ -439,7 +439,14 @@ impl Server {
         for event in events {
             match event {
                 DirectoryEvent::Everything => rooms.reconcile_all(&mut io),
-                DirectoryEvent::Room { id, is_recent } => rooms.reconcile(id, is_recent, &mut io),
+                DirectoryEvent::Room { id, is_recent } => {
+                    let opening = if is_recent {
+                        Opening::AtOnce
+                    } else {
+                        Opening::InTurn
+                    };
+                    rooms.reconcile(id, opening, &mut io);
+                }
                 DirectoryEvent::Decided(key, opened) => {
                     lobby.on_decided(key, opened, &mut io);
                     admin.on_decided(key, opened);

@@ -60,6 +60,14 @@ pub(crate) struct Log {
     record: Vec<u8>,
 }
 
+/// The states of groups that a record contains.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum States {
+    /// A segment begins with all of them, so that it can be read without earlier ones.
+    All,
+    Changed,
+}
+
 impl Log {
     /// Continues the log after record number `last`, in a new segment.
     pub(crate) fn begin(
@@ -93,7 +101,7 @@ impl Log {
             last,
             record: Vec::new(),
         };
-        log.put(true, &[])?;
+        log.put(States::All, &[])?;
         log.review_segments();
         Ok(log)
     }
@@ -146,7 +154,7 @@ impl Log {
 
     /// Appends writes as one record, without syncing. On error, none of them takes effect.
     pub(crate) fn append(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
-        self.put(false, writes)
+        self.put(States::Changed, writes)
     }
 
     /// Starts a new segment, and appends writes to it as one record.
@@ -157,7 +165,7 @@ impl Log {
         let before = mem::replace(&mut self.file, Arc::new(file));
         self.unsynced.retain(|file| !file.is_synced());
         self.unsynced.push(before);
-        self.put(true, writes)?;
+        self.put(States::All, writes)?;
         self.review_segments();
         Ok(())
     }
@@ -205,11 +213,11 @@ impl Log {
         }
     }
 
-    fn put(&mut self, begins_segment: bool, writes: &[StoreWrite]) -> StorageResult<()> {
+    fn put(&mut self, states: States, writes: &[StoreWrite]) -> StorageResult<()> {
         let mut record = mem::take(&mut self.record);
         record.clear();
         put_record(&mut record, self.last + 1, |out| {
-            self.put_states(out, begins_segment);
+            self.put_states(out, states);
             self.put_outdated(out);
             writes
                 .iter()
@@ -223,8 +231,8 @@ impl Log {
         Ok(())
     }
 
-    fn put_states(&mut self, out: &mut Vec<u8>, begins_segment: bool) {
-        if begins_segment {
+    fn put_states(&mut self, out: &mut Vec<u8>, states: States) {
+        if states == States::All {
             self.changed.clear();
             for (group, state) in &self.groups {
                 put_state(out, *group, state);

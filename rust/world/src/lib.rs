@@ -41,5 +41,5 @@ pub use room_part::{Arrivals, add_operations, export_scenes, import_scenes};
 pub use sketch::WorldSketch;
 pub use snapshot_writer::SnapshotWriter;
 pub use world::{
-    PatchReader, ReplicaMismatch, SnapshotError, SnapshotReader, World, push_differences,
+    LiveData, PatchReader, ReplicaMismatch, SnapshotError, SnapshotReader, World, push_differences,
 };

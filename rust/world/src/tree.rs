@@ -143,7 +143,7 @@ impl Tree {
     }
 
     /// Sets whether changes may exceed the quota of a network.
-    pub(crate) const fn waive_quotas(&mut self, waives_quotas: bool) {
+    pub(crate) const fn set_waives_quotas(&mut self, waives_quotas: bool) {
         self.waives_quotas = waives_quotas;
     }
 

@@ -75,7 +75,7 @@ impl FeedPublisher {
                 .retain(|subscriber| !subscriber.items.is_closed());
             self.watched.retain(|&room| {
                 let of_room = || self.subscribers.iter().filter(|it| it.room == room);
-                server.watch_live(room, of_room().any(|it| it.interest.wants_live));
+                server.set_watches_live(room, of_room().any(|it| it.interest.wants_live));
                 let is_wanted = of_room().next().is_some();
                 if is_wanted {
                     server.keep_loaded(now, room);
@@ -124,7 +124,7 @@ impl FeedPublisher {
             self.watched.push(room);
         }
         if interest.wants_live {
-            server.watch_live(room, true);
+            server.set_watches_live(room, true);
         }
         let (items, received) = mpsc::unbounded_channel();
         self.subscribers.push(Subscriber {

@@ -237,9 +237,7 @@ impl CachedRoom {
         Some(Self {
             nodes: groups.next()?,
             despawned,
-            units: groups
-                .map(|nodes| CachedUnit::new(nodes, true))
-                .collect::<Option<_>>()?,
+            units: groups.map(CachedUnit::public).collect::<Option<_>>()?,
         })
     }
 

@@ -45,8 +45,17 @@ pub(super) struct CachedUnit {
 }
 
 impl CachedUnit {
-    /// Returns `None` unless the first node has a radius and a position.
-    pub(super) fn new(mut nodes: Vec<Node>, is_public: bool) -> Option<Self> {
+    /// Copies a unit of `world`. Returns `None` unless it has a radius and a position.
+    fn of(world: &World, top: NodeId) -> Option<Self> {
+        Some(Self {
+            is_public: world.lineage(top).all(|node| node.visibility().is_public),
+            ..Self::public(subtree(world, top).cloned().collect())?
+        })
+    }
+
+    /// Creates a unit without a private ancestor. Returns `None` unless the first node has a radius
+    /// and a position.
+    pub(super) fn public(mut nodes: Vec<Node>) -> Option<Self> {
         nodes.shrink_to_fit();
         let top = nodes.first()?;
         let (position, radius) = place_of(top)?;
@@ -54,7 +63,7 @@ impl CachedUnit {
             top: top.id(),
             position,
             radius,
-            is_public,
+            is_public: true,
             was_claimed: false,
             nodes: Arc::new(nodes),
         })
@@ -170,12 +179,10 @@ impl CachedUnits {
     /// Copies a unit that is about to leave the range.
     pub(crate) fn keep(&mut self, world: &World, unit: NodeId) {
         self.remove(unit);
-        if self.memory_max > 0 {
-            let is_public = world.lineage(unit).all(|node| node.visibility().is_public);
-            if let Some(copy) = CachedUnit::new(subtree(world, unit).cloned().collect(), is_public)
-            {
-                self.add(copy);
-            }
+        if self.memory_max > 0
+            && let Some(copy) = CachedUnit::of(world, unit)
+        {
+            self.add(copy);
         }
     }
 

@@ -184,7 +184,7 @@ impl ReliableSender {
         if let Some(sample) = round_trip {
             self.window.on_round_trip(sample);
         }
-        self.window.adjust(now, false);
+        self.window.adjust(now);
         // The search is left to the timer, so a packet full of acknowledgements causes only one.
         self.loss_at = (self.bytes_in_flight > 0).then_some(now);
     }
@@ -213,7 +213,10 @@ impl ReliableSender {
             self.window.on_lost(sent.weight());
             self.lost.push_back(number);
         }
-        self.window.adjust(now, has_timed_out);
+        if has_timed_out {
+            self.window.back_off(now);
+        }
+        self.window.adjust(now);
     }
 
     /// Forgets what was learned about the previous path.

@@ -77,12 +77,16 @@ impl SendWindow {
         self.lost += bytes;
     }
 
-    /// Adapts the window once per round trip. Only heavy loss shrinks it, because Wi-Fi loses
-    /// packets at any rate.
-    pub(super) fn adjust(&mut self, now: Micros, has_timed_out: bool) {
-        if has_timed_out && now.since(self.backed_off_at) >= self.timeout() {
+    /// Lengthens the timeout after one has expired, at most once per timeout.
+    pub(super) fn back_off(&mut self, now: Micros) {
+        if now.since(self.backed_off_at) >= self.timeout() {
             (self.backoff, self.backed_off_at) = ((self.backoff + 1).min(BACKOFF_MAX), now);
         }
+    }
+
+    /// Adapts the window once per round trip. Only heavy loss shrinks it, because Wi-Fi loses
+    /// packets at any rate.
+    pub(super) fn adjust(&mut self, now: Micros) {
         let total = self.arrived + self.lost;
         if now.since(self.adjusted_at) < self.round_trip() || total < self.bytes / 2 {
             return;

@@ -69,7 +69,7 @@ impl Session {
     }
 
     pub(super) fn handshake_timed_out(&mut self) {
-        self.discovery.answered(false);
+        self.discovery.stayed_silent();
         self.drop_connection(CloseCode::HandshakeTimeout);
     }
 

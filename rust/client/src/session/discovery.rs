@@ -126,7 +126,7 @@ impl Session {
             return;
         }
         self.meter.counters.redirects += 1;
-        self.discovery.answered(true);
+        self.discovery.answered();
         if !message.serves {
             self.discovery.not_serving(connection);
         }

@@ -178,7 +178,7 @@ impl Session {
         let is_current = self.is_current(connection);
         self.close(connection, code);
         if is_current {
-            self.discovery.answered(false);
+            self.discovery.stayed_silent();
             self.lost(CloseReason::ByUs(code));
         }
     }

@@ -8,7 +8,7 @@ use synced_protocol::{
     input::Precision,
     live::MAX_VALUE_AGE,
     push::{
-        Ack, Detail, MAX_VALUES_DATAGRAM_BYTES, Packed, PushConfig, ValueCheck, ValueName,
+        Ack, Batch, Detail, MAX_VALUES_DATAGRAM_BYTES, Packed, PushConfig, ValueCheck, ValueName,
         ValueSender, ValueUpdate, ValueWriter,
     },
     sketch::Epsilon,
@@ -185,7 +185,11 @@ impl OwnValues {
 
     /// The time at which the waiting values must be sent.
     pub(super) fn flush_at(&self) -> Option<Micros> {
-        self.sender.flush_at(self.has_frame_ended)
+        self.sender.flush_at(if self.has_frame_ended {
+            Batch::Complete
+        } else {
+            Batch::Open
+        })
     }
 
     /// Returns the next datagram of values that are due.

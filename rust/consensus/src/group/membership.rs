@@ -109,7 +109,7 @@ impl Group {
         if let Some(steps) = single(MembershipStep::AddLearner, &plan.learners_to_add)
             .or_else(|| single(MembershipStep::Remove, &plan.learners_to_remove))
         {
-            return Some(self.change(false, steps));
+            return Some(self.change(steps));
         }
         let voters = plan.voters?;
         let now: BTreeSet<ReplicaId> = self.members.voters.iter().copied().collect();
@@ -139,16 +139,20 @@ impl Group {
                 (MembershipStep::Remove, *replica)
             }
         });
-        Some(self.change(true, added.chain(removed).collect()))
+        Some(MembershipChange {
+            joint: true,
+            ..self.change(added.chain(removed).collect())
+        })
     }
 
-    fn change(&self, joint: bool, steps: Vec<(MembershipStep, ReplicaId)>) -> MembershipChange {
+    /// Returns a change that needs no joint consensus.
+    fn change(&self, steps: Vec<(MembershipStep, ReplicaId)>) -> MembershipChange {
         let servers: BTreeSet<ServerId> =
             steps.iter().map(|(_, replica)| replica.server()).collect();
         let addresses = self.target_addresses().iter().cloned();
         let addresses = addresses.filter(|address| servers.contains(&address.peer.server));
         MembershipChange {
-            joint,
+            joint: false,
             steps,
             addresses: addresses.collect(),
         }
@@ -169,7 +173,7 @@ impl Group {
         } else {
             MembershipStep::AddLearner
         };
-        Some(self.change(false, vec![(step, member)]))
+        Some(self.change(vec![(step, member)]))
     }
 
     /// A server's latest incarnation among the members.

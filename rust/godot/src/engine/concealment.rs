@@ -33,22 +33,28 @@ impl Concealment {
     /// Hides the node, and takes a rigid body out of the simulation. May run scripts.
     pub(crate) fn hide(root: &Gd<Node>) {
         let shown = Self::of(root).was_visible;
-        set(root, shown.map(|_| false), true);
+        if let Some(mut body) = RigidBody::of(root) {
+            body.set_suspended(true);
+        }
+        if shown.is_some() {
+            set_visible(root, false);
+        }
     }
 
     /// Undoes [`Self::hide`], unless the node was freed. May run scripts.
     pub(crate) fn undo(self) {
-        if self.root.is_instance_valid() {
-            set(&self.root, self.was_visible, false);
+        if !self.root.is_instance_valid() {
+            return;
+        }
+        if let Some(mut body) = RigidBody::of(&self.root) {
+            body.set_suspended(false);
+        }
+        if let Some(was_visible) = self.was_visible {
+            set_visible(&self.root, was_visible);
         }
     }
 }
 
-fn set(root: &Gd<Node>, is_visible: Option<bool>, is_suspended: bool) {
-    if let Some(mut body) = RigidBody::of(root) {
-        body.set_suspended(is_suspended);
-    }
-    if let Some(is_visible) = is_visible {
-        root.clone().set("visible", &is_visible.to_variant());
-    }
+fn set_visible(root: &Gd<Node>, is_visible: bool) {
+    root.clone().set("visible", &is_visible.to_variant());
 }

@@ -267,14 +267,14 @@ impl RigidBody {
     /// Changes the node's transform without notifying the physics server. May run scripts, which
     /// may free the body.
     pub(crate) fn without_physics(&mut self, change: impl FnOnce()) {
-        let mut notify = |is_enabled| match self {
+        let mut set_notifying = |is_enabled| match self {
             _ if !self.is_alive() => {}
             Self::Flat(body, ..) => body.set_notify_transform(is_enabled),
             Self::Solid(body, ..) => body.set_notify_transform(is_enabled),
         };
-        notify(false);
+        set_notifying(false);
         change();
-        notify(true);
+        set_notifying(true);
     }
 
     /// Enables contact reporting, unless the game has set its own contact limit.

@@ -21,7 +21,7 @@ use crate::{
         binding::{self, BindingTime},
         view,
     },
-    state::{ChangeStage, SessionHandle, SessionState},
+    state::{ChangeStage, Despawned, SessionHandle, SessionState},
 };
 
 /// How long a player who has changed rooms waits for the ownership of the carried nodes.
@@ -116,10 +116,10 @@ pub(crate) struct Remains {
 
 impl Remains {
     /// Ends the session without running a script. See [`SessionState::end_session`].
-    pub(crate) fn of(state: &mut SessionState, restores: bool) -> Self {
+    pub(crate) fn of(state: &mut SessionState, despawned: Despawned) -> Self {
         Self {
             unanswered: state.proposals.take_all(),
-            roots: state.end_session(restores),
+            roots: state.end_session(despawned),
         }
     }
 
@@ -146,7 +146,7 @@ impl Remains {
 }
 
 pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
-    let remains = session.with(|state| Remains::of(state, false));
+    let remains = session.with(|state| Remains::of(state, Despawned::StayGone));
     // Taken before any signal, because a handler may already request another room.
     let answer = session.with(|state| {
         let requests = &mut state.room_requests;

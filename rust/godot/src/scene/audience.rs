@@ -12,12 +12,21 @@ use crate::{
     state::{OptimisticChange, Proposal, SceneInstance, SessionState},
 };
 
+/// Which visibility a node gets as it joins the session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Settings {
+    /// That of the scene's file.
+    Authored,
+    /// That which scripts have set since. The session accepts it only from the node's authority.
+    Current,
+}
+
 /// Completes the transaction that adds `nodes` to the session, so that no player receives a node
-/// before its settings apply. The session accepts changed settings only if `is_authority`.
+/// before its settings apply.
 pub(crate) fn add_steps(
     state: &SessionState,
     nodes: impl Iterator<Item = NodeId>,
-    is_authority: bool,
+    applied: Settings,
     steps: &mut Vec<Mutation>,
 ) {
     let mut located = Vec::new();
@@ -26,10 +35,9 @@ pub(crate) fn add_steps(
             local.config().policy.visibility,
             local.handle().class().audience(),
         );
-        let wanted = if is_authority {
-            audience.visibility
-        } else {
-            authored
+        let wanted = match applied {
+            Settings::Authored => authored,
+            Settings::Current => audience.visibility,
         };
         let settings = [
             (
@@ -48,7 +56,7 @@ pub(crate) fn add_steps(
         // The session rejects a player who has left.
         let listed = audience.players.into_iter().map(|player| {
             (
-                is_authority && is_present(state, player),
+                applied == Settings::Current && is_present(state, player),
                 VisibilityChange::Player(player, true),
             )
         });
@@ -121,18 +129,18 @@ fn is_present(state: &SessionState, player: PlayerId) -> bool {
 /// Finds a public part of a spawned scene below a private one. In the session, all parts are
 /// children of the scene's root, so everyone would receive it.
 pub(crate) fn exposed_part(state: &SessionState, instance: &SceneInstance) -> Option<NodeId> {
-    let parts = |is_public: bool| {
-        let parts = instance
-            .nodes
-            .iter()
-            .filter_map(|(id, _)| Some((*id, state.scene.alive(*id)?)));
-        parts.filter(move |(_, node)| {
-            *node.root() != instance.root && node.config().policy.visibility.is_public == is_public
+    let (public, private): (Vec<_>, Vec<_>) = instance
+        .nodes
+        .iter()
+        .filter_map(|(id, _)| Some((*id, state.scene.alive(*id)?)))
+        .filter(|(_, node)| *node.root() != instance.root)
+        .partition(|(_, node)| node.config().policy.visibility.is_public);
+    private
+        .iter()
+        .find_map(|(_, above)| {
+            public
+                .iter()
+                .find(|(_, node)| above.root().is_ancestor_of(node.root()))
         })
-    };
-    parts(false)
-        .find_map(|(_, private)| {
-            parts(true).find(|(_, node)| private.root().is_ancestor_of(node.root()))
-        })
-        .map(|(id, _)| id)
+        .map(|(id, _)| *id)
 }

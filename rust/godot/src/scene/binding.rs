@@ -339,7 +339,7 @@ fn attach(
     node.set_governed(is_governed);
     node.apply_authority(me);
     if let Some(body) = node.body_mut().filter(|_| is_at_rest) {
-        body.confirmed(false);
+        body.confirmed();
     }
     if let Some(body) = node.body_mut().filter(|_| state.connection.is_replaying()) {
         body.follow_recording();

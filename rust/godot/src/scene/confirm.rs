@@ -102,8 +102,10 @@ pub(crate) fn confirm_value(
         }
         let write = is_jump.then(|| property.write(shown));
         let body = node.body_mut()?;
-        if is_jump || is_own_write || !is_pose || !body.is_thrown(state.clock.now()) {
-            body.confirmed(is_own_write);
+        if is_own_write {
+            body.own_write_confirmed();
+        } else if is_jump || !is_pose || !body.is_thrown(state.clock.now()) {
+            body.confirmed();
         }
         if is_jump {
             body.jump_confirmed();
@@ -115,9 +117,11 @@ pub(crate) fn confirm_value(
         // The value is unchanged, but a node that it refers to may have entered the scene.
         PropertyState::Confirmed(slot) => slot.committed(shown, version, None).cloned(),
         // A new owner has streamed only the scene's own value so far, which must not last.
-        PropertyState::Live(live) if is_revealed && is_held => live
-            .committed(shown, version, false, false)
-            .inspect(|_| live.resend()),
+        PropertyState::Live(live) if is_revealed && is_held => {
+            let shown = live.overwrite(shown, version);
+            live.resend();
+            Some(shown)
+        }
         PropertyState::Live(live) => {
             live.committed(shown, version, is_held, is_own_write || is_older)
         }

@@ -22,8 +22,12 @@ pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Sp
     session.with(|state| {
         let spawn = authored_spawn(state, id, properties)?;
         let mut steps = vec![Mutation::Spawn(spawn.clone())];
-        let is_authority = state.myself().governs(spawn.policy);
-        audience::add_steps(state, [id].into_iter(), is_authority, &mut steps);
+        let settings = if state.myself().governs(spawn.policy) {
+            audience::Settings::Current
+        } else {
+            audience::Settings::Authored
+        };
+        audience::add_steps(state, [id].into_iter(), settings, &mut steps);
         let proposal = Proposal {
             transaction: Transaction {
                 guards: Vec::new(),

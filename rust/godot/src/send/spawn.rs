@@ -60,6 +60,13 @@ impl fmt::Display for SpawnFault {
     }
 }
 
+/// Who owns a scene when it is spawned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FirstOwner {
+    Me,
+    Nobody,
+}
+
 /// Instantiates the scene, adds it to the tree and proposes it. Handlers of `spawned` may have
 /// freed the returned node.
 pub(crate) fn spawn(
@@ -67,11 +74,11 @@ pub(crate) fn spawn(
     spawner: &SpawnerHandle,
     path: &str,
     properties: &VarDictionary,
-    owned: bool,
+    owner: FirstOwner,
 ) -> Result<Gd<Node>, SpawnFault> {
     let scene = spawner.class().scene_index(path);
     let scene = scene.ok_or(SpawnFault::NotListed)?;
-    let instance = instantiate(session, spawner, Blueprint::Scene(scene), owned)?;
+    let instance = instantiate(session, spawner, Blueprint::Scene(scene), owner)?;
     let initial = set_properties(session, spawner, &instance, properties);
     add(session, spawner, instance, scene, initial)
 }
@@ -81,11 +88,11 @@ pub(crate) fn spawn_custom(
     session: &SessionHandle,
     spawner: &SpawnerHandle,
     data: &Variant,
-    owned: bool,
+    owner: FirstOwner,
 ) -> Result<Gd<Node>, SpawnFault> {
     let value = session.with(|state| variant::to_value(data, &state.directory));
     let value = value.map_err(SpawnFault::Data)?;
-    let instance = instantiate(session, spawner, Blueprint::Function(&value), owned)?;
+    let instance = instantiate(session, spawner, Blueprint::Function(&value), owner)?;
     let data = PropertySpec {
         path: String::new(),
         lane: Lane::Spawn,
@@ -98,7 +105,7 @@ fn instantiate(
     session: &SessionHandle,
     spawner: &SpawnerHandle,
     blueprint: Blueprint,
-    owned: bool,
+    owner: FirstOwner,
 ) -> Result<SceneInstance, SpawnFault> {
     session.ensure();
     if !spawner.is_instance_valid() {
@@ -107,7 +114,10 @@ fn instantiate(
     propose_returned(session);
     let id = session.with(|state| Some((state.connection.next_spawn_id()?, state.connection.me())));
     let (id, me) = id.ok_or(SpawnFault::NoSession)?;
-    let owner = if owned { me } else { PlayerId::SERVER };
+    let owner = match owner {
+        FirstOwner::Me => me,
+        FirstOwner::Nobody => PlayerId::SERVER,
+    };
     instance::create(session, spawner, blueprint, id, owner).map_err(SpawnFault::Scene)
 }
 
@@ -384,7 +394,7 @@ fn propose_all(
     audience::add_steps(
         state,
         spawns.iter().map(|spawn| spawn.node),
-        true,
+        audience::Settings::Current,
         &mut steps,
     );
     state.propose(Proposal {

@@ -68,8 +68,9 @@ impl<'a> Options<'a> {
         Ok(entries.iter_shared().collect())
     }
 
-    pub(crate) fn boolean(&self, key: &str, default: bool) -> Result<bool, String> {
-        self.value(key).map_or(Ok(default), |value| {
+    /// A missing option is `false`.
+    pub(crate) fn boolean(&self, key: &str) -> Result<bool, String> {
+        self.value(key).map_or(Ok(false), |value| {
             value
                 .try_to()
                 .map_err(|_| format!("option \"{key}\" must be a bool"))

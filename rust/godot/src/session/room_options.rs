@@ -42,10 +42,10 @@ pub(crate) fn room(options: &Options, name: &str) -> Result<Box<RoomOptions>, St
     let replicas = options.integer("replicas", 0, 1..=5);
     let room = RoomOptions {
         name: options.text("name", name)?,
-        is_public: options.boolean("public", false)?,
+        is_public: options.boolean("public")?,
         password: Password(options.text("password", "")?),
         players_max: options.integer("players_max", 0, 1..=MAX_PLAYERS as u64)? as u32,
-        is_persistent: options.boolean("persistent", false)?,
+        is_persistent: options.boolean("persistent")?,
         region: options.text("region", "")?,
         replicas: replicas.map_err(|_| "option \"replicas\" must be 1, 3 or 5")? as u8,
         properties: properties(options)?,
@@ -61,7 +61,7 @@ pub(crate) fn filter(given: &VarDictionary) -> Result<RoomFilter, String> {
             name: options.text("name", "")?,
             region: options.text("region", "")?,
             properties: properties(&options)?,
-            has_space: options.boolean("has_space", false)?,
+            has_space: options.boolean("has_space")?,
         };
         filter.check().map_err(|fault| fault.to_string())?;
         Ok(filter)

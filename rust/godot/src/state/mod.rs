@@ -43,7 +43,7 @@ pub(crate) use nodes::transitions::{
 };
 pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
 pub(crate) use session_handle::SessionHandle;
-pub(crate) use session_state::SessionState;
+pub(crate) use session_state::{Despawned, SessionState};
 pub(crate) use shared::Shared;
 pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use values::proposals::{OperationLabel, OptimisticChange, PartLabel, Proposal};

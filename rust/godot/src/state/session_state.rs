@@ -99,6 +99,15 @@ pub(crate) struct SessionState {
     pub world_save: WorldSave,
 }
 
+/// What becomes of the scene's own nodes that were despawned in a session that ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Despawned {
+    /// They return only if the player is changing rooms.
+    StayGone,
+    /// They return in the next session.
+    Return,
+}
+
 impl SessionState {
     /// Session time starts as system time, so that it barely jumps when a session starts.
     pub(crate) fn new() -> Self {
@@ -567,9 +576,8 @@ impl SessionState {
     }
 
     /// Ends the session. Returns the roots of the spawned scenes, which the caller must free. The
-    /// scene's own nodes remain, under local control. With `restores`, those that were despawned
-    /// return in the next session.
-    pub(crate) fn end_session(&mut self, restores: bool) -> Vec<Gd<Node>> {
+    /// scene's own nodes remain, under local control.
+    pub(crate) fn end_session(&mut self, despawned: Despawned) -> Vec<Gd<Node>> {
         let spawned = self
             .replicated
             .iter()
@@ -607,7 +615,7 @@ impl SessionState {
         self.references = NodeReferences::default();
         self.reported = ReportedErrors::default();
         let waiting = std::mem::take(&mut self.waiting);
-        if restores || self.room_requests.change().is_some() {
+        if despawned == Despawned::Return || self.room_requests.change().is_some() {
             self.waiting = waiting.for_next_room();
         }
         for (id, _) in self.scene.iter() {

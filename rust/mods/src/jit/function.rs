@@ -46,7 +46,7 @@ pub(super) fn write(
     };
     let mut writer = Writer::new(builder, parameters);
     let blocks = region.blocks();
-    let blocks = blocks.map(|block| (block.start, writer.new_block(false)));
+    let blocks = blocks.map(|block| (block.start, writer.new_block()));
     let mut function = Function {
         blocks: blocks.collect(),
         writer,
@@ -74,7 +74,7 @@ impl Function<'_> {
         let mut ways = Switch::new();
         let mut loading = Vec::new();
         for block in self.region.entries() {
-            let way = self.writer.new_block(false);
+            let way = self.writer.new_block();
             ways.set_entry(loading.len() as u128, way);
             loading.push((way, block));
         }
@@ -116,7 +116,7 @@ impl Function<'_> {
 
     /// Exits to the interpreter if the fuel may run out before the next check.
     fn check_fuel(&mut self, block: &Block) {
-        let (enough, too_little) = (self.writer.new_block(false), self.writer.new_block(true));
+        let (enough, too_little) = (self.writer.new_block(), self.writer.new_cold_block());
         let (fuel, needed) = (
             self.writer.fuel(),
             self.writer.number(self.region.length().into()),
@@ -158,7 +158,7 @@ impl Function<'_> {
                 let second = self.writer.register(instruction.second);
                 let comparison = comparison(instruction.operation);
                 let is_taken = self.writer.ins().icmp(comparison, first, second);
-                let [taken, not_taken] = [(); 2].map(|()| self.writer.new_block(false));
+                let [taken, not_taken] = [(); 2].map(|()| self.writer.new_block());
                 let ways = self.writer.ins();
                 ways.brif(is_taken, taken, &[], not_taken, &[]);
                 for (block, index) in [(taken, target), (not_taken, next)] {

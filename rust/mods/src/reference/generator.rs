@@ -70,6 +70,15 @@ const fn tag(index: usize) -> u64 {
     0x5a5a_0000 + index as u64
 }
 
+/// The values in the registers that a tested instruction reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Operands {
+    /// Values at the edges of the ranges of integers.
+    Edges,
+    /// Mostly the results of earlier instructions.
+    Any,
+}
+
 fn numbers(data: &[u8]) -> impl DoubleEndedIterator<Item = u64> {
     data.as_chunks().0.iter().copied().map(u64::from_le_bytes)
 }
@@ -146,14 +155,16 @@ impl Generator {
         self.store(RA, self.data, RETURN_ADDRESS);
         (1..32).for_each(|register| self.load_any(register));
         for encoding in &encodings {
-            self.repeat(256, |it| it.test(encoding, true));
+            self.repeat(256, |it| it.test(encoding, Operands::Edges));
         }
         self.repeat(3, |it| {
             for _ in 0..MIXED_INSTRUCTIONS {
                 let encoding = encodings[it.below(encodings.len() as u32) as usize];
                 match it.below(10) {
-                    0 if encoding.form == Form::Compute => it.call(|it| it.test(&encoding, false)),
-                    _ => it.test(&encoding, false),
+                    0 if encoding.form == Form::Compute => {
+                        it.call(|it| it.test(&encoding, Operands::Any))
+                    }
+                    _ => it.test(&encoding, Operands::Any),
                 }
             }
         });
@@ -190,7 +201,7 @@ impl Generator {
     }
 
     /// Runs an instruction with random fields, and records the registers that it may write.
-    fn test(&mut self, encoding: &Encoding, uses_edges: bool) {
+    fn test(&mut self, encoding: &Encoding, values: Operands) {
         let word = self.word(encoding);
         let (full, short) = (|at: u32| word >> at & 31, |at: u32| 8 + (word >> at & 7));
         // A register field of a compressed instruction has one of two widths.
@@ -208,7 +219,7 @@ impl Generator {
         self.record_with(|it| it.constant(it.counter, tag));
         self.tested.push((encoding.name, word));
         for (index, register) in (0..).zip(operands) {
-            if uses_edges {
+            if values == Operands::Edges {
                 self.load_edge(register, index % 2);
             } else if self.below(4) == 0 {
                 self.load_any(register);

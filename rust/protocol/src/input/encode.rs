@@ -34,13 +34,16 @@ pub(super) fn encode(
     }
     plan.widths.put_self(writer);
     put_age(plan.age_ticks, writer);
-    let mut flags = flags_of(first, true);
+    let mut flags = keyframe_flags(first);
     flags.put(SampleFlags::FIRST, writer);
     plan.first.put(plan.widths, scale, writer);
     for (frame, sample) in rest.iter().zip(plan.samples) {
         plan.codes.interval.put(sample.interval, writer);
         let expected = flags.expected_next();
-        flags = flags_of(frame, sample.is_keyframe);
+        flags = SampleFlags {
+            is_keyframe: sample.is_keyframe,
+            ..keyframe_flags(frame)
+        };
         flags.put(expected, writer);
         if sample.is_keyframe {
             put_keyframe(frame, plan.widths, scale, writer);
@@ -50,9 +53,9 @@ pub(super) fn encode(
     }
 }
 
-fn flags_of(frame: &InputFrame, is_keyframe: bool) -> SampleFlags {
+fn keyframe_flags(frame: &InputFrame) -> SampleFlags {
     SampleFlags {
-        is_keyframe,
+        is_keyframe: true,
         is_jump: frame.is_jump,
         controls: QuantizedControls::new(&frame.controls),
     }

@@ -32,5 +32,5 @@ pub use entry::{MAX_ALIASES, MAX_VALUES_DATAGRAM_BYTES, ValueName, ValueUpdate, 
 pub use numbers::LEVEL_MAX;
 pub use packed::Packed;
 pub use receiver::ValueReceiver;
-pub use sender::{Detail, ValueSender};
+pub use sender::{Batch, Detail, ValueSender};
 pub use writer::ValueWriter;

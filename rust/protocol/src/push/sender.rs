@@ -38,6 +38,15 @@ pub struct Detail {
     pub interval: Micros,
 }
 
+/// Whether further changes are about to follow those that wait to be sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Batch {
+    /// The changes wait for others, up to the maximum age.
+    Open,
+    /// The changes wait only to keep datagrams one maximum age apart.
+    Complete,
+}
+
 /// The sending end of one direction of a connection. It holds about 250 bytes per alias.
 #[derive(Debug)]
 pub struct ValueSender {
@@ -296,14 +305,13 @@ impl ValueSender {
         self.queue.peek().map(|Reverse((due_at, _))| *due_at)
     }
 
-    /// The time at which to [write](Self::write). If `is_complete`, no further change is about to
-    /// follow, so changes wait only to keep datagrams one maximum age apart.
+    /// The time at which to [write](Self::write).
     #[must_use]
-    pub fn flush_at(&self, is_complete: bool) -> Option<Micros> {
+    pub fn flush_at(&self, batch: Batch) -> Option<Micros> {
         let (oldest, age) = (self.oldest()?, self.config.local_delta_max_age);
         Some(if self.changes >= self.config.local_delta_max_count {
             oldest
-        } else if is_complete {
+        } else if batch == Batch::Complete {
             (self.flushed_at + age).clamp(oldest, oldest + age)
         } else {
             oldest + age

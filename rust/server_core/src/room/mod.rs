@@ -15,6 +15,7 @@ mod players;
 mod proposals;
 mod publish;
 pub(crate) mod rules;
+mod start;
 mod transactions;
 mod views;
 mod voice;
@@ -72,6 +73,7 @@ use self::{
         game_rules::RuleSet,
         scene_rules::{SceneRules, SpawnAccess},
     },
+    start::Start,
     views::Views,
     voice::VoiceRelay,
 };
@@ -540,8 +542,11 @@ impl Room {
             io.gateway.set_state(id, ConnectionState::Joining(player));
             return self.join_snapshots.add(id);
         };
-        if self.players.welcome(id, player, true, &self.world, io) {
-            self.views.open(id, player, true, &self.world, io);
+        if self
+            .players
+            .welcome(id, player, Start::Resume, &self.world, io)
+        {
+            self.views.open(id, player, Start::Resume, &self.world, io);
             // The player may come from a replica that gave it a wrong world.
             if (self.views.has_ranges() || self.agreement.has_seen_mismatch())
                 && let Some(digest) = self.views.digest(id, &self.world, &mut 0)
@@ -558,9 +563,12 @@ impl Room {
             let mut players = Vec::new();
             receivers.retain(|&id| match io.gateway.state(id) {
                 Some(ConnectionState::Joining(player))
-                    if self.players.welcome(id, player, false, &self.world, io) =>
+                    if self
+                        .players
+                        .welcome(id, player, Start::Snapshot, &self.world, io) =>
                 {
-                    self.views.open(id, player, false, &self.world, io);
+                    self.views
+                        .open(id, player, Start::Snapshot, &self.world, io);
                     players.push(player);
                     true
                 }

@@ -90,6 +90,14 @@ struct Slot {
 }
 
 // State.
+/// When a room is opened that this server needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Opening {
+    AtOnce,
+    /// The room waits behind the others that are to be opened.
+    InTurn,
+}
+
 impl Rooms {
     pub(crate) fn world(&self, id: GroupId) -> Option<&World> {
         Some(self.loaded.get(&id)?.replica.room().world())
@@ -500,7 +508,7 @@ impl Rooms {
             .filter(|id| *id != GroupId::DIRECTORY);
         let replicas = io.cluster.directory().latest_replicas();
         for id in listed.chain(stored).collect::<BTreeSet<_>>() {
-            self.reconcile(id, false, io);
+            self.reconcile(id, Opening::InTurn, io);
             // The leader replaces a member that has lost its disk, but only in a loaded room.
             let has_lost_member = |record: &RoomRecord| {
                 record.status.members.iter().any(|member| {
@@ -517,9 +525,8 @@ impl Rooms {
         }
     }
 
-    /// Deletes, opens or notifies a room according to its record. A room is opened at once if
-    /// `is_urgent`, and otherwise in turn.
-    pub(crate) fn reconcile(&mut self, id: GroupId, is_urgent: bool, io: &mut ServerIo<'_>) {
+    /// Deletes, opens or notifies a room according to its record.
+    pub(crate) fn reconcile(&mut self, id: GroupId, opening: Opening, io: &mut ServerIo<'_>) {
         let (own, record) = (io.cluster.replica().server(), io.directory.state().room(id));
         let presence = io.cluster.consensus().presence(id);
         if record.is_some_and(|record| record.damaged.contains(&own)) {
@@ -551,7 +558,7 @@ impl Rooms {
             GroupPresence::Unloaded => !record.has_arrived() || !record.is_persistent(),
             GroupPresence::Running | GroupPresence::Loading => false,
         };
-        if is_needed && is_urgent {
+        if is_needed && opening == Opening::AtOnce {
             self.open(id, io);
         } else if is_needed {
             self.backlog.0.insert(id);

@@ -130,7 +130,11 @@ impl Store {
                 store.finish_lifecycle(&writes[writes.len() - 1])?;
             }
             let asks_for_disk = |write: &StoreWrite| write.durability == Durability::Disk;
-            store.acknowledge(writes.iter().any(asks_for_disk))
+            store.acknowledge(if writes.iter().any(asks_for_disk) {
+                Durability::Disk
+            } else {
+                store.durability
+            })
         })
     }
 
@@ -155,7 +159,7 @@ impl Store {
                 }
                 store.append(&[])?;
             }
-            store.acknowledge(true)?;
+            store.acknowledge(Durability::Disk)?;
             store.mark.end_run()
         })
     }
@@ -178,8 +182,8 @@ impl Store {
 
     /// Updates the mark last, so that after a power loss it never covers records that did not reach
     /// the disk.
-    fn acknowledge(&mut self, asks_for_disk: bool) -> StorageResult<()> {
-        if asks_for_disk || self.durability == Durability::Disk {
+    fn acknowledge(&mut self, durability: Durability) -> StorageResult<()> {
+        if durability == Durability::Disk {
             self.log.sync()?;
         }
         self.mark.acknowledge(self.log.last())

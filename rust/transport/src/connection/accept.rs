@@ -10,7 +10,7 @@ use quinn::{Endpoint, Incoming};
 use tokio::task::{AbortHandle, JoinSet};
 
 use super::{
-    handshake_rate::HandshakeRate,
+    handshake_rate::{Address, HandshakeRate},
     policy::ConnectionPolicy,
     slots::{ConnectionSlot, ConnectionSlots},
 };
@@ -95,9 +95,14 @@ impl Acceptor {
             self.policy.handshakes_unvalidated_max,
             validated,
         );
+        let address = if validated {
+            Address::Validated
+        } else {
+            Address::Unvalidated
+        };
         if decision == IncomingDecision::Accept
             && self.policy.limits_handshake_rate
-            && !self.rate.admits(clock::now(), client, validated)
+            && !self.rate.admits(clock::now(), client, address)
         {
             decision = if validated {
                 tracing::debug!(%client, "refused: too many handshakes from this network");

@@ -52,12 +52,13 @@ pub fn describe_close(connection: &Connection) -> Option<String> {
 async fn handshake(address: SocketAddr, credentials: &Credentials) -> Result<Connection, String> {
     let verifier = cluster_verifier(credentials, None);
     let (identity, protocols) = (Some(credentials.identity()), vec![H3.to_vec()]);
+    let segmentation_offload = true;
     let config = client_config(
         &HTTP_CLIENT_POLICY,
         verifier.clone(),
         identity,
         protocols,
-        true,
+        segmentation_offload,
     );
     let endpoint = BoundSocket::to_reach(address.ip(), None)
         .and_then(|socket| socket.client_endpoint(client_endpoint_config()))

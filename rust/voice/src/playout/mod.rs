@@ -70,6 +70,15 @@ struct Turn {
     plays_at: Micros,
 }
 
+/// What the decoder makes the next sound from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Source<'a> {
+    Frame(&'a [u8]),
+    /// The copy of a lost frame that this payload of the next frame contains.
+    CopyIn(&'a [u8]),
+    Concealment,
+}
+
 impl Playout {
     /// An idle playout.
     ///
@@ -204,7 +213,7 @@ impl Playout {
     fn continue_spurt(&mut self, spurt: Spurt, turn: Turn) -> Option<Spurt> {
         let concealed = spurt.concealed + 1;
         let (Some(&first), Some(missing)) = (self.queue.get(0), self.queue.missing()) else {
-            self.decode(&[], false, FRAME_SAMPLES);
+            self.decode(Source::Concealment, FRAME_SAMPLES);
             let undecided = spurt.undecided + 1;
             return (concealed < MAX_CONCEALED).then_some(Spurt {
                 concealed,
@@ -220,11 +229,15 @@ impl Playout {
         if missing > 0 {
             let is_restorable =
                 missing == 1 && turn.plays_at + FRAME_DURATION >= self.earliest(&first);
-            let payload: &[u8] = if is_restorable { &first.payload } else { &[] };
-            self.decode(payload, is_restorable, FRAME_SAMPLES);
+            let source = if is_restorable {
+                Source::CopyIn(&first.payload)
+            } else {
+                Source::Concealment
+            };
+            self.decode(source, FRAME_SAMPLES);
             self.queue.give_up(1);
         } else if turn.plays_at < self.earliest(&first) {
-            self.decode(&[], false, BLOCK_SAMPLES);
+            self.decode(Source::Concealment, BLOCK_SAMPLES);
             self.stretcher.record_shift(duration_us(BLOCK_SAMPLES));
         } else {
             self.play(&first, turn);
@@ -238,7 +251,7 @@ impl Playout {
 
     fn play(&mut self, entry: &Entry, turn: Turn) {
         self.queue.pop();
-        self.decode(&entry.payload, false, FRAME_SAMPLES);
+        self.decode(Source::Frame(&entry.payload), FRAME_SAMPLES);
         self.delay = turn.now - entry.time;
         // While the target lags behind a slower network, catching up would only empty the queue.
         let waited_us = turn.now.offset_from(entry.received_at).max(0);
@@ -246,9 +259,12 @@ impl Playout {
         self.stretcher.adjust(&mut self.sound, surplus_us);
     }
 
-    /// An empty payload conceals a frame. With `is_previous`, decodes the copy of the previous
-    /// frame.
-    fn decode(&mut self, payload: &[u8], is_previous: bool, samples: usize) {
+    fn decode(&mut self, source: Source<'_>, samples: usize) {
+        let is_previous = matches!(source, Source::CopyIn(_));
+        let payload = match source {
+            Source::Frame(payload) | Source::CopyIn(payload) => payload,
+            Source::Concealment => &[],
+        };
         self.sound.resize(samples, 0.0);
         if self
             .decoder

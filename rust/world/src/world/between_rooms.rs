@@ -271,7 +271,7 @@ impl World {
     ) -> Result<ApplyOutcome, Rejection> {
         let (savepoint, effects_before) = (self.tree.savepoint(), effects.len());
         self.tree.limit_touched(None);
-        self.tree.waive_quotas(true);
+        self.tree.set_waives_quotas(true);
         let proposer = Proposer::with_rights(&part.rights).seeing_all();
         let result = TransactionExecutor::new(
             &mut self.tree,
@@ -282,7 +282,7 @@ impl World {
             effects,
         )
         .execute(&part.transaction);
-        self.tree.waive_quotas(false);
+        self.tree.set_waives_quotas(false);
         self.finish(savepoint, result, effects, effects_before)
             .map(|_| ApplyOutcome::Applied)
     }

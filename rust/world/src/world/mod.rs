@@ -37,7 +37,7 @@ use crate::{
 pub use patch::PatchReader;
 pub use restore::ReplicaMismatch;
 pub use snapshot_reader::{SnapshotError, SnapshotReader};
-pub use view::push_differences;
+pub use view::{LiveData, push_differences};
 
 /// The replicated state: players and nodes.
 #[derive(Debug, Default, Clone)]

@@ -168,7 +168,7 @@ impl PatchReader {
         let mut world = base.clone();
         world.tree.limit_touched(None);
         // A value may exceed its creator's quota as of now, although it did not when it was set.
-        world.tree.waive_quotas(true);
+        world.tree.set_waives_quotas(true);
         Self { world }
     }
 
@@ -237,7 +237,7 @@ impl PatchReader {
     /// missing player.
     pub fn finish(self, log_index: LogIndex, host: PlayerId) -> Result<World, SnapshotError> {
         let mut world = self.world;
-        world.tree.waive_quotas(false);
+        world.tree.set_waives_quotas(false);
         world
             .check_player(host)
             .map_err(|_| SnapshotError::Host(host))?;

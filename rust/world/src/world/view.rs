@@ -27,6 +27,15 @@ use crate::{
 /// The number of nodes that one update may touch indirectly. No valid entry comes close.
 const TOUCHED_PER_UPDATE_MAX: usize = 8 * MAX_TOUCHED_NODES;
 
+/// Why nodes are removed from a replica.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Removal {
+    /// Authored nodes leave tombstones.
+    Despawned,
+    /// They have left the view, or their scene has ended.
+    Unseen,
+}
+
 impl World {
     /// Returns how much of a node the rules let a player see, regardless of the distance. A player
     /// who is not in the session sees what is public.
@@ -131,7 +140,9 @@ impl World {
     ) -> Result<(), Rejection> {
         let known = change.node().map(|node| self.node(node));
         match *change {
-            ViewChange::Enter(ref entry) => return self.enter(entry, false, effects),
+            ViewChange::Enter(ref entry) => {
+                return self.enter(entry, LiveData::KeptIfSameShape, effects);
+            }
             ViewChange::Despawn(node) if matches!(known, Some(None)) => {
                 if node.is_derived() && !node.is_part() {
                     self.tree.check_capacity()?;
@@ -180,20 +191,20 @@ impl World {
                 check_call(&mut self.tree, method, arguments)?;
                 effects.push(Effect::Called { node, step: 0 });
             }
-            ViewChange::Leave(node) => self.remove_subtree(node, false, effects)?,
-            ViewChange::Despawn(node) => self.remove_subtree(node, true, effects)?,
+            ViewChange::Leave(node) => self.remove_subtree(node, Removal::Unseen, effects)?,
+            ViewChange::Despawn(node) => self.remove_subtree(node, Removal::Despawned, effects)?,
             ViewChange::EndScene(ref nodes) => {
                 for &node in nodes {
                     if node == NodeId::ROOT {
                         self.tree.clear_tombstones()?;
                     }
                     self.tree.clear_tombstone(node);
-                    self.remove_subtree(node, false, effects)?;
+                    self.remove_subtree(node, Removal::Unseen, effects)?;
                 }
             }
             ViewChange::Reparent {
                 node, ref parent, ..
-            } if self.lacks(parent) => self.remove_subtree(node, false, effects)?,
+            } if self.lacks(parent) => self.remove_subtree(node, Removal::Unseen, effects)?,
             ViewChange::Reparent {
                 node, ref parent, ..
             } => {
@@ -202,7 +213,7 @@ impl World {
                 self.tree.reparent(node, parent.clone())?;
                 effects.push(Effect::Reparented { node });
             }
-            ViewChange::Reshape(ref entry) => self.enter(entry, true, effects)?,
+            ViewChange::Reshape(ref entry) => self.enter(entry, LiveData::Void, effects)?,
             ViewChange::Owner(node, to) => {
                 self.check_player(to)?;
                 let from = self.tree.set_owner(node, to)?;
@@ -258,12 +269,12 @@ impl World {
     fn enter(
         &mut self,
         entry: &NodeEntry,
-        is_reshaped: bool,
+        live: LiveData,
         effects: &mut Vec<Effect>,
     ) -> Result<(), Rejection> {
         let node = entry.spawn.node;
         if self.lacks(&entry.spawn.parent) {
-            return self.remove_subtree(node, false, effects);
+            return self.remove_subtree(node, Removal::Unseen, effects);
         }
         let Some(before) = self.node(node).cloned() else {
             self.insert_entry(entry.clone())?;
@@ -278,7 +289,7 @@ impl World {
         }
         self.tree.remove(node);
         self.insert_entry(entry.clone())?;
-        push_differences(&before, self.tree.get(node)?, is_reshaped, effects);
+        push_differences(&before, self.tree.get(node)?, live, effects);
         Ok(())
     }
 
@@ -300,7 +311,7 @@ impl World {
     fn remove_subtree(
         &mut self,
         top: NodeId,
-        adds_tombstones: bool,
+        removal: Removal,
         effects: &mut Vec<Effect>,
     ) -> Result<(), Rejection> {
         for node in self.tree.subtree(top)?.nodes.into_iter().rev() {
@@ -308,7 +319,7 @@ impl World {
                 continue;
             };
             self.tree.remove(node);
-            if adds_tombstones && origin == Origin::Authored {
+            if removal == Removal::Despawned && origin == Origin::Authored {
                 self.tree.add_tombstone(node, NetworkHash::UNKNOWN);
             }
             effects.push(Effect::Despawned { node });
@@ -348,9 +359,17 @@ impl World {
     }
 }
 
-/// Appends the effects that turn one state of a node into another. `is_reshaped` voids its live
-/// values even if its settings are the same.
-pub fn push_differences(before: &Node, now: &Node, is_reshaped: bool, effects: &mut Vec<Effect>) {
+/// What becomes of a node's live values when its state is replaced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LiveData {
+    /// They are void only if the settings of the node differ.
+    KeptIfSameShape,
+    /// They are void, because the node was reshaped.
+    Void,
+}
+
+/// Appends the effects that turn one state of a node into another.
+pub fn push_differences(before: &Node, now: &Node, live: LiveData, effects: &mut Vec<Effect>) {
     let node = now.id();
     let changes = [
         (before.parent() != now.parent(), Effect::Reparented { node }),
@@ -383,7 +402,7 @@ pub fn push_differences(before: &Node, now: &Node, is_reshaped: bool, effects: &
             .into_iter()
             .filter_map(|(differs, effect)| differs.then_some(effect)),
     );
-    if is_reshaped || !before.has_shape_of(now) {
+    if live == LiveData::Void || !before.has_shape_of(now) {
         return effects.push(Effect::Reshaped { node });
     }
     for ((index, before), now) in (0..).zip(before.properties()).zip(now.properties()) {

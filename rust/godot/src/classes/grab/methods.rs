@@ -23,7 +23,7 @@ impl SyncedGrab {
                 &context::features().grabs,
                 &handle,
                 &hand,
-                false,
+                grab::Trigger::Script,
             )
         } else {
             Err("the hand was freed".to_owned())

@@ -24,7 +24,7 @@ use crate::{
         options::Options,
         room_cache, saved_world,
     },
-    state::{ChangeStage, SessionState},
+    state::{ChangeStage, Despawned, SessionState},
     tracker,
 };
 
@@ -226,7 +226,7 @@ impl SyncedSession {
         let session = context::session();
         if session.with(|state| state.connection.is_implicit()) {
             return session
-                .with(|state| Remains::of(state, false))
+                .with(|state| Remains::of(state, Despawned::StayGone))
                 .clear(&session);
         }
         written::flush(&context::session(), None);
@@ -245,7 +245,7 @@ impl SyncedSession {
         let features = context::features();
         features
             .device_events
-            .with(|events| std::mem::take(events).listen(false, false));
+            .with(|events| std::mem::take(events).stop_listening());
         features.grabs.with(std::mem::take);
         features.carried.with(std::mem::take);
         features.xr_tools.with(std::mem::take);

@@ -23,7 +23,7 @@ use crate::{
         room_cache,
         settings::{StreamProperties, StreamSettings, standby_connections},
     },
-    state::{NetworkThreads, Route, SessionLink},
+    state::{Despawned, NetworkThreads, Route, SessionLink},
 };
 
 /// The options of every method that connects to a server.
@@ -76,7 +76,7 @@ impl SyncedSession {
                     let remains = state
                         .connection
                         .is_implicit()
-                        .then(|| Remains::of(state, true));
+                        .then(|| Remains::of(state, Despawned::Return));
                     state.connection.begin(link);
                     state.clock.begin(streams.initial_delay());
                     (remains, state.connection.is_hosting())
@@ -147,7 +147,7 @@ impl SyncedSession {
     ) -> Result<Route, StartFault> {
         let (address, timeout) = (address(url)?, timeout(options)?);
         let mut config = self.config(options, streams)?;
-        config.retry.first_connect = options.boolean("retry", false)?;
+        config.retry.first_connect = options.boolean("retry")?;
         config.token = token(options)?;
         config.room = room;
         Ok(Route {

@@ -40,7 +40,7 @@ impl SyncedSpawner {
             &handles::spawner(&this),
             &scene_path.to_string(),
             &properties,
-            owned,
+            first_owner(owned),
         );
         living(&this, &format!("spawn(\"{scene_path}\")"), spawned)
     }
@@ -57,7 +57,12 @@ impl SyncedSpawner {
         living(
             &this,
             "spawn_custom",
-            spawn::spawn_custom(&context::session(), &handles::spawner(&this), &data, owned),
+            spawn::spawn_custom(
+                &context::session(),
+                &handles::spawner(&this),
+                &data,
+                first_owner(owned),
+            ),
         )
     }
 
@@ -199,4 +204,12 @@ fn living(
     let report = |fault: &SpawnFault| report::error(spawner, &format!("{call}: {fault}"));
     let instance = spawned.inspect_err(report).ok();
     instance.filter(Gd::is_instance_valid)
+}
+
+const fn first_owner(is_owned: bool) -> spawn::FirstOwner {
+    if is_owned {
+        spawn::FirstOwner::Me
+    } else {
+        spawn::FirstOwner::Nobody
+    }
 }

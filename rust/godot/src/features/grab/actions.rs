@@ -6,7 +6,7 @@ use synced_protocol::input::InputFrame;
 use super::{
     grabs::Grabs,
     handle::GrabHandle,
-    hold::{Hold, HoldState},
+    hold::{Hold, HoldState, Trigger},
     ownership_status::{OwnershipStatus, is_transferable},
     throw::{self, Throw},
 };
@@ -39,9 +39,9 @@ pub(crate) fn begin(
     grabs: &Shared<Grabs>,
     grab: &GrabHandle,
     hand: &NodeHandle,
-    is_automatic: bool,
+    trigger: Trigger,
 ) -> Result<bool, String> {
-    let hold = Hold::new(grab, hand, is_automatic)?;
+    let hold = Hold::new(grab, hand, trigger)?;
     session.ensure();
     if !hold.is_alive() {
         return Ok(false);
@@ -90,7 +90,7 @@ fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, state: H
     if state == HoldState::Requested {
         propose::request_ownership(session, hold.synced());
     }
-    hold.keep_body(true);
+    hold.set_frozen(true);
     let (grab, hand) = (hold.grab().clone(), hold.hand().clone());
     grabs.with(|grabs| grabs.add(hold));
     grab.emit("grabbed", &[hand.to_variant()]);
@@ -131,7 +131,7 @@ pub(super) fn release(session: &SessionHandle, hold: &Hold, throw: Throw) {
     }
     if let Some(mut body) = hold.body() {
         body.set_freeze_enabled(false);
-        hold.keep_body(false);
+        hold.set_frozen(false);
         body.set_linear_velocity(throw.linear);
         body.set_angular_velocity(throw.angular);
     }
@@ -161,7 +161,7 @@ fn release_ownership(session: &SessionHandle, hold: &Hold) {
 
 /// Restores the body's state from before the hold, because another player owns the node.
 pub(super) fn revert(session: &SessionHandle, hold: &Hold) {
-    hold.keep_body(false);
+    hold.set_frozen(false);
     let Some(id) = hold.synced().class().id() else {
         return;
     };

@@ -3,7 +3,7 @@
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::id::NodeId;
 
-use super::{actions, grabs::Grabs, handle::GrabHandle};
+use super::{actions, grabs::Grabs, handle::GrabHandle, hold::Trigger};
 use crate::{
     scene::{report, view},
     state::{NodeHandle, SessionHandle, SessionState, Shared},
@@ -48,7 +48,7 @@ impl AutoGrab {
         for (grab, hand) in self.grabbed.drain(..) {
             if grab.is_instance_valid()
                 && hand.is_instance_valid()
-                && let Err(fault) = actions::begin(session, grabs, &grab, &hand, true)
+                && let Err(fault) = actions::begin(session, grabs, &grab, &hand, Trigger::AutoGrab)
             {
                 report::error(&grab, &fault);
             }

@@ -7,7 +7,9 @@ use godot::prelude::*;
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
-use super::{actions, grabs::Grabs, handle::GrabHandle, ownership_status::OwnershipStatus};
+use super::{
+    actions, grabs::Grabs, handle::GrabHandle, hold::Trigger, ownership_status::OwnershipStatus,
+};
 use crate::{
     engine::math,
     send::propose,
@@ -27,7 +29,7 @@ struct CarriedHold {
     grab: NodePath,
     hand: HandKey,
     offset: Transform3D,
-    is_automatic: bool,
+    trigger: Trigger,
 }
 
 /// Recognizes a hand in another room.
@@ -93,7 +95,7 @@ impl CarriedHolds {
                     grab: roots[scene].get_path_to(hold.grab().node()),
                     hand: HandKey::of(state, hand, state.scene.get(hand)?)?,
                     offset: hold.offset(),
-                    is_automatic: hold.is_automatic(),
+                    trigger: hold.trigger(),
                 })
             })
             .collect();
@@ -130,7 +132,7 @@ impl CarriedHolds {
                 root.set_global_transform(
                     math::unscaled(hand_root.get_global_transform()) * hold.offset,
                 );
-                let begun = actions::begin(session, grabs, grab, &hand, hold.is_automatic);
+                let begun = actions::begin(session, grabs, grab, &hand, hold.trigger);
                 grabs.with(|grabs| grabs.await_grip(grab));
                 if begun.is_ok() {
                     return false;

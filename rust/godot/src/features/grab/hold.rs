@@ -32,13 +32,20 @@ pub(crate) struct Hold {
     /// The root's transform relative to the hand.
     offset: Transform3D,
     state: HoldState,
-    /// Whether auto-grab started the hold, and will end it.
-    is_automatic: bool,
+    trigger: Trigger,
     /// Whether the hold has come from another room, and its new hand has not reported a closed grip
     /// yet. A new tracker starts with an open grip, which must not drop the node.
     awaits_grip: bool,
     hand_history: MotionHistory,
     parent_history: MotionHistory,
+}
+
+/// What has started a hold.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Trigger {
+    Script,
+    /// Auto-grab also ends the hold, when the grip opens.
+    AutoGrab,
 }
 
 impl Hold {
@@ -47,7 +54,7 @@ impl Hold {
     pub(super) fn new(
         grab: &GrabHandle,
         hand: &NodeHandle,
-        is_automatic: bool,
+        trigger: Trigger,
     ) -> Result<Self, String> {
         let (root, synced) = grab.class().parts()?;
         let hand_root = hand.class().get_root();
@@ -64,7 +71,7 @@ impl Hold {
             synced,
             root,
             hand_root,
-            is_automatic,
+            trigger,
             awaits_grip: false,
             state: HoldState::Requested,
             hand_history: MotionHistory::default(),
@@ -92,8 +99,8 @@ impl Hold {
         self.offset
     }
 
-    pub(super) const fn is_automatic(&self) -> bool {
-        self.is_automatic
+    pub(super) const fn trigger(&self) -> Trigger {
+        self.trigger
     }
 
     pub(super) const fn await_grip(&mut self) {
@@ -103,7 +110,7 @@ impl Hold {
     /// Takes the state of the hand's grip. Returns whether auto-grab must release the node.
     pub(super) const fn follow_grip(&mut self, is_open: bool) -> bool {
         self.awaits_grip &= is_open;
-        self.is_automatic && is_open && !self.awaits_grip
+        matches!(self.trigger, Trigger::AutoGrab) && is_open && !self.awaits_grip
     }
 
     pub(super) const fn state(&self) -> HoldState {
@@ -130,7 +137,7 @@ impl Hold {
         self.hand = to.hand.clone();
         self.hand_root = to.hand_root.clone();
         self.offset = to.offset;
-        self.is_automatic = to.is_automatic;
+        self.trigger = to.trigger;
         self.awaits_grip = false;
         self.hand_history = MotionHistory::default();
         self.parent_history = MotionHistory::default();
@@ -193,9 +200,9 @@ impl Hold {
     /// Freezes or unfreezes the body without changing its `freeze` property. The property may be
     /// synced, and would then leave the body frozen in midair for everyone if this player
     /// disconnected.
-    pub(crate) fn keep_body(&self, is_kept: bool) {
+    pub(crate) fn set_frozen(&self, is_frozen: bool) {
         if let Some(mut body) = RigidBody::of(&self.root.clone().upcast()) {
-            body.set_frozen(is_kept);
+            body.set_frozen(is_frozen);
         }
     }
 

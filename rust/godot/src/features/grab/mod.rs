@@ -19,5 +19,6 @@ pub(crate) use actions::{begin, end, entered, left};
 pub(crate) use carry_over::CarriedHolds;
 pub(crate) use grabs::Grabs;
 pub(crate) use handle::{GrabClass, GrabHandle};
+pub(crate) use hold::Trigger;
 pub(crate) use ownership_status::{OwnershipStatus, can_be_taken, is_free};
 pub(crate) use pass::GrabPass;

@@ -19,6 +19,15 @@ const MASTER_BUS: i32 = 0;
 /// The interval at which the selected device and the master bus are checked for changes.
 const CHECK_INTERVAL: Micros = Micros::from_millis(500);
 
+/// How a read finds out that the input device has changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum DeviceCheck {
+    /// Only the length of the engine's buffer is compared.
+    BufferLength,
+    /// The name of the device is compared too.
+    Name,
+}
+
 pub(crate) fn is_input_enabled() -> bool {
     ProjectSettings::singleton()
         .get_setting_with_override(INPUT_SETTING)
@@ -77,7 +86,12 @@ impl Capture {
         } else {
             self.echo = None;
         }
-        let samples = self.read(&mut server, is_check_due);
+        let check = if is_check_due {
+            DeviceCheck::Name
+        } else {
+            DeviceCheck::BufferLength
+        };
+        let samples = self.read(&mut server, check);
         let samples = samples.as_slice();
         let delivery = if samples.is_empty() {
             Delivery::Nothing
@@ -96,11 +110,11 @@ impl Capture {
     pub(super) fn skip(&mut self) {
         self.echo = None;
         if self.microphone.is_open() {
-            self.read(&mut AudioServer::singleton(), false);
+            self.read(&mut AudioServer::singleton(), DeviceCheck::BufferLength);
         }
     }
 
-    fn read(&mut self, server: &mut Gd<AudioServer>, checks_device: bool) -> PackedVector2Array {
+    fn read(&mut self, server: &mut Gd<AudioServer>, check: DeviceCheck) -> PackedVector2Array {
         if !self.microphone.is_open() {
             self.format = None;
             return PackedVector2Array::new();
@@ -110,7 +124,9 @@ impl Capture {
         let format = self
             .format
             .get_or_insert_with(|| (length, server.get_input_device()));
-        if format.0 != length || (checks_device && format.1 != server.get_input_device()) {
+        if format.0 != length
+            || (check == DeviceCheck::Name && format.1 != server.get_input_device())
+        {
             self.format = None;
             self.microphone.device_changed(server);
             return PackedVector2Array::new();

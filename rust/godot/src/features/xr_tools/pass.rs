@@ -99,7 +99,13 @@ fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
     if let Some(hands) = session.with(|state| state.own_spawns(id?).next()) {
         return node.class().set_shown_hands(Some(hands));
     }
-    match spawn::spawn(session, &spawner, HANDS, &VarDictionary::new(), true) {
+    match spawn::spawn(
+        session,
+        &spawner,
+        HANDS,
+        &VarDictionary::new(),
+        spawn::FirstOwner::Me,
+    ) {
         Ok(hands) => {
             let hands = hands.instance_id_unchecked();
             let shown = session.with(|state| state.directory.id_of(hands));

@@ -343,13 +343,15 @@ impl SharedBody {
         }
     }
 
-    /// Handles a confirmed pose, which supersedes earlier streamed states. If this player proposed
-    /// it, the body may have moved since.
-    pub(crate) fn confirmed(&mut self, is_own_write: bool) {
-        if !is_own_write {
-            self.received.clear();
-        }
-        if !is_own_write || self.resting != Resting::No {
+    /// Handles a confirmed pose from another player, which supersedes earlier streamed states.
+    pub(crate) fn confirmed(&mut self) {
+        self.received.clear();
+        self.resting = Resting::Due(0);
+    }
+
+    /// Handles a confirmed pose that this player proposed. The body may have moved since.
+    pub(crate) fn own_write_confirmed(&mut self) {
+        if self.resting != Resting::No {
             self.resting = Resting::Due(0);
         }
     }

@@ -266,7 +266,7 @@ impl SessionConnection {
     }
 
     /// While this is set, being away does not hand over the host role.
-    pub(in crate::state) fn keep_host_role(&mut self, keeps: bool) {
+    pub(in crate::state) fn set_keeps_host_role(&mut self, keeps: bool) {
         self.keeps_host_role = keeps;
         if self.is_away() {
             self.report_presence();

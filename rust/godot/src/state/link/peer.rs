@@ -110,7 +110,7 @@ impl<'a> Peer<'a> {
             || (is_host && self.state.server.is_none() && !self.roster.is_hosted());
         if self.state.role == Role::Undecided && may_serve {
             self.state.role = Role::Server;
-            self.connection.keep_host_role(true);
+            self.connection.set_keeps_host_role(true);
         }
         if self.state.role == Role::Server && self.connection.is_joined_explicitly() {
             self.state.server = Some(me);
@@ -143,7 +143,7 @@ impl<'a> Peer<'a> {
         self.end_links();
         if self.state.role == Role::Server {
             self.send_control(Recipients::Others, PeerControl::Closed);
-            self.connection.keep_host_role(false);
+            self.connection.set_keeps_host_role(false);
             self.state.server = None;
             self.state.announced = None;
             self.state.hellos.clear();

@@ -250,8 +250,14 @@ impl LiveProperty {
             self.unsettle(clock::now());
             return None;
         }
+        Some(self.overwrite(value, version))
+    }
+
+    /// Stores a confirmed value that applies even if this player holds the node, and returns it.
+    pub(crate) fn overwrite(&mut self, value: EngineValue, version: LogIndex) -> EngineValue {
+        self.version = version;
         self.rest_at(value.clone());
-        Some(value)
+        value
     }
 
     /// Stores the version of a confirmed value that physics has already superseded.

@@ -72,10 +72,19 @@ impl DeviceEvents {
     /// Starts or stops listening to all devices, and to individual mouse movements.
     pub(crate) fn listen(&mut self, is_wanted: bool, is_mouse_wanted: bool) {
         if is_wanted != self.listener.is_some() {
-            self.connect(is_wanted);
+            self.set_connected(is_wanted);
         }
         if is_mouse_wanted != self.was_accumulated.is_some() {
-            self.split_movements(is_mouse_wanted);
+            self.set_splits_movements(is_mouse_wanted);
+        }
+    }
+
+    pub(crate) fn stop_listening(&mut self) {
+        if self.listener.is_some() {
+            self.set_connected(false);
+        }
+        if self.was_accumulated.is_some() {
+            self.set_splits_movements(false);
         }
     }
 
@@ -85,7 +94,7 @@ impl DeviceEvents {
         std::mem::swap(&mut *self.queue.borrow_mut(), events);
     }
 
-    fn connect(&mut self, is_wanted: bool) {
+    fn set_connected(&mut self, is_wanted: bool) {
         if let Some((mut window, listener)) = self.listener.take()
             && window.is_instance_valid()
         {
@@ -106,7 +115,7 @@ impl DeviceEvents {
     }
 
     /// Disables input accumulation, which merges all mouse movements in a frame into one event.
-    fn split_movements(&mut self, is_wanted: bool) {
+    fn set_splits_movements(&mut self, is_wanted: bool) {
         let mut input = Input::singleton();
         if is_wanted {
             self.was_accumulated = Some(input.is_using_accumulated_input());

@@ -44,9 +44,9 @@ impl Writer<'_> {
         access: Access,
         unused: u32,
     ) -> Value {
-        let inside = self.new_block(false);
-        let allowed = self.new_block(false);
-        let unusual = self.new_block(true);
+        let inside = self.new_block();
+        let allowed = self.new_block();
+        let unusual = self.new_cold_block();
         // Rotating right makes a misaligned address fail the bounds check too. It takes the slow
         // path, because it may span two pages.
         let shift = bytes.trailing_zeros();
@@ -80,7 +80,7 @@ impl Writer<'_> {
     /// The slow path: checks the first and last byte of an access, and marks their pages if it is a
     /// write.
     fn check_bytes(&mut self, address: Value, bytes: usize, access: Access, unused: u32) {
-        let (inside, allowed) = (self.new_block(true), self.new_block(true));
+        let (inside, allowed) = (self.new_cold_block(), self.new_cold_block());
         let last_start = self.number((MEMORY_BYTES - bytes) as u64);
         let is_inside =
             self.builder

@@ -85,11 +85,14 @@ impl<'a> Writer<'a> {
         cases.emit(&mut self.builder, value, default);
     }
 
-    pub(super) fn new_block(&mut self, is_cold: bool) -> ir::Block {
-        let block = self.builder.create_block();
-        if is_cold {
-            self.builder.set_cold_block(block);
-        }
+    pub(super) fn new_block(&mut self) -> ir::Block {
+        self.builder.create_block()
+    }
+
+    /// Creates a block that seldom runs, which Cranelift places out of line.
+    pub(super) fn new_cold_block(&mut self) -> ir::Block {
+        let block = self.new_block();
+        self.builder.set_cold_block(block);
         block
     }
 

@@ -20,7 +20,7 @@ use synced_server_core::{GameServerDemand, GameServerMode};
 use synced_transport::clock;
 
 use self::{
-    plan::{Action, Plan, Restart, Room},
+    plan::{Action, Exit, Plan, Restart, Room},
     process::Process,
 };
 use super::monitored_server::ServerControl;
@@ -124,9 +124,12 @@ impl Driver {
             let Some(status) = process.exit_status() else {
                 return true;
             };
-            let restart = self
-                .plan
-                .on_exit(now, *room, status.code() == Some(EXIT_DISMISSED));
+            let exit = if status.code() == Some(EXIT_DISMISSED) {
+                Exit::Dismissed
+            } else {
+                Exit::Unexplained
+            };
+            let restart = self.plan.on_exit(now, *room, exit);
             report_exit(ticket, format_args!("has ended ({status})"), restart);
             false
         });
@@ -163,7 +166,7 @@ impl Driver {
                 self.processes.insert(ticket.room, (*ticket, process));
             }
             Err(error) => {
-                let restart = self.plan.on_exit(now, ticket.room, false);
+                let restart = self.plan.on_exit(now, ticket.room, Exit::Unexplained);
                 report_exit(
                     ticket,
                     format_args!("{:?} cannot be started ({error})", command.program),

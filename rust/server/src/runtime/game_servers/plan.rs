@@ -66,6 +66,14 @@ pub(super) struct Plan {
     timeout: Micros,
 }
 
+/// Why the process of a game server has ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Exit {
+    /// The room has told it to leave.
+    Dismissed,
+    Unexplained,
+}
+
 impl Plan {
     pub(super) const fn new(processes_max: usize, timeout: Micros) -> Self {
         Self {
@@ -167,15 +175,11 @@ impl Plan {
 
     /// Handles a process that has ended or could not be started. Returns `None` if that is no
     /// failure.
-    pub(super) fn on_exit(
-        &mut self,
-        now: Micros,
-        room: Room,
-        is_dismissed: bool,
-    ) -> Option<Restart> {
+    pub(super) fn on_exit(&mut self, now: Micros, room: Room, exit: Exit) -> Option<Restart> {
         let slot = self.slots.get_mut(&room)?;
         // One that is dismissed before it has joined would be started again without a delay.
-        if is_dismissed && slot.phase == Phase::Running || slot.phase == Phase::Stopping {
+        if exit == Exit::Dismissed && slot.phase == Phase::Running || slot.phase == Phase::Stopping
+        {
             self.slots.remove(&room);
             return None;
         }
@@ -264,7 +268,7 @@ mod tests {
         {
             let delay = Micros::from_millis(delay_ms);
             assert_eq!(
-                plan.on_exit(now, None, false),
+                plan.on_exit(now, None, Exit::Unexplained),
                 Some(Restart {
                     delay,
                     is_crash_loop: index >= 2
@@ -279,7 +283,9 @@ mod tests {
         plan.on_heartbeat(now + STABLE_TIME, None);
         assert_eq!(plan.statuses()[0].state, "running");
         assert_eq!(
-            plan.on_exit(now + STABLE_TIME, None, false).unwrap().delay,
+            plan.on_exit(now + STABLE_TIME, None, Exit::Unexplained)
+                .unwrap()
+                .delay,
             ZERO
         );
     }
@@ -288,7 +294,7 @@ mod tests {
     fn a_process_that_is_dismissed_before_it_joins_is_backed_off() {
         let (mut plan, room) = (started(), [demand("", true, true)]);
         for starts in [&[Start][..], &[]] {
-            plan.on_exit(ZERO, None, true);
+            plan.on_exit(ZERO, None, Exit::Dismissed);
             assert_eq!(update(&mut plan, ZERO, &room), starts);
         }
     }
@@ -300,20 +306,20 @@ mod tests {
         assert_eq!(update(&mut plan, TIMEOUT, &room), []);
         assert_eq!(update(&mut plan, TIMEOUT + Micros(1), &room), [Kill]);
         assert_eq!(update(&mut plan, TIMEOUT + Micros(2), &room), []);
-        plan.on_exit(TIMEOUT, None, false);
+        plan.on_exit(TIMEOUT, None, Exit::Unexplained);
         assert_eq!(update(&mut plan, TIMEOUT, &room), [Start]);
     }
 
     #[test]
     fn a_former_leader_keeps_its_process_and_restarts_it_once_unless_it_was_replaced() {
         let room = [demand("", false, false)];
-        for (is_dismissed, restarts) in [(false, &[Start][..]), (true, &[])] {
+        for (exit, restarts) in [(Exit::Unexplained, &[Start][..]), (Exit::Dismissed, &[])] {
             let mut plan = started();
             plan.on_heartbeat(ZERO, None);
             assert_eq!(update(&mut plan, ZERO, &room), []);
-            plan.on_exit(ZERO, None, is_dismissed);
+            plan.on_exit(ZERO, None, exit);
             assert_eq!(update(&mut plan, ZERO, &room), restarts);
-            plan.on_exit(ZERO, None, false);
+            plan.on_exit(ZERO, None, Exit::Unexplained);
             assert_eq!(update(&mut plan, TIMEOUT, &room), []);
             assert_eq!(plan.statuses(), []);
         }
@@ -326,13 +332,13 @@ mod tests {
             [demand("", true, false), demand("KWDMXB", true, true)],
         );
         assert_eq!(update(&mut plan, ZERO, &rooms), [ReportLimit]);
-        plan.on_exit(Micros(1), None, false);
+        plan.on_exit(Micros(1), None, Exit::Unexplained);
         assert_eq!(plan.update(Micros(1), &rooms)[0].0.ticket.room, None);
         assert_eq!(plan.statuses()[1].state, "over the limit");
         assert_eq!(update(&mut plan, ZERO, &rooms[1..]), [Stop]);
         plan.on_heartbeat(ZERO, None);
         assert_eq!(update(&mut plan, STOP_TIME_MAX, &rooms[1..]), [Kill]);
-        assert_eq!(plan.on_exit(STOP_TIME_MAX, None, false), None);
+        assert_eq!(plan.on_exit(STOP_TIME_MAX, None, Exit::Unexplained), None);
         assert_eq!(update(&mut plan, STOP_TIME_MAX, &rooms[1..]), [Start]);
     }
 }

@@ -65,6 +65,14 @@ pub(super) struct ReplicaAudit {
     log_throttle: LogThrottle,
 }
 
+/// Whether the receiver of a digest should answer with its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reply {
+    /// A quiet room asks, because the others may have reported before this replica was loaded.
+    Wanted,
+    NotWanted,
+}
+
 impl ReplicaAudit {
     pub(super) const fn deadline(&self) -> Option<Micros> {
         self.due_at
@@ -96,7 +104,7 @@ impl ReplicaAudit {
         let period = hlc.physical().0 / PERIOD.0;
         let is_due = std::mem::replace(&mut self.period, period) != period && self.due_at.is_some();
         let verdict = if is_due {
-            self.report(world, false, io)
+            self.report(world, Reply::NotWanted, io)
         } else {
             None
         };
@@ -104,12 +112,11 @@ impl ReplicaAudit {
         verdict
     }
 
-    /// Sends all replicas the digest of `world`. A quiet room `asks` for theirs, which they may
-    /// have sent before this replica was loaded.
+    /// Sends all replicas the digest of `world`.
     pub(super) fn report(
         &mut self,
         world: &World,
-        asks: bool,
+        reply: Reply,
         io: &mut RoomIo<'_>,
     ) -> Option<Verdict> {
         let (index, digest) = (world.log_index(), world.replica_digest());
@@ -122,7 +129,7 @@ impl ReplicaAudit {
                 &AgreementMessage::Digest {
                     index,
                     digest,
-                    asks,
+                    asks: reply == Reply::Wanted,
                 },
             );
         }
@@ -137,9 +144,9 @@ impl ReplicaAudit {
         io: &mut RoomIo<'_>,
     ) -> Option<Verdict> {
         if self.due_at.is_some() {
-            return self.report(world, true, io);
+            return self.report(world, Reply::Wanted, io);
         }
-        self.repeat(server, world.log_index(), true, io);
+        self.repeat(server, world.log_index(), Reply::Wanted, io);
         None
     }
 
@@ -158,12 +165,12 @@ impl ReplicaAudit {
     ) -> Option<Verdict> {
         self.peers.entry(from).or_default().add(index, digest);
         if asks {
-            self.repeat(from, index, false, io);
+            self.repeat(from, index, Reply::NotWanted, io);
         }
         self.compare(index, io)
     }
 
-    fn repeat(&self, to: ServerId, index: LogIndex, asks: bool, io: &mut RoomIo<'_>) {
+    fn repeat(&self, to: ServerId, index: LogIndex, reply: Reply, io: &mut RoomIo<'_>) {
         if let Some(digest) = self.own.at(index) {
             io.cluster.send_agreement(
                 io.now,
@@ -171,7 +178,7 @@ impl ReplicaAudit {
                 &AgreementMessage::Digest {
                     index,
                     digest,
-                    asks,
+                    asks: reply == Reply::Wanted,
                 },
             );
         }

@@ -21,7 +21,7 @@ use synced_protocol::{
 use synced_world::World;
 
 use self::{
-    audit::{ReplicaAudit, Verdict},
+    audit::{ReplicaAudit, Reply, Verdict},
     exchange::{Channel, Fetch, FetchError},
     sources::Sources,
 };
@@ -222,7 +222,7 @@ impl Agreement {
     pub(super) fn tick(&mut self, world: &World, io: &mut RoomIo<'_>) -> Option<World> {
         self.deadline().filter(|at| *at <= io.now)?;
         if self.audit.deadline().is_some_and(|at| at <= io.now) {
-            let verdict = self.audit.report(world, true, io);
+            let verdict = self.audit.report(world, Reply::Wanted, io);
             self.on_verdict(verdict, io);
         }
         self.start_planned(world, io);
@@ -360,7 +360,7 @@ impl Agreement {
                         // The source may have lied, so only the next verdict ends the repair.
                         self.planned = None;
                         self.audit.restart(io);
-                        let verdict = self.audit.report(&fetched, true, io);
+                        let verdict = self.audit.report(&fetched, Reply::Wanted, io);
                         self.on_verdict(verdict, io);
                         return Ok(Some(fetched));
                     }

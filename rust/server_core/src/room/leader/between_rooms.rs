@@ -77,7 +77,11 @@ impl LeaderState {
             },
             MessageBody::Resolve { is_committed } => {
                 self.waiting.drop_vote_request(id);
-                participant::resolve(id, is_committed, context);
+                if is_committed {
+                    participant::commit(id, context);
+                } else {
+                    participant::abort(id, context);
+                }
             }
             MessageBody::Yield if self.waiting.drop_vote_request(id) => append_record(
                 Record::Prevent {

@@ -249,10 +249,7 @@ impl LeaderState {
         let client = applicant.client;
 
         let key_hash = client.key_hash;
-        let full = |for_network| LeaderReply::Full {
-            key_hash,
-            for_network,
-        };
+
         match client
             .identity
             .and_then(|identity| self.registry.find_identity(identity))
@@ -267,7 +264,11 @@ impl LeaderState {
                 if before.network != client.network
                     && !self.is_fair(client.network, client.identity, seats_left, context)
                 {
-                    return self.reply(from, full(true), context.io);
+                    let full = LeaderReply::Full {
+                        key_hash,
+                        for_network: true,
+                    };
+                    return self.reply(from, full, context.io);
                 }
                 let received = self.sequences.get(&player).map(|it| it.received);
                 match Numbering::after(
@@ -292,7 +293,11 @@ impl LeaderState {
                 .is_some_and(|left| self.is_fair(client.network, client.identity, left, context));
         let added = has_seat.then(|| self.registry.add(applicant.client, from));
         let Some(player) = added.flatten() else {
-            return self.reply(from, full(seats_left.is_some()), context.io);
+            let full = LeaderReply::Full {
+                key_hash,
+                for_network: seats_left.is_some(),
+            };
+            return self.reply(from, full, context.io);
         };
         tracing::info!(player = player.0, name = ?applicant.name, hosts = client.hosts, "player joined");
         self.sequences.insert(player, ProposalSequence::default());

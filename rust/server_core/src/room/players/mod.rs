@@ -27,9 +27,9 @@ use synced_world::{Player, World};
 use self::{
     recent_redirects::RecentRedirects,
     resume_tokens::hash_join_key,
-    sessions::{JoinRequest, Sessions},
+    sessions::{Departure, JoinRequest, Sessions},
 };
-use super::{io::RoomIo, leader_link::LeaderLink};
+use super::{io::RoomIo, leader_link::LeaderLink, start::Start};
 use crate::{
     config::{CATCH_UP_MAX, RETRY_WHEN_BEHIND},
     gateway::{
@@ -477,10 +477,11 @@ impl Players {
         &mut self,
         id: ConnectionId,
         player: PlayerId,
-        resumed: bool,
+        start: Start,
         world: &World,
         io: &mut RoomIo<'_>,
     ) -> bool {
+        let resumed = start == Start::Resume;
         let Some((token, known)) = self.sessions.next_token(player).zip(world.player(player))
         else {
             io.gateway.close(id, CloseCode::Done);
@@ -552,7 +553,7 @@ impl Players {
         id: ConnectionId,
         state: ConnectionState,
     ) -> Option<PlayerEvent> {
-        let player = self.abandon_join(id, state, true)?;
+        let player = self.abandon_join(id, state, Departure::Left)?;
         self.sessions
             .leave(player)
             .then_some(PlayerEvent::Leaving(player))
@@ -565,7 +566,7 @@ impl Players {
         id: ConnectionId,
         state: ConnectionState,
     ) -> Option<PlayerEvent> {
-        let player = self.abandon_join(id, state, false)?;
+        let player = self.abandon_join(id, state, Departure::Disconnected)?;
         self.sessions
             .detach(now, player, id)
             .then_some(PlayerEvent::Detached(player))
@@ -577,14 +578,14 @@ impl Players {
         &mut self,
         id: ConnectionId,
         state: ConnectionState,
-        is_leaving: bool,
+        departure: Departure,
     ) -> Option<PlayerId> {
         match state {
             ConnectionState::Joining(player) | ConnectionState::Joined(player) => {
                 return Some(player);
             }
             ConnectionState::AwaitingJoin(key_hash) => {
-                self.sessions.abandon_join(key_hash, id, is_leaving)
+                self.sessions.abandon_join(key_hash, id, departure)
             }
             ConnectionState::AwaitingHello | ConnectionState::Watching => {}
         }

@@ -56,6 +56,15 @@ pub(crate) struct Sessions {
     joining: BTreeMap<JoinKeyHash, JoinRequest>,
 }
 
+/// Why a connection no longer has its player.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Departure {
+    /// The player has left the session.
+    Left,
+    /// The player may return.
+    Disconnected,
+}
+
 impl Sessions {
     pub(crate) fn new(secret: Secret) -> Self {
         Self {
@@ -85,12 +94,12 @@ impl Sessions {
         &mut self,
         key_hash: JoinKeyHash,
         connection: ConnectionId,
-        is_leaving: bool,
+        departure: Departure,
     ) {
         let request = self.joining.get_mut(&key_hash);
         if let Some(request) = request.filter(|it| it.connection == Some(connection)) {
             request.connection = None;
-            request.is_leaving = is_leaving;
+            request.is_leaving = departure == Departure::Left;
         }
     }
 

@@ -184,17 +184,13 @@ pub(in crate::room) fn send_vote(id: TransactionId, context: &mut LeaderContext<
     .is_some()
 }
 
-/// Appends the outcome that the home has logged.
-pub(in crate::room) fn resolve(
-    id: TransactionId,
-    is_committed: bool,
-    context: &mut LeaderContext<'_, '_>,
-) {
+/// Appends the commit that the home has logged.
+pub(in crate::room) fn commit(id: TransactionId, context: &mut LeaderContext<'_, '_>) {
     let is_open = context.latest().intents().get(id).is_some();
     let is_appended = !is_open && context.world.intents().get(id).is_some();
     // A commit is appended even without an intent. The home forgets the transaction once it has the
     // answer, and a deposed leader, which may lack the intent, cannot commit the entry.
-    if is_committed && !is_appended {
+    if !is_appended {
         append_record(
             Record::Resolve {
                 id,
@@ -204,7 +200,12 @@ pub(in crate::room) fn resolve(
             },
             context,
         );
-    } else if is_open {
+    }
+}
+
+/// Appends the abort that the home has logged, if this room still has the intent.
+pub(in crate::room) fn abort(id: TransactionId, context: &mut LeaderContext<'_, '_>) {
+    if context.latest().intents().get(id).is_some() {
         let abort = Abort {
             part: None,
             reason: Rejection::Room(RoomFault::Unavailable),
@@ -257,7 +258,7 @@ pub(in crate::room) fn inquire(context: &mut LeaderContext<'_, '_>) {
     {
         // A room is closed only after its commits are resolved, or after it has lost its quorum.
         if context.io.directory.state().was_removed(id.home) {
-            resolve(id, false, context);
+            abort(id, context);
         } else {
             context
                 .io

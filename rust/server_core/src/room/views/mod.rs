@@ -31,7 +31,7 @@ use self::{
     restricted::RestrictedNodes,
     selection::{Selection, private_receiver},
 };
-use super::io::RoomIo;
+use super::{io::RoomIo, start::Start};
 use crate::{
     gateway::{Gateway, budget::LiveClass},
     timers::earliest,
@@ -180,7 +180,7 @@ impl Views {
         &mut self,
         id: ConnectionId,
         player: PlayerId,
-        resumes: bool,
+        start: Start,
         world: &World,
         io: &RoomIo<'_>,
     ) {
@@ -188,7 +188,7 @@ impl Views {
         let seeker = Seeker {
             player,
             observers: io.gateway.observers(id),
-            range: (!resumes).then_some(&nothing),
+            range: (start == Start::Snapshot).then_some(&nothing),
         };
         let range = self
             .units

@@ -26,7 +26,7 @@ use super::{
 use crate::{
     clock,
     connection::{
-        handshake_rate::HandshakeRate,
+        handshake_rate::{Address, HandshakeRate},
         quic_config::tls_error,
         slots::{ConnectionSlot, ConnectionSlots},
     },
@@ -177,7 +177,7 @@ impl Admission {
 
     fn admit(&self, client: IpAddr) -> Option<ConnectionSlot> {
         let mut rate = self.rate.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_admitted = rate.admits(clock::now(), client, true);
+        let is_admitted = rate.admits(clock::now(), client, Address::Validated);
         is_admitted.then(|| self.slots.take(client))?
     }
 

@@ -35,21 +35,22 @@ pub(super) struct QueuedRecord {
 }
 
 impl QueuedRecord {
-    pub(super) fn new(
-        now: Micros,
-        group: Group,
-        node: NodeId,
-        record: Bytes,
-        has_event: bool,
-    ) -> Self {
-        let stale_at = now + if has_event { STALE_EVENT } else { STALE };
+    pub(super) fn new(now: Micros, group: Group, node: NodeId, record: Bytes) -> Self {
         Self {
             group,
             node,
             record,
-            stale_at,
+            stale_at: now + STALE,
             since: now,
             distance_m: 1.0,
+        }
+    }
+
+    /// Creates a record with an event, which stays worth sending for longer.
+    pub(super) fn with_event(now: Micros, group: Group, node: NodeId, record: Bytes) -> Self {
+        Self {
+            stale_at: now + STALE_EVENT,
+            ..Self::new(now, group, node, record)
         }
     }
 

@@ -205,13 +205,11 @@ impl Sender {
                 if let Some((record, has_event)) = track.encode(group, &mut encoder.reducer) {
                     size += record.len() as f32;
                     let record = share(&mut encoder.chunk, record);
-                    encoder.updates.push(QueuedRecord::new(
-                        now,
-                        group,
-                        track.node(),
-                        record,
-                        has_event,
-                    ));
+                    encoder.updates.push(if has_event {
+                        QueuedRecord::with_event(now, group, track.node(), record)
+                    } else {
+                        QueuedRecord::new(now, group, track.node(), record)
+                    });
                 }
             }
             let average = state.bytes.get_or_insert(size);
@@ -255,7 +253,7 @@ impl Sender {
             &mut encoder.chunk,
             track.encode_whole(group, &mut encoder.reducer)?,
         );
-        Some(QueuedRecord::new(now, group, node, record, false))
+        Some(QueuedRecord::new(now, group, node, record))
     }
 
     /// Returns the bytes per second of each level.

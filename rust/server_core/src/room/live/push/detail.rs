@@ -27,6 +27,15 @@ pub(super) struct Pressure {
     lagged_at: Micros,
 }
 
+/// What a live value describes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Subject {
+    /// Bodies are thinned only for want of bandwidth, because they collide with what the receiver
+    /// simulates.
+    Body,
+    Other,
+}
+
 impl Pressure {
     /// Records how long the oldest value has waited for bandwidth.
     pub(super) fn observe(&mut self, now: Micros, lag: Micros) {
@@ -41,10 +50,9 @@ impl Pressure {
         }
     }
 
-    /// Returns the detail at a distance in meters. An unknown distance counts as near. Bodies are
-    /// thinned only for want of bandwidth, because they collide with what the receiver simulates.
-    pub(super) fn detail(&self, distance: Option<f32>, is_body: bool) -> Detail {
-        let distance = distance.filter(|_| !is_body || self.steps > 0);
+    /// Returns the detail at a distance in meters. An unknown distance counts as near.
+    pub(super) fn detail(&self, distance: Option<f32>, subject: Subject) -> Detail {
+        let distance = distance.filter(|_| subject != Subject::Body || self.steps > 0);
         let distance = distance.unwrap_or(0.0).max(1.0) * f32::from(1_u8 << self.steps);
         let interval = INTERVALS.into_iter().find(|(from, _)| distance >= *from);
         Detail {

@@ -6,17 +6,17 @@ use synced_protocol::{
     id::PlayerId,
     link::ConnectionId,
     push::{
-        Ack, Detail, MAX_VALUES_DATAGRAM_BYTES, PushConfig, ValueCheck, ValueName, ValueReceiver,
-        ValueSender, ValueUpdate, ValueWriter, ValuesDatagram,
+        Ack, Batch, Detail, MAX_VALUES_DATAGRAM_BYTES, PushConfig, ValueCheck, ValueName,
+        ValueReceiver, ValueSender, ValueUpdate, ValueWriter, ValuesDatagram,
     },
     time::{Micros, Now},
     value::Value,
 };
 
 use super::{
-    detail::{INTERVAL_MAX, Pressure},
+    detail::{INTERVAL_MAX, Pressure, Subject},
     recipients::Recipients,
-    sources::Sources,
+    sources::{Origin, Sources},
 };
 use crate::{gateway::budget::LiveClass, room::io::RoomIo, timers::earliest};
 
@@ -91,8 +91,14 @@ impl Link {
         if check.is_answer() {
             self.sender.on_answer(now, check, writer, send);
         } else {
-            let holds =
-                |name, stamp| sources.renew(times, ValueName { player, ..name }, stamp, true);
+            let holds = |name, stamp| {
+                sources.renew(
+                    times,
+                    ValueName { player, ..name },
+                    stamp,
+                    Origin::LocalPlayer,
+                )
+            };
             self.receiver.on_check(now, check, writer, holds, send);
         }
     }
@@ -107,8 +113,8 @@ impl Link {
         self.demand = Some(interval.min(self.demand.unwrap_or(INTERVAL_MAX)));
     }
 
-    pub(super) fn detail(&self, distance: Option<f32>, is_body: bool) -> Detail {
-        self.pressure.detail(distance, is_body)
+    pub(super) fn detail(&self, distance: Option<f32>, subject: Subject) -> Detail {
+        self.pressure.detail(distance, subject)
     }
 
     /// Schedules a value that has changed.
@@ -202,6 +208,10 @@ impl Link {
     }
 
     fn flush_at(&self) -> Option<Micros> {
-        Some(self.sender.flush_at(true)?.max(self.blocked_until))
+        Some(
+            self.sender
+                .flush_at(Batch::Complete)?
+                .max(self.blocked_until),
+        )
     }
 }

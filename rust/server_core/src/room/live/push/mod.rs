@@ -22,6 +22,8 @@ use synced_protocol::{
     value::Value,
 };
 
+use self::{detail::Subject, sources::Origin};
+
 pub(super) use self::recipients::Recipients;
 use self::{
     detail::INTERVAL_MAX,
@@ -66,7 +68,7 @@ struct Arrival {
     name: ValueName,
     stamp: Micros,
     is_thinned: bool,
-    is_body: bool,
+    subject: Subject,
     is_new: bool,
     position: Option<[f32; 3]>,
     packed: Packed,
@@ -93,6 +95,7 @@ impl ValuePush {
             local: now,
             session: session_time,
         };
+        let origin = sender.map_or(Origin::OtherServer, |_| Origin::LocalPlayer);
         let new_link = |id| Link::new(id, io.config.push, session_time);
         self.arrivals.clear();
         // Rejected values are acknowledged too, because sending them again would not help.
@@ -104,14 +107,17 @@ impl ValuePush {
                       }: ValueUpdate<'_>,
                       value: Value| {
             name.player = sender.map_or(name.player, |(_, player)| player);
-            let is_body = matches!(value, Value::Body(_));
+            let subject = match value {
+                Value::Body(_) => Subject::Body,
+                _ => Subject::Other,
+            };
             if admit(name, stamp, value) {
                 let (position, packed) = (recipients.position(name.node), packed.clone());
                 self.arrivals.push(Arrival {
                     name,
                     stamp,
                     is_thinned,
-                    is_body,
+                    subject,
                     is_new: false,
                     position,
                     packed,
@@ -131,9 +137,7 @@ impl ValuePush {
             self.sweep_at = now + io.config.push.refresh_interval();
         }
         for arrival in &mut self.arrivals {
-            arrival.is_new = self
-                .sources
-                .store(times, arrival.update(), sender.is_some());
+            arrival.is_new = self.sources.store(times, arrival.update(), origin);
         }
 
         let mut demand = INTERVAL_MAX;
@@ -146,7 +150,7 @@ impl ValuePush {
             let is_wanted = |it: &&Arrival| it.name.player != player && recipient.gets(it.name);
             for arrival in self.arrivals.iter().filter(is_wanted) {
                 let mut detail =
-                    link.detail(recipient.distance_to(arrival.position), arrival.is_body);
+                    link.detail(recipient.distance_to(arrival.position), arrival.subject);
                 demand = demand.min(detail.interval);
                 // Thinning twice at the same interval would only add a delay.
                 if arrival.is_thinned && detail.interval <= requested_interval {
@@ -313,7 +317,7 @@ impl ValuePush {
                 .filter_map(get)
             {
                 let distance = recipient.distance_to(recipients.position(update.name.node));
-                link.offer(now, update, link.detail(distance, false));
+                link.offer(now, update, link.detail(distance, Subject::Other));
             }
             self.due_at = earliest([self.due_at, link.deadline()]);
         }

@@ -43,10 +43,16 @@ struct Source {
     renewed_stamp: Micros,
 }
 
+/// Where a value has reached this server from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    LocalPlayer,
+    OtherServer,
+}
+
 impl Sources {
     /// Stores a value, and returns whether it is new. A new sender's clock may be behind.
-    /// `is_local` is false for a value from another server.
-    pub(super) fn store(&mut self, now: Now, update: ValueUpdate<'_>, is_local: bool) -> bool {
+    pub(super) fn store(&mut self, now: Now, update: ValueUpdate<'_>, origin: Origin) -> bool {
         let ValueUpdate {
             name,
             stamp,
@@ -54,7 +60,7 @@ impl Sources {
             packed,
         } = update;
         let key = (name.node, name.property);
-        if self.renew(now, name, stamp, is_local)
+        if self.renew(now, name, stamp, origin)
             || self.0.len() >= STREAMED_VALUES_MAX && !self.0.contains_key(&key)
         {
             return false;
@@ -67,7 +73,7 @@ impl Sources {
             coarser: Default::default(),
             checked_at: Cell::new(None),
             alive_at: now.local,
-            renewed_at: is_local.then_some(now.local),
+            renewed_at: (origin == Origin::LocalPlayer).then_some(now.local),
             renewed_stamp: stamp,
         };
         self.0.insert(key, source);
@@ -81,7 +87,7 @@ impl Sources {
         now: Now,
         name: ValueName,
         stamp: Micros,
-        is_local: bool,
+        origin: Origin,
     ) -> bool {
         let source = self.0.get_mut(&(name.node, name.property));
         let Some(source) = source.filter(|it| it.player == name.player && it.stamp >= stamp) else {
@@ -90,7 +96,9 @@ impl Sources {
         let behind = (now.session - MAX_VALUE_AGE).since(source.renewed_stamp);
         source.renewed_stamp = source.renewed_stamp + Micros(behind.0 & !TELEPORT_MARK);
         source.alive_at = now.local;
-        source.renewed_at = source.renewed_at.max(is_local.then_some(now.local));
+        source.renewed_at = source
+            .renewed_at
+            .max((origin == Origin::LocalPlayer).then_some(now.local));
         true
     }
 
