@@ -29,34 +29,34 @@ pub enum SessionCommand {
     Propose {
         /// The sequence number, which is one more than that of the previous proposal.
         seq: ClientSeq,
-        /// The transaction.
+        /// The guards and steps, which apply together or not at all.
         transaction: Box<Transaction>,
     },
     /// A property that this player owns has a new live value.
     SetLive {
-        /// The node.
+        /// The node that this player streams.
         node: NodeId,
-        /// The property.
+        /// A property of that node on the live lane.
         property: PropertyId,
         /// The local time of the change.
         at: Micros,
         /// The last teleport of the node.
         mark: TeleportMark,
-        /// The value.
+        /// The value that replaces any earlier one that has not been sent.
         value: Value,
     },
     /// Report where a streamed node is, so that servers can send distant players less detail. Send
     /// it about every [`POSITION_INTERVAL`](crate::limits::POSITION_INTERVAL). A node without a
     /// position counts as close to everyone.
     SetPosition {
-        /// The node.
+        /// The streamed node whose position is reported.
         node: NodeId,
         /// The global position, in meters. It is ignored unless it is finite.
         position: [f32; 3],
     },
     /// Stop sending a node's live values, because it came to rest, was despawned or changed owner.
     ForgetLive {
-        /// The node.
+        /// The node that this player no longer streams.
         node: NodeId,
     },
     /// Send the samples of one of this player's tracked controllers. Their timestamps are in local
@@ -69,13 +69,13 @@ pub enum SessionCommand {
     },
     /// Stop sending samples for this node.
     DetachTracker {
-        /// The node.
+        /// The node whose tracker is removed.
         node: NodeId,
     },
     /// Subscribe to or unsubscribe from a node's live data. Players are subscribed to all nodes by
     /// default.
     Interest {
-        /// The node.
+        /// The node whose live data is wanted or not.
         node: NodeId,
         /// Whether to receive the node's live data.
         wanted: bool,

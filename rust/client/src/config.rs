@@ -19,7 +19,7 @@ use crate::limits::{
 pub struct SessionConfig {
     /// The game and its version, which must match the server's.
     pub game: Game,
-    /// The player's name.
+    /// The name that other players see.
     pub player_name: String,
     /// The token that authenticates the player, if the server requires authentication.
     pub token: SignedToken,

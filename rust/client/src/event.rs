@@ -71,28 +71,28 @@ pub enum SessionEvent {
     },
     /// The visibility of a node was changed.
     AudienceChanged {
-        /// The node.
+        /// The node that other players may now see or no longer see.
         node: NodeId,
         /// The current settings.
         audience: Box<Audience>,
     },
     /// A node has a new location.
     Located {
-        /// The node.
+        /// The node whose location has changed.
         node: NodeId,
         /// The location, or `None` if it is unknown.
         location: Option<Location>,
     },
     /// A player has a new team.
     TeamChanged {
-        /// The player.
+        /// The player whose team has changed.
         player: PlayerId,
-        /// The team.
+        /// The team that the player now belongs to.
         team: Team,
     },
     /// A moderator has muted or unmuted a player's voice.
     MutedChanged {
-        /// The player.
+        /// The player who was muted or unmuted.
         player: PlayerId,
         /// Whether servers drop the player's voice.
         is_muted: bool,
@@ -105,7 +105,7 @@ pub enum SessionEvent {
     },
     /// A node was reparented.
     Reparented {
-        /// The node.
+        /// The node whose parent has changed.
         node: NodeId,
         /// The new parent.
         parent: Box<ParentRef>,
@@ -113,25 +113,25 @@ pub enum SessionEvent {
     /// A node was moved out of a carrier that is despawned by the same commit. Its values are still
     /// relative to its former parent.
     Detached {
-        /// The node.
+        /// The node that outlives its carrier.
         node: NodeId,
         /// The new parent.
         parent: Box<ParentRef>,
     },
     /// A property has a new confirmed value.
     PropertySet {
-        /// The node.
+        /// The node whose property was written.
         node: NodeId,
-        /// The property.
+        /// The written property, by its position in the node's list.
         property: PropertyId,
-        /// The value.
+        /// The value that the log has confirmed.
         value: Value,
         /// The log index of the commit that wrote it.
         version: LogIndex,
     },
     /// A node has a new owner.
     OwnerChanged {
-        /// The node.
+        /// The node whose owner has changed.
         node: NodeId,
         /// The previous owner.
         from: PlayerId,
@@ -140,14 +140,14 @@ pub enum SessionEvent {
     },
     /// The simulation authority of an unowned physics body changed.
     SimulatorChanged {
-        /// The body.
+        /// The body whose simulator has changed.
         node: NodeId,
         /// The new simulator.
         to: Simulator,
     },
     /// A remote procedure call that the game must run.
     Called(Box<MethodCall>),
-    /// A player joined.
+    /// A new player has entered the session.
     PlayerJoined(PlayerEntry),
     /// A player's game has restarted, and has taken over the player's id and nodes.
     PlayerReturned(PlayerEntry),
@@ -159,11 +159,11 @@ pub enum SessionEvent {
     CommitEnd(CommitEnd),
     /// The game's rules will probably confirm this value instead of the one that was proposed.
     PredictedValue {
-        /// The proposal.
+        /// The proposal that contains the write.
         seq: ClientSeq,
-        /// The node.
+        /// The node that the proposal writes to.
         node: NodeId,
-        /// The property.
+        /// The property that the proposal writes.
         property: PropertyId,
         /// The value to show until the proposal is decided.
         value: Value,
@@ -174,7 +174,7 @@ pub enum SessionEvent {
     Rejected {
         /// The proposal's sequence number.
         seq: ClientSeq,
-        /// The reason.
+        /// Why the proposal does not apply.
         reason: Rejection,
     },
 
@@ -193,7 +193,7 @@ pub enum SessionEvent {
     Outcome {
         /// The proposal's sequence number.
         seq: ClientSeq,
-        /// The outcome.
+        /// Whether the transaction was committed or aborted, with the details.
         outcome: Box<Outcome>,
     },
 
@@ -210,33 +210,33 @@ pub enum SessionEvent {
 
     /// A live value from a node's owner. It is never older than the previous value.
     LiveValue {
-        /// The node.
+        /// The node that the value was streamed for.
         node: NodeId,
-        /// The property.
+        /// The property, by its position in the node's list.
         property: PropertyId,
         /// The time at which the owner set the value, in session time.
         stamp: Micros,
-        /// The value.
+        /// The property's value at the sender.
         value: Value,
     },
     /// A sample of another player's controller. Each sample is emitted once, but a late sample may
     /// follow newer samples.
     Input {
-        /// The node.
+        /// The node that shows the controller.
         node: NodeId,
-        /// The sample.
+        /// The controller's pose and controls at one moment.
         frame: InputFrame,
     },
     /// The aim pose of another player's controller, relative to its grip pose.
     Aim {
-        /// The node.
+        /// The node that shows the aiming controller.
         node: NodeId,
         /// The newest aim pose.
         aim: Pose,
     },
     /// The joints of another player's hand.
     Joints {
-        /// The node.
+        /// The node that shows the hand.
         node: NodeId,
         /// The newest joints.
         joints: Box<HandJoints>,
@@ -244,9 +244,9 @@ pub enum SessionEvent {
     /// The playout delay for another player's live data changed noticeably. The game shows that
     /// player's data this far in the past, so that most of it arrives in time.
     PlayoutDelay {
-        /// The player.
+        /// The player whose data is delayed.
         player: PlayerId,
-        /// The delay.
+        /// How far in the past the data is shown from now on.
         delay: Micros,
     },
     /// A reliable message to or from this player was dropped, because a memory limit was exceeded.
@@ -308,7 +308,7 @@ impl SessionEvent {
 /// Details of a join.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Joined {
-    /// This player's id.
+    /// The id that the server has given to this player.
     pub player: PlayerId,
     /// Whether the player reconnected. If so, pending proposals remain pending.
     pub resumed: bool,
@@ -346,7 +346,7 @@ pub struct PlaybackPoint {
     pub seeks: u64,
 }
 
-/// A spawned node.
+/// A node that has appeared in this player's world, with its state.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SpawnedNode {
     /// The node with its current parent, owner and values.
@@ -387,20 +387,20 @@ impl From<&Node> for SpawnedNode {
     }
 }
 
-/// A method call.
+/// A confirmed remote call, which the game must deliver.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MethodCall {
-    /// The node.
+    /// The node whose method is called.
     pub node: NodeId,
     /// The method's name.
     pub method: String,
-    /// The arguments.
+    /// The values to pass, in the order of the method's parameters.
     pub arguments: Vec<Value>,
     /// The player who made the call.
     pub caller: PlayerId,
 }
 
-/// The end of a commit.
+/// Follows the events of one commit, which the game should apply together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CommitEnd {
     /// The commit's log index. It repeats if nodes have only come into range or gone out of range.

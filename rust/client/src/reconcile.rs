@@ -40,7 +40,7 @@ impl<V: PartialEq> OptimisticValue<V> {
             .map_or(&self.confirmed, |pending| &pending.value)
     }
 
-    /// The confirmed value.
+    /// The last value that the log has confirmed, without this player's pending writes.
     #[must_use]
     pub const fn confirmed(&self) -> &V {
         &self.confirmed

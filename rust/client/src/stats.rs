@@ -21,17 +21,17 @@ pub struct ClientStats {
     /// The time from losing a server, or being redirected, until the session is up again. Only
     /// includes failovers that were not reported as a lost connection.
     pub failover: LatencySummary,
-    /// The counters.
+    /// How often each kind of event has occurred.
     pub counters: Counters,
     /// The current state of the live lane.
     pub live: LiveStats,
-    /// The world.
+    /// The figures of this player's copy of the world.
     pub world: WorldStats,
-    /// The servers.
+    /// What the client knows about the cluster.
     pub servers: KnownServersStats,
 }
 
-/// The known servers.
+/// Statistics about the servers that the client can connect to.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownServersStats {
     /// The server that this player is connected to, or 0 for a standalone server or when

@@ -48,7 +48,7 @@ pub enum RaftEvent {
     /// [`Consensus::answer_offer`](crate::Consensus::answer_offer). A later offer replaces this
     /// one. Only reported after [`Consensus::report_offers`](crate::Consensus::report_offers).
     SnapshotOffered {
-        /// The leader.
+        /// The leader that has made the offer.
         from: ServerId,
         /// The last entry that the snapshot covers.
         index: LogIndex,

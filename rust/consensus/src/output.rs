@@ -23,7 +23,7 @@ const _: () = assert!(MAX_FRAME_BYTES + 1024 <= MAX_MESSAGE_BYTES);
 pub enum RaftOutput {
     /// Send a message to a server. It is dropped if the server is not connected.
     Send {
-        /// The receiver.
+        /// The server that the message is for.
         to: ServerId,
         /// The lane to send it on.
         lane: PeerLane,

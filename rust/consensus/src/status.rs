@@ -59,7 +59,7 @@ pub struct GroupStatus {
     pub log_bytes: usize,
     /// Whether the leader has offered a snapshot that this replica still needs.
     pub awaits_snapshot: bool,
-    /// The group's members.
+    /// The voters and learners, as this replica knows them.
     pub members: Members,
     /// The progress of all other replicas. Empty unless this replica is the leader.
     pub peers: Vec<ReplicaStatus>,
@@ -84,7 +84,7 @@ pub struct LogPosition {
 /// The leader's view of another replica (raft-rs: `Progress`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaStatus {
-    /// The replica.
+    /// The replica that these figures describe.
     pub replica: ReplicaId,
     /// Whether the replica is a voter.
     pub voter: bool,
@@ -103,7 +103,7 @@ pub struct ReplicaStatus {
 pub struct RaftCounters {
     /// Campaigns, pre-votes included.
     pub elections_started: u64,
-    /// Elections won.
+    /// The campaigns that have made this replica the leader.
     pub elections_won: u64,
     /// Times that the replica lost leadership, other than through a leader transfer or a failure.
     pub leaderships_lost: u64,

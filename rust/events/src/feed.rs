@@ -44,9 +44,9 @@ impl FromStr for RoomName {
 pub struct FeedEvent {
     /// The room's Raft group. Unlike its code, the group is never reused.
     pub room: GroupId,
-    /// The room's name.
+    /// The name under which operators know the room.
     pub name: RoomName,
-    /// The item.
+    /// What has happened in the room.
     pub item: FeedItem,
 }
 
@@ -92,7 +92,7 @@ impl FeedItem {
 /// Data of the live lane that a server has accepted.
 #[derive(Debug, Clone)]
 pub enum LiveData {
-    /// A live value.
+    /// The newest value of a streamed property.
     Value(Box<LiveEntry>),
     /// The samples of a player's trackers, as a relayed datagram.
     Hands(Bytes),

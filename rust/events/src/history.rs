@@ -116,7 +116,7 @@ impl History {
 }
 
 impl RoomHistory {
-    /// The room's name.
+    /// The name under which operators know the room.
     #[must_use]
     pub const fn name(&self) -> RoomName {
         self.name

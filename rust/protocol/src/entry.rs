@@ -15,7 +15,7 @@ use crate::{
 /// A player in the world.
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlayerEntry {
-    /// The player.
+    /// The id that the player has in this room.
     pub player: PlayerId,
     /// The display name.
     #[serde(deserialize_with = "bounded::text")]
@@ -31,7 +31,7 @@ pub struct PlayerEntry {
     /// The roles from the player's signed token, at most [`MAX_ROLES`](crate::limits::MAX_ROLES).
     #[serde(deserialize_with = "bounded::list")]
     pub roles: Vec<Role>,
-    /// The team.
+    /// The team that decides which team-only nodes the player sees.
     pub team: Team,
     /// How often a new client has taken the place of this player. It wraps around.
     pub returns: u8,

@@ -22,7 +22,7 @@ pub enum DecodeError {
     TooLong {
         /// The name of the item that exceeds the limit.
         what: &'static str,
-        /// The limit.
+        /// The largest value that is allowed.
         limit: usize,
     },
     /// Values are nested deeper than [`MAX_VALUE_DEPTH`](crate::limits::MAX_VALUE_DEPTH).

@@ -59,7 +59,7 @@ impl fmt::Display for HlcTimestamp {
 pub struct ClockAhead {
     /// The amount by which the timestamp is ahead.
     pub ahead: Micros,
-    /// The limit.
+    /// The largest lead that is allowed.
     pub max_offset: Micros,
 }
 

@@ -70,7 +70,7 @@ impl ReplicaId {
         Self((server.0 as u64) << 32 | incarnation as u64)
     }
 
-    /// The server of this replica.
+    /// The server that holds this replica.
     #[must_use]
     #[expect(
         clippy::cast_possible_truncation,

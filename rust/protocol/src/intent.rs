@@ -30,7 +30,7 @@ use crate::{
 pub struct TransactionId {
     /// When the coordinator started the transaction.
     pub started: HlcTimestamp,
-    /// The home.
+    /// The room that coordinates the transaction.
     pub home: GroupId,
     /// The home's term at the start.
     pub term: Term,
@@ -68,7 +68,7 @@ pub struct Rights {
 /// One room's part of a transaction, ready to run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LocalPart {
-    /// The permissions.
+    /// What the proposer may do in this room.
     pub rights: Rights,
     /// The guards and steps. There may be none.
     pub transaction: Transaction,
@@ -77,11 +77,11 @@ pub struct LocalPart {
 /// A room's promise to run its part if the transaction commits. It locks the nodes of the part.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Intent {
-    /// The transaction.
+    /// The transaction that the room has promised its part to.
     pub id: TransactionId,
     /// The room's part.
     pub part: LocalPart,
-    /// The room's role.
+    /// Whether the room is the home or a participant.
     pub role: RoomRole,
 }
 
@@ -107,7 +107,7 @@ pub enum RoomRole {
         #[serde(deserialize_with = "bounded::list")]
         parts: Vec<RemotePart>,
     },
-    /// A participant.
+    /// The room has been asked by the home, which decides the outcome.
     Participant {
         /// All participants.
         #[serde(deserialize_with = "bounded::list")]
@@ -123,7 +123,7 @@ pub enum RoomRole {
 /// A player slot and transferred nodes that a room keeps for a player who is about to join.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reservation {
-    /// The player.
+    /// The account or device by which the arriving player is recognized.
     pub identity: PlayerIdentity,
     /// The network against whose share of the player slots the reservation counts.
     pub network: NetworkHash,
@@ -135,7 +135,7 @@ pub struct Reservation {
 /// The part of a participant, as the home has prepared it. It contains no credentials.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RemotePart {
-    /// The participant.
+    /// The room that must run this part.
     pub room: GroupId,
     /// The position among the [`RoomPart`](crate::room_part::RoomPart)s of the proposal.
     pub index: u8,
@@ -208,23 +208,23 @@ pub enum Record {
     Prepare(Intent),
     /// A participant votes no, unless it has voted.
     Prevent {
-        /// The transaction.
+        /// The transaction that the room votes against.
         id: TransactionId,
-        /// The reason.
+        /// Why the room cannot run its part.
         reason: Rejection,
     },
     /// The home rejects a proposal before any other room is asked.
     Refuse {
-        /// The player.
+        /// The player who has made the proposal.
         player: PlayerId,
-        /// The proposal.
+        /// The player's number for the rejected proposal.
         seq: ClientSeq,
-        /// The reason.
+        /// Why the transaction cannot run, and which part is at fault.
         abort: Abort,
     },
     /// The room runs or drops its part, and unlocks its nodes. Without an intent, nothing happens.
     Resolve {
-        /// The transaction.
+        /// The transaction that has ended.
         id: TransactionId,
         /// The outcome. The details matter only in the home.
         outcome: Outcome,
@@ -309,13 +309,13 @@ pub enum StoredIntent {
 /// A message from one room to another. Messages can be lost, so their senders repeat them.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TransactionMessage {
-    /// The transaction.
+    /// The transaction that the message is about.
     pub id: TransactionId,
     /// The sending room.
     pub from: GroupId,
     /// The server that receives the answer.
     pub reply_to: ServerId,
-    /// The content.
+    /// What the sender asks or answers.
     pub body: MessageBody,
 }
 
@@ -353,7 +353,7 @@ pub enum MessageBody {
 /// One voter's copy of an intent that its leader has found to be a vote for yes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IntentCopy {
-    /// The voter.
+    /// The voter that holds the copy.
     pub replica: ReplicaId,
     /// The term of the entry.
     pub term: Term,

@@ -21,14 +21,14 @@ pub struct LatencyHistogram<const DIGITS: u8 = 2>(Histogram<u64>);
 pub struct LatencySummary {
     /// The number of measurements.
     pub count: u64,
-    /// The mean.
+    /// The arithmetic mean of the recorded latencies.
     #[serde(default)]
     pub mean_us: u64,
-    /// The median.
+    /// The latency that half of the samples do not exceed.
     pub p50_us: u64,
     /// The 99th percentile.
     pub p99_us: u64,
-    /// The maximum.
+    /// The highest recorded latency.
     pub max_us: u64,
 }
 

@@ -47,9 +47,9 @@ pub enum Event {
     },
     /// A connection was closed or could not be established.
     Closed {
-        /// The connection.
+        /// The connection that has ended.
         connection: ConnectionId,
-        /// The reason.
+        /// Who closed the connection, or what failed.
         reason: CloseReason,
     },
     /// The deadline has passed, or another thread has queued work.
@@ -63,7 +63,7 @@ pub enum Event {
 pub enum Measurement {
     /// Congestion control has changed a connection's limit. A new connection has none.
     Bandwidth {
-        /// The connection.
+        /// The connection whose limit has changed.
         connection: ConnectionId,
         /// The bytes per second that are left for datagrams after frames and headers, or `None` if
         /// the path has shown no limit.
@@ -76,7 +76,7 @@ pub enum Measurement {
     },
     /// The quality of a connection, about once per second (servers only).
     Path {
-        /// The connection.
+        /// The connection that was measured.
         connection: ConnectionId,
         /// The values since the previous measurement.
         stats: PathStats,
@@ -104,7 +104,7 @@ pub enum Output {
     Connect {
         /// The id of the new connection, chosen by the client's logic.
         connection: ConnectionId,
-        /// The server.
+        /// Where the server is, and how it is recognized.
         to: Target,
     },
     /// Send a frame on the reliable stream.
@@ -123,7 +123,7 @@ pub enum Output {
     },
     /// Close the connection after all queued frames have been sent.
     Close {
-        /// The connection.
+        /// The connection to close.
         connection: ConnectionId,
         /// The reason that is sent to the peer.
         code: CloseCode,

@@ -40,7 +40,7 @@ pub enum ClientMessage {
     Propose {
         /// The sequence number, which is one more than that of the previous proposal.
         seq: ClientSeq,
-        /// The transaction.
+        /// The guards and steps, which apply together or not at all.
         transaction: Transaction,
     },
     /// Leaves the session permanently.
@@ -93,7 +93,7 @@ pub enum ClientMessage {
     Cached {
         /// The key of the checksums.
         key: u64,
-        /// The claims.
+        /// One claim for each unit that is claimed or withdrawn.
         #[serde(deserialize_with = "bounded::list")]
         claims: Vec<Claim>,
     },
@@ -197,12 +197,12 @@ pub enum ServerMessage {
     Update(Update),
     /// A proposal of this client was rejected.
     Rejected {
-        /// The proposal.
+        /// The player's number for the rejected proposal.
         seq: ClientSeq,
         /// The log index at which the proposal was rejected, or the last log index if it was never
         /// appended.
         log_index: LogIndex,
-        /// The reason.
+        /// Why the proposal does not apply.
         reason: Rejection,
     },
     /// The cluster status. It is the response to [`ClientMessage::Watch`], and to a hello that the
@@ -215,7 +215,7 @@ pub enum ServerMessage {
     /// A transaction between rooms is committed, because all of its intents have their quorum.
     /// [`ServerMessage::Outcome`] follows. This message can be repeated.
     Decided {
-        /// The proposal.
+        /// The number that the player has given to the proposal.
         seq: ClientSeq,
         /// The time of the decision.
         hlc: HlcTimestamp,
@@ -224,9 +224,9 @@ pub enum ServerMessage {
     /// update with their results has been sent. The player's last outcome is sent
     /// again after each welcome, behind the snapshot or the missed commits.
     Outcome {
-        /// The proposal.
+        /// The number that the player has given to the proposal.
         seq: ClientSeq,
-        /// The outcome.
+        /// Whether the transaction was committed or aborted, with the details.
         outcome: Outcome,
     },
     /// Asks a client that waits for a snapshot for cells of the sketch of its world.
@@ -284,7 +284,7 @@ impl Leader {
 /// The address at which a server accepts clients.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServerEntry {
-    /// The server.
+    /// The server that listens at the address.
     pub server: ServerId,
     /// `host:port`, at most [`MAX_NAME_BYTES`](crate::limits::MAX_NAME_BYTES).
     #[serde(deserialize_with = "bounded::text")]
@@ -296,7 +296,7 @@ pub struct ServerEntry {
 /// The server's response to a successful handshake.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Welcome {
-    /// The id of this player.
+    /// The id that the server has given to this player.
     pub player: PlayerId,
     /// Distinguishes players with the same id, and is constant until the player leaves. A server
     /// that restarts without its state may assign the id to another player.
@@ -339,10 +339,10 @@ pub struct SnapshotPart {
     pub hlc: HlcTimestamp,
     /// The host, or [`PlayerId::SERVER`] if there are no players. It is the same in all parts.
     pub host: PlayerId,
-    /// Players.
+    /// The players that this part adds.
     #[serde(deserialize_with = "bounded::list")]
     pub players: Vec<PlayerEntry>,
-    /// Nodes.
+    /// The nodes that this part adds.
     #[serde(deserialize_with = "bounded::list")]
     pub nodes: Vec<NodeEntry>,
     /// Tombstones of despawned authored nodes.
@@ -374,13 +374,13 @@ pub struct AccountHash(pub [u8; 16]);
 /// The latest live value of a property.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LiveEntry {
-    /// The node.
+    /// The node that the value was streamed for.
     pub node: NodeId,
-    /// The property.
+    /// The property, by its position in the node's list.
     pub property: PropertyId,
     /// The time at which the sender sampled the value, in session time.
     pub stamp: Micros,
-    /// The value.
+    /// The newest value that the server has received.
     pub value: Value,
 }
 
@@ -395,7 +395,7 @@ impl LiveEntry {
 /// The latest input batch of a tracked node, handled as if its datagram had just arrived.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LivePose {
-    /// The node.
+    /// The node that the tracker moves.
     pub node: NodeId,
     /// The send time of the datagram, in the sender's estimate of session time.
     pub sent_at: Micros,
@@ -407,14 +407,14 @@ pub struct LivePose {
 /// The last live value of a property, to be committed when its owner leaves.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FinalValue {
-    /// The node.
+    /// The node that the leaving player has streamed.
     pub node: NodeId,
-    /// The property.
+    /// The property, by its position in the node's list.
     pub property: PropertyId,
     /// The value is newer than this log index. The value is skipped if a later entry has written
     /// the property.
     pub newer_than: LogIndex,
-    /// The value.
+    /// The value that becomes the confirmed one.
     pub value: Value,
 }
 
@@ -423,7 +423,7 @@ pub struct FinalValue {
 pub struct Commit {
     /// The entry's log index.
     pub log_index: LogIndex,
-    /// The entry.
+    /// The timestamp and the change that were committed.
     pub entry: LogEntry,
 }
 
@@ -432,7 +432,7 @@ pub struct Commit {
 pub struct LogEntry {
     /// The time at which the leader appended the entry.
     pub hlc: HlcTimestamp,
-    /// The change.
+    /// What the entry does to the world.
     pub change: Change,
 }
 
@@ -445,12 +445,12 @@ pub enum Change {
         player: PlayerId,
         /// The proposal's sequence number, or 0 if the transaction does not answer a proposal.
         seq: ClientSeq,
-        /// The transaction.
+        /// The guards and steps that the player has proposed.
         transaction: Transaction,
     },
-    /// A player joined.
+    /// A new player has entered the session.
     PlayerJoined {
-        /// The player.
+        /// The player who is new in the session.
         player: PlayerEntry,
         /// Identifies the client when it retries its hello.
         key_hash: JoinKeyHash,
@@ -461,12 +461,12 @@ pub enum Change {
     },
     /// A player left permanently.
     PlayerLeft {
-        /// The player.
+        /// The player who will not return.
         player: PlayerId,
     },
     /// Commits the last live values of a player who is about to leave or to lose the host role.
     FinalValues {
-        /// The player.
+        /// The player who has streamed the values.
         player: PlayerId,
         /// Values for live properties of the player's nodes. Values that cannot be set are skipped.
         #[serde(deserialize_with = "bounded::list")]
@@ -475,7 +475,7 @@ pub enum Change {
     /// Records that a player has received a resume token, which invalidates all earlier tokens.
     ///
     TokenUsed {
-        /// The player.
+        /// The player whose earlier tokens are no longer valid.
         player: PlayerId,
         /// The token's number, starting at 1 for each player.
         number: u32,

@@ -29,14 +29,14 @@ pub enum Mutation {
     },
     /// Moves a node to another parent.
     Reparent {
-        /// The node.
+        /// The node to move, with its descendants.
         node: NodeId,
         /// The new parent.
         parent: ParentRef,
     },
-    /// Sets properties.
+    /// Gives properties of one node new confirmed values.
     SetProperties {
-        /// The node.
+        /// The node whose properties are written.
         node: NodeId,
         /// The new values. Each property may appear at most once.
         #[serde(deserialize_with = "bounded::list")]
@@ -44,7 +44,7 @@ pub enum Mutation {
     },
     /// Changes the owner of a node.
     TransferOwnership {
-        /// The node.
+        /// The node that changes hands.
         node: NodeId,
         /// The new owner. [`PlayerId::SERVER`] releases the node.
         to: PlayerId,
@@ -52,7 +52,7 @@ pub enum Mutation {
     /// A remote procedure call (RPC). Each receiver calls the method once, in log order. Calls are
     /// not stored in the world.
     Call {
-        /// The node.
+        /// The node whose method is called.
         node: NodeId,
         /// The method's name.
         #[serde(deserialize_with = "bounded::text")]
@@ -67,7 +67,7 @@ pub enum Mutation {
     /// are missing, are not bodies or are owned by another player. Also skips bodies for which the
     /// claim does not succeed.
     Simulate {
-        /// The bodies.
+        /// The bodies that the player wants to simulate.
         #[serde(deserialize_with = "bounded::list")]
         nodes: Vec<NodeId>,
         /// The grounds for the claim.
@@ -91,16 +91,16 @@ pub enum Mutation {
     /// Changes who sees a node. Only its owner may do this, and the player who spawns a scene in
     /// the same transaction.
     SetVisibility {
-        /// The node.
+        /// The node to show or hide.
         node: NodeId,
-        /// The change.
+        /// The visibility setting to change, with its new value.
         change: VisibilityChange,
     },
     /// Puts a player in a team. Only the server and a host with host rights may do this.
     SetTeam {
-        /// The player.
+        /// The player who changes teams.
         player: PlayerId,
-        /// The team.
+        /// The team that the player joins.
         team: Team,
     },
     /// Reports where nodes with a radius are. Skips a node that is missing. Also skips a node that
@@ -114,7 +114,7 @@ pub enum Mutation {
     /// [moderator](crate::voice::MODERATOR_ROLE) may do this, but only a hosting game may unmute
     /// itself.
     SetMuted {
-        /// The player.
+        /// The player to mute or unmute.
         player: PlayerId,
         /// Whether servers drop the player's voice.
         is_muted: bool,
@@ -127,9 +127,9 @@ pub enum Mutation {
 /// follow the listed ones.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Reshape {
-    /// The node.
+    /// The node whose settings and properties are replaced.
     pub node: NodeId,
-    /// The permissions.
+    /// The permissions that replace the node's earlier ones.
     pub policy: Policy,
     /// The synced properties, indexed by their new [`PropertyId`].
     #[serde(deserialize_with = "bounded::list")]
@@ -180,12 +180,12 @@ pub struct Spawn {
     pub node: NodeId,
     /// How the corresponding Godot node is created.
     pub origin: Origin,
-    /// The parent.
+    /// Where in the scene tree the node is placed.
     pub parent: ParentRef,
     /// The node's name in Godot.
     #[serde(deserialize_with = "bounded::text")]
     pub name: String,
-    /// The permissions.
+    /// What players may do with the node.
     pub policy: Policy,
     /// The initial owner: the proposing player or [`PlayerId::SERVER`]. The server may name anyone.
     pub owner: PlayerId,
@@ -348,7 +348,7 @@ impl Default for Policy {
 /// The set of players who have a permission.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Access {
-    /// The owner.
+    /// Only the node's owner.
     Owner,
     /// Every player.
     Anyone,
@@ -388,7 +388,7 @@ pub struct PropertySpec {
     pub path: String,
     /// How the property is replicated.
     pub lane: Lane,
-    /// The value.
+    /// The value that the property starts with.
     pub value: Value,
 }
 
@@ -425,7 +425,7 @@ impl Lane {
 /// An atomic list of mutations with preconditions.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct Transaction {
-    /// The preconditions.
+    /// The conditions that must all hold, or no step applies.
     #[serde(deserialize_with = "bounded::list")]
     pub guards: Vec<Guard>,
     /// The mutations, in order. Each mutation sees the effects of the previous mutations.
@@ -543,21 +543,21 @@ impl From<Mutation> for Transaction {
 pub enum Guard {
     /// The node exists.
     Exists {
-        /// The node.
+        /// The node that must exist.
         node: NodeId,
     },
     /// The node exists and has this owner.
     OwnerIs {
-        /// The node.
+        /// The node whose owner is checked.
         node: NodeId,
         /// The expected owner.
         owner: PlayerId,
     },
     /// The property has this version, meaning that no later log entry has written it.
     VersionIs {
-        /// The node.
+        /// The node whose property is checked.
         node: NodeId,
-        /// The property.
+        /// The property that must be unchanged.
         property: PropertyId,
         /// The expected version.
         version: LogIndex,
@@ -585,9 +585,9 @@ pub enum Rejection {
     /// The proposing player does not own the node.
     #[error(fmt = not_owner)]
     NotOwner {
-        /// The node.
+        /// The node that the player has tried to change.
         node: NodeId,
-        /// The owner.
+        /// The node's actual owner.
         owner: PlayerId,
     },
     /// The node's policy restricts the operation to the server.
@@ -599,9 +599,9 @@ pub enum Rejection {
     /// The node does not have the property.
     #[error("{node} has no {property}")]
     PropertyMissing {
-        /// The node.
+        /// The node that was addressed.
         node: NodeId,
-        /// The property.
+        /// The id that is not in the node's list.
         property: PropertyId,
     },
     /// The guard with this zero-based index failed.
@@ -622,9 +622,9 @@ pub enum Rejection {
     /// The node's policy requires a role that the player does not have.
     #[error("the policy of {node} requires the role \"{role}\"")]
     RoleMissing {
-        /// The node.
+        /// The node whose policy has refused the player.
         node: NodeId,
-        /// The role.
+        /// The role that the player lacks.
         role: Role,
     },
     /// The node is authored, and its policy does not

@@ -26,38 +26,38 @@ pub enum PeerEvent {
     /// A connection to a server was established and authenticated. It replaces any earlier
     /// connection, whose in-flight messages may be lost.
     Up {
-        /// The peer.
+        /// The server that can now be reached.
         server: ServerId,
     },
     /// The connection to a server was closed.
     Down {
-        /// The peer.
+        /// The server that can no longer be reached.
         server: ServerId,
     },
     /// A frame from the ordered lane of the connection.
     Frame {
-        /// The sender.
+        /// The authenticated server that has sent the frame.
         server: ServerId,
         /// The frame, at most [`MAX_PEER_FRAME_BYTES`](crate::limits::MAX_PEER_FRAME_BYTES).
         bytes: Bytes,
     },
     /// A frame from the bulk lane, which is ordered independently and has a lower priority.
     Bulk {
-        /// The sender.
+        /// The authenticated server that has sent the frame.
         server: ServerId,
         /// The frame, at most [`MAX_PEER_FRAME_BYTES`](crate::limits::MAX_PEER_FRAME_BYTES).
         bytes: Bytes,
     },
     /// A datagram, which may be lost, duplicated or reordered.
     Datagram {
-        /// The sender.
+        /// The authenticated server that has sent the datagram.
         server: ServerId,
         /// At most [`MAX_DATAGRAM_BYTES`](crate::limits::MAX_DATAGRAM_BYTES).
         bytes: Bytes,
     },
     /// An admin request. The logic must answer with exactly one [`PeerOutput::Respond`].
     Request {
-        /// The request's id.
+        /// The id that the response must repeat.
         request: RequestId,
         /// The request, as JSON.
         bytes: Bytes,
@@ -69,7 +69,7 @@ pub enum PeerEvent {
     },
     /// A [load](crate::store::Lifecycle::Load) has finished.
     Loaded {
-        /// The group.
+        /// The group that was read from the disk.
         group: GroupId,
         /// The group's state, or the reason why it cannot be read. Other groups are unaffected.
         stored: Result<StoredGroup, String>,
@@ -91,28 +91,28 @@ pub enum PeerOutput {
     },
     /// Send a frame on the ordered lane. It is dropped if the peer is not connected.
     Frame {
-        /// The receiver.
+        /// The server that the frame is for.
         server: ServerId,
         /// At most [`MAX_PEER_FRAME_BYTES`](crate::limits::MAX_PEER_FRAME_BYTES).
         bytes: Bytes,
     },
     /// Send a frame on the bulk lane. It is dropped if the peer is not connected.
     Bulk {
-        /// The receiver.
+        /// The server that the frame is for.
         server: ServerId,
         /// The frame, at most [`MAX_PEER_FRAME_BYTES`](crate::limits::MAX_PEER_FRAME_BYTES).
         bytes: Bytes,
     },
     /// Send a datagram. It is dropped if the send buffer is full.
     Datagram {
-        /// The receiver.
+        /// The server that the datagram is for.
         server: ServerId,
         /// At most [`MAX_DATAGRAM_BYTES`](crate::limits::MAX_DATAGRAM_BYTES).
         bytes: Bytes,
     },
     /// Respond to an admin request.
     Respond {
-        /// The request's id.
+        /// The id from the [`PeerEvent::Request`] that is answered.
         request: RequestId,
         /// The response, as JSON.
         bytes: Bytes,

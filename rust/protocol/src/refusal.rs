@@ -11,9 +11,9 @@ use crate::{bounded, room::RoomRefusal, short_text::Reason};
 pub enum Refusal {
     /// The protocol versions differ.
     ProtocolVersion {
-        /// The server's version.
+        /// The protocol version that the server speaks.
         server: u16,
-        /// The client's version.
+        /// The protocol version that the client has announced.
         client: u16,
     },
     /// The game names or versions differ.

@@ -59,7 +59,7 @@ pub enum ReplicaPart {
 /// sent to clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlayerRecord {
-    /// The player.
+    /// The id that the player has in this room.
     pub player: PlayerId,
     /// Identifies the client when it retries its hello.
     pub key_hash: JoinKeyHash,
@@ -123,14 +123,14 @@ pub enum LeaderRequest {
     Propose(ForwardedProposal),
     /// Remove a player from the session.
     Leave {
-        /// The player.
+        /// The player to remove.
         player: PlayerId,
         /// See [`PlayerRecord::token_used`]. It tells whether the client has been replaced.
         token_used: u32,
     },
     /// The player is connected to the sender.
     Attached {
-        /// The player.
+        /// The player whose connection the sender now has.
         player: PlayerId,
         /// See [`PlayerRecord::token_used`].
         token_used: u32,
@@ -138,14 +138,14 @@ pub enum LeaderRequest {
     /// The player has lost its connection to the sender, and will be removed unless it reconnects
     /// in time.
     Detached {
-        /// The player.
+        /// The player whose grace period begins.
         player: PlayerId,
         /// The time since the connection was lost.
         ago: Micros,
     },
     /// The player has reported whether it is away.
     Away {
-        /// The player.
+        /// The player who has sent the report.
         player: PlayerId,
         /// See [`ClientMessage::Away`](crate::message::ClientMessage::Away).
         is_away: bool,
@@ -166,7 +166,7 @@ impl LeaderRequest {
 /// A player's proposal, forwarded from the player's server to the leader.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ForwardedProposal {
-    /// The player.
+    /// The player who has made the proposal.
     pub player: PlayerId,
     /// The proposal's sequence number.
     pub seq: ClientSeq,
@@ -174,7 +174,7 @@ pub struct ForwardedProposal {
     /// proposals are decided. If the leader has not received the previous proposal, it ignores the
     /// new proposal, and both are resent.
     pub after: ClientSeq,
-    /// The transaction.
+    /// The guards and steps that the player has proposed.
     pub transaction: Transaction,
 }
 
@@ -199,23 +199,23 @@ pub enum LeaderReply {
     /// A proposal was not appended to the log, because the queue is full or the game's rules
     /// rejected it.
     Refused {
-        /// The player.
+        /// The player who has made the proposal.
         player: PlayerId,
-        /// The proposal.
+        /// The player's number for the rejected proposal.
         seq: ClientSeq,
-        /// The reason.
+        /// Why the proposal does not apply.
         reason: Rejection,
     },
     /// The player has since connected to another server.
     Moved {
-        /// The player.
+        /// The player that the receiver no longer serves.
         player: PlayerId,
     },
     /// See [`ServerMessage::Decided`](crate::message::ServerMessage::Decided).
     Decided {
-        /// The player.
+        /// The player who has made the proposal.
         player: PlayerId,
-        /// The proposal.
+        /// The number that the player has given to the proposal.
         seq: ClientSeq,
     },
 }
@@ -225,7 +225,7 @@ pub enum LeaderReply {
 pub enum AgreementMessage {
     /// The sender's state after an entry.
     Digest {
-        /// The entry.
+        /// The last log entry that the digest includes.
         index: LogIndex,
         /// The digest of the whole replica.
         digest: u64,
@@ -257,7 +257,7 @@ pub enum ExchangeStep {
         log_index: LogIndex,
         /// The time at which the state was taken.
         hlc: HlcTimestamp,
-        /// The host.
+        /// The player who has the host role at that position in the log.
         host: PlayerId,
     },
     /// A part of the state. [`ReplicaPart::End`] ends the exchange.

@@ -97,7 +97,7 @@ pub enum RoomRequest {
     Default,
     /// The room with this code.
     Code {
-        /// The code.
+        /// The code by which players find the room.
         code: RoomCode,
         /// The room's password, if it has one.
         password: Password,
@@ -226,10 +226,10 @@ pub enum InvalidOption {
 /// A custom property of a room.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RoomProperty {
-    /// The name.
+    /// The name by which queries select the property.
     #[serde(deserialize_with = "bounded::text")]
     pub key: String,
-    /// The value.
+    /// What the room's creator has stored under the name.
     pub value: RoomValue,
 }
 
@@ -247,13 +247,13 @@ impl RoomProperty {
 /// The value of a room's custom property. Values of different types are never equal.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum RoomValue {
-    /// A boolean.
+    /// A `bool` in GDScript.
     Bool(bool),
-    /// An integer.
+    /// An `int` in GDScript.
     Int(i64),
     /// A floating-point number.
     Float(f64),
-    /// A string.
+    /// A `String` in GDScript.
     Text(#[serde(deserialize_with = "bounded::text")] String),
 }
 
@@ -298,7 +298,7 @@ impl RoomFilter {
 /// A room as players see it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RoomInfo {
-    /// The code.
+    /// The code by which players find the room.
     pub code: RoomCode,
     /// The name, which may be empty.
     #[serde(deserialize_with = "bounded::text")]

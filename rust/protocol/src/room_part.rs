@@ -60,7 +60,7 @@ pub struct Operation {
 }
 
 impl Operation {
-    /// The values in the operation.
+    /// The values that the operation's action carries.
     #[must_use]
     pub fn values(&self) -> &[Value] {
         match &self.action {
@@ -123,7 +123,7 @@ pub enum Action {
         /// The method's name.
         #[serde(deserialize_with = "bounded::text")]
         method: String,
-        /// The arguments.
+        /// The values to pass, in the order of the method's parameters.
         #[serde(deserialize_with = "bounded::list")]
         arguments: Vec<Value>,
     },

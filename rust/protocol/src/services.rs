@@ -14,12 +14,12 @@ use crate::{
 /// A call of a method whose `@rpc` is unreliable.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct UnreliableCall {
-    /// The node.
+    /// The node whose method is called.
     pub node: NodeId,
     /// The method's name.
     #[serde(deserialize_with = "bounded::text")]
     pub method: String,
-    /// The arguments.
+    /// The values to pass, in the order of the method's parameters.
     #[serde(deserialize_with = "bounded::list")]
     pub arguments: Vec<Value>,
 }

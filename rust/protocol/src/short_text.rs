@@ -45,7 +45,7 @@ impl<const MAX: usize> ShortText<MAX> {
         }
     }
 
-    /// The text.
+    /// Borrows the text, without the unused part of its buffer.
     #[must_use]
     pub fn as_str(&self) -> &str {
         str::from_utf8(&self.bytes[..usize::from(self.length)]).unwrap_or_default()

@@ -69,13 +69,13 @@ pub struct HardState {
 /// have gaps.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftEntry {
-    /// The log index.
+    /// The entry's position in the Raft log.
     pub index: LogIndex,
     /// The term of the leader that proposed it.
     pub term: Term,
     /// The type of the entry.
     pub kind: EntryKind,
-    /// The content.
+    /// The payload, whose format depends on `kind`.
     pub data: Bytes,
 }
 
@@ -119,7 +119,7 @@ impl LogSnapshot {
 /// majority of both the old and the new voters.
 #[derive(Debug, Default, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Members {
-    /// The voters.
+    /// The replicas that vote. During a change, these are the new voters.
     pub voters: Vec<ReplicaId>,
     /// The old voters, during a membership change.
     pub outgoing: Vec<ReplicaId>,
@@ -153,7 +153,7 @@ pub struct MemberAddress {
 /// The address at which a server accepts connections from other servers.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct PeerAddress {
-    /// The server.
+    /// The server that listens at the address.
     pub server: ServerId,
     /// `host:port`.
     pub address: String,
@@ -162,7 +162,7 @@ pub struct PeerAddress {
 /// The stored state of one group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredGroup {
-    /// The group.
+    /// The group that the state belongs to.
     pub group: GroupId,
     /// The group's hard state.
     pub hard_state: HardState,

@@ -39,9 +39,9 @@ pub struct Update {
 pub enum Cause {
     /// A player's proposal was committed. The proposer always receives this update.
     Proposal {
-        /// The player.
+        /// The player who has made the proposal.
         player: PlayerId,
-        /// The proposal.
+        /// The number that the player has given to the proposal.
         seq: ClientSeq,
     },
     /// Any other log entry was committed.
@@ -67,21 +67,21 @@ impl Cause {
 pub enum ViewChange {
     /// A property has a new value.
     Set {
-        /// The node.
+        /// The node whose property was written.
         node: NodeId,
-        /// The property.
+        /// The written property, by its position in the node's list.
         property: PropertyId,
-        /// The value.
+        /// The value that the log has confirmed.
         value: Value,
     },
     /// A remote procedure call.
     Call {
-        /// The node.
+        /// The node whose method is called.
         node: NodeId,
         /// The method's name.
         #[serde(deserialize_with = "bounded::text")]
         method: String,
-        /// The arguments.
+        /// The values to pass, in the order of the method's parameters.
         #[serde(deserialize_with = "bounded::list")]
         arguments: Vec<Value>,
         /// The player who made the call.
@@ -101,7 +101,7 @@ pub enum ViewChange {
     EndScene(#[serde(deserialize_with = "bounded::list")] Vec<NodeId>),
     /// A node has a new parent. The node leaves the view if the client lacks that parent.
     Reparent {
-        /// The node.
+        /// The node whose parent has changed.
         node: NodeId,
         /// The new parent.
         parent: ParentRef,
@@ -128,13 +128,13 @@ pub enum ViewChange {
     PlayerLeft(PlayerId),
     /// Like [`Set`](Self::Set), with the difference from the value that the client holds.
     Edit {
-        /// The node.
+        /// The node whose property was written.
         node: NodeId,
-        /// The property.
+        /// The written property, by its position in the node's list.
         property: PropertyId,
         /// The version of the edit's base. A client that holds another version has diverged.
         base: LogIndex,
-        /// The difference.
+        /// The pieces from which the client builds the new value.
         edit: Edit,
     },
     /// Like [`Enter`](Self::Enter) for consecutive nodes of a [claim](crate::cache::Claim), which

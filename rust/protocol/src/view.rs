@@ -172,7 +172,7 @@ impl Observers {
         observers
     }
 
-    /// The positions.
+    /// The points from which the player looks, in world coordinates.
     #[must_use]
     pub fn positions(&self) -> &[[f32; 3]] {
         &self.positions[..self.count]

@@ -45,7 +45,7 @@ pub enum StorageError {
          rejoins as a new replica and copies its data from the others"
     )]
     Corrupt {
-        /// The file.
+        /// The file that cannot be read back.
         file: PathBuf,
         /// A description of the problem, with its offset or record.
         what: String,
@@ -63,13 +63,13 @@ pub enum StorageError {
     /// A write does not continue the stored log, which indicates a bug in this program.
     #[error("{what}: this is a bug, please report it; the store is unchanged")]
     Refused {
-        /// The reason.
+        /// How the write differs from what was expected.
         what: String,
     },
     /// An earlier write failed, so the store accepts no more writes.
     #[error("the store in {folder} accepts no more writes after an earlier failure: {reason}")]
     Failed {
-        /// The folder.
+        /// The data folder of the store.
         folder: PathBuf,
         /// Why the write failed.
         reason: String,

@@ -12,7 +12,7 @@ pub enum TransportError {
     /// The address cannot be bound.
     #[error(fmt = cannot_bind)]
     Bind {
-        /// The address.
+        /// The address at which the endpoint was to listen.
         listen: SocketAddr,
         /// The system's error.
         source: io::Error,
@@ -22,7 +22,7 @@ pub enum TransportError {
         "cannot listen on TCP {listen}: {source}; choose a port that is free and that this user may bind"
     )]
     BindTcp {
-        /// The address.
+        /// The address at which TCP connections were to be accepted.
         listen: SocketAddr,
         /// The system's error.
         source: io::Error,

@@ -15,22 +15,22 @@ use synced_protocol::{
 pub enum Effect {
     /// A node was spawned.
     Spawned {
-        /// The node.
+        /// The node that is new in the world.
         node: NodeId,
     },
     /// A node was despawned. The effects for its descendants come first.
     Despawned {
-        /// The node.
+        /// The node that no longer exists.
         node: NodeId,
     },
     /// A node has a new parent.
     Reparented {
-        /// The node.
+        /// The node whose parent has changed.
         node: NodeId,
     },
     /// A carried node was moved out of a subtree that is about to be despawned.
     Detached {
-        /// The node.
+        /// The node that outlives its carrier.
         node: NodeId,
         /// The root of the despawned subtree.
         carrier: NodeId,
@@ -39,19 +39,19 @@ pub enum Effect {
     },
     /// A property was set, possibly to the same value.
     PropertySet {
-        /// The node.
+        /// The node whose property was written.
         node: NodeId,
-        /// The property.
+        /// The written property, by its position in the node's list.
         property: PropertyId,
     },
     /// A node has new settings or another property list. Its property ids may have changed.
     Reshaped {
-        /// The node.
+        /// The node whose settings or properties were replaced.
         node: NodeId,
     },
     /// A node has a new owner.
     OwnerChanged {
-        /// The node.
+        /// The node whose owner has changed.
         node: NodeId,
         /// The previous owner.
         from: PlayerId,
@@ -60,48 +60,48 @@ pub enum Effect {
     },
     /// The simulation authority of a physics body changed.
     SimulatorChanged {
-        /// The body.
+        /// The body whose simulator has changed.
         node: NodeId,
         /// The new simulator.
         to: Simulator,
     },
     /// The visibility of a node was changed.
     AudienceChanged {
-        /// The node.
+        /// The node that other players may now see or no longer see.
         node: NodeId,
     },
     /// A node has a new location.
     Located {
-        /// The node.
+        /// The node whose location has changed.
         node: NodeId,
     },
     /// A step that ends scenes is complete. The effects for their nodes come first.
     SceneEnded,
     /// A player has a new team.
     TeamChanged {
-        /// The player.
+        /// The player whose team has changed.
         player: PlayerId,
     },
     /// A player was muted or unmuted.
     MutedChanged {
-        /// The player.
+        /// The player who was muted or unmuted.
         player: PlayerId,
     },
     /// A remote procedure call must be delivered.
     Called {
-        /// The node.
+        /// The node whose method must be called.
         node: NodeId,
         /// The index of the transaction step that holds the method and its arguments.
         step: usize,
     },
-    /// A player joined.
+    /// A new player has entered the session.
     PlayerJoined {
-        /// The player.
+        /// The player who is new in the session.
         player: PlayerId,
     },
     /// A new client has taken the place of a player with the same identity.
     PlayerReturned {
-        /// The player.
+        /// The player that the new client continues.
         player: PlayerId,
     },
     /// The host role moved.
@@ -111,7 +111,7 @@ pub enum Effect {
     },
     /// A player left permanently.
     PlayerLeft {
-        /// The player.
+        /// The player who will not return.
         player: PlayerId,
     },
 }

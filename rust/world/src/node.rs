@@ -80,7 +80,7 @@ const _: () = assert!(size_of::<Node>() + 128 <= memory::NODE_BYTES);
 const _: () = assert!(size_of::<Property>() + 32 <= memory::PROPERTY_BYTES + size_of::<Value>());
 
 impl Node {
-    /// The id.
+    /// The id that names the node on all servers and clients.
     #[must_use]
     pub const fn id(&self) -> NodeId {
         self.id
@@ -92,7 +92,7 @@ impl Node {
         self.origin
     }
 
-    /// The parent.
+    /// Where in the scene tree the node is.
     #[must_use]
     pub const fn parent(&self) -> &ParentRef {
         &self.parent
@@ -110,7 +110,7 @@ impl Node {
         &self.name
     }
 
-    /// The permissions.
+    /// What players may do with the node.
     #[must_use]
     pub const fn policy(&self) -> Policy {
         self.policy

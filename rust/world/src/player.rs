@@ -100,7 +100,7 @@ impl Player {
         &self.roles
     }
 
-    /// The team.
+    /// The team that decides which team-only nodes the player sees.
     #[must_use]
     pub const fn team(&self) -> Team {
         self.team

@@ -17,7 +17,7 @@ pub struct SceneProperty<'a> {
     pub path: &'a str,
     /// How the property is replicated.
     pub lane: Lane,
-    /// The value in the scene.
+    /// The value that the scene's file gives the property.
     pub default: &'a Value,
     /// Whether the property accepts only values of the default's type. A typed property whose
     /// default is null refers to a node.

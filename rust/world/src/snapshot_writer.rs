@@ -60,7 +60,7 @@ impl SnapshotWriter {
         }
     }
 
-    /// The world.
+    /// The world that is being written.
     #[must_use]
     pub const fn world(&self) -> &World {
         &self.world

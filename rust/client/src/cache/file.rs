@@ -29,7 +29,7 @@ const TOMBSTONES_PER_FRAME: usize = MAX_FRAME_BYTES / 16;
 /// Whose state a file holds.
 #[derive(Debug, Clone)]
 pub struct CacheLabel {
-    /// The game.
+    /// The game's name and version.
     pub game: Game,
     /// Any text that identifies the server or cluster.
     pub server: String,

@@ -76,7 +76,7 @@ pub(crate) struct ReceivedDatagram<'a> {
 /// A datagram of other players' values.
 pub(crate) struct ReceivedValues<'a> {
     pub(crate) datagram: &'a ValuesDatagram<'a>,
-    /// This player.
+    /// The player who has received the datagram.
     pub(crate) own: PlayerId,
     /// The arrival time, in local time and in session time.
     pub(crate) now: Micros,

@@ -52,7 +52,7 @@ pub struct Inspection {
 /// The way of another player's live data to this player.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlayerLink {
-    /// The sender.
+    /// The player whose live data takes this way.
     pub player: PlayerId,
     /// The loss on the whole way. It is known only for trackers at full detail, because servers
     /// pack all other live data into datagrams of their own.

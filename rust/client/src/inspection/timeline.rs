@@ -46,7 +46,7 @@ pub enum EntryKind {
 pub struct TimelineEntry {
     /// The local time of its arrival.
     pub at: Micros,
-    /// The kind.
+    /// The category by which the debugger filters entries.
     pub kind: EntryKind,
     /// The player who caused it, or [`PlayerId::SERVER`].
     pub player: PlayerId,

@@ -23,7 +23,7 @@ pub enum Flow {
 /// The traffic of one node in one interval.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub struct NodeTraffic {
-    /// The node.
+    /// The node that the traffic was caused by.
     pub node: NodeId,
     /// The bytes of each [`Flow`], in the order of its variants, without the headers of QUIC.
     pub bytes: [usize; 4],

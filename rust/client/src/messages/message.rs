@@ -13,9 +13,9 @@ use synced_protocol::{
 pub struct OutgoingMessage {
     /// The receivers. Those who are not in the room are ignored.
     pub to: Recipients,
-    /// The channel.
+    /// The channel that the receivers get the message on.
     pub channel: Channel,
-    /// The guarantee.
+    /// Whether the message may be lost or overtaken.
     pub delivery: Delivery,
     /// At most [`Delivery::max_bytes`]. A larger message is dropped.
     pub bytes: Bytes,
@@ -26,11 +26,11 @@ pub struct OutgoingMessage {
 pub struct ReceivedMessage {
     /// The sender, which the server has verified.
     pub from: PlayerId,
-    /// The channel.
+    /// The channel that the sender has chosen.
     pub channel: Channel,
     /// The guarantee that the sender chose.
     pub delivery: Delivery,
-    /// The content.
+    /// The whole message, as the sender has passed it in.
     pub bytes: Bytes,
 }
 

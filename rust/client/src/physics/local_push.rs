@@ -71,7 +71,7 @@ pub struct PushContext {
     pub now: Micros,
     /// The last log entry that this player has applied.
     pub log_index: LogIndex,
-    /// This player.
+    /// The player whose game makes the push.
     pub me: PlayerId,
     /// The remote player who simulates the body, if it is unowned.
     pub rival: Option<Simulator>,

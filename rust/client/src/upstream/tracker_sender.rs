@@ -48,7 +48,7 @@ pub(super) struct TrackerSender {
     is_in_datagram: bool,
 }
 
-/// The streams of a tracker.
+/// The kinds of data that one tracker sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum TrackerStream {
     Samples,

@@ -5,9 +5,9 @@ use crate::{id::NodeId, input::Pose, time::Micros};
 /// The smallest unit of a datagram that a server relays or drops.
 #[derive(Debug)]
 pub struct Block<'a> {
-    /// The node.
+    /// The node that the data belongs to.
     pub node: NodeId,
-    /// The content.
+    /// The type of the data, with its payload.
     pub kind: BlockKind<'a>,
     /// The encoded block, including its tag.
     pub raw: &'a [u8],

@@ -28,7 +28,7 @@ const COUNT_SHIFT: u32 = 4;
 /// The source of consecutive records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Group {
-    /// The sender.
+    /// The player whose trackers the records describe.
     pub player: PlayerId,
     /// The level of the records.
     pub level: Level,

@@ -20,7 +20,7 @@ const ENTRY_BYTES_MAX: usize = 3 * 5 + 10;
 /// A player's report of where its streamed nodes are. Servers pass it on to each other unchanged.
 #[derive(Debug, Clone, Copy)]
 pub struct Positions<'a> {
-    /// The sender.
+    /// The player who streams the nodes.
     pub player: PlayerId,
     /// The whole datagram.
     pub raw: &'a [u8],

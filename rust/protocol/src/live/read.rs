@@ -17,7 +17,7 @@ use crate::{
     voice::{KIND_RELAYED_SPEECH, KIND_SPEECH, KIND_VOICE, RelayedSpeech, Speech, VoiceDatagram},
 };
 
-/// A datagram.
+/// A datagram of the live lane, decoded as far as its kind and header.
 #[derive(Debug)]
 pub enum Datagram<'a> {
     /// Live data sent by a client to its server.

@@ -134,7 +134,7 @@ pub fn relay_header(player: PlayerId, hlc: HlcTimestamp) -> [u8; 1 + RELAY_OVERH
     header
 }
 
-/// Encodes a ping.
+/// Returns the datagram that asks a server for a pong and reports the loss from that server.
 #[must_use]
 pub fn encode_ping(sent_at: Micros, down_loss: Loss) -> [u8; 11] {
     let mut bytes = [KIND_PING; 11];
@@ -143,7 +143,7 @@ pub fn encode_ping(sent_at: Micros, down_loss: Loss) -> [u8; 11] {
     bytes
 }
 
-/// Encodes a pong.
+/// Returns the datagram that answers a ping.
 #[must_use]
 pub fn encode_pong(pong: &Pong) -> [u8; 29] {
     let mut bytes = [KIND_PONG; 29];

@@ -47,7 +47,7 @@ pub struct ReliableChunk<B> {
     /// The distance to the previous chunk on the channel, or 0 if the sender knows that the
     /// receiver has used it.
     pub after: u16,
-    /// The channel.
+    /// The channel that the receivers get the message on.
     pub channel: Channel,
     /// Whether the message continues in the next chunk on the channel.
     pub has_more: bool,
@@ -58,7 +58,7 @@ pub struct ReliableChunk<B> {
 /// A part of an unreliable message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct UnreliableChunk<'a> {
-    /// The channel.
+    /// The channel that the receivers get the message on.
     pub channel: Channel,
     /// Whether the message is [ordered](super::Delivery::UnreliableOrdered).
     pub is_ordered: bool,

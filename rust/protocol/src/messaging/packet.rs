@@ -52,7 +52,7 @@ impl Address {
 /// Chunks for the same receivers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Packet<'a> {
-    /// The receivers.
+    /// The players that the server forwards the chunks to.
     pub to: Address,
     /// The encoded [chunks](Chunk).
     pub chunks: &'a [u8],

@@ -32,9 +32,9 @@ const _: () = assert!(MAX_PROPERTIES == 1 << PROPERTY_BITS && MAX_ALIASES == 1 <
 /// A property, and the player who streams it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ValueName {
-    /// The node.
+    /// The node that has the property.
     pub node: NodeId,
-    /// The property.
+    /// The property, by its position in the node's list.
     pub property: PropertyId,
     /// The original sender. A server ignores what a player writes here.
     pub player: PlayerId,
@@ -49,7 +49,7 @@ pub struct ValueUpdate<'a> {
     pub stamp: Micros,
     /// Whether the value was held back or repeated, so that its delay says nothing about the path.
     pub is_thinned: bool,
-    /// The value.
+    /// The value in the form in which it is sent.
     pub packed: &'a Packed,
 }
 

@@ -32,7 +32,7 @@ impl Slot {
     pub const HEADER: Self = Self(0);
     /// The tombstone of a despawned authored node.
     pub const TOMBSTONE: Self = Self(u8::MAX - 1);
-    /// A player.
+    /// The slot of an item that describes a player.
     pub const PLAYER: Self = Self(u8::MAX);
 
     /// The value of a property, whose id must be below [`MAX_PROPERTIES`].

@@ -21,13 +21,13 @@ pub enum Correction {
     Node(Box<NodeEntry>),
     /// A value differs.
     Value {
-        /// The node.
+        /// The node whose property is corrected.
         node: NodeId,
-        /// The property.
+        /// The property, by its position in the node's list.
         property: PropertyId,
         /// The log index of the entry that set the value.
         version: LogIndex,
-        /// The value.
+        /// The value that replaces the receiver's.
         value: Value,
     },
     /// A tombstone is new.

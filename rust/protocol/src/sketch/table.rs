@@ -56,7 +56,7 @@ impl Sketch {
         }
     }
 
-    /// The key.
+    /// The key with which the items are hashed.
     #[must_use]
     pub const fn key(&self) -> SketchKey {
         self.key

@@ -85,7 +85,7 @@ impl Speech {
 /// A frame between servers, which the speaker's server has accepted.
 #[derive(Debug, Clone, Copy)]
 pub struct RelayedSpeech<'a> {
-    /// The speaker.
+    /// The player whose voice the frame carries.
     pub speaker: PlayerId,
     blocked: &'a [u8],
     speech: &'a [u8],

@@ -283,7 +283,7 @@ pub(crate) enum LogFormat {
     Json,
 }
 
-/// The `durability` setting.
+/// A [`Durability`] as the configuration file spells it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct DurabilitySetting(pub(crate) Durability);
 

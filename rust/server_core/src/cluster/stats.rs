@@ -58,7 +58,7 @@ pub struct ClusterStats {
     /// The size of the entries after the snapshot, in bytes.
     #[cfg_attr(feature = "openapi", schema(ignore))]
     pub log_bytes: u64,
-    /// The voters.
+    /// The servers whose votes count.
     #[cfg_attr(feature = "openapi", schema(ignore))]
     pub voters: Vec<u16>,
     /// The learners: servers without a vote.

@@ -14,7 +14,7 @@ use super::{change::DirectoryEntry, state::DirectoryState};
 /// A room as a stored directory lists it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredRoom {
-    /// The room's code.
+    /// The code by which players find the room.
     pub code: RoomCode,
     /// The servers that should hold the room.
     pub servers: Vec<ServerId>,

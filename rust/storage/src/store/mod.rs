@@ -37,7 +37,7 @@ pub enum LastStop {
 /// An open store and its contents.
 #[derive(Debug)]
 pub struct OpenedStore {
-    /// The store.
+    /// The store, which is ready for writes.
     pub store: Store,
     /// The replica that the data belongs to.
     pub identity: StoreIdentity,

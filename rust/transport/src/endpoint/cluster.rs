@@ -68,7 +68,7 @@ impl ClusterEndpoint {
         })
     }
 
-    /// The endpoint for players.
+    /// The endpoint at which the game's clients connect.
     #[must_use]
     pub fn players(&self) -> &ServerEndpoint {
         &self.players

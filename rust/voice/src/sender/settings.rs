@@ -15,7 +15,7 @@ pub enum Activation {
     Voice,
     /// While [`SenderSettings::is_talking`] is set.
     PushToTalk,
-    /// Always.
+    /// The microphone is sent even while the player is silent.
     Always,
 }
 

@@ -135,9 +135,9 @@ pub enum SnapshotError {
     /// A node is invalid.
     #[error("invalid {node} in the snapshot: {reason}")]
     Node {
-        /// The node.
+        /// The node that could not be added.
         node: NodeId,
-        /// The reason.
+        /// The rule that the node breaks.
         reason: Rejection,
     },
 }

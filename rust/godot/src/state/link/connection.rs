@@ -23,7 +23,7 @@ use super::{
     world_saves::HostedWorld,
 };
 
-/// The state of the connection.
+/// Whether the game is in a session, or on its way into one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum ConnectionState {
     #[default]

@@ -18,7 +18,7 @@ pub struct HandJoints {
 /// A joint of a hand.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Joint {
-    /// The joint's pose.
+    /// Where the joint is and how it is turned.
     pub pose: Pose,
     /// The distance from the joint to the skin, in meters, up to 0.063.
     pub radius: f32,

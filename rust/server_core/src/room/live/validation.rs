@@ -77,7 +77,7 @@ impl SamplePoint {
 pub(crate) struct CheckedBatch {
     /// How many samples are newer than the newest known one.
     pub(crate) new_samples: usize,
-    /// The newest sample.
+    /// The last sample, against which the next batch is checked.
     pub(crate) newest: SamplePoint,
 }
 
