@@ -172,7 +172,8 @@ impl Variant {
     /// The items of a `PackedInt32Array`.
     pub fn as_int32s(&self) -> Option<&[i32]> {
         // SAFETY: for this type, `int32s` points to `size` numbers.
-        (self.kind == 30).then(|| unsafe { slice::from_raw_parts(self.content.int32s, self.size as usize) })
+        (self.kind == 30)
+            .then(|| unsafe { slice::from_raw_parts(self.content.int32s, self.size as usize) })
     }
 
     /// The items of an array, or the alternating keys and values of a dictionary.
@@ -236,7 +237,10 @@ impl<T: Into<Variant>> From<T> for Argument<'_> {
 impl<'a> From<&'a [i32]> for Argument<'a> {
     fn from(items: &'a [i32]) -> Self {
         let int32s = items.as_ptr();
-        Self(Variant::new(30, items.len() as u32, Content { int32s }), PhantomData)
+        Self(
+            Variant::new(30, items.len() as u32, Content { int32s }),
+            PhantomData,
+        )
     }
 }
 
@@ -356,7 +360,10 @@ pub fn has_role(player: PlayerId, role: &CStr) -> bool {
 /// Sets a property. Returns false if the node has no such property.
 pub fn set_property<'a>(node: NodeId, name: &CStr, value: impl Into<Argument<'a>>) -> bool {
     let value = value.into();
-    call(504, [node, name.as_ptr() as u64, &raw const value as u64, 0]) != 0
+    call(
+        504,
+        [node, name.as_ptr() as u64, &raw const value as u64, 0],
+    ) != 0
 }
 
 /// Calls a method of the node's script for every player, like `SyncedNode.call_synced()`.
@@ -378,11 +385,22 @@ pub fn despawn(node: NodeId) {
 /// Spawns one of a `SyncedSpawner`'s scenes, and returns its root. `spawner` is a path such as
 /// `Main/Spawner`, and `properties` replace the scene's values. With an `owner` of 0, the scene is
 /// unowned. If it cannot be spawned, logs the reason and returns `None`.
-pub fn spawn<const N: usize>(spawner: &CStr, scene: &CStr, properties: [(&CStr, Argument<'_>); N], owner: PlayerId) -> Option<NodeId> {
-    let properties = properties.map(|(name, Argument(value, _))| Property { name: name.as_ptr(), value });
+pub fn spawn<const N: usize>(
+    spawner: &CStr,
+    scene: &CStr,
+    properties: [(&CStr, Argument<'_>); N],
+    owner: PlayerId,
+) -> Option<NodeId> {
+    let properties = properties.map(|(name, Argument(value, _))| Property {
+        name: name.as_ptr(),
+        value,
+    });
     let (spawner, scene) = (spawner.as_ptr() as u64, scene.as_ptr() as u64);
     let count_and_owner = N as u64 | u64::from(owner) << 32;
-    let node = call(510, [spawner, scene, properties.as_ptr() as u64, count_and_owner]);
+    let node = call(
+        510,
+        [spawner, scene, properties.as_ptr() as u64, count_and_owner],
+    );
     (node != 0).then_some(node)
 }
 
@@ -404,7 +422,10 @@ pub fn get_players(buffer: &mut [PlayerId]) -> &[PlayerId] {
 
 /// Returns as many of the nodes whose nearest synced ancestor is `node` as fit into `buffer`.
 pub fn get_children(node: NodeId, buffer: &mut [NodeId]) -> &[NodeId] {
-    let count = call(514, [node, buffer.as_mut_ptr() as u64, buffer.len() as u64, 0]);
+    let count = call(
+        514,
+        [node, buffer.as_mut_ptr() as u64, buffer.len() as u64, 0],
+    );
     &buffer[..count as usize]
 }
 

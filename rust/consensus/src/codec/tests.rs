@@ -396,17 +396,19 @@ fn position() -> impl Strategy<Value = SnapshotPosition> {
 }
 
 fn any_group_message() -> impl Strategy<Value = GroupMessage> {
-    let flags = any::<(bool, bool)>();
+    let append_response = (term(), number(), number(), option::of(pair()));
+    let vote_request = (any::<(bool, bool)>(), term(), pair(), pair());
+    let vote_response = (any::<(bool, bool)>(), term(), pair());
     let small = vec(any::<u8>(), 0..40);
     prop_oneof![
         4 => append().prop_map(GroupMessage::AppendEntries),
-        2 => (term(), number(), number(), option::of(pair())).prop_map(|(term, index, committed, rejected)| {
+        2 => append_response.prop_map(|(term, index, committed, rejected)| {
             GroupMessage::AppendResponse(AppendResponse { term, index, committed, rejected })
         }),
-        2 => (flags, term(), pair(), pair()).prop_map(|((pre_vote, leader_transfer), term, last, committed)| {
+        2 => vote_request.prop_map(|((pre_vote, leader_transfer), term, last, committed)| {
             GroupMessage::VoteRequest(VoteRequest { pre_vote, leader_transfer, term, last, committed })
         }),
-        2 => (any::<(bool, bool)>(), term(), pair()).prop_map(|((pre_vote, rejected), term, committed)| {
+        2 => vote_response.prop_map(|((pre_vote, rejected), term, committed)| {
             GroupMessage::VoteResponse(VoteResponse { pre_vote, rejected, term, committed })
         }),
         1 => term().prop_map(|term| GroupMessage::TimeoutNow { term }),

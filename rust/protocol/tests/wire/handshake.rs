@@ -99,7 +99,8 @@ fn new_and_resuming_hellos_match_golden_bytes() {
          303132333435363738396162636465666768696a6b6c6d6e # token
          fb 2c01                                 # cursor
          02 612e                                 # signed token
-         00 00 fb 0103 00 00                     # default room, no device key, seen, observers, no world",
+         00 00                                   # default room, no device key
+         fb 0103 00 00                           # seen, observers, no world",
     );
 }
 

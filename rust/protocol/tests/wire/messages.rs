@@ -162,7 +162,8 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          fd efcdab8967452301       # hlc
          01                        # host
          01  01  03 416e6e  01  01 # players: player, name, hosts, host rights
-         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d  01 03 766970  00 00 00 # identity, roles, team, returns, muted
+         01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d # identity
+         01 03 766970  00 00 00    # roles, team, returns, muted
          01                        # nodes
          {without_property}
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
@@ -212,7 +213,8 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(joined),
-        "06  01  fb 2c01  02 426f  00 00 00  00 00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
+        "06  01  fb 2c01  02 426f  00 00 00  00 00 00 00
+         4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
     );
     let left = Change::PlayerLeft {
         player: PlayerId(7),

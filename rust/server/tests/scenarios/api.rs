@@ -389,7 +389,9 @@ fn the_curl_examples_of_the_guide_work() {
         .replace("http://127.0.0.1:4880", &api.url)
         .replace("4870", &port);
     let setup = r#"synced() { "$0" "$@"; }
-        curl() { command curl --noproxy '*' -sS --fail-with-body -D headers "$@" && cat headers >&2; }"#;
+        curl() {
+            command curl --noproxy '*' -sS --fail-with-body -D headers "$@" && cat headers >&2
+        }"#;
     let mut shell = Command::new("sh");
     shell.args([
         "-ec",

@@ -37,8 +37,9 @@ fn equip(net: &mut Net, listed: &str) {
     let node = |owner_only, properties| {
         json!({
             "path": "SyncedNode", "root": "", "properties": properties,
-            "policy": {"write": "Server", "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Despawn",
-                "players_can_despawn": false, "visibility": {"owner_only": owner_only}},
+            "policy": {"write": "Server", "call": "Anyone", "transfer": "WhenFree",
+                "on_owner_left": "Despawn", "players_can_despawn": false,
+                "visibility": {"owner_only": owner_only}},
         })
     };
     let spawner =

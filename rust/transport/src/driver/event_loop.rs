@@ -73,9 +73,11 @@ impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
             event = self.peers.next_event() => if let Some(event) = event {
                 self.peers.handle_event(&mut self.logic, event);
             },
-            event = ConnectionGroup::<L>::next_event(&mut self.players) => if let Some(event) = event {
-                self.players.handle_event(&mut self.logic, event);
-            },
+            event = ConnectionGroup::<L>::next_event(&mut self.players) => {
+                if let Some(event) = event {
+                    self.players.handle_event(&mut self.logic, event);
+                }
+            }
             // Handle queued events before the deadline. Otherwise, after a stall, the logic would
             // time out peers whose messages have already arrived.
             () = self.timer.until(deadline) => task::yield_now().await,

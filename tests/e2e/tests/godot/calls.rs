@@ -109,7 +109,8 @@ fn arrays_and_dictionaries_get_the_types_of_the_receiving_script() -> Outcome {
     let session = GameSession::begin("call-typed")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ben.run(
-        r#"for arguments in [[["x"], {}, [], []], [[], {}, [thing("Door")], []], [[1, 2], {"a": 1}, [purse("Second")], [3]]]:
+        r#"for arguments in [[["x"], {}, [], []], [[], {}, [thing("Door")], []],
+		[[1, 2], {"a": 1}, [purse("Second")], [3]]]:
 	synced("First").call_synced("share", arguments)
 spawner().spawn("res://things/purse.tscn", {tags = ["gold"]})"#,
     )?;

@@ -30,7 +30,7 @@ thing("Honest/Vault/Bell").label = "rung""#
     guest.run("await seconds(0.1)")?;
     guest.until("is_settled()")?;
     host.run(&format!(
-        r#"{LEVEL}for level_name in ["Values", "Parent", "Honest"]: level.call(level_name, func(_root): pass)"#
+        "{LEVEL}for level_name in [\"Values\", \"Parent\", \"Honest\"]: level.call(level_name, func(_root): pass)"
     ))?;
     guest.until(r#"thing("Values/Vault/Door").label == "locked""#)?;
     host.until(r#"thing("Honest/Vault/Bell").label == "rung" and is_settled()"#)?;
@@ -102,7 +102,8 @@ fn a_burst_of_a_hundred_reparents_is_coalesced_into_a_few_engine_moves() -> Outc
     host.run(r#"var cup := thing("Cup1"); cup.tree_entered.connect(cup.ring)"#)?;
     guest.run(
         r#"var cup := synced("Cup1"); cup.request_ownership(); var moves := SyncedTransaction.new()
-for step in 100: moves.reparent(cup, world.get_node("Right" if step == 99 else "Left" if step % 2 else "."))
+for step in 100:
+	moves.reparent(cup, world.get_node("Right" if step == 99 else "Left" if step % 2 else "."))
 moves.commit()"#,
     )?;
     for player in [&mut host, &mut guest] {

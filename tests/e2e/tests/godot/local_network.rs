@@ -192,7 +192,8 @@ fn the_lobby_says_why_a_router_does_not_help() -> Outcome {
     lan.put_outside(2, ROUTER, Ipv4Addr::new(100, 64, 0, 1))?;
     ann.run("await world.click([\"Internet\"])")?;
     ann.run(
-        r#"var lease = load("res://addons/synced_node/port_mapping/lease.gd").new("synced://0.0.0.0:1")
+        r#"var lease = load("res://addons/synced_node/port_mapping/lease.gd").new(
+	"synced://0.0.0.0:1")
 var thread := Thread.new()
 thread.start(lease.acquire.bind(3))
 lease.cancel()

@@ -48,7 +48,8 @@ void on_event(const Mutation *mutation) {
 	Property body[] = { { "position", variant_vector3(7, 0, 0) }, { "visible", variant_bool(false) } };
 	spawn("Table/PropSpawner", "res://things/body.tscn", body, 2, 0);
 	Property pocket = { "Pocket:label", variant_string("key") };
-	NodeID thing = spawn("Table/PropSpawner", "res://things/secretive_thing.tscn", &pocket, 1, mutation->player);
+	NodeID thing = spawn("Table/PropSpawner", "res://things/secretive_thing.tscn", &pocket, 1,
+			mutation->player);
 	set_public_visibility(thing, false);
 }
 "#;

@@ -68,8 +68,10 @@ fn a_node_that_is_moved_and_shown_in_one_frame_appears_at_its_new_position() -> 
     let session = GameSession::begin("motion-lanes")?;
     let [mut ann, mut ben] = stage(
         &session,
-        r#"var settings := {confirmed_properties = PackedStringArray(["visible", "process_priority"])}
-for path in ["Resting", "Flying", "Called", "Runner", "Car"]: world.add(path, Node3D.new(), ["position"], settings)
+        r#"var settings := {
+	confirmed_properties = PackedStringArray(["visible", "process_priority"])}
+for path in ["Resting", "Flying", "Called", "Runner", "Car"]:
+	world.add(path, Node3D.new(), ["position"], settings)
 world.add("Ball", world.drifting(RigidBody3D.new()), ["transform"], settings)
 world.set_meta("steps", {"Resting": 0.2, "Flying": 8.0, "Ball": 0.9, "Called": 0.1})"#,
     )?;
@@ -123,7 +125,8 @@ fn a_child_that_is_shown_while_its_parent_jumps_appears_at_the_new_position() ->
         &session,
         r#"world.add("Pawn", Node3D.new(), ["position"])
 var model := Node3D.new(); var settings := SyncedNode.new()
-model.name = "Model"; settings.name = "SyncedNode"; settings.confirmed_properties = ["process_priority"]
+model.name = "Model"; settings.name = "SyncedNode"
+settings.confirmed_properties = ["process_priority"]
 model.add_child(settings); world.get_node("Pawn").add_child(model)"#,
     )?;
     ann.run(r#"await world.take(["Pawn", "Pawn/Model"])"#)?;
@@ -148,7 +151,7 @@ fn a_body_stays_where_its_owner_freezes_and_moves_it_just_after_it_rests() -> Ou
     let session = GameSession::begin("motion-freeze")?;
     let [mut ann, mut ben] = stage(
         &session,
-        r#"for index in 8: world.add("Ball%d" % index, world.drifting(RigidBody3D.new()), ["transform"])"#,
+        "for index in 8: world.add(\"Ball%d\" % index, world.drifting(RigidBody3D.new()), [\"transform\"])",
     )?;
     // Move the balls one at a time, so that some move while their rest position is still guarded.
     ann.run(

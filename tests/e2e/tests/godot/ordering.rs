@@ -107,7 +107,8 @@ fn a_late_transition_to_a_queued_animation_does_not_stop_a_newer_animation() -> 
     for player in [&mut ann, &mut ben] {
         player.run(&format!(
             r#"add_synced("Actor", animated(Node3D.new(), ["attack", "idle", "jump"]), {{
-	confirmed_properties = ["AnimationPlayer:current_animation"], write_access = SyncedNode.ACCESS_ANYONE}})
+	confirmed_properties = ["AnimationPlayer:current_animation"],
+	write_access = SyncedNode.ACCESS_ANYONE}})
 {animation}.animation_set_next("attack", "idle"); await seconds(0.1)"#
         ))?;
         player.until("is_settled()")?;
@@ -120,7 +121,8 @@ fn a_late_transition_to_a_queued_animation_does_not_stop_a_newer_animation() -> 
         r#"var stall := func() -> void:
 	while not FileAccess.file_exists({file:?}): OS.delay_msec(5)
 	{animation}.advance(11.0)
-var hook := Timer.new(); hook.timeout.connect(stall, CONNECT_ONE_SHOT); world.add_child(hook); hook.start(0.001)"#
+var hook := Timer.new(); hook.timeout.connect(stall, CONNECT_ONE_SHOT)
+world.add_child(hook); hook.start(0.001)"#
     ))?;
     ann.run(&format!(r#"{animation}.play("jump"); await seconds(0.1)"#))?;
     ann.until("is_settled()")?;

@@ -43,7 +43,7 @@ coin.value = 7
 coin.position.x = 3
 assert(SyncedSession.save_world(FILE) == OK)
 assert(await SyncedSession.world_saved == OK)"#;
-const HAS_SAVED_STATE: &str = r#"player.get_node("Vault/Bell").label == "rung" and player.get_node("Vault/Door").label == "locked" and labelled("coin").size() == 1 and one("coin").value == 7 and one("coin").position.x == 3"#;
+const HAS_SAVED_STATE: &str = "player.get_node(\"Vault/Bell\").label == \"rung\" and player.get_node(\"Vault/Door\").label == \"locked\" and labelled(\"coin\").size() == 1 and one(\"coin\").value == 7 and one(\"coin\").position.x == 3";
 const RESET: &str = r#"Vault/Door: "label" has another type and is reset"#;
 
 #[test]

@@ -19,14 +19,16 @@ var settle := func() -> void:
 	while not is_settled():
 		await player.get_tree().process_frame
 SyncedSession.mutation_confirmed.connect(func(_seq: int) -> void: note.call("confirmed"))
-SyncedSession.mutation_rejected.connect(func(_seq: int, code: String, _text: String) -> void: note.call("rejected", code))
+SyncedSession.mutation_rejected.connect(
+	func(_seq: int, code: String, _text: String) -> void: note.call("rejected", code))
 SyncedSession.player_team_changed.connect(note.bind("team"))
 spawner().spawned.connect(func(node: Node) -> void: note.call("spawned", node.label))
 spawner().despawned.connect(func(node: Node) -> void: note.call("despawned", node.label))
 var cup := synced("Cup1")
 var facts := func() -> void:
-	note.call(me, SyncedSession.is_host(), SyncedSession.get_host_id(), SyncedSession.get_players().keys(),
-			cup.is_owner(), cup.is_authority(), cup.get_owner_id(), thing("Cup1").rung, thing("Board").label)
+	note.call(me, SyncedSession.is_host(), SyncedSession.get_host_id(),
+			SyncedSession.get_players().keys(), cup.is_owner(), cup.is_authority(),
+			cup.get_owner_id(), thing("Cup1").rung, thing("Board").label)
 facts.call()
 var version := synced("Board").get_property_version("label")
 # Joining is over, with its entered_view signals.
@@ -58,7 +60,8 @@ await settle.call()
 note.call(cup.get_root().get_path(), cup.get_owner_id(), has_thing("Cup2"), labelled("made"))
 player.set_meta(&"record", record.duplicate())
 for signal_name in [&"mutation_confirmed", &"mutation_rejected"]:
-	SyncedSession.disconnect(signal_name, SyncedSession.get_signal_connection_list(signal_name)[-1].callable)"#;
+	SyncedSession.disconnect(signal_name,
+			SyncedSession.get_signal_connection_list(signal_name)[-1].callable)"#;
 
 const SESSION_SIGNALS: &str =
     r#"["player_joined", "session_joined", "host_changed", "session_left"].map(journal.count)"#;
@@ -166,7 +169,9 @@ fn a_scene_can_spawn_while_it_becomes_ready_and_the_peer_stays_alone() -> Outcom
     ann.run(
         r#"player.multiplayer.multiplayer_peer = SyncedSession.get_multiplayer_peer()
 world.free()
-world = scripted(load("res://things/things.tscn").instantiate(), "extends Node3D\nfunc _ready(): $SyncedSpawner.spawn('res://things/thing.tscn', {label = 'alone'})")
+world = scripted(load("res://things/things.tscn").instantiate(),
+	"extends Node3D\n" +
+	"func _ready(): $SyncedSpawner.spawn('res://things/thing.tscn', {label = 'alone'})")
 player.add_child(world)"#,
     )?;
     ann.until("is_settled()")?;

@@ -28,8 +28,7 @@ const GOOD_P99_MM_MAX: f64 = 2.0;
 const FRAMES_PER_SECOND_MIN: f64 = 20.0;
 
 #[test]
-fn with_packet_loss_hands_are_ten_times_more_accurate_than_with_multiplayer_synchronizer() -> Outcome
-{
+fn with_loss_hands_are_ten_times_more_accurate_than_with_multiplayer_synchronizer() -> Outcome {
     let mut comparison = HandsComparison::begin("hands", &Tuning::THRIFTY, SECONDS, 1)?;
     let good = comparison.measure(NetworkConditions::default(), SETTLING, 1)?;
     let mut all = vec![good];
