@@ -54,9 +54,15 @@ pub(crate) enum Step {
     Closed,
 }
 
+/// The data of a room that a subscription's steps include.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Lanes {
+    Confirmed,
+    ConfirmedAndLive,
+}
+
 impl Subscription {
-    /// Starts with the present state of the room with this code, or of `default`. With
-    /// `wants_live`, the steps include the room's live data.
+    /// Starts with the present state of the room with this code, or of `default`.
     ///
     /// # Errors
     /// Fails if there is no such room. Unless this server leads it, the error names another server.
@@ -64,14 +70,14 @@ impl Subscription {
         feed: &Feed,
         room: &str,
         access: Access,
-        wants_live: bool,
+        lanes: Lanes,
     ) -> Result<Self, ApiError> {
         let room = room.parse().map_err(|error| {
             ApiError::not_found(format_args!("{room:?} is not a room code: {error}"))
         })?;
         let interest = Interest {
             room,
-            wants_live,
+            wants_live: lanes == Lanes::ConfirmedAndLive,
             access,
         };
         let (follower, items) = subscribe(feed, interest).await?;

@@ -20,7 +20,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::{
     caller::Access,
     error::ApiError,
-    feed::subscription::{Step, Subscription},
+    feed::subscription::{Lanes, Step, Subscription},
     state::ApiState,
 };
 
@@ -99,7 +99,7 @@ async fn get_state(
     Extension(access): Extension<Access>,
     Path(room): Path<String>,
 ) -> Result<impl IntoResponse, ApiError> {
-    let subscription = Subscription::open(state.feed(), &room, access, false).await?;
+    let subscription = Subscription::open(state.feed(), &room, access, Lanes::Confirmed).await?;
     let text = task::spawn_blocking(move || {
         serde_json::to_string(&json::room(subscription.follower().world()))
     });
@@ -126,7 +126,7 @@ async fn stream_events(
     Extension(access): Extension<Access>,
     Path(room): Path<String>,
 ) -> Result<impl IntoResponse, ApiError> {
-    let subscription = Subscription::open(state.feed(), &room, access, false).await?;
+    let subscription = Subscription::open(state.feed(), &room, access, Lanes::Confirmed).await?;
     let writer = EventWriter::new(subscription.room(), &Default::default());
     let first = Some(Step::Replaced(SnapshotReason::Start));
     let messages = stream::unfold(Some((subscription, writer, first)), async |open| {

@@ -25,7 +25,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::{
     caller::Access,
     error::ApiError,
-    feed::subscription::{Step, Subscription},
+    feed::subscription::{Lanes, Step, Subscription},
     state::ApiState,
 };
 
@@ -65,7 +65,12 @@ async fn stream_recording(
         room: room.clone().into(),
     };
     let listed = state.ask_here(request).await?;
-    let subscription = Subscription::open(state.feed(), &room, access, live).await?;
+    let lanes = if live {
+        Lanes::ConfirmedAndLive
+    } else {
+        Lanes::Confirmed
+    };
+    let subscription = Subscription::open(state.feed(), &room, access, lanes).await?;
     let description = Description {
         game: Game {
             name: listed.game,

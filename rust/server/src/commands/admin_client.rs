@@ -41,11 +41,7 @@ impl AdminClient {
         credentials: Credentials,
         servers: Vec<PeerAddress>,
     ) -> Result<Self, Failure> {
-        Self::with(
-            Client::new(credentials, limits::CONNECT_TIMEOUT),
-            servers,
-            false,
-        )
+        Self::with(Client::new(credentials, limits::CONNECT_TIMEOUT), servers)
     }
 
     /// Creates a client for a standalone server. It never repeats an unanswered request, because
@@ -54,25 +50,20 @@ impl AdminClient {
         credentials: Credentials,
         server: PeerAddress,
     ) -> Result<Self, Failure> {
-        Self::with(
-            Client::new(credentials, PEER_HTTP_IDLE_TIMEOUT),
-            vec![server],
-            true,
-        )
+        let client = Client::new(credentials, PEER_HTTP_IDLE_TIMEOUT);
+        let mut admin = Self::with(client, vec![server])?;
+        admin.is_standalone = true;
+        Ok(admin)
     }
 
-    fn with(
-        client: Client,
-        servers: Vec<PeerAddress>,
-        is_standalone: bool,
-    ) -> Result<Self, Failure> {
+    fn with(client: Client, servers: Vec<PeerAddress>) -> Result<Self, Failure> {
         let runtime = runtime::Builder::new_current_thread().enable_all().build();
         Ok(Self {
             client,
             servers,
             preferred: Cell::new(0),
             runtime: runtime.map_err(Failure::internal)?,
-            is_standalone,
+            is_standalone: false,
         })
     }
 

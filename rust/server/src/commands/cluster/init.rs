@@ -164,10 +164,19 @@ fn fill(folder: &ClusterFolder) -> Result<(), Failure> {
     operator.write(folder.path(), OPERATOR_FILES)?;
     write_resume_key(folder.path(), &random_secret()?)?;
     for member in folder.servers() {
-        create_server_folder(folder, &authority, member, true)?;
+        create_server_folder(folder, &authority, member, Membership::Original)?;
         create_store(folder, member.peer.server)?;
     }
     folder.write_file()
+}
+
+/// How a server becomes a member of its cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Membership {
+    /// The cluster is created with it.
+    Original,
+    /// It joins a cluster that is already running.
+    Added,
 }
 
 /// Creates a server's folder with its certificate and configuration, but without data.
@@ -178,7 +187,7 @@ pub(crate) fn create_server_folder(
     folder: &ClusterFolder,
     authority: &CertificateAuthority,
     member: &MemberAddress,
-    is_original: bool,
+    membership: Membership,
 ) -> Result<(), Failure> {
     let server = member.peer.server;
     let server_dir = folder.server(server);
@@ -188,7 +197,7 @@ pub(crate) fn create_server_folder(
     let key = folder.path().join(RESUME_KEY_FILE);
     let key = fs::read(&key).map_err(|error| cannot_write(&key, error))?;
     write_resume_key(&server_dir, &key)?;
-    let text = server_toml(folder.file(), member, is_original);
+    let text = server_toml(folder.file(), member, membership == Membership::Original);
     replace_file(&folder.server_config(server), &text)
 }
 

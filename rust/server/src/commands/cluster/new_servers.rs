@@ -99,7 +99,7 @@ fn existing_or_created(
     }
     let member = member(server, given, known)?;
     let authority = CertificateAuthority::load(folder.path())?;
-    init::create_server_folder(folder, &authority, &member, false)?;
+    init::create_server_folder(folder, &authority, &member, init::Membership::Added)?;
     Ok(member)
 }
 

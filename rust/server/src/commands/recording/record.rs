@@ -20,7 +20,7 @@ use tokio::{
     time::{self, Instant},
 };
 
-use super::stream::{Opening, RETRY_INTERVAL, RoomStream, START_TIME_MAX};
+use super::stream::{Opening, RETRY_INTERVAL, RoomStream, START_TIME_MAX, Wanted};
 use crate::{
     cli::Record,
     commands::{admin_client::failure, target::Target},
@@ -39,13 +39,16 @@ pub(crate) fn record(options: &Record) -> Result<(), Failure> {
     // The target has a runtime too, but is replaced when its server restarts.
     let runtime = runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Failure::internal)?;
-    let wanted = (options.room.room, options.live);
+    let wanted = Wanted {
+        room: options.room.room,
+        has_live: options.live,
+    };
     let opened = RoomStream::open(target.client(), wanted, START_TIME_MAX);
     let (stream, opening) = runtime.block_on(opened).map_err(failure)?;
     let signals = runtime.block_on(async { Signals::listen() });
     let mut signals = signals.map_err(Failure::internal)?;
     let mut file = RecordingFile::create(&options.file, opening)?;
-    let (room, path) = (RoomName(wanted.0), options.file.display());
+    let (room, path) = (RoomName(wanted.room), options.file.display());
     output::print(&format!(
         "recording room {room} to {path}; stop with Ctrl+C\n"
     ))?;
@@ -110,7 +113,10 @@ impl<'a> RecordingFile<'a> {
         target: &Target,
         options: &Record,
     ) -> Result<bool, Failure> {
-        let wanted = (options.room.room, options.live);
+        let wanted = Wanted {
+            room: options.room.room,
+            has_live: options.live,
+        };
         let mut stream = match stream {
             Some(stream) => stream,
             None => match RoomStream::open(target.client(), wanted, Duration::ZERO).await {

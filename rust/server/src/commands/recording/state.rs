@@ -18,7 +18,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::stream::{RoomStream, START_TIME_MAX};
+use super::stream::{RoomStream, START_TIME_MAX, Wanted};
 use crate::{
     cli::{RecordedTime, State},
     commands::{admin_client::failure, target::Target},
@@ -85,7 +85,11 @@ fn current(options: &State) -> Result<Moment, Failure> {
     let target = Target::find(&options.target_dir)?;
     let admin = target.client();
     let snapshot = admin.block_on(async {
-        let opened = RoomStream::open(admin, (options.room.room, false), START_TIME_MAX).await;
+        let wanted = Wanted {
+            room: options.room.room,
+            has_live: false,
+        };
+        let opened = RoomStream::open(admin, wanted, START_TIME_MAX).await;
         opened.map(|(_, opening)| opening.snapshot).map_err(failure)
     })?;
     let Content::Snapshot(world) = snapshot.content else {

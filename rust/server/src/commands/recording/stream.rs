@@ -30,11 +30,19 @@ pub(super) struct Opening {
     pub(super) snapshot: Entry,
 }
 
+/// What a server is asked to stream.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Wanted {
+    /// `None` means the default room.
+    pub(super) room: Option<RoomCode>,
+    pub(super) has_live: bool,
+}
+
 impl RoomStream {
     /// Asks each server in turn, and repeats that for the time `patience`.
     pub(super) async fn open(
         admin: &AdminClient,
-        (room, has_live): (Option<RoomCode>, bool),
+        Wanted { room, has_live }: Wanted,
         patience: Duration,
     ) -> Result<(Self, Opening), ClientError> {
         let path = room_path(&room.into(), &format!("recording?live={has_live}"));
