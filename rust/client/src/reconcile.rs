@@ -160,7 +160,8 @@ mod tests {
         let seen = transcript("wrote red 1\nwrote blue 2\ncommitted red own 1\nrejected 2");
         assert_eq!(
             seen,
-            "wrote red 1 -> red*\nwrote blue 2 -> blue*\ncommitted red own 1 -> blue*\nrejected 2 -> red\n"
+            "wrote red 1 -> red*\nwrote blue 2 -> blue*\ncommitted red own 1 -> blue*\n\
+             rejected 2 -> red\n"
         );
     }
 
@@ -178,7 +179,8 @@ mod tests {
         let seen = transcript("wrote red 1\nwrote huge 2\nrejected 2\ncommitted red own 1");
         assert_eq!(
             seen,
-            "wrote red 1 -> red*\nwrote huge 2 -> huge*\nrejected 2 -> white\ncommitted red own 1 -> red\n"
+            "wrote red 1 -> red*\nwrote huge 2 -> huge*\nrejected 2 -> white\n\
+             committed red own 1 -> red\n"
         );
     }
 
@@ -237,7 +239,10 @@ mod tests {
         #[test]
         fn after_all_decisions_the_confirmed_value_is_shown(steps in steps()) {
             let mut model = Model {
-                proposed: VecDeque::new(), confirmed: 0, version: LogIndex(1), slot: OptimisticValue::new(0, LogIndex(1)),
+                proposed: VecDeque::new(),
+                confirmed: 0,
+                version: LogIndex(1),
+                slot: OptimisticValue::new(0, LogIndex(1)),
             };
             let mut seq = ClientSeq(0);
             for step in steps {
@@ -251,7 +256,11 @@ mod tests {
                     WriteAction::Decide { accepted } => model.decide(accepted),
                 }
                 let newest = model.proposed.back().map_or(model.confirmed, |(_, value)| *value);
-                prop_assert_eq!(*model.slot.shown(), newest, "the newest local write is shown until it is decided");
+                prop_assert_eq!(
+                    *model.slot.shown(),
+                    newest,
+                    "the newest local write is shown until it is decided"
+                );
             }
             while !model.proposed.is_empty() {
                 model.decide(false);

@@ -201,7 +201,13 @@ fn changes_name_nodes_that_the_same_commit_despawns() {
     assert_eq!(
         event["data"]["changes"],
         json!([
-            {"op": "set", "node": hex("Coin"), "path": "Main/Chest/Lid/Coin", "property": "score", "value": 7},
+            {
+                "op": "set",
+                "node": hex("Coin"),
+                "path": "Main/Chest/Lid/Coin",
+                "property": "score",
+                "value": 7,
+            },
             {"op": "despawn", "node": hex("Coin"), "path": "Main/Chest/Lid/Coin"},
             {"op": "despawn", "node": hex("Chest"), "path": "Main/Chest"},
         ])

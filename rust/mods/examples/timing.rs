@@ -142,7 +142,8 @@ fn main() {
         let compile_time = began.elapsed();
         let compiled = time(&mut compiled);
         println!(
-            "{name}: {interpreted:?} interpreted, {compiled:?} compiled ({:.1} times as fast, compiled in {compile_time:?})",
+            "{name}: {interpreted:?} interpreted, {compiled:?} compiled ({:.1} times as fast, \
+             compiled in {compile_time:?})",
             interpreted.div_duration_f64(compiled)
         );
     }

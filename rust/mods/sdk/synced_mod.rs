@@ -46,12 +46,17 @@ macro_rules! export {
 
 macro_rules! export_one {
     (on_propose) => {
-        $crate::synced_mod::export_one!("on_propose", (mutation: &mut $crate::synced_mod::Mutation) -> *const ::core::ffi::c_char {
-            $crate::on_propose(mutation).map_or_else(::core::ffi::CStr::as_ptr, |()| ::core::ptr::null())
+        $crate::synced_mod::export_one!("on_propose", (
+            mutation: &mut $crate::synced_mod::Mutation
+        ) -> *const ::core::ffi::c_char {
+            $crate::on_propose(mutation)
+                .map_or_else(::core::ffi::CStr::as_ptr, |()| ::core::ptr::null())
         });
     };
     (on_event) => {
-        $crate::synced_mod::export_one!("on_event", (mutation: &mut $crate::synced_mod::Mutation) -> () {
+        $crate::synced_mod::export_one!("on_event", (
+            mutation: &mut $crate::synced_mod::Mutation
+        ) -> () {
             $crate::on_event(mutation);
         });
     };
@@ -452,7 +457,14 @@ fn call(number: u64, [first, second, third, fourth]: [u64; 4]) -> u64 {
     let result;
     // SAFETY: the server validates every argument, and writes only to the output arguments.
     unsafe {
-        asm!("ecall", inlateout("a0") first => result, in("a1") second, in("a2") third, in("a3") fourth, in("a7") number);
+        asm!(
+            "ecall",
+            inlateout("a0") first => result,
+            in("a1") second,
+            in("a2") third,
+            in("a3") fourth,
+            in("a7") number
+        );
     }
     result
 }

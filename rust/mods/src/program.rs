@@ -94,7 +94,8 @@ pub enum LoadError {
     TooLarge,
     /// The code, constants and variables need this many bytes, which exceeds the limit of 16 MiB.
     #[error(
-        "code and variables need {needed} MiB of memory, but the limit is {limit} MiB: use smaller arrays",
+        "code and variables need {needed} MiB of memory, but the limit is {limit} MiB: use \
+         smaller arrays",
         needed = .0.div_ceil(1 << 20),
         limit = MAX_PROGRAM_MEMORY_BYTES >> 20
     )]
@@ -110,7 +111,8 @@ pub enum LoadError {
     Missing(&'static str),
     /// The file was built with a different version of `synced_mod.h`.
     #[error(
-        "the file was built for mod API version {0}, but this program supports version {ABI}: rebuild it with this program's `synced mod build`"
+        "the file was built for mod API version {0}, but this program supports version {ABI}: \
+         rebuild it with this program's `synced mod build`"
     )]
     OtherVersion(u32),
 }

@@ -282,7 +282,10 @@ mod tests {
     proptest! {
         #[test]
         fn numbers_round_trip(
-            fields in prop::collection::vec((any::<u64>(), 0..=64_u32, any::<i32>(), 0..=MAX_RICE_PARAMETER), 0..50),
+            fields in prop::collection::vec(
+                (any::<u64>(), 0..=64_u32, any::<i32>(), 0..=MAX_RICE_PARAMETER),
+                0..50,
+            ),
         ) {
             let mut out = Vec::new();
             let mut writer = BitWriter::new(&mut out);
@@ -303,7 +306,11 @@ mod tests {
         }
 
         #[test]
-        fn rice_bits_matches_the_written_length(number in any::<i32>(), small in -99..99, k in 0..=MAX_RICE_PARAMETER) {
+        fn rice_bits_matches_the_written_length(
+            number in any::<i32>(),
+            small in -99..99,
+            k in 0..=MAX_RICE_PARAMETER,
+        ) {
             for number in [number, small] {
                 prop_assert_eq!(rice_bits(zigzag(number), k), written_bits(number, k));
             }

@@ -630,18 +630,21 @@ pub enum Rejection {
     /// The node is authored, and its policy does not
     /// [let players despawn it](Policy::players_can_despawn).
     #[error(
-        "{0} is part of the loaded scene, so only the host can despawn it by default: enable players_can_despawn on its SyncedNode"
+        "{0} is part of the loaded scene, so only the host can despawn it by default: enable \
+         players_can_despawn on its SyncedNode"
     )]
     NotDespawnable(NodeId),
     /// The value is [not valid for a physics body](Value::is_valid_for_body), or its type differs
     /// from the property's type.
     #[error(
-        "{0} is a physics body, and the value has the wrong type, is out of range or has a scale of zero"
+        "{0} is a physics body, and the value has the wrong type, is out of range or has a scale \
+         of zero"
     )]
     InvalidBodyValue(NodeId),
     /// A transaction between rooms has kept the node locked for too long, or has reserved it.
     #[error(
-        "{0} is locked by a transaction between rooms, or reserved for a player who is arriving: try again"
+        "{0} is locked by a transaction between rooms, or reserved for a player who is arriving: \
+         try again"
     )]
     Locked(NodeId),
     /// A room takes no part in a transaction between rooms.

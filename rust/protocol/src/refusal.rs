@@ -70,14 +70,16 @@ impl fmt::Display for TokenFault {
             }
             Self::Expired => "the player's token has expired: request a new token",
             Self::TooEarly => {
-                "the player's token is not valid yet: check the clocks of the server and the token issuer"
+                "the player's token is not valid yet: check the clocks of the server and the \
+                 token issuer"
             }
             Self::OtherSession => "the player's token is for another session",
             Self::UnknownKey => {
                 "the player's token is signed with a key that this server does not know"
             }
             Self::Invalid => {
-                "the player's token is invalid: its signature is wrong or a required claim is missing"
+                "the player's token is invalid: its signature is wrong or a required claim is \
+                 missing"
             }
         })
     }
@@ -88,11 +90,13 @@ impl fmt::Display for Refusal {
         match self {
             Self::ProtocolVersion { server, client } => write!(
                 f,
-                "the server uses protocol version {server}, but this client uses version {client}: update the older build"
+                "the server uses protocol version {server}, but this client uses version \
+                 {client}: update the older build"
             ),
             Self::Game { server, client } => write!(
                 f,
-                "the server or its room runs {server}, but this client runs {client}: both need the same build of the game"
+                "the server or its room runs {server}, but this client runs {client}: both need \
+                 the same build of the game"
             ),
             Self::Full { players_max } => {
                 write!(f, "the session is full ({players_max} players)")

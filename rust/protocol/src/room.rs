@@ -218,7 +218,8 @@ pub enum InvalidOption {
     Replicas,
     /// The properties are too many or too large, or one is infinite or NaN.
     #[error(
-        "a room can have at most {MAX_ROOM_PROPERTIES} properties, with {MAX_ROOM_PROPERTY_BYTES} bytes in total, and its floats must be finite"
+        "a room can have at most {MAX_ROOM_PROPERTIES} properties, with \
+         {MAX_ROOM_PROPERTY_BYTES} bytes in total, and its floats must be finite"
     )]
     Properties,
 }

@@ -188,7 +188,8 @@ pub struct PartPath {
 pub enum RoomFault {
     /// The transaction has too many rooms.
     #[error(
-        "a transaction can involve at most {MAX_TRANSACTION_ROOMS} rooms, including the player's own"
+        "a transaction can involve at most {MAX_TRANSACTION_ROOMS} rooms, including the player's \
+         own"
     )]
     TooManyRooms,
     /// The game has no room with this code or name.
@@ -233,12 +234,14 @@ pub enum RoomFault {
     /// The node of this transfer is not the root of a spawned scene, its spawner is inside a scene
     /// that stays, or its list of parts is incomplete.
     #[error(
-        "only a scene that was spawned by a spawner outside of other spawned scenes can be transferred"
+        "only a scene that was spawned by a spawner outside of other spawned scenes can be \
+         transferred"
     )]
     NotTransferable(u8),
     /// The room does not have the spawner or the scene of this transfer.
     #[error(
-        "the room cannot spawn this scene: it needs a SyncedSpawner at the same path, with the same list of scenes"
+        "the room cannot spawn this scene: it needs a SyncedSpawner at the same path, with the \
+         same list of scenes"
     )]
     CannotSpawn(u8),
 }

@@ -125,7 +125,8 @@ impl LogContents {
     fn damage(&self) -> StorageError {
         let (file, offset) = &self.end;
         let what = format!(
-            "the record at offset {offset} is truncated or corrupt, or another log segment ({LOG}<number>) is missing"
+            "the record at offset {offset} is truncated or corrupt, or another log segment \
+             ({LOG}<number>) is missing"
         );
         StorageError::corrupt(file, what)
     }

@@ -19,7 +19,8 @@ pub enum TransportError {
     },
     /// The configured TCP address cannot be bound.
     #[error(
-        "cannot listen on TCP {listen}: {source}; choose a port that is free and that this user may bind"
+        "cannot listen on TCP {listen}: {source}; choose a port that is free and that this user \
+         may bind"
     )]
     BindTcp {
         /// The address at which TCP connections were to be accepted.

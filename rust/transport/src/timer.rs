@@ -62,7 +62,8 @@ mod imp {
     impl SystemTimer {
         #[expect(
             deprecated,
-            reason = "the replacement is unsafe only for types that may close their descriptor, which OwnedFd does not"
+            reason = "the replacement is unsafe only for types that may close their descriptor, \
+                which OwnedFd does not"
         )]
         pub(super) fn new() -> io::Result<Self> {
             let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;

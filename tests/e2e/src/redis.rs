@@ -138,7 +138,9 @@ impl Redis {
                 let id = key.rsplit(':').next().unwrap_or_default();
                 let is_listed: bool = redis.sismember(format!("synced:{room}:nodes"), id)?;
                 let hash: HashMap<String, String> = redis.hgetall(&key)?;
-                let properties = hash.iter().filter_map(|(field, text)| Some((field.strip_prefix("property:")?.to_owned(), parse(text))));
+                let properties = hash.iter().filter_map(|(field, text)| {
+                    Some((field.strip_prefix("property:")?.to_owned(), parse(text)))
+                });
                 nodes.push(json!({
                     "id": is_listed.then_some(id),
                     "parent": hash.get("parent").filter(|parent| !parent.is_empty()),
@@ -148,7 +150,12 @@ impl Redis {
                     "properties": properties.collect::<Map<_, _>>(),
                 }));
             }
-            Ok(json!({"players": players.values().map(|text| parse(text)).collect::<Value>(), "nodes": nodes}))
+            Ok(json!(
+                {
+                    "players": players.values().map(|text| parse(text)).collect::<Value>(),
+                    "nodes": nodes,
+                }
+            ))
         })
     }
 }

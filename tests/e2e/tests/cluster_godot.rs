@@ -119,7 +119,10 @@ fn connect(player: &mut Player, cluster: &mut SyncedCluster) -> Outcome {
 fn spawn_hand(players: &mut [Player]) -> Outcome {
     players[0].run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;
     let watching = &mut players[1];
-    watching.until("labelled(\"hand\").size() == 1 and not hand().synced.sample_at(SyncedSession.get_session_time_usec()).is_empty()")?;
+    watching.until(
+        "labelled(\"hand\").size() == 1 and not \
+         hand().synced.sample_at(SyncedSession.get_session_time_usec()).is_empty()",
+    )?;
     watching.until("SyncedSession.get_stats().client.servers.watched == 2")?;
     watching.run("Recorder.begin(player, hand(), SyncedSession.get_session_time_usec())")
 }
@@ -135,7 +138,8 @@ fn start_playing(players: &mut [Player]) -> Outcome {
 fn start_counting(players: &mut [Player]) -> Outcome {
     all_run(
         players,
-        "var game := PeerGame.new(); game.name = \"Game\"; player.add_child(game); game.use_session()",
+        "var game := PeerGame.new(); game.name = \"Game\"; player.add_child(game); \
+         game.use_session()",
     )?;
     for player in players {
         player.until("act(\"Game\").has(\"peer_connected\")")?;

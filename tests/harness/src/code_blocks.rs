@@ -127,7 +127,8 @@ mod tests {
 
     #[test]
     fn blocks_are_extracted_from_pages_and_doc_comments() {
-        let text = "1. So:\n   ```gdscript\n   func a():\n       b()\n\n   ```\n/// ```gdscript\n/// c()\n/// ```\n";
+        let text = "1. So:\n   ```gdscript\n   func a():\n       b()\n\n   ```\n/// ```gdscript\n\
+            /// c()\n/// ```\n";
         let blocks = in_text("page", text, "gdscript");
         let found: Vec<_> = blocks
             .iter()

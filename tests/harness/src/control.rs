@@ -123,7 +123,13 @@ impl ControlConnection {
         };
         self.requests
             .set_read_timeout(Some(time_max + ANSWER_TIME_MAX))?;
-        let line = json!({"verb": name, "script": script, "msec": u64::try_from(time_max.as_millis()).unwrap_or(u64::MAX)});
+        let line = json!(
+            {
+                "verb": name,
+                "script": script,
+                "msec": u64::try_from(time_max.as_millis()).unwrap_or(u64::MAX),
+            }
+        );
         self.requests.write_all(format!("{line}\n").as_bytes())
     }
 

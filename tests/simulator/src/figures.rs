@@ -92,7 +92,8 @@ pub fn measure(transactions: u64, seed: u64, mut print: impl FnMut(String)) -> R
             [false, true].map(|two_phase| timed(two_phase, load, seed, transactions));
         let (parallel, two_phase) = (parallel?, two_phase?);
         print(format!(
-            "With 2 ms from server to server, from receipt to answer: {:.0} transactions per second, led by {} servers",
+            "With 2 ms from server to server, from receipt to answer: {:.0} transactions per \
+             second, led by {} servers",
             transactions as f64 / parallel.time.as_secs_f64(),
             count(&parallel.counts, ROOM_LEADERS)
         ));
@@ -200,7 +201,8 @@ fn outcomes(counts: &EventCounts) -> String {
     }
     let percent = |part| 100.0 * part as f64 / proposed as f64;
     format!(
-        "proposed {proposed}, committed {committed} ({:.4} %), aborted {aborted} ({:.4} %{reasons}), unknown {}",
+        "proposed {proposed}, committed {committed} ({:.4} %), aborted {aborted} ({:.4} \
+         %{reasons}), unknown {}",
         percent(committed),
         percent(aborted),
         proposed - committed - aborted

@@ -79,7 +79,11 @@ enum Command {
     /// Measure the commit rate, the aborts and the latency of transactions between rooms
     Transactions {
         /// Number of transactions for the commit rate. The other measurements take 1 % each
-        #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
+        #[arg(
+            long,
+            default_value_t = 1_000_000,
+            value_parser = clap::value_parser!(u64).range(1..=1_000_000_000),
+        )]
         count: u64,
     },
 }
@@ -209,7 +213,8 @@ fn run_over_quic(options: &Options) -> u8 {
         }
         if report.violation.is_some() {
             println!(
-                "replay: cargo run --release -p simulator -- --layer quinn --seed {seed} --ticks {}{}",
+                "replay: cargo run --release -p simulator -- --layer quinn --seed {seed} --ticks \
+                 {}{}",
                 options.ticks,
                 bug_option(options)
             );
@@ -219,7 +224,8 @@ fn run_over_quic(options: &Options) -> u8 {
     let took = started.elapsed().as_secs_f64();
     let speed = virtual_s / took;
     println!(
-        "{runs} runs over QUIC, {virtual_s:.0} virtual seconds, 0 violations; {took:.1} s, {speed:.1} virtual seconds per second"
+        "{runs} runs over QUIC, {virtual_s:.0} virtual seconds, 0 violations; \
+         {took:.1} s, {speed:.1} virtual seconds per second"
     );
     SUCCESS
 }

@@ -24,7 +24,12 @@ pub(crate) fn probes() -> OpenApiRouter<ApiState> {
 
 /// Returns this server's metrics for Prometheus.
 #[utoipa::path(get, path = "/metrics", tag = "monitoring", responses(
-    (status = 200, description = "The metrics", body = String, content_type = "application/openmetrics-text"),
+    (
+        status = 200,
+        description = "The metrics",
+        body = String,
+        content_type = "application/openmetrics-text",
+    ),
 ))]
 async fn metrics(State(state): State<ApiState>) -> Result<impl IntoResponse, ApiError> {
     let text = state.monitor().encode().map_err(ApiError::internal)?;
@@ -43,7 +48,10 @@ async fn health(State(state): State<ApiState>) -> StatusCode {
 /// Tells whether this server takes part in its cluster and accepts players.
 #[utoipa::path(get, path = "/ready", tag = "monitoring", responses(
     (status = 200, description = "The server is ready"),
-    (status = 503, description = "The server is catching up, cut off, drained, stopping or unhealthy"),
+    (
+        status = 503,
+        description = "The server is catching up, cut off, drained, stopping or unhealthy",
+    ),
 ))]
 async fn ready(State(state): State<ApiState>) -> StatusCode {
     status(state.monitor().vitals().state(Instant::now()) == vitals::State::Ready)

@@ -119,7 +119,14 @@ async fn get_state(
     path = "/v1/rooms/{room}/events",
     tag = "worlds",
     params(("room" = String, Path, description = "The room's code, or `default`")),
-    responses((status = 200, description = "The events", content_type = "text/event-stream", body = String)),
+    responses(
+        (
+            status = 200,
+            description = "The events",
+            content_type = "text/event-stream",
+            body = String,
+        )
+    ),
 )]
 async fn stream_events(
     State(state): State<ApiState>,

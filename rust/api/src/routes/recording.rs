@@ -53,7 +53,9 @@ struct RecordingQuery {
     path = "/v1/rooms/{room}/recording",
     tag = "worlds",
     params(("room" = String, Path, description = "The room's code, or `default`"), RecordingQuery),
-    responses((status = OK, description = "The recording", content_type = "application/octet-stream")),
+    responses(
+        (status = OK, description = "The recording", content_type = "application/octet-stream")
+    ),
 )]
 async fn stream_recording(
     State(state): State<ApiState>,

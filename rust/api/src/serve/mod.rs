@@ -108,7 +108,11 @@ async fn accept(
                 let served = http1::serve(Box::new(stream), router.clone(), caller.clone(), None);
                 connections.spawn(caller, served);
             }
-            Some(connection) = handed_over.recv() => serve(connection, router.clone(), &mut connections),
+            Some(connection) = handed_over.recv() => serve(
+                connection,
+                router.clone(),
+                &mut connections,
+            ),
         }
         // Lets a new connection show its token before a flood of others can displace it.
         task::yield_now().await;

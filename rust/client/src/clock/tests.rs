@@ -87,7 +87,12 @@ proptest! {
         for (ping, received, sent, wait, ours) in answers {
             let ping_sent_at = sync.poll_ping(now).filter(|_| ours).unwrap_or(Micros(ping));
             let before = sync.session_time(now);
-            let pong = Pong { ping_sent_at, received_at: Micros(received), sent_at: Micros(sent), ..Pong::default() };
+            let pong = Pong {
+                ping_sent_at,
+                received_at: Micros(received),
+                sent_at: Micros(sent),
+                ..Pong::default()
+            };
             sync.handle_pong(now, &pong);
             now = now + Micros(wait % 1_000_000);
             prop_assert!(sync.session_time(now) >= before);

@@ -551,7 +551,12 @@ fn simulates(world: &World, player: PlayerId, node: NodeId) -> bool {
 /// Whether the owner released the body and continues to simulate it, so that the sender is
 /// unchanged.
 fn was_released(effects: &[Effect], node: NodeId, by: PlayerId) -> bool {
-    let is_release = |effect: &Effect| matches!(*effect, Effect::OwnerChanged { node: other, from, .. } if (other, from) == (node, by));
+    let is_release = |effect: &Effect| {
+        matches!(
+            *effect,
+            Effect::OwnerChanged { node: other, from, .. } if (other, from) == (node, by)
+        )
+    };
     effects.iter().any(is_release)
 }
 

@@ -174,7 +174,10 @@ mod tests {
             }
             let until = decided;
             prop_assert_eq!(until, count + 1);
-            prop_assert_eq!(lost, (0..until).filter(|number| !received.contains(number)).count() as u32);
+            prop_assert_eq!(
+                lost,
+                (0..until).filter(|number| !received.contains(number)).count() as u32
+            );
         }
     }
 }

@@ -132,7 +132,9 @@ impl Timeline {
                 player,
                 node: Some(named(node, world)),
                 text: format!(
-                    "too_large: \"{path}\" was not sent: a live value has at most {MAX_LIVE_VALUE_BYTES} bytes, and a player streams at most {LIVE_VALUES_MAX} values. Make it a confirmed property"
+                    "too_large: \"{path}\" was not sent: a live value has at most \
+                     {MAX_LIVE_VALUE_BYTES} bytes, and a player streams at most {LIVE_VALUES_MAX} \
+                     values. Make it a confirmed property"
                 ),
                 values: None,
             });

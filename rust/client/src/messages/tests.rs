@@ -222,12 +222,25 @@ fn acknowledgements_keep_to_the_rate_of_a_slow_uplink() {
 proptest! {
     /// Small bytes make valid chunks, numbers within the window and the right epoch likely.
     #[test]
-    fn no_packets_cause_a_panic(packets in prop::collection::vec(prop::collection::vec(prop_oneof![6 => Just(0_u8), 5 => 0..4_u8, 1 => 64..68_u8, 1 => any::<u8>()], 0..24), 0..200)) {
+    fn no_packets_cause_a_panic(
+        packets in prop::collection::vec(
+            prop::collection::vec(
+                prop_oneof![6 => Just(0_u8), 5 => 0..4_u8, 1 => 64..68_u8, 1 => any::<u8>()],
+                0..24,
+            ),
+            0..200,
+        )
+    ) {
         let (world, mut messenger) = (two_players(), Messenger::default());
         let roster = Roster { own: OWN, world: &world };
         for (index, packet) in packets.iter().enumerate() {
             let now = Micros::from_millis(20 * index as u64);
-            let message = OutgoingMessage { to: Recipients::Others, channel: channel(0), delivery: Delivery::Reliable, bytes: Bytes::new() };
+            let message = OutgoingMessage {
+                to: Recipients::Others,
+                channel: channel(0),
+                delivery: Delivery::Reliable,
+                bytes: Bytes::new(),
+            };
             messenger.send(now, roster, true, message);
             _ = messenger.receive(now, roster, OTHER, packet);
             messenger.poll(now, roster, drop);

@@ -70,7 +70,10 @@ mod tests {
     proptest! {
         #[test]
         fn playout_runs_at_real_time_within_the_slew_rate(
-            steps in prop::collection::vec((0..50_000_u64, 0..300_000_u64, prop::bool::weighted(0.1)), 1..200),
+            steps in prop::collection::vec(
+                (0..50_000_u64, 0..300_000_u64, prop::bool::weighted(0.1)),
+                1..200,
+            ),
         ) {
             let mut slew = DelaySlew::new(Micros::from_millis(50));
             let mut now = START;

@@ -321,7 +321,11 @@ mod tests {
         }
 
         #[test]
-        fn quaternions_stay_normalized_and_take_the_shortest_path(a in rotation(), b in rotation(), t in 0.0_f32..1.0) {
+        fn quaternions_stay_normalized_and_take_the_shortest_path(
+            a in rotation(),
+            b in rotation(),
+            t in 0.0_f32..1.0,
+        ) {
             let [from, to] = [a, b].map(|quat| Value::Quaternion(quat.to_array()));
             let Some(Value::Quaternion(mixed)) = interpolate(&from, &to, t) else { panic!() };
             let mixed = Quat::from_array(mixed);
@@ -332,11 +336,19 @@ mod tests {
 
         #[test]
         fn rotation_and_scale_are_interpolated_separately(
-            a in rotation(), b in rotation(), sizes in [0.125_f32..10.0, 0.125..10.0], mirrored: bool, t in 0.0_f32..1.0,
+            a in rotation(),
+            b in rotation(),
+            sizes in [0.125_f32..10.0, 0.125..10.0],
+            mirrored: bool,
+            t in 0.0_f32..1.0,
         ) {
             let sign = if mirrored { -1.0 } else { 1.0 };
-            let basis = |rotation, size: f32| RotationScale { rotation, scale: sign * Vec3::new(size, 2.0 * size, size) };
-            let [from, to] = [basis(a, sizes[0]), basis(b, sizes[1])].map(|parts| Value::Basis(parts.basis()));
+            let basis = |rotation, size: f32| RotationScale {
+                rotation,
+                scale: sign * Vec3::new(size, 2.0 * size, size),
+            };
+            let [from, to] =
+                [basis(a, sizes[0]), basis(b, sizes[1])].map(|parts| Value::Basis(parts.basis()));
             let Some(Value::Basis(mixed)) = interpolate(&from, &to, t) else { panic!() };
             let size = sizes[0] + (sizes[1] - sizes[0]) * t;
             let columns = Mat3::from_cols_array(&mixed);
@@ -347,7 +359,12 @@ mod tests {
 
         #[test]
         fn the_fast_path_for_similar_bases_matches_slerp(
-            a in rotation(), axis in numbers::<3>(), delta in 0.0_f32..0.24, size in 0.125_f32..10.0, mirrored: bool, t in 0.0_f32..1.0,
+            a in rotation(),
+            axis in numbers::<3>(),
+            delta in 0.0_f32..0.24,
+            size in 0.125_f32..10.0,
+            mirrored: bool,
+            t in 0.0_f32..1.0,
         ) {
             let sign = if mirrored { -1.0 } else { 1.0 };
             let delta = Quat::from_scaled_axis(delta * Vec3::from_array(axis).normalize_or_zero());
@@ -358,7 +375,11 @@ mod tests {
             prop_assert!(near.is_some());
             let near = Mat3::from_cols_array(&near.unwrap_or_default());
             let exact = Mat3::from_cols_array(&from.mix(&to, t).basis());
-            for (near, exact) in [(near.x_axis, exact.x_axis), (near.y_axis, exact.y_axis), (near.z_axis, exact.z_axis)] {
+            for (near, exact) in [
+                (near.x_axis, exact.x_axis),
+                (near.y_axis, exact.y_axis),
+                (near.z_axis, exact.z_axis),
+            ] {
                 prop_assert!((near.length() - exact.length()).abs() < 1e-4 * exact.length());
                 prop_assert!(near.distance(exact) < 0.009 * exact.length());
             }

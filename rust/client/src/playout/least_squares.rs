@@ -132,7 +132,8 @@ mod tests {
     proptest! {
         #[test]
         fn a_noiseless_cubic_is_fitted_for_any_sample_times(
-            mut ages in prop::collection::btree_set(0..60_000_u32, 12..60), parts in prop::array::uniform4(-5.0_f64..5.0),
+            mut ages in prop::collection::btree_set(0..60_000_u32, 12..60),
+            parts in prop::array::uniform4(-5.0_f64..5.0),
         ) {
             ages.insert(0);
             let oldest = f64::from(*ages.last().unwrap()) * 1e-6;

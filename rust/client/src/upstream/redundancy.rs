@@ -171,9 +171,16 @@ mod tests {
     proptest! {
         #[test]
         fn redundancy_stays_within_its_limits(
-            min in 0..=4_u8, more in 0..=4_u8, losses in prop::collection::vec(0.0_f32..=1.0, 0..50), level in 0..=100_u64,
+            min in 0..=4_u8,
+            more in 0..=4_u8,
+            losses in prop::collection::vec(0.0_f32..=1.0, 0..50),
+            level in 0..=100_u64,
         ) {
-            let config = LiveConfig { redundancy_min: min, redundancy_max: min + more, ..LiveConfig::default() };
+            let config = LiveConfig {
+                redundancy_min: min,
+                redundancy_max: min + more,
+                ..LiveConfig::default()
+            };
             let mut redundancy = Redundancy::new(&config);
             for (second, loss) in (1..).zip(losses) {
                 redundancy.learn(Micros::from_secs(second), loss);

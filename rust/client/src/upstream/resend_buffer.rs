@@ -328,7 +328,9 @@ mod tests {
     proptest! {
         #[test]
         fn samples_stay_within_the_precision_if_redundancy_covers_the_loss(
-            noise_m in prop_oneof![Just(0.0_f32), 0.0_f32..5e-4], hit_every in 7..200_usize, per_batch in 1..12_usize,
+            noise_m in prop_oneof![Just(0.0_f32), 0.0_f32..5e-4],
+            hit_every in 7..200_usize,
+            per_batch in 1..12_usize,
             redundancy in 1..=REDUNDANCY_MAX, lost_at in 1..60_usize, lost in 1..=8_usize,
         ) {
             let bounds = ErrorBounds::of(Precision::Fine);

@@ -167,7 +167,9 @@ mod tests {
     proptest! {
         #[test]
         fn omitted_samples_can_be_interpolated_within_the_precision(
-            count in 0..300_usize, noise_m in prop_oneof![Just(0.0_f32), 0.0_f32..1e-3], hit in prop::option::of(0..300_usize),
+            count in 0..300_usize,
+            noise_m in prop_oneof![Just(0.0_f32), 0.0_f32..1e-3],
+            hit in prop::option::of(0..300_usize),
             precision in 0..3_usize,
         ) {
             let precision = PRECISIONS[precision];

@@ -174,7 +174,8 @@ fn a_jump_is_detected_at_the_time_of_its_sample() {
 proptest! {
     #[test]
     fn the_order_and_repetition_of_samples_do_not_matter(
-        order in Just((0..200_u64).collect::<Vec<_>>()).prop_shuffle(), again in prop::collection::vec(0..200_u64, 50),
+        order in Just((0..200_u64).collect::<Vec<_>>()).prop_shuffle(),
+        again in prop::collection::vec(0..200_u64, 50),
     ) {
         let mut trajectory = Trajectory::new();
         for index in &order {
@@ -188,7 +189,10 @@ proptest! {
 
     #[test]
     fn a_trajectory_passes_through_its_samples_and_is_always_a_valid_pose(
-        gaps in prop::collection::vec((1..200_000_u64, prop::array::uniform12(-40.0_f32..40.0)), 1..20),
+        gaps in prop::collection::vec(
+            (1..200_000_u64, prop::array::uniform12(-40.0_f32..40.0)),
+            1..20,
+        ),
         looks in prop::collection::vec(0..50_000_u64, 1..100),
     ) {
         let mut at = START;
@@ -222,7 +226,11 @@ proptest! {
     }
 
     #[test]
-    fn a_trajectory_is_continuous_between_samples(motion in 0..4_usize, interval_ms in 1..40_u64, from_ms in 0..500_u64) {
+    fn a_trajectory_is_continuous_between_samples(
+        motion in 0..4_usize,
+        interval_ms in 1..40_u64,
+        from_ms in 0..500_u64,
+    ) {
         let motion = Curve::LIVELY[motion];
         let mut trajectory = Trajectory::new();
         for frame in motion.samples(START, at_ms(700), Micros::from_millis(interval_ms)) {

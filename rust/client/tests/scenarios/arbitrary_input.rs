@@ -111,8 +111,14 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
             ServerMessage::Snapshot(part)
         }),
         8 => (0..40_u64, change).prop_map(|(index, change)| commit(index, change)),
-        3 => (0..40_u64, 0..2_usize, 0..3_usize, any::<bool>()).prop_map(move |(index, cause, change, is_last)| {
-            let changes = [ViewChange::Leave(node), ViewChange::Despawn(node), ViewChange::Host(OTHER)];
+        3 => (
+            0..40_u64,
+            0..2_usize,
+            0..3_usize,
+            any::<bool>(),
+        ).prop_map(move |(index, cause, change, is_last)| {
+            let changes =
+                [ViewChange::Leave(node), ViewChange::Despawn(node), ViewChange::Host(OTHER)];
             ServerMessage::Update(Update {
                 log_index: LogIndex(index),
                 hlc: HlcTimestamp(index),
@@ -210,7 +216,8 @@ fn inputs() -> impl Strategy<Value = Vec<Input>> {
     let input = prop_oneof![
         6 => (0..6_usize, first).prop_map(|(at, bytes)| Input::Frame(at, bytes)),
         12 => (0..6_usize, frame()).prop_map(|(at, bytes)| Input::Frame(at, bytes)),
-        3 => (frame(), any::<usize>(), any::<u8>()).prop_map(|(bytes, at, flip)| Input::Damaged(bytes, at, flip)),
+        3 => (frame(), any::<usize>(), any::<u8>())
+            .prop_map(|(bytes, at, flip)| Input::Damaged(bytes, at, flip)),
         2 => any_bytes.prop_map(|bytes| Input::Frame(0, bytes)),
         6 => datagrams().prop_map(Input::Datagram),
         3 => (0..6_usize, close).prop_map(|(at, reason)| Input::Close(at, reason)),
@@ -359,10 +366,19 @@ proptest! {
     fn a_session_becomes_idle_after_any_input(inputs in inputs(), up: bool) {
         let mut config = SessionConfig::new(game(), "ann");
         config.retry.first_connect = true;
-        let mut driver = TestDriver { session: Session::new(config, JoinKey([1; 16]), 1), now: Micros(1), connections: Vec::new(), refuses: false, seq: 0, attempts: 0 };
+        let mut driver = TestDriver {
+            session: Session::new(config, JoinKey([1; 16]), 1),
+            now: Micros(1),
+            connections: Vec::new(),
+            refuses: false,
+            seq: 0,
+            attempts: 0,
+        };
         driver.input(Input::Wait(1));
         if up {
-            driver.input(Input::Frame(0, encode_first(&ServerMessage::Welcome(welcome(ME, 5))).unwrap()));
+            driver.input(
+                Input::Frame(0, encode_first(&ServerMessage::Welcome(welcome(ME, 5))).unwrap())
+            );
             driver.input(Input::Frame(0, encode(&ServerMessage::Snapshot(snapshot(5))).unwrap()));
         }
         inputs.into_iter().for_each(|input| driver.input(input));

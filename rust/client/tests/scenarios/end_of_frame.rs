@@ -42,7 +42,15 @@ fn frame(script: &mut ScriptedServer, proposes: bool) {
 
 /// How many live datagrams were sent.
 fn live(script: &ScriptedServer) -> usize {
-    let is_live = |output: &&Output| matches!(output, Output::Datagram { bytes, .. } if matches!(Datagram::decode(bytes), Ok(Datagram::Values(_))));
+    let is_live = |output: &&Output| {
+        matches!(
+            output,
+            Output::Datagram { bytes, .. } if matches!(
+                Datagram::decode(bytes),
+                Ok(Datagram::Values(_))
+            )
+        )
+    };
     script.outputs.iter().filter(is_live).count()
 }
 

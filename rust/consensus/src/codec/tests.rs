@@ -177,7 +177,8 @@ fn snapshot_and_membership_messages_match_golden_bytes() {
     assert_golden(
         &group_message(GroupMessage::SnapshotOffer(offer)),
         b"\x08\xac\x02\x05\x09\x02\x02\xac\x02\
-          \x01\0\0\0\0\x01\0\0\0\x01\0\0\0\0\x02\0\0\0\x01\x02\x01\0\0\x03\0\0\0\x01\0\0\0\0\x02\0\0\0\
+          \x01\0\0\0\0\x01\0\0\0\x01\0\0\0\0\x02\0\0\0\x01\x02\x01\0\0\x03\0\0\0\x01\0\0\0\0\x02\
+          \0\0\0\
           \x00\x01\x01\x00\x03h:1\x03h:2",
     );
     let chunk = SnapshotChunk {
@@ -406,15 +407,19 @@ fn any_group_message() -> impl Strategy<Value = GroupMessage> {
             GroupMessage::AppendResponse(AppendResponse { term, index, committed, rejected })
         }),
         2 => vote_request.prop_map(|((pre_vote, leader_transfer), term, last, committed)| {
-            GroupMessage::VoteRequest(VoteRequest { pre_vote, leader_transfer, term, last, committed })
+            GroupMessage::VoteRequest(
+                VoteRequest { pre_vote, leader_transfer, term, last, committed }
+            )
         }),
         2 => vote_response.prop_map(|((pre_vote, rejected), term, committed)| {
             GroupMessage::VoteResponse(VoteResponse { pre_vote, rejected, term, committed })
         }),
         1 => term().prop_map(|term| GroupMessage::TimeoutNow { term }),
         1 => (term(), number()).prop_map(|(term, index)| GroupMessage::Committed { term, index }),
-        1 => (term(), number()).prop_map(|(term, tick)| GroupMessage::Fortify { term, tick: Micros(tick) }),
-        1 => (term(), number()).prop_map(|(term, epoch)| GroupMessage::FortifyResponse { term, epoch }),
+        1 => (term(), number())
+            .prop_map(|(term, tick)| GroupMessage::Fortify { term, tick: Micros(tick) }),
+        1 => (term(), number())
+            .prop_map(|(term, epoch)| GroupMessage::FortifyResponse { term, epoch }),
         1 => term().prop_map(|term| GroupMessage::Defortify { term }),
         1 => offer().prop_map(GroupMessage::SnapshotOffer),
         1 => (position(), 0..4_u32, small).prop_map(|(position, number, bytes)| {
@@ -441,13 +446,18 @@ pub(crate) fn message() -> impl Strategy<Value = Message> {
         })
     };
     prop_oneof![
-        1 => (0..20_000_u64, number()).prop_map(|(at, tick)| Message::Ping { sent_at: Micros(at), tick: Micros(tick) }),
+        1 => (0..20_000_u64, number())
+            .prop_map(|(at, tick)| Message::Ping { sent_at: Micros(at), tick: Micros(tick) }),
         1 => (0..20_000_u64, number(), number()).prop_map(|(at, stickiness, epoch)| {
             Message::Pong { sent_at: Micros(at), stickiness: Micros(stickiness), epoch }
         }),
-        8 => (0..2_u32, any_group_message()).prop_map(|(group, m)| Message::Group(GroupId(group), m)),
-        1 => (0..20_000_u64, heartbeats()).prop_map(|(tick, heartbeats)| Message::Heartbeats(Micros(tick), heartbeats)),
-        1 => (0..20_000_u64, heartbeats()).prop_map(|(stickiness, heartbeats)| Message::HeartbeatResponses(Micros(stickiness), heartbeats)),
+        8 => (0..2_u32, any_group_message())
+            .prop_map(|(group, m)| Message::Group(GroupId(group), m)),
+        1 => (0..20_000_u64, heartbeats())
+            .prop_map(|(tick, heartbeats)| Message::Heartbeats(Micros(tick), heartbeats)),
+        1 => (0..20_000_u64, heartbeats()).prop_map(
+            |(stickiness, heartbeats)| Message::HeartbeatResponses(Micros(stickiness), heartbeats)
+        ),
     ]
 }
 

@@ -149,7 +149,8 @@ impl Group {
         if heartbeat.committed > last && heartbeat.term >= self.term() {
             let has = LogIndex(heartbeat.committed);
             self.fail(io, format!(
-                "this replica has lost data: its log ends at {}, but it has acknowledged {has}. Recreate its data directory so that it rejoins as a new replica",
+                "this replica has lost data: its log ends at {}, but it has acknowledged {has}. \
+                 Recreate its data directory so that it rejoins as a new replica",
                 LogIndex(last)
             ));
             return;

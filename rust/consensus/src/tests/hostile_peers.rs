@@ -53,8 +53,10 @@ enum HostileEvent {
 
 fn event() -> impl Strategy<Value = HostileEvent> {
     prop_oneof![
-        12 => (2..=3_u16, message()).prop_map(|(from, message)| HostileEvent::Message(from, message)),
-        1 => (0..=3_u16, vec(any::<u8>(), 0..40)).prop_map(|(from, bytes)| HostileEvent::Garbage(from, bytes)),
+        12 => (2..=3_u16, message())
+            .prop_map(|(from, message)| HostileEvent::Message(from, message)),
+        1 => (0..=3_u16, vec(any::<u8>(), 0..40))
+            .prop_map(|(from, bytes)| HostileEvent::Garbage(from, bytes)),
         4 => (100..8_000_u64).prop_map(HostileEvent::TimePassed),
         1 => (2..=3_u16).prop_map(HostileEvent::VotesGranted),
         1 => (2..=3_u16).prop_map(HostileEvent::ConnectionLost),

@@ -13,7 +13,8 @@ pub enum RecordingError {
     NotARecording,
     /// The file has this protocol version.
     #[error(
-        "it was recorded with protocol version {0}, and this is version {PROTOCOL_VERSION}. Use the release of SyncedNode that recorded it"
+        "it was recorded with protocol version {0}, and this is version {PROTOCOL_VERSION}. Use \
+         the release of SyncedNode that recorded it"
     )]
     OtherVersion(u16),
     /// The file ends before the first snapshot is complete.

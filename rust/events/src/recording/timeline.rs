@@ -139,7 +139,8 @@ impl<R: Read + Seek> Recording<R> {
         match &self.ending {
             Ending::Complete => None,
             Ending::Cut => Some(format!(
-                "the recording is cut off after {seconds:.1} s: the recorder did not finish it, or the copy is incomplete"
+                "the recording is cut off after {seconds:.1} s: the recorder did not finish it, \
+                 or the copy is incomplete"
             )),
             Ending::Damaged(error) => Some(format!(
                 "the recording ends early, after {seconds:.1} s, because {error}"

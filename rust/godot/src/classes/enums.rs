@@ -49,7 +49,9 @@ macro_rules! class_enums {
                 type Via = i64;
 
                 fn godot_shape() -> godot::meta::shape::GodotShape {
-                    $crate::classes::enums::shape(concat!(stringify!($class), ".", stringify!($name)))
+                    $crate::classes::enums::shape(
+                        concat!(stringify!($class), ".", stringify!($name))
+                    )
                 }
             }
 

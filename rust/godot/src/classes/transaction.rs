@@ -465,10 +465,17 @@ impl SyncedRoomTransaction {
         );
         let place = format!("room \"{}\", {path}", self.room);
         match action {
-        Ok(action) => whole.rooms.part(&self.room, &self.password).operations.push(Operation { path, action }),
-        Err(Unsupported::UnsyncedNode) => _ = whole.fail(format!("{place}: a value for another room cannot refer to a node. Pass the node's path instead")),
-        Err(fault) => _ = whole.fail(format!("{place}: {fault}")),
-    }
+            Ok(action) => whole
+                .rooms
+                .part(&self.room, &self.password)
+                .operations
+                .push(Operation { path, action }),
+            Err(Unsupported::UnsyncedNode) => _ = whole.fail(format!(
+                "{place}: a value for another room cannot refer to a node. Pass the node's path \
+                 instead"
+            )),
+            Err(fault) => _ = whole.fail(format!("{place}: {fault}")),
+        }
         drop(whole);
         self.to_gd()
     }

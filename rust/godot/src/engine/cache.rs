@@ -37,7 +37,11 @@ fn prefetch_range(start: usize, bytes: usize) {
         // SAFETY: as above.
         #[cfg(target_arch = "aarch64")]
         unsafe {
-            std::arch::asm!("prfm pldl1keep, [{}]", in(reg) line, options(nostack, preserves_flags));
+            std::arch::asm!(
+                "prfm pldl1keep, [{}]",
+                in(reg) line,
+                options(nostack, preserves_flags)
+            );
         }
         line += LINE_BYTES;
     }

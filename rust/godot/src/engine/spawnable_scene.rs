@@ -24,7 +24,8 @@ impl fmt::Display for SceneFault {
         match self {
             Self::NotListed(number) => write!(
                 f,
-                "spawnable_scenes has no scene at index {number}. Check that all players run the same version of the game"
+                "spawnable_scenes has no scene at index {number}. Check that all players run the \
+                 same version of the game"
             ),
             Self::NotFound(path) => write!(f, "scene \"{path}\" cannot be loaded"),
             Self::NotAScene(path) => write!(f, "\"{path}\" is not a scene"),
@@ -36,7 +37,8 @@ impl fmt::Display for SceneFault {
             }
             Self::NoSyncedRoot(described) => write!(
                 f,
-                "{described} has no SyncedNode for its root node: add a SyncedNode as a child of the root"
+                "{described} has no SyncedNode for its root node: add a SyncedNode as a child of \
+                 the root"
             ),
             Self::Freed => f.write_str(
                 "a script freed the instance, its SyncedNode or its parent during the spawn",

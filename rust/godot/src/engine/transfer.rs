@@ -38,7 +38,8 @@ pub(crate) fn check(
     let limit = delivery.max_bytes();
     if length > limit {
         return Err(format!(
-            "{length} bytes exceed the limit of {limit} for this transfer mode. Send the data in several parts"
+            "{length} bytes exceed the limit of {limit} for this transfer mode. Send the data in \
+             several parts"
         ));
     }
     Ok((delivery, channel))

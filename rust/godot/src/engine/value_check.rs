@@ -92,7 +92,8 @@ impl ValueCheck {
             format!("{} (outside the tree)", self.node.get_name())
         };
         godot_error!(
-            "{} at {path}: property \"{}\" was not set, because it does not accept {fault}. Check the type of the value, and that all players run the same version of the game",
+            "{} at {path}: property \"{}\" was not set, because it does not accept {fault}. \
+             Check the type of the value, and that all players run the same version of the game",
             self.node.get_class(),
             self.property
         );

@@ -65,11 +65,14 @@ impl fmt::Display for Unsupported {
             Self::TooLarge => write!(f, "the value is larger than {MAX_VALUE_BYTES} bytes"),
             Self::TooLargeToStream => write!(
                 f,
-                "a live value can have at most {MAX_LIVE_VALUE_BYTES} bytes, and {MAX_LIVE_VALUE_MEMORY_BYTES} in memory, so other players see this one only once it stops changing. Make it a confirmed property, or split it"
+                "a live value can have at most {MAX_LIVE_VALUE_BYTES} bytes, and \
+                 {MAX_LIVE_VALUE_MEMORY_BYTES} in memory, so other players see this one only once \
+                 it stops changing. Make it a confirmed property, or split it"
             ),
             Self::TooManyItems => write!(
                 f,
-                "the value's elements use more than {MAX_VALUE_MEMORY_BYTES} bytes of memory. Use a packed array, or split the value"
+                "the value's elements use more than {MAX_VALUE_MEMORY_BYTES} bytes of memory. \
+                 Use a packed array, or split the value"
             ),
         }
     }

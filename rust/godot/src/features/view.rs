@@ -80,7 +80,8 @@ impl ViewPass {
         if let Some(node) = unseen {
             report::warning(
                 &node,
-                "the node has a Visibility Radius and stays hidden, because this player has no observer. Add a camera, or call SyncedSession.set_observers()",
+                "the node has a Visibility Radius and stays hidden, because this player has no \
+                 observer. Add a camera, or call SyncedSession.set_observers()",
             );
         }
         for &id in &self.batch {

@@ -99,7 +99,8 @@ pub(super) fn rejected(
         && is_here
         && session.with(|state| state.reported.node_error(node, NodeError::RefusedDespawn))
     {
-        let message = "the node was not despawned: by default only the host can despawn a node of the scene. Enable players_can_despawn to let other players do so";
+        let message = "the node was not despawned: by default only the host can despawn a node \
+            of the scene. Enable players_can_despawn to let other players do so";
         report::error_at(session, node, message);
     }
     for change in &changes {
@@ -183,7 +184,16 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
             change => revert(session, &change, seq),
         }
     }
-    session.emit("mutation_rejected", &[seq.0.cast_signed().to_variant(), "unknown".to_variant(), "the result was lost with the connection. Check the current state to see whether the change was applied".to_variant()]);
+    session.emit(
+        "mutation_rejected",
+        &[
+            seq.0.cast_signed().to_variant(),
+            "unknown".to_variant(),
+            "the result was lost with the connection. Check the current state to see whether the \
+             change was applied"
+                .to_variant(),
+        ],
+    );
 }
 
 fn may_be_outside(state: &SessionState, id: NodeId) -> bool {
@@ -295,10 +305,13 @@ fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner:
     };
     if !has_listeners && session.with(is_first) {
         let message = if owner == PlayerId::SERVER {
-            "request_ownership() was denied: the node's write_access or ownership_transfer does not let this player take it".to_owned()
+            "request_ownership() was denied: the node's write_access or ownership_transfer does \
+             not let this player take it"
+                .to_owned()
         } else {
             format!(
-                "request_ownership() was denied: {owner} owns it. To let players take it from each other, set ownership_transfer to Always"
+                "request_ownership() was denied: {owner} owns it. To let players take it from \
+                 each other, set ownership_transfer to Always"
             )
         };
         report::warning(node, &message);

@@ -88,7 +88,9 @@ pub(super) fn server_changed(session: &SessionHandle, server: ServerId) {
 pub(super) fn changes_skipped(session: &SessionHandle) {
     if !session.has_listeners("changes_skipped") {
         godot_warn!(
-            "SyncedSession: this client missed changes while it reconnected. Nodes and properties are brought up to date, but the RPCs from that time are lost. Connect changes_skipped to handle this"
+            "SyncedSession: this client missed changes while it reconnected. Nodes and \
+             properties are brought up to date, but the RPCs from that time are lost. Connect \
+             changes_skipped to handle this"
         );
     }
     session.emit("changes_skipped", &[]);
@@ -167,7 +169,8 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
             let message = describe(reason);
             if !session.has_listeners("session_failed") && !is_game_server {
                 godot_warn!(
-                    "SyncedSession: the session failed: {message}. Connect session_failed to notify the player"
+                    "SyncedSession: the session failed: {message}. Connect session_failed to \
+                     notify the player"
                 );
             }
             session.emit("session_failed", vslice![end_code(reason), message]);

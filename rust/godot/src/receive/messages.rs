@@ -39,7 +39,8 @@ pub(super) fn dropped(session: &SessionHandle, player: PlayerId) {
     });
     if is_new && !session.has_listeners("messages_dropped") {
         godot_warn!(
-            "SyncedSession: reliable messages to or from {player} were dropped, because too many were waiting. Send less, or connect messages_dropped to handle this"
+            "SyncedSession: reliable messages to or from {player} were dropped, because too many \
+             were waiting. Send less, or connect messages_dropped to handle this"
         );
     }
     session.emit("messages_dropped", vslice![i64::from(player.0)]);

@@ -33,10 +33,14 @@ impl fmt::Display for CallRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Unmarked => {
-                "the root's script has no method of this name that is marked as an RPC. Add @rpc(\"authority\", \"call_local\") or @rpc(\"any_peer\", \"call_local\") above the method ([Rpc] in C#)"
+                "the root's script has no method of this name that is marked as an RPC. Add \
+                 @rpc(\"authority\", \"call_local\") or @rpc(\"any_peer\", \"call_local\") above \
+                 the method ([Rpc] in C#)"
             }
             Self::NotAuthority => {
-                "only the node's authority may call this method: its owner, or the host while nobody owns it. Call request_ownership() first, or add \"any_peer\" to the method's @rpc"
+                "only the node's authority may call this method: its owner, or the host while \
+                 nobody owns it. Call request_ownership() first, or add \"any_peer\" to the \
+                 method's @rpc"
             }
             Self::RemoteOnly => {
                 "the method does not run in the caller's own game. Add \"call_local\" to its @rpc"
@@ -101,7 +105,8 @@ pub(super) fn run_unreliable(session: &SessionHandle, caller: PlayerId, bytes: &
     // Otherwise a player could avoid the log, and thereby the mods, for any method.
     if RpcMethod::find(&root, &method).is_some_and(|rpc| rpc.delivery == Delivery::Reliable) {
         let message = format!(
-            "an unreliable call of \"{}\" by {caller} was ignored, because the method's @rpc is reliable. Check that all players run the same version of the game",
+            "an unreliable call of \"{}\" by {caller} was ignored, because the method's @rpc is \
+             reliable. Check that all players run the same version of the game",
             method.escape_debug()
         );
         report::remote_error(session, node, &message);
@@ -150,7 +155,8 @@ pub(crate) fn invoke(
     session.with(|state| state.roster.replace_caller(outer));
     if !has_run {
         let message = format!(
-            "a call of \"{method}\" by {} was ignored: the number or the types of its arguments do not match the method's parameters",
+            "a call of \"{method}\" by {} was ignored: the number or the types of its arguments \
+             do not match the method's parameters",
             name_of(caller)
         );
         report::remote_error(session, node, &message);

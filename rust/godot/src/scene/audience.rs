@@ -99,7 +99,13 @@ pub(crate) fn reconcile(state: &mut SessionState, node: NodeId) {
     let is_pending = state.proposals.has(&OptimisticChange::Visibility(node));
     let mut unsent = local.class().take_unsent();
     if state.is_authority(node, state.connection.me()) {
-        unsent.retain(|change| { if matches!(*change, VisibilityChange::Player(player, true) if !is_present(state, player)) { return false; }
+        unsent.retain(|change| {
+            if matches!(
+                *change,
+                VisibilityChange::Player(player, true) if !is_present(state, player)
+            ) {
+                return false;
+            }
             let before = audience.clone();
             audience.apply(*change);
             audience != before

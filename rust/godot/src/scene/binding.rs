@@ -182,7 +182,8 @@ fn bind_properties(session: &SessionHandle, id: NodeId) {
     }
 
     if session.with(|state| state.waiting.take_moved(id)) && is_elsewhere(session, id) {
-        let message = "the node was reparented only locally, so it is moved back. Use reparent_synced() instead of reparent()";
+        let message = "the node was reparented only locally, so it is moved back. Use \
+            reparent_synced() instead of reparent()";
         report::error_at(session, id, message);
     }
     if is_own_proposal || instantiate::follow_parent(session, id) {
@@ -265,7 +266,8 @@ fn waits_for_parent(session: &SessionHandle, id: NodeId) -> bool {
     };
     if !is_unloaded {
         let message = format!(
-            "the replicated parent \"{path}\" is not in this scene. The node keeps its current parent until that parent exists"
+            "the replicated parent \"{path}\" is not in this scene. The node keeps its current \
+             parent until that parent exists"
         );
         report::remote_error(session, id, &message);
     }
@@ -293,7 +295,8 @@ fn confirmed_values(
         let theirs: Vec<_> = synced.iter().map(|spec| spec.path.as_str()).collect();
         let ours: Vec<_> = ours.map(|(path, _)| path.as_str()).collect();
         return Err(format!(
-            "property list mismatch: the server has [{}], this scene has [{}]. Check that all players run the same version of the game",
+            "property list mismatch: the server has [{}], this scene has [{}]. Check that all \
+             players run the same version of the game",
             theirs.join(", ").escape_debug(),
             ours.join(", ")
         ));

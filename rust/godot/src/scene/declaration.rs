@@ -76,7 +76,9 @@ pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
     };
     let names: Vec<_> = changed_settings(own, theirs).collect();
     let message = format!(
-        "this scene's settings for {} have no effect: the server's scene rules or the host's scene have other ones. Export the scene rules again, and check that all players run the same version of the game",
+        "this scene's settings for {} have no effect: the server's scene rules or the host's \
+         scene have other ones. Export the scene rules again, and check that all players run the \
+         same version of the game",
         names.join(" and ")
     );
     report::warning(&node, &message);

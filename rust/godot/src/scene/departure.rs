@@ -233,7 +233,8 @@ fn moved(session: &SessionHandle, departure: &Departure) {
     // The former root may have been freed.
     let former = departure.root.as_ref().map(Gd::instance_id_unchecked);
     if root.is_some_and(|root| Some(root.instance_id()) != former) {
-        let message = "the root was replaced only locally: other players keep the old root. To replace a node for everyone, despawn it and spawn another";
+        let message = "the root was replaced only locally: other players keep the old root. To \
+            replace a node for everyone, despawn it and spawn another";
         report::error_in(&departure.path, message);
     }
 }
@@ -243,7 +244,8 @@ fn report_removal(departure: &Departure) {
         // Each player loads and unloads such scenes independently.
         return;
     } else if departure.id.is_derived() {
-        "Only spawned scenes can be removed for everyone and added again. Call despawn(), or sync visible and hide it"
+        "Only spawned scenes can be removed for everyone and added again. Call despawn(), or \
+         sync visible and hide it"
     } else {
         "Call request_ownership() first, or choose another write_access"
     };
@@ -276,7 +278,8 @@ fn despawn<'a>(
         let advice = match (departure.is_protected, departure.may_write) {
             (true, true) => "The node is part of the scene file: enable players_can_despawn",
             (true, false) => {
-                "The node is part of the scene file: enable players_can_despawn, and call request_ownership() first or choose another write_access"
+                "The node is part of the scene file: enable players_can_despawn, and call \
+                 request_ownership() first or choose another write_access"
             }
             (false, _) => "Call request_ownership() first, or choose another write_access",
         };

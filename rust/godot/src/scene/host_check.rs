@@ -69,7 +69,9 @@ fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
         is_forged
     });
     if is_forged {
-        let message = "the scene was despawned, because a client spawned it with ownership settings that differ from the host's. Check that all players run the same version of the game";
+        let message = "the scene was despawned, because a client spawned it with ownership \
+            settings that differ from the host's. Check that all players run the same version of \
+            the game";
         report::remote_error(session, id, message);
     }
     is_forged

@@ -171,7 +171,8 @@ fn fallback_parent(
         session,
         spawner,
         &format!(
-            "a scene was transferred to the parent \"{path}\", which is missing in this room, so it is added to the spawn path instead. Check the parent_path of the transfer."
+            "a scene was transferred to the parent \"{path}\", which is missing in this room, so \
+             it is added to the spawn path instead. Check the parent_path of the transfer."
         ),
     );
     Some(parent)

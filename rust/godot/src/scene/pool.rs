@@ -91,7 +91,8 @@ fn renew(session: &SessionHandle, mut pooled: PooledScene) {
         &file(&pooled),
     );
     if was_kept {
-        let message = "the pooled instance is freed: the server rejected its despawn after remove_child(), and a new instance has replaced it";
+        let message = "the pooled instance is freed: the server rejected its despawn after \
+            remove_child(), and a new instance has replaced it";
         report::error(&pooled.root, message);
         pooled.root.queue_free();
         return;

@@ -83,7 +83,8 @@ fn admits_remote_error(session: &SessionHandle, key: impl Hash) -> bool {
     };
     if remaining == 0 {
         godot_warn!(
-            "SyncedSession: other players or the server keep sending invalid data. After the next error, further errors of this kind are suppressed for this session"
+            "SyncedSession: other players or the server keep sending invalid data. After the \
+             next error, further errors of this kind are suppressed for this session"
         );
     }
     true

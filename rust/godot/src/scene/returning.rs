@@ -77,7 +77,8 @@ fn fill(
     let found = scenes.find_map(|(scene, file)| take(location, tree_root, instances, scene, file));
     let Some((mut node, index)) = found else {
         godot_warn!(
-            "SyncedSession: cannot restore {}, because no scene file contains it. The node is synced again when a script adds it",
+            "SyncedSession: cannot restore {}, because no scene file contains it. The node is \
+             synced again when a script adds it",
             location.path
         );
         return;

@@ -395,10 +395,18 @@ pub(crate) fn propose_with_jumps(
     now: Micros,
 ) {
     written.retain(|&(property, _)| {
-let at = PropertyKey { node, property };
-let is_awaited = session.with(|state| owner_only::is_awaited(state, at));
-if is_awaited { report_once(session, at, "it is owner-only, and its real value arrives with the ownership. Wait for ownership_changed before you write it"); }
-!is_awaited });
+        let at = PropertyKey { node, property };
+        let is_awaited = session.with(|state| owner_only::is_awaited(state, at));
+        if is_awaited {
+            report_once(
+                session,
+                at,
+                "it is owner-only, and its real value arrives with the ownership. Wait for \
+                 ownership_changed before you write it",
+            );
+        }
+        !is_awaited
+    });
     let above = |id: &NodeId| session.with(|state| jumps::held_ancestor(state, *id));
     for ancestor in std::iter::successors(above(&node), above).take(MAX_TREE_DEPTH) {
         let mut jumped = Vec::new();
@@ -458,7 +466,9 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
     let (code, message) = match reason {
         WriteRefusal::NotPermitted => (
             "not_owner",
-            "this player may not write the node. Call request_ownership() first, or choose another write_access".to_owned(),
+            "this player may not write the node. Call request_ownership() first, or choose \
+             another write_access"
+                .to_owned(),
         ),
         WriteRefusal::RoleMissing => (
             "role_missing",
@@ -466,7 +476,8 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
         ),
         WriteRefusal::NotOwned => (
             "not_owner",
-            "only the node's owner may change a live property. Call request_ownership() first".to_owned(),
+            "only the node's owner may change a live property. Call request_ownership() first"
+                .to_owned(),
         ),
         WriteRefusal::Unsupported(fault) => (fault.code(), fault.to_string()),
     };

@@ -96,7 +96,8 @@ impl RoomParts {
             let moved = moved_nodes(session, transfer.node, &root);
             if !moved.iter().all(|id| all_moved.insert(*id)) {
                 return Err(cannot(
-                    "it is listed twice, or together with an ancestor or a descendant. A scene takes its descendants along, so list only the outermost one",
+                    "it is listed twice, or together with an ancestor or a descendant. A scene \
+                     takes its descendants along, so list only the outermost one",
                 ));
             }
             transfer.parts = session.with(|state| part_paths(state, &moved));
@@ -159,10 +160,14 @@ fn scene_transfer(
     if id.is_part() {
         return Err("it is a part of a spawned scene. Pass the SyncedNode of that scene's root");
     }
-    let spawner = state.spawner_of(id).ok_or("only a spawned scene can move to another room. Create it with a SyncedSpawner that both rooms have")?;
+    let spawner = state.spawner_of(id).ok_or(
+        "only a spawned scene can move to another room. Create it with a SyncedSpawner that both \
+         rooms have",
+    )?;
     if spawner.class().assigned_id().is_some() {
         return Err(
-            "its SyncedSpawner is inside a spawned scene. Transfer that scene, or use a SyncedSpawner that both rooms have",
+            "its SyncedSpawner is inside a spawned scene. Transfer that scene, or use a \
+             SyncedSpawner that both rooms have",
         );
     }
     let parent = match parent.as_str() {

@@ -314,7 +314,9 @@ fn initial_property(
     }
     if !spawn_properties::is_allowed(spawner, root, path) {
         return Err(format!(
-            "\"{path}\" is not set: a spawn sets only the transform, synced properties and exported variables. Add @export to the variable, or add \"{path}\" to the spawner's spawn_properties"
+            "\"{path}\" is not set: a spawn sets only the transform, synced properties and \
+             exported variables. Add @export to the variable, or add \"{path}\" to the spawner's \
+             spawn_properties"
         ));
     }
     let value = session.with(|state| variant::to_value(value, &state.directory));
@@ -332,7 +334,9 @@ fn propose(
     initial: Vec<PropertySpec>,
 ) -> Option<()> {
     if let Some(exposed) = session.with(|state| audience::exposed_part(state, instance)) {
-        let message = "the node is public, but is below a private node of the same spawned scene, which cannot hide it. Disable Public Visibility here too, or sync these properties with the private node";
+        let message = "the node is public, but is below a private node of the same spawned \
+            scene, which cannot hide it. Disable Public Visibility here too, or sync these \
+            properties with the private node";
         report::error_at(session, exposed, message);
         return None;
     }

@@ -64,7 +64,8 @@ fn check(
     if hides && is_part && !node.class().config().may_be_outside() {
         // A late joiner would take its absence for a despawn, and free it.
         return Err(
-            "a node inside a spawned scene can be hidden at run time only if its inspector settings can hide it too. Disable Public Visibility there, or set a Visibility Radius",
+            "a node inside a spawned scene can be hidden at run time only if its inspector \
+             settings can hide it too. Disable Public Visibility there, or set a Visibility Radius",
         );
     }
     let Some(id) = node.class().id() else {
@@ -75,7 +76,8 @@ fn check(
     } else if !state.connection.is_joined() || !state.replicated.contains(id) {
         return Ok(ChangeStatus::Unsent);
     } else if call::lacks_authority(state, id) {
-        "only the node's authority can change who sees it: its owner, or the host while nobody owns it. Check is_authority() first"
+        "only the node's authority can change who sees it: its owner, or the host while nobody \
+         owns it. Check is_authority() first"
     } else {
         return Ok(ChangeStatus::Proposed);
     };
@@ -96,7 +98,8 @@ pub(crate) fn set_team(session: &SessionHandle, player_id: i64, team: i64) -> Re
     change_player(session, player_id, |state, player| {
         if !state.roster.acts_as_server(state.connection.me()) {
             return Err(
-                "only the host can assign teams, and a dedicated server must grant it host_rights. Check is_host() first",
+                "only the host can assign teams, and a dedicated server must grant it \
+                 host_rights. Check is_host() first",
             );
         }
         Ok(Mutation::SetTeam { player, team })
@@ -116,7 +119,8 @@ pub(crate) fn set_muted(
         let (roster, me) = (&state.roster, state.connection.me());
         if !roster.acts_as_server(me) && !is_moderator(roster.roles(me)) {
             return Err(
-                "only the host and players with the role \"moderator\" can mute a player for everyone. To stop hearing a player, call mute_voice()",
+                "only the host and players with the role \"moderator\" can mute a player for \
+                 everyone. To stop hearing a player, call mute_voice()",
             );
         }
         Ok(Mutation::SetMuted { player, is_muted })

@@ -44,7 +44,13 @@ pub(crate) fn of_profile(options: &Options, folder: &Path) -> Result<Option<Devi
             .text("identity", "")
             .map_err(|_| "option \"identity\" must be a bool or a String")?,
     };
-    let key = load(folder, &name).inspect_err(|error| godot_warn!("SyncedSession: this player has no identity, because the device key in {} cannot be used: {error}. Make that folder writable", folder.display()));
+    let key = load(folder, &name).inspect_err(|error| {
+        godot_warn!(
+            "SyncedSession: this player has no identity, because the device key in {} cannot be \
+             used: {error}. Make that folder writable",
+            folder.display()
+        )
+    });
     Ok(key.ok())
 }
 

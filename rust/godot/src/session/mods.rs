@@ -82,7 +82,8 @@ fn load(path: &str) -> Result<Mod, String> {
     if file.is_empty() {
         let fault = FileAccess::get_open_error();
         return Err(format!(
-            "the mod \"{path}\" cannot be read ({fault:?}): check that the file exists and is included in the export's non-resource files"
+            "the mod \"{path}\" cannot be read ({fault:?}): check that the file exists and is \
+             included in the export's non-resource files"
         ));
     }
     Mod::load(file.as_slice()).map_err(|fault| format!("the mod \"{path}\": {fault}"))

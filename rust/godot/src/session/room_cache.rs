@@ -172,17 +172,23 @@ fn writes() -> MutexGuard<'static, Writes> {
 fn write_later(path: PathBuf, change: impl FnOnce(&Path) -> io::Result<()> + Send + 'static) {
     let mut all = writes();
     let (previous, own) = (all.last.take(), path.clone());
-    let thread = thread::Builder::new().name("synced-cache".to_owned()).spawn(move || {
-        _ = previous.map(JoinHandle::join);
-        if let Err(error) = change(&own) {
-            server_log::warn(format!("cannot update the cache at {}: {error}. Make that folder writable, or set cache_size_mb to 0", own.display()));
-        }
-        let mut all = writes();
-        if let Some(index) = all.pending.iter().position(|other| *other == own) {
-            all.pending.remove(index);
-        }
-        WRITTEN.notify_all();
-    });
+    let thread = thread::Builder::new()
+        .name("synced-cache".to_owned())
+        .spawn(move || {
+            _ = previous.map(JoinHandle::join);
+            if let Err(error) = change(&own) {
+                server_log::warn(format!(
+                    "cannot update the cache at {}: {error}. Make that folder writable, or set \
+                     cache_size_mb to 0",
+                    own.display()
+                ));
+            }
+            let mut all = writes();
+            if let Some(index) = all.pending.iter().position(|other| *other == own) {
+                all.pending.remove(index);
+            }
+            WRITTEN.notify_all();
+        });
     all.last = thread.ok().inspect(|_| all.pending.push(path));
 }
 

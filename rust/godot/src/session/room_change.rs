@@ -100,7 +100,8 @@ fn check_player(state: &SessionState) -> Result<(), &'static str> {
     match me.ok_or(NO_SESSION)?.identity {
         Some(_) => Ok(()),
         None => Err(
-            "the other room cannot recognize a player without an identity. Connect without identity = false, or with a token",
+            "the other room cannot recognize a player without an identity. Connect without \
+             identity = false, or with a token",
         ),
     }
 }

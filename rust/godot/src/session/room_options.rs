@@ -31,7 +31,8 @@ pub(crate) fn server_url(options: &Options) -> Result<String, String> {
     )?;
     match url.trim() {
         "" => Err(format!(
-            "no server is set. Enter the invite URL that `synced serve` prints in the project setting {SERVER_URL}, or pass it as the option \"server_url\""
+            "no server is set. Enter the invite URL that `synced serve` prints in the project \
+             setting {SERVER_URL}, or pass it as the option \"server_url\""
         )),
         url => Ok(url.to_owned()),
     }
@@ -71,5 +72,14 @@ pub(crate) fn filter(given: &VarDictionary) -> Result<RoomFilter, String> {
 
 fn properties(options: &Options) -> Result<Vec<RoomProperty>, String> {
     let entries = options.entries("properties")?.into_iter();
-    entries.map(|(key, value)| engine::room::property(&key, &value).ok_or_else(|| format!("property \"{key}\" must have a String as its key, and a bool, int, float or String as its value"))).collect()
+    entries
+        .map(|(key, value)| {
+            engine::room::property(&key, &value).ok_or_else(|| {
+                format!(
+                    "property \"{key}\" must have a String as its key, and a bool, int, float or \
+                     String as its value"
+                )
+            })
+        })
+        .collect()
 }

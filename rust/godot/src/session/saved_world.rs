@@ -38,7 +38,8 @@ pub(crate) fn load(path: &str, game: &str) -> Result<World, String> {
     }
     let damaged = |fault: String| {
         format!(
-            "world_file \"{path}\" cannot be loaded: {fault}. Use a file that save_world() or `synced backup` has written"
+            "world_file \"{path}\" cannot be loaded: {fault}. Use a file that save_world() or \
+             `synced backup` has written"
         )
     };
     let (file, parts) =
@@ -62,7 +63,8 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
             .then(|| world.game.clone())
     });
     let game = game.ok_or_else(|| {
-        let message = "this game does not host a session. Call host() or play_offline(), and wait for session_joined. A dedicated server saves its world with --world-dir";
+        let message = "this game does not host a session. Call host() or play_offline(), and \
+            wait for session_joined. A dedicated server saves its world with --world-dir";
         (Error::ERR_UNAVAILABLE, message.to_owned())
     })?;
     written::flush(session, None);

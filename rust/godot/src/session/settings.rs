@@ -110,7 +110,8 @@ impl StreamProperties {
             PRECISION_FINE => Ok(Some(Precision::Fine)),
             PRECISION_COARSE => Ok(Some(Precision::Coarse)),
             given => Err(format!(
-                "live_precision is {given}: choose PRECISION_UNROUNDED, PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE"
+                "live_precision is {given}: choose PRECISION_UNROUNDED, PRECISION_EXACT, \
+                 PRECISION_FINE or PRECISION_COARSE"
             )),
         }
     }
@@ -122,7 +123,8 @@ impl StreamProperties {
         let delay_max = msec("playout_delay_max_msec", most, allowed)?;
         if delay_min > delay_max {
             return Err(format!(
-                "playout_delay_min_msec ({least}) is greater than playout_delay_max_msec ({most}): lower the minimum or raise the maximum"
+                "playout_delay_min_msec ({least}) is greater than playout_delay_max_msec \
+                 ({most}): lower the minimum or raise the maximum"
             ));
         }
         Ok(PlayoutConfig {
@@ -257,11 +259,13 @@ mod tests {
                 "global_data_update_interval_msec is 1: choose 100 to 3600000 milliseconds",
                 "tracker_redundancy is -1: choose 0 to 8",
                 "tracker_redundancy is 9: choose 0 to 8",
-                "live_precision is 3: choose PRECISION_UNROUNDED, PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE",
+                "live_precision is 3: choose PRECISION_UNROUNDED, PRECISION_EXACT, \
+                 PRECISION_FINE or PRECISION_COARSE",
                 "playout_delay_min_msec is -1: choose 0 to 500 milliseconds",
                 "playout_delay_max_msec is 500.5: choose 0 to 500 milliseconds",
                 "playout_delay_max_msec is NaN: choose 0 to 500 milliseconds",
-                "playout_delay_min_msec (201) is greater than playout_delay_max_msec (200): lower the minimum or raise the maximum",
+                "playout_delay_min_msec (201) is greater than playout_delay_max_msec (200): \
+                 lower the minimum or raise the maximum",
             ]
         );
     }

@@ -48,19 +48,24 @@ impl TrackerSettings<'_> {
         }
         if !root.is_class("Node3D") {
             faults.push(format!(
-                "a tracker moves a Node3D, but the root \"{}\" is a {}: choose another root, or leave the tracker empty",
+                "a tracker moves a Node3D, but the root \"{}\" is a {}: choose another root, or \
+                 leave the tracker empty",
                 root.get_name(),
                 root.get_class()
             ));
         }
         if self.precision.is_none() {
             faults.push(
-                "invalid tracker_precision: choose PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE".to_owned(),
+                "invalid tracker_precision: choose PRECISION_EXACT, PRECISION_FINE or \
+                 PRECISION_COARSE"
+                    .to_owned(),
             );
         }
         if self.trace_file == Some("") {
             faults.push(
-                "the tracker's source is a trace, but no trace file is set: choose a file or another source".to_owned(),
+                "the tracker's source is a trace, but no trace file is set: choose a file or \
+                 another source"
+                    .to_owned(),
             );
         }
         faults
@@ -80,16 +85,22 @@ impl TrackerSettings<'_> {
             let first = path.split(':').next().unwrap_or_default();
             TRANSFORM_PROPERTIES.contains(&first)
         });
-        let moved_twice = moving
-            .map(|path| {
-                format!("The tracker already moves the root. Remove \"{path}\" from the list, or leave the tracker empty.")
-            });
+        let moved_twice = moving.map(|path| {
+            format!(
+                "The tracker already moves the root. Remove \"{path}\" from the list, or leave \
+                 the tracker empty."
+            )
+        });
         moved_twice.chain(lost).collect()
     }
 
     fn idle(&self) -> Vec<String> {
         self.trace_file
-            .map(|_| "The tracker's source is a trace, but Tracker is empty. Choose the controller that the trace belongs to.".to_owned())
+            .map(|_| {
+                "The tracker's source is a trace, but Tracker is empty. Choose the controller \
+                 that the trace belongs to."
+                    .to_owned()
+            })
             .into_iter()
             .collect()
     }

@@ -306,7 +306,9 @@ mod tests {
                 prop_assert!(angle(near.orientation, end.orientation) < 1e-3);
                 let seconds = span_us as f32 * 1e-6;
                 // An upper bound on the change of a cubic's derivative in one microsecond.
-                let change = |way: f32, speed: f32| 2e-6 * (6.0 * way / seconds + 6.0 * speed) / seconds + 1e-2;
+                let change = |way: f32, speed: f32| 2e-6 * (
+                    6.0 * way / seconds + 6.0 * speed
+                ) / seconds + 1e-2;
                 let max = change(0.14, 35.0);
                 prop_assert!(near.linear_velocity.distance(end.linear_velocity) < max);
                 let max = change(std::f32::consts::PI, 200.0);
@@ -316,16 +318,21 @@ mod tests {
 
         #[test]
         fn the_velocities_of_a_curve_are_its_derivatives(
-            a in frame(), b in frame(), span_us in 10_000..=HERMITE_SPAN_MAX.0, part in 0.1_f64..0.9,
+            a in frame(),
+            b in frame(),
+            span_us in 10_000..=HERMITE_SPAN_MAX.0,
+            part in 0.1_f64..0.9,
         ) {
             let b = after(b, Micros(span_us));
             let curve = Curve::between(&a, &b);
             let middle = START + Micros((part * span_us as f64) as u64);
             let step = Micros(span_us / 200);
-            let [before, here, behind] = [middle - step, middle, middle + step].map(|at| curve.at(at));
+            let [before, here, behind] =
+                [middle - step, middle, middle + step].map(|at| curve.at(at));
             let seconds = 2.0 * step.as_secs_f64() as f32;
             let moved = (behind.position - before.position) / seconds;
-            let turned = rotation::rotation_vector_between(before.orientation, behind.orientation) / seconds;
+            let turned =
+                rotation::rotation_vector_between(before.orientation, behind.orientation) / seconds;
             prop_assert!(here.linear_velocity.distance(moved) < 0.05, "{moved}");
             let max = 0.05 + 0.01 * here.angular_velocity.length();
             prop_assert!(here.angular_velocity.distance(turned) < max, "{turned}");

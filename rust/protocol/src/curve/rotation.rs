@@ -93,15 +93,22 @@ mod tests {
         }
 
         #[test]
-        fn rate_is_the_inverse_of_angular_velocity(rotation_vector in vector(3.1), velocity in vector(50.0)) {
+        fn rate_is_the_inverse_of_angular_velocity(
+            rotation_vector in vector(3.1),
+            velocity in vector(50.0),
+        ) {
             let back = angular_velocity(rotation_vector, rate(rotation_vector, velocity));
             prop_assert!(back.distance(velocity) < 1e-3, "{back} for {velocity}");
         }
 
         #[test]
-        fn the_angular_velocity_is_the_derivative_of_the_rotation(rotation_vector in vector(3.0), rate in vector(2.0)) {
+        fn the_angular_velocity_is_the_derivative_of_the_rotation(
+            rotation_vector in vector(3.0),
+            rate in vector(2.0),
+        ) {
             let step = 1e-2_f32;
-            let ahead = exp(rotation_vector + rate * step) * exp(rotation_vector - rate * step).conjugate();
+            let ahead =
+                exp(rotation_vector + rate * step) * exp(rotation_vector - rate * step).conjugate();
             let measured = log(ahead) / (2.0 * step);
             let found = angular_velocity(rotation_vector, rate);
             prop_assert!(found.distance(measured) < 2e-3, "{found} for {measured}");

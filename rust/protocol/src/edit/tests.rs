@@ -157,7 +157,10 @@ fn hostile_edits_are_refused() {
 proptest! {
     #[test]
     fn the_server_restores_every_proposal(
-        proposals in vec(vec((0..3_usize, 0..400_usize, 0..40_usize, vec(0..3_u8, 0..60)), 1..4), 1..20),
+        proposals in vec(
+            vec((0..3_usize, 0..400_usize, 0..40_usize, vec(0..3_u8, 0..60)), 1..4),
+            1..20,
+        ),
     ) {
         let mut connection = Connection::default();
         let mut values = [const { Vec::new() }; 3];

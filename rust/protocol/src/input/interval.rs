@@ -106,16 +106,26 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_interval_that_fits_a_batch_round_trips(ticks in prop::collection::vec(0..16_000_000_u32, 1..20), scale in scale()) {
-            let intervals: Vec<_> = ticks.iter().map(|ticks| Interval::new(*ticks, scale)).collect();
+        fn every_interval_that_fits_a_batch_round_trips(
+            ticks in prop::collection::vec(0..16_000_000_u32, 1..20),
+            scale in scale(),
+        ) {
+            let intervals: Vec<_> =
+                ticks.iter().map(|ticks| Interval::new(*ticks, scale)).collect();
             let (read, _) = round_trip(&intervals);
-            let again: Result<Vec<_>, _> = read.iter().map(|interval| interval.ticks(scale)).collect();
+            let again: Result<Vec<_>, _> =
+                read.iter().map(|interval| interval.ticks(scale)).collect();
             prop_assert_eq!(again, Ok(ticks));
         }
 
         #[test]
-        fn negative_intervals_are_refused(skipped in any::<u32>(), jitter in any::<i32>(), scale in scale()) {
-            let ticks = i64::from(scale.nominal_interval()) * (i64::from(skipped) + 1) + i64::from(jitter);
+        fn negative_intervals_are_refused(
+            skipped in any::<u32>(),
+            jitter in any::<i32>(),
+            scale in scale(),
+        ) {
+            let ticks =
+                i64::from(scale.nominal_interval()) * (i64::from(skipped) + 1) + i64::from(jitter);
             let read = Interval { skipped, jitter }.ticks(scale);
             prop_assert_eq!(read.ok(), u32::try_from(ticks).ok());
         }

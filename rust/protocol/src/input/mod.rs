@@ -112,7 +112,15 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(2_000))]
 
         #[test]
-        fn arbitrary_bytes_decode_to_samples_or_an_error(head in any::<[u8; 2]>(), sent_at in prop_oneof![Just(SENT_AT), any::<u64>().prop_map(Micros), Just(Micros(u64::MAX))], bytes in prop::collection::vec(any::<u8>(), 0..400)) {
+        fn arbitrary_bytes_decode_to_samples_or_an_error(
+            head in any::<[u8; 2]>(),
+            sent_at in prop_oneof![
+                Just(SENT_AT),
+                any::<u64>().prop_map(Micros),
+                Just(Micros(u64::MAX))
+            ],
+            bytes in prop::collection::vec(any::<u8>(), 0..400),
+        ) {
             let bytes = [&head, bytes.as_slice()].concat();
             let mut count = 0;
             let _ = decode_batch(&bytes, sent_at, |frame| {
@@ -125,7 +133,9 @@ mod tests {
         #[test]
         fn any_floats_encode_to_a_valid_batch(
             frames in prop::collection::vec(any_frame(), 1..9),
-            precision in prop::sample::select(&[Precision::Exact, Precision::Fine, Precision::Coarse][..]),
+            precision in prop::sample::select(
+                &[Precision::Exact, Precision::Fine, Precision::Coarse][..]
+            ),
         ) {
             let mut bytes = Vec::new();
             encode_batch(&frames, precision, SENT_AT, &mut bytes);

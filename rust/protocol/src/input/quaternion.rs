@@ -159,7 +159,10 @@ mod tests {
         }
 
         #[test]
-        fn arbitrary_bits_decode_to_a_unit_quaternion(bits in any::<[u8; 6]>(), steps in prop::sample::select(&[200, 500, 2_500, 10_000][..])) {
+        fn arbitrary_bits_decode_to_a_unit_quaternion(
+            bits in any::<[u8; 6]>(),
+            steps in prop::sample::select(&[200, 500, 2_500, 10_000][..]),
+        ) {
             let grid = QuaternionGrid { steps };
             let point = grid.take(&mut BitReader::new(&bytes_of(bits))).unwrap();
             prop_assert!(DQuat::from_array(grid.dequantize(point)).is_normalized());

@@ -92,7 +92,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn rotating_by_the_difference_gives_the_other_orientation(from in any_rotation(), to in any_rotation()) {
+        fn rotating_by_the_difference_gives_the_other_orientation(
+            from in any_rotation(),
+            to in any_rotation(),
+        ) {
             prop_assume!(from.dot(to).abs() > 1e-6);
             let rotation = rotation_between(from.to_array(), to.to_array());
             let there = normalized(apply_rotation(from.to_array(), rotation));
@@ -100,31 +103,44 @@ mod tests {
         }
 
         #[test]
-        fn the_inverse_rotation_restores_a_vector(rotation in any_rotation(), vector in prop::array::uniform3(-9.0..9.0_f64)) {
+        fn the_inverse_rotation_restores_a_vector(
+            rotation in any_rotation(),
+            vector in prop::array::uniform3(-9.0..9.0_f64),
+        ) {
             let there = rotate_vector(vector, rotation.to_array());
-            prop_assert!(DVec3::from_array(there).abs_diff_eq(rotation * DVec3::from_array(vector), 1e-9));
+            prop_assert!(
+                DVec3::from_array(there).abs_diff_eq(rotation * DVec3::from_array(vector), 1e-9)
+            );
             let back = rotate_vector_back(there, rotation.to_array());
             prop_assert!(DVec3::from_array(back).abs_diff_eq(DVec3::from_array(vector), 1e-9));
         }
 
         #[test]
         fn rotations_below_a_fifth_of_a_radian_are_accurate_to_five_decimals(
-            from in any_rotation(), axis in prop::array::uniform3(-1.0..1.0_f64), angle in 0.0..0.2_f64,
+            from in any_rotation(),
+            axis in prop::array::uniform3(-1.0..1.0_f64),
+            angle in 0.0..0.2_f64,
         ) {
             let axis = DVec3::from_array(axis);
             prop_assume!(axis.length() > 1e-3);
             let angles = axis.normalize() * angle;
-            let there = normalized(apply_rotation(from.to_array(), rotation_from_half_angle((angles / 2.0).to_array())));
+            let there = normalized(
+                apply_rotation(from.to_array(), rotation_from_half_angle((angles / 2.0).to_array()))
+            );
             let wanted = DQuat::from_scaled_axis(angles) * from;
             prop_assert!(radians_between(DQuat::from_array(there), wanted) < 1e-5);
         }
 
         #[test]
         fn angles_are_at_most_twice_the_distance_of_gibbs_vectors(
-            from in any_rotation(), rotation in prop::array::uniform3(-2.0..2.0_f64), off in prop::array::uniform3(-0.01..0.01_f64),
+            from in any_rotation(),
+            rotation in prop::array::uniform3(-2.0..2.0_f64),
+            off in prop::array::uniform3(-0.01..0.01_f64),
         ) {
             let near = std::array::from_fn(|axis| rotation[axis] + off[axis]);
-            let [a, b] = [rotation, near].map(|rotation| normalized(apply_rotation(from.to_array(), rotation)));
+            let [a, b] = [rotation, near].map(
+                |rotation| normalized(apply_rotation(from.to_array(), rotation))
+            );
             let apart = radians_between(DQuat::from_array(a), DQuat::from_array(b));
             prop_assert!(apart <= 2.0 * DVec3::from_array(off).length() + 1e-9);
         }

@@ -184,7 +184,8 @@ mod tests {
             for id in &here {
                 let short = NodeRef::shortest(*id, ANN, only(&here));
                 let meant = short.resolve(ANN, only(&there));
-                let same_beginning = meant.is_none_or(|meant| meant.0 >> PREFIX_SHIFT == id.0 >> PREFIX_SHIFT);
+                let same_beginning =
+                    meant.is_none_or(|meant| meant.0 >> PREFIX_SHIFT == id.0 >> PREFIX_SHIFT);
                 prop_assert!(same_beginning, "{short:?} of {id} means {meant:?}");
                 if there.contains(id) && there.is_subset(&here) {
                     prop_assert_eq!(meant, Some(*id));

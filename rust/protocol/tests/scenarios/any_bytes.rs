@@ -40,7 +40,10 @@ proptest! {
     }
 
     #[test]
-    fn any_replica_message_decodes_or_fails(version in 0..3_u8, bytes in prop::collection::vec(any::<u8>(), 0..400)) {
+    fn any_replica_message_decodes_or_fails(
+        version in 0..3_u8,
+        bytes in prop::collection::vec(any::<u8>(), 0..400),
+    ) {
         let bytes = [&[version], bytes.as_slice()].concat();
         let _ = replica::decode::<LogEntry>(&bytes);
         let _ = replica::decode::<ReplicaPart>(&bytes);
@@ -48,23 +51,40 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_fail_to_decode_or_give_a_value_that_round_trips(bytes in prop::collection::vec(0..40_u8, 0..100)) {
+    fn any_bytes_fail_to_decode_or_give_a_value_that_round_trips(
+        bytes in prop::collection::vec(0..40_u8, 0..100)
+    ) {
         if let Ok(value) = Value::from_bytes(&bytes) {
             let mut again = Vec::new();
             value.encode(&mut again);
             prop_assert_eq!(value.encoded_len(), again.len());
             prop_assert!(again.len() <= bytes.len());
-            prop_assert_eq!(Value::from_bytes(&again).map(|value| format!("{value:?}")), Ok(format!("{value:?}")));
+            prop_assert_eq!(
+                Value::from_bytes(&again).map(|value| format!("{value:?}")),
+                Ok(format!("{value:?}"))
+            );
         }
     }
 
     #[test]
-    fn any_datagram_decodes_or_fails(kind in 0..6_u8, bytes in prop::collection::vec(any::<u8>(), 0..1200)) {
+    fn any_datagram_decodes_or_fails(
+        kind in 0..6_u8,
+        bytes in prop::collection::vec(any::<u8>(), 0..1200),
+    ) {
         walk(&[&[kind], bytes.as_slice()].concat());
     }
 
     #[test]
-    fn any_blocks_decode_or_fail(blocks in prop::collection::vec((prop_oneof![0..5_u8, 60..100_u8, 128..=255_u8], any::<u64>(), prop::collection::vec(0..32_u8, 0..60)), 0..8)) {
+    fn any_blocks_decode_or_fail(
+        blocks in prop::collection::vec(
+            (
+                prop_oneof![0..5_u8, 60..100_u8, 128..=255_u8],
+                any::<u64>(),
+                prop::collection::vec(0..32_u8, 0..60),
+            ),
+            0..8,
+        )
+    ) {
         let mut datagram = vec![1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
         for (kind, node, content) in blocks {
             datagram.push(kind);

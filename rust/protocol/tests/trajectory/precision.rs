@@ -147,10 +147,19 @@ proptest! {
 
     #[test]
     fn controls_round_trip(
-        raw in prop::collection::vec((any::<u16>(), 0..=255_u8, 0..=255_u8, -127..=127_i8, any::<bool>()), 1..=MAX_BATCH_FRAMES),
+        raw in prop::collection::vec(
+            (any::<u16>(), 0..=255_u8, 0..=255_u8, -127..=127_i8, any::<bool>()),
+            1..=MAX_BATCH_FRAMES,
+        ),
     ) {
         let mut before = Controls::default();
-        let frames: Vec<InputFrame> = raw.into_iter().map(|(buttons, trigger, grip, stick, changes)| {
+        let frames: Vec<InputFrame> = raw.into_iter().map(|(
+            buttons,
+            trigger,
+            grip,
+            stick,
+            changes,
+        )| {
             let controls = Controls {
                 buttons,
                 trigger: f32::from(trigger) / 255.0,

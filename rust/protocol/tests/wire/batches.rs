@@ -15,9 +15,11 @@ const SENT_AT: Micros = Micros::from_secs(1_000_000);
 const EVERYTHING: &str = "
     3:6                     # four samples
     1:2                     # fine
-    2:2 2:2 0:1 1:1         # position and orientation dead reckoned, linear velocity constant, angular velocity extrapolated
+    2:2 2:2 0:1 1:1         # position and orientation dead reckoned, linear velocity constant, \
+    angular velocity extrapolated
     1:4 3:4                 # intervals: Rice 0, and Rice 2
-    3:4 1:4 2:4 0:4         # linear velocity: Rice 1, angular velocity: sparse, position: Rice 0, orientation: zero
+    3:4 1:4 2:4 0:4         # linear velocity: Rice 1, angular velocity: sparse, position: Rice \
+    0, orientation: zero
     15:5 9:5 10:5           # widths of position, linear velocity, angular velocity
     1:2 1100:11             # 11 ms ago
 
@@ -27,7 +29,8 @@ const EVERYTHING: &str = "
     1:1 255:8               # grip
     1:1 -127:8 64:8         # stick
     4545:15 10909:15 -2727:15
-    3:2 46906258125:37      # w is the largest; x 1250, y 0, z -625 steps of 2500: ((1875 * 5001) + 2500) * 5001 + 3750
+    3:2 46906258125:37      # w is the largest; x 1250, y 0, z -625 steps of 2500: ((1875 * \
+    5001) + 2500) * 5001 + 3750
     200:9 -100:9 0:9
     0:10 500:10 0:10
 

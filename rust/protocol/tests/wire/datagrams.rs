@@ -162,9 +162,10 @@ fn ping_and_pong_match_golden_bytes() {
     let golden = hex("03 0807060504030201 0201");
     let sent_at = Micros(0x0102_0304_0506_0708);
     assert_eq!(dump(&encode_ping(sent_at, Loss(0x0102))), dump(&golden));
-    assert!(
-        matches!(Datagram::decode(&golden), Ok(Datagram::Ping { sent_at: s, down_loss: Loss(0x0102) }) if s == sent_at)
-    );
+    assert!(matches!(
+        Datagram::decode(&golden),
+        Ok(Datagram::Ping { sent_at: s, down_loss: Loss(0x0102) }) if s == sent_at
+    ));
 
     let golden = hex("04 0100000000000000 0002000000000000 0000030000000000 0400 1027");
     let pong = Pong {

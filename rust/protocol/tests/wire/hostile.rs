@@ -310,17 +310,26 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn any_frame_allocates_little(bytes in prop::collection::vec(prop_oneof![0..6_u8, any::<u8>()], 0..400)) {
+    fn any_frame_allocates_little(
+        bytes in prop::collection::vec(prop_oneof![0..6_u8, any::<u8>()], 0..400)
+    ) {
         assert_frame_bounded(&bytes);
     }
 
     #[test]
-    fn any_value_allocates_little(bytes in prop::collection::vec(prop_oneof![28..30_u8, 0..40_u8], 0..200)) {
+    fn any_value_allocates_little(
+        bytes in prop::collection::vec(prop_oneof![28..30_u8, 0..40_u8], 0..200)
+    ) {
         assert_value_bounded(&bytes);
     }
 
     #[test]
-    fn any_datagram_allocates_little(blocks in prop::collection::vec((0..5_u8, any::<[u8; 8]>(), prop::collection::vec(0..32_u8, 0..60)), 0..8)) {
+    fn any_datagram_allocates_little(
+        blocks in prop::collection::vec(
+            (0..5_u8, any::<[u8; 8]>(), prop::collection::vec(0..32_u8, 0..60)),
+            0..8,
+        )
+    ) {
         let mut bytes = vec![1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
         for (kind, node, content) in blocks {
             bytes.push(kind);

@@ -13,9 +13,11 @@ use crate::golden::{bits, dump};
 const SKELETAL: &str = "
     1:1                     # along the bones
     11:5 1000:11 0:11 -250:11
-    3:2 32320800:26         # w is the largest; x 0, y 200, z 0 steps of 200: ((200 * 401) + 400) * 401 + 200
+    3:2 32320800:26         # w is the largest; x 0, y 200, z 0 steps of 200: ((200 * 401) + \
+    400) * 401 + 200
     20:6                    # radius
-    0:4 5:4 8:4 0:4 0:4     # bones across: none, along: Rice 4, bend: Rice 7, twist and radius: none
+    0:4 5:4 8:4 0:4 0:4     # bones across: none, along: Rice 4, bend: Rice 7, twist and radius: \
+    none
 ";
 const BONE: &str = "
     u2 7:4                  # 20 mm towards -z
@@ -32,7 +34,8 @@ const INDEPENDENT: &str = "
 ";
 const JOINT: &str = "
     -3:3 2:3 0:3
-    0:2 80350:26            # x is the largest; y -50, z 0, w -200 steps: ((0 * 401) + 200) * 401 + 150
+    0:2 80350:26            # x is the largest; y -50, z 0, w -200 steps: ((0 * 401) + 200) * \
+    401 + 150
     10:6
 ";
 

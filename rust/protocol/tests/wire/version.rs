@@ -42,7 +42,7 @@ fn a_wire_format_change_requires_a_new_version() {
     assert_eq!(
         (PROTOCOL_VERSION, digest),
         RECORDED,
-        "the golden bytes have changed. If the wire format changed, increment PROTOCOL_VERSION. If tests were only added, \
-         keep the version. Then update RECORDED"
+        "the golden bytes have changed. If the wire format changed, increment PROTOCOL_VERSION. \
+         If tests were only added, keep the version. Then update RECORDED"
     );
 }

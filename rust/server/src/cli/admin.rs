@@ -50,7 +50,11 @@ pub(crate) struct Status {
 #[derive(Debug, Args)]
 pub(crate) struct PlayerSelector {
     /// The player's id, as shown by `synced status --players`, or the player's name
-    #[arg(value_name = "PLAYER", required_unless_present_any = ["account", "address"], conflicts_with_all = ["account", "address"])]
+    #[arg(
+        value_name = "PLAYER",
+        required_unless_present_any = ["account", "address"],
+        conflicts_with_all = ["account", "address"],
+    )]
     pub(crate) player: Option<String>,
     /// Select the players with this account (the subject of their token)
     #[arg(long, value_name = "NAME", conflicts_with = "address")]

@@ -96,7 +96,8 @@ impl FromStr for RecordedTime {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         Self::parse(text).ok_or(
-            "expected a time of day such as 21:04, a date such as 2026-05-03T21:04:00Z, or the time since the start such as 1m30s",
+            "expected a time of day such as 21:04, a date such as 2026-05-03T21:04:00Z, or the \
+             time since the start such as 1m30s",
         )
     }
 }

@@ -33,7 +33,8 @@ impl FromStr for HostPort {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        const ALLOWED: &str = "a host and a port, like \"10.0.0.3:4970\", \"[::1]:4970\" or \"three.example.org:4970\"";
+        const ALLOWED: &str = "a host and a port, like \"10.0.0.3:4970\", \"[::1]:4970\" or \
+            \"three.example.org:4970\"";
         let is_one = text.len() <= MAX_NAME_BYTES
             && text.rsplit_once(':').is_some_and(|(host, port)| {
                 is_host(host) && port.parse::<u16>().is_ok_and(|port| port > 0)

@@ -37,7 +37,13 @@ macro_rules! deserialize_from_text {
 
 pub(crate) use deserialize_from_text;
 
-deserialize_from_text!([const MAX: usize] Text<MAX>, [] ListenAddress, [] FilePath, [] LogFilter, [] DurabilitySetting);
+deserialize_from_text!(
+    [const MAX: usize] Text<MAX>,
+    [] ListenAddress,
+    [] FilePath,
+    [] LogFilter,
+    [] DurabilitySetting
+);
 
 /// A point in time, in microseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -262,7 +268,8 @@ impl FromStr for LogFilter {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        const ALLOWED: &str = "error, warn, info, debug, trace, off, or a list like \"info,synced_server_core=debug\"";
+        const ALLOWED: &str = "error, warn, info, debug, trace, off, or a list like \
+            \"info,synced_server_core=debug\"";
         // `EnvFilter` would take a misspelled level for a module name.
         let is_level = |word: &str| word.trim().parse::<LevelFilter>().is_ok();
         let is_clear = text

@@ -159,7 +159,8 @@ mod tests {
     /// Returns the configuration of server 1 of 3, with its data below `folder`.
     fn config(folder: &TempDir) -> ClusterConfig {
         let folder = folder.path().join("data");
-        let section = "[cluster]\nid = \"x\"\nserver = 1\nservers = [\"1 a:1 a:2\", \"2 b:1 b:2\", \"3 c:1 c:2\"]";
+        let section = "[cluster]\nid = \"x\"\nserver = 1\n\
+            servers = [\"1 a:1 a:2\", \"2 b:1 b:2\", \"3 c:1 c:2\"]";
         let settings = format!("data_dir = {folder:?}\n{section}");
         let settings = Settings::parse(&settings).unwrap();
         ClusterConfig::new(&settings).unwrap().unwrap()

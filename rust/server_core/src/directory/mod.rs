@@ -216,7 +216,8 @@ impl Directory {
         };
         if let Err(error) = result {
             tracing::error!(
-                "cannot read the directory of rooms: {error}; update the server, or restore its data"
+                "cannot read the directory of rooms: {error}; update the server, or restore its \
+                 data"
             );
             self.has_failed = true;
         }

@@ -52,7 +52,8 @@ impl Overload {
         match (was_limited, self.ceiling.is_some()) {
             (false, true) => tracing::warn!(
                 busy_percent,
-                "the server is overloaded, so live data loses detail; add servers or lower player_bandwidth"
+                "the server is overloaded, so live data loses detail; \
+                 add servers or lower player_bandwidth"
             ),
             (true, false) => tracing::info!("the server is no longer overloaded"),
             _ => {}

@@ -247,7 +247,9 @@ mod tests {
         }
 
         #[test]
-        fn any_sequence_numbers_give_a_valid_loss(numbers in prop::collection::vec((any::<u32>(), 0..500_000_u64), 0..200)) {
+        fn any_sequence_numbers_give_a_valid_loss(
+            numbers in prop::collection::vec((any::<u32>(), 0..500_000_u64), 0..200)
+        ) {
             let (mut meter, mut now) = (UplinkLossMeter::new(), T0);
             for (sequence, pause) in numbers {
                 now = now + Micros(pause);

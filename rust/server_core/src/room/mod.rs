@@ -856,7 +856,8 @@ impl Room {
                 Ok(None) => {}
                 Err(error) => {
                     tracing::error!(
-                        "log entry {index} needs a newer version of this program: {error}; update the server"
+                        "log entry {index} needs a newer version of this program: {error}; \
+                         update the server"
                     );
                     self.has_failed = true;
                 }

@@ -608,9 +608,9 @@ impl Rooms {
             |info| format!("room {}", info.code),
         );
         tracing::error!(
-            "this server's copy of {room} is unusable: {reason}. It is replaced if another server has a \
-             copy; otherwise repair the disk and restart the server, or close the room and restore \
-             it from a backup"
+            "this server's copy of {room} is unusable: {reason}. It is replaced if another \
+             server has a copy; otherwise repair the disk and restart the server, or close the \
+             room and restore it from a backup"
         );
         self.drop_replica(id, io);
         io.cluster.consensus_mut().fail_group(id, reason.to_owned());

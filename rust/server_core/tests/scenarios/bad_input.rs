@@ -195,7 +195,10 @@ fn a_datagram_with_one_bad_block_is_not_relayed_at_all() {
 proptest! {
     #[test]
     fn random_frames_and_datagrams_only_disconnect_their_sender(
-        inputs in prop::collection::vec((any::<bool>(), prop::collection::vec(any::<u8>(), 0..200)), 1..20),
+        inputs in prop::collection::vec(
+            (any::<bool>(), prop::collection::vec(any::<u8>(), 0..200)),
+            1..20,
+        ),
     ) {
         let (mut session, ann, mal) = session();
         for (is_frame, bytes) in inputs {

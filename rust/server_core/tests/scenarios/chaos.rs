@@ -43,8 +43,10 @@ fn act() -> impl Strategy<Value = Act> {
         2 => who.clone().prop_map(Act::Fill),
         6 => (who.clone(), what.clone()).prop_map(|(who, node)| Act::Grab(who, node)),
         2 => (who.clone(), what.clone()).prop_map(|(who, node)| Act::Release(who, node)),
-        6 => (who.clone(), what.clone(), any::<i64>()).prop_map(|(who, node, value)| Act::Write(who, node, value)),
-        2 => (who.clone(), what.clone(), what.clone()).prop_map(|(who, node, below)| Act::Hang(who, node, below)),
+        6 => (who.clone(), what.clone(), any::<i64>())
+            .prop_map(|(who, node, value)| Act::Write(who, node, value)),
+        2 => (who.clone(), what.clone(), what.clone())
+            .prop_map(|(who, node, below)| Act::Hang(who, node, below)),
         1 => (who.clone(), what.clone()).prop_map(|(who, node)| Act::Despawn(who, node)),
         4 => (who, what, any::<i64>()).prop_map(|(who, node, value)| Act::Stream(who, node, value)),
         2 => (0..4_000_u64).prop_map(Act::Pass),
@@ -175,11 +177,15 @@ proptest! {
     /// missing.
     #[test]
     fn all_connected_players_have_the_same_world(
-        acts in prop::collection::vec(act(), 0..150), resume_frames_max in 0..30_usize, paced in any::<bool>(),
+        acts in prop::collection::vec(act(), 0..150),
+        resume_frames_max in 0..30_usize,
+        paced in any::<bool>(),
     ) {
         let limits = Limits {
             resume_frames_max,
-            snapshot_bytes: if paced { RateLimit::new(2_000, 66_000) } else { Limits::DEFAULT.snapshot_bytes },
+            snapshot_bytes: if paced { RateLimit::new(2_000, 66_000) } else {
+                Limits::DEFAULT.snapshot_bytes
+            },
             ..Limits::DEFAULT
         };
         let mut run = ChaosRun::new(limits);

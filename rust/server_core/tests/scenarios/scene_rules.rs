@@ -48,7 +48,13 @@ pub(crate) fn rules(players_can_despawn: bool) -> SceneRules {
         json!({
             "path": path,
             "root": root,
-            "policy": {"write": write, "call": "Anyone", "transfer": "WhenFree", "on_owner_left": "Release", "players_can_despawn": players_can_despawn},
+            "policy": {
+                "write": write,
+                "call": "Anyone",
+                "transfer": "WhenFree",
+                "on_owner_left": "Release",
+                "players_can_despawn": players_can_despawn,
+            },
             "properties": [{"path": "state", "lane": "Confirmed", "value": value}],
         })
     };
@@ -60,7 +66,11 @@ pub(crate) fn rules(players_can_despawn: bool) -> SceneRules {
             node("Chime/SyncedNode", "Chime", "Anyone", "0101"),
         ],
         "spawners": [
-            {"path": "Spawner", "access": "Anyone", "scenes": ["res://coin.tscn", "res://gun.tscn"]},
+            {
+                "path": "Spawner",
+                "access": "Anyone",
+                "scenes": ["res://coin.tscn", "res://gun.tscn"],
+            },
             {"path": "GuestSpawner", "access": {"Role": "guest"}, "scenes": ["res://coin.tscn"]},
             {"path": "ServerSpawner", "access": "Server", "scenes": ["res://coin.tscn"]},
         ],
@@ -73,7 +83,10 @@ pub(crate) fn rules(players_can_despawn: bool) -> SceneRules {
         ],
     });
     let coin = json!({
-        "nodes": [node("SyncedNode", "", "Owner", "00"), node("Face/SyncedNode", "Face", "Server", "00")],
+        "nodes": [
+            node("SyncedNode", "", "Owner", "00"),
+            node("Face/SyncedNode", "Face", "Server", "00"),
+        ],
         "spawners": [],
     });
     let file = json!({

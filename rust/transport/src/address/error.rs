@@ -20,7 +20,8 @@ pub enum AddressError {
     Scheme(String),
     /// The host is neither a DNS name nor an IP address.
     #[error(
-        "\"{0}\" is neither a host name nor an IP address; an IPv6 address with a port is written \"[::1]:{DEFAULT_PORT}\""
+        "\"{0}\" is neither a host name nor an IP address; an IPv6 address with a port is \
+         written \"[::1]:{DEFAULT_PORT}\""
     )]
     Host(String),
     /// The port is not a number from 1 to 65535.
@@ -31,12 +32,14 @@ pub enum AddressError {
     TooMany(usize),
     /// The part after `#` is not a fingerprint.
     #[error(
-        "\"#{0}\" is not a certificate fingerprint; expected \"#{FINGERPRINT_KEY}\" followed by the 64 hexadecimal digits that the server prints"
+        "\"#{0}\" is not a certificate fingerprint; expected \"#{FINGERPRINT_KEY}\" followed by \
+         the 64 hexadecimal digits that the server prints"
     )]
     Fingerprint(String),
     /// The part after `?` is not a [`TcpRoute`](crate::TcpRoute).
     #[error(
-        "\"{0}\" is not a TCP fallback; expected a port with an optional path, or \"off\", as in \"?{TCP_KEY}443/my-game\""
+        "\"{0}\" is not a TCP fallback; expected a port with an optional path, or \"off\", as in \
+         \"?{TCP_KEY}443/my-game\""
     )]
     Tcp(String),
     /// The text is not an [`IpRange`](crate::IpRange).

@@ -232,7 +232,11 @@ mod tests {
         #[test]
         fn an_address_survives_formatting_and_parsing(
             hosts in proptest::collection::vec(
-                ("([a-z][a-z0-9-]{0,10}[a-z0-9]\\.){0,2}[a-z][a-z0-9]{0,5}|([1-9]{1,2}\\.){3}[1-9]|2001:db8::[1-9a-f]{1,4}", 1_u16..),
+                (
+                    "([a-z][a-z0-9-]{0,10}[a-z0-9]\\.){0,2}[a-z][a-z0-9]{0,5}|([1-9]{1,2}\\.\
+                     ){3}[1-9]|2001:db8::[1-9a-f]{1,4}",
+                    1_u16..,
+                ),
                 1..=SERVERS_MAX,
             ),
             pin in proptest::option::of(any::<[u8; 32]>()),
@@ -244,7 +248,11 @@ mod tests {
                 parsed
             });
             let hosts = hosts.collect();
-            let address = ServerAddress { hosts, tcp: TcpRoute::Automatic, fingerprint: pin.map(Fingerprint) };
+            let address = ServerAddress {
+                hosts,
+                tcp: TcpRoute::Automatic,
+                fingerprint: pin.map(Fingerprint),
+            };
             prop_assert_eq!(parse(&address.to_string()), Ok(address));
         }
     }

@@ -177,7 +177,8 @@ mod tests {
             cuts in proptest::collection::vec(1_usize..2000, 0..40),
             cut_off in 0_usize..4,
         ) {
-            let frames: Vec<Bytes> = lengths.iter().map(|&n| Bytes::from(vec![n as u8; n])).collect();
+            let frames: Vec<Bytes> =
+                lengths.iter().map(|&n| Bytes::from(vec![n as u8; n])).collect();
             let mut stream = stream_of(&frames);
             stream.truncate(stream.len().saturating_sub(cut_off));
             let whole = cut_off == 0 || frames.is_empty();
@@ -193,7 +194,9 @@ mod tests {
         }
 
         #[test]
-        fn decoding_arbitrary_bytes_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn decoding_arbitrary_bytes_never_panics(
+            bytes in proptest::collection::vec(any::<u8>(), 0..200)
+        ) {
             let _ = read_all([Bytes::from(bytes)]);
         }
     }

@@ -105,12 +105,16 @@ impl<'a> PeerConnector<'a> {
                     Ok(Ok(handshake)) => match self.finish_handshake(handshake).await {
                         Ok(connection) => return Ok(connection),
                         Err(AttemptFailure::Refused(why)) => return Err(why),
-                        Err(AttemptFailure::TimedOut | AttemptFailure::FastTimedOut) => on_timeout(),
+                        Err(
+                            AttemptFailure::TimedOut | AttemptFailure::FastTimedOut
+                        ) => on_timeout(),
                     },
                     Ok(Err(AttemptFailure::Refused(why))) => return Err(why),
                     Ok(Err(AttemptFailure::TimedOut)) => on_timeout(),
                     Ok(Err(AttemptFailure::FastTimedOut)) => {}
-                    Err(error) => return Err(format!("a connection attempt failed with an internal error: {error}")),
+                    Err(error) => return Err(
+                        format!("a connection attempt failed with an internal error: {error}")
+                    ),
                 },
                 _ = normal.tick() => self.start_attempt(),
                 _ = fast.tick(), if last_address.is_some() => {

@@ -222,7 +222,8 @@ impl Connector {
             _ => ", or its TCP port if this network blocks UDP",
         };
         CloseReason::Unreachable(format!(
-            "no answer from {} within {:?}; check that the server is running and that its UDP port is reachable{or_tcp}",
+            "no answer from {} within {:?}; check that the server is running and that its UDP \
+             port is reachable{or_tcp}",
             names.join(", "),
             self.config.connect_timeout,
         ))
@@ -253,7 +254,9 @@ where
             ended = running.join_next() => match ended {
                 Some(Ok(Ok(established))) => return Ok(established),
                 Some(Ok(Err(failure))) => outcome = outcome.max(failure),
-                Some(Err(error)) => tracing::error!("a connection attempt failed with an internal error: {error}"),
+                Some(Err(error)) => tracing::error!(
+                    "a connection attempt failed with an internal error: {error}"
+                ),
                 None => return Err(outcome),
             },
             () = next_attempt => {}

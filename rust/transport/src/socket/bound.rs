@@ -143,7 +143,8 @@ fn enlarge_buffers(socket: &Socket) {
         tracing::debug!(
             granted,
             wanted = SOCKET_BUFFER_BYTES,
-            "the socket buffer is smaller than requested; on Linux, raise net.core.rmem_max and wmem_max"
+            "the socket buffer is smaller than requested; on Linux, raise net.core.rmem_max and \
+             wmem_max"
         );
     }
 }

@@ -165,15 +165,19 @@ impl CertificatePolicy for AcceptedCertificates {
                 let authority = authorities.find(|cert| Fingerprint::of(cert) == *pin);
                 let authority = authority.ok_or_else(|| {
                     format!(
-                        "the server's certificate has the SHA-256 fingerprint {presented}, but {pin} is expected; if the server was \
-                         given a new certificate, use the fingerprint that it prints at startup"
+                        "the server's certificate has the SHA-256 fingerprint {presented}, but \
+                         {pin} is expected; if the server was given a new certificate, use the \
+                         fingerprint that it prints at startup"
                     )
                 })?;
                 // Names are not checked, because the pin covers all servers that the authority has
                 // signed.
                 let usage = CertificateUsage::Server;
                 check_chain(leaf, intermediates, authority, usage, now).map_err(|error| {
-                    format!("the server's certificate is not a valid server certificate from the pinned authority: {error}")
+                    format!(
+                        "the server's certificate is not a valid server certificate from the \
+                         pinned authority: {error}"
+                    )
                 })
             }
             Self::Nothing => Err(advice(presented, "this system has no root certificates")),
@@ -187,8 +191,9 @@ impl CertificatePolicy for AcceptedCertificates {
 
 fn advice(presented: Fingerprint, why: &str) -> String {
     format!(
-        "{why}; the server's certificate has the SHA-256 fingerprint {presented}. If your server prints the same fingerprint at \
-         startup, add \"#sha256={presented}\" to the server address; otherwise, do not connect"
+        "{why}; the server's certificate has the SHA-256 fingerprint {presented}. If your server \
+         prints the same fingerprint at startup, add \"#sha256={presented}\" to the server \
+         address; otherwise, do not connect"
     )
 }
 

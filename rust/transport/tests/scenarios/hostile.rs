@@ -133,7 +133,10 @@ async fn neither_a_second_nor_a_unidirectional_stream_can_be_opened() {
         biased;
         _ = raw.connection.open_bi() => panic!("a second stream was opened"),
         _ = raw.connection.open_uni() => panic!("a unidirectional stream was opened"),
-        echo = raw.receive.read_chunk(100, true) => assert_eq!(echo.unwrap().unwrap().bytes, framed(b"first")),
+        echo = raw.receive.read_chunk(100, true) => assert_eq!(
+            echo.unwrap().unwrap().bytes,
+            framed(b"first")
+        ),
     }
 }
 

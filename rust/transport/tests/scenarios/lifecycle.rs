@@ -204,7 +204,12 @@ fn a_stop_aborts_attempts() {
     assert_eq!(client.closed().0, later);
     let last = client.join();
     assert!(
-        matches!(last[..], [Event::Closed { connection, reason: CloseReason::ByUs(CloseCode::Done) }] if connection == attempt),
+        matches!(
+            last[..],
+            [
+                Event::Closed { connection, reason: CloseReason::ByUs(CloseCode::Done) }
+            ] if connection == attempt
+        ),
         "{last:?}"
     );
 }

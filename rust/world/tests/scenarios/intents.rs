@@ -140,7 +140,10 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn a_committed_part_runs_alike_on_servers_and_clients_whatever_came_between(changes in history::history(), dice in prop::collection::vec(0..12_u8, 84)) {
+    fn a_committed_part_runs_alike_on_servers_and_clients_whatever_came_between(
+        changes in history::history(),
+        dice in prop::collection::vec(0..12_u8, 84),
+    ) {
         let mut replicas = Replicas::default();
         for (change, die) in changes.into_iter().zip(dice) {
             replicas.append(change, die > 7);

@@ -209,7 +209,10 @@ fn corrupt(parts: &mut Vec<SnapshotPart>, how: u8, at: usize, id: NodeId) {
 
 proptest! {
     #[test]
-    fn no_part_exceeds_the_maximum_size(changes in history::history(), max_bytes in 2_500..70_000_usize) {
+    fn no_part_exceeds_the_maximum_size(
+        changes in history::history(),
+        max_bytes in 2_500..70_000_usize,
+    ) {
         let mut session = Session::default();
         for change in changes {
             let _ = session.commit(change);
@@ -236,7 +239,9 @@ proptest! {
             for node in world.nodes() {
                 let anchor = node.parent().anchor;
                 prop_assert!(anchor == NodeId::ROOT || world.node(anchor).is_some());
-                prop_assert!(node.owner() == PlayerId::SERVER || world.player(node.owner()).is_some());
+                prop_assert!(
+                    node.owner() == PlayerId::SERVER || world.player(node.owner()).is_some()
+                );
             }
         }
     }

@@ -65,7 +65,8 @@ pub(crate) fn sketch_costs(now: &Baseline) -> String {
         return lines;
     }
     format!(
-        "\nWhat a sketch adds to a commit (target: at most {SKETCH_PERCENT_MAX} %), by the writes between two reconciliations:\n{lines}"
+        "\nWhat a sketch adds to a commit (target: at most {SKETCH_PERCENT_MAX} %), by the \
+         writes between two reconciliations:\n{lines}"
     )
 }
 
@@ -91,7 +92,8 @@ pub(crate) fn verdict(
         );
     }
     if rows.iter().any(|row| row.change == CountChange::Less) {
-        verdict += "some benchmarks improved: run scripts/bench instructions --accept to update the baseline\n";
+        verdict += "some benchmarks improved: run scripts/bench instructions --accept to update \
+            the baseline\n";
     }
     verdict
 }

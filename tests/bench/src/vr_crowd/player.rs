@@ -286,7 +286,13 @@ impl VrPlayer {
             self.wire.add(now, bytes.len());
         }
         self.screen.is_some()
-            || !matches!(event, Event::Datagram { bytes, .. } if matches!(Datagram::decode(bytes), Ok(Datagram::Down { .. } | Datagram::TrackerBundle { .. } | Datagram::Voice(_))))
+            || !matches!(
+                event,
+                Event::Datagram { bytes, .. } if matches!(
+                    Datagram::decode(bytes),
+                    Ok(Datagram::Down { .. } | Datagram::TrackerBundle { .. } | Datagram::Voice(_))
+                )
+            )
     }
 }
 

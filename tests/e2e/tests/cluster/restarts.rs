@@ -68,7 +68,8 @@ fn rolling_restart(name: &str, options: synced_harness::cluster::ClusterOptions)
         .gap_after(synced_protocol::time::Micros::ZERO)
         .unwrap();
     println!(
-        "players changed their server {} times; {} connections lost; at most {} ms without a confirmation",
+        "players changed their server {} times; {} connections lost; \
+         at most {} ms without a confirmation",
         history.server_changes(),
         history.reconnects(),
         longest.0 / 1_000

@@ -28,7 +28,8 @@ const OTHER: &str =
 fn sees(player: &mut Player, names: &[&str]) -> Outcome {
     player.until(&format!(
         "{OWN} != null and {AVATARS}.get_child_count() == {} and {names:?}.all(func(name): \
-         return {AVATARS}.get_avatars().any(func(it): return it.visible and it.name_tag.text == name))",
+         return {AVATARS}.get_avatars().any(func(it): return it.visible and it.name_tag.text == \
+         name))",
         names.len()
     ))
 }
@@ -43,7 +44,8 @@ fn run_guide(session: &GameSession, mut player: Player, script: &str) -> Outcome
     assert!(script.lines().filter(|line| !line.is_empty()).count() <= 5);
     player.run(&format!(
         "world.free()\n\
-         SyncedSession.set_network_conditions({{round_trip_msec = 80, jitter_msec = 10, loss_percent = 5}})\n\
+         SyncedSession.set_network_conditions({{round_trip_msec = 80, jitter_msec = 10, \
+         loss_percent = 5}})\n\
          ProjectSettings.set_setting(\"synced_node/rooms/server_url\", {:?})\n\
          player.add_child(scripted(load(\"res://things/avatars.tscn\").instantiate(), {script:?}))",
         session.server().url()
@@ -66,11 +68,13 @@ fn assert_wave_is_seen(waver: &mut Player, watcher: &mut Player) -> Outcome {
     // The key is held, so that a slow watcher cannot miss the wave.
     waver.run(
         "var key := InputEventKey.new()\nkey.keycode = KEY_Q\nkey.pressed = true\n\
-         var held := Timer.new()\nheld.timeout.connect(player.get_viewport().push_input.bind(key))\n\
+         var held := Timer.new()\nheld.timeout.connect(player.get_viewport().push_input.bind(\
+         key))\n\
          world.add_child(held)\nheld.start(0.1)",
     )?;
     watcher.until(&format!(
-        "{is_raised} and world.get_node(\"Camera\").is_position_in_frustum({OTHER}.right_hand.global_position)"
+        "{is_raised} and world.get_node(\"Camera\").is_position_in_frustum({OTHER}.right_hand.\
+         global_position)"
     ))
 }
 
@@ -88,7 +92,8 @@ fn assert_throw_is_seen(thrower: &mut Player, watcher: &mut Player) -> Outcome {
     )?;
     // A cup that is only dropped lands beside the table, below the hand.
     watcher.until(&format!(
-        "{OTHER}.head.to_local({cup}).z < -0.8 and {cup}.y > 1.0 and world.get_node(\"Cup\").sleeping"
+        "{OTHER}.head.to_local({cup}).z < -0.8 and {cup}.y > 1.0 and \
+         world.get_node(\"Cup\").sleeping"
     ))
 }
 
@@ -101,9 +106,10 @@ fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
     for player in [&mut ann, &mut ben] {
         sees(player, &["ann", "ben"])?;
         player.until(&format!(
-            "not {OWN}.head.get_node(\"Model\").visible and {OTHER}.head.get_node(\"Model\").visible \
-             and {OWN}.color != {OTHER}.color \
-             and {OWN}.head.to_local({OTHER}.head.global_position).distance_to(Vector3(0, 0, -2)) < 0.01"
+            "not {OWN}.head.get_node(\"Model\").visible and \
+             {OTHER}.head.get_node(\"Model\").visible and {OWN}.color != {OTHER}.color and \
+             {OWN}.head.to_local({OTHER}.head.global_position).distance_to(Vector3(0, 0, -2)) < \
+             0.01"
         ))?;
     }
     assert_wave_is_seen(&mut ann, &mut ben)?;
@@ -174,7 +180,8 @@ fn the_guides_friends_meet_by_an_invite_and_throw_a_cup_in_a_room() -> Outcome {
     for player in [&mut cat, &mut dan] {
         sees(player, &["cat", "dan"])?;
         player.run(&format!(
-            "var table: Node = load(\"res://addons/synced_node/tutorial/table.tscn\").instantiate()\n\
+            "var table: Node = load(\"res://addons/synced_node/tutorial/table.tscn\").\
+             instantiate()\n\
              var cup: Node = load(\"res://docs/cup.tscn\").instantiate()\n\
              world.add_child(table)\nworld.add_child(scripted(cup, {cup:?}))"
         ))?;
@@ -191,16 +198,19 @@ fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outco
     let mut ann = session.open("ann", "avatars")?;
     let hats = CodeBlock::find(CUSTOMIZING_PAGE, "add_hat")?.code;
     ann.run(&format!(
-        "{AVATARS}.head_model = BoxMesh.new()\n{AVATARS}.hand_model = load(\"res://things/nothing.tscn\")\n\
+        "{AVATARS}.head_model = BoxMesh.new()\n\
+         {AVATARS}.hand_model = load(\"res://things/nothing.tscn\")\n\
          scripted(world, {hats:?})._ready()"
     ))?;
     session.connect(&mut ann)?;
     let mut ben = session.join("ben", "avatars")?;
     sees(&mut ann, &["ann", "ben"])?;
     ann.until(&format!(
-        "{OTHER}.head.get_child(-1) is CSGCylinder3D and {OTHER}.left_hand.has_node(\"Model/Nothing\") \
-         and {OTHER}.head.get_node(\"Model\").get_child(0).mesh is BoxMesh \
-         and {OTHER}.head.get_node(\"Model\").get_child(0).get_active_material(0).albedo_color == {OTHER}.color"
+        "{OTHER}.head.get_child(-1) is CSGCylinder3D and \
+         {OTHER}.left_hand.has_node(\"Model/Nothing\") and \
+         {OTHER}.head.get_node(\"Model\").get_child(0).mesh is BoxMesh and \
+         {OTHER}.head.get_node(\"Model\").get_child(0).get_active_material(0).albedo_color == \
+         {OTHER}.color"
     ))?;
 
     let is_at = |part: &str, position: &str| {
@@ -219,7 +229,8 @@ fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outco
          \tvar tracker := XRControllerTracker.new()\n\
          \ttracker.name = name\n\
          \tvar pose := Transform3D(Basis(), Vector3(0, 1.2 if name == \"head\" else 0.7, -0.5))\n\
-         \ttracker.set_pose(\"default\", pose, Vector3.ZERO, Vector3.ZERO, XRPose.XR_TRACKING_CONFIDENCE_HIGH)\n\
+         \ttracker.set_pose(\"default\", pose, Vector3.ZERO, Vector3.ZERO, \
+         XRPose.XR_TRACKING_CONFIDENCE_HIGH)\n\
          \tXRServer.add_tracker(tracker)\n\
          var origin := XROrigin3D.new()\n\
          origin.transform = Transform3D(Basis(Vector3.UP, PI / 2), Vector3(-2, 0, 0))\n\
@@ -274,7 +285,8 @@ fn with_scene_rules_and_game_servers_an_avatar_survives_a_restart_and_changes_ro
     let enter = |name: &str, room: &str| -> Outcome<Player> {
         let mut player = session.open(name, "avatars")?;
         player.run(&format!(
-            "await SyncedSession.join_or_create_room({room:?}, {{server_url = {:?}, identity = {name:?}}})",
+            "await SyncedSession.join_or_create_room({room:?}, {{server_url = {:?}, identity = \
+             {name:?}}})",
             session.server().url()
         ))?;
         player

@@ -19,7 +19,10 @@ fn players<const N: usize>(
 ) -> Outcome<[Player; N]> {
     let mut players = session.join_all(names, scene)?;
     for player in &mut players {
-        player.run("ProjectSettings.set_setting(\"synced_node/rooms/server_url\", SyncedSession.get_invite_url())")?;
+        player.run(
+            "ProjectSettings.set_setting(\"synced_node/rooms/server_url\", \
+             SyncedSession.get_invite_url())",
+        )?;
     }
     Ok(players)
 }
@@ -107,7 +110,8 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
         )
     };
     let calls = format!(
-        "{room}.call_method(\"Player/World/Purse\", \"fine\").call_method(\"Player/World/Purse\", \"pay\", [5])"
+        "{room}.call_method(\"Player/World/Purse\", \
+         \"fine\").call_method(\"Player/World/Purse\", \"pay\", [5])"
     );
     assert_commits(&mut ann, &format!("{}\n{calls}", withdraw(5)))?;
     ben.until("thing(\"Vault\").value == 3")?;
@@ -118,7 +122,8 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
         (withdraw(5), "guard_failed", at("Vault:value")),
         (
             format!(
-                "{room}.set_property({VAULT}, \"value\", 0).set_property(\"Player/World/Door\", \"label\", \"open\")"
+                "{room}.set_property({VAULT}, \"value\", 0).set_property(\"Player/World/Door\", \
+                 \"label\", \"open\")"
             ),
             "server_only",
             at("Door:label"),
@@ -145,7 +150,8 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
         ),
         (
             format!(
-                "{room}.require_at_most({VAULT}, \"value\", 3)\ntx.in_room(\"ZZZZZZ\").despawn({VAULT})"
+                "{room}.require_at_most({VAULT}, \"value\", 3)\n\
+                 tx.in_room(\"ZZZZZZ\").despawn({VAULT})"
             ),
             "room_not_found",
             "room \"ZZZZZZ\": ".into(),
@@ -158,7 +164,13 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
     ] {
         assert_rejected(&mut ann, &statements, code, &start)?;
     }
-    assert_eq!(ann.get::<u32>(&format!("SyncedTransaction.new().in_room(\"bank\").set_property({VAULT}, \"value\", [thing(\"Door\")]).commit()"))?, 0);
+    assert_eq!(
+        ann.get::<u32>(&format!(
+            "SyncedTransaction.new().in_room(\"bank\").set_property({VAULT}, \"value\", \
+             [thing(\"Door\")]).commit()"
+        ))?,
+        0
+    );
 
     ben.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
     wait_until_unloaded(&session, &mut ann)?;
@@ -199,12 +211,19 @@ tx.transfer_to_room(one(\"bag\").synced, {code:?}, \"Player/World/Deck\")"
     let mut there = [cat, ben];
     for player in &mut there {
         player.until("is_below(\"bag\", world.get_node(\"Deck\"))")?;
-        let seen: Value = player.get("[one(\"bag\").global_position.distance_to(Vector3(2, 3, 4)) < 0.001, one(\"gem\").position == Vector3.UP, \
-            one(\"gem\").get_parent().color == Color.RED, one(\"gem\").value == one(\"bag\"), one(\"bag\").synced.get_owner_id()]")?;
+        let seen: Value = player.get(
+            "[one(\"bag\").global_position.distance_to(Vector3(2, 3, \
+            4)) < 0.001, one(\"gem\").position == Vector3.UP, one(\"gem\").get_parent().color == \
+            Color.RED, one(\"gem\").value == one(\"bag\"), one(\"bag\").synced.get_owner_id()]",
+        )?;
         assert_eq!(seen, json!([true, true, true, true, 0]));
     }
     // The scene is like any other: it can be pooled, and sent on.
-    there[1].run("one(\"bag\").synced.request_ownership()\nawait SyncedSession.mutation_confirmed\nvar bag := one(\"bag\")\nbag.get_parent().remove_child(bag)\nawait seconds(0.1)\nworld.add_child(bag)")?;
+    there[1].run(
+        "one(\"bag\").synced.request_ownership()\nawait SyncedSession.mutation_confirmed\n\
+         var bag := one(\"bag\")\nbag.get_parent().remove_child(bag)\nawait seconds(0.1)\n\
+         world.add_child(bag)",
+    )?;
     there[0].until("is_below(\"bag\", world)")?;
     wait_for_same_tree(&mut there)?;
     assert_commits(
@@ -224,7 +243,10 @@ tx.transfer_to_room(one(\"bag\").synced, {code:?}, \"Player/World/Deck\")"
         ))?;
     }
     // This room has opened another scene.
-    there[0].run("world.free()\nworld = load(\"res://things/vault.tscn\").instantiate()\nplayer.get_tree().root.add_child(world)")?;
+    there[0].run(
+        "world.free()\nworld = load(\"res://things/vault.tscn\").instantiate()\n\
+         player.get_tree().root.add_child(world)",
+    )?;
     let other = enter(&mut there[0], "create_room()")?;
     there[0].run("await seconds(0.5)")?;
     assert_rejected(
@@ -257,7 +279,10 @@ fn the_other_rooms_scene_rules_decide_what_arrives() -> Outcome {
         // The scene rules know the scene by its own name.
         player.run("player.add_child(load(\"res://things/portals.tscn\").instantiate())")?;
     }
-    ann.run("player.get_node(\"Portals/SyncedSpawner\").spawn(\"res://things/carrier.tscn\", {label = \"bag\"})")?;
+    ann.run(
+        "player.get_node(\"Portals/SyncedSpawner\").spawn(\"res://things/carrier.tscn\", {label \
+         = \"bag\"})",
+    )?;
     assert_commits(
         &mut ann,
         &format!(
@@ -321,15 +346,22 @@ cup.global_position = hand().global_position + Vector3(0, 0, 0.05)
 cup.get_node(\"SyncedGrab\").auto_grab = true
 Device.press_mouse(MOUSE_BUTTON_RIGHT, true)",
     )?;
-    let is_at_hand = "one(\"cup\").global_position.distance_to(hand().global_position + Vector3(0, 0, 0.05)) < 0.01";
+    let is_at_hand = "one(\"cup\").global_position.distance_to(hand().global_position + \
+        Vector3(0, 0, 0.05)) < 0.01";
     let is_held = format!(
         "one(\"cup\").get_node(\"SyncedGrab\").get_holder() == hand().synced and {is_at_hand}"
     );
     ann.until(&is_held)?;
     let change = |player: &mut Player, arguments: &str| -> Outcome<Value> {
-        player.run(&format!("var nodes: Array[SyncedNode] = [one(\"cup\").synced, one(\"bag\").synced]\nplayer.set_meta(\"result\", await SyncedSession.change_room({arguments}))"))?;
-        player.get("[player.get_meta(\"result\").get(\"code\"), SyncedSession.get_fault(), \
-            player.get_meta(\"result\").get(\"nodes\", []).map(func(it): return [it.get_root().label, it.is_owner()])]")
+        player.run(&format!(
+            "var nodes: Array[SyncedNode] = [one(\"cup\").synced, one(\"bag\").synced]\n\
+             player.set_meta(\"result\", await SyncedSession.change_room({arguments}))"
+        ))?;
+        player.get(
+            "[player.get_meta(\"result\").get(\"code\"), SyncedSession.get_fault(), \
+            player.get_meta(\"result\").get(\"nodes\", []).map(func(it): return \
+            [it.get_root().label, it.is_owner()])]",
+        )
     };
 
     let full = enter(&mut ben, "create_room({players_max = 1})")?;
@@ -387,7 +419,10 @@ SyncedSession.session_left.connect(reopen, CONNECT_ONE_SHOT)",
         json!(["", "", carried])
     );
     assert!(ann.get::<bool>(&format!("{is_held} and player.get_meta(\"was_changing\")"))?);
-    ann.run("for is_pressed in [true, false]:\n\tDevice.press_mouse(MOUSE_BUTTON_RIGHT, is_pressed)\n\tawait seconds(0.1)")?;
+    ann.run(
+        "for is_pressed in [true, false]:\n\tDevice.press_mouse(MOUSE_BUTTON_RIGHT, is_pressed)\n\
+         \tawait seconds(0.1)",
+    )?;
     ann.until("one(\"cup\").synced.get_owner_id() == 0")?;
     ben.until(
         "one(\"cup\") == null and one(\"bag\") == null and SyncedSession.get_players().size() == 1",

@@ -6,7 +6,8 @@ use synced_harness::{
     game_session::{GameSession, wait_for_same_tree},
 };
 
-const ALL_REST: &str = "[\"Body1\", \"Body2\", \"Body3\"].all(func(name): return thing(name).sleeping and thing(name).position.y < 0.5)";
+const ALL_REST: &str = "[\"Body1\", \"Body2\", \"Body3\"].all(func(name): return \
+    thing(name).sleeping and thing(name).position.y < 0.5)";
 
 #[test]
 fn unowned_bodies_fall_and_rest_identically_for_everyone() -> Outcome {

@@ -11,9 +11,13 @@ const COUNTERS: &str = "SyncedSession.get_stats().client.counters";
 /// were received, and the number of cached nodes from which the join started.
 fn visit(player: &mut Player, call: &str, label: &str) -> Outcome<[u64; 2]> {
     player.run(&format!(
-        "SyncedSession.session_joined.connect(func(_id): world.set_meta(\"label\", one(\"7\").value), CONNECT_ONE_SHOT)\nSyncedSession.{call}"
+        "SyncedSession.session_joined.connect(func(_id): world.set_meta(\"label\", \
+         one(\"7\").value), CONNECT_ONE_SHOT)\nSyncedSession.{call}"
     ))?;
-    player.until("SyncedSession.is_joined() and SyncedSession.get_stats().has(\"client\") and SyncedSession.get_stats().client.world.nodes > 100")?;
+    player.until(
+        "SyncedSession.is_joined() and SyncedSession.get_stats().has(\"client\") and \
+         SyncedSession.get_stats().client.world.nodes > 100",
+    )?;
     assert_eq!(player.get::<String>("world.get_meta(\"label\")")?, label);
     player.get(&format!(
         "[{COUNTERS}.frame_bytes_received, {COUNTERS}.nodes_offered]"
@@ -30,7 +34,10 @@ fn a_return_downloads_only_changes_and_unusable_files_are_discarded() -> Outcome
     let mut ann = session.open("ann", "views")?;
     ann.run(&format!("await SyncedSession.{}", join("hall")))?;
     ann.until("SyncedSession.is_joined() and is_settled()")?;
-    ann.run("for index in 100:\n\tspawner().spawn(\"res://things/thing.tscn\", {label = str(index), value = \"old\".repeat(100)})")?;
+    ann.run(
+        "for index in 100:\n\tspawner().spawn(\"res://things/thing.tscn\", {label = str(index), \
+         value = \"old\".repeat(100)})",
+    )?;
     ann.until("is_settled()")?;
 
     let mut ben = session.open("ben", "views")?;

@@ -7,7 +7,8 @@ fn a_call_to_one_player_reaches_only_that_player_and_in_order() -> Outcome {
     let session = GameSession::begin("call-to-one")?;
     let [mut ann, mut ben, mut cleo] = session.join_all(["ann", "ben", "cleo"], "things")?;
     ann.run(
-        "synced(\"Cup1\").call_synced_to(2, \"ring\", [\"for ben\"]); synced(\"Cup1\").call_synced(\"ring\", [\"for all\"]); \
+        "synced(\"Cup1\").call_synced_to(2, \"ring\", [\"for ben\"]); \
+         synced(\"Cup1\").call_synced(\"ring\", [\"for all\"]); \
          synced(\"Cup1\").call_synced_to(me, \"ring\", [\"for me\"])",
     )?;
     ann.until("thing(\"Cup1\").rung == [\"for all\", \"for me\"]")?;
@@ -41,7 +42,10 @@ fn an_immediate_call_runs_locally_without_delay_and_only_once() -> Outcome {
     }
 
     ben.run("synced(\"Rules\").call_synced(\"ring\", [3], true)")?;
-    ben.until("journal.of(synced(\"Rules\"), \"write_rejected\").map(func(it): return it[0]) == [\"server_only\"]")?;
+    ben.until(
+        "journal.of(synced(\"Rules\"), \"write_rejected\").map(func(it): return it[0]) == \
+         [\"server_only\"]",
+    )?;
     assert!(ben.get::<bool>("thing(\"Rules\").rung == [3]")?);
     assert!(ann.get::<bool>("thing(\"Rules\").rung == []")?);
 
@@ -64,11 +68,20 @@ fn only_marked_methods_are_called_and_the_caller_gets_one_error() -> Outcome {
     )?;
     assert_eq!(sequences, [0; 7]);
     ben.run("SyncedTransaction.new().call_method(synced(\"First\"), \"spend\").commit()")?;
-    ben.run("synced(\"First\").call_synced(\"_underscored\"); synced(\"First\").call_synced(\"greet_twice\")")?;
+    ben.run(
+        "synced(\"First\").call_synced(\"_underscored\"); \
+         synced(\"First\").call_synced(\"greet_twice\")",
+    )?;
     // Each player runs `greet_twice`, which greets the local player immediately and also greets the
     // other player.
-    ann.until("purse(\"First\").calls == [[\"_underscored\", 2], [\"greet\", 1], [\"greet_twice\", 2], [\"greet\", 2]]")?;
-    ben.until("purse(\"First\").calls == [[\"_underscored\", 2], [\"greet\", 2], [\"greet_twice\", 2], [\"greet\", 1]]")?;
+    ann.until(
+        "purse(\"First\").calls == [[\"_underscored\", 2], [\"greet\", 1], [\"greet_twice\", 2], \
+         [\"greet\", 2]]",
+    )?;
+    ben.until(
+        "purse(\"First\").calls == [[\"_underscored\", 2], [\"greet\", 2], [\"greet_twice\", 2], \
+         [\"greet\", 1]]",
+    )?;
     for player in [&mut ann, &mut ben] {
         assert!(
             player.get::<bool>(
@@ -90,7 +103,8 @@ fn calls_with_wrong_arguments_give_each_player_one_error() -> Outcome {
     let session = GameSession::begin("call-arguments")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ben.run(
-        "for arguments in [[], [\"text\"], [1, 2], [null], [7]]: synced(\"First\").call_synced(\"pay\", arguments)",
+        "for arguments in [[], [\"text\"], [1, 2], [null], [7]]: \
+         synced(\"First\").call_synced(\"pay\", arguments)",
     )?;
     for player in [&mut ann, &mut ben] {
         player.until("purse(\"First\").calls == [[\"pay 7\", 2]]")?;
@@ -141,8 +155,9 @@ fn the_authority_is_the_owner_or_else_the_host() -> Outcome {
     // Ben makes two calls while he owns the node, and three more after releasing it.
     ben.run(
         "var node := synced(\"First\"); node.request_ownership(); node.call_synced(\"fine\"); \
-         node.call_synced(\"notify_others\"); node.release_ownership(); node.call_synced(\"fine\"); \
-         node.call_synced_to(1, \"notify_others\"); node.call_synced(\"greet\")",
+         node.call_synced(\"notify_others\"); node.release_ownership(); \
+         node.call_synced(\"fine\"); node.call_synced_to(1, \"notify_others\"); \
+         node.call_synced(\"greet\")",
     )?;
     ann.until("purse(\"First\").calls == [[\"fine\", 2], [\"notify_others\", 2], [\"greet\", 2]]")?;
     ben.until("purse(\"First\").calls == [[\"fine\", 2], [\"greet\", 2]]")?;

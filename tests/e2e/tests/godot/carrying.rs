@@ -9,14 +9,16 @@ use synced_harness::{
 /// Waits until the node with this label is a descendant of the deck, at the given global position.
 fn wait_on_deck(player: &mut Player, label: &str, position: &str) -> Outcome {
     player.until(&format!(
-        "is_below({label:?}, world.get_node(\"Deck\")) and one({label:?}).global_position.distance_to({position}) < 0.01"
+        "is_below({label:?}, world.get_node(\"Deck\")) and \
+         one({label:?}).global_position.distance_to({position}) < 0.01"
     ))
 }
 
 /// Spawns a carrier at (10, 0, -2), whose holster is at (10, 1, -2.5).
 fn spawn_carrier(player: &mut Player, label: &str) -> Outcome {
     player.run(&format!(
-        "spawner().spawn(\"res://things/carrier.tscn\", {{label = {label:?}, position = Vector3(2, 0, 0)}})"
+        "spawner().spawn(\"res://things/carrier.tscn\", {{label = {label:?}, position = \
+         Vector3(2, 0, 0)}})"
     ))
 }
 
@@ -24,7 +26,8 @@ fn spawn_carrier(player: &mut Player, label: &str) -> Outcome {
 fn load(player: &mut Player, label: &str, parent: &str, height: u32) -> Outcome {
     player.run(&format!(
         "var it := one({label:?}); it.synced.request_ownership(); \
-         it.global_position = {parent}.global_position + Vector3.UP * {height}; hang({label:?}, {parent})"
+         it.global_position = {parent}.global_position + Vector3.UP * {height}; \
+         hang({label:?}, {parent})"
     ))
 }
 

@@ -110,7 +110,8 @@ fn start(project: &Path, folder: &Path, name: &str, entering: &str) -> Outcome<P
     command.arg("res://player/player.tscn");
     let mut player = Player::start_by(command, name, folder)?.ready()?;
     player.run(&format!(
-        "player.add_sibling(load(\"res://scenes/main/main.tscn\").instantiate())\nSyncedSession.{entering}"
+        "player.add_sibling(load(\"res://scenes/main/main.tscn\").instantiate())\n\
+         SyncedSession.{entering}"
     ))?;
     player.until(&format!(
         "SyncedSession.is_joined() and {ME}.avatar != null and is_settled()"
@@ -128,7 +129,8 @@ fn cheat_at_cards(cheat: &mut Player, witness: &mut Player) -> Outcome {
     let owners = format!("{TABLE}.seats.map(func(it): return signi(it.synced.get_owner_id()))");
     cheat.run(&format!(
         "var table: SyncedNode = {TABLE}.synced\n\
-         SyncedTransaction.new().call_method(table, \"sit\", [2]).call_method(table, \"sit\", [3]).commit()"
+         SyncedTransaction.new().call_method(table, \"sit\", [2]).call_method(table, \"sit\", \
+         [3]).commit()"
     ))?;
     cheat.until(&format!("{owners} == [0, 0, 1, 0]"))?;
     cheat.run(&format!("{TABLE}.seats[2].synced.release_ownership()"))?;
@@ -168,7 +170,8 @@ fn walk_through(player: &mut Player, side: f32) -> Outcome {
     face(player, "Portal", side)?;
     player.run(&format!(
         "var portal: Portal = {GAME}.get_node(\"Portal\")\nInput.action_press(\"move_forward\")\n\
-         while portal.to_local({ME}.position).z * {side} > -0.3: await player.get_tree().process_frame\n\
+         while portal.to_local({ME}.position).z * {side} > -0.3: await \
+         player.get_tree().process_frame\n\
          Input.action_release(\"move_forward\")"
     ))
 }

@@ -79,7 +79,8 @@ fn levels_script() -> Outcome<String> {
 #[test]
 fn levels_change_for_everyone_and_a_guest_can_request_a_rematch() -> Outcome {
     let [mut ann, mut ben] = play("levels", &levels_script()?, LEVELS_SCENE)?;
-    let levels = "world.get_node(\"Main\").get_children().filter(func(node: Node) -> bool: return node is Thing)";
+    let levels = "world.get_node(\"Main\").get_children().filter(func(node: Node) -> bool: \
+        return node is Thing)";
     // Each player spawns a node in the level.
     for player in [&mut ann, &mut ben] {
         player.until(&format!("{levels}.size() == 1"))?;
@@ -137,8 +138,10 @@ fn the_next_host_of_a_dedicated_server_continues_the_level_and_can_restart_it() 
 fn animations_play_for_everybody() -> Outcome {
     let page = "addons/synced_node/docs/animations.md";
     let build = |properties: &str| {
-        format!("var actor := animated(Node3D.new(), [\"idle\", \"walk\", \"wave\", \"open\"])
-            add_synced(\"Actor\", scripted(actor, code), {{confirmed_properties = [{properties}]}})")
+        format!(
+            "var actor := animated(Node3D.new(), [\"idle\", \"walk\", \"wave\", \"open\"])
+            add_synced(\"Actor\", scripted(actor, code), {{confirmed_properties = [{properties}]}})"
+        )
     };
     let plays = |name: &str| {
         format!("world.get_node(\"Actor/AnimationPlayer\").current_animation == \"{name}\"")
@@ -179,7 +182,8 @@ fn a_platform_follows_session_time_and_a_lift_moves_for_everyone() -> Outcome {
 #[test]
 fn the_examples_for_migrating_from_other_libraries_work() -> Outcome {
     let page = "addons/synced_node/docs/coming_from_netfox.md";
-    let build = "add_synced(\"Avatar\", scripted(CharacterBody3D.new(), code), {live_properties = [\"position\"]})";
+    let build = "add_synced(\"Avatar\", scripted(CharacterBody3D.new(), code), {live_properties \
+        = [\"position\"]})";
     let [mut ann, mut ben] = play("netfox", &code(page, "move_and_slide")?, build)?;
     ann.run("synced(\"Avatar\").request_ownership(); Input.action_press(\"ui_right\")")?;
     ben.until("world.get_node(\"Avatar\").position.x > 0.5")?;
@@ -193,7 +197,10 @@ fn the_examples_for_migrating_from_other_libraries_work() -> Outcome {
         chat.name = \"Chat\"
         world.add_child(chat)";
     let [mut ann, mut ben] = play("chat", &chat, build)?;
-    ann.run("world.get_node(\"Chat\").said.connect(func(id: int, text: String) -> void: world.set_meta(\"said\", [id, text]))")?;
+    ann.run(
+        "world.get_node(\"Chat\").said.connect(func(id: int, text: String) -> void: \
+         world.set_meta(\"said\", [id, text]))",
+    )?;
     ben.run("world.get_node(\"Chat\").say(\"hello\")")?;
     ann.until("world.get_meta(\"said\", []) == [2, \"hello\"]")?;
     ann.run("world.get_node(\"Chat\").whisper(me, \"to myself\")")?;
@@ -216,7 +223,8 @@ fn a_wall_built_by_a_script_appears_for_everyone() -> Outcome {
     let [mut ann, mut ben] = play("wall", &code(page, "build_wall")?, build)?;
     ann.run("world.get_node(\"Main\").add_wall()")?;
     ben.until(
-        "world.get_node(\"Main\").get_children().any(func(node: Node) -> bool: return node is CSGBox3D and node.size.x == 5.0)",
+        "world.get_node(\"Main\").get_children().any(func(node: Node) -> bool: return node is \
+         CSGBox3D and node.size.x == 5.0)",
     )?;
     end([ann, ben])
 }
@@ -284,7 +292,10 @@ fn play(name: &str, code: &str, build: &str) -> Outcome<[Player; 2]> {
     let build = build.join("\n");
     for player in &mut players {
         player.run(&format!("var code := {code}\n{build}"))?;
-        player.run(&format!("if SyncedSession.get_state() == SyncedSession.STATE_OFFLINE: SyncedSession.quick_start({{port = {port}}})"))?;
+        player.run(&format!(
+            "if SyncedSession.get_state() == SyncedSession.STATE_OFFLINE: \
+             SyncedSession.quick_start({{port = {port}}})"
+        ))?;
         player.until("SyncedSession.is_joined()")?;
     }
     players

@@ -73,8 +73,8 @@ fn allocations_per_frame(receiver: &mut Player, sender: &mut Player) -> Outcome<
     let sending = (sent_after.allocations - sent.allocations) as f64
         / (sent_after.frames - sent.frames) as f64;
     print_uncaptured(&format!(
-        "steady path, {NODES} live nodes, {} frames in {STEADY_SEC} s: {} and {received:.2} allocations per frame when \
-         receiving, {} and {sending:.2} when sending",
+        "steady path, {NODES} live nodes, {} frames in {STEADY_SEC} s: {} and {received:.2} \
+         allocations per frame when receiving, {} and {sending:.2} when sending",
         after.frames - before.frames,
         after.time,
         sent_after.time,

@@ -15,7 +15,8 @@ const FREE_SPAWNER: &str = "stage.get_node(\"SyncedSpawner\").free()";
 /// Runs GDScript with a `stage` and its `spawner`.
 fn run_at(player: &mut Player, stage: usize, statements: &str) -> Outcome {
     player.run(&format!(
-        "var stage := world.get_node(\"Stage{stage}\"); var spawner: SyncedSpawner = stage.get_node(\"SyncedSpawner\"); {statements}"
+        "var stage := world.get_node(\"Stage{stage}\"); var spawner: SyncedSpawner = \
+         stage.get_node(\"SyncedSpawner\"); {statements}"
     ))
 }
 
@@ -66,7 +67,8 @@ fn a_spawned_scene_can_free_nodes_that_the_spawn_is_using() -> Outcome {
         run_at(&mut players[0], stage, &statements)?;
     }
     let free_it = format!(
-        "spawner.spawned.connect(func(it: Node) -> void: it.free()); thing(\"Board\").value = spawner.spawn({TRAP}) == null and spawner.spawn_custom(0) == null"
+        "spawner.spawned.connect(func(it: Node) -> void: it.free()); \
+         thing(\"Board\").value = spawner.spawn({TRAP}) == null and spawner.spawn_custom(0) == null"
     );
     let build = format!(
         "spawner.spawn_function = func(_data: int) -> Node: return load({TRAP}).instantiate()"
@@ -126,9 +128,10 @@ fn a_getter_can_free_nodes_that_change_owner_or_parent() -> Outcome {
     ];
     for (stage, (read, what, call)) in (1..).zip(calls) {
         let statements = format!(
-            "var trap: Trap = spawner.spawn({TRAP}); var hand: Trap = spawner.spawn({TRAP}); var grab: SyncedGrab = trap.get_node(\"SyncedGrab\"); \
-             await seconds(0.2); grab.grab(hand.synced); await seconds(0.2); \
-             trap.at_reads.assign([(func() -> void: pass), (func() -> void: {what})].slice(-{read})); {call}; await seconds(0.2)"
+            "var trap: Trap = spawner.spawn({TRAP}); var hand: Trap = spawner.spawn({TRAP}); \
+             var grab: SyncedGrab = trap.get_node(\"SyncedGrab\"); await seconds(0.2); \
+             grab.grab(hand.synced); await seconds(0.2); trap.at_reads.assign([(func() -> void: \
+             pass), (func() -> void: {what})].slice(-{read})); {call}; await seconds(0.2)"
         );
         run_at(&mut players[0], stage, &statements)?;
     }
@@ -153,12 +156,14 @@ fn a_node_freed_during_reparenting_is_forgotten() -> Outcome {
     for (player, trap) in players.iter_mut().zip(traps) {
         player.until(&format!("has_thing(\"{trap}\")"))?;
         player.run(&format!(
-            "var trap: Trap = world.get_node(\"{trap}\"); trap.tree_exited.connect(func() -> void: trap.synced.free(), CONNECT_ONE_SHOT)"
+            "var trap: Trap = world.get_node(\"{trap}\"); trap.tree_exited.connect(func() -> \
+             void: trap.synced.free(), CONNECT_ONE_SHOT)"
         ))?;
     }
     for trap in traps {
         players[0].run(&format!(
-            "var trap: Trap = world.get_node(\"{trap}\"); trap.synced.reparent_synced(thing(\"Board\"))"
+            "var trap: Trap = world.get_node(\"{trap}\"); \
+             trap.synced.reparent_synced(thing(\"Board\"))"
         ))?;
     }
     players[1].until("thing(\"Board\").get_child_count() > 1")?;
@@ -171,9 +176,11 @@ fn a_grab_can_be_freed_by_its_own_signals() -> Outcome {
     let session = GameSession::begin("freed-grab")?;
     let mut ann = session.open("ann", "stages")?;
     ann.run(
-        "var scene: PackedScene = load(\"res://things/trap.tscn\"); var hand: Trap = scene.instantiate(); hand.name = \"Hand\"; \
-         var trap: Trap = scene.instantiate(); world.add_child(hand); world.add_child(trap); var grab: SyncedGrab = trap.get_node(\"SyncedGrab\"); \
-         grab.grabbed.connect(func(_hand: SyncedNode) -> void: trap.free()); grab.grab(hand.synced); await seconds(0.2)",
+        "var scene: PackedScene = load(\"res://things/trap.tscn\"); \
+         var hand: Trap = scene.instantiate(); hand.name = \"Hand\"; \
+         var trap: Trap = scene.instantiate(); world.add_child(hand); world.add_child(trap); \
+         var grab: SyncedGrab = trap.get_node(\"SyncedGrab\"); grab.grabbed.connect(func(_hand: \
+         SyncedNode) -> void: trap.free()); grab.grab(hand.synced); await seconds(0.2)",
     )?;
     // Godot itself reports an error for freeing a node during its own signal.
     ann.quit_expecting(&["signal is being emitted"])

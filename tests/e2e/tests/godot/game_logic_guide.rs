@@ -62,7 +62,8 @@ fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Ou
         player.run(&format!(
             "SyncedSession.set_network_conditions({{round_trip_msec = 80, loss_percent = 2}})\n\
              player.add_sibling(load({scene:?}).instantiate())\n\
-             var duelist := Duelist.new()\nduelist.name = \"Duelist\"\nduelist.is_target = {is_target}\n\
+             var duelist := Duelist.new()\nduelist.name = \"Duelist\"\n\
+             duelist.is_target = {is_target}\n\
              {ARENA}.add_child(duelist)"
         ))?;
         Ok(player)
@@ -92,7 +93,8 @@ fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Ou
     // First the hand rises above the roof, and then the head follows it.
     for (part, verdict) in [("hands", "out of reach"), ("heads", "missed")] {
         ann.run(&format!(
-            "await player.create_tween().tween_property({DUELIST}.own({part:?}), \"position:y\", 2.0, 0.2).finished"
+            "await player.create_tween().tween_property({DUELIST}.own({part:?}), \"position:y\", \
+             2.0, 0.2).finished"
         ))?;
         assert_refused(&mut ann, "claim(other(), seen_usec())", verdict)?;
     }
@@ -100,8 +102,14 @@ fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Ou
     let id: u32 = ann.get("me")?;
     let hits: u32 = ann.get(&format!("{DUELIST}.hits"))?;
     // An assignment would not even leave this game.
-    ann.run(&format!("SyncedTransaction.new().set_property({ARENA}.get_node(\"SyncedNode\"), \"scores\", {{me: 99}}).commit()"))?;
-    ann.until("journal.all(\"mutation_rejected\").any(func(it: Array) -> bool: return it[1] == \"server_only\")")?;
+    ann.run(&format!(
+        "SyncedTransaction.new().set_property({ARENA}.get_node(\"SyncedNode\"), \"scores\", \
+         {{me: 99}}).commit()"
+    ))?;
+    ann.until(
+        "journal.all(\"mutation_rejected\").any(func(it: Array) -> bool: return it[1] == \
+         \"server_only\")",
+    )?;
     for player in [&mut ann, &mut ben] {
         player.until(&format!("{ARENA}.scores == {{{id}: {hits}}}"))?;
     }

@@ -84,8 +84,10 @@ fn next_referee(player: &mut Player, before: i32) -> Outcome<i32> {
 /// Records each count that does not exceed the previous one.
 fn watch_count(player: &mut Player) -> Outcome {
     player.run(
-        "var rules := thing(\"Rules\")\nrules.value = 0\nrules.synced.property_confirmed.connect(func(_path) -> void:\n\
-         \tif rules.label.to_int() <= rules.value: rules.rung.append(rules.label)\n\trules.value = rules.label.to_int())",
+        "var rules := thing(\"Rules\")\nrules.value = 0\n\
+         rules.synced.property_confirmed.connect(func(_path) -> void:\n\
+         \tif rules.label.to_int() <= rules.value: rules.rung.append(rules.label)\n\
+         \trules.value = rules.label.to_int())",
     )
 }
 
@@ -126,7 +128,8 @@ fn a_game_server_is_the_host_survives_a_kill_and_a_hang_and_stops_with_its_room(
     let mut session = GameSession::begin_with("game-server", &options)?;
     let mut ann = session.open("ann", "things")?;
     let code: String = ann.get(&format!(
-        "await SyncedSession.create_room({{server_url = {:?}, players_max = 1, password = \"secret\"}})",
+        "await SyncedSession.create_room({{server_url = {:?}, players_max = 1, password = \
+         \"secret\"}})",
         session.server().url()
     ))?;
     let first = next_referee(&mut ann, 0)?;
@@ -148,12 +151,16 @@ fn a_game_server_is_the_host_survives_a_kill_and_a_hang_and_stops_with_its_room(
     let third = next_referee(&mut ann, second)?;
     assert_nothing_lost(&mut ann)?;
     ann.until(
-        "[me, SyncedSession.get_players().keys(), SyncedSession.get_room_info().players, SyncedSession.is_game_server(), \
-         journal.all(\"host_changed\"), journal.all(\"player_joined\"), journal.all(\"player_returned\")] \
-         == [2, [2], 1, false, [[1]], [[2, \"ann\"]], []]",
+        "[me, SyncedSession.get_players().keys(), SyncedSession.get_room_info().players, \
+         SyncedSession.is_game_server(), journal.all(\"host_changed\"), \
+         journal.all(\"player_joined\"), journal.all(\"player_returned\")] == [2, [2], 1, false, \
+         [[1]], [[2, \"ann\"]], []]",
     )?;
     assert!(!ann.get::<bool>("synced(\"Rules\").is_authority()")?);
-    ann.run("var change := SyncedTransaction.new()\nchange.set_property(synced(\"Rules\"), \"label\", \"cheat\")\nchange.commit()")?;
+    ann.run(
+        "var change := SyncedTransaction.new()\n\
+         change.set_property(synced(\"Rules\"), \"label\", \"cheat\")\nchange.commit()",
+    )?;
     ann.until("journal.all(\"mutation_rejected\").size() == 1")?;
 
     ann.quit()?;

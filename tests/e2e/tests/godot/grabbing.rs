@@ -49,7 +49,10 @@ fn a_cup_is_grabbed_at_once_thrown_at_hand_velocity_and_released_at_rest() -> Ou
 fn a_held_body_stays_in_the_air_for_late_joiners_until_its_owners_scene_ends() -> Outcome {
     let session = GameSession::begin_dedicated("grab-late")?;
     let mut ann = session.join("ann", "tower")?;
-    ann.run("synced(\"Ball\").request_ownership(); thing(\"Ball\").freeze = true; thing(\"Ball\").position.y = 3.0; await seconds(1)")?;
+    ann.run(
+        "synced(\"Ball\").request_ownership(); thing(\"Ball\").freeze = true; \
+         thing(\"Ball\").position.y = 3.0; await seconds(1)",
+    )?;
     let mut ben = session.join("ben", "tower")?;
     ben.until("thing(\"Ball\").position.y == 3.0")?;
     ben.run("thing(\"Ball\").sleeping = false; await seconds(1)")?;
@@ -112,7 +115,8 @@ fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
     }
     for contest in 1..=CONTESTS {
         all_run(&mut both, "grab(\"Cup\").grab(own_hand().synced)")?;
-        let results = "journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() + journal.of_grab(grab(\"Cup\"), \"grab_denied\").size()";
+        let results = "journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() + \
+            journal.of_grab(grab(\"Cup\"), \"grab_denied\").size()";
         for player in &mut both {
             player.until(&format!("{results} == {contest}"))?;
         }
@@ -134,7 +138,11 @@ fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
         );
         loser.until("is_frozen(\"Cup\")")?;
         // Reset the cup's position, because each throw would move it farther away.
-        both[winner].run("grab(\"Cup\").release(); var cup := thing(\"Cup\"); cup.linear_velocity = Vector3.ZERO; cup.angular_velocity = Vector3.ZERO; cup.position = Vector3(0.9, 0.5, 0.0)")?;
+        both[winner].run(
+            "grab(\"Cup\").release(); var cup := thing(\"Cup\"); \
+             cup.linear_velocity = Vector3.ZERO; cup.angular_velocity = Vector3.ZERO; \
+             cup.position = Vector3(0.9, 0.5, 0.0)",
+        )?;
         for player in &mut both {
             player.until("synced(\"Cup\").get_owner_id() == 0")?;
         }
@@ -147,7 +155,11 @@ fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
 fn without_a_session_a_hand_follows_its_tracker_and_can_throw() -> Outcome {
     let folder = folder::fresh("grab-alone")?;
     let mut ann = open_players(&Godot::find()?, &folder, &["ann"], "cups")?.swap_remove(0);
-    ann.run("Circle.write_trace(\"user://circle.trace\"); world.add_child(load(\"res://things/circling_hand.tscn\").instantiate()); thing(\"CirclingHand\").label = \"hand\"")?;
+    ann.run(
+        "Circle.write_trace(\"user://circle.trace\"); \
+         world.add_child(load(\"res://things/circling_hand.tscn\").instantiate()); \
+         thing(\"CirclingHand\").label = \"hand\"",
+    )?;
     ann.until("hand().position.x < 0.5")?;
     ann.run("grab(\"Cup\").grab(hand().synced)")?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
@@ -161,10 +173,21 @@ fn without_a_session_a_hand_follows_its_tracker_and_can_throw() -> Outcome {
 fn a_throw_adds_the_walking_speed() -> Outcome {
     let folder = folder::fresh("grab-walking")?;
     let mut ann = open_players(&Godot::find()?, &folder, &["ann"], "cups")?.swap_remove(0);
-    ann.run("Circle.write_trace(\"user://circle.trace\"); thing(\"Cart\").add_child(load(\"res://things/circling_hand.tscn\").instantiate()); thing(\"Cart/CirclingHand\").label = \"hand\"")?;
+    ann.run(
+        "Circle.write_trace(\"user://circle.trace\"); \
+         thing(\"Cart\").add_child(load(\"res://things/circling_hand.tscn\").instantiate()); \
+         thing(\"Cart/CirclingHand\").label = \"hand\"",
+    )?;
     ann.until("hand().position.x < 0.5")?;
-    ann.run("grab(\"Cup\").grab(hand().synced); Mover.begin(player, [thing(\"Cart\")] as Array[Node3D], 5.0); await seconds(0.5)")?;
-    ann.run("player.set_meta(&\"truth\", Circle.velocity_at(thing(\"Cart\").to_local(thing(\"Cup\").global_position))); grab(\"Cup\").release()")?;
+    ann.run(
+        "grab(\"Cup\").grab(hand().synced); Mover.begin(player, [thing(\"Cart\")] as \
+         Array[Node3D], 5.0); await seconds(0.5)",
+    )?;
+    ann.run(
+        "player.set_meta(&\"truth\", \
+         Circle.velocity_at(thing(\"Cart\").to_local(thing(\"Cup\").global_position))); \
+         grab(\"Cup\").release()",
+    )?;
     let [linear, _]: [Point; 2] = ann.get(RELEASED)?;
     let by_hand: Point = ann.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
     let walk = (linear.0 - by_hand.0, linear.1 - by_hand.1);
@@ -199,7 +222,10 @@ fn a_node_can_be_grabbed_again_while_its_release_is_pending() -> Outcome {
     spawn_hand(&mut ann)?;
     ann.run("grab(\"Cup\").grab(hand().synced)")?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
-    ann.run("grab(\"Cup\").release(); synced(\"Cup\").release_ownership(); grab(\"Cup\").grab(hand().synced)")?;
+    ann.run(
+        "grab(\"Cup\").release(); synced(\"Cup\").release_ownership(); \
+         grab(\"Cup\").grab(hand().synced)",
+    )?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 2")?;
     assert_follows_the_hand(&mut ann)?;
     let owners = "journal.of(synced(\"Cup\"), \"ownership_changed\")";
@@ -214,7 +240,9 @@ fn a_node_without_physics_stays_where_it_is_released() -> Outcome {
     let session = GameSession::begin("grab-no-body")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
-    ann.run("grab(\"Lantern\").grab(own_hand().synced); await seconds(0.3); grab(\"Lantern\").release()")?;
+    ann.run(
+        "grab(\"Lantern\").grab(own_hand().synced); await seconds(0.3); grab(\"Lantern\").release()"
+    )?;
     for player in [&mut ann, &mut ben] {
         player.until("synced(\"Lantern\").get_owner_id() == 0 and grab(\"Lantern\").can_grab()")?;
     }
@@ -249,7 +277,10 @@ fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
     let session = GameSession::begin("grab-by-grip")?;
     let mut ann = session.join("ann", "cups")?;
     // Disable gravity, or the cup would land before the hand reaches it.
-    ann.run("thing(\"Cup\").gravity_scale = 0.0; thing(\"Cup\").linear_velocity = Vector3.ZERO; thing(\"Cup\").position = Vector3(0.9, 1.2, 0)")?;
+    ann.run(
+        "thing(\"Cup\").gravity_scale = 0.0; thing(\"Cup\").linear_velocity = Vector3.ZERO; \
+         thing(\"Cup\").position = Vector3(0.9, 1.2, 0)",
+    )?;
     ann.run("grab(\"Cup\").auto_grab = true")?;
     spawn_hand(&mut ann)?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"released\").size() == 1")?;
@@ -288,7 +319,10 @@ const RELEASED: &str =
 
 /// Spawns a player's hand, which moves in a circle.
 fn spawn_hand(player: &mut Player) -> Outcome {
-    player.run("Circle.write_trace(\"user://circle.trace\"); spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand of %d\" % me})")?;
+    player.run(
+        "Circle.write_trace(\"user://circle.trace\"); \
+         spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand of %d\" % me})",
+    )?;
     player.until("own_hand().position.x > 0.1")
 }
 
@@ -297,7 +331,8 @@ fn assert_follows_the_hand(player: &mut Player) -> Outcome {
     player.run("await seconds(0.1)")?;
     let drift: f64 = player.get(
         "await (func():
-	var grip = func(): return hand().global_transform.affine_inverse() * thing(\"Cup\").global_transform
+	var grip = func(): return hand().global_transform.affine_inverse() * \
+ thing(\"Cup\").global_transform
 	var first = grip.call()
 	var drift := 0.0
 	for frame in 20:
@@ -317,7 +352,11 @@ fn remove_the_shelf(player: &mut Player) -> Outcome {
 
 fn let_go_and_check_the_throw(player: &mut Player) -> Outcome {
     remove_the_shelf(player)?;
-    player.run("var cup := thing(\"Cup\"); player.set_meta(&\"truth\", Circle.velocity_at(cup.global_position)); grab(\"Cup\").release(); player.set_meta(&\"flies\", cup.linear_velocity)")?;
+    player.run(
+        "var cup := thing(\"Cup\"); player.set_meta(&\"truth\", \
+         Circle.velocity_at(cup.global_position)); grab(\"Cup\").release(); \
+         player.set_meta(&\"flies\", cup.linear_velocity)",
+    )?;
     let [linear, angular]: [Point; 2] = player.get(RELEASED)?;
     let truth: Point = player.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
     let flies: Point = player.get("as_numbers([player.get_meta(&\"flies\")])[0]")?;

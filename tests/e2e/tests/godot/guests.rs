@@ -30,7 +30,8 @@ thing("Honest/Vault/Bell").label = "rung""#
     guest.run("await seconds(0.1)")?;
     guest.until("is_settled()")?;
     host.run(&format!(
-        "{LEVEL}for level_name in [\"Values\", \"Parent\", \"Honest\"]: level.call(level_name, func(_root): pass)"
+        "{LEVEL}for level_name in [\"Values\", \"Parent\", \"Honest\"]: level.call(level_name, \
+         func(_root): pass)"
     ))?;
     guest.until(r#"thing("Values/Vault/Door").label == "locked""#)?;
     host.until(r#"thing("Honest/Vault/Bell").label == "rung" and is_settled()"#)?;

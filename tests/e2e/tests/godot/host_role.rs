@@ -16,7 +16,8 @@ fn the_role_and_its_authority_move_when_the_host_is_away_or_killed() -> Outcome 
         .set("resume_grace_ms", GRACE_MS);
     let session = GameSession::begin_with("host-role", &server)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
-    let state = "[SyncedSession.is_host(), synced(\"Rules\").is_authority(), journal.all(\"host_changed\")]";
+    let state = "[SyncedSession.is_host(), synced(\"Rules\").is_authority(), \
+        journal.all(\"host_changed\")]";
     ann.until(&format!("{state} == [true, true, [[1]]]"))?;
     ben.until(&format!("{state} == [false, false, [[1]]]"))?;
     ann.run("thing(\"Rules\").label = \"ann\"; thing(\"Cup1\").position.x = 1")?;
@@ -30,7 +31,10 @@ fn the_role_and_its_authority_move_when_the_host_is_away_or_killed() -> Outcome 
     ann.until("thing(\"Rules\").label == \"ben\" and thing(\"Rules\").rung.size() == 1")?;
 
     // The cup never rests, so only the hand-over confirms its position.
-    ben.run("var cup := thing(\"Cup1\"); world.get_tree().process_frame.connect(func() -> void: cup.position.x += 0.01)")?;
+    ben.run(
+        "var cup := thing(\"Cup1\"); world.get_tree().process_frame.connect(func() -> void: \
+         cup.position.x += 0.01)",
+    )?;
     ann.until("thing(\"Cup1\").position.x > 2")?;
     ben.kill()?;
     ann.until(&format!("{state} == [true, true, [[1], [2], [1]]]"))?;
@@ -54,7 +58,8 @@ fn a_restarted_game_gets_its_id_and_nodes_back_and_drops_what_it_held() -> Outco
     for player in [&mut ann, &mut ben] {
         player.run("Circle.write_trace(\"user://circle.trace\")")?;
     }
-    let spawn = "if not spawner().has_own_instance(): spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand\"})";
+    let spawn = "if not spawner().has_own_instance(): \
+        spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand\"})";
     ann.run(spawn)?;
     ann.until("is_settled()")?;
     ann.run("grab(\"Cup\").grab(hand().synced)")?;
@@ -70,7 +75,10 @@ fn a_restarted_game_gets_its_id_and_nodes_back_and_drops_what_it_held() -> Outco
         identity
     );
     ann.run(spawn)?;
-    assert!(ann.get::<bool>("me == 1 and SyncedSession.has_returned() and hands().size() == 1 and hand().synced.is_owner()")?);
+    assert!(ann.get::<bool>(
+        "me == 1 and SyncedSession.has_returned() and hands().size() == 1 and \
+         hand().synced.is_owner()"
+    )?);
     ben.until("journal.all(\"player_returned\") == [[1]] and grab(\"Cup\").can_grab()")?;
     ben.until("thing(\"Cup\").sleeping")?;
     ben.run("world.set_meta(\"hand\", hand().position)")?;
@@ -83,6 +91,9 @@ fn a_restarted_game_gets_its_id_and_nodes_back_and_drops_what_it_held() -> Outco
     )?;
     let mut twin = Player::start_by(command, "twin", session.folder())?.ready()?;
     session.connect(&mut twin)?;
-    assert!(twin.get::<bool>("me == 3 and SyncedSession.get_player_identity() not in [\"\", SyncedSession.get_player_identity(1)]")?);
+    assert!(twin.get::<bool>(
+        "me == 3 and SyncedSession.get_player_identity() not in [\"\", \
+         SyncedSession.get_player_identity(1)]"
+    )?);
     session.end([ann, ben, twin])
 }

@@ -160,9 +160,10 @@ fn the_host_can_reset_the_world_for_everyone() -> Outcome {
     let level = "player.get_tree().current_scene";
     for player in &mut players {
         player.run(&format!(
-            "var level: Node = load(\"res://things/things.tscn\").instantiate(); player.get_tree().root.add_child(level); \
-             var lobby: Node = load(\"res://things/thing.tscn\").instantiate(); lobby.name = \"Lobby\"; player.get_tree().root.add_child(lobby); \
-             {level} = level; {start}"
+            "var level: Node = load(\"res://things/things.tscn\").instantiate(); \
+             player.get_tree().root.add_child(level); var lobby: Node = \
+             load(\"res://things/thing.tscn\").instantiate(); lobby.name = \"Lobby\"; \
+             player.get_tree().root.add_child(lobby); {level} = level; {start}"
         ))?;
         player.until("SyncedSession.is_joined()")?;
     }
@@ -177,25 +178,31 @@ fn the_host_can_reset_the_world_for_everyone() -> Outcome {
     ))?;
     for player in [&mut *ann, &mut *ben] {
         player.until(&format!(
-            "{level}.get_node(\"Board\").label == \"old\" and not {level}.has_node(\"Cup1\") and {level}.has_node(\"Thing_2_1\")"
+            "{level}.get_node(\"Board\").label == \"old\" and not {level}.has_node(\"Cup1\") and \
+             {level}.has_node(\"Thing_2_1\")"
         ))?;
     }
     assert_eq!(ben.get::<u32>("SyncedSession.reset_world()")?, 0);
     // Nodes outside the scene can be called at any time during the reset.
     let lobby = "player.get_tree().root.get_node(\"Lobby\")";
     ann.run(&format!(
-        "var synced: SyncedNode = {lobby}.synced; SyncedSession.reset_world(); synced.call_synced(\"ring\", [1]); \
-         SyncedSession.mutation_confirmed.connect(func(_it: int) -> void: synced.call_synced(\"ring\", [2]), CONNECT_ONE_SHOT)"
+        "var synced: SyncedNode = {lobby}.synced; SyncedSession.reset_world(); \
+         synced.call_synced(\"ring\", [1]); SyncedSession.mutation_confirmed.connect(func(_it: \
+         int) -> void: synced.call_synced(\"ring\", [2]), CONNECT_ONE_SHOT)"
     ))?;
     for player in [&mut *ann, &mut *ben] {
         player.until(&format!(
-            "{level} != null and {level}.has_node(\"Cup1\") and not {level}.has_node(\"Thing_2_1\") and {lobby}.rung == [1, 2]"
+            "{level} != null and {level}.has_node(\"Cup1\") and not \
+             {level}.has_node(\"Thing_2_1\") and {lobby}.rung == [1, 2]"
         ))?;
         player.run(&start)?;
         player.until("journal.count(\"session_joined\") == 2")?;
     }
     assert_eq!(ben.get::<u32>(&count)?, before);
-    ben.run(&format!("{level}.get_node(\"Cup1/SyncedNode\").request_ownership(); {level}.get_node(\"Cup1\").label = \"new\""))?;
+    ben.run(&format!(
+        "{level}.get_node(\"Cup1/SyncedNode\").request_ownership(); \
+         {level}.get_node(\"Cup1\").label = \"new\""
+    ))?;
     ann.until(&format!(
         "{level}.get_node(\"Cup1\").label == \"new\" and {level}.get_node(\"Board\").label == \"\""
     ))?;
@@ -250,7 +257,10 @@ fn host_with(player: &mut Player, options: &str) -> Outcome<u16> {
 #[test]
 fn a_guest_cannot_despawn_a_node_of_a_scene_that_the_host_opens_later() -> Outcome {
     let [mut ann, mut ben] = host_and_guest("despawned-in-advance")?;
-    ben.run("add_synced(\"Door\", Node.new(), {players_can_despawn = true, write_access = 1}); synced(\"Door\").despawn()")?;
+    ben.run(
+        "add_synced(\"Door\", Node.new(), {players_can_despawn = true, write_access = 1}); \
+         synced(\"Door\").despawn()",
+    )?;
     ben.until("not has_thing(\"Door\")")?;
     ann.run("add_synced(\"Door\", Node3D.new(), {confirmed_properties = [\"visible\"]})")?;
     ann.until("synced(\"Door\").get_property_version(\"visible\") > 0")?;

@@ -62,7 +62,8 @@ fn a_retry_finds_a_server_that_starts_later() -> Outcome {
     let folder = folder::fresh("retry")?;
     let mut ann = open_players(&Godot::find()?, &folder, &["ann"], "things")?.remove(0);
     ann.run(&format!(
-        "SyncedSession.connect_to_server(\"synced://127.0.0.1:{port}\", {{timeout_msec = 300, retry = true}}); await seconds(2.0)"
+        "SyncedSession.connect_to_server(\"synced://127.0.0.1:{port}\", {{timeout_msec = 300, \
+         retry = true}}); await seconds(2.0)"
     ))?;
     assert!(
         ann.get::<bool>("SyncedSession.get_state() == SyncedSession.STATE_CONNECTING")?,
@@ -101,7 +102,10 @@ fn a_wrong_fingerprint_is_refused_and_the_error_names_the_right_one() -> Outcome
 fn a_player_can_rejoin_and_sees_the_same_world() -> Outcome {
     let session = GameSession::begin("join-again")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
-    ann.run("thing(\"Board\").label = \"hello\"; spawner().spawn(\"res://things/thing.tscn\", {label = \"new\"})")?;
+    ann.run(
+        "thing(\"Board\").label = \"hello\"; spawner().spawn(\"res://things/thing.tscn\", {label \
+         = \"new\"})",
+    )?;
     ben.until("thing(\"Board\").label == \"hello\" and labelled(\"new\").size() == 1")?;
     ben.run("SyncedSession.leave()")?;
     ben.until("journal.count(\"session_left\") == 1 and labelled(\"new\").is_empty()")?;

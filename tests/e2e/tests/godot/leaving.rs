@@ -127,7 +127,10 @@ fn resuming_after_the_resume_buffer_overflows_signals_skipped_changes() -> Outco
     }
     ann.run("thing(\"Board\").label = \"while you were away\"")?;
     ben.unfreeze()?;
-    ben.until("thing(\"Board\").label == \"while you were away\" and journal.count(\"changes_skipped\") == 1")?;
+    ben.until(
+        "thing(\"Board\").label == \"while you were away\" and \
+         journal.count(\"changes_skipped\") == 1",
+    )?;
     session.end([ann, ben])
 }
 

@@ -21,7 +21,10 @@ fn movement_is_interpolated_and_ends_where_the_owner_left_it() -> Outcome {
     ann.run("synced(\"Cup1\").request_ownership()")?;
     ann.until("synced(\"Cup1\").is_owner()")?;
     ben.run("Watcher.begin(player, thing(\"Cup1\"))")?;
-    ann.run("thing(\"Cup1\").position = Vector3(0, 1, 0); Mover.begin(player, [thing(\"Cup1\")] as Array[Node3D], 3.0)")?;
+    ann.run(
+        "thing(\"Cup1\").position = Vector3(0, 1, 0); Mover.begin(player, [thing(\"Cup1\")] as \
+         Array[Node3D], 3.0)",
+    )?;
     ann.until("act(\"Mover\").is_done and is_settled()")?;
     let rest: String = ann.get("var_to_bytes(thing(\"Cup1\").position).hex_encode()")?;
     ben.until(&format!(
@@ -141,8 +144,8 @@ fn a_teleport_shows_no_intermediate_positions() -> Outcome {
     ann.until("synced(\"Cup1\").is_owner()")?;
     ben.run("Watcher.begin(player, thing(\"Cup1\"))")?;
     ann.run(
-        "for frame in 200: thing(\"Cup1\").position = Vector3(50 if frame / 20 % 2 else 0, frame * 0.02, 0); \
-         await player.get_tree().process_frame",
+        "for frame in 200: thing(\"Cup1\").position = Vector3(50 if frame / 20 % 2 else 0, frame \
+         * 0.02, 0); await player.get_tree().process_frame",
     )?;
     ann.run("thing(\"Cup1\").position = Vector3(50, 9, 0)")?;
     ben.until("thing(\"Cup1\").position == Vector3(50, 9, 0)")?;

@@ -90,7 +90,10 @@ fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome 
     ))?;
     click_row(&mut ben, "Cellar")?;
     ben.until("SyncedSession.get_fault() == \"token_missing\"")?;
-    ben.run("SyncedSession.connect_to_server(SyncedSession.get_lan_games()[0].url, world.lobby.connection_options)")?;
+    ben.run(
+        "SyncedSession.connect_to_server(SyncedSession.get_lan_games()[0].url, \
+         world.lobby.connection_options)",
+    )?;
     ben.until("SyncedSession.is_joined()")?;
     ann.quit()?;
     ben.quit()

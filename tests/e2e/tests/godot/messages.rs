@@ -18,7 +18,8 @@ use synced_protocol::{
 /// Records each message, and whether its sender was known.
 const LISTEN: &str = "var got := []; world.set_meta(\"got\", got)
 SyncedSession.message_received.connect(func(id: int, bytes: PackedByteArray, channel: int) -> void:
-\tgot.append([id, bytes.size(), channel, journal.all(\"player_joined\").any(func(it): return it[0] == id)]))";
+\tgot.append([id, bytes.size(), channel, journal.all(\"player_joined\").any(func(it): return \
+it[0] == id)]))";
 const GOT: &str = "world.get_meta(\"got\")";
 
 #[test]
@@ -33,7 +34,10 @@ fn messages_and_unreliable_calls_reach_only_their_receivers() -> Outcome {
     session.connect(&mut cat)?;
     ben.until(&format!("{GOT} == [[3, 0, 0, true]]"))?;
     ann.until(&format!("{GOT} == [[3, 0, 0, true]]"))?;
-    ann.run("SyncedSession.send_message_to([1, 2, 2], range(100000), 2, 9); SyncedSession.send_message([1], 2, 9)")?;
+    ann.run(
+        "SyncedSession.send_message_to([1, 2, 2], range(100000), 2, 9); \
+         SyncedSession.send_message([1], 2, 9)",
+    )?;
     ben.until(&format!(
         "{GOT}.slice(1) == [[1, 100000, 9, true], [1, 1, 9, true]]"
     ))?;
@@ -136,7 +140,9 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
     ben.until("world.has(\"server_disconnected\") and world.api.is_server()")?;
     ann.run("world.use_session(); world.api.server_disconnected.connect(world.use_session)")?;
     ben.until(&has_peers(1))?;
-    let ids = "[world.api.get_peers()[0], world.api.multiplayer_peer.get_player_id(world.api.get_peers()[0]), world.api.multiplayer_peer.get_peer_id(2)]";
+    let ids = "[world.api.get_peers()[0], \
+        world.api.multiplayer_peer.get_player_id(world.api.get_peers()[0]), \
+        world.api.multiplayer_peer.get_peer_id(2)]";
     assert_eq!(ben.get::<[i32; 3]>(ids)?, [i32::MAX, 1, 1]);
     ann.until(&has_peers(1))?;
     ann.run("world.take()")?;
@@ -177,7 +183,10 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
     );
 
     // What comes through Godot's multiplayer does not pass for the call of a mod.
-    ann.run("world.api.peer_packet.connect(func(_id, _bytes): world.set_meta(\"sender\", SyncedSession.get_remote_sender_id()))")?;
+    ann.run(
+        "world.api.peer_packet.connect(func(_id, _bytes): world.set_meta(\"sender\", \
+         SyncedSession.get_remote_sender_id()))",
+    )?;
     cat.run("world.api.send_bytes([1])")?;
     ann.until("world.has_meta(\"sender\")")?;
     let senders = "[world.get_meta(\"sender\"), SyncedSession.get_remote_sender_id()]";

@@ -29,8 +29,10 @@ fn the_coin_game_can_be_played_after_each_step_of_its_port() -> Outcome {
     )?;
     replace(
         &project.join("coin.tscn"),
-        "\"MultiplayerSynchronizer\" type=\"MultiplayerSynchronizer\" parent=\".\"]\nreplication_config = SubResource(\"Config\")",
-        "\"SyncedNode\" type=\"SyncedNode\" parent=\".\"]\nconfirmed_properties = PackedStringArray(\"position\")",
+        "\"MultiplayerSynchronizer\" type=\"MultiplayerSynchronizer\" parent=\".\"]\n\
+         replication_config = SubResource(\"Config\")",
+        "\"SyncedNode\" type=\"SyncedNode\" parent=\".\"]\n\
+         confirmed_properties = PackedStringArray(\"position\")",
     )?;
     assert_eq!(play(&project, &folder.join("mixed"))?, (2, 12));
 
@@ -117,10 +119,12 @@ fn play(project: &Path, folder: &Path) -> Outcome<(u32, u32)> {
     ))?;
 
     guest.run(&format!(
-        "Engine.time_scale = 4\nwhile {coins} == 12: await player.get_tree().process_frame\nEngine.time_scale = 0"
+        "Engine.time_scale = 4\nwhile {coins} == 12: await player.get_tree().process_frame\n\
+         Engine.time_scale = 0"
     ))?;
     host.until(&format!(
-        "{cubes}.get_children().any(func(cube: Node) -> bool: return cube.score > 0 and cube.position.length() > 1)"
+        "{cubes}.get_children().any(func(cube: Node) -> bool: return cube.score > 0 and \
+         cube.position.length() > 1)"
     ))?;
     host.run("Engine.time_scale = 20")?;
     for player in [&mut host, &mut guest] {

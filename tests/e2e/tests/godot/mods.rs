@@ -421,7 +421,8 @@ fn add_lamp(player: &mut Player) -> Outcome {
     let code = serde_json::Value::from(code);
     player.run(&format!(
         "add_synced(\"Lamp\", scripted(Node.new(), {code}), \
-         {{confirmed_properties = [\"score\", \"brightness\"], write_access = SyncedNode.ACCESS_ANYONE}})"
+         {{confirmed_properties = [\"score\", \"brightness\"], write_access = \
+         SyncedNode.ACCESS_ANYONE}})"
     ))
 }
 
@@ -434,7 +435,10 @@ fn play([ann, ben]: &mut [Player; 2]) -> Outcome {
     ben.until(&format!(
         "{lamp}.notice == \"One point at a time.\" and {lamp}.score == 1"
     ))?;
-    ben.until("journal.last(\"mutation_rejected\").slice(1) == [\"against_rules\", \"One point at a time.\"]")?;
+    ben.until(
+        "journal.last(\"mutation_rejected\").slice(1) == [\"against_rules\", \"One point at a \
+         time.\"]",
+    )?;
     ben.run(&format!("{lamp}.brightness = 5.0"))?;
     for player in [ann, ben] {
         player.until(&format!("{lamp}.brightness == 1.0 and {lamp}.score == 1"))?;

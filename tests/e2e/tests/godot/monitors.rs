@@ -63,7 +63,8 @@ fn monitors_show_the_streams_during_a_session() -> Outcome {
 
 fn names(player: &mut Player) -> Outcome<Vec<String>> {
     player.get(&format!(
-        "Array(Performance.get_custom_monitor_names()).filter(func(id): return id.begins_with({GROUP:?}))"
+        "Array(Performance.get_custom_monitor_names()).filter(func(id): return \
+         id.begins_with({GROUP:?}))"
     ))
 }
 

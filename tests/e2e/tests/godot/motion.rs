@@ -151,7 +151,8 @@ fn a_body_stays_where_its_owner_freezes_and_moves_it_just_after_it_rests() -> Ou
     let session = GameSession::begin("motion-freeze")?;
     let [mut ann, mut ben] = stage(
         &session,
-        "for index in 8: world.add(\"Ball%d\" % index, world.drifting(RigidBody3D.new()), [\"transform\"])",
+        "for index in 8: world.add(\"Ball%d\" % index, world.drifting(RigidBody3D.new()), \
+         [\"transform\"])",
     )?;
     // Move the balls one at a time, so that some move while their rest position is still guarded.
     ann.run(

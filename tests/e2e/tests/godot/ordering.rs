@@ -42,7 +42,8 @@ fn a_write_to_one_node_arrives_before_the_next_operation_on_another() -> Outcome
     ann.until("synced(\"First\").get_owner_id() == 2")?;
     ann.run(
         "var first := purse(\"First\")
-for sent in [spawner().spawned, spawner().despawned, synced(\"Door\").ownership_changed, thing(\"Door\").tree_entered]:
+for sent in [spawner().spawned, spawner().despawned, synced(\"Door\").ownership_changed, \
+thing(\"Door\").tree_entered]:
 \tsent.connect(func(..._arguments: Array) -> void: first.calls.append(first.coins))
 first.calls.append(first.coins)",
     )?;
@@ -71,7 +72,8 @@ fn one_shot_effects_play_once_for_every_player() -> Outcome {
     for player in [&mut ann, &mut ben] {
         player.run(
             "for access in [SyncedNode.ACCESS_OWNER, SyncedNode.ACCESS_ANYONE]:
-\tvar effects := Effects.new(access); effects.name = \"Effects%d\" % access; world.add_child(effects)
+\tvar effects := Effects.new(access); effects.name = \"Effects%d\" % access; \
+world.add_child(effects)
 await seconds(0.2)",
         )?;
         player.until("is_settled()")?;
@@ -176,7 +178,8 @@ fn a_call_arrives_after_earlier_pooling_and_teleports() -> Outcome {
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ann.run(
         "var door := thing(\"Door\"); var first := purse(\"First\")
-synced(\"Second\").ownership_changed.connect(func(_from, _to): first.calls.append([door.position.x as int]))",
+synced(\"Second\").ownership_changed.connect(func(_from, _to): \
+first.calls.append([door.position.x as int]))",
     )?;
     ben.run(&format!(
         "var count := func() -> void: synced(\"First\").call_synced(\"count\")
@@ -184,7 +187,8 @@ synced(\"Door\").request_ownership()
 var pooled: Purse = spawner().spawn({PURSE}, {{coins = 4}}); await seconds(0.3)
 world.remove_child(pooled); count.call(); await seconds(0.3)
 world.add_child(pooled); pooled.coins = 5; count.call()
-thing(\"Door\").position.x = 50; synced(\"Door\").teleport(); synced(\"Second\").request_ownership()"
+thing(\"Door\").position.x = 50; synced(\"Door\").teleport(); \
+synced(\"Second\").request_ownership()"
     ))?;
     ann.until("purse(\"First\").calls.size() == 3")?;
     let seen: Vec<Vec<u32>> = ann.get("purse(\"First\").calls")?;

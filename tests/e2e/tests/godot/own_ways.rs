@@ -33,8 +33,8 @@ fn a_plain_reparent_is_reverted_and_the_error_names_the_alternative() -> Outcome
     let session = GameSession::begin("own-reparent")?;
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run(
-        "var new := spawner().spawn(\"res://things/thing.tscn\", {label = \"new\"}); await seconds(0.3); \
-         new.reparent(world.get_node(\"Left\"))",
+        "var new := spawner().spawn(\"res://things/thing.tscn\", {label = \"new\"}); \
+         await seconds(0.3); new.reparent(world.get_node(\"Left\"))",
     )?;
     ann.until("labelled(\"new\")[0].get_parent().name != \"Left\"")?;
     let mut both = [ann, ben];
@@ -49,13 +49,15 @@ fn a_spawn_sets_the_transform_exported_variables_and_listed_properties() -> Outc
     let session = GameSession::begin("own-spawn")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     let name: String = ben.get(
-        "spawner().spawn(\"res://things/purse.tscn\", {scale = Vector3(2, 2, 2), exported = 3, listed = 4, is_admin = true}).name",
+        "spawner().spawn(\"res://things/purse.tscn\", {scale = Vector3(2, 2, 2), exported = 3, \
+         listed = 4, is_admin = true}).name",
     )?;
     let [mut late] = session.join_all(["late"], "purses")?;
     for player in [&mut ann, &mut ben, &mut late] {
         player.until(&format!("has_thing({name:?})"))?;
         let seen: (f32, u32, u32, bool) = player.get(&format!(
-            "[purse({name:?}).scale.x, purse({name:?}).exported, purse({name:?}).listed, purse({name:?}).is_admin]"
+            "[purse({name:?}).scale.x, purse({name:?}).exported, purse({name:?}).listed, \
+             purse({name:?}).is_admin]"
         ))?;
         assert_eq!(seen, (2.0, 3, 4, false));
     }
@@ -68,9 +70,11 @@ fn a_misspelled_property_is_reported_once() -> Outcome {
     let session = GameSession::begin("own-misspelt")?;
     let [mut ann] = session.join_all(["ann"], "things")?;
     ann.run(
-        "var thing: Node = load(\"res://things/thing.tscn\").instantiate(); thing.name = \"Misspelt\"; \
-         thing.get_node(\"SyncedNode\").confirmed_properties = [\"scoer\"]; world.get_node(\"Left\").add_child(thing); \
-         spawner().spawn(\"res://things/thing.tscn\", {label = \"new\", postion = Vector3.ONE}); await seconds(2.0)",
+        "var thing: Node = load(\"res://things/thing.tscn\").instantiate(); \
+         thing.name = \"Misspelt\"; thing.get_node(\"SyncedNode\").confirmed_properties = \
+         [\"scoer\"]; world.get_node(\"Left\").add_child(thing); \
+         spawner().spawn(\"res://things/thing.tscn\", {label = \"new\", postion = Vector3.ONE}); \
+         await seconds(2.0)",
     )?;
     ann.until("labelled(\"new\").size() == 1")?;
     ann.quit_expecting(&["has no property \"scoer\"", "spawn: \"postion\" is not set"])?;
@@ -118,7 +122,8 @@ fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome
     let session = GameSession::begin("own-pool")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cargo")?;
     ben.run(
-        "var it := spawner().spawn(\"res://things/carrier.tscn\", {label = \"new\"}); player.set_meta(\"it\", it)",
+        "var it := spawner().spawn(\"res://things/carrier.tscn\", {label = \"new\"}); \
+         player.set_meta(\"it\", it)",
     )?;
     let it = "var it: Thing = player.get_meta(\"it\"); var deck := world.get_node(\"Deck\")";
     ann.until("has_thing(\"Deck/Carrier_2_1\")")?;
@@ -126,20 +131,25 @@ fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome
     ann.until("not has_thing(\"Deck/Carrier_2_1\")")?;
     // The node that is spawned in the same frame gets a later id.
     ben.run(&format!(
-        "{it}; it.label = \"back\"; deck.add_child(it); spawner().spawn(\"res://things/thing.tscn\", {{label = \"next\"}})"
+        "{it}; it.label = \"back\"; deck.add_child(it); \
+         spawner().spawn(\"res://things/thing.tscn\", {{label = \"next\"}})"
     ))?;
     ann.until(
         "one(\"next\") != null and one(\"back\") != null and one(\"back\").name == \"Carrier_2_1\"",
     )?;
     // The node is added back before the server has responded.
     ben.run(&format!(
-        "{it}; deck.remove_child(it); await player.get_tree().process_frame; await player.get_tree().process_frame; \
-         deck.add_child(it); it.label = \"again\"; it.get_node(\"Holster\").color = Color.RED"
+        "{it}; deck.remove_child(it); await player.get_tree().process_frame; \
+         await player.get_tree().process_frame; deck.add_child(it); it.label = \"again\"; \
+         it.get_node(\"Holster\").color = Color.RED"
     ))?;
     let late = session.join("late", "cargo")?;
     let mut all = [ann, ben, late];
     for player in &mut all {
-        player.until("one(\"again\") != null and one(\"again\").name == \"Carrier_2_1\" and one(\"again\").get_node(\"Holster\").color == Color.RED")?;
+        player.until(
+            "one(\"again\") != null and one(\"again\").name == \"Carrier_2_1\" and \
+             one(\"again\").get_node(\"Holster\").color == Color.RED",
+        )?;
     }
     wait_for_same_tree(&mut all)?;
     session.end(all.into_iter().rev())
@@ -173,7 +183,9 @@ fn each_unreplicated_tree_change_reports_one_error() -> Outcome {
             "Named/SyncedNode: the node was removed from the tree",
         ),
         (
-            "var it := thing(\"Cup3\"); var other := scripted(Node3D.new(), \"extends Node3D\\nvar color\\nvar label\\nvar value\"); other.name = it.name; it.replace_by(other); it.free()",
+            "var it := thing(\"Cup3\"); var other := scripted(Node3D.new(), \"extends \
+             Node3D\\nvar color\\nvar label\\nvar value\"); other.name = it.name; \
+             it.replace_by(other); it.free()",
             "Cup3/SyncedNode: the root was replaced",
         ),
     ];

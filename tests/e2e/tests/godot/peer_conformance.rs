@@ -31,7 +31,8 @@ fn the_records_equal_those_of_enet_hosted_and_in_a_room() -> Outcome {
     ))?;
     let expected = play(&mut players, (Ipv4Addr::LOCALHOST, port).into(), |by| {
         format!(
-            "var peer := ENetMultiplayerPeer.new(); peer.create_client(\"127.0.0.1\", {}); world.use(peer)",
+            "var peer := ENetMultiplayerPeer.new(); peer.create_client(\"127.0.0.1\", {}); \
+             world.use(peer)",
             by.port()
         )
     })?;
@@ -235,7 +236,12 @@ fn play(
     run.run(HOST, "world.api.refuse_new_connections = true")?;
     run.run(BEN, &ben_joins)?;
     run.players[BEN].until("world.has(\"peer_authenticating\")")?;
-    run.run(BEN, "var peer = world.api.multiplayer_peer\nif peer is ENetMultiplayerPeer and not world.has(\"server\"): peer.get_peer(1).set_timeout(1, 1, 1)")?;
+    run.run(
+        BEN,
+        "var peer = world.api.multiplayer_peer\n\
+         if peer is ENetMultiplayerPeer and not world.has(\"server\"): \
+         peer.get_peer(1).set_timeout(1, 1, 1)",
+    )?;
     run.step("refusal", &[(BEN, is_cut_off)])?;
     run.run(HOST, "world.api.refuse_new_connections = false")?;
     run.run(BEN, "world.closes_in_signal = false")?;

@@ -16,7 +16,10 @@ fn a_played_recording_gives_the_same_samples_at_the_same_times() -> Outcome {
     let distinct: BTreeSet<_> = first.iter().map(|sample| &sample.rest).collect();
     assert_eq!(distinct.len(), first.len(), "a sample was recorded twice");
 
-    ann.run("hand().synced.despawn(); await seconds(0.3); spawner().spawn(\"res://things/recorded_hand.tscn\", {label = \"hand\"})")?;
+    ann.run(
+        "hand().synced.despawn(); await seconds(0.3); \
+         spawner().spawn(\"res://things/recorded_hand.tscn\", {label = \"hand\"})",
+    )?;
     // Record several loops, so that the recording contains a complete one.
     let again = record(&mut ann, "hand()", "again", 3 * first.len())?;
     let begin = again
@@ -61,7 +64,8 @@ fn a_recording_that_cannot_start_returns_an_error() -> Outcome {
             "ERR_FILE_CANT_WRITE",
         ),
         (
-            "(func(): var node := SyncedNode.new(); var error := node.start_trace_recording(\"user://first.trace\"); node.free(); return error).call()",
+            "(func(): var node := SyncedNode.new(); var error := \
+             node.start_trace_recording(\"user://first.trace\"); node.free(); return error).call()",
             "ERR_UNCONFIGURED",
         ),
         (
@@ -93,7 +97,10 @@ struct Sample {
 fn record(player: &mut Player, thing: &str, name: &str, samples: usize) -> Outcome<Vec<Sample>> {
     let count = "SyncedSession.get_stats().client.capture.count";
     let before: usize = player.get(count)?;
-    assert!(player.get::<bool>(&format!("{thing}.synced.start_trace_recording(\"user://{name}.trace\") == OK and {thing}.synced.is_recording_trace()"))?);
+    assert!(player.get::<bool>(&format!(
+        "{thing}.synced.start_trace_recording(\"user://{name}.trace\") == OK and \
+         {thing}.synced.is_recording_trace()"
+    ))?);
     player.until(&format!("{count} >= {}", before + samples))?;
     player.run(&format!("{thing}.synced.stop_trace_recording()"))?;
     let stopped = format!("journal.of({thing}.synced, \"trace_recording_stopped\")");

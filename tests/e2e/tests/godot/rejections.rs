@@ -16,11 +16,15 @@ fn writing_another_players_node_is_rejected_and_undone() -> Outcome {
     let before = wait_for_same_tree(std::slice::from_mut(&mut ann))?;
 
     ben.run("thing(\"Cup1\").label = \"stolen\"")?;
-    ben.until("journal.of(synced(\"Cup1\"), \"write_rejected\").map(func(it): return it[0]) == [\"not_owner\"]")?;
+    ben.until(
+        "journal.of(synced(\"Cup1\"), \"write_rejected\").map(func(it): return it[0]) == \
+         [\"not_owner\"]",
+    )?;
     ben.until("thing(\"Cup1\").label == \"mine\"")?;
     for (attempt, code) in [
         (
-            "SyncedTransaction.new().set_property(synced(\"Cup1\"), \"label\", \"stolen\").commit()",
+            "SyncedTransaction.new().set_property(synced(\"Cup1\"), \"label\", \
+             \"stolen\").commit()",
             "not_owner",
         ),
         ("synced(\"Cup1\").request_ownership()", "not_owner"),
@@ -79,7 +83,10 @@ fn an_unsupported_value_is_rejected_with_a_reason_and_undone() -> Outcome {
         ("\"x\".repeat(17000)", "too_large"),
     ] {
         ann.run(&format!("thing(\"Board\").value = {value}"))?;
-        ann.until(&format!("journal.of(synced(\"Board\"), \"write_rejected\").map(func(it): return it[0]) == [{code:?}]"))?;
+        ann.until(&format!(
+            "journal.of(synced(\"Board\"), \"write_rejected\").map(func(it): return it[0]) == \
+             [{code:?}]"
+        ))?;
         ann.until(
             "typeof(thing(\"Board\").value) == TYPE_STRING and thing(\"Board\").value == \"good\"",
         )?;
@@ -111,8 +118,9 @@ fn an_unsupported_property_does_not_stop_the_others_from_syncing() -> Outcome {
     let script = serde_json::Value::from(ODD);
     for player in &mut players {
         player.run(&format!(
-            "add_synced(\"Odd\", scripted(Node.new(), {script}), {{confirmed_properties = [\"area\", \"mesh\", \"meshes\", \"label\"], \
-             write_access = SyncedNode.ACCESS_ANYONE}})"
+            "add_synced(\"Odd\", scripted(Node.new(), {script}), {{confirmed_properties = \
+             [\"area\", \"mesh\", \"meshes\", \"label\"], write_access = \
+             SyncedNode.ACCESS_ANYONE}})"
         ))?;
     }
     let [mut ann, mut ben] = players;

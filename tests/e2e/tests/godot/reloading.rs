@@ -25,7 +25,8 @@ synced("Holder/World/First").call_synced("greet")"#
     ))?;
     for player in [&mut host, &mut guest] {
         player.until(
-            "world.get_node(\"Holder/World\").get_children().any(func(it): return it is Purse and it.coins == 7)",
+            "world.get_node(\"Holder/World\").get_children().any(func(it): return it is Purse \
+             and it.coins == 7)",
         )?;
         player.until(r#"purse("Holder/World/First").calls == [["greet", 1]]"#)?;
     }
@@ -50,7 +51,8 @@ var left := world.get_node("Left"); left.position.x = 3; left.add_child(boat)"#,
 synced("Cup1").request_ownership(); thing("Cup1").label = "key"; hang("key", world.get_node("Left"))
 for label in ["rider", "key"]: one(label).global_position = Vector3(5, 0, 0)"#,
     )?;
-    let are_in_place = "[\"rider\", \"key\"].all(func(it): return one(it) != null and one(it).global_position.distance_to(Vector3(5, 0, 0)) < 0.01)";
+    let are_in_place = "[\"rider\", \"key\"].all(func(it): return one(it) != null and \
+        one(it).global_position.distance_to(Vector3(5, 0, 0)) < 0.01)";
     for player in &mut both {
         player.until(&format!(
             r#"is_below("rider", one("boat")) and {are_in_place}"#
@@ -62,7 +64,8 @@ for label in ["rider", "key"]: one(label).global_position = Vector3(5, 0, 0)"#,
     both[1].run(r#"for label in ["rider", "key"]: one(label).value = 7"#)?;
     for player in &mut both {
         player.until(&format!(
-            "{are_in_place} and [\"rider\", \"key\"].all(func(it): return is_below(it, world) and one(it).value == 7)"
+            "{are_in_place} and [\"rider\", \"key\"].all(func(it): return is_below(it, world) \
+             and one(it).value == 7)"
         ))?;
     }
     wait_for_same_tree(&mut both)?;

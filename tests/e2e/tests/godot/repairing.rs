@@ -73,7 +73,9 @@ fn an_operator_can_despawn_all_nodes_that_a_player_spawned() -> Outcome {
         player.run(&spawn.replace("player_name()", &format!("{name:?}")))?;
     }
     // A scene node survives the despawn of a spawned node that it was reparented to.
-    ann.run("synced(\"Cup\").request_ownership(); synced(\"Cup\").reparent_synced(labelled(\"ann\")[0])")?;
+    ann.run(
+        "synced(\"Cup\").request_ownership(); synced(\"Cup\").reparent_synced(labelled(\"ann\")[0])"
+    )?;
     ben.until("labelled(\"ann\").size() == 1 and not has_thing(\"Cup\")")?;
     assert_eq!(command(&session, "despawn ann")?, "despawned 1 node\n");
     for player in [&mut ann, &mut ben] {

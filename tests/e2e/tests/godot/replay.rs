@@ -211,14 +211,18 @@ await SyncedSession.replay_seeked"
 }
 
 fn play_to_the_end(viewer: &mut Player, story: &Story) -> Outcome {
-    let is_at_start = "SyncedSession.get_replay_position() == 0 and SyncedSession.get_players().size() == 2 and me not in SyncedSession.get_players() and one(\"coin\") == null";
+    let is_at_start = "SyncedSession.get_replay_position() == 0 and \
+        SyncedSession.get_players().size() == 2 and me not in SyncedSession.get_players() and \
+        one(\"coin\") == null";
     assert!(viewer.get::<bool>(is_at_start)?);
     viewer.run("SyncedSession.replay_speed = 4\nSyncedSession.replay_paused = false")?;
     viewer.until(r#"journal.count("replay_finished") == 1"#)?;
     assert_eq!(viewer.get::<String>(WORLD_DIGEST)?, story.digest);
     viewer.until(&format!("digest() == {:?}", story.last_tree))?;
     assert_eq!(viewer.get::<Vec<u32>>(r#"thing("Board").rung"#)?, [5]);
-    let is_complete = "journal.count(\"replay_cut\") == 0 and SyncedSession.get_replay_position() == SyncedSession.get_replay_length() and not has_thing(\"Cup3\")";
+    let is_complete = "journal.count(\"replay_cut\") == 0 and \
+        SyncedSession.get_replay_position() == SyncedSession.get_replay_length() and not \
+        has_thing(\"Cup3\")";
     assert!(viewer.get::<bool>(is_complete)?);
     Ok(())
 }
@@ -258,7 +262,8 @@ player.set_meta("took", 1000 - timer.time_left)"#,
     assert!(took > 0.9, "{took} s of frames");
     let [hand, cup, body] = paused;
     viewer.until(&format!(
-        "hands().size() == 1 and absf({MOVING}[0] - {hand}) > 0.01 and {MOVING}[1] > {cup} + 0.01 and {MOVING}[2] > {body} + 0.01"
+        "hands().size() == 1 and absf({MOVING}[0] - {hand}) > 0.01 and {MOVING}[1] > {cup} + \
+         0.01 and {MOVING}[2] > {body} + 0.01"
     ))
 }
 

@@ -14,8 +14,8 @@ use synced_harness::{
 };
 
 const PAGE: &str = "addons/synced_node/docs/rooms.md";
-const BOARD: &str = "add_synced(\"Board\", scripted(Node.new(), \"extends Node\\nvar score := 0\"), \
-    {confirmed_properties = [\"score\"], write_access = SyncedNode.ACCESS_ANYONE})";
+const BOARD: &str = "add_synced(\"Board\", scripted(Node.new(), \"extends Node\\nvar score := \
+    0\"), {confirmed_properties = [\"score\"], write_access = SyncedNode.ACCESS_ANYONE})";
 
 /// Starts players whose project setting names the server.
 fn players<const N: usize>(folder: &Path, url: &str, names: [&str; N]) -> Outcome<[Player; N]> {
@@ -123,7 +123,11 @@ fn friends_meet_by_code_name_and_quick_match_and_each_failure_has_its_code() -> 
     ] {
         assert_fails(&mut ben, method, "invalid_option")?;
     }
-    ben.run("SyncedSession.game_version = \"2\"\nSyncedSession.room_list_failed.connect(func(code: String, _text: String) -> void: world.set_meta(\"list\", code))")?;
+    ben.run(
+        "SyncedSession.game_version = \"2\"\n\
+         SyncedSession.room_list_failed.connect(func(code: String, _text: String) -> void: \
+         world.set_meta(\"list\", code))",
+    )?;
     assert_fails(&mut ben, &format!("join_room({code:?})"), "other_version")?;
     assert_eq!(
         ben.get::<Value>("[await SyncedSession.list_rooms(), world.get_meta(\"list\")]")?,
@@ -196,7 +200,10 @@ fn the_lobby_works_with_a_mouse_a_controller_and_a_pointer() -> Outcome {
 
     ben.run("world.device = \"xr_tools\"")?;
     click(&mut ben, r#"["Leave"]"#)?;
-    ben.until("world.part(\"Menu\").visible and world.part(\"Rooms\").get_child_count() == 1 and not world.part(\"Refresh\").disabled")?;
+    ben.until(
+        "world.part(\"Menu\").visible and world.part(\"Rooms\").get_child_count() == 1 and not \
+         world.part(\"Refresh\").disabled",
+    )?;
     let row: String = ben.get("world.part(\"Rooms\").get_child(-1).text")?;
     assert!(row.ends_with("(password)   Den"), "{row}");
     ben.run("await world.click_control(world.part(\"Rooms\").get_child(-1))")?;

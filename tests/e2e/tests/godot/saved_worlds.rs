@@ -43,7 +43,9 @@ coin.value = 7
 coin.position.x = 3
 assert(SyncedSession.save_world(FILE) == OK)
 assert(await SyncedSession.world_saved == OK)"#;
-const HAS_SAVED_STATE: &str = "player.get_node(\"Vault/Bell\").label == \"rung\" and player.get_node(\"Vault/Door\").label == \"locked\" and labelled(\"coin\").size() == 1 and one(\"coin\").value == 7 and one(\"coin\").position.x == 3";
+const HAS_SAVED_STATE: &str = "player.get_node(\"Vault/Bell\").label == \"rung\" and \
+    player.get_node(\"Vault/Door\").label == \"locked\" and labelled(\"coin\").size() == 1 and \
+    one(\"coin\").value == 7 and one(\"coin\").position.x == 3";
 const RESET: &str = r#"Vault/Door: "label" has another type and is reset"#;
 
 #[test]
@@ -156,12 +158,18 @@ fn assert_updated_and_leave(ann: &mut Player, ben: &mut Player) -> Outcome {
     ann.until(HAS_SAVED_STATE)?;
     ben.until(HAS_SAVED_STATE)?;
     // These changes need the bell's new write access, and the coin's new property.
-    ben.run("player.get_node(\"Vault/Bell\").label = \"again\"\none(\"coin\").synced.request_ownership()\none(\"coin\").color = Color.RED")?;
+    ben.run(
+        "player.get_node(\"Vault/Bell\").label = \"again\"\n\
+         one(\"coin\").synced.request_ownership()\none(\"coin\").color = Color.RED",
+    )?;
     ann.until(
         r#"player.get_node("Vault/Bell").label == "again" and one("coin").color == Color.RED"#,
     )?;
     for player in [ben, ann] {
-        player.run("SyncedSession.leave()\nawait SyncedSession.session_left\nplayer.get_node(\"Vault\").free()")?;
+        player.run(
+            "SyncedSession.leave()\nawait SyncedSession.session_left\n\
+             player.get_node(\"Vault\").free()",
+        )?;
     }
     Ok(())
 }

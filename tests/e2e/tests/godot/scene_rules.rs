@@ -24,7 +24,8 @@ const CHANGED_VAULT: &str = "var vault: Node = load(\"res://things/vault.tscn\")
     vault.get_node(\"Bell/SyncedNode\").write_access = SyncedNode.ACCESS_SERVER
     vault.get_node(\"Mint\").spawn_access = SyncedNode.ACCESS_ANYONE
     player.add_child(vault)";
-const MINTING_REFUSED: &str = "SyncedSpawner at /root/Player/Vault/Mint: the spawn was rejected, and the instance was removed";
+const MINTING_REFUSED: &str = "SyncedSpawner at /root/Player/Vault/Mint: the spawn was rejected, \
+    and the instance was removed";
 const VAULT: &str = "player.add_child(load(\"res://things/vault.tscn\").instantiate())";
 
 #[test]
@@ -91,7 +92,8 @@ fn assert_vault_follows_the_scene_rules(changed: &mut Player, honest: &mut Playe
     }
     changed.run(&format!("{door}.label = \"open\""))?;
     changed.until(&format!(
-        "journal.of({door}.get_node(\"SyncedNode\"), \"write_rejected\").size() == 1 and {door}.label == \"locked\""
+        "journal.of({door}.get_node(\"SyncedNode\"), \"write_rejected\").size() == 1 and \
+         {door}.label == \"locked\""
     ))?;
     honest.run(&format!("{bell}.label = \"rings\""))?;
     changed.until(&format!("{bell}.label == \"rings\""))?;
@@ -135,7 +137,10 @@ fn assert_only_the_owner_writes_nested_spawns(
         press.get_node(\"Tray\").spawn(\"res://things/open_thing.tscn\", {label = \"pressed\"})",
     ))?;
     honest.until("labelled(\"pressed\").size() == 1")?;
-    honest.run("SyncedTransaction.new().set_property(labelled(\"pressed\")[0].synced, \"label\", \"mine\").commit()")?;
+    honest.run(
+        "SyncedTransaction.new().set_property(labelled(\"pressed\")[0].synced, \"label\", \
+         \"mine\").commit()",
+    )?;
     honest.until("journal.count(\"mutation_rejected\") == 1")?;
     let (_, code, _): (u64, String, String) = honest.get("journal.last(\"mutation_rejected\")")?;
     assert_eq!(code, "not_owner");

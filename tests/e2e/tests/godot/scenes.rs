@@ -10,7 +10,8 @@ use synced_harness::{
 fn one_scene_instanced_twice_gives_nodes_that_do_not_collide() -> Outcome {
     let session = GameSession::begin("two-rooms")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
-    let ids = "[synced(\"Room1/Lamp\"), synced(\"Room2/Lamp\")].map(func(lamp): return str(lamp.get_synced_id()))";
+    let ids = "[synced(\"Room1/Lamp\"), synced(\"Room2/Lamp\")].map(func(lamp): return \
+        str(lamp.get_synced_id()))";
     let of_ann: [String; 2] = ann.get(ids)?;
     assert_ne!(of_ann[0], of_ann[1]);
     assert_eq!(
@@ -24,7 +25,9 @@ fn one_scene_instanced_twice_gives_nodes_that_do_not_collide() -> Outcome {
         "synced(\"Room2/Lamp\").request_ownership(); thing(\"Room2/Lamp\").color = Color.BLUE",
     )?;
     for player in [&mut ann, &mut ben] {
-        player.until("thing(\"Room1/Lamp\").color == Color.RED and thing(\"Room2/Lamp\").color == Color.BLUE")?;
+        player.until(
+            "thing(\"Room1/Lamp\").color == Color.RED and thing(\"Room2/Lamp\").color == Color.BLUE"
+        )?;
     }
     let mut both = [ann, ben];
     wait_for_same_tree(&mut both)?;
@@ -35,7 +38,10 @@ fn one_scene_instanced_twice_gives_nodes_that_do_not_collide() -> Outcome {
 fn a_spawned_node_appears_locally_at_once_and_then_for_everyone() -> Outcome {
     let session = GameSession::begin("spawning")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
-    ann.run("for number in 3: spawner().spawn(\"res://things/thing.tscn\", {label = \"new %d\" % number})")?;
+    ann.run(
+        "for number in 3: spawner().spawn(\"res://things/thing.tscn\", {label = \"new %d\" % \
+         number})",
+    )?;
     assert_eq!(
         ann.get::<u32>("labelled(\"new\").size()")?,
         3,
@@ -98,7 +104,10 @@ fn a_spawn_function_builds_the_node_for_everyone_including_late_joiners() -> Out
     ))?;
     session.connect(&mut late)?;
     for player in [&mut ann, &mut ben, &mut late] {
-        player.until(&format!("has_thing({name:?}) and thing({name:?}).scale.x == 2.0 and thing({name:?}).label == \"a wall\""))?;
+        player.until(&format!(
+            "has_thing({name:?}) and thing({name:?}).scale.x == 2.0 and thing({name:?}).label == \
+             \"a wall\""
+        ))?;
         player.until(&format!("thing(\"{name}/Right\").label == \"lit\""))?;
     }
     ann.run("spawner().spawn_function = func(_data: Variant) -> Node: return Node.new()")?;
@@ -125,7 +134,10 @@ fn a_large_spawned_scene_can_spawn_another_in_ready() -> Outcome {
 \tif node.name == &\"Lamp0\":
 \t\tspawner().spawn(\"res://things/thing.tscn\", {label = \"within\"}))",
     )?;
-    ann.run("spawner().spawn_custom({size = Vector3.ONE, lamps = range(100).map(func(number: int) -> String: return \"Lamp%d\" % number)})")?;
+    ann.run(
+        "spawner().spawn_custom({size = Vector3.ONE, lamps = range(100).map(func(number: int) -> \
+         String: return \"Lamp%d\" % number)})",
+    )?;
     for player in [&mut ann, &mut ben] {
         player.until("labelled(\"within\").size() == 1 and is_settled()")?;
     }

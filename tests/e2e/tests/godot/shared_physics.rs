@@ -10,8 +10,10 @@ use synced_harness::{
 
 /// The exact position and rotation of every body.
 const PLACES: &str = "\"\\n\".join(world.get_children()\
-    .filter(func(node): return (node is RigidBody3D or node is RigidBody2D) and not node is VehicleBody3D)\
-    .map(func(body): return \"%s at %s: %s\" % [body.name, body.position, var_to_bytes([body.position, body.rotation]).hex_encode()]))";
+    .filter(func(node): return (node is RigidBody3D or node is RigidBody2D) and not node is \
+    VehicleBody3D)\
+    .map(func(body): return \"%s at %s: %s\" % [body.name, body.position, \
+    var_to_bytes([body.position, body.rotation]).hex_encode()]))";
 const TOWER_HAS_FALLEN: &str =
     "range(1, 6).any(func(storey): return absf(thing(\"Storey%d\" % storey).position.x) > 0.3)";
 /// The server's resume grace period, which must not affect the takeover.
@@ -46,7 +48,10 @@ fn the_cup_of_the_guide_flies_when_it_is_thrown_and_falls_when_let_go() -> Outco
         }
     }
     // Lift the cup and release it in mid-air, as a hand would.
-    ann.run("synced(\"Cup\").request_ownership(); thing(\"Cup\").position.y = 2.0; synced(\"Cup\").release_ownership()")?;
+    ann.run(
+        "synced(\"Cup\").request_ownership(); thing(\"Cup\").position.y = 2.0; \
+         synced(\"Cup\").release_ownership()",
+    )?;
     ben.until("thing(\"Cup\").position.y > 1.0")?;
     let mut both = [ann, ben];
     for player in &mut both {
@@ -75,7 +80,10 @@ fn a_body_pushed_by_any_players_script_flies_for_everyone() -> Outcome {
 fn a_thrown_body_with_synced_position_and_rotation_rotates_smoothly() -> Outcome {
     let session = GameSession::begin("physics-turning")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
-    ann.run("synced(\"Cup\").request_ownership(); thing(\"Cup\").freeze = true; thing(\"Cup\").rotation.y = 1.0")?;
+    ann.run(
+        "synced(\"Cup\").request_ownership(); thing(\"Cup\").freeze = true; \
+         thing(\"Cup\").rotation.y = 1.0",
+    )?;
     ben.until("absf(thing(\"Cup\").rotation.y - 1.0) < 0.01")?;
     ann.run(
         "thing(\"Cup\").freeze = false; thing(\"Cup\").linear_velocity = Vector3(0, 25, 0); \
@@ -241,8 +249,11 @@ fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
     ben.until("journal.of_grab(grab(\"Ball\"), \"grab_denied\") == [[1]]")?;
     let place: String = ann.get("var_to_str(thing(\"Ball\").position)")?;
     // A collision in the other player's simulation does not move the held ball.
-    ben.run("synced(\"Cup\").request_ownership(); thing(\"Cup\").position = thing(\"Ball\").position + Vector3(0.2, 1, 0); \
-        thing(\"Cup\").linear_velocity = Vector3(0, -8, 0); synced(\"Cup\").release_ownership()")?;
+    ben.run(
+        "synced(\"Cup\").request_ownership(); thing(\"Cup\").position = \
+        thing(\"Ball\").position + Vector3(0.2, 1, 0); thing(\"Cup\").linear_velocity = Vector3(0, \
+        -8, 0); synced(\"Cup\").release_ownership()",
+    )?;
     ben.until("thing(\"Cup\").position.y < 0.3")?;
     for player in [&mut ann, &mut ben] {
         player.until(&format!(
@@ -257,7 +268,10 @@ fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
 fn a_body_with_synced_freeze_can_be_lifted_and_dropped() -> Outcome {
     let session = GameSession::begin("physics-freeze")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
-    ann.run("synced(\"Cup\").request_ownership(); thing(\"Cup\").freeze = true; await lift(\"Cup\", 2.0)")?;
+    ann.run(
+        "synced(\"Cup\").request_ownership(); thing(\"Cup\").freeze = true; \
+         await lift(\"Cup\", 2.0)",
+    )?;
     ben.until("thing(\"Cup\").position.y > 1.9 and thing(\"Cup\").freeze")?;
     ann.run("thing(\"Cup\").freeze = false; synced(\"Cup\").release_ownership()")?;
     let mut both = [ann, ben];
@@ -274,7 +288,10 @@ fn a_body_with_synced_freeze_falls_when_its_holder_is_killed() -> Outcome {
     let session = GameSession::begin_with("physics-held-killed", &server)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;
-    ann.run("thing(\"Hand1\").position = thing(\"Cup\").position; grab(\"Cup\").grab(synced(\"Hand1\")); thing(\"Hand1\").position.y = 3.0")?;
+    ann.run(
+        "thing(\"Hand1\").position = thing(\"Cup\").position; \
+         grab(\"Cup\").grab(synced(\"Hand1\")); thing(\"Hand1\").position.y = 3.0",
+    )?;
     ben.until("thing(\"Cup\").position.y > 2.9")?;
     ann.kill()?;
     ben.until("thing(\"Cup\").position.y < 0.2")?;
@@ -286,8 +303,11 @@ fn an_arrow_frozen_on_impact_stays_in_place_for_late_joiners_too() -> Outcome {
     let session = GameSession::begin("physics-arrow")?;
     let mut players = ["ann", "ben", "cid"].map(|name| session.open(name, "tower"));
     for player in players.iter_mut().flatten() {
-        player.run("thing(\"Ball\").contact_monitor = true; thing(\"Ball\").max_contacts_reported = 1; \
-            thing(\"Ball\").body_entered.connect(func(hit): if hit.name == \"Wall\": thing(\"Ball\").freeze = true)
+        player.run(
+            "thing(\"Ball\").contact_monitor = true; \
+            thing(\"Ball\").max_contacts_reported = 1; \
+            thing(\"Ball\").body_entered.connect(func(hit): if hit.name == \"Wall\": \
+            thing(\"Ball\").freeze = true)
 var shape := CollisionShape3D.new()
 shape.shape = BoxShape3D.new()
 shape.shape.size = Vector3(1, 20, 20)
@@ -295,7 +315,8 @@ var wall := StaticBody3D.new()
 wall.name = \"Wall\"
 wall.position = Vector3(-10, 0, 0)
 wall.add_child(shape)
-world.add_child(wall)")?;
+world.add_child(wall)",
+        )?;
     }
     let [ann, ben, cid] = players;
     let [mut ann, mut ben, mut cid] = [ann?, ben?, cid?];
@@ -321,7 +342,8 @@ fn freezing_and_moving_an_unowned_body_reports_that_ownership_is_needed() -> Out
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     // In the first tick after its rest is confirmed, the ball is not yet at its exact position.
     ben.run(
-        "while synced(\"Ball\").get_property_version(\"transform\") <= synced(\"Ball\").get_property_version(\"label\"):
+        "while synced(\"Ball\").get_property_version(\"transform\") <= \
+         synced(\"Ball\").get_property_version(\"label\"):
 	await player.get_tree().process_frame
 for tick in 2: await player.get_tree().physics_frame
 thing(\"Ball\").freeze = true
@@ -329,7 +351,10 @@ for frame in 60:
 	thing(\"Ball\").position.y += 0.02
 	await player.get_tree().process_frame",
     )?;
-    ben.until("journal.of(synced(\"Ball\"), \"write_rejected\").size() > 0 and thing(\"Ball\").position.y < 0.2")?;
+    ben.until(
+        "journal.of(synced(\"Ball\"), \"write_rejected\").size() > 0 and \
+         thing(\"Ball\").position.y < 0.2",
+    )?;
     assert!(ann.get::<bool>("thing(\"Ball\").position.y < 0.2")?);
     ben.quit_expecting(&[
         "only the node's owner may change a live property. Call request_ownership() first",
@@ -345,7 +370,10 @@ fn a_body_that_is_scaled_keeps_its_size_in_flight() -> Outcome {
         player.run("thing(\"Cup\").scale = Vector3(2, 2, 2)")?;
         session.connect(player)?;
     }
-    both[0].run("synced(\"Cup\").request_ownership(); thing(\"Cup\").linear_velocity = Vector3(1, 15, 0); synced(\"Cup\").release_ownership()")?;
+    both[0].run(
+        "synced(\"Cup\").request_ownership(); thing(\"Cup\").linear_velocity = Vector3(1, 15, \
+         0); synced(\"Cup\").release_ownership()",
+    )?;
     both[1].until("thing(\"Cup\").position.y > 5.0")?;
     wait_for_identical_rest(&mut both)?;
     // Godot Physics removes the scale of a moving body, also without a session.
@@ -378,7 +406,10 @@ for path in [^\"Coin\", ^\"Lamp\"]: synced(path).release_ownership()",
     ben.until("world.get_node(\"Car\").sleeping")?;
     ben.run("synced(\"Car\").request_ownership(); world.get_node(\"Car\").engine_force = 60.0")?;
     ann.until("world.get_node(\"Car\").position.z > 1.0")?;
-    ben.run("world.get_node(\"Car\").engine_force = 0.0; world.get_node(\"Car\").brake = 2.0; synced(\"Car\").release_ownership()")?;
+    ben.run(
+        "world.get_node(\"Car\").engine_force = 0.0; world.get_node(\"Car\").brake = 2.0; \
+         synced(\"Car\").release_ownership()",
+    )?;
     let mut both = [ann, ben];
     wait_for_identical_rest(&mut both)?;
     for player in &mut both {
@@ -415,7 +446,10 @@ fn a_body_with_an_absurd_speed_does_not_harm_other_players() -> Outcome {
     assert!(ben.get::<bool>("grab(\"Cup\").is_held() and synced(\"Cup\").is_owner()")?);
     assert!(!ben.get::<bool>(TOWER_HAS_FALLEN)?);
     // Ben can still throw the cup that he holds and take the thrown ball.
-    ben.run("grab(\"Cup\").release(); synced(\"Ball\").request_ownership(); thing(\"Ball\").transform = Transform3D(Basis.IDENTITY, Vector3(-6, 3, 0))")?;
+    ben.run(
+        "grab(\"Cup\").release(); synced(\"Ball\").request_ownership(); \
+         thing(\"Ball\").transform = Transform3D(Basis.IDENTITY, Vector3(-6, 3, 0))",
+    )?;
     ben.until("synced(\"Ball\").is_owner() and not synced(\"Ball\").is_pending()")?;
     ben.run(
         "thing(\"Ball\").linear_velocity = Vector3.ZERO; synced(\"Ball\").release_ownership()",
@@ -475,8 +509,8 @@ fn assert_ball_outlives_thrower(name: &str, go: fn(Player) -> Outcome) -> Outcom
 /// Throws the ball as a script would: sets its position and velocity, and releases it immediately.
 fn throw(player: &mut Player, from: &str, velocity: &str) -> Outcome {
     player.run(&format!(
-        "synced(\"Ball\").request_ownership(); thing(\"Ball\").position = {from}; thing(\"Ball\").linear_velocity = {velocity}; \
-         synced(\"Ball\").release_ownership()"
+        "synced(\"Ball\").request_ownership(); thing(\"Ball\").position = {from}; \
+         thing(\"Ball\").linear_velocity = {velocity}; synced(\"Ball\").release_ownership()"
     ))
 }
 

@@ -119,7 +119,8 @@ fn a_session_replaces_what_was_played_alone_and_play_continues_after_it() -> Out
     ];
     for (player, name) in both.iter_mut().zip(["ann", "ben"]) {
         player.run(&format!(
-            "{SPAWN}; thing(\"Board\").label = \"{name}\"; synced(\"Cup1\").request_ownership(); synced(\"Cup2\").despawn()"
+            "{SPAWN}; thing(\"Board\").label = \"{name}\"; synced(\"Cup1\").request_ownership(); \
+             synced(\"Cup2\").despawn()"
         ))?;
         player.until("synced(\"Cup1\").is_owner() and not has_thing(\"Cup2\")")?;
         session.connect(player)?;
@@ -152,7 +153,8 @@ fn requests_fail_while_connecting_and_work_again_after_a_failure() -> Outcome {
     ann.run(&format!(
         "{SPAWN}
 SyncedSession.connect_to_server(\"synced://127.0.0.1:1\", {{timeout_msec = 200}})
-player.set_meta(&\"seen\", [me, SyncedSession.is_host(), {SPAWN} == null, journal.last(\"mutation_rejected\")[1]])
+player.set_meta(&\"seen\", [me, SyncedSession.is_host(), {SPAWN} == null, \
+journal.last(\"mutation_rejected\")[1]])
 await SyncedSession.session_failed
 {SPAWN}"
     ))?;
@@ -179,7 +181,8 @@ player.add_child(world)"#,
     assert!(ann.get::<bool>("player.multiplayer.is_server()")?);
     ann.run("SyncedSession.host({port = 0}); await SyncedSession.session_joined")?;
     assert!(ann.get::<bool>(
-        "player.multiplayer.multiplayer_peer.get_connection_status() == MultiplayerPeer.CONNECTION_CONNECTED"
+        "player.multiplayer.multiplayer_peer.get_connection_status() == \
+         MultiplayerPeer.CONNECTION_CONNECTED"
     )?);
     ann.quit()
 }

@@ -12,14 +12,16 @@ fn a_late_joiner_gets_a_scenes_pose_before_the_scene_enters_the_tree() -> Outcom
     ann.run(&format!(
         "{OPEN_CLOCK}; var pendulum := \"res://things/pendulum.tscn\"; \
          spawner().spawn(pendulum, {{label = \"local\", position = Vector3(2, 0, 0)}}); \
-         spawner().spawn(pendulum, {{label = \"global\", global_transform = Transform3D(Basis(), Vector3(3, 0, 0))}}); \
-         spawner().spawn(\"res://things/drone.tscn\", {{label = \"drone\", global_position = Vector3(0, 7, 0)}})"
+         spawner().spawn(pendulum, {{label = \"global\", global_transform = Transform3D(Basis(), \
+         Vector3(3, 0, 0))}}); spawner().spawn(\"res://things/drone.tscn\", {{label = \"drone\", \
+         global_position = Vector3(0, 7, 0)}})"
     ))?;
     ann.until("one(\"drone\").global_position.is_equal_approx(Vector3(0, 7, 0))")?;
     ann.run(
-        "one(\"drone\").global_position.y = 8; for label in [\"local\", \"global\", \"of the clock\"]: \
-         var it: Node = one(label); it.synced.request_ownership(); it.freeze = true; \
-         it.global_transform = Transform3D(Basis(Vector3.BACK, PI / 2), it.start + Vector3(1, 1, 0))",
+        "one(\"drone\").global_position.y = 8; for label in [\"local\", \"global\", \"of the \
+         clock\"]: var it: Node = one(label); it.synced.request_ownership(); it.freeze = true; \
+         it.global_transform = Transform3D(Basis(Vector3.BACK, PI / 2), it.start + Vector3(1, 1, \
+         0))",
     )?;
     ann.run("await seconds(0.5)")?;
     ann.until("is_settled()")?;
@@ -27,8 +29,9 @@ fn a_late_joiner_gets_a_scenes_pose_before_the_scene_enters_the_tree() -> Outcom
     // A proposal during `_ready()` binds nodes early.
     late.run(
         "var clock: Node = load(\"res://things/clock.tscn\").instantiate(); \
-         var bell: Node = load(\"res://things/thing.tscn\").instantiate(); clock.add_child(bell); clock.move_child(bell, 0); \
-         bell.ready.connect(func() -> void: bell.synced.request_ownership()); world.add_child(clock)",
+         var bell: Node = load(\"res://things/thing.tscn\").instantiate(); \
+         clock.add_child(bell); clock.move_child(bell, 0); bell.ready.connect(func() -> void: \
+         bell.synced.request_ownership()); world.add_child(clock)",
     )?;
     for player in [&mut ann, &mut late] {
         for (label, start) in [
@@ -38,10 +41,12 @@ fn a_late_joiner_gets_a_scenes_pose_before_the_scene_enters_the_tree() -> Outcom
         ] {
             let it = format!("one({label:?})");
             player.until(&format!(
-                "{it} != null and {it}.global_position.distance_to({start} + Vector3(1, 1, 0)) < 0.01"
+                "{it} != null and {it}.global_position.distance_to({start} + Vector3(1, 1, 0)) < \
+                 0.01"
             ))?;
             player.until(&format!(
-                "{it}.start.is_equal_approx({start}) and {it}.pivot().distance_to({start} + Vector3.UP) < 0.01"
+                "{it}.start.is_equal_approx({start}) and {it}.pivot().distance_to({start} + \
+                 Vector3.UP) < 0.01"
             ))?;
         }
         player.until("one(\"drone\").global_position.is_equal_approx(Vector3(0, 8, 0))")?;

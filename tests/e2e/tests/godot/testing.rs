@@ -150,7 +150,8 @@ const CONDITIONS_TEST: &str = "extends 'res://addons/synced_node/testing/player_
 func _test():
 	await open('res://empty.tscn')
 	check('fps', Engine.max_fps == 72)
-	check('conditions', SyncedSession.get_network_conditions() == {round_trip_msec = 300.0, jitter_msec = 1.0,
+	check('conditions', SyncedSession.get_network_conditions() == {round_trip_msec = 300.0, \
+ jitter_msec = 1.0,
 		loss_percent = 0.5, bandwidth_kbps = 9000.0, outage_msec = 2.0, outage_interval_msec = 50000.0})
 	if player == 2:
 		await until('latency', func(): return SyncedSession.get_round_trip_msec() >= 300.0, 30.0)
@@ -162,7 +163,8 @@ func _test():
 fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
     let project = empty_project("conditions")?;
     let settings = format!(
-        "{PROJECT}[synced_node]\nnetwork_conditions/round_trip_msec=300\nnetwork_conditions/loss_percent=100\n"
+        "{PROJECT}[synced_node]\nnetwork_conditions/round_trip_msec=300\n\
+         network_conditions/loss_percent=100\n"
     );
     write(&project, "project.godot", &settings)?;
     let scene = "[gd_scene format=3]\n[node name=\"Main\" type=\"Node\"]\n";

@@ -124,7 +124,8 @@ fn a_renewed_token_opens_another_room() -> Outcome {
     )?;
     ann.until("SyncedSession.is_joined()")?;
     let change = format!(
-        "[(await SyncedSession.change_room({code:?})).get(\"code\", \"\"), SyncedSession.get_fault()]"
+        "[(await SyncedSession.change_room({code:?})).get(\"code\", \"\"), \
+         SyncedSession.get_fault()]"
     );
     assert_eq!(ann.get::<[String; 2]>(&change)?, ["", "room_not_allowed"]);
     ann.run(&format!("SyncedSession.set_token({:?})", server.token))?;
@@ -140,7 +141,8 @@ fn only_players_with_the_required_role_can_write_a_node() -> Outcome {
     for (player, token) in players.iter_mut().zip([&server.token, &guest]) {
         player.run(
             "add_synced(\"Board\", scripted(Node.new(), \"extends Node\\nvar score := 0\"), \
-             {confirmed_properties = [\"score\"], write_access = SyncedNode.ACCESS_ROLE, required_role = \"admin\"})",
+             {confirmed_properties = [\"score\"], write_access = SyncedNode.ACCESS_ROLE, \
+             required_role = \"admin\"})",
         )?;
         server.connect(player, token)?;
         player.until("SyncedSession.is_joined()")?;
@@ -149,7 +151,10 @@ fn only_players_with_the_required_role_can_write_a_node() -> Outcome {
     ann.run("world.get_node(\"Board\").score = 3")?;
     ben.until("world.get_node(\"Board\").score == 3")?;
     ben.run("world.get_node(\"Board\").score = 50")?;
-    ben.until("journal.of(synced(\"Board\"), \"write_rejected\").map(func(it): return it[0]) == [\"role_missing\"]")?;
+    ben.until(
+        "journal.of(synced(\"Board\"), \"write_rejected\").map(func(it): return it[0]) == \
+         [\"role_missing\"]",
+    )?;
     ben.until("world.get_node(\"Board\").score == 3")?;
     ben.run("SyncedTransaction.new().set_property(synced(\"Board\"), \"score\", 50).commit()")?;
     ben.until("journal.count(\"mutation_rejected\") == 1")?;

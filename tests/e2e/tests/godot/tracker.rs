@@ -63,7 +63,10 @@ fn a_hand_trace_is_played_back_and_seen_by_others() -> Outcome {
         "the hand did not cover the whole path: {xs:?}"
     );
     // Axes are quantized to 256 levels.
-    ben.until("absf(hand().synced.get_controls().trigger - 0.5) < 0.003 and absf(hand().synced.get_controls().grip - 0.25) < 0.003")?;
+    ben.until(
+        "absf(hand().synced.get_controls().trigger - 0.5) < 0.003 and \
+         absf(hand().synced.get_controls().grip - 0.25) < 0.003",
+    )?;
     ben.until("hand().synced.get_controls().buttons == 3")?;
     session.end([ann, ben])
 }

@@ -55,8 +55,14 @@ fn a_wrong_tracker_setting_is_reported_and_the_node_is_still_synced() -> Outcome
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("add_synced(\"Foot\", Node3D.new(), {tracker = \"left_foot\"})")?;
     ann.run("add_synced(\"Flat\", Node2D.new(), {tracker = \"head\"})")?;
-    ann.run("add_synced(\"Untraced\", Node3D.new(), {tracker = \"head\", tracker_source = SyncedNode.SOURCE_TRACE})")?;
-    ann.run("add_synced(\"Lost\", Node3D.new(), {tracker = \"head\", tracker_source = SyncedNode.SOURCE_TRACE, trace_file = \"res://none.trace\"})")?;
+    ann.run(
+        "add_synced(\"Untraced\", Node3D.new(), {tracker = \"head\", tracker_source = \
+         SyncedNode.SOURCE_TRACE})",
+    )?;
+    ann.run(
+        "add_synced(\"Lost\", Node3D.new(), {tracker = \"head\", tracker_source = \
+         SyncedNode.SOURCE_TRACE, trace_file = \"res://none.trace\"})",
+    )?;
     ann.run("add_synced(\"Vague\", Node3D.new(), {tracker = \"head\", tracker_precision = 3})")?;
     for name in ["Vague", "Foot", "Flat", "Untraced", "Lost"] {
         let synced = format!("(world.get_node({name:?}).get_node(\"SyncedNode\") as SyncedNode)");
@@ -65,10 +71,14 @@ fn a_wrong_tracker_setting_is_reported_and_the_node_is_still_synced() -> Outcome
         assert!(ann.get::<bool>(&format!("{synced}.get_controls().is_empty()"))?);
     }
     ann.quit_expecting(&[
-        "/World/Foot/SyncedNode: unknown tracker \"left_foot\": choose left_hand, right_hand or head, or leave it empty. The tracker is disabled.",
-        "/World/Flat/SyncedNode: a tracker moves a Node3D, but the root \"Flat\" is a Node2D: choose another root, or leave the tracker empty. The tracker is disabled.",
-        "/World/Untraced/SyncedNode: the tracker's source is a trace, but no trace file is set: choose a file or another source. The tracker is disabled.",
-        "/World/Vague/SyncedNode: invalid tracker_precision: choose PRECISION_EXACT, PRECISION_FINE or PRECISION_COARSE. The tracker is disabled.",
+        "/World/Foot/SyncedNode: unknown tracker \"left_foot\": choose left_hand, right_hand or \
+         head, or leave it empty. The tracker is disabled.",
+        "/World/Flat/SyncedNode: a tracker moves a Node3D, but the root \"Flat\" is a Node2D: \
+         choose another root, or leave the tracker empty. The tracker is disabled.",
+        "/World/Untraced/SyncedNode: the tracker's source is a trace, but no trace file is set: \
+         choose a file or another source. The tracker is disabled.",
+        "/World/Vague/SyncedNode: invalid tracker_precision: choose PRECISION_EXACT, \
+         PRECISION_FINE or PRECISION_COARSE. The tracker is disabled.",
         "/World/Lost/SyncedNode: trace \"res://none.trace\"",
     ])?;
     ben.quit()?;

@@ -94,7 +94,8 @@ fn playout_time_never_goes_back_and_the_delay_stays_within_bounds() -> Outcome {
         .map(|(name, least, most)| -> Outcome<Player> {
             let mut player = session.open(name, "things")?;
             player.run(&format!(
-                "SyncedSession.playout_delay_min_msec = {least}; SyncedSession.playout_delay_max_msec = {most}"
+                "SyncedSession.playout_delay_min_msec = {least}; \
+                 SyncedSession.playout_delay_max_msec = {most}"
             ))?;
             session.connect(&mut player)?;
             Ok(player)
@@ -166,7 +167,10 @@ fn a_fitted_velocity_is_accurate_for_the_owner_and_for_others() -> Outcome {
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
     for player in [&mut ann, &mut ben] {
-        player.until("SyncedSession.get_session_time_usec() - hand().synced.get_trajectory(0, 1 << 60).times_usec[0] > 1_000_000")?;
+        player.until(
+            "SyncedSession.get_session_time_usec() - hand().synced.get_trajectory(0, 1 << \
+             60).times_usec[0] > 1_000_000",
+        )?;
         // The fitted and the sampled velocity both refer to the newest sample.
         let fits: Vec<(Vector, Vector, Vector, Vector)> = player.get("Array(fits(hand()))")?;
         assert!(fits.len() > 5, "{fits:?}");
@@ -192,7 +196,8 @@ fn times_without_samples_give_empty_results() -> Outcome {
             "hand().synced.sample_at(SyncedSession.get_session_time_usec() - 10_000_000)",
             "hand().synced.sample_at(-1)",
             "synced(\"Cup1\").sample_at(SyncedSession.get_session_time_usec())",
-            "synced(\"Cup1\").get_trajectory(0, SyncedSession.get_session_time_usec()).fit_velocity(50.0)",
+            "synced(\"Cup1\").get_trajectory(0, \
+             SyncedSession.get_session_time_usec()).fit_velocity(50.0)",
             "synced(\"Cup1\").get_hand_joints()",
             "hand().synced.get_trajectory(0, -5).get_sample(0)",
         ] {
@@ -266,7 +271,10 @@ fn spawn_hand(owner: &mut Player, other: &mut Player, scene: &str) -> Outcome {
         "spawner().spawn(\"res://things/{scene}.tscn\", {{label = \"hand\"}})"
     ))?;
     for player in [owner, other] {
-        player.until("labelled(\"hand\").size() == 1 and not hand().synced.sample_at(SyncedSession.get_session_time_usec()).is_empty()")?;
+        player.until(
+            "labelled(\"hand\").size() == 1 and not \
+             hand().synced.sample_at(SyncedSession.get_session_time_usec()).is_empty()",
+        )?;
     }
     Ok(())
 }

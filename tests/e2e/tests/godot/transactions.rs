@@ -12,10 +12,14 @@ fn a_transaction_whose_guards_hold_is_applied_as_a_whole() -> Outcome {
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     own_two_cups(&mut ann)?;
     ann.run(
-        "SyncedTransaction.new().require_exists(synced(\"Cup1\")).require_owner(synced(\"Cup2\"), me)\
-         .require_version(synced(\"Cup1\"), \"label\", synced(\"Cup1\").get_property_version(\"label\"))\
-         .set_property(synced(\"Cup1\"), \"label\", \"one\").set_property(synced(\"Cup2\"), \"label\", \"two\")\
-         .reparent(synced(\"Cup2\"), world.get_node(\"Left\")).call_method(synced(\"Cup1\"), \"ring\", [7])\
+        "SyncedTransaction.new().require_exists(synced(\"Cup1\")).require_owner(synced(\
+         \"Cup2\"), me)\
+         .require_version(synced(\"Cup1\"), \"label\", \
+         synced(\"Cup1\").get_property_version(\"label\"))\
+         .set_property(synced(\"Cup1\"), \"label\", \"one\").set_property(synced(\"Cup2\"), \
+         \"label\", \"two\")\
+         .reparent(synced(\"Cup2\"), world.get_node(\"Left\")).call_method(synced(\"Cup1\"), \
+         \"ring\", [7])\
          .transfer_ownership(synced(\"Cup1\"), 2).commit()",
     )?;
     for player in [&mut ann, &mut ben] {
@@ -36,9 +40,13 @@ fn a_transaction_whose_guard_fails_changes_nothing() -> Outcome {
     let mut before = wait_for_same_tree(std::slice::from_mut(&mut ann))?;
     for guard in [
         "require_owner(synced(\"Cup1\"), 2)",
-        "require_version(synced(\"Cup1\"), \"label\", synced(\"Cup1\").get_property_version(\"label\") + 1)",
+        "require_version(synced(\"Cup1\"), \"label\", \
+         synced(\"Cup1\").get_property_version(\"label\") + 1)",
     ] {
-        ann.run(&format!("SyncedTransaction.new().{guard}.set_property(synced(\"Cup1\"), \"label\", \"no\").commit()"))?;
+        ann.run(&format!(
+            "SyncedTransaction.new().{guard}.set_property(synced(\"Cup1\"), \"label\", \
+             \"no\").commit()"
+        ))?;
         ann.until("journal.last(\"mutation_rejected\").slice(1, 2) == [\"guard_failed\"]")?;
         let after = wait_for_same_tree(std::slice::from_mut(&mut ann))?;
         assert_eq!(before, after, "{guard}");

@@ -25,7 +25,8 @@ impl Conflict {
         let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
         for (player, labels) in [(&mut ann, ["a", "a2"]), (&mut ben, ["b", "b2"])] {
             player.run(&format!(
-                "for label in {labels:?}: spawner().spawn(\"res://things/thing.tscn\", {{label = label}})"
+                "for label in {labels:?}: spawner().spawn(\"res://things/thing.tscn\", {{label = \
+                 label}})"
             ))?;
         }
         for player in [&mut ann, &mut ben] {
@@ -64,7 +65,8 @@ fn a_reparenting_below_a_node_despawned_in_that_frame_is_rejected() -> Outcome {
     conflict.ben.run("hang(\"b2\", one(\"b\"))")?;
     conflict.ann.until("is_below(\"b2\", one(\"b\"))")?;
     conflict.ann.run(
-        "var below := one(\"b2\"); spawner().despawned.connect(func(_root): hang(\"a\", below), CONNECT_DEFERRED)",
+        "var below := one(\"b2\"); spawner().despawned.connect(func(_root): hang(\"a\", below), \
+         CONNECT_DEFERRED)",
     )?;
     conflict.ben.run("one(\"b\").synced.despawn()")?;
     conflict
@@ -115,7 +117,8 @@ fn a_child_that_another_player_moved_out_of_a_freed_node_is_restored() -> Outcom
         "one(\"a\").queue_free()",
     )?;
     conflict.end(
-        "one(\"a\") == null and is_below(\"b2\", one(\"b\")) and is_below(\"cup\", world.get_node(\"Left\"))",
+        "one(\"a\") == null and is_below(\"b2\", one(\"b\")) and is_below(\"cup\", \
+         world.get_node(\"Left\"))",
     )
 }
 

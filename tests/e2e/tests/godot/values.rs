@@ -33,12 +33,18 @@ fn every_supported_value_arrives_unchanged_by_property_and_by_call() -> Outcome 
 fn a_write_just_before_an_ownership_transfer_reaches_everyone() -> Outcome {
     let session = GameSession::begin("written-last")?;
     let mut both = session.join_all(["ann", "ben"], "things")?;
-    both[0].run("synced(\"Cup1\").request_ownership(); thing(\"Cup1\").label = \"first\"; synced(\"Cup1\").release_ownership()")?;
+    both[0].run(
+        "synced(\"Cup1\").request_ownership(); thing(\"Cup1\").label = \"first\"; \
+         synced(\"Cup1\").release_ownership()",
+    )?;
     for player in &mut both {
         player
             .until("thing(\"Cup1\").label == \"first\" and synced(\"Cup1\").get_owner_id() == 0")?;
     }
-    both[0].run("synced(\"Cup1\").request_ownership(); await seconds(0.3); thing(\"Cup1\").label = \"last\"; synced(\"Cup1\").give_ownership(2)")?;
+    both[0].run(
+        "synced(\"Cup1\").request_ownership(); await seconds(0.3); \
+         thing(\"Cup1\").label = \"last\"; synced(\"Cup1\").give_ownership(2)",
+    )?;
     for player in &mut both {
         player
             .until("thing(\"Cup1\").label == \"last\" and synced(\"Cup1\").get_owner_id() == 2")?;
@@ -60,9 +66,15 @@ fn a_call_runs_once_on_every_machine_with_all_its_arguments() -> Outcome {
     }
     for player in [&mut ann, &mut ben] {
         player.until("thing(\"Cup1\").rung.size() == 40")?;
-        player.until("thing(\"Cup1\").rung.filter(func(it): return it is Array).map(func(it): return it[0]) == range(20)")?;
+        player.until(
+            "thing(\"Cup1\").rung.filter(func(it): return it is Array).map(func(it): return \
+             it[0]) == range(20)",
+        )?;
         player.until("thing(\"Cup1\").rung.filter(func(it): return it is int) == range(20)")?;
-        player.until("thing(\"Cup1\").rung.filter(func(it): return it is Array)[0] == [0, \"two\", Vector3.UP]")?;
+        player.until(
+            "thing(\"Cup1\").rung.filter(func(it): return it is Array)[0] == [0, \"two\", \
+             Vector3.UP]",
+        )?;
     }
     let orders = [
         ann.get::<String>("str(thing(\"Cup1\").rung)")?,
@@ -76,25 +88,31 @@ fn a_call_runs_once_on_every_machine_with_all_its_arguments() -> Outcome {
 fn wrongly_typed_and_infinite_values_do_not_reach_the_engine() -> Outcome {
     let session = GameSession::begin("wrong-values")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
-    let lists = "{confirmed_properties = [\"scale\", \"visible\", \"count\", \"best\", \"anything\"], live_properties = [\"position\"]}";
+    let lists = "{confirmed_properties = [\"scale\", \"visible\", \"count\", \"best\", \
+        \"anything\"], live_properties = [\"position\"]}";
     // Ann's game is modified: its variables are untyped and accept any value.
     ann.run(&format!(
-        "add_synced(\"It\", scripted(Node.new(), \"extends Node\\nvar scale = Vector3.ONE\\nvar visible = true\\nvar count = 1\\n\
-         var best = 0.0\\nvar anything = 0\\nvar position = Vector3.ONE\"), {lists}); synced(\"It\").request_ownership()"
+        "add_synced(\"It\", scripted(Node.new(), \"extends Node\\nvar scale = Vector3.ONE\\nvar \
+         visible = true\\nvar count = 1\\n\
+         var best = 0.0\\nvar anything = 0\\nvar position = Vector3.ONE\"), {lists}); \
+         synced(\"It\").request_ownership()"
     ))?;
     ann.until("synced(\"It\").is_owner()")?;
     ben.run(&format!(
-        "add_synced(\"It\", scripted(Node3D.new(), \"extends Node3D\\nvar count: int\\nvar best: float\\nvar anything = 0\"), {lists})"
+        "add_synced(\"It\", scripted(Node3D.new(), \"extends Node3D\\nvar count: int\\nvar best: \
+         float\\nvar anything = 0\"), {lists})"
     ))?;
     let it = "world.get_node(\"It\")";
     ben.until(&format!("{it}.position == Vector3.ONE"))?;
     ann.run(&format!(
-        "var it := {it}; it.scale = Vector3.INF; it.visible = null; it.count = \"7\"; it.position = \"far\"; \
-         await seconds(0.1); it.position = Vector3.INF; await seconds(0.5); it.best = INF; it.anything = \"text\""
+        "var it := {it}; it.scale = Vector3.INF; it.visible = null; it.count = \"7\"; \
+         it.position = \"far\"; await seconds(0.1); it.position = Vector3.INF; await seconds(0.5); \
+         it.best = INF; it.anything = \"text\""
     ))?;
     ben.until(&format!("{it}.best == INF and {it}.anything is String"))?;
     assert!(ben.get::<bool>(&format!(
-        "{it}.scale == Vector3.ONE and {it}.visible and {it}.count == 1 and {it}.position == Vector3.ONE"
+        "{it}.scale == Vector3.ONE and {it}.visible and {it}.count == 1 and {it}.position == \
+         Vector3.ONE"
     ))?);
     ann.run(&format!("{it}.position = Vector3.UP; {it}.count = 2.0"))?;
     ben.until(&format!("{it}.position == Vector3.UP and {it}.count == 2"))?;

@@ -49,7 +49,10 @@ fn coins_move_through_the_protected_vault_and_a_sword_changes_rooms() -> Outcome
 
     let spawn = "spawner().spawn(\"res://things/thing.tscn\", {label = \"sword\"})";
     let send = script("transfer_to_room(sword")?;
-    ann.run(&format!("var guide := scripted(Node.new(), {send})\nguide.sword = {spawn}.synced\nguide.run()\nguide.free()"))?;
+    ann.run(&format!(
+        "var guide := scripted(Node.new(), {send})\nguide.sword = {spawn}.synced\nguide.run()\n\
+         guide.free()"
+    ))?;
     ann.until(&format!("{SWORDS}.is_empty()"))?;
     ben.run(spawn)?;
     let portal = script("func enter_portal")?;
@@ -58,7 +61,8 @@ fn coins_move_through_the_protected_vault_and_a_sword_changes_rooms() -> Outcome
         ("vault", "Arrived with ["),
     ] {
         ben.run(&format!(
-            "var guide := scripted(Node.new(), {portal})\nvar carried: Array[SyncedNode] = [one(\"sword\").synced]\n\
+            "var guide := scripted(Node.new(), {portal})\n\
+             var carried: Array[SyncedNode] = [one(\"sword\").synced]\n\
              await guide.enter_portal({room:?}, carried)\nguide.free()"
         ))?;
         ben.wait_for_log(printed)?;
@@ -100,7 +104,10 @@ fn start(session: &GameSession, name: &str, token: &str, opens_vault: bool) -> O
          player.add_sibling(world)",
         Value::from(main)
     ))?;
-    player.until(&format!("SyncedSession.is_joined() and is_settled() and not {MAIN}.get_node(\"Vault/SyncedNode\").is_pending()"))?;
+    player.until(&format!(
+        "SyncedSession.is_joined() and is_settled() and not \
+         {MAIN}.get_node(\"Vault/SyncedNode\").is_pending()"
+    ))?;
     Ok(player)
 }
 

@@ -8,7 +8,8 @@ use synced_harness::{
     player::Player,
 };
 
-const SPAWN_RANGED: &str = "spawner().spawn(\"res://things/ranged_thing.tscn\", {label = \"cart\", position = Vector3(100, 0, 0)})";
+const SPAWN_RANGED: &str = "spawner().spawn(\"res://things/ranged_thing.tscn\", {label = \
+    \"cart\", position = Vector3(100, 0, 0)})";
 
 fn begin(name: &str) -> Outcome<GameSession> {
     if Conditions::current()?.is_hosted {
@@ -34,11 +35,15 @@ fn nodes_enter_and_leave_by_distance_with_hysteresis() -> Outcome {
     ))?;
     ann.run("synced(\"Key\").reparent_synced(one(\"cart\"))")?;
     catch_up(&mut ann, &mut ben)?;
-    assert!(ben.get::<bool>("misses(\"Post\") and misses(\"Post/Sign\") and misses(\"Key\") and one(\"cart\") == null and is_settled()")?);
+    assert!(ben.get::<bool>(
+        "misses(\"Post\") and misses(\"Post/Sign\") and misses(\"Key\") and one(\"cart\") == \
+         null and is_settled()"
+    )?);
     assert_eq!(ben.get::<i64>("synced(\"Post\").request_ownership()")?, 0);
 
-    let sees_all = "sees(\"Post/Sign\") and thing(\"Post/Sign\").label == \"north\" and one(\"cart\") != null \
-        and one(\"cart\").has_node(\"Key\") and thing(\"Board\").value == one(\"cart\")";
+    let sees_all = "sees(\"Post/Sign\") and thing(\"Post/Sign\").label == \"north\" and \
+        one(\"cart\") != null and one(\"cart\").has_node(\"Key\") and thing(\"Board\").value == \
+        one(\"cart\")";
     ben.run("look_from(91)")?;
     ben.until(sees_all)?;
     // The marker enters once the server has the new position, which is 11 m from the post.
@@ -52,7 +57,8 @@ fn nodes_enter_and_leave_by_distance_with_hysteresis() -> Outcome {
     )?;
     ben.run("look_from(95)")?;
     ben.until(sees_all)?;
-    let signals = "[&\"entered_view\", &\"left_view\", &\"despawned\"].map(func(it): return journal.of(synced(\"Post\"), it).size())";
+    let signals = "[&\"entered_view\", &\"left_view\", &\"despawned\"].map(func(it): return \
+        journal.of(synced(\"Post\"), it).size())";
     assert_eq!(ben.get::<[u32; 3]>(signals)?, [2, 2, 0]);
 
     // The owner reports where it moves a node, without any signal for the game.
@@ -85,7 +91,10 @@ fn a_unit_returns_from_the_cache_with_its_changes() -> Outcome {
     let walk = |ben: &mut Player, x: u32, expected: u32| -> Outcome<u64> {
         ben.run(&format!("look_from({x})"))?;
         ben.until(&count(expected))?;
-        ben.until(&format!("SyncedSession.get_stats().has(\"client\") and ({client}.world.nodes > 40) == ({expected} > 0)"))?;
+        ben.until(&format!(
+            "SyncedSession.get_stats().has(\"client\") and ({client}.world.nodes > 40) == \
+             ({expected} > 0)"
+        ))?;
         ben.get(&format!("{client}.counters.frame_bytes_received"))
     };
     let before = walk(&mut ben, 0, 0)?;
@@ -113,10 +122,16 @@ fn a_late_joiner_declares_a_distant_node_only_when_it_is_near() -> Outcome {
     ann.run(SPAWN_RANGED)?;
     ann.until("is_settled()")?;
     let mut ben = session.open("ben", "views")?;
-    let add_hut = "var hut := Thing.new(); hut.position.x = 200.0; hut.label = str(SyncedSession.is_joined())\n\
-        add_synced(\"Hut\", hut, {confirmed_properties = [\"label\", \"visible\"], visibility_radius = 10.0})";
-    ben.run(&format!("look_from(100)\n{add_hut}\nSyncedSession.session_joined.connect(func(_id): world.set_meta(\"at_join\", \
-        [sees(\"Post\"), one(\"cart\") != null, misses(\"Hut\"), misses(\"Marker\"), is_settled()]))"))?;
+    let add_hut = "var hut := Thing.new(); hut.position.x = 200.0; \
+        hut.label = str(SyncedSession.is_joined())\n\
+        add_synced(\"Hut\", hut, {confirmed_properties = [\"label\", \"visible\"], \
+        visibility_radius = 10.0})";
+    ben.run(&format!(
+        "look_from(100)\n{add_hut}\n\
+        SyncedSession.session_joined.connect(func(_id): world.set_meta(\"at_join\", \
+        [sees(\"Post\"), one(\"cart\") != null, misses(\"Hut\"), misses(\"Marker\"), \
+        is_settled()]))"
+    ))?;
     session.connect(&mut ben)?;
     assert_eq!(
         ben.get::<[bool; 5]>("world.get_meta(\"at_join\")")?,
@@ -147,8 +162,12 @@ fn without_host_rights_the_first_player_declares_distant_nodes_and_a_2d_camera_f
     let mut ben = session.open("ben", "views")?;
     // Godot's group calls skip a node that has the address of one freed in the same frame. Such a
     // camera would never become current, so the new one is created first.
-    ben.run("var camera := Camera2D.new(); camera.position.x = 9200; world.get_node(\"Camera\").free(); world.add_child(camera); await seconds(0.1)\n\
-    SyncedSession.session_joined.connect(func(_id): world.set_meta(\"at_join\", sees(\"Post/Sign\") and misses(\"Marker\")))")?;
+    ben.run(
+        "var camera := Camera2D.new(); camera.position.x = 9200; \
+    world.get_node(\"Camera\").free(); world.add_child(camera); await seconds(0.1)\n\
+    SyncedSession.session_joined.connect(func(_id): world.set_meta(\"at_join\", \
+    sees(\"Post/Sign\") and misses(\"Marker\")))",
+    )?;
     session.connect(&mut ben)?;
     assert!(ben.get::<bool>("world.get_meta(\"at_join\")")?);
     session.end([ann, ben])
@@ -158,7 +177,11 @@ fn without_host_rights_the_first_player_declares_distant_nodes_and_a_2d_camera_f
 fn a_held_node_is_seen_by_those_who_see_the_hand() -> Outcome {
     let session = begin("view-held")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
-    ann.run("synced(\"Lantern\").visibility_radius = 5.0; Circle.write_trace(\"user://circle.trace\"); spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand\"})")?;
+    ann.run(
+        "synced(\"Lantern\").visibility_radius = 5.0; \
+         Circle.write_trace(\"user://circle.trace\"); \
+         spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand\"})",
+    )?;
     ben.until("misses(\"Lantern\") and not grab(\"Lantern\").can_grab()")?;
     ann.until("hand().synced.is_owner() and is_settled()")?;
     ann.run("grab(\"Lantern\").grab(hand().synced)")?;
@@ -172,14 +195,23 @@ fn a_held_node_is_seen_by_those_who_see_the_hand() -> Outcome {
 fn a_body_stays_on_a_support_that_is_outside_the_view() -> Outcome {
     let session = begin("view-edge")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
-    ann.until("thing(\"Upper\").sleeping and synced(\"Upper\").get_property_version(\"transform\") > 0 and is_settled()")?;
+    ann.until(
+        "thing(\"Upper\").sleeping and synced(\"Upper\").get_property_version(\"transform\") > 0 \
+         and is_settled()",
+    )?;
     ben.run("look_from(-50, 10.3)")?;
     ben.until("sees(\"Upper\") and thing(\"Upper\").sleeping")?;
     // A body that enters the view takes some ticks to be placed and to count as resting.
     ben.run("for tick in 20:\n\tawait player.get_tree().physics_frame")?;
-    assert!(ben.get::<bool>("misses(\"Lower\") and is_frozen(\"Lower\") and PhysicsServer3D.body_get_collision_layer(thing(\"Lower\").get_rid()) == 0")?);
-    ben.run("thing(\"Upper\").sleeping = false\nvar lowest := INF\nfor tick in 120:\n\tawait player.get_tree().physics_frame\n\
-        \tlowest = minf(lowest, thing(\"Upper\").position.y)\nworld.set_meta(\"lowest\", lowest)")?;
+    assert!(ben.get::<bool>(
+        "misses(\"Lower\") and is_frozen(\"Lower\") and \
+         PhysicsServer3D.body_get_collision_layer(thing(\"Lower\").get_rid()) == 0"
+    )?);
+    ben.run(
+        "thing(\"Upper\").sleeping = false\nvar lowest := INF\nfor tick in 120:\n\
+        \tawait player.get_tree().physics_frame\n\
+        \tlowest = minf(lowest, thing(\"Upper\").position.y)\nworld.set_meta(\"lowest\", lowest)",
+    )?;
     let lowest: f64 = ben.get("world.get_meta(\"lowest\")")?;
     assert!(lowest > 0.38, "the body sank to {lowest} m");
     assert!(
@@ -190,7 +222,10 @@ fn a_body_stays_on_a_support_that_is_outside_the_view() -> Outcome {
     ben.run("look_from(-50, 2)")?;
     ben.until("sees(\"Lower\") and not is_frozen(\"Lower\")")?;
     ben.run("await seconds(0.3); thing(\"Upper\").apply_central_impulse(Vector3(2, 0, 0))")?;
-    ann.until("thing(\"Upper\").position.y < 0.2 and thing(\"Upper\").position.y > 0.0 and thing(\"Upper\").sleeping")?;
+    ann.until(
+        "thing(\"Upper\").position.y < 0.2 and thing(\"Upper\").position.y > 0.0 and \
+         thing(\"Upper\").sleeping",
+    )?;
     let mut both = [ann, ben];
     wait_until_equal(
         &mut both,
@@ -205,11 +240,18 @@ fn lists_and_teams_decide_who_receives_a_private_node() -> Outcome {
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     ben.run("synced(\"Key\").public_visibility = false; SyncedSession.set_player_team(me, 1)")?;
     ben.run("spawner().spawned.connect(func(_node): world.set_meta(\"has_spawned\", true))")?;
-    ann.run("thing(\"Key\").label = \"open\"; synced(\"Key\").public_visibility = false; thing(\"Key\").label = \"secret\"\n\
-        world.child_entered_tree.connect(func(node): node.get_node(\"SyncedNode\").public_visibility = false, CONNECT_ONE_SHOT)\n\
-        spawner().spawn(\"res://things/thing.tscn\", {label = \"plan\"})")?;
+    ann.run(
+        "thing(\"Key\").label = \"open\"; synced(\"Key\").public_visibility = false; \
+        thing(\"Key\").label = \"secret\"\n\
+        world.child_entered_tree.connect(func(node): \
+        node.get_node(\"SyncedNode\").public_visibility = false, CONNECT_ONE_SHOT)\n\
+        spawner().spawn(\"res://things/thing.tscn\", {label = \"plan\"})",
+    )?;
     catch_up(&mut ann, &mut ben)?;
-    assert!(ben.get::<bool>("misses(\"Key\") and thing(\"Key\").label == \"open\" and not world.has_meta(\"has_spawned\")")?);
+    assert!(ben.get::<bool>(
+        "misses(\"Key\") and thing(\"Key\").label == \"open\" and not \
+         world.has_meta(\"has_spawned\")"
+    )?);
 
     ann.run("synced(\"Key\").set_visibility_for(2, true)")?;
     ben.until("sees(\"Key\") and thing(\"Key\").label == \"secret\"")?;
@@ -219,7 +261,10 @@ fn lists_and_teams_decide_who_receives_a_private_node() -> Outcome {
     let mut cat = session.join("cat", "views")?;
     cat.until("misses(\"Key\") and is_settled()")?;
 
-    ann.run("one(\"plan\").synced.visibility_team = 7; SyncedSession.set_player_team(3, 7); synced(\"Key\").set_visibility_for(2, false)")?;
+    ann.run(
+        "one(\"plan\").synced.visibility_team = 7; SyncedSession.set_player_team(3, 7); \
+         synced(\"Key\").set_visibility_for(2, false)",
+    )?;
     cat.until("one(\"plan\") != null and SyncedSession.get_player_team() == 7")?;
     ben.until("misses(\"Key\") and journal.all(\"player_team_changed\") == [[3, 7]]")?;
     ann.run("SyncedSession.set_player_team(3, 0)")?;
@@ -243,10 +288,14 @@ fn secrets_of_a_spawned_scene_follow_its_owner() -> Outcome {
             ("WHITE", "null")
         };
         format!(
-            "one(\"spy\") != null and one(\"spy\").color == Color.{color} and one(\"spy\").value == {value}"
+            "one(\"spy\") != null and one(\"spy\").color == Color.{color} and one(\"spy\").value \
+             == {value}"
         )
     };
-    ann.run("spawner().spawn(\"res://things/secretive_thing.tscn\", {label = \"spy\", color = Color.RED, value = 7}).get_node(\"Pocket\").label = \"map\"")?;
+    ann.run(
+        "spawner().spawn(\"res://things/secretive_thing.tscn\", {label = \"spy\", color = \
+         Color.RED, value = 7}).get_node(\"Pocket\").label = \"map\"",
+    )?;
     let pocket = "one(\"spy\").get_node(\"Pocket\")";
     ben.until(&format!("{} and not {pocket}.visible", shown(false)))?;
     ann.until("is_settled()")?;
@@ -266,7 +315,10 @@ fn secrets_of_a_spawned_scene_follow_its_owner() -> Outcome {
 fn a_player_who_takes_a_node_does_not_overwrite_its_secrets() -> Outcome {
     let session = GameSession::begin_dedicated("view-take-secrets")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
-    ann.run("spawner().spawn(\"res://things/secretive_thing.tscn\", {label = \"spy\", color = Color.RED, scale = Vector3.ONE * 2}).synced.release_ownership()")?;
+    ann.run(
+        "spawner().spawn(\"res://things/secretive_thing.tscn\", {label = \"spy\", color = \
+         Color.RED, scale = Vector3.ONE * 2}).synced.release_ownership()",
+    )?;
     ann.until("is_settled()")?;
     ben.until("one(\"spy\") != null and one(\"spy\").synced.get_owner_id() == 0")?;
     ben.run("one(\"spy\").synced.request_ownership(); one(\"spy\").color.a = 0.5")?;

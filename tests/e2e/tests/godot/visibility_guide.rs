@@ -25,11 +25,15 @@ fn players_see_only_their_own_cards_until_the_dealer_shows_them() -> Outcome {
     ben.run(&play)?;
     cat.until(&format!("{TABLE}.played == [{}]", held[0]))?;
     assert!(cat.get::<bool>(&format!(
-        "{TABLE}.hand_of(1) == null and {TABLE}.hand_of(2) == null and {TABLE}.get_node(\"Deck\").cards == []"
+        "{TABLE}.hand_of(1) == null and {TABLE}.hand_of(2) == null and \
+         {TABLE}.get_node(\"Deck\").cards == []"
     ))?);
 
     let pair = Value::from(CodeBlock::find(PAGE, "func pair")?.script("res://docs/context.gd"));
-    ann.run(&format!("var guide := scripted(Node.new(), {pair})\nguide.pair(2, 3, 1, {TABLE}.hand_of(2).get_node(\"SyncedNode\"))\nguide.free()"))?;
+    ann.run(&format!(
+        "var guide := scripted(Node.new(), {pair})\n\
+         guide.pair(2, 3, 1, {TABLE}.hand_of(2).get_node(\"SyncedNode\"))\nguide.free()"
+    ))?;
     cat.until(&format!(
         "{TABLE}.hand_of(2) != null and {TABLE}.hand_of(1) == null"
     ))?;
@@ -73,7 +77,8 @@ hands.name = \"SyncedSpawner\"
 hands.spawnable_scenes = [\"user://hand.tscn\"]
 hands.spawn_access = SyncedNode.ACCESS_SERVER
 table.add_child(hands)
-add_synced(\"Table\", table, {{confirmed_properties = [\"played\"], write_access = SyncedNode.ACCESS_SERVER}})"
+add_synced(\"Table\", table, {{confirmed_properties = [\"played\"], write_access = \
+SyncedNode.ACCESS_SERVER}})"
     ))?;
     player.until(&format!("me != 0 and {TABLE}.hand_of(me) != null"))?;
     Ok(player)

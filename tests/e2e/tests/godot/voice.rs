@@ -32,7 +32,10 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ben.run("SyncedSession.mute_voice(1)")?;
     assert!(ben.get::<bool>("SyncedSession.is_voice_muted(1)")?);
     hears_nothing(&mut ben, &mut ann)?;
-    ben.run("player.process_mode = Node.PROCESS_MODE_ALWAYS; world.process_mode = Node.PROCESS_MODE_PAUSABLE")?;
+    ben.run(
+        "player.process_mode = Node.PROCESS_MODE_ALWAYS; world.process_mode = \
+         Node.PROCESS_MODE_PAUSABLE",
+    )?;
     ben.run("SyncedSession.mute_voice(1, false); player.get_tree().paused = true")?;
     ben.until(HEARS_ANN)?;
 
@@ -40,7 +43,10 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     hears_nothing(&mut ben, &mut ann)?;
     ben.run("SyncedSession.voice_channels = 1 << 3")?;
     ben.run("world.voice(1).add_child(AudioStreamPlayer.new())")?;
-    ann.run("var voice = world.voice(); voice.max_distance = 0; voice.channel = 3; voice.scope = SyncedVoice.SCOPE_CHANNEL")?;
+    ann.run(
+        "var voice = world.voice(); voice.max_distance = 0; voice.channel = 3; \
+         voice.scope = SyncedVoice.SCOPE_CHANNEL",
+    )?;
     ben.until(&format!(
         "{HEARS_ANN} and world.voice(1).get_child(0).playing"
     ))?;
@@ -118,7 +124,10 @@ fn a_microphone_fault_is_reported_once_and_ends_with_its_cause() -> Outcome {
 
     sound.plug_in("second")?;
     ann.run("InputMap.add_action(\"talk\"); AudioServer.input_device = \"second\"")?;
-    ann.run("world.voice().push_to_talk_action = \"talk\"; world.voice().activation = SyncedVoice.ACTIVATION_PUSH_TO_TALK")?;
+    ann.run(
+        "world.voice().push_to_talk_action = \"talk\"; world.voice().activation = \
+         SyncedVoice.ACTIVATION_PUSH_TO_TALK",
+    )?;
     ann.until("not world.voice().is_speaking() and AudioServer.input_device == \"second\"")?;
     ann.run("Input.action_press(\"talk\")")?;
     ann.until("world.voice().get_level() > 0.1")?;

@@ -2,8 +2,8 @@
 //!
 //! A struct is *stateful* if it has a method that takes `&mut self` and is not a plain value. A
 //! *plain value* (a message, a configuration, a set of counters) has no private field, and derives
-//! one of [`VALUE_TRAITS`]. A *part* is a struct of the same crate that has only private fields. A part
-//! protects itself, so the structs in [`GROUPS`] need no accessors for their parts.
+//! one of [`VALUE_TRAITS`]. A *part* is a struct of the same crate that has only private fields. A
+//! part protects itself, so the structs in [`GROUPS`] need no accessors for their parts.
 
 use std::collections::BTreeSet;
 

@@ -45,9 +45,11 @@ const CAPTURE_COUNTERS: &str = "(func():
 	var stats := SyncedSession.get_stats()
 	var trackers: Array = stats.capture.trackers.values()
 	var sum := func(key): return trackers.reduce(func(all, one): return all + one[key], 0)
-	return {at_us = Time.get_ticks_usec(), frames = Engine.get_frames_drawn(), ticks = stats.capture.ticks, skipped = stats.capture.skipped,
+	return {at_us = Time.get_ticks_usec(), frames = Engine.get_frames_drawn(), ticks = \
+ stats.capture.ticks, skipped = stats.capture.skipped,
 		interval_max_us = stats.capture.interval_since_start.max_us,
-		samples = sum.call(\"samples\") / 3.0, losses = sum.call(\"losses\"), overflows = sum.call(\"network_overflows\"),
+		samples = sum.call(\"samples\") / 3.0, losses = sum.call(\"losses\"), overflows = \
+  sum.call(\"network_overflows\"),
 		capture_p50_us = stats.client.capture.p50_us}).call()";
 
 /// The sampling during a time window.

@@ -74,7 +74,10 @@ impl XrFixture {
             .ready()?;
         player.run("open(\"body\")")?;
         player.until("player.get_viewport().use_xr")?;
-        player.until("[\"left_hand\", \"right_hand\", \"head\"].all(func(name): return XRServer.get_tracker(name) != null)")?;
+        player.until(
+            "[\"left_hand\", \"right_hand\", \"head\"].all(func(name): return \
+             XRServer.get_tracker(name) != null)",
+        )?;
         Ok(player)
     }
 }

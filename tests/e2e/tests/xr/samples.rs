@@ -95,8 +95,14 @@ fn buttons_and_finger_joints_are_seen_by_others() -> Outcome {
     let open = reach(&mut ben)?;
     fixture.feeder.set_controls(Hand::Right, pressed);
     // Axes are quantized to 256 levels.
-    ben.until(&format!("absf({RIGHT}.get_controls().trigger - 0.75) < 0.003 and absf({RIGHT}.get_controls().grip - 0.5) < 0.003"))?;
-    ben.until(&format!("{RIGHT}.get_controls().stick.distance_to(Vector2(0.5, -1)) < 0.02 and {RIGHT}.get_controls().buttons != 0"))?;
+    ben.until(&format!(
+        "absf({RIGHT}.get_controls().trigger - 0.75) < 0.003 and \
+         absf({RIGHT}.get_controls().grip - 0.5) < 0.003"
+    ))?;
+    ben.until(&format!(
+        "{RIGHT}.get_controls().stick.distance_to(Vector2(0.5, -1)) < 0.02 and \
+         {RIGHT}.get_controls().buttons != 0"
+    ))?;
     fixture.feeder.set_controls(
         Hand::Right,
         HandControls {
@@ -142,7 +148,8 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
 }
 
 /// The distance from the palm to the tip of the middle finger, in meters.
-const REACH: &str = "(synced(\"Origin/Right\").get_hand_joints()[0].origin.distance_to(synced(\"Origin/Right\").get_hand_joints()[15].origin))";
+const REACH: &str = "(synced(\"Origin/Right\").get_hand_joints()[0].origin.distance_to(synced(\
+    \"Origin/Right\").get_hand_joints()[15].origin))";
 
 fn reach(player: &mut Player) -> Outcome<f64> {
     player.get(REACH)

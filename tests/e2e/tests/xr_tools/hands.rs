@@ -10,13 +10,17 @@ fn a_hand_blocked_by_a_table_is_shown_on_the_table_and_not_at_its_controller() -
     let room = Room::open("leaning")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("spawner().spawn(\"res://things/avatar.tscn\", {\"position\": Vector3(3, 0, 0)})")?;
-    ann.run("await world.move_to(Vector3(0.6, 1.2, 0.2)); await world.move_to(Vector3(0.6, 0.5, 0.2)); await seconds(0.3)")?;
+    ann.run(
+        "await world.move_to(Vector3(0.6, 1.2, 0.2)); await world.move_to(Vector3(0.6, 0.5, \
+         0.2)); await seconds(0.3)",
+    )?;
     let (seen, controller): (f64, f64) =
         ann.get("[world.seen_hand.global_position.y, world.right_hand.place().y]")?;
     assert!(seen > 1.0 && controller < 0.6, "{seen}, {controller}");
     let is_seen_there = |hand: &str| {
         format!(
-            "{hand} != null and {hand}.global_position.distance_to(Vector3(0.6, {seen}, 0.2)) < 0.001"
+            "{hand} != null and {hand}.global_position.distance_to(Vector3(0.6, {seen}, 0.2)) < \
+             0.001"
         )
     };
     ben.until(&is_seen_there("world.hand_of(1)"))?;
@@ -36,11 +40,15 @@ fn two_players_climb_one_wall_and_see_the_others_hand_on_it() -> Outcome {
     let mut both = [room.join("ann")?, room.join("ben")?];
     all_run(
         &mut both,
-        "await world.move_to(Vector3(-2, 1.5 + 0.3 * me, 0.25)); await seconds(0.2); await world.press_grip()",
+        "await world.move_to(Vector3(-2, 1.5 + 0.3 * me, 0.25)); await seconds(0.2); \
+         await world.press_grip()",
     )?;
     for (player, other) in both.iter_mut().zip([2, 1]) {
         assert!(player.get::<bool>("world.holds(\"Wall\") and world.denied.is_empty()")?);
-        player.until(&format!("world.hand_of({other}).global_position.distance_to(Vector3(-2, 1.5 + 0.3 * {other}, 0.25)) < 0.001"))?;
+        player.until(&format!(
+            "world.hand_of({other}).global_position.distance_to(Vector3(-2, 1.5 + 0.3 * {other}, \
+             0.25)) < 0.001"
+        ))?;
     }
     room.close(both.into())
 }

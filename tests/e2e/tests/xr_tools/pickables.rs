@@ -80,7 +80,10 @@ fn a_late_joiner_cannot_take_an_object_that_a_hand_holds() -> Outcome {
 fn a_ranged_pickup_moves_to_the_hand_for_everyone() -> Outcome {
     let room = Room::open("afar")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
-    ann.run("await world.move_to(Vector3(0, 1.4, -1.2)); await world.point_at(\"FarBall\"); await world.press_grip()")?;
+    ann.run(
+        "await world.move_to(Vector3(0, 1.4, -1.2)); await world.point_at(\"FarBall\"); \
+         await world.press_grip()",
+    )?;
     ann.until("synced(\"FarBall\").is_owner() and world.pickup.picked_up_ranged")?;
     for player in [&mut ann, &mut ben] {
         player.until(
@@ -102,10 +105,16 @@ fn when_two_hands_pull_one_ball_from_afar_exactly_one_gets_it() -> Outcome {
     all_run(&mut both, "await world.press_grip()")?;
     let mut denied = 0;
     for player in &mut both {
-        player.until("synced(\"FarBall\").get_owner_id() != 0 and world.holds(\"FarBall\") == synced(\"FarBall\").is_owner()")?;
+        player.until(
+            "synced(\"FarBall\").get_owner_id() != 0 and world.holds(\"FarBall\") == \
+             synced(\"FarBall\").is_owner()",
+        )?;
         denied += player.get::<usize>("world.denied.size()")?;
         let owner: u32 = player.get("synced(\"FarBall\").get_owner_id()")?;
-        player.until(&format!("world.pickable(\"FarBall\").global_position.distance_to(Vector3(0.3 * {owner}, 1.4, -1.2)) < 0.01"))?;
+        player.until(&format!(
+            "world.pickable(\"FarBall\").global_position.distance_to(Vector3(0.3 * {owner}, 1.4, \
+             -1.2)) < 0.01"
+        ))?;
     }
     assert_eq!(denied, 1);
     room.close(both.into())
@@ -116,9 +125,15 @@ fn when_two_hands_pull_one_ball_from_afar_exactly_one_gets_it() -> Outcome {
 fn a_pulled_lever_moves_for_everyone_and_is_released_afterwards() -> Outcome {
     let room = Room::open("lever")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
-    ann.run("await world.take(\"Lever/Hinge/HandleOrigin/Handle\"); await world.move_to(Vector3(0, 0.9, 3.4)); await world.release_grip()")?;
+    ann.run(
+        "await world.take(\"Lever/Hinge/HandleOrigin/Handle\"); \
+         await world.move_to(Vector3(0, 0.9, 3.4)); await world.release_grip()",
+    )?;
     for player in [&mut ann, &mut ben] {
-        player.until("synced(\"Lever/Hinge\").get_owner_id() == 0 and synced(\"Lever/Hinge\").get_root().hinge_position > 10.0")?;
+        player.until(
+            "synced(\"Lever/Hinge\").get_owner_id() == 0 and \
+             synced(\"Lever/Hinge\").get_root().hinge_position > 10.0",
+        )?;
     }
     let [there, here]: [f64; 2] = [&mut ann, &mut ben].map(|player| {
         player
@@ -136,7 +151,10 @@ fn a_lever_that_enters_the_scene_later_is_shared_too() -> Outcome {
     let mut both = [room.join("ann")?, room.join("ben")?];
     all_run(&mut both, "world.add_lever(\"Late\", Vector3(0, 0.5, 5))")?;
     let [ann, ben] = &mut both;
-    ann.run("await world.take(\"Late/Hinge/HandleOrigin/Handle\"); await world.move_to(Vector3(0, 0.9, 5.4))")?;
+    ann.run(
+        "await world.take(\"Late/Hinge/HandleOrigin/Handle\"); \
+         await world.move_to(Vector3(0, 0.9, 5.4))",
+    )?;
     ben.until("world.get_node(\"Late/Hinge\").hinge_position > 10.0")?;
     room.close(both.into())
 }
@@ -147,9 +165,15 @@ fn a_pickable_in_a_spawned_scene_is_shared_and_can_be_consumed() -> Outcome {
     let room = Room::open("spawned")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("spawner().spawn(\"res://things/box.tscn\", {\"position\": Vector3(3, 1, 3)}, false)")?;
-    ben.until("world.has_node(\"Box_1_2/Ball/SyncedNode\") and world.pickable(\"Box_1_2/Ball\").global_position.y < 0.1")?;
+    ben.until(
+        "world.has_node(\"Box_1_2/Ball/SyncedNode\") and \
+         world.pickable(\"Box_1_2/Ball\").global_position.y < 0.1",
+    )?;
     ben.run("await world.take(\"Box_1_2/Ball\")")?;
-    ann.until("synced(\"Box_1_2/Ball\").get_owner_id() == 2 and not world.pickable(\"Box_1_2/Ball\").enabled")?;
+    ann.until(
+        "synced(\"Box_1_2/Ball\").get_owner_id() == 2 and not \
+         world.pickable(\"Box_1_2/Ball\").enabled",
+    )?;
     // XR Tools logs an error if an object is freed within half a second of being held.
     ben.run("await world.release_grip(); await seconds(1)")?;
     ben.run("synced(\"Box_1_2/Ball\").request_ownership(); synced(\"Box_1_2/Ball\").despawn()")?;

@@ -10,7 +10,10 @@ const HAND_FREED: &str = "Parent node is busy adding/removing children";
 const THING_FREED: &str = "Parameter \"body\" is null";
 
 fn is_free_on_the_floor(player: &mut Player) -> Outcome {
-    player.until("synced(\"Ball\").get_owner_id() == 0 and world.pickable(\"Ball\").enabled and world.pickable(\"Ball\").global_position.y < 0.1")
+    player.until(
+        "synced(\"Ball\").get_owner_id() == 0 and world.pickable(\"Ball\").enabled and \
+         world.pickable(\"Ball\").global_position.y < 0.1",
+    )
 }
 
 #[test]
@@ -18,7 +21,10 @@ fn is_free_on_the_floor(player: &mut Player) -> Outcome {
 fn an_object_held_before_joining_becomes_owned_by_its_holder() -> Outcome {
     let room = Room::open("alone")?;
     let mut ann = room.play_alone("ann")?;
-    ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 0.2)); await world.release_grip()")?;
+    ann.run(
+        "await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 0.2)); \
+         await world.release_grip()",
+    )?;
     ann.until("world.has_snapped(\"Hook\", \"Ball\")")?;
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
     assert!(ann.get::<bool>(

@@ -9,7 +9,10 @@ use crate::room::Room;
 fn a_snapped_object_is_snapped_for_everyone_including_late_joiners() -> Outcome {
     let room = Room::open("zone")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
-    ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 0.2)); await world.release_grip()")?;
+    ann.run(
+        "await world.take(\"Ball\"); await world.move_to(Vector3(0.8, 1.6, 0.2)); \
+         await world.release_grip()",
+    )?;
     let mut cid = room.join("cid")?;
     for player in [&mut ann, &mut ben, &mut cid] {
         player.until(
@@ -36,8 +39,14 @@ fn an_object_removed_from_its_initial_zone_stays_out_for_late_joiners() -> Outco
     let room = Room::open("first")?;
     let mut ann = room.join("ann")?;
     ann.until("world.has_snapped(\"Store\", \"StoredBall\")")?;
-    ann.run("await world.take(\"StoredBall\"); await world.move_to(Vector3(3, 1.6, 1.2)); await world.release_grip()")?;
-    ann.until("synced(\"StoredBall\").get_owner_id() == 0 and world.pickable(\"StoredBall\").global_position.y < 0.1")?;
+    ann.run(
+        "await world.take(\"StoredBall\"); await world.move_to(Vector3(3, 1.6, 1.2)); \
+         await world.release_grip()",
+    )?;
+    ann.until(
+        "synced(\"StoredBall\").get_owner_id() == 0 and \
+         world.pickable(\"StoredBall\").global_position.y < 0.1",
+    )?;
     let mut ben = room.join("ben")?;
     for player in [&mut ann, &mut ben] {
         player.run("await seconds(0.5)")?;
@@ -52,19 +61,29 @@ fn an_object_removed_from_its_initial_zone_stays_out_for_late_joiners() -> Outco
 fn objects_follow_the_tray_or_belt_that_they_are_snapped_to() -> Outcome {
     let room = Room::open("tray")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
-    ben.run("await world.take(\"Ball\"); await world.move_to(Vector3(-0.7, 1.3, 0.15)); await world.release_grip()")?;
+    ben.run(
+        "await world.take(\"Ball\"); await world.move_to(Vector3(-0.7, 1.3, 0.15)); \
+         await world.release_grip()",
+    )?;
     for player in [&mut ann, &mut ben] {
-        player.until("world.has_snapped(\"Tray/SnapZone\", \"Ball\") and synced(\"Ball\").get_owner_id() == 0")?;
+        player.until(
+            "world.has_snapped(\"Tray/SnapZone\", \"Ball\") and synced(\"Ball\").get_owner_id() \
+             == 0",
+        )?;
     }
     ann.run("await world.take(\"Tray\"); await world.move_to(Vector3(-0.7, 2.0, 0.6))")?;
-    let is_on_tray = "world.pickable(\"Ball\").global_position.distance_to(world.get_node(\"Tray/SnapZone\").global_position) < 0.001";
+    let is_on_tray = "world.pickable(\"Ball\").global_position.distance_to(world.get_node(\"Tray/\
+        SnapZone\").global_position) < 0.001";
     for player in [&mut ann, &mut ben] {
         player.until("world.pickable(\"Tray\").global_position.y > 1.6")?;
         player.until(is_on_tray)?;
     }
     // A belt's position differs on each machine, so the player who wears the belt keeps ownership
     // of a snapped object.
-    ben.run("await world.take(\"FarBall\"); await world.move_to(Vector3(0, 0.6, 1.1)); await world.release_grip()")?;
+    ben.run(
+        "await world.take(\"FarBall\"); await world.move_to(Vector3(0, 0.6, 1.1)); \
+         await world.release_grip()",
+    )?;
     ben.until("world.has_snapped(\"XROrigin3D/Belt\", \"FarBall\")")?;
     ben.run("world.get_node(\"XROrigin3D\").position.x = 2.0")?;
     ann.until(

@@ -152,8 +152,8 @@ fn by_script(godot: &mut Player, load: &ApplyLoad, span: Duration) -> Outcome<Fr
 fn onlooker(session: &GameSession, load: &ApplyLoad) -> Outcome<Player> {
     let mut godot = Player::start(session.godot(), "onlooker", session.folder())?.ready()?;
     godot.run(&format!(
-        "journal.leave_out_nodes(); Crowd.count = {}; Crowd.live_properties = [\"{}\"]; Engine.max_fps = {}; \
-         SyncedSession.apply_budget_usec = {}",
+        "journal.leave_out_nodes(); Crowd.count = {}; Crowd.live_properties = [\"{}\"]; \
+         Engine.max_fps = {}; SyncedSession.apply_budget_usec = {}",
         load.updates,
         written_property(Lane::Live),
         load.frames_hz,

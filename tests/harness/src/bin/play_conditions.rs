@@ -75,7 +75,8 @@ fn run(arguments: &Arguments) -> Outcome {
     cells.truncate(arguments.cells.unwrap_or(total));
     let count = cells.len();
     println!(
-        "seed {seed}: {count} of {total} cells (replay: scripts/test-conditions --seed {seed} --cells {count})"
+        "seed {seed}: {count} of {total} cells (replay: scripts/test-conditions --seed {seed} \
+         --cells {count})"
     );
     let failed = play_all(&cells, arguments.jobs)?;
     if failed.is_empty() {
@@ -129,7 +130,8 @@ fn scenarios_of(program: &Path) -> Outcome<Vec<Scenario<'_>>> {
         }));
         if scenarios.len() == before {
             return Err(Failure::new(format!(
-                "{file} has no tests in the module {module}: update MODULES in tests/harness/src/conditions/matrix.rs"
+                "{file} has no tests in the module {module}: update MODULES in \
+                 tests/harness/src/conditions/matrix.rs"
             )));
         }
     }

@@ -102,7 +102,8 @@ impl FromStr for Conditions {
                     let fps = word.strip_suffix("fps").and_then(|fps| fps.parse().ok());
                     conditions.fps = Some(fps.ok_or_else(|| {
                         Failure::new(format!(
-                            "unknown condition \"{word}\": use lag, 72fps, godot-physics, interpolation or hosted"
+                            "unknown condition \"{word}\": use lag, 72fps, godot-physics, \
+                             interpolation or hosted"
                         ))
                     })?);
                 }

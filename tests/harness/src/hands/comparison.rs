@@ -273,9 +273,10 @@ fn open_synced(
         ..
     } = tuning;
     player.run(&format!(
-        "SyncedSession.batch_interval_msec = {batch_interval_msec}; SyncedSession.tracker_redundancy = {redundancy}; \
-         SyncedSession.playout_delay_min_msec = {playout_delay_min_msec}; \
-         SyncedHands.folder = {folder:?}; SyncedHands.precision = {precision}"
+        "SyncedSession.batch_interval_msec = {batch_interval_msec}; \
+         SyncedSession.tracker_redundancy = {redundancy}; SyncedSession.playout_delay_min_msec = \
+         {playout_delay_min_msec}; SyncedHands.folder = {folder:?}; \
+         SyncedHands.precision = {precision}"
     ))?;
     player.run("open(\"synced_hands\"); FrameRecorder.begin(player, world)")?;
     let url = server.url_by(relayed.relay.address());

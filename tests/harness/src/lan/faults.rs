@@ -8,7 +8,8 @@ use std::{
 use super::command::run;
 use crate::{Failure, Outcome};
 
-const CREATE_CHAIN: &str = "add table bridge faults; add chain bridge faults drops { type filter hook forward priority 0; }";
+const CREATE_CHAIN: &str = "add table bridge faults; add chain bridge faults drops { type filter \
+    hook forward priority 0; }";
 const FLUSH_RULES: &str = "flush chain bridge faults drops";
 const LIST_TABLES: &str = "list tables bridge";
 /// The output of [`LIST_TABLES`], which shows that all earlier commands have completed.

@@ -74,7 +74,8 @@ impl CratesSession {
         session.connect(seed)?;
         for (number, player) in session.players.iter_mut().enumerate() {
             player.run(&format!(
-                "world.take_hand({number}); CratesPlayer.begin(player, world, {number}, {seed}); TickRecorder.begin(player, world, {number})"
+                "world.take_hand({number}); CratesPlayer.begin(player, world, {number}, {seed}); \
+                 TickRecorder.begin(player, world, {number})"
             ))?;
         }
         session.wait_for_rest()?;

@@ -108,7 +108,8 @@ impl GroupLog {
         Err(Violation::new(
             Invariant::OneHistory,
             format!(
-                "{index} was applied with an entry of {term}, but another server applied a different entry of {other}"
+                "{index} was applied with an entry of {term}, but another server applied a \
+                 different entry of {other}"
             ),
         ))
     }
@@ -132,7 +133,8 @@ impl GroupLog {
         Err(Violation::new(
             Invariant::NothingEarly,
             format!(
-                "{index} of {term} was applied without a quorum: stored by {holders:?}, voters {now:?}, previous voters {before:?}"
+                "{index} of {term} was applied without a quorum: stored by {holders:?}, voters \
+                 {now:?}, previous voters {before:?}"
             ),
         ))
     }

@@ -117,7 +117,8 @@ impl Observations {
             return Err(Violation::new(
                 Invariant::NoStaleRead,
                 format!(
-                    "player {number} joined at {index}, but {min_index} was published before the join request"
+                    "player {number} joined at {index}, but {min_index} was published before the \
+                     join request"
                 ),
             ));
         }
@@ -177,7 +178,8 @@ impl Observations {
             return Err(Violation::new(
                 Invariant::NothingLost,
                 format!(
-                    "player {number} got a confirmation of proposal {} at {index}, but the log has it at {committed:?}",
+                    "player {number} got a confirmation of proposal {} at {index}, but the log \
+                     has it at {committed:?}",
                     op.0
                 ),
             ));
@@ -191,7 +193,8 @@ impl Observations {
             return Err(Violation::new(
                 Invariant::NothingLost,
                 format!(
-                    "player {number} got a rejection of proposal {}, but it was applied at {committed}",
+                    "player {number} got a rejection of proposal {}, but it was applied at \
+                     {committed}",
                     op.0
                 ),
             ));
@@ -219,7 +222,8 @@ impl Observations {
             Some(first) => Err(Violation::new(
                 Invariant::ExactlyOnce,
                 format!(
-                    "player {number} received the call of proposal {} twice, after {first} and after {seen}",
+                    "player {number} received the call of proposal {} twice, after {first} and \
+                     after {seen}",
                     op.0
                 ),
             )),

@@ -365,7 +365,8 @@ mod tests {
 
     #[test]
     fn a_fault_has_a_kind_a_timing_a_duration_and_a_target() {
-        let text = "kind = \"crash\"\nloses = \"power\"\nevery_ms = 5\nlasts_ms = [1, 2]\ntarget = \"leader\"";
+        let text = "kind = \"crash\"\nloses = \"power\"\nevery_ms = 5\nlasts_ms = [1, 2]\n\
+            target = \"leader\"";
         let fault = parse(text).unwrap();
         assert_eq!(fault.kind, FaultKind::Crash(DataLoss::Power));
         assert_eq!(fault.timing, FaultTiming::Every(Micros(5_000)));
@@ -394,7 +395,8 @@ mod tests {
                 "lasts_ms does not apply",
             ),
             (
-                "kind = \"loss\"\nprobability = 0.1\nevery_ms = 5\nlasts_ms = [1, 2]\ntarget = \"any\"",
+                "kind = \"loss\"\nprobability = 0.1\nevery_ms = 5\nlasts_ms = [1, 2]\n\
+                 target = \"any\"",
                 "target does not apply",
             ),
             (

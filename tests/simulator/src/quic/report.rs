@@ -63,7 +63,8 @@ impl fmt::Display for QuicReport {
         let [killed, cut_off] = self.leaders.map(Option::unwrap_or_default);
         write!(
             f,
-            "hash {hash:016x}, {packets} packets, {} entries, {} proposals decided, leader {killed} was killed, leader {cut_off} was isolated",
+            "hash {hash:016x}, {packets} packets, {} entries, {} proposals decided, leader \
+             {killed} was killed, leader {cut_off} was isolated",
             self.entries, self.resolved
         )?;
         match &self.violation {

@@ -72,7 +72,8 @@ pub(crate) struct SyncedGrab {
     base: Base<Node>,
 }
 
-const NOT_STREAMED: &str = "The sibling SyncedNode does not have transform in live_properties, so other players will not see the node move.";
+const NOT_STREAMED: &str = "The sibling SyncedNode does not have transform in live_properties, \
+    so other players will not see the node move.";
 const REFUSED: &str =
     "The sibling SyncedNode has ownership_transfer set to By Owner, so a grab will be denied.";
 const NOT_THROWN: &str = "Throw scale has no effect: only a RigidBody3D can be thrown.";

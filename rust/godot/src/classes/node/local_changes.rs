@@ -28,7 +28,9 @@ impl SyncedNode {
                 && state.reported.message(("copy", frame))
         });
         if is_reported {
-            let message = "the node was copied with duplicate(), so it is synced only if every player adds a copy at the same path. To add it for everyone, list its scene in a SyncedSpawner and call spawn()";
+            let message = "the node was copied with duplicate(), so it is synced only if every \
+                player adds a copy at the same path. To add it for everyone, list its scene in a \
+                SyncedSpawner and call spawn()";
             report::error(&self.to_gd(), message);
         }
     }
@@ -48,7 +50,9 @@ impl SyncedNode {
             });
         if is_local {
             let message = format!(
-                "the root was renamed only locally: other players still call it \"{former}\". Add \"name\" to confirmed_properties, or rename it in code that every player runs, such as a synced call"
+                "the root was renamed only locally: other players still call it \"{former}\". \
+                 Add \"name\" to confirmed_properties, or rename it in code that every player \
+                 runs, such as a synced call"
             );
             report::error(&self.to_gd(), &message);
         }

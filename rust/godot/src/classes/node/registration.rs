@@ -123,7 +123,9 @@ impl SyncedNode {
             && let Some(spawner) = context::session().with(|state| state.spawner_for(&root))
         {
             let message = format!(
-                "the scene was added with add_child(), so it is synced only if every player adds it at the same path. To add it for everyone, call spawn() of the SyncedSpawner at {}",
+                "the scene was added with add_child(), so it is synced only if every player adds \
+                 it at the same path. To add it for everyone, call spawn() of the SyncedSpawner at \
+                 {}",
                 spawner.get_path()
             );
             report::error(&self.to_gd(), &message);
@@ -159,7 +161,8 @@ impl SyncedNode {
         }
         if path.contains('@') {
             return Err(format!(
-                "\"{path}\" contains an auto-generated name, which differs between machines. Name the nodes, or spawn them with a SyncedSpawner"
+                "\"{path}\" contains an auto-generated name, which differs between machines. \
+                 Name the nodes, or spawn them with a SyncedSpawner"
             ));
         }
         let id = NodeId::derived(NodeId::ROOT, &path);
@@ -204,7 +207,10 @@ impl SyncedNode {
         let paths = properties.iter().map(|(path, _)| path);
         let requests = paths.filter(|it| it.contains("parameters/") && it.ends_with("request"));
         warnings.extend(requests.map(|path| {
-            format!("An AnimationTree resets \"{path}\" before it can be synced. Set it in a method, and call that method with call_synced().")
+            format!(
+                "An AnimationTree resets \"{path}\" before it can be synced. Set it in a method, \
+                 and call that method with call_synced()."
+            )
         }));
         warnings.extend(self.role_fault());
         warnings.extend(self.visibility_warning());
@@ -215,7 +221,8 @@ impl SyncedNode {
         );
         let is_idle = properties.is_empty() && self.tracker.is_empty();
         if is_idle && !is_useful_without_properties(&root) {
-            let warning = "Nothing is synced yet: add properties, set a tracker, or mark a method of the root's script with @rpc.";
+            let warning = "Nothing is synced yet: add properties, set a tracker, or mark a \
+                method of the root's script with @rpc.";
             warnings.push(warning.to_owned());
         }
         let (name, trace_file) = (self.tracker.to_string(), self.trace_file.to_string());
@@ -224,7 +231,11 @@ impl SyncedNode {
         warnings.extend(tracker.warnings(properties.iter().map(|(path, _)| path.as_str())));
         let is_device = [Self::SOURCE_GAMEPAD, Self::SOURCE_MOUSE].contains(&self.tracker_source.0);
         if is_device && self.tracker == "head" {
-            warnings.push("A mouse or gamepad can only move a hand. Choose left_hand or right_hand as the tracker, or another source.".to_owned());
+            warnings.push(
+                "A mouse or gamepad can only move a hand. Choose left_hand or right_hand as the \
+                 tracker, or another source."
+                    .to_owned(),
+            );
         }
         warnings
     }

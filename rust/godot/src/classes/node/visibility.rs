@@ -46,7 +46,8 @@ impl SyncedNode {
                 );
             }
             Ok(_) if !visible && self.public_visibility && !self.get_visibility_for(player_id) => {
-                let fault = "everyone sees a public node. Set public_visibility to false, and list the players who may see it";
+                let fault = "everyone sees a public node. Set public_visibility to false, and \
+                    list the players who may see it";
                 report::error_once(
                     &context::session(),
                     &self.to_gd(),
@@ -157,7 +158,11 @@ impl SyncedNode {
             .filter_map(|path| owner_only_index(properties, &path).err())
             .collect();
         if self.visibility_radius > 0.0 && !root.is_class("Node3D") && !root.is_class("Node2D") {
-            faults.push("Visibility Radius needs a root with a position. Use a Node3D or a Node2D, or set it to 0".to_owned());
+            faults.push(
+                "Visibility Radius needs a root with a position. Use a Node3D or a Node2D, or \
+                 set it to 0"
+                    .to_owned(),
+            );
         }
         if self.visibility_role.to_string().len() > MAX_ROLE_BYTES {
             faults.push(format!(
@@ -170,7 +175,11 @@ impl SyncedNode {
     /// Returns a message if a setting that looks like a restriction restricts nothing.
     pub(super) fn visibility_warning(&self) -> Option<String> {
         let names_viewers = self.visibility_team != 0 || !self.visibility_role.is_empty();
-        (names_viewers && self.public_visibility).then(|| "Everyone sees this node, whatever its Visibility Team and Visibility Role. Disable Public Visibility.".to_owned())
+        (names_viewers && self.public_visibility).then(|| {
+            "Everyone sees this node, whatever its Visibility Team and Visibility Role. Disable \
+             Public Visibility."
+                .to_owned()
+        })
     }
 
     fn owner_only_paths(&self) -> impl Iterator<Item = String> {
@@ -229,11 +238,13 @@ fn owner_only_index(properties: &[(String, Lane)], path: &str) -> Result<usize, 
     let mut listed = properties.iter().take(MAX_PROPERTIES).enumerate();
     match listed.find(|(_, (listed, _))| listed == path) {
         Some((_, (_, Lane::Body))) => Err(format!(
-            "\"{path}\" cannot be owner-only, because every player simulates the body. Hide the whole node instead"
+            "\"{path}\" cannot be owner-only, because every player simulates the body. Hide the \
+             whole node instead"
         )),
         Some((index, _)) => Ok(index),
         None => Err(format!(
-            "\"{path}\" is in Owner Only Properties, but is not synced. Check its spelling, or add it to the synced properties"
+            "\"{path}\" is in Owner Only Properties, but is not synced. Check its spelling, or \
+             add it to the synced properties"
         )),
     }
 }

@@ -209,7 +209,8 @@ impl SyncedSession {
             }
             None => {
                 godot_error!(
-                    "SyncedSession.reset_world: only a game that runs the server can reset the world, and only after session_joined"
+                    "SyncedSession.reset_world: only a game that runs the server can reset the \
+                     world, and only after session_joined"
                 );
                 0
             }

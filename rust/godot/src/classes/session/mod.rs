@@ -346,7 +346,8 @@ impl SyncedSession {
             self.control_replay("replay_speed", |replay| replay.set_speed(speed));
         } else {
             godot_error!(
-                "SyncedSession.replay_speed must be from 0.01 to 64, not {speed}. Use replay_paused to stop, and seek_replay() to go back"
+                "SyncedSession.replay_speed must be from 0.01 to 64, not {speed}. Use \
+                 replay_paused to stop, and seek_replay() to go back"
             );
         }
     }

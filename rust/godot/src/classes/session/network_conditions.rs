@@ -60,13 +60,15 @@ impl SyncedSession {
     fn simulate_outage(&self, duration_msec: f64) -> Error {
         if !(0.0..=OUTAGE_MSEC_MAX).contains(&duration_msec) {
             godot_error!(
-                "SyncedSession.simulate_outage: duration_msec is {duration_msec}: choose 0 to {OUTAGE_MSEC_MAX}"
+                "SyncedSession.simulate_outage: duration_msec is {duration_msec}: choose 0 to \
+                 {OUTAGE_MSEC_MAX}"
             );
             return Error::ERR_INVALID_PARAMETER;
         }
         if self.is_hosting() {
             godot_warn!(
-                "SyncedSession.simulate_outage: this game is the host, so it has no network connection to the server. Call this method on a client."
+                "SyncedSession.simulate_outage: this game is the host, so it has no network \
+                 connection to the server. Call this method on a client."
             );
             return Error::ERR_UNAVAILABLE;
         }

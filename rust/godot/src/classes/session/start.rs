@@ -57,7 +57,8 @@ impl SyncedSession {
         }
         if !is_offline {
             godot_error!(
-                "SyncedSession.{method}: a session is already running. Call leave() and wait for session_left first."
+                "SyncedSession.{method}: a session is already running. Call leave() and wait for \
+                 session_left first."
             );
             return Error::ERR_ALREADY_EXISTS;
         }
@@ -83,7 +84,8 @@ impl SyncedSession {
                 });
                 if is_quick && is_hosting {
                     godot_print!(
-                        "SyncedSession: hosting a session. Other instances on this machine will join it"
+                        "SyncedSession: hosting a session. Other instances on this machine will \
+                         join it"
                     );
                 } else if is_quick {
                     godot_print!(

@@ -180,7 +180,10 @@ impl INode for SyncedSpawner {
     fn get_configuration_warnings(&self) -> PackedStringArray {
         let mut warnings = PackedStringArray::new();
         if self.spawnable_scenes.is_empty() {
-            warnings.push("No scene can be spawned yet: add scenes to the list, or set spawn_function in a script.");
+            warnings.push(
+                "No scene can be spawned yet: add scenes to the list, or set spawn_function in a \
+                 script.",
+            );
         }
         if let Some(fault) = self.role_fault() {
             warnings.push(&fault);

@@ -21,11 +21,13 @@ const PRESET_FAULTS: [(&str, &str); 3] = [
     ),
     (
         "privacy/microphone_usage_description=\"\"",
-        "An export preset lacks Privacy > Microphone Usage Description, so macOS ends the game when it opens the microphone. Enter a description.",
+        "An export preset lacks Privacy > Microphone Usage Description, so macOS ends the game \
+         when it opens the microphone. Enter a description.",
     ),
     (
         "codesign/entitlements/audio_input=false",
-        "A macOS export preset lacks the microphone. Enable Codesign > Entitlements > Audio Input in it.",
+        "A macOS export preset lacks the microphone. Enable Codesign > Entitlements > Audio \
+         Input in it.",
     ),
 ];
 
@@ -34,12 +36,14 @@ impl SyncedVoice {
         let mut warnings = Vec::new();
         if !is_input_enabled() {
             warnings.push(format!(
-                "Audio input is disabled, so no player can speak. Enable {INPUT_SETTING} in the project settings."
+                "Audio input is disabled, so no player can speak. Enable {INPUT_SETTING} in the \
+                 project settings."
             ));
         }
         if !self.has_synced_ancestor() {
             warnings.push(
-                "No ancestor has a SyncedNode, so this voice has no player. Add it to an avatar, or set player_id from a script."
+                "No ancestor has a SyncedNode, so this voice has no player. Add it to an avatar, \
+                 or set player_id from a script."
                     .to_owned(),
             );
         }

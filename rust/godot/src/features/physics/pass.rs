@@ -89,7 +89,9 @@ impl PhysicsPass {
                 continue;
             }
             let message = format!(
-                "the body moved faster than {} units per second, or its state is not finite, so it was reset to its last resting position. Check the code that sets its velocity or applies forces",
+                "the body moved faster than {} units per second, or its state is not finite, so \
+                 it was reset to its last resting position. Check the code that sets its velocity \
+                 or applies forces",
                 BodyState::SPEED_MAX
             );
             report::error_at(session, id, &message);

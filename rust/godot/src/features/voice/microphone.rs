@@ -65,25 +65,32 @@ impl MicrophoneFault {
     pub(crate) const fn message(self) -> &'static str {
         match (self, Platform::CURRENT) {
             (Self::InputDisabled, _) => {
-                "Audio input is disabled. Enable Audio > Driver > Enable Input in the project settings."
+                "Audio input is disabled. Enable Audio > Driver > Enable Input in the project \
+                 settings."
             }
             (Self::PermissionDenied, Platform::Android) => {
-                "The game may not use the microphone. Allow it in the system's settings for this app. If it is not listed there, the game was exported without the Record Audio permission."
+                "The game may not use the microphone. Allow it in the system's settings for this \
+                 app. If it is not listed there, the game was exported without the Record Audio \
+                 permission."
             }
             (Self::PermissionDenied, _) => {
-                "The microphone cannot be opened. Allow desktop apps to use it in Settings > Privacy & security > Microphone, and close programs that use it exclusively."
+                "The microphone cannot be opened. Allow desktop apps to use it in Settings > \
+                 Privacy & security > Microphone, and close programs that use it exclusively."
             }
             (Self::NoDevice, _) => {
-                "No usable microphone was found. Connect one. A headless game has none, unless --audio-driver names a driver."
+                "No usable microphone was found. Connect one. A headless game has none, unless \
+                 --audio-driver names a driver."
             }
             (Self::Stalled, _) => {
                 "The microphone has stopped delivering sound. Reconnect it, or select another one."
             }
             (Self::Silent, Platform::MacOs) => {
-                "The microphone delivers only silence. Unmute it, or allow the game to use it in System Settings > Privacy & Security > Microphone and restart the game."
+                "The microphone delivers only silence. Unmute it, or allow the game to use it in \
+                 System Settings > Privacy & Security > Microphone and restart the game."
             }
             (Self::Silent, _) => {
-                "The microphone delivers only silence. Check its mute switch and the system's privacy settings, or select another one."
+                "The microphone delivers only silence. Check its mute switch and the system's \
+                 privacy settings, or select another one."
             }
         }
     }

@@ -77,7 +77,8 @@ impl XrClass {
         match signal.or(method) {
             None => Ok(Some(*class)),
             Some(lacking) => Err(format!(
-                "this version of XR Tools has no {name}.{lacking}, so this node is not synced. Use XR Tools 4.3 or newer"
+                "this version of XR Tools has no {name}.{lacking}, so this node is not synced. \
+                 Use XR Tools 4.3 or newer"
             )),
         }
     }

@@ -106,7 +106,10 @@ impl ReplicationConfig {
                 part.is_some_and(|part| PARTS.contains(&part))
             };
             paths().filter(is_part).map(move |part| {
-                format!("\"{node}transform\" already includes \"{part}\". Remove one of them, or they will overwrite each other.")
+                format!(
+                    "\"{node}transform\" already includes \"{part}\". Remove one of them, or \
+                     they will overwrite each other."
+                )
             })
         });
         overlaps.collect()
@@ -121,7 +124,8 @@ impl ReplicationConfig {
         let state = listed.filter(|path| is_body && STATE.contains(path));
         let warning = |path| {
             format!(
-                "Remove \"{path}\": a body with a live transform already replicates it, and a second copy can stop the body in flight."
+                "Remove \"{path}\": a body with a live transform already replicates it, and a \
+                 second copy can stop the body in flight."
             )
         };
         state.map(warning).collect()

@@ -36,7 +36,8 @@ pub(super) fn set_up() {
     }
     if cfg!(target_os = "android") {
         godot_warn!(
-            "Buttons and axes are not sampled at 1 kHz: Android's OpenXR loader does not load API layers from a game."
+            "Buttons and axes are not sampled at 1 kHz: Android's OpenXR loader does not load \
+             API layers from a game."
         );
         return;
     }

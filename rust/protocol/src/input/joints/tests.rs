@@ -133,11 +133,14 @@ proptest! {
     }
 
     #[test]
-    fn a_hand_of_arbitrary_floats_encodes_to_valid_bytes(numbers in prop::array::uniform8(any::<f32>())) {
+    fn a_hand_of_arbitrary_floats_encodes_to_valid_bytes(
+        numbers in prop::array::uniform8(any::<f32>())
+    ) {
         let [x, y, z, a, b, c, d, radius] = numbers;
         let position = Vec3::new(x, y, z);
         let pose = Pose { position, orientation: Quat::from_xyzw(a, b, c, d) };
-        let mut hand = HandJoints { joints: [joint(pose, radius); JOINTS], ..HandJoints::default() };
+        let mut hand =
+            HandJoints { joints: [joint(pose, radius); JOINTS], ..HandJoints::default() };
         hand.joints[3].pose.position = -position;
         let (bytes, decoded) = round_trip(&hand);
         prop_assert!(bytes <= 450, "{bytes}");
@@ -147,10 +150,14 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_bytes_decode_to_a_hand_or_an_error(bytes in prop::collection::vec(any::<u8>(), 90..260)) {
+    fn arbitrary_bytes_decode_to_a_hand_or_an_error(
+        bytes in prop::collection::vec(any::<u8>(), 90..260)
+    ) {
         if let Ok(hand) = decode_joints(&bytes, Micros::ZERO) {
             for joint in &hand.joints {
-                prop_assert!(joint.pose.position.is_finite() && joint.pose.orientation.is_normalized());
+                prop_assert!(
+                    joint.pose.position.is_finite() && joint.pose.orientation.is_normalized()
+                );
                 prop_assert!((0.0..0.064).contains(&joint.radius));
             }
         }

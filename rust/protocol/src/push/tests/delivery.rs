@@ -215,7 +215,11 @@ proptest! {
             match kind {
                 0 => drop(path.newest.remove(&NodeId(node))),
                 1 => path.set(node, &Value::Int(-(frame as i64)), Detail::default()),
-                2 => path.set(node, &Value::PackedByteArray(vec![frame as u8; 60]), Detail::default()),
+                2 => path.set(
+                    node,
+                    &Value::PackedByteArray(vec![frame as u8; 60]),
+                    Detail::default(),
+                ),
                 _ => path.set(node, &moving(node, frame), Detail::default()),
             }
             datagrams.extend(path.send(usize::MAX));

@@ -88,10 +88,16 @@ proptest! {
 
     #[test]
     fn a_transform_is_within_the_error_bounds(
-        rotation in any_rotation(), scale in any_scale(), origin in any_position(), precision in prop::sample::select(&PRECISIONS[..]),
+        rotation in any_rotation(),
+        scale in any_scale(),
+        origin in any_position(),
+        precision in prop::sample::select(&PRECISIONS[..]),
     ) {
         let sent = transform(rotation, scale, origin);
-        let Some((Value::Transform3D(got), bytes)) = again(&Value::Transform3D(sent), precision) else {
+        let Some((Value::Transform3D(got), bytes)) = again(
+            &Value::Transform3D(sent),
+            precision,
+        ) else {
             panic!("{sent:?} is not packed");
         };
         assert_axes(&got[..9], &sent[..9], precision);
@@ -108,7 +114,10 @@ proptest! {
     fn a_quaternion_is_within_the_error_bounds(
         rotation in any_rotation(), precision in prop::sample::select(&PRECISIONS[..]),
     ) {
-        let Some((Value::Quaternion(got), bytes)) = again(&Value::Quaternion(rotation.to_array()), precision) else {
+        let Some((Value::Quaternion(got), bytes)) = again(
+            &Value::Quaternion(rotation.to_array()),
+            precision,
+        ) else {
             panic!("{rotation} is not packed");
         };
         let got = Quat::from_array(got);
@@ -135,42 +144,66 @@ proptest! {
     fn packing_a_packed_position_again_does_not_change_it(
         origin in any_position(), precision in prop::sample::select(&PRECISIONS[..]),
     ) {
-        let once = again(&Value::Transform3D(transform(Quat::IDENTITY, Vec3::ONE, origin)), precision).unwrap().0;
+        let once = again(
+            &Value::Transform3D(transform(Quat::IDENTITY, Vec3::ONE, origin)),
+            precision,
+        ).unwrap().0;
         prop_assert_eq!(again(&once, precision).unwrap().0, once);
     }
 
     #[test]
-    fn arbitrary_bits_decode_to_a_finite_value_or_an_error(kind in 0..5_u8, mut bytes in prop::collection::vec(any::<u8>(), 1..64)) {
+    fn arbitrary_bits_decode_to_a_finite_value_or_an_error(
+        kind in 0..5_u8,
+        mut bytes in prop::collection::vec(any::<u8>(), 1..64),
+    ) {
         bytes[0] = bytes[0] & 0xf0 | kind << 1 | 1;
-        if let Ok(value) = Packed::take(&mut BitReader::new(&bytes)).and_then(|packed| packed.value()) {
+        if let Ok(value) = Packed::take(
+            &mut BitReader::new(&bytes)
+        ).and_then(|packed| packed.value()) {
             let text = format!("{value:?}");
             prop_assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
         }
     }
 
     #[test]
-    fn each_level_errs_by_less_than_a_pixel_at_its_distance(rotation in any_rotation(), origin in any_position()) {
+    fn each_level_errs_by_less_than_a_pixel_at_its_distance(
+        rotation in any_rotation(),
+        origin in any_position(),
+    ) {
         let sent = transform(rotation, Vec3::ONE, origin);
-        let packed = Packed::new(&Value::Transform3D(sent), Some(Precision::Fine), &mut Vec::new()).unwrap();
+        let packed =
+            Packed::new(&Value::Transform3D(sent), Some(Precision::Fine), &mut Vec::new()).unwrap();
         for (level, metres) in [(1, 4.0), (2, 8.0), (3, 32.0)] {
             let Ok(Value::Transform3D(got)) = packed.coarser(level).unwrap().value() else {
                 panic!("{packed:?}");
             };
-            let point = |numbers: [f32; 12]| Vec3::from_slice(&numbers) + Vec3::from_slice(&numbers[9..]);
-            prop_assert!(point(got).distance(point(sent)) <= 0.7e-3 * metres, "{got:?} for {sent:?}");
+            let point =
+                |numbers: [f32; 12]| Vec3::from_slice(&numbers) + Vec3::from_slice(&numbers[9..]);
+            prop_assert!(
+                point(got).distance(point(sent)) <= 0.7e-3 * metres,
+                "{got:?} for {sent:?}"
+            );
         }
     }
 
     #[test]
-    fn a_body_is_within_the_error_bounds_at_any_level(rotation in any_rotation(), vectors in prop::array::uniform3(any_position())) {
+    fn a_body_is_within_the_error_bounds_at_any_level(
+        rotation in any_rotation(),
+        vectors in prop::array::uniform3(any_position()),
+    ) {
         let [position, linear_velocity, angular_velocity] = vectors;
-        let sent = Value::Body(BodyState { position, rotation: rotation.to_array(), linear_velocity, angular_velocity });
+        let sent = Value::Body(
+            BodyState { position, rotation: rotation.to_array(), linear_velocity, angular_velocity }
+        );
         let Some((Value::Body(got), _)) = again(&sent, Precision::Exact) else {
             panic!("{sent:?} is not packed");
         };
         assert_position(&got.position, &position, Precision::Coarse);
         prop_assert!(Quat::from_array(got.rotation).dot(rotation).abs() > 0.999_99);
-        for (got, sent) in [(got.linear_velocity, linear_velocity), (got.angular_velocity, angular_velocity)] {
+        for (got, sent) in [
+            (got.linear_velocity, linear_velocity),
+            (got.angular_velocity, angular_velocity),
+        ] {
             prop_assert!(Vec3::from(got).abs_diff_eq(sent.into(), 1.0 / 128.0));
         }
         prop_assert_eq!(Packed::new(&sent, None, &mut Vec::new()).unwrap().coarser(3), None);
@@ -178,14 +211,19 @@ proptest! {
 
     #[test]
     fn any_numbers_are_packed_within_the_error_bounds_or_not_at_all(
-        numbers in prop::array::uniform12(prop_oneof![any::<f32>(), -2.0_f32..2.0, Just(0.0), Just(1.0), Just(f32::NAN)]),
+        numbers in prop::array::uniform12(
+            prop_oneof![any::<f32>(), -2.0_f32..2.0, Just(0.0), Just(1.0), Just(f32::NAN)]
+        ),
     ) {
         let precision = Precision::Fine;
         if let Some((Value::Transform3D(got), _)) = again(&Value::Transform3D(numbers), precision) {
             assert_axes(&got[..9], &numbers[..9], precision);
             assert_position(&got[9..], &numbers[9..], precision);
         }
-        if let Some((Value::Vector3(got), _)) = again(&Value::Vector3([numbers[0], numbers[1], numbers[2]]), precision) {
+        if let Some((Value::Vector3(got), _)) = again(
+            &Value::Vector3([numbers[0], numbers[1], numbers[2]]),
+            precision,
+        ) {
             assert_position(&got, &numbers[..3], precision);
         }
     }

@@ -70,7 +70,8 @@ fn recorded(path: &Path, at: Option<RecordedTime>) -> Result<Moment, Failure> {
     if time + Micros::from_millis(1) <= start || time > end {
         let [time, start, end] = [time, start, end].map(json::time);
         return Err(Failure::configuration(format_args!(
-            "{time} is outside the recording, which lasts from {start} to {end}. A time without a zone is in UTC"
+            "{time} is outside the recording, which lasts from {start} to {end}. A time without \
+             a zone is in UTC"
         )));
     }
     recording.seek(time, || false).map_err(unreadable)?;

@@ -131,7 +131,8 @@ impl Worker {
         for (_, room) in gone.iter().filter(|(_, room)| room.is_behind) {
             self.metrics.gaps.inc();
             tracing::warn!(
-                "{} may lack the last events of room {}, which is no longer in memory; they are exported if the room is opened again",
+                "{} may lack the last events of room {}, which is no longer in memory; \
+                 they are exported if the room is opened again",
                 self.sink,
                 room.name
             );
@@ -150,7 +151,8 @@ impl Worker {
                 self.rooms.values_mut().for_each(RoomExport::reset);
                 if !was_failing {
                     tracing::warn!(
-                        "cannot export to {}: {error}; the game is not affected, and the export catches up later",
+                        "cannot export to {}: {error}; the game is not affected, and the export \
+                         catches up later",
                         self.sink
                     );
                 }
@@ -201,7 +203,9 @@ impl Worker {
         if batch.snapshot == Some(SnapshotReason::Gap) {
             self.metrics.gaps.inc();
             tracing::warn!(
-                "the export of room {} to {} has restarted from a snapshot, because this server no longer has the changes that it missed; to bridge longer outages, raise export.history_bytes",
+                "the export of room {} to {} has restarted from a snapshot, because this server \
+                 no longer has the changes that it missed; to bridge longer outages, raise \
+                 export.history_bytes",
                 room.name,
                 self.sink
             );

@@ -140,12 +140,15 @@ impl Driver {
                 (Action::Stop, Some((_, process))) => process.ask_to_stop(),
                 (Action::Kill, Some((_, process))) => {
                     tracing::warn!(
-                        "room {room}: killing the game server, which does not respond; if it only needs longer to start or to load a scene, raise game_server_timeout_ms"
+                        "room {room}: killing the game server, which does not respond; \
+                         if it only needs longer to start or to load a scene, raise \
+                         game_server_timeout_ms"
                     );
                     process.kill();
                 }
                 (Action::ReportLimit, _) => tracing::warn!(
-                    "room {room}: waiting for another game server to stop; raise game_servers_max, or add servers"
+                    "room {room}: waiting for another game server to stop; \
+                     raise game_servers_max, or add servers"
                 ),
                 (Action::Stop | Action::Kill, None) => {}
             }
@@ -186,7 +189,8 @@ fn report_exit(ticket: &Ticket, what: impl Display, restart: Option<Restart>) {
             ..
         }) => tracing::warn!("room {room}: the game server {what}; restarting it"),
         Some(Restart { delay, .. }) => tracing::error!(
-            "room {room}: the game server {what}, and is in a crash loop; the next attempt is in {} s. Check its output above, and the setting game_server",
+            "room {room}: the game server {what}, and is in a crash loop; \
+             the next attempt is in {} s. Check its output above, and the setting game_server",
             delay.as_secs_f64()
         ),
     }

@@ -71,7 +71,8 @@ impl WallClock {
         };
         let allowed_ms = self.max_offset.0 / 1_000;
         Some(format!(
-            "this server's clock is {differences}; at most {allowed_ms} ms are allowed. Correct the clock, {consequence}"
+            "this server's clock is {differences}; at most {allowed_ms} ms are allowed. Correct \
+             the clock, {consequence}"
         ))
     }
 }

@@ -119,7 +119,11 @@ impl Gateway<'_> {
             self.port.counters.count_throttled();
             if should_log {
                 let (player, address) = (player.0, client.remote().ip());
-                tracing::warn!(player, %address, "this address exceeds its quota of live data; further datagrams are dropped");
+                tracing::warn!(
+                    player,
+                    %address,
+                    "this address exceeds its quota of live data; further datagrams are dropped"
+                );
             }
             return Ok(None);
         }
@@ -152,7 +156,10 @@ impl Gateway<'_> {
             bytes,
         );
         if verdict == (QuotaVerdict::Exceeded { should_log: true }) {
-            tracing::warn!(address = %client.remote().ip(), "this address exceeds its quota of messages; further ones are delayed or dropped");
+            tracing::warn!(
+                address = %client.remote().ip(),
+                "this address exceeds its quota of messages; further ones are delayed or dropped"
+            );
         }
         if verdict != QuotaVerdict::Taken {
             self.port.counters.count_throttled();

@@ -149,7 +149,11 @@ impl Gateway<'_> {
         );
         if quota == (QuotaVerdict::Exceeded { should_log: true }) {
             let (player, address) = (player.0, client.remote().ip());
-            tracing::warn!(player, %address, "this address exceeds its quota of changes; further proposals are rejected");
+            tracing::warn!(
+                player,
+                %address,
+                "this address exceeds its quota of changes; further proposals are rejected"
+            );
         }
         if rate == RateVerdict::Flooding {
             return Err(CloseCode::Flooding);

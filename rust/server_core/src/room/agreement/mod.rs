@@ -137,7 +137,8 @@ impl Agreement {
         let membership = io.cluster.membership();
         if io.cluster.group().is_diverged() && membership.voters().eq([membership.own_id()]) {
             tracing::error!(
-                "this server's replica is the room's last one, and is used although it differed from the others. Restore a backup if the room is damaged"
+                "this server's replica is the room's last one, and is used although it differed \
+                 from the others. Restore a backup if the room is damaged"
             );
             (self.task, self.planned) = (None, None);
             io.cluster.set_diverged(false);
@@ -265,7 +266,9 @@ impl Agreement {
                     return;
                 }
                 tracing::error!(
-                    "this server's replica differs from the majority, and is out of service until it has been repaired. If this recurs, check the server's memory and disk, and that all servers run the same version"
+                    "this server's replica differs from the majority, and is out of service \
+                     until it has been repaired. If this recurs, check the server's memory and \
+                     disk, and that all servers run the same version"
                 );
                 io.cluster.set_diverged(true);
                 self.sources.refuse_all(io);

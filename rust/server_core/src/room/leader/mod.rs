@@ -299,7 +299,12 @@ impl LeaderState {
             };
             return self.reply(from, full, context.io);
         };
-        tracing::info!(player = player.0, name = ?applicant.name, hosts = client.hosts, "player joined");
+        tracing::info!(
+            player = player.0,
+            name = ?applicant.name,
+            hosts = client.hosts,
+            "player joined"
+        );
         self.sequences.insert(player, ProposalSequence::default());
         self.host_role.on_joined(player, client.hosts);
         let change = Change::PlayerJoined {

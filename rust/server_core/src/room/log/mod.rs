@@ -210,7 +210,10 @@ impl RoomLog {
         self.in_flight.appended(log_index, entry.hlc);
         if let Some(world) = &mut self.speculative_world
             && apply_speculatively(world, log_index, &entry)
-            && matches!(entry.change, Change::Transaction { player, .. } if player != PlayerId::SERVER)
+            && matches!(
+                entry.change,
+                Change::Transaction { player, .. } if player != PlayerId::SERVER
+            )
             && self.reacts_on_append(io)
         {
             self.accepted.push_back(Commit { log_index, entry });

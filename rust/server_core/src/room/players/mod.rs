@@ -634,7 +634,13 @@ impl Players {
         };
         if let Some((remote, _)) = gateway.address(connection) {
             let account = (!join.subject.is_empty()).then_some(join.subject.as_str());
-            tracing::info!(connection = connection.0, player = player.0, %remote, account, "player connected to this server");
+            tracing::info!(
+                connection = connection.0,
+                player = player.0,
+                %remote,
+                account,
+                "player connected to this server"
+            );
         }
         self.sessions.attach(player, connection);
         let token_used = self.sessions.token_used(player);

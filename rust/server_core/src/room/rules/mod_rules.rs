@@ -90,7 +90,12 @@ impl Rules for ModRules {
             .charge(now, player, network, decision.used.instructions);
         self.log(&decision.used, player);
         if let Verdict::Failed(fault) = &decision.verdict {
-            tracing::warn!(target: "mod", player = player.0, "{} failed, so the proposal is rejected: {fault}", self.name);
+            tracing::warn!(
+                target: "mod",
+                player = player.0,
+                "{} failed, so the proposal is rejected: {fault}",
+                self.name
+            );
         }
         decision.verdict.as_result()
     }
@@ -111,7 +116,12 @@ impl Rules for ModRules {
             .charge(now, player, network, reaction.used.instructions);
         self.log(&reaction.used, player);
         reaction.changes.unwrap_or_else(|fault| {
-            tracing::warn!(target: "mod", player = player.0, "on_event of {} failed, so its changes are discarded: {fault}", self.name);
+            tracing::warn!(
+                target: "mod",
+                player = player.0,
+                "on_event of {} failed, so its changes are discarded: {fault}",
+                self.name
+            );
             Transaction::default()
         })
     }
@@ -133,7 +143,11 @@ impl Rules for ModRules {
         let fault = action.changes.as_ref().err().copied();
         // A repeated fault is logged only once.
         if let Some(fault) = fault.filter(|_| fault != self.tick_fault) {
-            tracing::warn!(target: "mod", "tick of {} failed, so its changes are discarded: {fault}", self.name);
+            tracing::warn!(
+                target: "mod",
+                "tick of {} failed, so its changes are discarded: {fault}",
+                self.name
+            );
         }
         self.tick_fault = fault;
         action.changes.unwrap_or_default()

@@ -402,7 +402,12 @@ fn drop_uncertain_calls(results: &mut Vec<ViewChange>, effects: &[Effect], world
         )
     };
     if effects.iter().any(may_hide) {
-        let is_gone = |change: &ViewChange| matches!(*change, ViewChange::Call { node, .. } if world.node(node).is_none());
+        let is_gone = |change: &ViewChange| {
+            matches!(
+                *change,
+                ViewChange::Call { node, .. } if world.node(node).is_none()
+            )
+        };
         results.retain(|change| !is_gone(change) || private_receiver(change).is_some());
     }
 }

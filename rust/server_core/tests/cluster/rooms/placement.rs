@@ -145,7 +145,15 @@ fn added_servers_take_rooms_and_a_drained_one_gives_them_up() {
             (player, net.spawn(player, 1))
         })
         .collect();
-    let new = |id| json!({"server": id, "peer_address": format!("peer{id}:1"), "players_address": format!("play{id}:1")});
+    let new = |id| {
+        json!(
+            {
+                "server": id,
+                "peer_address": format!("peer{id}:1"),
+                "players_address": format!("play{id}:1"),
+            }
+        )
+    };
     net.operate(&json!({"do": "add", "servers": (4..=7).map(new).collect::<Vec<_>>()}));
     net.run_until(SETTLED, |net| {
         (1..=7).all(|id| (2..=4).contains(&net.stored_rooms(server(id))))

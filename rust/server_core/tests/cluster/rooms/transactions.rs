@@ -773,7 +773,15 @@ impl Rules for Toll {
         _: &mut dyn Services,
     ) -> Result<(), Rejection> {
         assert!(world.player(player).is_some());
-        let is_large = |step: &Mutation| matches!(step, Mutation::SetProperties { properties, .. } if matches!(properties[0].1, Value::Int(151..)));
+        let is_large = |step: &Mutation| {
+            matches!(
+                step,
+                Mutation::SetProperties { properties, .. } if matches!(
+                    properties[0].1,
+                    Value::Int(151..)
+                )
+            )
+        };
         if player == PlayerId::VISITOR && transaction.steps.iter().any(is_large) {
             Err(Rejection::AgainstRules(Reason::new("too rich")))
         } else {

@@ -160,7 +160,10 @@ impl Paths {
         };
         tokio::select! {
             biased;
-            () = self.probe(UDP_PROBE_INTERVAL_MIN, UDP_PROBE_INTERVAL_MIN), if may_probe => return true,
+            () = self.probe(
+                UDP_PROBE_INTERVAL_MIN,
+                UDP_PROBE_INTERVAL_MIN,
+            ), if may_probe => return true,
             () = heard_again => {}
             tunnel = self.dialer.open() => self.switch_to(Some(tunnel)),
         }

@@ -82,7 +82,8 @@ impl TcpPort {
             }
             Err(error) => {
                 tracing::info!(
-                    "cannot listen on TCP {listen}: {error}; players whose network blocks UDP cannot join until that port is free at the next start"
+                    "cannot listen on TCP {listen}: {error}; players whose network blocks UDP \
+                     cannot join until that port is free at the next start"
                 );
                 return Ok(None);
             }

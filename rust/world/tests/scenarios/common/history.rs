@@ -236,7 +236,8 @@ fn mutation() -> impl Strategy<Value = Mutation> {
             Mutation::SetProperties { node, properties }
         }),
         3 => (node(), owner()).prop_map(|(node, to)| Mutation::TransferOwnership { node, to }),
-        3 => (prop::collection::vec(node(), 0..4), claim()).prop_map(|(nodes, claim)| Mutation::Simulate { nodes, claim }),
+        3 => (prop::collection::vec(node(), 0..4), claim())
+            .prop_map(|(nodes, claim)| Mutation::Simulate { nodes, claim }),
         1 => prop::collection::vec(node(), 0..3).prop_map(|nodes| Mutation::EndScene { nodes }),
         1 => (spawn(), any::<bool>()).prop_map(reshape),
         1 => (node(), "[a-z]{1,5}").prop_map(|(node, method)| Mutation::Call {

@@ -95,8 +95,9 @@ fn a_spawn_from_the_network_sets_only_listed_properties() -> Outcome {
     victim.settle(&mut server)?;
 
     let is_as_listed: bool = victim.player.get(&format!(
-        "(func(it): return [it.coins, it.exported, it.listed, it.position.x, it.process_thread_group, it.scene_file_path]).call(purse({purse:?})) \
-         == [1, 2, 3, 4.0, 0, \"res://things/purse.tscn\"]"
+        "(func(it): return [it.coins, it.exported, it.listed, it.position.x, \
+         it.process_thread_group, it.scene_file_path]).call(purse({purse:?})) == [1, 2, 3, 4.0, 0, \
+         \"res://things/purse.tscn\"]"
     ))?;
     assert!(is_as_listed);
     assert_eq!(
@@ -169,7 +170,8 @@ fn the_nodes_of_a_player_who_leaves_are_removed_over_many_frames() -> Outcome {
     }
     victim.player.run(
         "SyncedSession.apply_budget_usec = 2_000
-var clock := FrameClock.new(); clock.name = \"FrameClock\"; player.add_child(clock); clock.counted = world
+var clock := FrameClock.new(); clock.name = \"FrameClock\"; player.add_child(clock); \
+clock.counted = world
 await seconds(0.1)",
     )?;
     let before: usize = victim.player.get("world.get_child_count()")?;

@@ -50,7 +50,8 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     let here = crowd.frames_until_confirmed(attack_target)?;
     let longest_stall = stalls.end().iter().map(|stall| stall.late).max();
     println!(
-        "99 % were confirmed within {elsewhere} frames while another server was attacked, {first} and {here} under attack"
+        "99 % were confirmed within {elsewhere} frames while another server was attacked, \
+         {first} and {here} under attack"
     );
     let grown = resident_bytes(&target)?.saturating_sub(memory);
     println!("the server's memory has grown by {} MB", grown >> 20);

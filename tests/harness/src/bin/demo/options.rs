@@ -14,10 +14,20 @@ pub(crate) struct Options {
     #[arg(long, value_name = "PROGRAM")]
     godot: Option<PathBuf>,
     /// Number of players; the last one leaves in mid-throw, and another one joins
-    #[arg(long, value_name = "NUMBER", default_value_t = 3, value_parser = clap::value_parser!(u32).range(2..=7))]
+    #[arg(
+        long,
+        value_name = "NUMBER",
+        default_value_t = 3,
+        value_parser = clap::value_parser!(u32).range(2..=7),
+    )]
     pub(crate) players: u32,
     /// Seconds in which the players compete for mugs and draw, before they play cards
-    #[arg(long, value_name = "NUMBER", default_value_t = 5, value_parser = clap::value_parser!(u32).range(3..=3600))]
+    #[arg(
+        long,
+        value_name = "NUMBER",
+        default_value_t = 5,
+        value_parser = clap::value_parser!(u32).range(3..=3600),
+    )]
     pub(crate) seconds: u32,
     /// Use a cluster of five servers and kill the leader halfway through
     #[arg(long)]

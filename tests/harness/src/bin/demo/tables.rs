@@ -58,7 +58,8 @@ pub(crate) fn latencies(played: &DemoResult) -> String {
         let cells = [vec![stage.to_owned()], live.into(), confirmed.into()].concat();
         table.row(cells.into_iter().chain([format!("{meaning:<44}")]));
     }
-    let note = "Median p50 and highest p99 among the initial players. Live values have no apply stage:\n\
+    let note = "Median p50 and highest p99 among the initial players. Live values have no apply \
+                stage:\n\
                 they are played out with a delay that covers the sender's latency and jitter.";
     format!("Latency by stage\n\n{table}\n{note}\n")
 }
@@ -82,7 +83,8 @@ pub(crate) fn players(played: &DemoResult) -> String {
     for player in played.all() {
         table.row(player_row(player));
     }
-    let note = "A lost datagram is healed if a later one repeats its samples. Frame times are the extension's\n\
+    let note = "A lost datagram is healed if a later one repeats its samples. Frame times are \
+                the extension's\n\
                 time on the main thread. Grabs: won, and lost to a faster player.";
     format!("Traffic and actions by player\n\n{table}\n{note}\n")
 }

@@ -72,8 +72,8 @@ fn check_new_leader(failover: &Failover) -> PromiseCheck {
         holds: killed != leads_now && gap.is_some(),
         text: match gap {
             Some(gap) => format!(
-                "leader {killed} was killed and server {leads_now} took over: {:.1} ms from the last confirmation before the kill to the \
-                 first after",
+                "leader {killed} was killed and server {leads_now} took over: {:.1} ms from the \
+                 last confirmation before the kill to the first after",
                 gap.0 as f64 / 1e3
             ),
             None => {
@@ -148,7 +148,8 @@ fn check_cards(played: &DemoResult) -> PromiseCheck {
     PromiseCheck {
         holds: !winner.is_empty() && is_agreed && cards > 0 && cheats > 0 && refused == cheats,
         text: format!(
-            "{winner} won a round of cards, and the dealer refused {refused} of {cheats} attempts to cheat"
+            "{winner} won a round of cards, and the dealer refused {refused} of {cheats} \
+             attempts to cheat"
         ),
     }
 }
@@ -253,7 +254,8 @@ fn check_at_rest(played: &DemoResult) -> PromiseCheck {
         holds: restless.is_empty(),
         text: if restless.is_empty() {
             format!(
-                "no proposal is pending: {confirmed} proposals were confirmed, {rejected} rejected with a reason"
+                "no proposal is pending: {confirmed} proposals were confirmed, {rejected} \
+                 rejected with a reason"
             )
         } else {
             format!(
@@ -286,7 +288,8 @@ fn check_ownership(played: &DemoResult) -> PromiseCheck {
         holds: disputed.is_none(),
         text: match disputed {
             None => format!(
-                "each mug had one owner at a time, the same for everyone: {changes} changes, {lost} grabs lost to another player"
+                "each mug had one owner at a time, the same for everyone: {changes} changes, \
+                 {lost} grabs lost to another player"
             ),
             Some((mug, seen)) => {
                 format!("players disagree on the ownership changes of mug {mug}: {seen:?}")
@@ -329,7 +332,8 @@ fn check_joins(played: &DemoResult) -> PromiseCheck {
             && !code.is_empty()
             && played.all().all(|player| player.report.room == *code),
         text: format!(
-            "the first player created the room {code}, and the friends joined by its code: {joined} of {players} players joined exactly once"
+            "the first player created the room {code}, and the friends joined by its code: \
+             {joined} of {players} players joined exactly once"
         ),
     }
 }

@@ -295,7 +295,8 @@ impl Audit {
                     ensure!(
                         order.run_at(room).is_some_and(|at| at <= index),
                         NoStaleRead,
-                        "the join at {index} lacks order {id:x}, which the player knew to be committed"
+                        "the join at {index} lacks order {id:x}, which the player knew to be \
+                         committed"
                     );
                 }
                 return Ok(());

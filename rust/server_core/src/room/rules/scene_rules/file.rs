@@ -104,7 +104,8 @@ impl SceneRulesFile {
             .map_err(|error| format!("not a scene rules file: {error}"))?;
         if protocol != PROTOCOL_VERSION {
             return Err(format!(
-                "the file has protocol version {protocol}, but this server has {PROTOCOL_VERSION}: export the scene rules again"
+                "the file has protocol version {protocol}, but this server has \
+                 {PROTOCOL_VERSION}: export the scene rules again"
             ));
         }
         serde_json::from_str(text).map_err(|error| error.to_string())
@@ -178,8 +179,8 @@ mod tests {
         let scene = serde_json::to_string(&entry).unwrap();
         assert!(scene.contains("\"value\":\"0101\""), "{scene}");
         let text = format!(
-            "{{\"protocol\": {PROTOCOL_VERSION}, \"opened\": [{{\"path\": \"Main\", \"scene\": \"res://main.tscn\"}}], \
-             \"scenes\": {{\"res://main.tscn\": {scene}}}}}"
+            "{{\"protocol\": {PROTOCOL_VERSION}, \"opened\": [{{\"path\": \"Main\", \"scene\": \
+             \"res://main.tscn\"}}], \"scenes\": {{\"res://main.tscn\": {scene}}}}}"
         );
         let file = SceneRulesFile::parse(&text).unwrap();
         assert_eq!(file.scenes["res://main.tscn"], entry);

@@ -235,7 +235,8 @@ impl SceneRules {
         request: SpawnRequest<'_>,
     ) -> Result<Vec<Spawn>, String> {
         let opened = self.opened_spawners.get(request.spawner).ok_or(
-            "the scene rules have no spawner at this path. Use its path from /root, in a scene that the game opens",
+            "the scene rules have no spawner at this path. Use its path from /root, in a scene \
+             that the game opens",
         )?;
         let listed = (0..u16::MAX)
             .zip(&opened.scenes)
@@ -245,7 +246,11 @@ impl SceneRules {
         )?;
         let anchor = opened.parent.anchor;
         if anchor != NodeId::ROOT && world.node(anchor).is_none() {
-            return Err("the synced node above the spawn path is not in the session. Wait until a player has opened its scene".to_owned());
+            return Err(
+                "the synced node above the spawn path is not in the session. Wait until a player \
+                 has opened its scene"
+                    .to_owned(),
+            );
         }
         let spawner = SpawnerId::opened(request.spawner);
         let nodes = self.spawnable(spawner.spawner, scene).unwrap_or_default();
@@ -288,7 +293,11 @@ impl SceneRules {
         let Some(known) = self.declared.get(&spawn.node) else {
             let policy = default_policy(spawn);
             if mem::replace(&mut spawn.policy, policy) != policy && self.unknown.allows(now) {
-                tracing::warn!(player = player.0, name = ?spawn.name, "a synced node is not in any exported scene and gets the default rules");
+                tracing::warn!(
+                    player = player.0,
+                    name = ?spawn.name,
+                    "a synced node is not in any exported scene and gets the default rules"
+                );
             }
             return Ok(());
         };
@@ -312,7 +321,8 @@ impl SceneRules {
         if !is_same && self.corrected.allows(now) {
             tracing::warn!(
                 player = player.0,
-                "{} was declared with rules or a parent that differ from its scene; using the scene's",
+                "{} was declared with rules or a parent that differ from its scene; \
+                 using the scene's",
                 known.root
             );
         }
