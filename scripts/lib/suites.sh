@@ -27,7 +27,7 @@ LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-e2e::hands) and test(/^packets::/))
   or (binary_id(synced-e2e::xr) and test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/))
   or (package(synced-consensus) and test(/^failover::a_killed_leader_is_replaced_within/))
-  or (package(synced-server-core) and test(/^load::five_servers|^client_failover::random_faults::/))'
+  or (package(synced-server-core) and test(/^load::five_servers|^client_failover::random_faults::the_same_holds/))'
 
 # Most tests wait for frames or packets half of the time.
 PARALLEL=(--test-threads "$((2 * $(nproc)))")

@@ -1,5 +1,6 @@
 //! Refused connections are logged with a rate limit.
 
+#![cfg(target_os = "linux")]
 #![expect(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -1,6 +1,6 @@
 //! Runs the `synced` program as a child process.
 
-#![cfg(unix)]
+#![cfg(target_os = "linux")]
 #![expect(clippy::panic, clippy::unwrap_used, reason = "so a test fails")]
 
 mod support;

@@ -1,5 +1,6 @@
 //! Real QUIC connections over loopback.
 
+#![cfg(target_os = "linux")]
 #![expect(
     clippy::expect_used,
     clippy::panic,

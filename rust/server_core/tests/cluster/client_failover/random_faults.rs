@@ -71,11 +71,19 @@ fn assert_recovery(faults: &[Fault], standby: usize) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(200))]
+    #![proptest_config(ProptestConfig::with_cases(40))]
     #[test]
     fn after_any_faults_every_proposal_is_decided_exactly_once(
         faults in faults(), standby in 0..4_usize,
     ) {
+        assert_recovery(&faults, standby);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(160))]
+    #[test]
+    fn the_same_holds_for_many_more_faults(faults in faults(), standby in 0..4_usize) {
         assert_recovery(&faults, standby);
     }
 }
