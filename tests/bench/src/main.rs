@@ -85,7 +85,7 @@ struct Options {
     setup: Setup,
     #[command(flatten)]
     crowd: CrowdOptions,
-    /// Print the results as JSON, one line per player count
+    /// Print the results as JSON. The load test prints one line per player count
     #[arg(long, global = true)]
     json: bool,
 }
