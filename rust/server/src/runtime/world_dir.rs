@@ -102,3 +102,21 @@ fn storage(error: &StorageError) -> Failure {
         error => Failure::storage(error),
     }
 }
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+
+    #[test]
+    fn other_users_cannot_read_a_saved_world() {
+        let parent = tempfile::tempdir().unwrap();
+        let folder = parent.path().join("world");
+        SavedWorld::open(&folder, "game").unwrap();
+        for path in [folder.join("replica-0"), folder] {
+            assert_eq!(path.metadata().unwrap().permissions().mode() & 0o077, 0);
+        }
+    }
+}

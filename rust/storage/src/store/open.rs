@@ -43,7 +43,11 @@ impl Store {
         identity: &StoreIdentity,
         groups: &[StoredGroup],
     ) -> StorageResult<()> {
-        during(fs::create_dir_all(folder), "create", folder)?;
+        during(
+            private_folder().recursive(true).create(folder),
+            "create",
+            folder,
+        )?;
         let lock = FolderLock::take(folder)?;
         if !replicas(folder)?.is_empty() {
             return Err(StorageError::AlreadyCreated(folder.to_owned()));
@@ -64,7 +68,11 @@ impl Store {
         mut identity: StoreIdentity,
         groups: &[StoredGroup],
     ) -> StorageResult<OpenedStore> {
-        during(fs::create_dir_all(folder), "create", folder)?;
+        during(
+            private_folder().recursive(true).create(folder),
+            "create",
+            folder,
+        )?;
         let lock = FolderLock::take(folder)?;
         let mut former = replicas(folder)?;
         if let Some((latest, _)) = former.first() {
@@ -119,6 +127,16 @@ fn open_locked(folder: &Path, lock: FolderLock) -> StorageResult<OpenedStore> {
     })
 }
 
+/// Only the owner may read a store, because it holds the hidden state of rooms. The store's folder
+/// may exist already, so that of each replica is private too.
+fn private_folder() -> fs::DirBuilder {
+    #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has modes"))]
+    let mut builder = fs::DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder
+}
+
 fn create_replica(
     folder: &Path,
     lock: &FolderLock,
@@ -127,7 +145,7 @@ fn create_replica(
 ) -> StorageResult<()> {
     let new = folder.join(INCOMPLETE);
     delete([&new]);
-    during(fs::create_dir(&new), "create", &new)?;
+    during(private_folder().create(&new), "create", &new)?;
     identity.write(&new)?;
     let (log, mark) = (Log::begin(&new, BTreeMap::new(), 0)?, Mark::create(&new)?);
     let mut store = Store::new(new.clone(), Durability::Memory, log, mark, lock.clone());
