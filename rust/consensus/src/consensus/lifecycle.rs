@@ -131,6 +131,12 @@ impl Consensus {
         self.with_group(group, Group::compact);
     }
 
+    /// Limits a running group's share of the memory for log entries, in bytes. A group whose
+    /// snapshot is larger still keeps a log of that size.
+    pub fn limit_log(&mut self, group: GroupId, bytes_max: usize) {
+        self.with_group(group, |group, io| group.limit_log(io, bytes_max));
+    }
+
     /// Frees a running group's memory, and returns `true`. Events of the group that were not polled
     /// yet are dropped. Returns `false` if the snapshot does not cover the whole log (see
     /// [`Consensus::compact`]), or if a vote or a received snapshot is still being written.

@@ -97,6 +97,8 @@ pub(crate) struct Group {
     snapshot_requested_at: Option<u64>,
     /// Whether the pending snapshot is to replace all entries in memory.
     is_compacting: bool,
+    /// The bytes of entries to keep, if that is less than this group's share.
+    log_bytes_max: usize,
     /// The bytes written by all groups when this group last requested a snapshot.
     written_bytes_before: u64,
     counters: RaftCounters,

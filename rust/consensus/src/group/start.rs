@@ -87,6 +87,7 @@ impl Group {
             target_members: None,
             keeps_learners: io.config.directory == Some(id),
             is_compacting: false,
+            log_bytes_max: usize::MAX,
             peers_changed: true,
             outgoing_snapshots: BTreeMap::new(),
             incoming_snapshot: None,

@@ -36,7 +36,7 @@ impl Group {
         // Stagger snapshots across servers, because taking a snapshot briefly stalls a server.
         let later = usize::from(self.own.server().0) % LOG_LENGTHS;
         let exceeds = |kept: usize| log.bytes_since_snapshot() > kept + kept / LOG_LENGTHS * later;
-        let long = exceeds(io.log_budget.share_bytes) && exceeds(self.log_bytes_kept(io));
+        let long = exceeds(self.share_bytes(io)) && exceeds(self.log_bytes_kept(io));
         let span = *io.written_bytes - self.written_bytes_before;
         let old = span > io.log_budget.span_bytes && self.applied > log.snapshot().index.0;
         if log.take_snapshot_request() || long || old {
@@ -56,18 +56,27 @@ impl Group {
         }
     }
 
+    pub(crate) fn limit_log(&mut self, io: &mut GroupIo<'_>, bytes_max: usize) {
+        self.log_bytes_max = bytes_max;
+        self.request_snapshot(io);
+        self.trim_log(io);
+    }
+
+    fn share_bytes(&self, io: &GroupIo<'_>) -> usize {
+        io.log_budget.share_bytes.min(self.log_bytes_max)
+    }
+
     /// The size of the log that this group may keep. A large state gets more than its share,
     /// because its snapshots would otherwise cost more than the entries that they replace.
     fn log_bytes_kept(&self, io: &GroupIo<'_>) -> usize {
         let state = size(&self.engine.store().snapshot().parts) as usize;
-        io.log_budget
-            .share_bytes
+        self.share_bytes(io)
             .max(state.min(io.config.log_bytes_kept_max))
     }
 
     /// Drops covered entries as new ones arrive, so that the log's memory varies little.
     pub(crate) fn trim_log(&mut self, io: &GroupIo<'_>) {
-        if self.engine.store().has_surplus(io.log_budget.share_bytes) {
+        if self.engine.store().has_surplus(self.share_bytes(io)) {
             let (kept_max, min_matched) = (self.log_bytes_kept(io), self.min_matched(io));
             self.engine.mut_store().trim(kept_max, min_matched);
         }
