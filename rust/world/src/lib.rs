@@ -38,8 +38,10 @@ pub use node::{Node, Property};
 pub use player::Player;
 pub use reshape::{SceneProperty, ShapeChange, changed_settings, plan_reshape};
 pub use room_part::{Arrivals, add_operations, export_scenes, import_scenes};
+pub use shares::Amount;
 pub use sketch::WorldSketch;
-pub use snapshot_writer::SnapshotWriter;
+pub use snapshot_writer::{PlannedPart, SnapshotWriter};
+pub use tree::Effort;
 pub use world::{
     LiveData, PatchReader, ReplicaMismatch, SnapshotError, SnapshotReader, World, push_differences,
 };

@@ -362,7 +362,9 @@ impl Node {
         Ok(node)
     }
 
-    pub(crate) const fn creator(&self) -> NetworkHash {
+    /// The network whose quota the node counts against. Only servers know this value.
+    #[must_use]
+    pub const fn creator(&self) -> NetworkHash {
         self.creator
     }
 

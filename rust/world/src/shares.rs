@@ -16,10 +16,13 @@ const MEMORY_BYTES_MIN: usize = 4 * 1024 * 1024;
 
 /// A number of nodes, including tombstones, with their encoded size and memory cost.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Amount {
-    pub(crate) nodes: usize,
-    pub(crate) bytes: usize,
-    pub(crate) memory_bytes: usize,
+pub struct Amount {
+    /// The number of nodes and tombstones.
+    pub nodes: usize,
+    /// An upper bound on the encoded size, in bytes.
+    pub bytes: usize,
+    /// The [memory](synced_protocol::memory) cost, in bytes.
+    pub memory_bytes: usize,
 }
 
 impl Amount {

@@ -1,5 +1,7 @@
 //! Writes a world as a snapshot, part by part.
 
+use std::sync::Arc;
+
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
@@ -32,6 +34,44 @@ pub struct SnapshotWriter {
     /// The budget that remains in the most recent part.
     room: usize,
     next: Cursor,
+}
+
+/// A part of a snapshot that shares its nodes with the world, so that it needs little memory.
+#[derive(Debug)]
+pub struct PlannedPart {
+    /// Everything but the nodes.
+    rest: SnapshotPart,
+    nodes: Vec<Arc<Node>>,
+    memory_bytes: usize,
+}
+
+impl PlannedPart {
+    /// Whether no part follows.
+    #[must_use]
+    pub const fn is_last(&self) -> bool {
+        self.rest.last
+    }
+
+    /// The number of nodes in the part.
+    #[must_use]
+    pub const fn node_count(&self) -> usize {
+        self.nodes.len()
+    }
+
+    /// The memory that only this part needed when it was planned, in bytes.
+    #[must_use]
+    pub const fn memory_bytes(&self) -> usize {
+        self.memory_bytes
+    }
+
+    /// Returns the part with copies of its nodes.
+    #[must_use]
+    pub fn write(&self) -> SnapshotPart {
+        SnapshotPart {
+            nodes: self.nodes.iter().map(|node| node.entry()).collect(),
+            ..self.rest.clone()
+        }
+    }
 }
 
 /// The position in the world.
@@ -115,7 +155,10 @@ impl SnapshotWriter {
                 let (id, player) = self.world.first_player_from(*from)?;
                 Some(SnapshotItem::Player(*id, player))
             }
-            Cursor::Nodes(stack) => self.world.node(*stack.last()?).map(SnapshotItem::Node),
+            Cursor::Nodes(stack) => {
+                let (_, node) = self.world.tree().shared_nodes(*stack.last()?).next()?;
+                Some(SnapshotItem::Node(node))
+            }
             Cursor::Despawned(from) => {
                 let despawned = self.world.tree().tombstones(*from..).next()?;
                 Some(SnapshotItem::Despawned(despawned))
@@ -147,16 +190,17 @@ impl SnapshotWriter {
             Cursor::Nothing => {}
         }
     }
-}
 
-impl Iterator for SnapshotWriter {
-    type Item = SnapshotPart;
-
-    fn next(&mut self) -> Option<SnapshotPart> {
+    /// Like [`Iterator::next`], but does not copy the nodes yet.
+    pub fn plan_next(&mut self) -> Option<PlannedPart> {
         if matches!(self.next, Cursor::Nothing) {
             return None;
         }
-        let mut part = self.empty_part();
+        let mut part = PlannedPart {
+            rest: self.empty_part(),
+            nodes: Vec::new(),
+            memory_bytes: size_of::<PlannedPart>(),
+        };
         self.room = self.budget;
         self.skip_finished();
         while let Some(item) = self.item() {
@@ -170,14 +214,22 @@ impl Iterator for SnapshotWriter {
             self.advance();
             self.skip_finished();
         }
-        part.last = true;
+        part.rest.last = true;
         Some(part)
+    }
+}
+
+impl Iterator for SnapshotWriter {
+    type Item = SnapshotPart;
+
+    fn next(&mut self) -> Option<SnapshotPart> {
+        Some(self.plan_next()?.write())
     }
 }
 
 enum SnapshotItem<'a> {
     Player(PlayerId, &'a Player),
-    Node(&'a Node),
+    Node(&'a Arc<Node>),
     Despawned(NodeId),
 }
 
@@ -194,11 +246,16 @@ impl SnapshotItem<'_> {
         }
     }
 
-    fn put(self, part: &mut SnapshotPart) {
+    fn put(self, part: &mut PlannedPart) {
+        part.memory_bytes += match self {
+            Self::Node(node) if Arc::strong_count(node) > 1 => size_of_val(node),
+            Self::Node(node) => node.memory_bytes(),
+            Self::Player(..) | Self::Despawned(_) => self.bytes(),
+        };
         match self {
-            Self::Player(id, player) => part.players.push(player.entry(id)),
-            Self::Node(node) => part.nodes.push(node.entry()),
-            Self::Despawned(node) => part.despawned.push(node),
+            Self::Player(id, player) => part.rest.players.push(player.entry(id)),
+            Self::Node(node) => part.nodes.push(Arc::clone(node)),
+            Self::Despawned(node) => part.rest.despawned.push(node),
         }
     }
 }

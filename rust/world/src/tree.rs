@@ -67,6 +67,18 @@ pub(crate) struct Tree {
     private_nodes: BTreeSet<NodeId>,
     /// Whether this is a client's copy, which may exceed some limits in the middle of an update.
     is_view: bool,
+    effort: Effort,
+}
+
+/// What the changes to one copy of a world have cost so far, including those that were rolled back.
+/// It is not replicated.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub struct Effort {
+    /// The number of nodes that were touched indirectly.
+    pub touched_nodes: u64,
+    /// The memory of the nodes that were changed or removed while a snapshot or another copy of the
+    /// world still needed them, in bytes.
+    pub retained_bytes: u64,
 }
 
 /// A node with its descendants.
@@ -131,6 +143,18 @@ impl Tree {
 
     pub(crate) fn count_nodes_in(&self, ids: RangeInclusive<NodeId>) -> usize {
         self.nodes.range(ids).count()
+    }
+
+    pub(crate) fn amount(&self) -> Amount {
+        Amount {
+            nodes: self.nodes.len() + self.tombstones.len(),
+            bytes: self.bytes,
+            memory_bytes: self.memory_bytes,
+        }
+    }
+
+    pub(crate) const fn effort(&self) -> Effort {
+        self.effort
     }
 
     /// Returns the space that is free.
@@ -305,7 +329,11 @@ impl Tree {
 
     /// Makes the changes since the savepoint permanent.
     pub(crate) fn commit(&mut self) {
-        self.undo.clear();
+        for undo in self.undo.drain(..) {
+            if let Undo::Removed(node) = undo {
+                self.effort.retained_bytes += retained_bytes(&node);
+            }
+        }
         self.shares.commit();
     }
 
@@ -655,6 +683,7 @@ impl Tree {
     /// too large, because a retry cannot succeed.
     fn touch(&mut self, nodes: usize) -> Result<(), Rejection> {
         self.touched += nodes;
+        self.effort.touched_nodes += nodes as u64;
         if self.touched_max.is_none_or(|max| self.touched <= max) {
             Ok(())
         } else if self.touched > MAX_TOUCHED_NODES {
@@ -665,7 +694,9 @@ impl Tree {
     }
 
     fn get_mut(&mut self, id: NodeId) -> Option<&mut Node> {
-        self.nodes.get_mut(&id).map(Arc::make_mut)
+        let node = self.nodes.get_mut(&id)?;
+        self.effort.retained_bytes += retained_bytes(node);
+        Some(Arc::make_mut(node))
     }
 
     fn put(&mut self, node: Arc<Node>) {
@@ -723,6 +754,11 @@ impl Tree {
             }
         }
     }
+}
+
+/// Returns the memory that stays in use when a tree lets go of a node.
+fn retained_bytes(node: &Arc<Node>) -> u64 {
+    u64::from(Arc::strong_count(node) > 1) * node.memory_bytes() as u64
 }
 
 /// Merges two iterators that are sorted by id.

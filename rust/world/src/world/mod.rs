@@ -14,7 +14,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_PLAYERS, MAX_ROLES},
-    message::{Admission, Change, FinalValue, JoinKeyHash, LogEntry, PlayerEntry},
+    message::{Admission, Change, FinalValue, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
     mutation::{Access, Lane, Limit, Mutation, OnOwnerLeft, Policy, Rejection, Transaction},
     simulation::Simulator,
     time::Micros,
@@ -30,8 +30,9 @@ use crate::{
     node::{Node, Property, check_name},
     permissions::{Proposer, is_protected},
     player::Player,
+    shares::Amount,
     transaction::{self, TransactionExecutor},
-    tree::{Savepoint, Tree},
+    tree::{Effort, Savepoint, Tree},
 };
 
 pub use patch::PatchReader;
@@ -77,6 +78,23 @@ impl World {
     #[must_use]
     pub const fn bytes(&self) -> usize {
         self.tree.bytes()
+    }
+
+    /// The size of all nodes and tombstones.
+    #[must_use]
+    pub fn amount(&self) -> Amount {
+        self.tree.amount()
+    }
+
+    /// The part of [`Self::amount`] that each site has spawned. Only servers know these values.
+    pub fn amounts_by_site(&self) -> impl Iterator<Item = (NetworkHash, Amount)> {
+        self.tree.shares().iter()
+    }
+
+    /// What the changes to this copy have cost so far.
+    #[must_use]
+    pub const fn effort(&self) -> Effort {
+        self.tree.effort()
     }
 
     /// Returns the node with this id, if it exists.
