@@ -58,6 +58,9 @@ pub enum Event {
     Measured(Measurement),
 }
 
+/// The precision of [`Measurement::Unsent`], in bytes.
+pub const UNSENT_STEP_BYTES: usize = 64 * 1024;
+
 /// What the driver has measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Measurement {
@@ -80,6 +83,14 @@ pub enum Measurement {
         connection: ConnectionId,
         /// The values since the previous measurement.
         stats: PathStats,
+    },
+    /// The size of the frames that wait for the peer to read has changed. A new connection has
+    /// none.
+    Unsent {
+        /// The connection whose frames wait.
+        connection: ConnectionId,
+        /// The size in bytes, rounded down to a multiple of [`UNSENT_STEP_BYTES`].
+        bytes: usize,
     },
 }
 

@@ -8,6 +8,7 @@ use crate::{
     bounded,
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     memory,
+    network::Resource,
     room_part::{RoomFault, RoomPart},
     short_text::{Reason, Role},
     simulation::SimulationClaim,
@@ -650,6 +651,9 @@ pub enum Rejection {
     /// A room takes no part in a transaction between rooms.
     #[error("{0}")]
     Room(RoomFault),
+    /// The change needs more of a resource than the server has left for it.
+    #[error("{0}")]
+    Exhausted(Resource),
 }
 
 macro_rules! limits {
@@ -732,6 +736,7 @@ impl Rejection {
             Self::InvalidBodyValue(_) => "invalid_body_value",
             Self::Locked(_) => "locked",
             Self::Room(fault) => fault.code(),
+            Self::Exhausted(resource) => resource.code(),
         }
     }
 }

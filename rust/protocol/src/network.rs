@@ -78,6 +78,48 @@ impl NetworkHash {
     }
 }
 
+/// What a server limits across all of its rooms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Resource {
+    /// An address's share of the processor time.
+    #[error(
+        "this address has used its share of the server's processor time: try again in a few seconds"
+    )]
+    AddressWork,
+    /// An address's share of the memory.
+    #[error(
+        "the address that created this node or room has used its share of the server's memory: \
+         despawn nodes, or raise memory_mb_max on the server"
+    )]
+    AddressMemory,
+    /// An address's share of the disk.
+    #[error(
+        "the address that created this node or room has used its share of the server's disk: \
+         despawn nodes, or raise disk_mb_max on the server"
+    )]
+    AddressDisk,
+    /// The memory for all rooms.
+    #[error("the server's memory is full: try again later, or raise memory_mb_max on the server")]
+    ServerMemory,
+    /// The disk space for all rooms.
+    #[error("the server's disk is full: close rooms, or raise disk_mb_max on the server")]
+    ServerDisk,
+}
+
+impl Resource {
+    /// A stable identifier for game scripts.
+    #[must_use]
+    pub const fn code(self) -> &'static str {
+        match self {
+            Self::AddressWork => "address_work",
+            Self::AddressMemory => "address_memory",
+            Self::AddressDisk => "address_disk",
+            Self::ServerMemory => "server_memory",
+            Self::ServerDisk => "server_disk",
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

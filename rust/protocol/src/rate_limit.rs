@@ -75,6 +75,12 @@ impl TokenBucket {
         micro_tokens(tokens) <= self.level_at(now)
     }
 
+    /// The number of tokens by which the bucket is [overdrawn](Self::overdraw).
+    #[must_use]
+    pub fn debt(&self, now: Micros) -> u64 {
+        (self.level_at(now).min(0) / TOKEN).unsigned_abs()
+    }
+
     /// The fill level in percent.
     #[must_use]
     pub fn percent(&self, now: Micros) -> u64 {

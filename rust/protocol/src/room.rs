@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     bounded,
     limits::{MAX_REGION_BYTES, MAX_ROOM_NAME_BYTES, MAX_ROOM_PROPERTIES, MAX_ROOM_PROPERTY_BYTES},
+    network::Resource,
 };
 
 /// The invitation to a room: six consonants, such as `KWDMXB`.
@@ -107,7 +108,8 @@ pub enum RoomRequest {
     /// The room with the name in the options, which is created if it does not exist. A private
     /// room is found only if it was created by this kind of request, or by an operator.
     JoinOrCreate(Box<RoomOptions>),
-    /// The fullest public room that matches, has a free player slot and has no password.
+    /// The public room with players from the most addresses that matches, has a free player slot,
+    /// has no password, and has the size in `options` if that is set.
     QuickMatch {
         /// The rooms to choose from.
         filter: Box<RoomFilter>,
@@ -341,7 +343,11 @@ pub enum RoomRefusal {
     #[error("no more rooms can be created: join an existing room, or try again later")]
     TooManyRooms,
     /// The player's token does not name the room, or does not grant the right to create rooms.
-    #[error("the player's token does not allow joining or creating this room")]
+    /// Without a token, a player may create no persistent room by default.
+    #[error(
+        "the player needs a token that allows joining or creating this room; without tokens, a \
+         persistent room needs rooms.anonymous_persistent on the server"
+    )]
     NotAllowed,
     /// The server has only its default room.
     #[error(
@@ -354,6 +360,9 @@ pub enum RoomRefusal {
     /// An option is out of range.
     #[error("{0}")]
     Invalid(InvalidOption),
+    /// The request needs more of a resource than the server has left for it.
+    #[error("{0}")]
+    Exhausted(Resource),
 }
 
 #[cfg(test)]

@@ -258,6 +258,7 @@ impl RoomFault {
             Self::Refused(RoomRefusal::WrongPassword) => "wrong_password",
             Self::Refused(RoomRefusal::TooManyAttempts) => "too_many_attempts",
             Self::Refused(RoomRefusal::Disabled) => "rooms_disabled",
+            Self::Refused(RoomRefusal::Exhausted(resource)) => resource.code(),
             Self::Refused(_) | Self::Banned => "not_allowed",
             Self::Token(_) => "token_refused",
             Self::OtherVersion => "other_version",

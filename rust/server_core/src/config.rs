@@ -62,6 +62,18 @@ pub const MESSAGE_BURST_TIME: Micros = Micros::from_millis(100);
 pub const MESSAGE_BURST_BYTES_MIN: usize = 8 * 1024;
 /// The number of rooms in which one network can use its whole quotas at the same time, per server.
 pub const NETWORK_BUSY_ROOMS_MAX: u32 = 4;
+/// The work that one network may cause in all rooms of a server. A unit stands for about a
+/// microsecond of the server's thread. Requests wait while the network is in debt.
+pub const NETWORK_WORK: RateLimit = RateLimit::new(200_000, 100_000);
+/// A network that owes this much [work](NETWORK_WORK) has its requests refused.
+pub const WORK_DEBT_REFUSED: u32 = 1_000_000;
+/// A network that owes this much [work](NETWORK_WORK) loses each connection that sends anything.
+pub const WORK_DEBT_MAX: u32 = 2 * WORK_DEBT_REFUSED;
+/// How long a hello waits for its network's debt to be paid. It is shorter than a client's timeout
+/// for the handshake.
+pub const HELLO_WAIT_MAX: Micros = Micros::from_secs(3);
+/// The shortest time between two counts of a room's memory and disk space.
+pub const TALLY_INTERVAL: Micros = Micros::from_millis(250);
 /// The minimum cost of a datagram against [`NETWORK_STREAMS`], in bytes. Shorter datagrams are no
 /// cheaper to process.
 pub const NETWORK_STREAMS_DATAGRAM_BYTES_MIN: usize = 200;
@@ -98,10 +110,10 @@ pub const FLOOD_FACTOR: u32 = 4;
 /// The rate limit for leader queries, repeated hellos and reports of being away. A client that
 /// exceeds it is disconnected.
 pub const LEADER_QUERIES: RateLimit = RateLimit::new(20, 200);
-/// The rate limit for reconnections per player. A connection that exceeds it is closed.
+/// The rate limit for resumes and returns per player. A connection that exceeds it is closed.
 pub const RESUMES: RateLimit = RateLimit::new(2, 10);
-/// The retry delay for verifying a token while the verifier is loading its keys.
-pub const TOKEN_RETRY: Micros = Micros::from_millis(50);
+/// The retry delay for a hello while the verifier is loading its keys, or its network is in debt.
+pub const HELLO_RETRY: Micros = Micros::from_millis(50);
 /// The maximum number of distinct refusals that are logged per minute.
 pub const REFUSALS_LOGGED_MAX: usize = 32;
 /// How long a player may take to notice its redirect, before its connection is closed instead.
@@ -243,6 +255,8 @@ pub struct ServerConfig {
     /// [`Access::Server`](synced_protocol::mutation::Access::Server), and is the authority of
     /// unowned nodes. It applies to players who join from now on.
     pub host_rights: bool,
+    /// Whether clients on the server's own machine have no quotas, and create rooms as an operator.
+    pub trusts_localhost: bool,
     /// Whether [`Server::poll_feed`](crate::Server::poll_feed) reports all rooms from the start.
     pub watches_all_rooms: bool,
     /// The games whose rooms have a game server as their host.
@@ -276,6 +290,7 @@ impl ServerConfig {
             players_max: PLAYERS_MAX,
             host_token: None,
             host_rights: false,
+            trusts_localhost: true,
             watches_all_rooms: false,
             game_servers: Vec::new(),
             epoch_offset: Micros::ZERO,
@@ -324,6 +339,8 @@ pub struct RoomsConfig {
     /// The maximum number of rooms that were created by one account or, without accounts, from one
     /// address.
     pub rooms_per_creator_max: u32,
+    /// Whether a player without an account can create a persistent room.
+    pub allows_anonymous_persistent: bool,
     /// How long a room that is not persistent stays open without players.
     pub close_after: Micros,
     /// How long a persistent room stays in memory without players.
@@ -351,6 +368,7 @@ impl RoomsConfig {
         replicas: 5,
         rooms_max: 50_000,
         rooms_per_creator_max: 32,
+        allows_anonymous_persistent: false,
         close_after: Micros::from_secs(60),
         unload_after: Micros::from_secs(60),
         replace_after: Micros::from_secs(30),
@@ -358,7 +376,7 @@ impl RoomsConfig {
     };
 }
 
-/// The limits of each connection and of the resume buffer.
+/// The limits of each connection, of the resume buffer and of the whole server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// The rate limit for proposals per connection. Excess proposals are rejected, and at
@@ -388,6 +406,10 @@ pub struct Limits {
     pub resume_frames_max: usize,
     /// The maximum size of the resume buffer, in bytes.
     pub resume_bytes_max: usize,
+    /// The memory for all rooms, in bytes. Worlds may use half of it, and one network's 1/32.
+    pub memory_bytes_max: u64,
+    /// The disk space for all worlds, in bytes. One network may use 1/32 of it.
+    pub disk_bytes_max: u64,
 }
 
 impl Limits {
@@ -403,6 +425,8 @@ impl Limits {
         player_bandwidth: PLAYER_BANDWIDTH,
         resume_frames_max: 16_384,
         resume_bytes_max: 8 << 20,
+        memory_bytes_max: 2 << 30,
+        disk_bytes_max: 8 << 30,
     };
 }
 

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use synced_protocol::{game_server::Ticket, message::Game};
 
+use crate::gateway::attempts::Requester;
+
 /// A room on this server that has or awaits a game server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GameServerDemand {
@@ -10,6 +12,8 @@ pub struct GameServerDemand {
     pub ticket: Ticket,
     /// The room's game.
     pub game: Game,
+    /// Who has created the room, or `None` for an operator.
+    pub creator: Option<Requester>,
     /// Whether this server leads the room.
     pub leads: bool,
     /// Whether this server leads the room, and no game server is connected to any of its servers.

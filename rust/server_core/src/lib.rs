@@ -4,7 +4,7 @@
 //! [`PeerLogic`](synced_protocol::peer::PeerLogic) for other servers, operators and the disk. A
 //! driver passes in events with the local time, and polls the outputs. The server has these parts:
 //!
-//! - `gateway`: client connections, rate limits, tokens and bans;
+//! - `gateway`: client connections, rate limits, the ledger of each address, tokens and bans;
 //! - [`cluster`]: Raft, the other servers, and the clock;
 //! - `directory`: the replicated list of servers and rooms, and their placement;
 //! - `lobby`: finds or creates the room that a new connection asks for;
@@ -55,7 +55,9 @@ pub use directory::stored::{StoredRoom, stored_rooms};
 pub use game_server::{GameServerDemand, GameServerStatus};
 pub use gateway::{
     admission::{Grant, TokenVerdict, TokenVerifier},
+    attempts::Requester,
     bans::Ban,
+    ledger::{Statement, Usage},
 };
 pub use room::{
     io::Latencies,

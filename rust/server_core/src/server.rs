@@ -1,5 +1,7 @@
 //! The server: routes events between the lobby, the rooms, the directory and the cluster.
 
+use std::net::IpAddr;
+
 use bytes::Bytes;
 use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftEvent};
 use synced_events::{FeedEvent, Follower};
@@ -25,7 +27,7 @@ use crate::{
     directory::{self, Directory, DirectoryEvent},
     feed::Feed,
     game_server::{GameServerDemand, GameServerStatus},
-    gateway::{admission::TokenVerifier, bans::Ban, port::PlayerPort},
+    gateway::{admission::TokenVerifier, bans::Ban, ledger::Statement, port::PlayerPort},
     lobby::Lobby,
     requests::{RequestError, RoomRef},
     room::{
@@ -141,7 +143,7 @@ impl Server {
         let mut server = Self {
             secret,
             games: Games::default(),
-            port: PlayerPort::new(&config, secret),
+            port: PlayerPort::new(&config, secret, !cluster.is_in_memory()),
             directory: Directory::new(),
             lobby: Lobby::new(),
             rooms: Rooms::default(),
@@ -186,6 +188,16 @@ impl Server {
     #[must_use]
     pub fn stats(&self) -> ServerStats {
         status::collect(&self.rooms, &self.port, &self.cluster, &self.directory)
+    }
+
+    /// Returns what an address has been charged in all rooms of this server, and may be charged.
+    /// Memory and disk space lag by up to [`TALLY_INTERVAL`](crate::config::TALLY_INTERVAL). A
+    /// trusted localhost is charged nothing.
+    #[must_use]
+    pub fn statement(&self, now: Micros, address: IpAddr) -> Statement {
+        self.port
+            .ledger
+            .statement(now, self.port.network_hash(address))
     }
 
     /// Returns the latencies that [`ServerStats`] only summarizes.
@@ -506,7 +518,9 @@ impl Logic for Server {
             | Event::Datagram { connection, .. }
             | Event::Closed { connection, .. }
             | Event::Measured(
-                Measurement::Bandwidth { connection, .. } | Measurement::Path { connection, .. },
+                Measurement::Bandwidth { connection, .. }
+                | Measurement::Path { connection, .. }
+                | Measurement::Unsent { connection, .. },
             ) => io.port.room_of(*connection),
             Event::Measured(Measurement::Load { busy_percent }) => {
                 return io.port.on_load(*busy_percent);
@@ -536,6 +550,11 @@ impl Logic for Server {
             }
             (Some(room), Event::Measured(Measurement::Path { connection, stats })) => {
                 rooms.with_room(room, &mut io, |_, io| io.gateway.on_path(connection, stats));
+            }
+            (Some(room), Event::Measured(Measurement::Unsent { connection, bytes })) => {
+                rooms.with_room(room, &mut io, |_, io| {
+                    io.gateway.on_unsent(now, connection, bytes)
+                });
             }
             (_, event) => lobby.handle(event, rooms, &mut io),
         }

@@ -40,8 +40,7 @@ pub const STREAM_WINDOW_BYTES: u32 = 256 * 1024;
 /// The maximum number of unacknowledged stream bytes that QUIC buffers.
 pub const SEND_WINDOW_BYTES: u64 = 512 * 1024;
 /// The capacity of a player connection's send queue. If the queue overflows, the connection is
-/// closed. The queue holds a whole world for a joining player, plus the changes during the
-/// transfer.
+/// closed. The queue holds the changes that build a whole world.
 pub const SEND_QUEUE_BYTES_MAX: usize = MAX_WORLD_BYTES + 4 * 1024 * 1024;
 /// How long a peer may accept no queued data before it is disconnected.
 pub const SEND_STALL_TIMEOUT: Duration = Duration::from_secs(5);

@@ -95,5 +95,6 @@ const fn room_code(refusal: RoomRefusal) -> &'static str {
         RoomRefusal::Disabled => "rooms_disabled",
         RoomRefusal::Unavailable => "rooms_unavailable",
         RoomRefusal::Invalid(_) => INVALID_OPTION,
+        RoomRefusal::Exhausted(resource) => resource.code(),
     }
 }

@@ -4,6 +4,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     message::ServerMessage,
     mutation::{Limit, Rejection},
+    network::Resource,
     refusal::TokenFault,
     room::RoomRefusal,
     room_part::RoomFault,
@@ -47,11 +48,17 @@ fn each_rejection_reason_matches_golden_bytes() {
         (Rejection::NotDespawnable(node), "0f fb fc00"),
         (Rejection::InvalidBodyValue(node), "10 fb fc00"),
         (Rejection::Locked(node), "11 fb fc00"),
+        (Rejection::Exhausted(Resource::AddressWork), "13 00"),
+        (Rejection::Exhausted(Resource::AddressMemory), "13 01"),
+        (Rejection::Exhausted(Resource::AddressDisk), "13 02"),
+        (Rejection::Exhausted(Resource::ServerMemory), "13 03"),
+        (Rejection::Exhausted(Resource::ServerDisk), "13 04"),
     ];
     for (reason, golden) in reasons {
         assert_rejection(reason, golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "13"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "13 05"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "14"].concat());
 }
 
 #[test]

@@ -10,6 +10,7 @@ use synced_protocol::{
         ClientMessage, DeviceKey, Game, Hello, JoinKey, Leader, Refusal, RoomQuery, ServerMessage,
         SignedToken,
     },
+    network::Resource,
     room::{
         InvalidOption, Password, RoomCode, RoomFilter, RoomInfo, RoomOptions, RoomProperty,
         RoomRefusal, RoomRequest, RoomValue,
@@ -205,11 +206,12 @@ fn each_room_refusal_matches_golden_bytes() {
         (invalid(InvalidOption::Region), "01 07 08 02"),
         (invalid(InvalidOption::Replicas), "01 07 08 03"),
         (invalid(InvalidOption::Properties), "01 07 08 04"),
+        (RoomRefusal::Exhausted(Resource::ServerDisk), "01 07 09 04"),
     ] {
         assert_frame(&ServerMessage::Refused(Refusal::Room(refusal)), golden);
     }
     assert_no_tag::<ServerMessage>("01 07 08 05");
-    assert_no_tag::<ServerMessage>("01 07 09");
+    assert_no_tag::<ServerMessage>("01 07 0a");
 }
 
 #[test]

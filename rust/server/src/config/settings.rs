@@ -59,6 +59,9 @@ pub(crate) struct Settings {
     pub(crate) log_format: LogFormat,
     pub(crate) players_max: BoundedInt<1, 10_000>,
     pub(crate) connections_max: BoundedInt<1, 65_536>,
+    memory_mb_max: BoundedInt<64, 100_000_000>,
+    disk_mb_max: BoundedInt<64, 100_000_000>,
+    trust_localhost: bool,
     player_bandwidth: BoundedInt<8_000, 1_000_000_000>,
     resume_grace_ms: Millis<0, HOUR_MS>,
     pub(crate) host_rights: bool,
@@ -160,6 +163,8 @@ impl Settings {
                 ),
             },
             player_bandwidth: self.player_bandwidth.0,
+            memory_bytes_max: u64::from(self.memory_mb_max.0) << 20,
+            disk_bytes_max: u64::from(self.disk_mb_max.0) << 20,
             ..Limits::DEFAULT
         };
         Ok(ServerConfig {
@@ -167,6 +172,7 @@ impl Settings {
             epoch_offset: clock::unix_now() - clock::now(),
             resume_grace: self.resume_grace_ms.0,
             host_rights: self.host_rights,
+            trusts_localhost: self.trust_localhost,
             watches_all_rooms: self.export.is_enabled(),
             game_servers: self
                 .games()?

@@ -8,7 +8,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::record::{GameReach, RoomRecord, RoomSettings, RoomStatus, ServerRecord};
+use super::record::{GameReach, RoomRecord, RoomSettings, RoomStatus, RoomUsage, ServerRecord};
 
 /// A change to the directory. Any server can submit one, and repeats it until it takes effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -17,7 +17,8 @@ pub(crate) enum DirectoryChange {
     SetServers(Vec<ServerRecord>),
     ForgetServer(ServerId),
     Open(Box<OpenRequest>),
-    Report(GroupId, RoomStatus),
+    /// Only the logs of earlier builds have this entry.
+    ReportWithoutUsage(GroupId, RoomStatus),
     /// Sets a room's target servers.
     Place {
         room: GroupId,
@@ -45,6 +46,7 @@ pub(crate) enum DirectoryChange {
         /// leader.
         only_if_empty: bool,
     },
+    Report(GroupId, RoomStatus, RoomUsage),
 }
 
 /// A request to find or create a room. It contains all that the decision depends on, so every
@@ -68,7 +70,13 @@ pub(crate) struct OpenRequest {
 pub(crate) enum RoomSearch {
     None,
     ByName,
-    ByFilter(RoomFilter),
+    /// The quick match of earlier builds. Their logs must lead to the same rooms when replayed.
+    Fullest(RoomFilter),
+    ByFilter {
+        filter: RoomFilter,
+        /// Whether the room must have the size of the one that would be created.
+        has_size: bool,
+    },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -86,6 +94,8 @@ pub(super) enum DirectoryPart {
         closed: Vec<RoomCode>,
     },
     Rooms(Vec<RoomRecord>),
+    /// Follows the part with its rooms.
+    Usage(Vec<(GroupId, RoomUsage)>),
 }
 
 impl Message for DirectoryChange {}

@@ -11,7 +11,10 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::gateway::attempts::Requester;
+use crate::gateway::{
+    attempts::Requester,
+    ledger::{Holding, Payer},
+};
 
 /// How much more a room with players weighs in a server's load than an empty room.
 const IN_PLAY_WEIGHT: u32 = 5;
@@ -92,6 +95,18 @@ pub(crate) struct RoomStatus {
     /// The last index of the leader's log.
     pub(crate) index: LogIndex,
     pub(crate) players: u32,
+    /// It is stored beside the status, so that directories from before it existed remain readable.
+    #[serde(skip)]
+    pub(crate) usage: RoomUsage,
+}
+
+/// Which addresses use a room.
+#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RoomUsage {
+    /// The number of sites from which the players of a public room come.
+    pub(crate) sites: u32,
+    /// Who held how much of a persistent room when it was last empty.
+    pub(crate) saved: Vec<(Payer, Holding)>,
 }
 
 /// Returns the settings after a room has passed to another version of its game.

@@ -222,7 +222,12 @@ impl DirectoryState {
             DirectoryChange::Open(request) => {
                 Applied::Open(request.settings.request, self.open(now, *request))
             }
-            DirectoryChange::Report(room, status) => self.update(room, |room| report(room, status)),
+            DirectoryChange::ReportWithoutUsage(room, status) => {
+                self.update(room, |room| report(room, status))
+            }
+            DirectoryChange::Report(room, status, usage) => {
+                self.update(room, |room| report(room, RoomStatus { usage, ..status }))
+            }
             DirectoryChange::Place {
                 room,
                 target,
@@ -274,19 +279,33 @@ impl DirectoryState {
         if let Some(room) = self.by_request(settings.request) {
             return Opened::Found(room.id);
         }
+        let is_open = |(room, info): &(&RoomRecord, &RoomInfo)| {
+            !info.has_password
+                && room.has_quorum(|server| !request.down.contains(&server))
+                && room.expected_players(now) < info.players_max
+        };
         let found = match &request.search {
             RoomSearch::None => None,
             RoomSearch::ByName => self
                 .by_name(&settings.info.name, &request.reach)
                 .map(|room| room.id),
-            RoomSearch::ByFilter(filter) => self
+            RoomSearch::Fullest(filter) => self
                 .public(&request.reach, filter)
-                .filter(|(room, info)| {
-                    !info.has_password
-                        && room.has_quorum(|server| !request.down.contains(&server))
-                        && room.expected_players(now) < info.players_max
-                })
+                .filter(is_open)
                 .max_by_key(|(room, _)| (room.expected_players(now), Reverse(room.id)))
+                .map(|(room, _)| room.id),
+            RoomSearch::ByFilter { filter, has_size } => self
+                .public(&request.reach, filter)
+                .filter(is_open)
+                .filter(|(_, info)| !has_size || info.players_max == settings.info.players_max)
+                .max_by_key(|(room, _)| {
+                    // Players cost one address nothing, so their number must not attract others.
+                    let is_expecting = room.expected_players(now) > 0;
+                    (
+                        room.status.usage.sites.max(is_expecting.into()),
+                        Reverse(room.id),
+                    )
+                })
                 .map(|(room, _)| room.id),
         };
         let opened = found.map_or_else(|| self.create(request), Opened::Found);
@@ -400,9 +419,13 @@ impl DirectoryState {
                 .take(PART_ROOMS)
                 .map(Arc::unwrap_or_clone)
                 .collect();
-            (!part.is_empty()).then_some(DirectoryPart::Rooms(part))
+            let usage = part
+                .iter()
+                .map(|it| (it.id, it.status.usage.clone()))
+                .collect();
+            (!part.is_empty()).then_some([DirectoryPart::Rooms(part), DirectoryPart::Usage(usage)])
         });
-        std::iter::once(head).chain(rooms)
+        std::iter::once(head).chain(rooms.flatten())
     }
 
     /// Adds a part of a snapshot to a new directory.
@@ -417,6 +440,11 @@ impl DirectoryState {
                 self.set_servers(servers);
             }
             DirectoryPart::Rooms(rooms) => rooms.into_iter().for_each(|room| self.insert(room)),
+            DirectoryPart::Usage(rooms) => {
+                for (id, usage) in rooms {
+                    self.update(id, |room| room.status.usage = usage);
+                }
+            }
         }
     }
 }
@@ -442,5 +470,28 @@ fn report(room: &mut RoomRecord, status: RoomStatus) {
     (room.status, room.is_reported) = (status, true);
     if room.target.is_empty() {
         room.target = room.members().collect();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use synced_protocol::replica;
+
+    use super::*;
+    use crate::{directory::record::RoomUsage, gateway::ledger::Holding};
+
+    #[test]
+    fn a_snapshot_keeps_the_usage_of_rooms() {
+        let (mut state, mut copy) = (DirectoryState::new(), DirectoryState::new());
+        let (id, saved) = (GroupId::DEFAULT_ROOM, vec![(None, Holding::ROOM)]);
+        let usage = RoomUsage { sites: 3, saved };
+        state.apply(
+            Micros::ZERO,
+            DirectoryChange::Report(id, RoomStatus::default(), usage.clone()),
+        );
+        for part in state.parts() {
+            copy.restore(replica::decode(&replica::encode(&part).unwrap()).unwrap());
+        }
+        assert_eq!(copy.room(id).unwrap().status.usage, usage);
     }
 }

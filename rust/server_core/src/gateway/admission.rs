@@ -80,8 +80,8 @@ impl Grant {
     }
 }
 
-/// The token verifier, if tokens are required, and the hellos that are waiting for it to load its
-/// keys.
+/// The token verifier, if tokens are required, and the hellos that wait for it to load its keys,
+/// or for the debt of their address to be paid.
 #[derive(Debug, Default)]
 pub(crate) struct Admission {
     verifier: Option<Box<dyn TokenVerifier>>,
@@ -119,8 +119,9 @@ impl Admission {
         }
     }
 
-    pub(super) fn defer(&mut self, id: ConnectionId, hello: Hello) {
-        self.deferred.insert(id, hello);
+    /// Returns `false` if the hello replaces one that was waiting.
+    pub(super) fn defer(&mut self, id: ConnectionId, hello: Hello) -> bool {
+        self.deferred.insert(id, hello).is_none()
     }
 
     pub(super) fn take_deferred(&mut self, id: ConnectionId) -> Option<Hello> {

@@ -16,9 +16,18 @@ const BUCKET: RateLimit = RateLimit::new(10, 1_200);
 
 /// The party that an attempt or a room counts against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Requester {
+pub enum Requester {
+    /// The account of a signed token.
     Account(AccountHash),
+    /// An IPv4 address or an IPv6 /48.
     Site(NetworkHash),
+}
+
+impl Requester {
+    /// The server's own machine has no site.
+    pub(crate) fn site_of(network: NetworkHash) -> Option<Self> {
+        (network != NetworkHash::UNKNOWN).then(|| Self::Site(network.site()))
+    }
 }
 
 /// The account and the site of a client, as far as it has them.
@@ -26,10 +35,8 @@ pub(crate) enum Requester {
 pub(crate) struct Requesters([Option<Requester>; 2]);
 
 impl Requesters {
-    /// The server's own machine has no site.
     pub(crate) fn new(account: Option<AccountHash>, network: NetworkHash) -> Self {
-        let site = (network != NetworkHash::UNKNOWN).then(|| Requester::Site(network.site()));
-        Self([account.map(Requester::Account), site])
+        Self([account.map(Requester::Account), Requester::site_of(network)])
     }
 
     /// Returns the account if there is one, and otherwise the site.
@@ -37,7 +44,7 @@ impl Requesters {
         self.iter().next()
     }
 
-    fn iter(self) -> impl Iterator<Item = Requester> {
+    pub(super) fn iter(self) -> impl Iterator<Item = Requester> {
         self.0.into_iter().flatten()
     }
 }
@@ -46,6 +53,9 @@ impl Requesters {
 pub(crate) enum Attempt {
     /// A wrong code or password: 20 at once, then 10 a minute.
     Guess,
+    /// A name that leads to no room yet: 36 at once, then 18 a minute. Honest players use new
+    /// names, which must not cost their neighbors the guesses for codes.
+    Name,
     /// A new room: 30 at once, then 15 a minute.
     Create,
     /// A list or a search: 240 at once, then 2 a second.
@@ -56,6 +66,7 @@ impl Attempt {
     const fn cost(self) -> usize {
         match self {
             Self::Guess => 60,
+            Self::Name => 33,
             Self::Create => 40,
             Self::Search => 5,
         }

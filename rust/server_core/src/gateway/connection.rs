@@ -32,6 +32,8 @@ use crate::config::{
 pub(crate) struct Connection {
     /// The time by which the client must have sent its first frame, and been answered.
     handshake_until: Micros,
+    /// When the latest hello arrived.
+    hello_at: Micros,
     remote: SocketAddr,
     network: NetworkHash,
     state: ConnectionState,
@@ -69,6 +71,7 @@ impl Connection {
     ) -> Self {
         Self {
             handshake_until: now + handshake_timeout,
+            hello_at: now,
             remote,
             network,
             state: ConnectionState::AwaitingHello,
@@ -91,6 +94,10 @@ impl Connection {
 
     pub(super) const fn handshake_until(&self) -> Micros {
         self.handshake_until
+    }
+
+    pub(super) const fn hello_at(&self) -> Micros {
+        self.hello_at
     }
 
     pub(super) const fn remote(&self) -> SocketAddr {
@@ -137,7 +144,8 @@ impl Connection {
         self.path = Some(stats);
     }
 
-    pub(super) const fn on_hello(&mut self, hello: &Hello) {
+    pub(super) const fn on_hello(&mut self, now: Micros, hello: &Hello) {
+        self.hello_at = now;
         (self.observers, self.has_world) = (hello.observers, hello.has_world);
         self.released_at = None;
     }

@@ -8,7 +8,7 @@ use synced_protocol::{
     live::{LiveDatagram, Positions},
     message::{Hello, JoinKeyHash, RoomQuery},
     messaging::Packets,
-    mutation::Transaction,
+    mutation::{Rejection, Transaction},
     push::{Ack, ValueCheck, ValuesDatagram},
     room::RoomCode,
     sketch::{Occasion, SketchCells},
@@ -76,8 +76,8 @@ pub(crate) struct Proposal {
     pub(crate) connection: ConnectionId,
     pub(crate) player: PlayerId,
     pub(crate) seq: ClientSeq,
-    /// The transaction and its frame, or `None` if the proposal exceeds a rate limit.
-    pub(crate) content: Option<(Transaction, Bytes)>,
+    /// The transaction and its frame, or the limit that the proposal exceeds.
+    pub(crate) content: Result<(Transaction, Bytes), Rejection>,
 }
 
 /// A client datagram that has passed the gateway's rate limits.

@@ -4,20 +4,23 @@
 //! connection begins. They share one [`PlayerPort`]. A [`Gateway`] joins the two for one event.
 //!
 //! This file opens and closes connections, [`inbound`] reads from them, and [`outbound`] writes.
+//! [`charges`] enters what they cost in the [`ledger`].
 //!
 //! The number of frames needs no rate limit of its own. Proposals, subscriptions and leader queries
 //! each have a limit, and every other frame ends the handshake or the connection.
 
 pub(crate) mod admission;
 pub(crate) mod attempts;
-mod backlog;
+pub(crate) mod backlog;
 pub(crate) mod bans;
 pub(crate) mod budget;
+mod charges;
 pub(crate) mod connection;
 mod connection_limits;
 mod counters;
 pub(crate) mod event;
 mod inbound;
+pub(crate) mod ledger;
 pub(crate) mod messages;
 mod network_limits;
 pub(crate) mod outbound;
@@ -44,11 +47,15 @@ use synced_protocol::{
 };
 
 use self::{
-    connection::Connection, event::ConnectionState, network_limits::NetworkLimits,
-    pacing::ProposalPacer, port::PlayerPort, relay_batch::RelayBatch,
+    connection::Connection,
+    event::ConnectionState,
+    ledger::{Traffic, price},
+    network_limits::NetworkBuckets,
+    pacing::ProposalPacer,
+    port::PlayerPort,
+    relay_batch::RelayBatch,
 };
 use crate::{
-    config::{NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_STREAMS},
     stats::BudgetStats,
     timers::{Timers, earliest},
 };
@@ -64,9 +71,8 @@ pub(crate) struct Clients {
     /// Connections that were detached from their player, with their former state.
     released: VecDeque<(ConnectionId, ConnectionState)>,
     timers: Timers<Timer>,
-    change_quotas: NetworkLimits,
-    stream_quotas: NetworkLimits,
-    message_quotas: NetworkLimits,
+    /// The quotas in this room, by [`Traffic`].
+    quotas: [NetworkBuckets; 3],
     pacer: ProposalPacer,
     relay_batch: RelayBatch,
     /// Whether watching clients need a leader update.
@@ -85,7 +91,7 @@ enum Timer {
     Handshake(ConnectionId),
     Backlog(ConnectionId),
     LeaderUpdate(ConnectionId),
-    TokenRetry(ConnectionId),
+    HelloRetry(ConnectionId),
     Pace(NetworkHash),
 }
 
@@ -97,9 +103,7 @@ impl Clients {
             joined_changes: 0,
             released: VecDeque::new(),
             timers: Timers::new(),
-            change_quotas: NetworkLimits::new(NETWORK_CHANGES),
-            stream_quotas: NetworkLimits::new(NETWORK_STREAMS),
-            message_quotas: NetworkLimits::new(NETWORK_MESSAGES),
+            quotas: Traffic::QUOTAS.map(NetworkBuckets::new),
             pacer: ProposalPacer::new(),
             relay_batch: RelayBatch::default(),
             has_leader_update: false,
@@ -224,6 +228,9 @@ impl Gateway<'_> {
         tracing::debug!(connection = id.0, %remote, "connected");
         self.port.counters.count_connection();
         let client = self.port.new_connection(now, remote);
+        self.port
+            .ledger
+            .charge(now, client.network(), price::CONNECTION);
         self.adopt(id, client, None);
     }
 

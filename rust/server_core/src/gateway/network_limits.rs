@@ -4,17 +4,13 @@
 use std::{collections::BTreeMap, net::IpAddr};
 
 use synced_protocol::{
-    log_throttle::LogThrottle,
     message::NetworkHash,
     network::Network,
     rate_limit::{RateLimit, TokenBucket},
     time::Micros,
 };
 
-use crate::{
-    config::{NETWORK_BUSY_ROOMS_MAX, NETWORKS_COUNTED_MIN},
-    secret::Secret,
-};
+use crate::{config::NETWORKS_COUNTED_MIN, secret::Secret};
 
 /// Returns the keyed hash of an address's network: the site in the low 32 bits and, for IPv6, the
 /// network within the site in the high 32 bits.
@@ -66,69 +62,6 @@ impl NetworkBuckets {
     }
 }
 
-/// The remaining quota of each network.
-#[derive(Debug)]
-pub(crate) struct NetworkLimits {
-    buckets: NetworkBuckets,
-    log_throttle: LogThrottle,
-}
-
-/// The result of charging a quota.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum QuotaVerdict {
-    Taken,
-    /// The quota is used up. `should_log` is set once a minute.
-    Exceeded {
-        should_log: bool,
-    },
-}
-
-impl NetworkLimits {
-    /// Gives each network the quota `limit`, in bytes.
-    pub(crate) fn new(limit: RateLimit) -> Self {
-        Self {
-            buckets: NetworkBuckets::new(limit),
-            log_throttle: LogThrottle::default(),
-        }
-    }
-
-    /// Gives each network the quota for all rooms together, where `limit` is that for one room.
-    pub(crate) fn for_all_rooms(limit: RateLimit) -> Self {
-        Self::new(RateLimit::new(
-            limit.per_second * NETWORK_BUSY_ROOMS_MAX,
-            limit.burst * NETWORK_BUSY_ROOMS_MAX,
-        ))
-    }
-
-    /// Charges `bytes` to a network's quota, and then to its quota in `shared`.
-    pub(crate) fn take_with(
-        &mut self,
-        shared: &mut Self,
-        now: Micros,
-        network: NetworkHash,
-        bytes: usize,
-    ) -> QuotaVerdict {
-        match self.take(now, network, bytes) {
-            QuotaVerdict::Taken => shared.take(now, network, bytes),
-            exceeded => exceeded,
-        }
-    }
-
-    /// Charges `bytes` to a network's quota.
-    pub(crate) fn take(&mut self, now: Micros, network: NetworkHash, bytes: usize) -> QuotaVerdict {
-        if network == NetworkHash::UNKNOWN || self.buckets.of(now, network).take(now, bytes) {
-            return QuotaVerdict::Taken;
-        }
-        let should_log = self.log_throttle.allows(now);
-        QuotaVerdict::Exceeded { should_log }
-    }
-
-    /// Charges for `bytes` that were already sent, even if they exceed the quota.
-    pub(crate) fn overdraw(&mut self, now: Micros, network: NetworkHash, bytes: usize) {
-        self.buckets.of(now, network).overdraw(now, bytes);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -138,30 +71,18 @@ mod tests {
 
     #[test]
     fn a_network_over_its_quota_does_not_affect_others() {
-        let mut limits = NetworkLimits::new(LIMIT);
-        let [greedy, other] = [1, 2].map(NetworkHash);
-        assert_eq!(limits.take(NOW, greedy, 1_000), QuotaVerdict::Taken);
-        for should_log in [true, false] {
-            let verdict = limits.take(NOW, greedy, 1);
-            assert_eq!(verdict, QuotaVerdict::Exceeded { should_log });
-        }
-        for (at, network, bytes) in [
-            (NOW, other, 1_000),
-            (NOW, NetworkHash::UNKNOWN, 1_001),
-            (NOW + Micros::from_secs(1), greedy, 100),
-        ] {
-            assert_eq!(limits.take(at, network, bytes), QuotaVerdict::Taken);
-        }
+        let mut buckets = NetworkBuckets::new(LIMIT);
+        let taken = [1, 1, 2].map(|site| buckets.of(NOW, NetworkHash(site)).take(NOW, 1_000));
+        assert_eq!(taken, [true, false, true]);
     }
 
     #[test]
     fn idle_networks_are_forgotten() {
-        let mut limits = NetworkLimits::new(LIMIT);
-        let later = |number: u64| NOW + Micros::from_secs(number);
+        let mut buckets = NetworkBuckets::new(LIMIT);
         for number in 1..1_000 {
-            let verdict = limits.take(later(10 * number), NetworkHash(number), 1);
-            assert_eq!(verdict, QuotaVerdict::Taken);
+            let now = NOW + Micros::from_secs(10 * number);
+            assert!(buckets.of(now, NetworkHash(number)).take(now, 1));
         }
-        assert!(limits.buckets.buckets.len() <= NETWORKS_COUNTED_MIN);
+        assert!(buckets.buckets.len() <= NETWORKS_COUNTED_MIN);
     }
 }

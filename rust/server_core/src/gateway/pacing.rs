@@ -9,6 +9,7 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     link::ConnectionId,
     message::{ClientMessage, NetworkHash},
+    mutation::Rejection,
     network::is_fair_share,
     time::Micros,
 };
@@ -27,16 +28,16 @@ pub(crate) struct WaitingProposal {
     pub(crate) seq: ClientSeq,
     /// The cost against [`NETWORK_PACE`], in bytes.
     pub(crate) cost: usize,
-    /// `None` if the proposal exceeds a rate limit. Such a proposal is queued only so that its
+    /// An error if the proposal exceeds a limit. Such a proposal is queued only so that its
     /// rejection is sent in order.
-    pub(crate) frame: Option<Bytes>,
+    pub(crate) frame: Result<Bytes, Rejection>,
 }
 
 /// The result of queuing a proposal.
 #[derive(Debug)]
 pub(crate) enum Paced {
     /// The proposal exceeds a limit, and its rejection need not wait for earlier proposals.
-    Rejected,
+    Rejected(Rejection),
     /// The proposal is queued. The value is the time at which its site's first queued proposal is
     /// due.
     Waits(Micros),
@@ -91,17 +92,18 @@ impl ProposalPacer {
         site: NetworkHash,
         mut proposal: WaitingProposal,
     ) -> Paced {
-        if proposal.frame.is_some() {
+        if let Ok(frame) = &proposal.frame {
             let has_room = self.has_room(site, proposal.bytes());
             // The frame is copied, because it is a slice of a larger receive buffer.
-            let frame = proposal.frame.as_deref().filter(|_| has_room);
-            proposal.frame = frame.map(Bytes::copy_from_slice);
+            proposal.frame = has_room
+                .then(|| Bytes::copy_from_slice(frame))
+                .ok_or(Rejection::TooMany);
         }
         let own = self.connections.get(&proposal.connection);
         let own = own.map_or(0, |(_, count)| *count);
-        if proposal.frame.is_none() {
+        if let Err(reason) = proposal.frame {
             if own == 0 {
-                return Paced::Rejected;
+                return Paced::Rejected(reason);
             }
             proposal.cost = 0;
         }
@@ -140,7 +142,12 @@ impl ProposalPacer {
         left.is_some_and(|left| is_fair_share(own, left, 0))
     }
 
-    pub(crate) fn pop_due(&mut self, now: Micros, site: NetworkHash) -> Option<Proposal> {
+    pub(crate) fn bytes_by_site(&self) -> impl Iterator<Item = (NetworkHash, usize)> {
+        self.queues.iter().map(|(site, queue)| (*site, queue.bytes))
+    }
+
+    /// Returns a site's next proposal with its cost, if it is due.
+    pub(crate) fn pop_due(&mut self, now: Micros, site: NetworkHash) -> Option<(Proposal, usize)> {
         let queue = self.queues.get_mut(&site)?;
         let bucket = self.buckets.of(now, site);
         let is_due = |first: &mut WaitingProposal| bucket.take(now, first.cost);
@@ -154,16 +161,17 @@ impl ProposalPacer {
             Some((_, count)) if *count > 1 => *count -= 1,
             _ => drop(self.connections.remove(&due.connection)),
         }
-        let transaction = match due.frame.as_deref().map(control::decode) {
-            Some(Ok(ClientMessage::Propose { transaction, .. })) => Some(transaction),
-            _ => None,
-        };
-        Some(Proposal {
+        let content = due.frame.and_then(|frame| match control::decode(&frame) {
+            Ok(ClientMessage::Propose { transaction, .. }) => Ok((transaction, frame)),
+            _ => Err(Rejection::TooMany),
+        });
+        let proposal = Proposal {
             connection: due.connection,
             player: due.player,
             seq: due.seq,
-            content: transaction.zip(due.frame),
-        })
+            content,
+        };
+        Some((proposal, due.cost))
     }
 
     pub(crate) fn next_at(&mut self, now: Micros, site: NetworkHash) -> Option<Micros> {
@@ -185,7 +193,7 @@ mod tests {
             player: PlayerId(1),
             seq: ClientSeq(seq),
             cost: NETWORK_PACE.burst as usize / 2,
-            frame: Some(FRAME),
+            frame: Ok(FRAME),
         }
     }
 
@@ -206,7 +214,7 @@ mod tests {
         assert!(pace.pop_due(NOW, greedy).is_none());
         for seq in [3, 4] {
             let due = pace.next_at(NOW, greedy).unwrap();
-            let next = pace.pop_due(due, greedy).unwrap();
+            let (next, _) = pace.pop_due(due, greedy).unwrap();
             assert_eq!(next.seq, ClientSeq(seq));
         }
         assert_eq!(pace.next_at(NOW, greedy), None);

@@ -2,7 +2,8 @@
 
 use std::{
     collections::BTreeMap,
-    net::{IpAddr, SocketAddr},
+    fmt,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
 };
 
 use bytes::Bytes;
@@ -18,28 +19,33 @@ use synced_protocol::{
 use super::{
     admission::Admission,
     attempts::Attempts,
+    backlog::PartEncoder,
     bans::BanList,
     budget::{Budget, LiveClass},
     connection::Connection,
     counters::Counters,
-    network_limits::{self, NetworkLimits},
+    ledger::Ledger,
+    network_limits,
     outbox::Outbox,
     overload::Overload,
 };
 use crate::{
-    config::{
-        Limits, NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_STREAMS, REFUSALS_LOGGED_MAX,
-        ServerConfig,
-    },
+    config::{Limits, REFUSALS_LOGGED_MAX, ServerConfig},
     secret::Secret,
     stats::{BudgetStats, ServerStats},
 };
+
+/// The time after which the log names an address again for the same limit.
+const LIMIT_LOG_INTERVAL: Micros = Micros::from_secs(600);
+/// Stands for localhost if that has quotas. No packet comes from this address.
+const UNTRUSTED_LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 
 /// The state that all client connections of a server share.
 #[derive(Debug)]
 pub(crate) struct PlayerPort {
     limits: Limits,
     handshake_timeout: Micros,
+    trusts_localhost: bool,
     secret: Secret,
     /// The room of each connection that has left the lobby.
     routes: BTreeMap<ConnectionId, GroupId>,
@@ -47,32 +53,32 @@ pub(crate) struct PlayerPort {
     overload: Overload,
     pub(crate) admission: Admission,
     pub(crate) attempts: Attempts,
-    /// The quotas of each network in all rooms together.
-    pub(super) change_quotas: NetworkLimits,
-    pub(super) stream_quotas: NetworkLimits,
-    pub(super) message_quotas: NetworkLimits,
+    pub(crate) ledger: Ledger,
+    pub(super) parts: PartEncoder,
     pub(crate) bans: BanList,
     refusal_log: LogThrottle<(IpAddr, Refusal)>,
+    limit_log: LogThrottle<(NetworkHash, &'static str)>,
     pub(super) counters: Counters,
     is_stopping: bool,
 }
 
 impl PlayerPort {
-    pub(crate) fn new(config: &ServerConfig, secret: Secret) -> Self {
+    pub(crate) fn new(config: &ServerConfig, secret: Secret, has_disk: bool) -> Self {
         Self {
             limits: config.limits,
             handshake_timeout: config.handshake_timeout,
+            trusts_localhost: config.trusts_localhost,
             secret: secret.inverted(),
             routes: BTreeMap::new(),
             outbox: Outbox::default(),
             overload: Overload::default(),
             admission: Admission::default(),
             attempts: Attempts::default(),
-            change_quotas: NetworkLimits::for_all_rooms(NETWORK_CHANGES),
-            stream_quotas: NetworkLimits::for_all_rooms(NETWORK_STREAMS),
-            message_quotas: NetworkLimits::for_all_rooms(NETWORK_MESSAGES),
+            ledger: Ledger::new(&config.limits, has_disk),
+            parts: PartEncoder::default(),
             bans: BanList::default(),
             refusal_log: LogThrottle::new(REFUSALS_LOGGED_MAX),
+            limit_log: LogThrottle::with_rate(2 * REFUSALS_LOGGED_MAX, LIMIT_LOG_INTERVAL, 1),
             counters: Counters::default(),
             is_stopping: false,
         }
@@ -86,7 +92,12 @@ impl PlayerPort {
 
     /// Returns the hash of an address's network. Only servers with the same secret can compute it.
     pub(crate) fn network_hash(&self, address: IpAddr) -> NetworkHash {
-        network_limits::network_hash(self.secret, address)
+        match network_limits::network_hash(self.secret, address) {
+            NetworkHash::UNKNOWN if !self.trusts_localhost => {
+                network_limits::network_hash(self.secret, UNTRUSTED_LOCALHOST)
+            }
+            network => network,
+        }
     }
 
     /// Returns the hash under which a room's password is stored, or `None` for an empty password.
@@ -152,6 +163,23 @@ impl PlayerPort {
         budget.charge_datagram(now, class, bytes.len());
         self.overload.on_sent(bytes.len(), budget.live_usage());
         self.outbox.datagram(id, bytes);
+    }
+
+    /// Logs that a client has reached a limit, unless its site has recently reached the same one.
+    pub(super) fn log_limit(
+        &mut self,
+        now: Micros,
+        client: &Connection,
+        limit: &'static str,
+        message: impl fmt::Display,
+    ) {
+        if self
+            .limit_log
+            .check(now, (client.network().site(), limit))
+            .is_some()
+        {
+            tracing::warn!(address = %client.remote().ip(), limit, "{message}");
+        }
     }
 
     /// Logs a refusal, unless the same address has recently been refused for the same reason.

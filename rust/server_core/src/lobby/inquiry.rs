@@ -1,5 +1,6 @@
 //! Finds the room that a client asks for, in steps, because it may have to wait for the directory.
 
+use synced_consensus::GroupPresence;
 use synced_protocol::{
     id::GroupId,
     limits::MAX_GAME_BYTES,
@@ -18,8 +19,9 @@ use crate::{
     },
     gateway::{
         admission::{Grant, TokenVerdict},
-        attempts::{Attempt, Requesters},
+        attempts::{Attempt, Requester, Requesters},
         event::ClientEvent,
+        ledger::{Holding, price},
     },
     room::{check_access, hash_join_key, is_resume_token},
     room_table::io::ServerIo,
@@ -145,7 +147,22 @@ impl Inquiry {
         match event {
             _ if is_default => Ok(Answer::Room(GroupId::DEFAULT_ROOM)),
             _ if !io.config.rooms.is_enabled => Err(RoomRefusal::Disabled.into()),
-            ClientEvent::Hello(_, hello) => self.find_room(hello, io).map(Answer::Room),
+            ClientEvent::Hello(_, hello) => {
+                let room = self.find_room(hello, io)?;
+                if io.cluster.consensus().presence(room.id) == GroupPresence::Unloaded {
+                    self.wait_for_work(io)?;
+                    io.port
+                        .ledger
+                        .admit_load(
+                            io.now,
+                            self.requesters(),
+                            self.network,
+                            &room.status.usage.saved,
+                        )
+                        .map_err(RoomRefusal::Exhausted)?;
+                }
+                Ok(Answer::Room(room.id))
+            }
             ClientEvent::Watch(_, Some(code)) => {
                 Ok(Answer::Room(self.look_up(*code, None, io)?.id))
             }
@@ -162,14 +179,18 @@ impl Inquiry {
         check_game(&query.game, io)?;
         query.filter.check().map_err(RoomRefusal::Invalid)?;
         self.verify(&query.token, io)?;
-        self.charge(Attempt::Search, io)?;
+        self.pay_for_search(io)?;
         Ok(io.directory.state().list(
             &GameReach::new(&query.game, io.config.games()),
             &query.filter,
         ))
     }
 
-    fn find_room(&mut self, hello: &Hello, io: &mut ServerIo<'_>) -> Result<GroupId, Obstacle> {
+    fn find_room<'a>(
+        &mut self,
+        hello: &Hello,
+        io: &mut ServerIo<'a>,
+    ) -> Result<&'a RoomRecord, Obstacle> {
         let state = io.directory.state();
         if let (RoomRequest::Code { code, .. }, Some(resume)) = (&hello.room, hello.resume) {
             // A player of the room is no guesser, whatever its neighbors on the network have done.
@@ -177,40 +198,51 @@ impl Inquiry {
                 .by_code(*code)
                 .filter(|room| is_resume_token(io.secret.for_room(room.id), resume.token))
             {
-                return Ok(room.id);
+                return Ok(room);
             }
-        } else {
-            check_game(&hello.game, io)?;
-            self.verify(&hello.token, io)?;
+            // The token may be valid for a room that has closed, or that this server does not know
+            // yet. If the room is found, the token is made up.
+            self.look_up(*code, Some(&hello.game), io)?;
         }
+        check_game(&hello.game, io)?;
+        self.verify(&hello.token, io)?;
         let room = match &hello.room {
             RoomRequest::Code { code, .. } => self.look_up(*code, Some(&hello.game), io)?,
             _ => self.find_or_create(hello, io)?,
         };
         self.upgrade(room, hello, io)?;
-        Ok(room.id)
+        Ok(room)
     }
 
-    /// Finds a room by its code. The guess is charged in advance, so that guesses cannot be made in
-    /// parallel.
+    /// Charges a guess in advance, so that guesses cannot be made in parallel.
+    fn pay_for_guess(&mut self, guess: Attempt, io: &mut ServerIo<'_>) -> Result<(), RoomRefusal> {
+        if !self.has_paid_for_guess {
+            self.charge(guess, io)?;
+            self.has_paid_for_guess = true;
+        }
+        Ok(())
+    }
+
+    fn refund_guess(&mut self, guess: Attempt, io: &mut ServerIo<'_>) {
+        self.has_paid_for_guess = false;
+        io.port.attempts.refund(self.requesters(), guess);
+    }
+
+    /// Finds a room by its code.
     fn look_up<'a>(
         &mut self,
         code: RoomCode,
         game: Option<&Game>,
         io: &mut ServerIo<'a>,
     ) -> Result<&'a RoomRecord, Obstacle> {
-        if !self.has_paid_for_guess {
-            self.charge(Attempt::Guess, io)?;
-            self.has_paid_for_guess = true;
-        }
+        self.pay_for_guess(Attempt::Guess, io)?;
         let state = io.directory.state();
         let is_visible = |room: &&RoomRecord| {
             game.zip(room.settings.as_ref())
                 .is_none_or(|(game, room)| game.name == room.game.name)
         };
         if let Some(room) = state.by_code(code).filter(is_visible) {
-            self.has_paid_for_guess = false;
-            io.port.attempts.refund(self.requesters(), Attempt::Guess);
+            self.refund_guess(Attempt::Guess, io);
             return Ok(room);
         }
         if state.was_closed(code) {
@@ -248,13 +280,13 @@ impl Inquiry {
         if let Some(room) = state.by_request(key) {
             return Ok(room);
         }
-        if let RoomRequest::JoinOrCreate(options) = &hello.room
-            && let Some(room) = state.by_name(
-                &options.name,
-                &GameReach::new(&hello.game, io.config.games()),
-            )
-        {
-            return Ok(room);
+        if let RoomRequest::JoinOrCreate(options) = &hello.room {
+            self.pay_for_guess(Attempt::Name, io)?;
+            let reach = GameReach::new(&hello.game, io.config.games());
+            if let Some(room) = state.by_name(&options.name, &reach) {
+                self.refund_guess(Attempt::Name, io);
+                return Ok(room);
+            }
         }
         let opening = match self.opening.take() {
             Some(opening) => opening,
@@ -287,18 +319,12 @@ impl Inquiry {
         if request.servers.is_empty() {
             return Err(Obstacle::Pending);
         }
-        self.charge(Attempt::Search, io)?;
-        let may_create = self
-            .grant
-            .as_ref()
-            .is_some_and(|grant| grant.may_create_rooms);
-        let forbidden = if may_create {
-            self.charge(Attempt::Create, io).err()
-        } else {
-            Some(RoomRefusal::NotAllowed)
-        };
+        self.pay_for_search(io)?;
+        let forbidden = self
+            .pay_for_room(request.settings.info.is_persistent, io)
+            .err();
         if let Some(refusal) = forbidden {
-            if !matches!(request.search, RoomSearch::ByFilter(_)) {
+            if !matches!(request.search, RoomSearch::ByFilter { .. }) {
                 return Err(refusal.into());
             }
             request.servers.clear();
@@ -310,6 +336,38 @@ impl Inquiry {
             forbidden,
             result: None,
         })
+    }
+
+    fn wait_for_work(&self, io: &ServerIo<'_>) -> Result<(), Obstacle> {
+        let debt = io.port.ledger.indebted_until(io.now, self.network);
+        debt.map_or(Ok(()), |_| Err(Obstacle::Pending))
+    }
+
+    fn pay_for_search(&self, io: &mut ServerIo<'_>) -> Result<(), Obstacle> {
+        self.wait_for_work(io)?;
+        self.charge(Attempt::Search, io)?;
+        let work = price::scan(io.directory.state().room_count());
+        io.port.ledger.charge(io.now, self.network, work);
+        Ok(())
+    }
+
+    /// Checks that the client may create a room, and charges the attempt.
+    fn pay_for_room(&self, is_persistent: bool, io: &mut ServerIo<'_>) -> Result<(), RoomRefusal> {
+        let creator = self.requesters().first();
+        let is_anonymous = matches!(creator, Some(Requester::Site(_)));
+        if !self
+            .grant
+            .as_ref()
+            .is_some_and(|grant| grant.may_create_rooms)
+            || is_persistent && is_anonymous && !io.config.rooms.allows_anonymous_persistent
+        {
+            return Err(RoomRefusal::NotAllowed);
+        }
+        io.port
+            .ledger
+            .check(creator, Holding::ROOM)
+            .map_err(RoomRefusal::Exhausted)?;
+        self.charge(Attempt::Create, io)
     }
 
     /// Hands an empty saved room to the client's version, if the server no longer carries the

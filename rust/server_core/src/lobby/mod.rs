@@ -12,6 +12,7 @@ use synced_protocol::{
     link::{CloseCode, ConnectionId, Event},
     live::Loss,
     message::{JoinKeyHash, Refusal, ServerMessage},
+    network::Resource,
     room::RoomRefusal,
     time::Micros,
 };
@@ -164,6 +165,9 @@ impl Lobby {
         } else if matches!(&event, ClientEvent::Hello(_, hello) if hello.resume.is_some()) {
             // A refusal would end a session that another server may be able to continue.
             gateway.close(id, CloseCode::HandshakeTimeout);
+        } else if gateway.is_in_debt(io.now, id) {
+            let refusal = RoomRefusal::Exhausted(Resource::AddressWork);
+            gateway.refuse(io.now, id, Refusal::Room(refusal), "");
         } else {
             gateway.refuse(io.now, id, Refusal::Room(RoomRefusal::Unavailable), "");
         }

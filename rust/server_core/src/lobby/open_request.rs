@@ -25,7 +25,10 @@ pub(super) fn search_and_options(
         RoomRequest::JoinOrCreate(options) => Ok((RoomSearch::ByName, (**options).clone())),
         RoomRequest::QuickMatch { filter, options } => filter.check().map(|()| {
             (
-                RoomSearch::ByFilter((**filter).clone()),
+                RoomSearch::ByFilter {
+                    filter: (**filter).clone(),
+                    has_size: options.players_max > 0,
+                },
                 matching(filter, options),
             )
         }),

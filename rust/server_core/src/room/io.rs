@@ -10,7 +10,7 @@ use crate::{
     config::{GameServerMode, ServerConfig},
     directory::{Directory, record::RoomSettings},
     feed::Feed,
-    gateway::Gateway,
+    gateway::{Gateway, ledger::Payer},
 };
 
 /// A room's access to its clients, the other servers, Raft and the clock.
@@ -45,6 +45,10 @@ impl<'a> RoomIo<'a> {
 
     pub(crate) fn info(&self) -> Option<&'a RoomInfo> {
         self.settings.map(|settings| &settings.info)
+    }
+
+    pub(crate) fn creator(&self) -> Payer {
+        self.settings?.creator
     }
 
     /// Returns the session time as a timestamp, without advancing the hybrid logical clock.

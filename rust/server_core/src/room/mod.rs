@@ -16,6 +16,7 @@ mod proposals;
 mod publish;
 pub(crate) mod rules;
 mod start;
+pub(crate) mod tally;
 mod transactions;
 mod views;
 mod voice;
@@ -32,7 +33,7 @@ use synced_protocol::{
     intent::{LocalPart, Outcome, Record, Rights, TransactionMessage},
     link::{CloseCode, ConnectionId},
     live::{LiveDatagram, Positions},
-    message::{Change, Commit, Leader, LogEntry, Refusal, ServerMessage},
+    message::{Change, Commit, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
     messaging::Packets,
     mutation::{Rejection, Transaction},
     push::{Ack, ValueCheck, ValuesDatagram},
@@ -49,7 +50,7 @@ pub(crate) use self::players::{
 };
 use self::{
     agreement::Agreement,
-    context::LeaderContext,
+    context::{LeaderContext, network_of},
     io::{RoomIo, report},
     leader::LeaderState,
     leader_link::LeaderLink,
@@ -74,13 +75,17 @@ use self::{
         scene_rules::{SceneRules, SpawnAccess},
     },
     start::Start,
+    tally::Tally,
     views::Views,
     voice::VoiceRelay,
 };
 use crate::{
     cluster::{Cluster, RoomMessage, load::Presence, room_group::RoomGroup},
     config::{Limits, SKIPPED_REJECTIONS_MAX},
-    gateway::event::{ClientEvent, ConnectionState, Proposal},
+    gateway::{
+        event::{ClientEvent, ConnectionState, Proposal},
+        ledger::price,
+    },
     secret::Secret,
     stats::ServerStats,
     timers::earliest,
@@ -111,6 +116,7 @@ pub(crate) struct Room {
     live: LiveLane,
     messages: MessageRelay,
     voice: VoiceRelay,
+    tally: Tally,
     /// Whether this replica has stopped applying the log, because it would diverge if it continued.
     has_failed: bool,
 }
@@ -137,6 +143,7 @@ impl Room {
             live: LiveLane::new(),
             messages: MessageRelay::default(),
             voice: VoiceRelay::default(),
+            tally: Tally::default(),
             has_failed: false,
         }
     }
@@ -242,6 +249,7 @@ impl Room {
             self.live.values_deadline(),
             self.live.trackers_deadline(),
             self.voice.deadline(),
+            self.tally.deadline(&self.world),
         ])
     }
 
@@ -315,6 +323,15 @@ impl Room {
         }
         self.start_join_snapshots(io);
         self.link.update_watchers(io);
+        if self.tally.is_due(io.now, &self.world) {
+            self.tally.count(
+                &self.world,
+                &self.live,
+                &self.join_snapshots,
+                &mut self.publisher,
+                io,
+            );
+        }
         self.handle_released(io);
         if listeners(io) != io.cluster.announced_players() {
             announce_presence(io);
@@ -538,7 +555,15 @@ impl Room {
         cursor: LogIndex,
         io: &mut RoomIo<'_>,
     ) {
-        let Some(mut missed) = self.publisher.missed_frames(player, cursor, &self.world) else {
+        let missed = self.publisher.missed_frames(player, cursor, &self.world);
+        // A snapshot needs less memory than frames that wait.
+        let fits = |frames: &Vec<Bytes>| {
+            let bytes = frames.iter().map(Bytes::len).sum();
+            io.gateway
+                .charge(io.now, id, price::part(frames.len(), bytes));
+            io.gateway.reserve_queue(io.now, id, bytes).is_ok()
+        };
+        let Some(mut missed) = missed.filter(fits) else {
             io.gateway.set_state(id, ConnectionState::Joining(player));
             return self.join_snapshots.add(id);
         };
@@ -547,12 +572,14 @@ impl Room {
             .welcome(id, player, Start::Resume, &self.world, io)
         {
             self.views.open(id, player, Start::Resume, &self.world, io);
+            let mut visited = 0;
             // The player may come from a replica that gave it a wrong world.
             if (self.views.has_ranges() || self.agreement.has_seen_mismatch())
-                && let Some(digest) = self.views.digest(id, &self.world, &mut 0)
+                && let Some(digest) = self.views.digest(id, &self.world, &mut visited)
             {
                 missed.extend(digest_frame(digest, Occasion::Resume));
             }
+            io.gateway.charge(io.now, id, price::scan(visited));
             io.gateway.send_paced(io.now, id, missed);
             self.send_outcome(player, io);
         }
@@ -624,6 +651,9 @@ impl Room {
         io: &mut RoomIo<'_>,
     ) -> Option<Bytes> {
         let (connection, log_index) = (self.players.connection_of(player), self.world.log_index());
+        if let (Some(id), Rejection::Exhausted(resource)) = (connection, reason) {
+            io.gateway.log_exhausted(io.now, id, resource);
+        }
         self.publisher
             .reject(connection, seq, log_index, reason, io.gateway)
     }
@@ -781,6 +811,11 @@ impl Room {
                 io,
             },
         );
+        while let Some((network, count)) = self.rules.poll_instructions() {
+            io.gateway
+                .ledger()
+                .charge(io.now, network, price::instructions(count));
+        }
         while let Some(reply) = self.leader.as_mut().and_then(LeaderState::poll_local_reply) {
             self.on_leader_reply(io.cluster.membership().own_id(), reply, io);
         }
@@ -1013,14 +1048,45 @@ impl Room {
             self.backup.abandon();
         }
         self.effects.clear();
+        let (bill, effort) = (
+            self.bill(&commit.entry.change, proposal, io),
+            self.world.effort(),
+        );
         match commit.entry.change {
             Change::BetweenRooms(record) => self.apply_record(commit.log_index, hlc, &record, io),
             _ => self.apply(commit, proposal, io),
+        }
+        if let Some((network, work)) = bill {
+            let work = work + price::effort(effort, self.world.effort());
+            io.gateway.ledger().charge(io.now, network, work);
         }
         if let Some((player, _)) = proposal {
             self.send_early_rejections(player, io);
         }
         self.log.on_applied(hlc, io);
+    }
+
+    /// Returns who pays for applying a change, and the part of the price that is known in advance.
+    fn bill(
+        &self,
+        change: &Change,
+        proposal: Option<(PlayerId, ClientSeq)>,
+        io: &RoomIo<'_>,
+    ) -> Option<(NetworkHash, usize)> {
+        let scan = || price::scan(self.world.amount().nodes);
+        let (player, work) = match *change {
+            Change::PlayerLeft { player } => (player, scan()),
+            Change::HostChanged { .. } => (self.world.host(), scan()),
+            _ => (proposal?.0, 0),
+        };
+        // Any other replica may be catching up with what the player did over a long time.
+        let is_current = self.leader.is_some() || self.players.connection_of(player).is_some();
+        is_current.then(|| {
+            (
+                network_of(&self.world, player),
+                work + price::delivery(io.gateway.player_count()),
+            )
+        })
     }
 
     fn apply(
@@ -1252,6 +1318,12 @@ impl Room {
     /// Sends a player the outcome of its last transaction between rooms, if that has one.
     fn send_outcome(&self, player: PlayerId, io: &mut RoomIo<'_>) {
         if let Some((seq, Some(outcome))) = self.world.intents().last_of(player) {
+            if let Outcome::Aborted(abort) = outcome
+                && let Rejection::Exhausted(resource) = abort.reason
+                && let Some(id) = self.players.connection_of(player)
+            {
+                io.gateway.log_exhausted(io.now, id, resource);
+            }
             // The leader's message can be lost or late, and the player needs a timestamp if no
             // commit in this room gives it one.
             if matches!(outcome, Outcome::Committed { .. }) {

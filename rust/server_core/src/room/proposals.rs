@@ -68,10 +68,13 @@ impl Proposals {
             return None;
         }
         let fits = |frame: &Bytes| undecided.bytes + frame.len() <= UNDECIDED_BYTES_MAX;
-        let Some((transaction, frame)) = content.filter(|(_, frame)| fits(frame)) else {
-            self.throttled += 1;
-            undecided.reject(seq, Rejection::TooMany);
-            return None;
+        let (transaction, frame) = match content {
+            Ok((transaction, frame)) if fits(&frame) => (transaction, frame),
+            excess => {
+                self.throttled += 1;
+                undecided.reject(seq, excess.err().unwrap_or(Rejection::TooMany));
+                return None;
+            }
         };
         if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES
             || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES

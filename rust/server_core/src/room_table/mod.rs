@@ -34,6 +34,7 @@ use crate::{
     gateway::{
         connection::Connection,
         event::{ClientDatagram, ClientEvent},
+        ledger::Holding,
     },
     room::{
         Room,
@@ -439,6 +440,7 @@ impl Rooms {
             GroupPresence::Loading => return Availability::Loading,
             GroupPresence::Unloaded => {
                 consensus.load_group(id);
+                tally_saved(id, io);
                 return Availability::Loading;
             }
             GroupPresence::Absent if !record.involves(own.server()) => {
@@ -551,8 +553,12 @@ impl Rooms {
                 consensus.remove_group(id);
                 self.failed.remove(&id);
             }
+            io.port.ledger.forget(id);
             return;
         };
+        if !self.loaded.contains_key(&id) {
+            tally_saved(id, io);
+        }
         let is_needed = match presence {
             GroupPresence::Absent => record.is_original,
             GroupPresence::Unloaded => !record.has_arrived() || !record.is_persistent(),
@@ -593,6 +599,7 @@ impl Rooms {
             return;
         };
         slot.replica.dismiss_clients(id, io);
+        tally_saved(id, io);
         slot.replica.add_stats(io.now, &mut self.retired);
         self.active -= usize::from(slot.replica.is_active());
         if let Some(at) = slot.scheduled {
@@ -620,6 +627,28 @@ impl Rooms {
 
     pub(crate) fn is_damaged(&self, id: GroupId) -> bool {
         self.failed.contains(&id)
+    }
+}
+
+/// Enters a room that is not loaded in the ledger, with the sizes that the directory lists.
+fn tally_saved(id: GroupId, io: &mut ServerIo<'_>) {
+    io.port.ledger.forget(id);
+    let Some(record) = io.directory.state().room(id) else {
+        return;
+    };
+    let is_loading = io.cluster.consensus().presence(id) == GroupPresence::Loading;
+    let creator = record.settings.as_ref().and_then(|room| room.creator);
+    for &(payer, part) in record
+        .status
+        .usage
+        .saved
+        .iter()
+        .chain(&[(creator, Holding::ROOM)])
+    {
+        let memory = u64::from(is_loading) * part.memory;
+        io.port
+            .ledger
+            .hold(io.now, id, payer, Holding { memory, ..part });
     }
 }
 

@@ -126,6 +126,7 @@ impl Replica {
                     key: game_server_key(io.secret.for_room(id)),
                 },
                 game: game.clone(),
+                creator: settings.and_then(|settings| settings.creator),
                 leads: self.group.membership().is_leader(),
                 is_missing: self.room.misses_game_server(io.now),
             }

@@ -4,18 +4,20 @@
 use synced_consensus::{Pace, TargetMembers};
 use synced_protocol::{
     id::{GroupId, ServerId},
+    message::NetworkHash,
     store::MemberAddress,
     time::Micros,
 };
+use synced_world::World;
 
 use crate::{
     cluster::config::PLAYERS_MORE_MAX,
     directory::{
         self,
         change::DirectoryChange,
-        record::{RoomRecord, RoomStatus},
+        record::{RoomRecord, RoomStatus, RoomUsage},
     },
-    room::{Room, io::RoomIo},
+    room::{Room, io::RoomIo, tally::saved_holdings},
 };
 
 /// The time after which a request to the directory, or a change of members or leader, is repeated.
@@ -154,7 +156,7 @@ impl Upkeep {
             vacate_if_leaving(room, record, io);
             self.gather_players(room, record, io);
         }
-        let is_settled = io.cluster.is_leader() && self.lead(record, io);
+        let is_settled = io.cluster.is_leader() && self.lead(room.world(), record, io);
         if self.occupancy.players > 0
             || self.occupancy.has_local_players
             || self.occupancy.has_transactions
@@ -284,7 +286,7 @@ impl Upkeep {
 
     /// Does the leader's work. Returns whether the room is where the directory wants it, and the
     /// directory knows that.
-    fn lead(&mut self, record: &RoomRecord, io: &mut RoomIo<'_>) -> bool {
+    fn lead(&mut self, world: &World, record: &RoomRecord, io: &mut RoomIo<'_>) -> bool {
         let membership = io.cluster.membership();
         let is_stable = membership.members().are_settled();
         let is_placed = record.target.is_empty()
@@ -297,7 +299,7 @@ impl Upkeep {
             };
             io.cluster.change_members(record.id, target);
         }
-        let is_reported = is_stable && self.report(record, io);
+        let is_reported = is_stable && self.report(world, record, io);
 
         if !(is_placed && is_reported) || hand_over(record, self.occupancy.players, io) {
             self.retry(io);
@@ -306,7 +308,7 @@ impl Upkeep {
     }
 
     /// Returns whether the directory has the room's status. If not, the status is reported.
-    fn report(&mut self, record: &RoomRecord, io: &mut RoomIo<'_>) -> bool {
+    fn report(&mut self, world: &World, record: &RoomRecord, io: &mut RoomIo<'_>) -> bool {
         let members = &io.cluster.membership().members().voters;
         // Nothing lists the default room, so its players need no log entries in the directory.
         let players = if record.settings.is_some() {
@@ -314,8 +316,20 @@ impl Upkeep {
         } else {
             0
         };
+        let sites = if io.info().is_some_and(|info| info.is_public) {
+            count_sites(world)
+        } else {
+            0
+        };
+        let saved = if players == 0 && io.info().is_some_and(|info| info.is_persistent) {
+            saved_holdings(world, io.creator())
+        } else {
+            record.status.usage.saved.clone()
+        };
+        let usage = RoomUsage { sites, saved };
         let is_current = |status: &RoomStatus| {
             status.players == players
+                && status.usage == usage
                 && status.members.len() == members.len()
                 && members.iter().all(|member| status.members.contains(member))
         };
@@ -339,10 +353,11 @@ impl Upkeep {
                 term: position.term,
                 index,
                 players,
+                usage: usage.clone(),
             };
             directory::submit(
                 io.now,
-                DirectoryChange::Report(record.id, status.clone()),
+                DirectoryChange::Report(record.id, status.clone(), usage),
                 io.cluster,
             );
             self.reported = Some((status, io.now + RETRY_INTERVAL));
@@ -388,6 +403,17 @@ impl Upkeep {
         }
         Residence::Unloaded
     }
+}
+
+/// Each player on the server's own machine counts as a site.
+fn count_sites(world: &World) -> u32 {
+    let players = world
+        .players()
+        .filter(|(id, _)| world.game_server() != Some(*id));
+    let mut sites: Vec<_> = players.map(|(_, player)| player.network().site()).collect();
+    sites.sort_unstable();
+    sites.dedup_by(|one, other| one == other && *one != NetworkHash::UNKNOWN);
+    sites.len() as u32
 }
 
 fn has_transactions(room: &Room, io: &RoomIo<'_>) -> bool {

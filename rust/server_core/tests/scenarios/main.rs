@@ -17,7 +17,7 @@ mod edits;
 mod final_values;
 mod input;
 mod join_snapshot;
-
+mod ledger;
 mod limits;
 mod live;
 mod loss;

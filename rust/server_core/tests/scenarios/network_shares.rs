@@ -3,7 +3,9 @@
 use std::net::IpAddr;
 
 use synced_mods::Mod;
-use synced_protocol::{link::ConnectionId, message::Refusal, mutation::Rejection, value::Value};
+use synced_protocol::{
+    link::ConnectionId, message::Refusal, mutation::Rejection, time::Micros, value::Value,
+};
 use synced_server_core::{ModRules, config::PLAYERS_MAX, copies_of};
 
 use crate::common::{TestSession, game, messages::*};
@@ -20,6 +22,8 @@ fn address(site: u16, subnet: u16) -> IpAddr {
 fn seated(session: &mut TestSession, addresses: impl Iterator<Item = IpAddr>) -> u32 {
     let is_seated = |address| {
         let id = session.join_from(address, "Mal");
+        // Hundreds of joins in one instant would have to wait.
+        session.advance(Micros::from_millis(10));
         let refusal = &session.client(id).refused;
         assert!(matches!(refusal, None | Some(Refusal::NetworkFull)));
         u32::from(refusal.is_none())

@@ -21,6 +21,8 @@ pub(crate) enum ConnectionEvent<I, C> {
     Bandwidth(ConnectionKey<I>, Option<u32>),
     /// The recent statistics of an accepted connection.
     Path(ConnectionKey<I>, PathStats),
+    /// The size of the frames that wait on an accepted connection has changed, in bytes.
+    Unsent(ConnectionKey<I>, usize),
     /// The connection has ended. This event follows all of the connection's frames.
     Closed(ConnectionKey<I>, ConnectionEnd),
     Custom(C),

@@ -297,10 +297,15 @@ where
     /// Discards events that the logic must not receive, and removes connections that have closed.
     fn filter(&mut self, event: ConnectionEvent<I, C>) -> Option<ConnectionEvent<I, C>> {
         use ConnectionEvent::{
-            Bandwidth, Bulk, Closed, Custom, Datagram, Established, Frame, Path,
+            Bandwidth, Bulk, Closed, Custom, Datagram, Established, Frame, Path, Unsent,
         };
         match &event {
-            Datagram(key, _) | Frame(key, _) | Bulk(key, _) | Bandwidth(key, _) | Path(key, _) => {
+            Datagram(key, _)
+            | Frame(key, _)
+            | Bulk(key, _)
+            | Bandwidth(key, _)
+            | Path(key, _)
+            | Unsent(key, _) => {
                 let handle = self.current(*key)?;
                 if !self.context.policy.receives_while_closing && handle.close_code().is_some() {
                     return None;

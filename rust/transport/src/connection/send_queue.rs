@@ -7,7 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use synced_protocol::link::CloseCode;
+use synced_protocol::link::{CloseCode, UNSENT_STEP_BYTES};
 use tokio::sync::Notify;
 
 /// The memory overhead of a queued frame: one `Bytes` for the frame and one for its length prefix.
@@ -22,6 +22,7 @@ pub(crate) struct SendQueue {
     state: Mutex<SendQueueState>,
     changed: Notify,
     close_requested: Notify,
+    stepped: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -46,6 +47,7 @@ impl SendQueue {
             state: Mutex::default(),
             changed: Notify::new(),
             close_requested: Notify::new(),
+            stepped: Notify::new(),
         }
     }
 
@@ -62,7 +64,7 @@ impl SendQueue {
         if bytes > self.bytes_max {
             return Err(SendQueueFull);
         }
-        state.bytes = bytes;
+        self.resize(&mut state, bytes);
         state.frames.push_back(frame);
         drop(state);
         self.changed.notify_one();
@@ -112,7 +114,26 @@ impl SendQueue {
     /// Frees the queue space of a frame of `length` bytes after QUIC has accepted the frame.
     pub(crate) fn release(&self, length: usize) {
         let mut state = self.state();
-        state.bytes = state.bytes.saturating_sub(length + FRAME_OVERHEAD_BYTES);
+        let bytes = state.bytes.saturating_sub(length + FRAME_OVERHEAD_BYTES);
+        self.resize(&mut state, bytes);
+    }
+
+    /// Waits until the size, rounded down to a multiple of [`UNSENT_STEP_BYTES`], differs from
+    /// `known`, and returns it. Only one task may wait.
+    pub(crate) async fn resized(&self, known: usize) -> usize {
+        loop {
+            let bytes = self.state().bytes / UNSENT_STEP_BYTES * UNSENT_STEP_BYTES;
+            if bytes != known {
+                return bytes;
+            }
+            self.stepped.notified().await;
+        }
+    }
+
+    fn resize(&self, state: &mut SendQueueState, bytes: usize) {
+        if mem::replace(&mut state.bytes, bytes) / UNSENT_STEP_BYTES != bytes / UNSENT_STEP_BYTES {
+            self.stepped.notify_one();
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, SendQueueState> {
@@ -169,6 +190,17 @@ mod tests {
         assert_eq!(queue.push(frame(1)), Err(SendQueueFull));
         queue.release(fitting);
         assert_eq!(queue.push(frame(1)), Ok(()));
+    }
+
+    #[tokio::test]
+    async fn the_size_is_reported_in_steps() {
+        let queue = SendQueue::new(SEND_QUEUE_BYTES_MAX);
+        queue.push(frame(1)).unwrap();
+        let push = async { queue.push(frame(UNSENT_STEP_BYTES)).unwrap() };
+        let (full, ()) = tokio::join!(queue.resized(0), push);
+        let release = async { queue.release(UNSENT_STEP_BYTES) };
+        let (empty, ()) = tokio::join!(queue.resized(full), release);
+        assert_eq!((full, empty), (UNSENT_STEP_BYTES, 0));
     }
 
     #[test]

@@ -100,6 +100,7 @@ impl<I: Copy, C> ConnectionTask<I, C> {
             end = self.read_streams(receive, bulk_receive) => end,
             end = self.write_streams(send, bulk_send) => end,
             end = self.report_bandwidth() => end,
+            end = self.report_unsent() => end,
         }
     }
 
@@ -137,6 +138,17 @@ impl<I: Copy, C> ConnectionTask<I, C> {
                 remote = connection.remote_address();
                 *self.handle.congestion() = PathCongestion::of(connection);
             }
+        }
+        pending().await
+    }
+
+    /// Never ends. It is polled after the writer, so frames that QUIC takes at once do not count.
+    async fn report_unsent(&self) -> ConnectionEnd {
+        let mut bytes = 0;
+        while self.handle.connection().side() == Side::Server {
+            bytes = self.handle.queue(Stream::Ordered).resized(bytes).await;
+            let event = ConnectionEvent::Unsent(self.key, bytes);
+            let _ = self.context.events.send(event).await;
         }
         pending().await
     }

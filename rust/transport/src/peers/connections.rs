@@ -96,7 +96,9 @@ impl<D: Disk> PeerConnections<D> {
                 server: key.id,
                 bytes,
             },
-            ConnectionEvent::Bandwidth(..) | ConnectionEvent::Path(..) => return,
+            ConnectionEvent::Bandwidth(..)
+            | ConnectionEvent::Path(..)
+            | ConnectionEvent::Unsent(..) => return,
             ConnectionEvent::Closed(key, end) => down(key.id, end),
             ConnectionEvent::Custom(never) => match never {},
         };

@@ -197,6 +197,10 @@ impl<L: Logic + Send> ConnectionGroup<L> for PlayerConnections {
                 let connection = key.id;
                 Some(Event::Measured(Measurement::Path { connection, stats }))
             }
+            ConnectionEvent::Unsent(key, bytes) => {
+                let connection = key.id;
+                Some(Event::Measured(Measurement::Unsent { connection, bytes }))
+            }
             ConnectionEvent::Closed(key, end) => {
                 self.tunneled.remove(&key.id);
                 Some(closed(key.id, close_reason(end)))

@@ -47,6 +47,7 @@ fn every_code_of_a_session_or_a_rejection_is_explained() -> Outcome {
     for file in [
         "rust/godot/src/receive/fault.rs",
         "rust/protocol/src/mutation.rs",
+        "rust/protocol/src/network.rs",
     ] {
         let source = read(file)?;
         let is_code = |text: &&str| text.chars().all(|c| c.is_ascii_lowercase() || c == '_');
@@ -56,7 +57,7 @@ fn every_code_of_a_session_or_a_rejection_is_explained() -> Outcome {
             .filter(is_code)
             .filter(|code| !code.is_empty())
             .collect();
-        assert!(codes.len() > 10, "the codes are no longer in {file}");
+        assert!(codes.len() >= 5, "the codes are no longer in {file}");
         for code in codes {
             assert!(
                 page.contains(&format!("`{code}`")),

@@ -47,7 +47,8 @@ impl SyncedSession {
     /// token), `rooms_disabled`, `rooms_unavailable` and `invalid_option`. A full room gives
     /// `full`, and a room of another version gives `other_version`. A refused [method change_room]
     /// can also give a code of [signal mutation_rejected]. [method play_recording] can give
-    /// `bad_recording`.
+    /// `bad_recording`. A server that is short of a resource gives `address_work`,
+    /// `address_memory`, `address_disk`, `server_memory` or `server_disk`.
     #[func]
     fn get_fault(&self) -> GString {
         let state = self.state.borrow();

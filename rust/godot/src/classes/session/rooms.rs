@@ -126,8 +126,9 @@ impl SyncedSession {
         })
     }
 
-    /// Joins the fullest public room that matches `filter`, has space and has no password. If there
-    /// is none, creates a public room with the filter's region and properties.
+    /// Joins a public room that matches `filter`, has space, has no password, and has the
+    /// `players_max` of `options` if that is set. It prefers the room with players from the most
+    /// addresses. If there is none, creates a public room with the filter's region and properties.
     /// ```gdscript
     /// await SyncedSession.quick_match({properties = {mode = "duel"}}, {players_max = 2})
     /// ```

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synced_protocol::{room::RoomCode, time::Micros};
+use synced_protocol::{network::is_fair_share, room::RoomCode, time::Micros};
 use synced_server_core::{GameServerDemand, GameServerStatus};
 
 /// The delay before the second restart in a row. The first has none, and each further one doubles
@@ -27,7 +27,7 @@ pub(super) enum Action {
     Stop,
     /// Kill it, because it hangs or does not quit.
     Kill,
-    /// Report that it cannot start, because too many are running.
+    /// Report that it cannot start, because too many are running in all, or for its creator.
     ReportLimit,
 }
 
@@ -129,11 +129,11 @@ impl Plan {
             }
             true
         });
-        let processes = self
+        let running = self
             .slots
             .values()
-            .filter(|slot| !matches!(slot.phase, Phase::Due(_)))
-            .count();
+            .filter(|slot| !matches!(slot.phase, Phase::Due(_)));
+        let mut creators: Vec<_> = running.map(|slot| slot.demand.creator).collect();
         let mut due: Vec<_> = self
             .slots
             .values_mut()
@@ -144,12 +144,15 @@ impl Plan {
             .collect();
         // A game in progress gets its place back before the room that has waited longest.
         due.sort_by_key(|(at, slot)| (slot.failures != 1, *at));
-        for (index, (_, slot)) in due.into_iter().enumerate() {
-            let was_over_limit = std::mem::replace(
-                &mut slot.is_over_limit,
-                processes + index >= self.processes_max,
-            );
-            if !slot.is_over_limit {
+        for (_, slot) in due {
+            let creator = slot.demand.creator;
+            let own = creators.iter().filter(|other| **other == creator).count();
+            let is_exempt = creator.is_none() || slot.failures == 1;
+            let left = self.processes_max.checked_sub(creators.len() + 1);
+            let fits = left.is_some_and(|left| is_exempt || is_fair_share(own + 1, left, 1));
+            let was_over_limit = std::mem::replace(&mut slot.is_over_limit, !fits);
+            if fits {
+                creators.push(creator);
                 (slot.phase, slot.started_at, slot.deadline) =
                     (Phase::Starting, now, Some(now + self.timeout));
                 actions.push((slot.demand.clone(), Action::Start));
@@ -221,8 +224,9 @@ impl Plan {
 mod tests {
     use synced_protocol::{
         game_server::Ticket,
-        message::{Game, ResumeToken},
+        message::{Game, NetworkHash, ResumeToken},
     };
+    use synced_server_core::Requester;
 
     use super::{Action::*, *};
 
@@ -240,6 +244,7 @@ mod tests {
                 key: ResumeToken([1; 24]),
             },
             game,
+            creator: None,
             leads,
             is_missing,
         }
@@ -257,6 +262,23 @@ mod tests {
         assert_eq!(update(&mut plan, ZERO, &[demand("", true, false)]), []);
         assert_eq!(update(&mut plan, ZERO, &[demand("", true, true)]), [Start]);
         plan
+    }
+
+    #[test]
+    fn a_creator_gets_half_of_the_processes_that_others_leave_free() {
+        let (mut plan, mut rooms) = (Plan::new(32, TIMEOUT), Vec::new());
+        for (site, expected) in [(Some(1), 16), (Some(2), 8), (None, 8)] {
+            for _ in 0..32 {
+                let code = RoomCode::from(rooms.len() as u32).to_string();
+                let creator = site.map(|site| Requester::Site(NetworkHash(site)));
+                rooms.push(GameServerDemand {
+                    creator,
+                    ..demand(&code, true, true)
+                });
+            }
+            let actions = update(&mut plan, ZERO, &rooms);
+            assert_eq!(actions.iter().filter(|it| **it == Start).count(), expected);
+        }
     }
 
     #[test]

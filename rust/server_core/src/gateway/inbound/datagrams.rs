@@ -4,6 +4,7 @@ use synced_protocol::{
     link::{CloseCode, ConnectionId},
     live::Datagram,
     messaging::{self, Packet},
+    network::Resource,
     time::Micros,
 };
 
@@ -12,7 +13,7 @@ use crate::{
     gateway::{
         Gateway,
         event::{ClientDatagram, ConnectionState},
-        network_limits::QuotaVerdict,
+        ledger::{Traffic, price},
     },
     rate_limit::RateVerdict,
 };
@@ -41,6 +42,11 @@ impl Gateway<'_> {
             return Ok(None);
         };
         self.port.counters.count_datagram(bytes.len());
+        let network = client.network();
+        if !self.port.ledger.charge_input(now, network, price::DATAGRAM) {
+            self.log_exhausted(now, id, Resource::AddressWork);
+            return Err(CloseCode::Flooding);
+        }
         let datagram = Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)?;
         if let (Datagram::Messages(packets), ConnectionState::Joined(player)) =
             (&datagram, client.state())
@@ -110,21 +116,8 @@ impl Gateway<'_> {
             _ => return Ok(None),
         };
         let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
-        if let QuotaVerdict::Exceeded { should_log } = self.clients.stream_quotas.take_with(
-            &mut self.port.stream_quotas,
-            now,
-            client.network(),
-            cost,
-        ) {
+        if !self.take_quota(now, id, network, Traffic::Streams, cost) {
             self.port.counters.count_throttled();
-            if should_log {
-                let (player, address) = (player.0, client.remote().ip());
-                tracing::warn!(
-                    player,
-                    %address,
-                    "this address exceeds its quota of live data; further datagrams are dropped"
-                );
-            }
             return Ok(None);
         }
         Ok(Some(accepted))
@@ -149,21 +142,11 @@ impl Gateway<'_> {
             .limits
             .charge_messages(now, messaging::cost(length, receivers, is_host));
         let bytes = messaging::full_cost(length, receivers).min(NETWORK_MESSAGES.burst as usize);
-        let verdict = self.clients.message_quotas.take_with(
-            &mut self.port.message_quotas,
-            now,
-            client.network(),
-            bytes,
-        );
-        if verdict == (QuotaVerdict::Exceeded { should_log: true }) {
-            tracing::warn!(
-                address = %client.remote().ip(),
-                "this address exceeds its quota of messages; further ones are delayed or dropped"
-            );
-        }
-        if verdict != QuotaVerdict::Taken {
+        let network = client.network();
+        let is_taken = self.take_quota(now, id, network, Traffic::Messages, bytes);
+        if !is_taken {
             self.port.counters.count_throttled();
         }
-        verdict == QuotaVerdict::Taken
+        is_taken
     }
 }

@@ -8,18 +8,19 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     link::{CloseCode, ConnectionId},
     message::{ClientMessage, Hello, Refusal},
-    mutation::Transaction,
+    mutation::{Rejection, Transaction},
+    network::Resource,
     time::Micros,
 };
 
 use super::{
     Gateway, Timer,
     event::{ClientEvent, ConnectionState, Proposal},
-    network_limits::QuotaVerdict,
+    ledger::{Traffic, price},
     pacing::{Paced, WaitingProposal},
 };
 use crate::{
-    config::{MEMORY_PER_CHANGE_BYTE, NETWORK_PACE, STEP_BYTES_MIN, TOKEN_RETRY},
+    config::{HELLO_RETRY, MEMORY_PER_CHANGE_BYTE, NETWORK_PACE, STEP_BYTES_MIN},
     rate_limit::RateVerdict,
 };
 
@@ -38,7 +39,7 @@ impl Gateway<'_> {
         if let (Some(ClientEvent::Hello(_, hello)), Some(client)) =
             (&event, self.clients.connections.get_mut(&id))
         {
-            client.on_hello(hello);
+            client.on_hello(now, hello);
         }
         event
     }
@@ -56,10 +57,27 @@ impl Gateway<'_> {
         };
         self.port.counters.count_frame(frame.len());
         client.limits.charge_bytes(now, frame.len())?;
+        if !self
+            .port
+            .ledger
+            .charge_input(now, client.network(), price::frame(frame.len()))
+        {
+            self.log_exhausted(now, id, Resource::AddressWork);
+            return Err(CloseCode::Flooding);
+        }
         if client.state() == AwaitingHello {
             return self.read_first_frame(now, id, &frame);
         }
+        let received_bytes = frame.len();
         let (message, frame) = client.decode(now, frame)?;
+        // Edits and values can be far larger than their frame, and are decoded even if the
+        // proposal is dropped.
+        if let ClientMessage::Propose { transaction, .. } = &message {
+            let bytes = transaction.memory_bytes() + frame.len().saturating_sub(received_bytes);
+            self.port
+                .ledger
+                .charge(now, client.network(), price::copy(bytes as u64));
+        }
         match (client.state(), message) {
             (Joined(player), ClientMessage::Propose { seq, transaction }) => {
                 self.limit_proposal(now, id, player, seq, transaction, frame)
@@ -141,32 +159,30 @@ impl Gateway<'_> {
         let cost = frame.len().max(STEP_BYTES_MIN * transaction.steps.len());
         let cost = cost.max(transaction.memory_bytes() / MEMORY_PER_CHANGE_BYTE);
         let rate = client.limits.check_proposal(now);
-        let quota = self.clients.change_quotas.take_with(
-            &mut self.port.change_quotas,
-            now,
-            client.network(),
-            cost,
-        );
-        if quota == (QuotaVerdict::Exceeded { should_log: true }) {
-            let (player, address) = (player.0, client.remote().ip());
-            tracing::warn!(
-                player,
-                %address,
-                "this address exceeds its quota of changes; further proposals are rejected"
-            );
-        }
+        let site = client.network().site();
+        let has_quota = self.take_quota(now, connection, site, Traffic::Changes, cost);
         if rate == RateVerdict::Flooding {
             return Err(CloseCode::Flooding);
         }
-        let is_allowed = rate == RateVerdict::Allowed && quota == QuotaVerdict::Taken;
-        let (site, cost) = (
-            client.network().site(),
-            cost.min(NETWORK_PACE.burst as usize),
-        );
-        let content = if is_allowed && self.clients.pacer.try_pass(now, site, cost) {
-            Some((transaction, frame))
+        let is_allowed = rate == RateVerdict::Allowed && has_quota;
+        let cost = cost.min(NETWORK_PACE.burst as usize);
+        let content = if is_allowed
+            && self.port.ledger.indebted_until(now, site).is_none()
+            && self.clients.pacer.try_pass(now, site, cost)
+        {
+            self.port.ledger.charge(now, site, price::proposal(cost));
+            Ok((transaction, frame))
         } else {
-            let frame = is_allowed.then_some(frame);
+            let frame = if is_allowed {
+                self.port
+                    .ledger
+                    .check_work(now, site)
+                    .and_then(|()| self.reserve_queue(now, connection, frame.len()))
+                    .map(|()| frame)
+                    .map_err(Rejection::Exhausted)
+            } else {
+                Err(Rejection::TooMany)
+            };
             let waiting = WaitingProposal {
                 connection,
                 player,
@@ -175,7 +191,7 @@ impl Gateway<'_> {
                 frame,
             };
             match self.clients.pacer.enqueue(now, site, waiting) {
-                Paced::Rejected => None,
+                Paced::Rejected(reason) => Err(reason),
                 Paced::Waits(due) => {
                     self.clients.timers.set(due, Timer::Pace(site));
                     return Ok(None);
@@ -191,20 +207,13 @@ impl Gateway<'_> {
         })))
     }
 
-    /// Charges a client's network for the existing nodes that its proposal has sent to others.
-    pub(crate) fn charge_revealed(&mut self, now: Micros, id: ConnectionId, bytes: usize) {
-        if let Some((_, network)) = self.address(id).filter(|_| bytes > 0) {
-            self.clients.change_quotas.overdraw(now, network, bytes);
-            self.port.change_quotas.overdraw(now, network, bytes);
-        }
-    }
-
-    /// Retries a hello after [`TOKEN_RETRY`], because its token could not be verified yet.
+    /// Retries a hello after [`HELLO_RETRY`], because it cannot be decided yet.
     pub(crate) fn retry_hello(&mut self, now: Micros, id: ConnectionId, hello: Hello) {
-        self.port.admission.defer(id, hello);
-        self.clients
-            .timers
-            .set(now + TOKEN_RETRY, Timer::TokenRetry(id));
+        if self.port.admission.defer(id, hello) {
+            self.clients
+                .timers
+                .set(now + HELLO_RETRY, Timer::HelloRetry(id));
+        }
     }
 
     /// Runs due timers until one of them yields an event for the room.
@@ -218,7 +227,7 @@ impl Gateway<'_> {
                 }
                 Timer::Backlog(id) => self.send_backlog(now, id),
                 Timer::LeaderUpdate(id) => return Some(ClientEvent::LeaderQuery(id)),
-                Timer::TokenRetry(id) => {
+                Timer::HelloRetry(id) => {
                     if let Some(hello) = self.port.admission.take_deferred(id)
                         && self.state(id).is_some_and(|state| !state.is_player())
                     {
@@ -226,11 +235,16 @@ impl Gateway<'_> {
                     }
                 }
                 Timer::Pace(site) => {
+                    if let Some(at) = self.port.ledger.indebted_until(now, site) {
+                        self.clients.timers.set(at, Timer::Pace(site));
+                        continue;
+                    }
                     let due = self.clients.pacer.pop_due(now, site);
                     if let Some(at) = self.clients.pacer.next_at(now, site) {
                         self.clients.timers.set(at, Timer::Pace(site));
                     }
-                    if let Some(proposal) = due {
+                    if let Some((proposal, cost)) = due {
+                        self.port.ledger.charge(now, site, price::proposal(cost));
                         return Some(ClientEvent::Proposal(proposal));
                     }
                 }
@@ -260,7 +274,7 @@ mod tests {
             version: "1".to_owned(),
         };
         let (mut port, mut clients) = (
-            PlayerPort::new(&ServerConfig::new(game), Secret::new([1; 32])),
+            PlayerPort::new(&ServerConfig::new(game), Secret::new([1; 32]), false),
             Clients::new(),
         );
         let mut gateway = Gateway::new(&mut port, &mut clients);

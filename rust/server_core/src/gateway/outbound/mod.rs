@@ -8,8 +8,14 @@ use synced_protocol::{
     message::{Leader, ServerMessage},
     time::Micros,
 };
+use synced_world::World;
 
-use super::{Gateway, Timer, backlog::Backlog, connection::Connection, event::ConnectionState};
+use super::{
+    Gateway, Timer,
+    backlog::{Backlog, Pending},
+    connection::Connection,
+    event::ConnectionState,
+};
 
 impl Gateway<'_> {
     /// Sends a frame to one client, behind its backlog.
@@ -17,6 +23,7 @@ impl Gateway<'_> {
         let Some(client) = self.clients.connections.get_mut(&id) else {
             return;
         };
+        client.backlog.count_own(&frame);
         if client.backlog.is_empty() {
             client.budget.charge_frame(frame.len());
             self.port.outbox.frame(id, frame);
@@ -74,9 +81,9 @@ impl Gateway<'_> {
     }
 
     /// Holds back published frames for a client until its snapshot is complete.
-    pub(crate) fn begin_snapshot(&mut self, id: ConnectionId) {
+    pub(crate) fn begin_snapshot(&mut self, id: ConnectionId, world: &World) {
         if let Some(client) = self.clients.connections.get_mut(&id) {
-            client.backlog.begin_snapshot();
+            client.backlog.begin_snapshot(world);
         }
     }
 
@@ -92,7 +99,7 @@ impl Gateway<'_> {
         &mut self,
         now: Micros,
         id: ConnectionId,
-        frames: impl IntoIterator<Item = Bytes>,
+        frames: impl IntoIterator<Item: Into<Pending>>,
     ) {
         if self.queue_paced(id, frames).is_some() {
             self.send_backlog(now, id);
@@ -104,7 +111,7 @@ impl Gateway<'_> {
         &mut self,
         now: Micros,
         id: ConnectionId,
-        frames: impl IntoIterator<Item = Bytes>,
+        frames: impl IntoIterator<Item: Into<Pending>>,
     ) {
         if let Some(backlog) = self.queue_paced(id, frames) {
             backlog.end_snapshot();
@@ -116,12 +123,12 @@ impl Gateway<'_> {
     fn queue_paced(
         &mut self,
         id: ConnectionId,
-        frames: impl IntoIterator<Item = Bytes>,
+        frames: impl IntoIterator<Item: Into<Pending>>,
     ) -> Option<&mut Backlog> {
         let backlog = &mut self.clients.connections.get_mut(&id)?.backlog;
         if frames
             .into_iter()
-            .any(|frame| backlog.push_missed(frame).is_err())
+            .any(|frame| backlog.push_missed(frame.into()).is_err())
         {
             self.close(id, CloseCode::TooSlow);
         }
@@ -131,18 +138,41 @@ impl Gateway<'_> {
     /// Sends the frames of a backlog that are due. Clients take turns, so that many simultaneous
     /// joins do not delay other players.
     pub(super) fn send_backlog(&mut self, now: Micros, id: ConnectionId) {
+        let network = self.network(id);
         let Some(Connection {
             backlog, budget, ..
         }) = self.clients.connections.get_mut(&id)
         else {
             return;
         };
-        for frame in backlog.take_due(now) {
-            budget.charge_frame(frame.len());
-            self.port.outbox.frame(id, frame);
+        let (port, mut work) = (&mut *self.port, 0);
+        let sent = backlog
+            .take_due(now, |part| port.parts.encode(part, &mut work))
+            .try_for_each(|frame| {
+                frame.map(|frame| {
+                    budget.charge_frame(frame.len());
+                    port.outbox.frame(id, frame);
+                })
+            });
+        let mut rests_until = now;
+        if work > 0 {
+            port.ledger.charge(now, network, work);
+            rests_until = port.ledger.next_bulk_step(now, network);
         }
-        if let Some(at) = backlog.schedule_turn(now, || self.port.outbox.next_turn(now)) {
+        if let Some(at) = backlog.schedule_turn(now, || port.outbox.next_turn(now).max(rests_until))
+        {
             self.clients.timers.set(at, Timer::Backlog(id));
+        }
+        if sent.is_err() {
+            self.close(id, CloseCode::Done);
+        }
+    }
+
+    /// Records how many bytes wait in the transport. The backlog continues once that is none.
+    pub(crate) fn on_unsent(&mut self, now: Micros, id: ConnectionId, bytes: usize) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.backlog.set_unsent(bytes);
+            self.send_backlog(now, id);
         }
     }
 

@@ -6,7 +6,7 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, ServerId},
     intent::{Abort, Intent, MessageBody, Outcome, Record, Rights, TransactionMessage},
     limits::LOCK_WAIT_MAX,
-    message::{Change, Commit},
+    message::{Change, Commit, NetworkHash},
     mutation::{Rejection, Transaction},
     replica::LeaderReply,
     room_part::RoomFault,
@@ -21,9 +21,11 @@ use super::{
 use crate::{
     cluster::outbox::Route,
     config::JOIN_WAIT_MAX,
+    gateway::ledger::price,
     room::{
-        context::{LeaderContext, append, append_record},
+        context::{LeaderContext, append, append_record, network_of},
         rules::Trigger,
+        tally::reserve_part,
         transactions::{
             Obstacle,
             participant::{self, VoteRequest},
@@ -360,7 +362,8 @@ impl LeaderState {
         context: &mut LeaderContext<'_, '_>,
     ) -> Option<Waiter> {
         let may_wait = context.io.now < until;
-        let blocker = match &mut request {
+        let (network, effort) = (payer_of(&request, context.world), context.latest().effort());
+        let attempted = match &mut request {
             Request::Proposal {
                 from,
                 player,
@@ -396,8 +399,14 @@ impl LeaderState {
                     .tick(context.log.latest_world(context.world), session_time);
                 append_unless_locked(actions, context)
             }
-        }
-        .err()?;
+        };
+        let work = price::effort(effort, context.latest().effort());
+        context
+            .io
+            .gateway
+            .ledger()
+            .charge(context.io.now, network, work);
+        let blocker = attempted.err()?;
         // A request without a deadline is tried again once its lock is released.
         let until = if may_wait {
             until
@@ -443,7 +452,11 @@ impl LeaderState {
         }
         let begun =
             proposal::intent_for(player, seq, transaction, self.waiting.contested(), context)
-                .and_then(|intent| self.coordinator.begin(intent, context));
+                .and_then(|intent| {
+                    reserve_part(&intent.part, context)
+                        .map_err(|reason| Abort { part: None, reason })?;
+                    self.coordinator.begin(intent, context)
+                });
         let abort = match begun {
             Ok(()) => None,
             Err(Obstacle::Wait(blocker)) if waits_for(blocker, may_wait) => {
@@ -502,6 +515,15 @@ impl LeaderState {
             };
         append_record(Record::Prevent { id, reason }, context);
         Ok(())
+    }
+}
+
+/// Returns the network that pays for each attempt at a request.
+fn payer_of(request: &Request, world: &World) -> NetworkHash {
+    match request {
+        Request::Proposal { player, .. } => network_of(world, *player),
+        Request::Vote(request) => request.part.rights.network,
+        _ => NetworkHash::UNKNOWN,
     }
 }
 

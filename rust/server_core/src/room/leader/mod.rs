@@ -32,8 +32,9 @@ use self::{
     waiting::{Request, WaitList},
 };
 use super::{
-    context::{LeaderContext, append},
+    context::{LeaderContext, append, network_of},
     io::RoomIo,
+    tally::reserve_growth,
     transactions::coordinator::Coordinator,
 };
 use crate::{
@@ -373,6 +374,17 @@ impl LeaderState {
             Receipt::Duplicate => return context.log.count_duplicate(),
             Receipt::Gap => return,
         }
+        // Another server does not know what its player has cost this one.
+        if from != context.io.cluster.membership().own_id()
+            && let Err(resource) = context
+                .io
+                .gateway
+                .ledger()
+                .check_work(context.io.now, network_of(context.world, player))
+        {
+            self.waiting.drop_resent(from, player, seq);
+            return self.refuse(from, player, seq, Rejection::Exhausted(resource), context);
+        }
         if self.waiting.is_empty()
             && !context.latest().intents().has_locks()
             && !transaction.is_between_rooms()
@@ -405,14 +417,25 @@ impl LeaderState {
             context.log.latest_world(context.world),
             context.log.queued(),
         );
-        match context.rules.admit(
-            context.io.now,
-            world,
-            queued,
-            player,
-            seq.0,
-            &mut transaction,
-        ) {
+        let admitted = context
+            .rules
+            .admit(
+                context.io.now,
+                world,
+                queued,
+                player,
+                seq.0,
+                &mut transaction,
+            )
+            .and_then(|()| {
+                reserve_growth(
+                    player,
+                    network_of(context.world, player),
+                    &transaction,
+                    context,
+                )
+            });
+        match admitted {
             Ok(()) => {
                 self.mark_appended(player, seq);
                 append(

@@ -22,7 +22,7 @@ use synced_protocol::{
     link::ConnectionId,
     live::{Block, BlockKind, Demand, LiveDatagram, Positions},
     log_throttle::LogThrottle,
-    message::{Change, FinalValue, LiveEntry, LogEntry},
+    message::{Change, FinalValue, LiveEntry, LogEntry, NetworkHash},
     push::{Ack, ValueCheck, ValueName, ValuesDatagram},
     replica::LiveSnapshot,
     time::Micros,
@@ -46,7 +46,7 @@ use super::{
     views::Views,
 };
 use crate::{
-    gateway::Gateway,
+    gateway::{Gateway, attempts::Requester, ledger::Holding},
     stats::{BlockRejections, ServerStats},
 };
 
@@ -171,6 +171,11 @@ impl LiveLane {
         }
         let (latest, mut is_ahead) = (session_time + io.config.clock_offset_max, false);
         let mut invalid = None;
+        let site = sender.map_or(NetworkHash::UNKNOWN, |(id, _)| {
+            io.gateway.network(id).site()
+        });
+        let payer = Requester::site_of(site);
+        let (free_bytes, mut grown_bytes) = (io.gateway.ledger().free_memory(payer), 0);
         let mut recorded = io.is_recorded_live().then(Vec::new);
         let admit = |ValueName {
                          node,
@@ -209,7 +214,11 @@ impl LiveLane {
                 recorded.push(LiveData::Value(Box::new(entry.clone())));
             }
             if is_local {
-                self.values.insert(entry)
+                self.values.insert_from(entry, site, |bytes| {
+                    let fits = (grown_bytes + bytes) as u64 <= free_bytes;
+                    grown_bytes += usize::from(fits) * bytes;
+                    fits
+                })
             } else {
                 self.values.insert_replicated(entry)
             }
@@ -224,6 +233,9 @@ impl LiveLane {
             .push
             .on_datagram(sender, datagram, recipients, io, admit);
         self.datagrams_ahead += u64::from(is_ahead);
+        io.gateway
+            .ledger()
+            .hold(now, io.cluster.id(), payer, Holding::of_memory(grown_bytes));
         for value in recorded.into_iter().flatten() {
             report_live(io, value);
         }
@@ -245,6 +257,11 @@ impl LiveLane {
 
     pub(super) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
         self.push.on_ack(now, id, ack);
+    }
+
+    /// Returns the memory of the stored values, by the site that has streamed them.
+    pub(super) fn bytes_by_site(&self) -> impl Iterator<Item = (NetworkHash, usize)> {
+        self.values.bytes_by_site()
     }
 
     /// Drops the baselines of a connection that no longer has a player.

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use synced_protocol::{
     id::{NodeId, PropertyId},
-    message::LiveEntry,
+    message::{LiveEntry, NetworkHash},
     time::Micros,
     value::Value,
 };
@@ -22,6 +22,8 @@ pub(crate) type ChangeTick = u64;
 pub(crate) struct LiveValues {
     slots: BTreeMap<PropertyKey, LatestValue>,
     bytes: usize,
+    /// The part of `bytes` that each site has streamed.
+    by_site: BTreeMap<NetworkHash, usize>,
     tick: ChangeTick,
 }
 
@@ -33,42 +35,78 @@ struct LatestValue {
     value: Option<Value>,
     /// The memory of the value, in bytes.
     bytes: usize,
+    site: NetworkHash,
     /// The tick of the last change.
     tick: ChangeTick,
 }
 
 impl LiveValues {
     /// Stores a local player's value, unless a newer one is known or the memory limit is reached.
-    pub(crate) fn insert(&mut self, entry: LiveEntry) {
-        self.store(entry, self.tick);
+    /// `may_grow` decides whether the player's site gets this many bytes more.
+    pub(crate) fn insert_from(
+        &mut self,
+        entry: LiveEntry,
+        site: NetworkHash,
+        may_grow: impl FnOnce(usize) -> bool,
+    ) {
+        self.store(entry, self.tick, site, may_grow);
     }
 
     /// Stores a value from another server. That server also sends the value to all other peers.
     pub(crate) fn insert_replicated(&mut self, entry: LiveEntry) {
         /// Values with this tick are sent only in a receiver's first pass.
         const LONG_AGO: ChangeTick = 0;
-        self.store(entry, LONG_AGO);
+        self.store(entry, LONG_AGO, NetworkHash::UNKNOWN, |_| true);
     }
 
-    fn store(&mut self, entry: LiveEntry, tick: ChangeTick) {
+    fn store(
+        &mut self,
+        entry: LiveEntry,
+        tick: ChangeTick,
+        site: NetworkHash,
+        may_grow: impl FnOnce(usize) -> bool,
+    ) {
         let bytes = entry.memory_bytes();
         let key = (entry.node, entry.property);
-        let before = self
+        let (stamp, bytes_before, site_before) = self
             .slots
             .get(&key)
-            .map_or((Micros::ZERO, 0), |slot| (slot.stamp, slot.bytes));
-        let total = self.bytes - before.1 + bytes;
-        if entry.stamp <= before.0 || total > LIVE_VALUES_BYTES_MAX {
+            .map_or((Micros::ZERO, 0, site), |slot| {
+                (slot.stamp, slot.bytes, slot.site)
+            });
+        if entry.stamp <= stamp
+            || self.bytes - bytes_before + bytes > LIVE_VALUES_BYTES_MAX
+            || bytes > bytes_before && !may_grow(bytes - bytes_before)
+        {
             return;
         }
-        self.bytes = total;
+        if (bytes, site) != (bytes_before, site_before) {
+            self.bytes += bytes;
+            *self.by_site.entry(site).or_default() += bytes;
+            self.free(site_before, bytes_before);
+        }
         let slot = LatestValue {
             stamp: entry.stamp,
             value: Some(entry.value),
             bytes,
+            site,
             tick,
         };
         self.slots.insert(key, slot);
+    }
+
+    fn free(&mut self, site: NetworkHash, bytes: usize) {
+        self.bytes -= bytes;
+        if let Some(held) = self.by_site.get_mut(&site) {
+            *held -= bytes;
+            if *held == 0 {
+                self.by_site.remove(&site);
+            }
+        }
+    }
+
+    pub(crate) fn bytes_by_site(&self) -> impl Iterator<Item = (NetworkHash, usize)> {
+        self.by_site.iter().map(|(site, bytes)| (*site, *bytes))
     }
 
     /// Records a confirmed write at `stamp`. The write supersedes older live values, even those
@@ -95,15 +133,17 @@ impl LiveValues {
     /// Removes a despawned node.
     pub(crate) fn remove_node(&mut self, node: NodeId) {
         while let Some((&key, slot)) = self.slots.range(keys_of(node)).next() {
-            self.bytes -= slot.bytes;
+            self.free(slot.site, slot.bytes);
             self.slots.remove(&key);
         }
     }
 
     /// Keeps only the nodes for which `is_kept` holds.
     pub(crate) fn retain(&mut self, is_kept: impl Fn(NodeId) -> bool) {
-        self.slots.retain(|(node, _), _| is_kept(*node));
-        self.bytes = self.slots.values().map(|slot| slot.bytes).sum();
+        let removed = self.slots.extract_if(.., |(node, _), _| !is_kept(*node));
+        for (_, slot) in removed.collect::<Vec<_>>() {
+            self.free(slot.site, slot.bytes);
+        }
     }
 
     /// Starts the next tick. Later changes are recorded under that tick.
@@ -142,10 +182,11 @@ impl LiveValues {
             stamp,
             value: None,
             bytes: 0,
+            site: NetworkHash::UNKNOWN,
             tick: self.tick,
         };
         if let Some(before) = self.slots.insert((node, property), slot) {
-            self.bytes -= before.bytes;
+            self.free(before.site, before.bytes);
         }
     }
 }
@@ -168,6 +209,12 @@ const fn keys_of(node: NodeId) -> RangeInclusive<PropertyKey> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl LiveValues {
+        pub(crate) fn insert(&mut self, entry: LiveEntry) {
+            self.insert_from(entry, NetworkHash(1), |_| true);
+        }
+    }
 
     fn entry(property: u8, stamp: u64) -> LiveEntry {
         LiveEntry {
@@ -201,7 +248,7 @@ mod tests {
         values.insert(nulls(room, 1));
         assert_eq!(values.of_node(NodeId(room)).count(), 1);
         (0..=room).for_each(|node| values.remove_node(NodeId(node)));
-        assert_eq!(values.bytes, 0);
+        assert_eq!((values.bytes, values.bytes_by_site().count()), (0, 0));
     }
 
     #[test]

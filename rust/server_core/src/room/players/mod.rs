@@ -37,6 +37,7 @@ use crate::{
         admission::{Grant, TokenVerdict},
         attempts::Requesters,
         event::ConnectionState,
+        ledger::price,
     },
     secret::Secret,
     stats::ServerStats,
@@ -128,6 +129,7 @@ impl Players {
             link.redirect(id, io);
             return None;
         }
+        let hello = io.gateway.admit_hello(io.now, id, hello)?;
         let returning = self.find_returning(&hello, world);
         let returning = returning.map_err(|code| io.gateway.close(id, code)).ok()?;
         let known = returning.and_then(|returning| world.player(returning.player));
@@ -329,21 +331,27 @@ impl Players {
             .sessions
             .count()
             .saturating_sub(world.game_server().is_some().into());
-        let has_slot = || {
-            identity.is_some()
-                && world
-                    .players()
-                    .any(|(_, player)| player.identity() == identity)
-        };
+        let returning = identity.and_then(|_| {
+            world
+                .players()
+                .find(|(_, player)| player.identity() == identity)
+        });
+        if returning.is_some_and(|(player, _)| !self.sessions.may_return(io.now, player)) {
+            io.gateway.close(id, CloseCode::Flooding);
+            return None;
+        }
         if let Some(previous) = self.sessions.cancel_join(key_hash) {
             if let Some(previous) = previous.connection.filter(|previous| *previous != id) {
                 io.gateway.close(previous, CloseCode::Superseded);
             }
-        } else if taken >= players_max as usize && !is_game_server && !has_slot() {
+        } else if taken >= players_max as usize && !is_game_server && returning.is_none() {
             io.gateway
                 .refuse(io.now, id, Refusal::Full { players_max }, "");
             return None;
         }
+        // The join is charged in advance, or any number could begin before the first is committed.
+        io.gateway
+            .charge(io.now, id, price::scan(world.amount().nodes));
         let request = LeaderRequest::Join {
             name: grant.name.unwrap_or(hello.player_name),
             hosts,

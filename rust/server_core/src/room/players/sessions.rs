@@ -116,6 +116,7 @@ impl Sessions {
         key_hash: JoinKeyHash,
         token_used: u32,
     ) -> Option<JoinRequest> {
+        let resumes = self.by_player.get(&player).map(|it| it.resumes.clone());
         // A newer token shows that the returning client has already resumed here.
         if self.token_used(player) < token_used {
             self.close(player);
@@ -127,6 +128,10 @@ impl Sessions {
         } else {
             self.add(player, key_hash);
             self.use_token(player, token_used);
+        }
+        // A return counts as a resume, so it must not refill that limit.
+        if let Some((session, resumes)) = self.by_player.get_mut(&player).zip(resumes) {
+            session.resumes = resumes;
         }
         self.joining.remove(&key_hash)
     }
@@ -247,6 +252,12 @@ impl Sessions {
     pub(crate) fn may_resume(&mut self, now: Micros, player: PlayerId) -> bool {
         let session = self.by_player.get_mut(&player);
         session.is_some_and(|session| session.resumes.take(now, 1))
+    }
+
+    /// Like [`Self::may_resume`]. A return counts twice, because it always needs a new world.
+    pub(crate) fn may_return(&mut self, now: Micros, player: PlayerId) -> bool {
+        let session = self.by_player.get_mut(&player);
+        session.is_some_and(|session| session.resumes.take(now, 2))
     }
 
     /// Sets a player's connection; returns the previous one.

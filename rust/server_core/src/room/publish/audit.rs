@@ -10,6 +10,7 @@ use synced_world::World;
 
 use crate::{
     config::AUDIT_INTERVAL,
+    gateway::ledger::price,
     room::{io::RoomIo, views::Views},
 };
 
@@ -55,12 +56,17 @@ impl ViewAudits {
             && let Some(id) = self.remaining.pop()
         {
             work += 1;
+            if io.gateway.is_in_debt(io.now, id) {
+                continue;
+            }
+            let before = work;
             if let Some(frame) = views
                 .digest(id, world, &mut work)
                 .and_then(|digest| digest_frame(digest, Occasion::Audit))
             {
                 io.gateway.send(id, frame);
             }
+            io.gateway.charge(io.now, id, price::scan(work - before));
         }
         // One view can exceed the limit many times over, which a longer pause pays for.
         self.step_at = io.now + Micros(PAUSE.0 * (work / WORK_MAX).max(1) as u64);

@@ -1,9 +1,10 @@
 //! Sends a world to the players whose cursor does not reach: a snapshot, or a patch to their own.
 //!
-//! All waiting clients share one snapshot, unless their views differ. It is encoded part by part,
-//! so that other events are not delayed.
+//! All waiting clients share one snapshot, unless their views differ. It is divided into parts
+//! one at a time, so that other events are not delayed. A client's backlog encodes a part when the
+//! client is ready for it, so a slow reader holds up nobody, and costs a pointer per node.
 
-use std::{collections::VecDeque, iter, vec};
+use std::{collections::VecDeque, iter, sync::Arc, vec};
 
 use synced_protocol::{
     control,
@@ -12,15 +13,16 @@ use synced_protocol::{
     sketch::{Correction, Occasion, SketchCells},
     time::Micros,
 };
-use synced_world::{SnapshotWriter, World};
+use synced_world::{PlannedPart, SnapshotWriter, World};
 
 use super::{
     audit::digest_frame,
-    reconciliation::{Finished, Reconciliations, Subject, may_patch},
+    reconciliation::{Finished, Reconciliations, Subject, may_patch, view_bytes},
     repairs::Repairs,
 };
 use crate::{
     config::{SNAPSHOT_PART_BYTES, SNAPSHOT_PART_INTERVAL},
+    gateway::{backlog::Pending, ledger::price},
     room::{
         io::RoomIo,
         live::{LiveLane, catch_up::LiveCatchUp},
@@ -97,6 +99,11 @@ impl JoinSnapshots {
         self.ready.clear();
     }
 
+    /// Returns the clients for whom a view is kept, each with its memory in bytes.
+    pub(crate) fn kept_views(&self) -> impl Iterator<Item = (ConnectionId, usize)> {
+        self.reconciliations.kept_views()
+    }
+
     pub(crate) fn release_buffers(&mut self) {
         self.reconciliations.release_sketch();
     }
@@ -157,9 +164,9 @@ impl JoinSnapshots {
     ) {
         // A repair must not overtake the updates in a backlog.
         if self.ready.is_empty()
-            && let Some((id, occasion)) = self
-                .repairs
-                .pop_due(io.now, |id| io.gateway.has_backlog(id))
+            && let Some((id, occasion)) = self.repairs.pop_due(io.now, |id| {
+                io.gateway.has_backlog(id) || io.gateway.is_in_debt(io.now, id)
+            })
         {
             self.mismatches += u64::from(occasion == Occasion::Audit);
             self.freeze(vec![id], Some(occasion), world, views, io);
@@ -189,10 +196,21 @@ impl JoinSnapshots {
             views.of(first).filter(world)
         };
         for &connection in &receivers {
-            io.gateway.begin_snapshot(connection);
+            io.gateway.begin_snapshot(connection, world);
         }
+        io.gateway.charge_all(
+            io.now,
+            &receivers,
+            price::scan(world.amount().nodes + view.amount().nodes),
+        );
         let patched: Vec<_> = receivers
-            .extract_if(.., |id| may_patch(*id, &view, occasion, io))
+            .extract_if(.., |id| {
+                may_patch(*id, &view, occasion, io)
+                    && io
+                        .gateway
+                        .reserve_queue(io.now, *id, view_bytes(&view))
+                        .is_ok()
+            })
             .take(self.reconciliations.vacancies())
             .collect();
         // The last user gets the view itself, so a single client costs no second copy.
@@ -236,7 +254,7 @@ impl JoinSnapshots {
         });
     }
 
-    /// Encodes and sends the next part, if it is due.
+    /// Queues the next part, if it is due.
     fn send_next_part(&mut self, live: &LiveLane, views: &Views, io: &mut RoomIo<'_>) {
         let Some(snapshot) = self
             .ready
@@ -246,12 +264,34 @@ impl JoinSnapshots {
             return;
         };
         snapshot.next_part_at = io.now + SNAPSHOT_PART_INTERVAL;
-        let message = snapshot.next_message(live, views);
-        let is_last = matches!(
-            message,
-            ServerMessage::Snapshot(SnapshotPart { last: true, .. })
-        );
-        let frame = control::encode(&message);
+        let planned = snapshot
+            .patch
+            .is_none()
+            .then(|| snapshot.world.plan_next())
+            .flatten();
+        let (frame, is_last) = match planned {
+            // A part with nodes that only this view has is smaller as a frame.
+            Some(part) if !part.is_last() && part.memory_bytes() < SNAPSHOT_PART_BYTES => {
+                (Ok(Pending::Part(Arc::new(part))), false)
+            }
+            planned => {
+                let (nodes, copied) = planned
+                    .as_ref()
+                    .map_or((0, 0), |part| (part.node_count(), part.memory_bytes()));
+                let message = snapshot.next_message(planned, live, views);
+                let frame = control::encode(&message);
+                let work = price::part(nodes, frame.as_deref().map_or(0, <[u8]>::len))
+                    + price::copy(copied as u64);
+                io.gateway.charge_all(io.now, &snapshot.receivers, work);
+                (
+                    frame.map(Pending::Frame),
+                    matches!(
+                        message,
+                        ServerMessage::Snapshot(SnapshotPart { last: true, .. })
+                    ),
+                )
+            }
+        };
         let digest = (is_last && snapshot.patch.is_some())
             .then(|| digest_frame(snapshot.world.world().digest(), Occasion::Patch))
             .flatten();
@@ -259,7 +299,9 @@ impl JoinSnapshots {
             match &frame {
                 _ if !io.gateway.awaits_snapshot(id) => {}
                 Ok(frame) if is_last => {
-                    let frames = [frame.clone()].into_iter().chain(digest.clone());
+                    let frames = [frame.clone()]
+                        .into_iter()
+                        .chain(digest.clone().map(Pending::Frame));
                     io.gateway.end_snapshot(io.now, id, frames);
                 }
                 Ok(frame) => io.gateway.send_paced(io.now, id, [frame.clone()]),
@@ -281,11 +323,16 @@ impl JoinSnapshots {
 }
 
 impl JoinSnapshot {
-    fn next_message(&mut self, live: &LiveLane, views: &Views) -> ServerMessage {
+    fn next_message(
+        &mut self,
+        planned: Option<PlannedPart>,
+        live: &LiveLane,
+        views: &Views,
+    ) -> ServerMessage {
         if let Some(corrections) = self.patch.as_mut().and_then(Iterator::next) {
             return ServerMessage::Patch(corrections);
         }
-        let mut part = self.next_part(live);
+        let mut part = self.next_part(planned, live);
         // Live values are newer than the snapshot's world, and may have been hidden since.
         for view in self
             .receivers
@@ -301,9 +348,8 @@ impl JoinSnapshot {
     }
 
     /// Returns the next part: first the world, then the live values and poses of its nodes.
-    fn next_part(&mut self, live: &LiveLane) -> SnapshotPart {
-        let (mut part, bytes_left) = match self.patch.is_none().then(|| self.world.next()).flatten()
-        {
+    fn next_part(&mut self, planned: Option<PlannedPart>, live: &LiveLane) -> SnapshotPart {
+        let (mut part, bytes_left) = match planned.map(|part| part.write()) {
             Some(part) if !part.last => return part,
             Some(part) => (part, self.world.room()),
             None => (self.world.empty_part(), SNAPSHOT_PART_BYTES),

@@ -77,6 +77,12 @@ impl Publisher {
         self.buffer.charge_last(bytes);
     }
 
+    /// Sets the size of the buffer in bytes, and drops the frames beyond it.
+    pub(crate) fn limit_buffer(&mut self, bytes_max: usize) {
+        self.buffer.bytes_max = bytes_max;
+        self.buffer.charge_last(0);
+    }
+
     pub(crate) fn on_joined(&mut self, player: PlayerId, log_index: LogIndex) {
         self.joined_at.insert(player, log_index);
     }

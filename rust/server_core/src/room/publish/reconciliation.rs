@@ -16,6 +16,7 @@ use synced_world::{World, WorldSketch};
 
 use crate::{
     config::{RECONCILIATIONS_MAX, SKETCH_LIFETIME, SKETCH_TIMEOUT, SNAPSHOT_PART_INTERVAL},
+    gateway::ledger::price,
     room::io::RoomIo,
     secret::Secret,
     timers::earliest,
@@ -25,6 +26,8 @@ use crate::{
 const AUDIT_CELLS_MIN: usize = 1_024;
 /// The number of items that the log names.
 const LOGGED_ITEMS_MAX: usize = 8;
+/// The memory of a node in the indexes of a copy of the world, in bytes.
+const INDEXED_NODE_BYTES: usize = 64;
 
 /// A player who needs a world.
 #[derive(Debug)]
@@ -75,6 +78,11 @@ pub(super) fn may_patch(
     io.gateway.has_world(id) && cells_max(view, occasion, io) >= FIRST_CELLS
 }
 
+/// Returns the memory of a frozen view without its nodes, which it shares with the world.
+pub(super) fn view_bytes(view: &World) -> usize {
+    view.amount().nodes * INDEXED_NODE_BYTES
+}
+
 impl Reconciliations {
     pub(super) const fn new(secret: Secret) -> Self {
         Self {
@@ -90,6 +98,14 @@ impl Reconciliations {
     /// Returns the number of exchanges that may still be added.
     pub(super) fn vacancies(&self) -> usize {
         RECONCILIATIONS_MAX.saturating_sub(self.queue.len() + self.exchanges.len())
+    }
+
+    pub(super) fn kept_views(&self) -> impl Iterator<Item = (ConnectionId, usize)> {
+        let subjects = self
+            .queue
+            .iter()
+            .chain(self.exchanges.values().map(|it| &it.subject));
+        subjects.map(|it| (it.connection, view_bytes(&it.view)))
     }
 
     pub(super) fn add(&mut self, subject: Subject) {
@@ -153,6 +169,7 @@ impl Reconciliations {
             }
         });
         self.step_at = io.now + SNAPSHOT_PART_INTERVAL;
+        io.gateway.charge(io.now, id, price::SKETCH_STEP);
         if let Some(decoder) = shared
             .sketch
             .step(&subject.view)

@@ -5,6 +5,7 @@ use std::{fmt, sync::Arc};
 use synced_mods::Services;
 use synced_protocol::{
     id::PlayerId,
+    message::NetworkHash,
     mutation::{Rejection, Transaction},
     time::Micros,
 };
@@ -41,6 +42,12 @@ pub trait Rules: fmt::Debug + Send {
         transaction: &Transaction,
         services: &mut dyn Services,
     ) -> Transaction;
+
+    /// Returns the instructions of a decision or a reaction that was not reported yet, with the
+    /// network of the player who caused it. Rules that count none need not implement this.
+    fn poll_instructions(&mut self) -> Option<(NetworkHash, u64)> {
+        None
+    }
 
     /// Returns the interval at which [`tick`](Self::tick) is called while the room has players.
     fn tick_interval(&self) -> Option<Micros>;

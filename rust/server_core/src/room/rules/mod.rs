@@ -9,6 +9,7 @@ mod services;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     limits::MAX_MUTATION_MEMORY_BYTES,
+    message::NetworkHash,
     mutation::{Limit, Rejection, Transaction},
     time::Micros,
 };
@@ -157,6 +158,13 @@ impl ActiveRules {
             .iter_mut()
             .map(|rules| rules.tick(world, session_time, services.next_rules()));
         actions.filter(|action| !action.steps.is_empty()).collect()
+    }
+
+    /// Returns the next call of the game's rules that was not charged yet.
+    pub(super) fn poll_instructions(&mut self) -> Option<(NetworkHash, u64)> {
+        self.game_rules
+            .iter_mut()
+            .find_map(|rules| rules.poll_instructions())
     }
 
     pub(super) const fn deadline(&self) -> Option<Micros> {

@@ -26,6 +26,8 @@ pub struct ModRules {
     /// A mod keeps no state between calls, so all rooms share one. Only one thread locks it.
     game_mod: Arc<Mutex<Mod>>,
     fuel: ModFuel,
+    /// The instructions of the calls that the ledger has not been told of.
+    unreported: Vec<(NetworkHash, u64)>,
     /// The fault of the last `tick`, if it failed.
     tick_fault: Option<Fault>,
 }
@@ -38,6 +40,7 @@ impl ModRules {
             name,
             game_mod: Arc::new(Mutex::new(game_mod)),
             fuel: ModFuel::default(),
+            unreported: Vec::new(),
             tick_fault: None,
         }
     }
@@ -61,6 +64,7 @@ impl Clone for ModRules {
             name: self.name.clone(),
             game_mod: Arc::clone(&self.game_mod),
             fuel: ModFuel::default(),
+            unreported: Vec::new(),
             tick_fault: None,
         }
     }
@@ -88,6 +92,7 @@ impl Rules for ModRules {
         let decision = self.game_mod().decide(world, player, transaction, services);
         self.fuel
             .charge(now, player, network, decision.used.instructions);
+        self.unreported.push((network, decision.used.instructions));
         self.log(&decision.used, player);
         if let Verdict::Failed(fault) = &decision.verdict {
             tracing::warn!(
@@ -114,6 +119,7 @@ impl Rules for ModRules {
         let network = network_of(world, player);
         self.fuel
             .charge(now, player, network, reaction.used.instructions);
+        self.unreported.push((network, reaction.used.instructions));
         self.log(&reaction.used, player);
         reaction.changes.unwrap_or_else(|fault| {
             tracing::warn!(
@@ -124,6 +130,10 @@ impl Rules for ModRules {
             );
             Transaction::default()
         })
+    }
+
+    fn poll_instructions(&mut self) -> Option<(NetworkHash, u64)> {
+        self.unreported.pop()
     }
 
     fn tick_interval(&self) -> Option<Micros> {

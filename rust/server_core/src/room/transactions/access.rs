@@ -1,5 +1,6 @@
 //! Checks that a player could join the rooms that its transaction names.
 
+use synced_consensus::GroupPresence;
 use synced_protocol::{
     id::GroupId,
     message::{SignedToken, TokenFault},
@@ -90,6 +91,11 @@ pub(super) fn find_room(
         port,
     )
     .map_err(RoomFault::Refused)?;
+    if io.cluster.consensus().presence(room.id) == GroupPresence::Unloaded {
+        port.ledger
+            .admit_load(io.now, who, player.network(), &room.status.usage.saved)
+            .map_err(|resource| RoomFault::Refused(RoomRefusal::Exhausted(resource)))?;
+    }
     if reach.can_upgrade(room) {
         // Players may never join a shared room, so a transaction also brings it to a new version.
         directory::submit(

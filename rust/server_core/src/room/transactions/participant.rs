@@ -19,9 +19,11 @@ use super::{Contested, Obstacle, age};
 use crate::{
     cluster::outbox::Route,
     config::CommitProtocol,
+    gateway::ledger::price,
     room::{
         context::{LeaderContext, append_record},
         log::AppendError,
+        tally::reserve_part,
     },
 };
 
@@ -56,7 +58,19 @@ pub(in crate::room) fn prepare(
     if !has_slot {
         return Err(Rejection::Room(RoomFault::Full).into());
     }
+    let (ledger, network) = (context.io.gateway.ledger(), request.part.rights.network);
+    ledger
+        .check_work(context.io.now, network)
+        .map_err(Rejection::Exhausted)?;
+    let paths = request.part.operations.iter().map(|it| &it.path);
+    let parents = request.part.scenes.iter().map(|it| &it.parent);
+    ledger.charge(
+        context.io.now,
+        network,
+        price::room_part(paths.chain(parents)),
+    );
     let intent = intent_for(request, contested, context)?;
+    reserve_part(&intent.part, context)?;
     let index = context
         .log
         .append_intent(intent, context.world, context.io)

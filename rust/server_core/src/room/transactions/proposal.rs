@@ -12,7 +12,7 @@ use synced_protocol::{
 use synced_world::{Blocker, World, add_operations, export_scenes};
 
 use super::{Contested, Obstacle, access};
-use crate::room::context::LeaderContext;
+use crate::{gateway::ledger::price, room::context::LeaderContext};
 
 /// A part with the room that it names.
 #[derive(Debug, Clone, Copy)]
@@ -51,6 +51,13 @@ pub(in crate::room) fn intent_for(
         .ok_or(at_home(Rejection::PlayerMissing(player)))?;
     let (mut transaction, parts) = split(proposal).map_err(at_home)?;
 
+    let operations = parts.iter().flat_map(|part| &part.operations);
+    let work = price::room_part(operations.map(|it| &it.path));
+    context
+        .io
+        .gateway
+        .ledger()
+        .charge(context.io.now, rights.network, work);
     let grant = access::verify(&parts[0].token, &known, context.io)
         .map_err(|obstacle| in_part(0, obstacle))?;
     let mut addressed: Vec<Addressed<'_>> = Vec::with_capacity(parts.len());

@@ -33,7 +33,7 @@ use self::{
 };
 use super::{io::RoomIo, start::Start};
 use crate::{
-    gateway::{Gateway, budget::LiveClass},
+    gateway::{Gateway, budget::LiveClass, ledger::price},
     timers::earliest,
 };
 
@@ -497,7 +497,15 @@ impl Views {
             .collect::<BTreeSet<_>>()
         {
             if work < SEARCH_WORK_MAX {
+                let (before, network) = (work, io.gateway.network(id));
                 self.update_range(id, world, io, &mut work)?;
+                let ledger = io.gateway.ledger();
+                ledger.charge(io.now, network, price::scan(work - before));
+                if let Some(viewer) = self.viewers.get_mut(&id) {
+                    viewer.rests_until = viewer
+                        .rests_until
+                        .max(ledger.next_bulk_step(io.now, network));
+                }
             }
         }
         self.paused_until = io.now + Micros(SEARCH_PAUSE.0 * work as u64 / SEARCH_WORK_MAX as u64);

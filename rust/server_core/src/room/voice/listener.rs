@@ -1,7 +1,7 @@
 //! Chooses the loudest speakers for one listener.
 
 use bytes::Bytes;
-use synced_protocol::{id::PlayerId, time::Micros, voice::VoiceSettings};
+use synced_protocol::{id::PlayerId, message::NetworkHash, time::Micros, voice::VoiceSettings};
 
 /// A speaker loses its slot after this time without a frame.
 const SLOT_TIMEOUT: Micros = Micros::from_millis(300);
@@ -16,6 +16,7 @@ const LEVEL_MARGIN: f32 = 6.0;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Candidate {
     pub(super) player: PlayerId,
+    pub(super) site: NetworkHash,
     /// The level at the listener, in decibels.
     pub(super) level: f32,
     pub(super) is_last: bool,
@@ -24,6 +25,7 @@ pub(super) struct Candidate {
 #[derive(Debug, Clone, Copy)]
 struct Slot {
     player: PlayerId,
+    site: NetworkHash,
     level: f32,
     taken_at: Micros,
     heard_at: Micros,
@@ -89,6 +91,7 @@ impl Listener {
         }
         let new = Slot {
             player: speaker.player,
+            site: speaker.site,
             level: if speaker.is_last {
                 f32::MIN
             } else {
@@ -101,20 +104,84 @@ impl Listener {
             (slot.level, slot.heard_at) = (new.level, now);
         } else if self.slots.len() < count {
             self.slots.push(new);
+        } else if let Some(index) = self.displaced_by(now, &new) {
+            self.slots[index] = new;
         } else {
-            let settled = self
-                .slots
-                .iter_mut()
-                .filter(|it| now.since(it.taken_at) >= SLOT_TIME_MIN);
-            match settled.min_by(|a, b| a.level.total_cmp(&b.level)) {
-                Some(slot) if new.level > slot.level + LEVEL_MARGIN => *slot = new,
-                _ => return,
-            }
+            return;
         }
         self.pending.push(datagram.clone());
     }
 
+    /// Returns the slot that a speaker gets when none is free. Loudness is only a claim, so a site
+    /// keeps more than half of the slots only while no other site wants one.
+    fn displaced_by(&self, now: Micros, new: &Slot) -> Option<usize> {
+        let share = self.slots.len().div_ceil(2);
+        let held = |site| {
+            self.slots
+                .iter()
+                .filter(|slot| slot.site == site && site != NetworkHash::UNKNOWN)
+                .count()
+        };
+        let quietest = |is_open: &dyn Fn(&Slot) -> bool| {
+            let open = self
+                .slots
+                .iter()
+                .enumerate()
+                .filter(|(_, slot)| is_open(slot));
+            open.min_by(|(_, a), (_, b)| a.level.total_cmp(&b.level))
+                .map(|(index, _)| index)
+        };
+        let has_share = held(new.site) >= share;
+        let is_drowned = |slot: &Slot| {
+            now.since(slot.taken_at) >= SLOT_TIME_MIN
+                && new.level > slot.level + LEVEL_MARGIN
+                && (!has_share || slot.site == new.site)
+        };
+        quietest(&|slot| !has_share && held(slot.site) > share).or_else(|| quietest(&is_drowned))
+    }
+
     pub(super) fn take_pending(&mut self) -> impl ExactSizeIterator<Item = Bytes> {
         self.pending.drain(..)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loud_site_keeps_half_of_the_slots_when_others_speak_and_all_otherwise() {
+        let mut listener = Listener::new(PlayerId(99));
+        for frame in 0..100 {
+            let speakers = if frame < 50 { 6 } else { 8 };
+            for number in 0..speakers {
+                let (site, level) = if number < 6 {
+                    (1, 127.0)
+                } else {
+                    (number, 60.0)
+                };
+                let speaker = Candidate {
+                    player: PlayerId(number.into()),
+                    site: NetworkHash(site.into()),
+                    level,
+                    is_last: false,
+                };
+                listener.offer(
+                    Micros::from_millis(20 * frame),
+                    speaker,
+                    4,
+                    &Bytes::from(vec![site]),
+                );
+            }
+            let sites: Vec<u8> = listener
+                .take_pending()
+                .map(|datagram| datagram[0])
+                .collect();
+            match frame {
+                ..50 => assert_eq!(sites, [1; 4]),
+                50 => {}
+                _ => assert_eq!(sites, [1, 1, 6, 7]),
+            }
+        }
     }
 }

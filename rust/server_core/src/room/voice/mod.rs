@@ -100,10 +100,10 @@ impl VoiceRelay {
         io: &mut RoomIo<'_>,
     ) -> bool {
         let now = io.now;
-        let Some(team) = world
+        let Some((team, site)) = world
             .player(player)
             .filter(|it| !it.is_muted())
-            .map(Player::team)
+            .map(|it| (it.team(), it.network().site()))
         else {
             return false;
         };
@@ -146,6 +146,7 @@ impl VoiceRelay {
             }
             let candidate = Candidate {
                 player,
+                site,
                 level: level - 20.0 * distance.max(1.0).log10(),
                 is_last: speech.frame.is_last,
             };

@@ -69,6 +69,9 @@ fn players_who_ask_for_a_name_at_once_get_one_room() {
     };
     let request = RoomRequest::JoinOrCreate(Box::new(options));
     assert_eq!(race(&mut cluster(3, |_| ()), 6, &request).len(), 1);
+
+    let mut school = cluster(3, |net| net.player_address = Some([203, 0, 113, 9]));
+    assert_eq!(race(&mut school, 30, &request).len(), 1);
 }
 
 #[test]

@@ -4,13 +4,16 @@ use serde_json::json;
 use synced_client::{SessionConfig, event::EndReason};
 use synced_protocol::{
     message::{Game, Refusal},
+    mutation::{Mutation, Rejection},
+    network::Resource,
     room::{RoomOptions, RoomRefusal},
     time::Micros,
     value::Value,
 };
+use synced_server_core::config::TALLY_INTERVAL;
 
 use super::{SECOND, by_code, cluster, in_room, persistent};
-use crate::{game, net::Net};
+use crate::{game, messages::instance, net::Net};
 
 const CLOSED: Refusal = Refusal::Room(RoomRefusal::Closed);
 
@@ -68,6 +71,43 @@ fn a_persistent_room_is_unloaded_and_returns_also_after_a_restart() {
             net.paint(player, cup, visit + 1);
         }
     }
+}
+
+#[test]
+fn an_unloaded_room_counts_against_the_disk_also_after_a_restart() {
+    /// Adds a persistent room with large cups, until it has `cups` or one is rejected.
+    fn fill(net: &mut Net, cups: u32) -> (usize, Option<Rejection>) {
+        let (player, _) = net.open_with_cup(persistent());
+        let rejection = (2..2 + cups).find_map(|counter| {
+            let mut cup = instance(net.client(player).id(), counter);
+            cup.properties[0].value = Value::PackedByteArray(vec![1; 15_000]);
+            let seq = net.propose(player, Mutation::Spawn(cup));
+            net.run(TALLY_INTERVAL);
+            net.received(player).rejected.get(&seq).copied()
+        });
+        (player, rejection)
+    }
+
+    let mut net = with_short_delays(1);
+    net.config.limits.disk_bytes_max = 32 * 200_000;
+    net.config.rooms.allows_anonymous_persistent = true;
+    restart(&mut net);
+    net.player_address = Some([203, 0, 113, 9]);
+    let (player, rejection) = fill(&mut net, 8);
+    assert_eq!(rejection, None);
+    let code = net.code(player);
+    net.leave(player);
+    net.run_until(Micros::from_secs(3), |net| net.holders(code).is_empty());
+    restart(&mut net);
+    assert_eq!(
+        fill(&mut net, 8).1,
+        Some(Rejection::Exhausted(Resource::AddressDisk))
+    );
+    net.player_address = None;
+    assert_eq!(
+        fill(&mut net, 500).1,
+        Some(Rejection::Exhausted(Resource::ServerDisk))
+    );
 }
 
 #[test]

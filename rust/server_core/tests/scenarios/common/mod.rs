@@ -112,7 +112,7 @@ impl TestSession {
         self.connect_from(Ipv4Addr::LOCALHOST)
     }
 
-    fn connect_from(&mut self, address: impl Into<IpAddr>) -> ConnectionId {
+    pub fn connect_from(&mut self, address: impl Into<IpAddr>) -> ConnectionId {
         self.last += 1;
         let connection = ConnectionId(self.last);
         self.clients.insert(connection, Client::new(self.last));

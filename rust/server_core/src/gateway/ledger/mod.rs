@@ -1,0 +1,470 @@
+//! The ledger: what each address uses of this server, in all of its rooms and connections.
+//!
+//! Work is charged once it is known, so an address can go into debt. Its requests then wait, are
+//! refused if the debt grows, and finally end their connections. Memory and disk space are held
+//! through rooms, each of which replaces its entries from time to time.
+
+pub(crate) mod price;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use synced_protocol::{
+    id::GroupId,
+    message::NetworkHash,
+    network::Resource,
+    rate_limit::{RateLimit, TokenBucket},
+    time::Micros,
+};
+
+use super::attempts::{Requester, Requesters};
+use crate::config::{
+    Limits, NETWORK_BUSY_ROOMS_MAX, NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_STREAMS,
+    NETWORK_WORK, NETWORKS_COUNTED_MIN, WORK_DEBT_MAX, WORK_DEBT_REFUSED,
+};
+
+/// What each room may keep of its log, and again of its updates, in bytes.
+const HISTORY_BYTES_MIN: usize = 64 * 1024;
+/// The time between two steps of bulk work while an address has little work to spare.
+const BULK_PAUSE: Micros = Micros::from_millis(100);
+
+/// Whom something is charged to. `None` is the operator, who is limited only by the totals.
+pub(crate) type Payer = Option<Requester>;
+
+/// The traffic that is relayed to other players, and so has a quota in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Traffic {
+    Changes,
+    Streams,
+    Messages,
+}
+
+impl Traffic {
+    /// The quota of each kind in one room.
+    pub(super) const QUOTAS: [RateLimit; 3] = [NETWORK_CHANGES, NETWORK_STREAMS, NETWORK_MESSAGES];
+}
+
+/// What a payer holds until it is released.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Holding {
+    /// The memory of nodes, live values and rooms, in bytes.
+    pub(crate) memory: u64,
+    /// The memory of data that waits to be sent or decided, in bytes.
+    pub(crate) queues: u64,
+    /// In bytes.
+    pub(crate) disk: u64,
+    /// The number of rooms with players.
+    pub(crate) rooms: u64,
+}
+
+impl Holding {
+    pub(crate) const NONE: Self = Self {
+        memory: 0,
+        queues: 0,
+        disk: 0,
+        rooms: 0,
+    };
+    /// A room without nodes.
+    pub(crate) const ROOM: Self = Self {
+        memory: 32 * 1024,
+        disk: 16 * 1024,
+        ..Self::NONE
+    };
+
+    pub(crate) const fn of_memory(bytes: usize) -> Self {
+        Self {
+            memory: bytes as u64,
+            ..Self::NONE
+        }
+    }
+
+    pub(crate) const fn of_queues(bytes: usize) -> Self {
+        Self {
+            queues: bytes as u64,
+            ..Self::NONE
+        }
+    }
+
+    pub(crate) fn plus(self, other: Self) -> Self {
+        self.combine(other, u64::saturating_add)
+    }
+
+    pub(crate) fn minus(self, other: Self) -> Self {
+        self.combine(other, u64::saturating_sub)
+    }
+
+    fn combine(self, other: Self, with: impl Fn(u64, u64) -> u64) -> Self {
+        Self {
+            memory: with(self.memory, other.memory),
+            queues: with(self.queues, other.queues),
+            disk: with(self.disk, other.disk),
+            rooms: with(self.rooms, other.rooms),
+        }
+    }
+}
+
+/// What an address has been charged of one resource, and may be charged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Usage {
+    /// The amount that was charged.
+    pub charged: u64,
+    /// The amount beyond which the server accepts nothing more. What it has accepted before, such
+    /// as the departure of a player, is still charged.
+    pub allowed: u64,
+}
+
+/// The entries of one address in a server's ledger.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Statement {
+    /// The work since the server first charged the address, in the units of [`NETWORK_WORK`]. A
+    /// server with many addresses forgets those that hold and owe nothing.
+    pub work: Usage,
+    /// The memory of nodes, live values and rooms, in bytes.
+    pub memory: Usage,
+    /// The memory of data that waits to be sent or decided, in bytes. A frame for several players
+    /// can count more than once.
+    pub queues: Usage,
+    /// The disk space of nodes and rooms, in bytes.
+    pub disk: Usage,
+}
+
+#[derive(Debug)]
+struct Account {
+    opened_at: Micros,
+    work: TokenBucket,
+    work_charged: u64,
+    traffic: [TokenBucket; 3],
+    held: Holding,
+}
+
+impl Account {
+    fn new(now: Micros) -> Self {
+        let bucket =
+            |quota: RateLimit| TokenBucket::new(quota.multiplied_by(NETWORK_BUSY_ROOMS_MAX), now);
+        Self {
+            opened_at: now,
+            work: TokenBucket::new(NETWORK_WORK, now),
+            work_charged: 0,
+            traffic: Traffic::QUOTAS.map(bucket),
+            held: Holding::NONE,
+        }
+    }
+
+    /// Whether a new account would allow the same.
+    fn is_idle(&self, now: Micros) -> bool {
+        let mut buckets = self.traffic.iter().chain([&self.work]);
+        self.held == Holding::NONE && buckets.all(|bucket| bucket.percent(now) == 100)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Ledger {
+    accounts: BTreeMap<Requester, Account>,
+    /// The number of accounts that were left after idle ones were last evicted.
+    kept: usize,
+    /// The holdings of the accounts and the total are the sums of these entries.
+    entries: BTreeMap<GroupId, Vec<(Payer, Holding)>>,
+    total: Holding,
+    total_max: Holding,
+    share_max: Holding,
+    /// The memory for the logs of all rooms, and again for their resume buffers, in bytes.
+    history_bytes: u64,
+}
+
+impl Ledger {
+    /// Creates an empty ledger. Without a disk, worlds are limited only by their memory.
+    pub(super) const fn new(limits: &Limits, has_disk: bool) -> Self {
+        let memory = limits.memory_bytes_max;
+        let disk = if has_disk {
+            limits.disk_bytes_max
+        } else {
+            u64::MAX
+        };
+        Self {
+            accounts: BTreeMap::new(),
+            kept: 0,
+            entries: BTreeMap::new(),
+            total: Holding::NONE,
+            total_max: Holding {
+                memory: memory / 2,
+                queues: memory / 4,
+                disk,
+                ..Holding::NONE
+            },
+            share_max: Holding {
+                memory: memory / 32,
+                queues: memory / 64,
+                disk: disk / 32,
+                ..Holding::NONE
+            },
+            history_bytes: memory / 8,
+        }
+    }
+
+    pub(crate) fn statement(&self, now: Micros, network: NetworkHash) -> Statement {
+        let unused = Account::new(now);
+        let account = self.find(Requester::site_of(network)).unwrap_or(&unused);
+        let earned =
+            now.since(account.opened_at).0 / 1_000 * u64::from(NETWORK_WORK.per_second / 1_000);
+        let usage = |charged, allowed| Usage { charged, allowed };
+        Statement {
+            work: usage(
+                account.work_charged,
+                earned + u64::from(NETWORK_WORK.burst + WORK_DEBT_MAX),
+            ),
+            memory: usage(account.held.memory, self.share_max.memory),
+            queues: usage(account.held.queues, self.share_max.queues),
+            disk: usage(account.held.disk, self.share_max.disk),
+        }
+    }
+
+    fn find(&self, payer: Payer) -> Option<&Account> {
+        self.accounts.get(&payer?)
+    }
+
+    fn open(&mut self, now: Micros, payer: Payer) -> Option<&mut Account> {
+        let payer = payer?;
+        if self.accounts.len() >= NETWORKS_COUNTED_MIN.max(2 * self.kept) {
+            self.accounts.retain(|_, account| !account.is_idle(now));
+            self.kept = self.accounts.len();
+        }
+        Some(
+            self.accounts
+                .entry(payer)
+                .or_insert_with(|| Account::new(now)),
+        )
+    }
+}
+
+// Work and traffic.
+impl Ledger {
+    /// Charges work at its [price].
+    pub(crate) fn charge(&mut self, now: Micros, network: NetworkHash, work: usize) {
+        self.charge_input(now, network, work);
+    }
+
+    /// Charges for reading a client's input. Returns `false` if its connection must be closed.
+    pub(super) fn charge_input(&mut self, now: Micros, network: NetworkHash, work: usize) -> bool {
+        self.open(now, Requester::site_of(network))
+            .is_none_or(|account| {
+                account.work.overdraw(now, work);
+                account.work_charged += work as u64;
+                account.work.debt(now) < WORK_DEBT_MAX.into()
+            })
+    }
+
+    /// Returns the time at which a network's debt is paid, or `None` if it has none.
+    pub(crate) fn indebted_until(&self, now: Micros, network: NetworkHash) -> Option<Micros> {
+        let work = &self.find(Requester::site_of(network))?.work;
+        (!work.has(now, 0)).then(|| work.ready_at(0))
+    }
+
+    /// Checks that a network's debt is small enough for a request to be accepted.
+    pub(crate) fn check_work(&self, now: Micros, network: NetworkHash) -> Result<(), Resource> {
+        match self.find(Requester::site_of(network)) {
+            Some(account) if account.work.debt(now) >= WORK_DEBT_REFUSED.into() => {
+                Err(Resource::AddressWork)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the earliest time for the next step of a snapshot or a search. These slow down
+    /// before they cause a debt, which would delay the proposals of the same network.
+    pub(crate) fn next_bulk_step(&self, now: Micros, network: NetworkHash) -> Micros {
+        match self.find(Requester::site_of(network)) {
+            Some(Account { work, .. }) if work.percent(now) < 50 => {
+                work.ready_at(0).max(now + BULK_PAUSE)
+            }
+            _ => now,
+        }
+    }
+
+    /// Returns a network's quota for all rooms together, or `None` if it has no limit.
+    pub(super) fn quota(
+        &mut self,
+        now: Micros,
+        network: NetworkHash,
+        traffic: Traffic,
+    ) -> Option<&mut TokenBucket> {
+        Some(&mut self.open(now, Requester::site_of(network))?.traffic[traffic as usize])
+    }
+}
+
+// Memory and disk space.
+impl Ledger {
+    /// Checks that a payer and the server have space for `more`.
+    pub(crate) fn check(&self, payer: Payer, more: Holding) -> Result<(), Resource> {
+        let check = |free: Holding, memory, disk| match more.minus(free) {
+            Holding {
+                memory: 0,
+                queues: 0,
+                disk: 0,
+                ..
+            } => Ok(()),
+            Holding { disk: 0, .. } => Err(memory),
+            _ => Err(disk),
+        };
+        if payer.is_some() {
+            let free = self.share_max.minus(self.held(payer));
+            check(free, Resource::AddressMemory, Resource::AddressDisk)?;
+        }
+        check(
+            self.total_max.minus(self.total),
+            Resource::ServerMemory,
+            Resource::ServerDisk,
+        )
+    }
+
+    /// Returns the bytes of memory that a payer can still get for nodes and live values.
+    pub(crate) fn free_memory(&self, payer: Payer) -> u64 {
+        let share = payer.map_or(u64::MAX, |_| self.share_max.minus(self.held(payer)).memory);
+        share.min(self.total_max.minus(self.total).memory)
+    }
+
+    /// Checks that a saved room may be loaded for a client, and charges for that. Only the client's
+    /// own part counts against a share, so that a stranger's nodes cannot lock a room.
+    pub(crate) fn admit_load(
+        &mut self,
+        now: Micros,
+        who: Requesters,
+        network: NetworkHash,
+        saved: &[(Payer, Holding)],
+    ) -> Result<(), Resource> {
+        let in_memory = |memory| Holding {
+            memory,
+            ..Holding::NONE
+        };
+        self.check_work(now, network)?;
+        for &(payer, part) in saved {
+            if who.iter().any(|own| Some(own) == payer) {
+                // A part that has outgrown the share must remain reachable, or it could not shrink.
+                self.check(payer, in_memory(part.memory.min(self.share_max.memory / 2)))?;
+            }
+        }
+        let memory = saved.iter().map(|(_, part)| part.memory).sum();
+        self.check(None, in_memory(memory))?;
+        self.charge(now, network, price::copy(memory));
+        Ok(())
+    }
+
+    /// Holds `more` if there is space for it.
+    pub(crate) fn reserve(
+        &mut self,
+        now: Micros,
+        room: GroupId,
+        payer: Payer,
+        more: Holding,
+    ) -> Result<(), Resource> {
+        self.check(payer, more)?;
+        self.hold(now, room, payer, more);
+        Ok(())
+    }
+
+    /// Records a holding until its room is [released](Self::release).
+    pub(crate) fn hold(&mut self, now: Micros, room: GroupId, payer: Payer, more: Holding) {
+        if more == Holding::NONE {
+            return;
+        }
+        self.total = self.total.plus(more);
+        if let Some(account) = self.open(now, payer) {
+            account.held = account.held.plus(more);
+        }
+        let entries = self.entries.entry(room).or_default();
+        match entries.binary_search_by_key(&payer, |(payer, _)| *payer) {
+            Ok(index) => entries[index].1 = entries[index].1.plus(more),
+            Err(index) => entries.insert(index, (payer, more)),
+        }
+    }
+
+    /// Releases all holdings in a room, before they are counted again.
+    pub(crate) fn release(&mut self, room: GroupId) {
+        let Some(entries) = self.entries.get_mut(&room) else {
+            return;
+        };
+        for (payer, held) in entries.drain(..) {
+            self.total = self.total.minus(held);
+            if let Some(account) = payer.and_then(|payer| self.accounts.get_mut(&payer)) {
+                account.held = account.held.minus(held);
+            }
+        }
+    }
+
+    /// Releases all holdings in a room that is no longer loaded.
+    pub(crate) fn forget(&mut self, room: GroupId) {
+        self.release(room);
+        self.entries.remove(&room);
+    }
+
+    /// Returns how many bytes of its log, and again of its updates, a room of `creator` may keep.
+    pub(crate) fn history_bytes(&self, creator: Payer, has_players: bool) -> usize {
+        let mut parts = self.total.rooms.max(1);
+        if creator.is_some() {
+            parts = parts.max(32 * self.held(creator).rooms);
+        }
+        let bytes = u64::from(has_players) * self.history_bytes / parts;
+        usize::try_from(bytes)
+            .unwrap_or(usize::MAX)
+            .max(HISTORY_BYTES_MIN)
+    }
+
+    /// The memory for the queues of one address, in bytes.
+    pub(super) const fn queue_share(&self) -> u64 {
+        self.share_max.queues
+    }
+
+    fn held(&self, payer: Payer) -> Holding {
+        self.find(payer)
+            .map_or(Holding::NONE, |account| account.held)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Micros = Micros::from_secs(100);
+    const GREEDY: NetworkHash = NetworkHash(1);
+
+    #[test]
+    fn a_growing_debt_delays_and_refuses_and_disconnects_only_its_own_site() {
+        let mut ledger = Ledger::new(&Limits::DEFAULT, true);
+        let mut after = |network, work: u32| {
+            let stays = ledger.charge_input(NOW, network, work as usize);
+            [
+                ledger.indebted_until(NOW, network).is_some(),
+                ledger.check_work(NOW, network).is_err(),
+                !stays,
+            ]
+        };
+        assert_eq!(after(GREEDY, NETWORK_WORK.burst), [false; 3]);
+        assert_eq!(after(NetworkHash(7 << 32 | 1), 1), [true, false, false]);
+        assert_eq!(after(GREEDY, WORK_DEBT_REFUSED), [true, true, false]);
+        assert_eq!(after(GREEDY, WORK_DEBT_REFUSED), [true; 3]);
+        assert_eq!(after(NetworkHash(2), 1), [false; 3]);
+        assert_eq!(after(NetworkHash::UNKNOWN, u32::MAX), [false; 3]);
+        let paid_at = ledger.indebted_until(NOW, GREEDY).unwrap();
+        assert_eq!(ledger.indebted_until(paid_at, GREEDY), None);
+    }
+
+    #[test]
+    fn only_accounts_that_hold_and_owe_nothing_are_forgotten() {
+        let mut ledger = Ledger::new(&Limits::DEFAULT, true);
+        ledger.hold(
+            NOW,
+            GroupId(2),
+            Requester::site_of(GREEDY),
+            Holding::of_memory(5),
+        );
+        for number in 2..1_000 {
+            ledger.charge(NOW + Micros::from_secs(number), NetworkHash(number), 1);
+        }
+        assert!(ledger.accounts.len() <= NETWORKS_COUNTED_MIN);
+        assert_eq!(ledger.statement(NOW, GREEDY).memory.charged, 5);
+        ledger.forget(GroupId(2));
+        assert_eq!(
+            (ledger.total, ledger.statement(NOW, GREEDY).memory.charged),
+            (Holding::NONE, 0)
+        );
+    }
+}
