@@ -17,6 +17,7 @@ use synced_protocol::{
     id::NodeId,
     message::Game,
     mutation::{Access, Lane, Mutation, Policy, Spawn},
+    room::RoomRequest,
     value::Value,
 };
 use synced_testbed::builders::{property, scene_instance};
@@ -55,10 +56,16 @@ pub(crate) fn target(server: &SyncedServer, folder: &Path) -> Target {
 
 /// Joins with a bot that fails if it loses its connection. A capture sees each of its packets.
 pub(crate) fn join(server: &SyncedServer, name: &str) -> Outcome<Bot> {
+    join_room(server, name, RoomRequest::Default)
+}
+
+/// Like [`join`], for any room.
+pub(crate) fn join_room(server: &SyncedServer, name: &str, room: RoomRequest) -> Outcome<Bot> {
     let mut endpoint = ClientEndpointConfig::new(address(&server.url())?);
     endpoint.segmentation_offload = false;
     let mut config = SessionConfig::new(game(), name);
     config.retry.reconnect = false;
+    config.room = room;
     Bot::start_with(endpoint, None, config)?.joined()
 }
 

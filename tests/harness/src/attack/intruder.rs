@@ -3,6 +3,7 @@
 use synced_protocol::{
     control,
     id::{ClientSeq, NodeId, PlayerId},
+    intent,
     message::{ClientMessage, ServerMessage, Welcome},
     mutation::Transaction,
     update::Cause,
@@ -123,6 +124,12 @@ impl Intruder {
                 Some(Ending::Rejected(reason))
             }
             ServerMessage::Update(update) if update.cause == own => Some(Ending::Confirmed),
+            ServerMessage::Outcome { seq, outcome } if seq == self.last_seq => {
+                Some(match outcome {
+                    intent::Outcome::Committed { .. } => Ending::Confirmed,
+                    intent::Outcome::Aborted(abort) => Ending::Rejected(abort.reason),
+                })
+            }
             _ => None,
         }
     }

@@ -10,6 +10,7 @@
 //! | `floods` | more messages than a player may send |
 //! | `connections` | too many connections, and connections that stall |
 //! | `world` | valid changes that cost the server much |
+//! | `rooms` | requests in rooms of the attacker that use up what all rooms share |
 
 mod attacker;
 mod connections;
@@ -18,6 +19,7 @@ mod floods;
 mod intruder;
 mod malformed;
 mod raw;
+mod rooms;
 mod table;
 mod world;
 
@@ -26,5 +28,5 @@ pub use connections::FORGED_LINE;
 pub use ending::Ending;
 pub use intruder::Intruder;
 pub use raw::RawClient;
-pub use table::{ATTACKS, Attack};
+pub use table::{ATTACKS, Attack, IN_OWN_ROOMS};
 pub use world::LARGE_NODES;

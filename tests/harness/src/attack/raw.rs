@@ -122,6 +122,17 @@ impl RawClient {
         }
     }
 
+    /// Reads one frame per `pause` in the background, so that the server sees some progress.
+    pub(super) fn read_slowly(&mut self, pause: Duration) {
+        if let Some(mut stream) = self.unread.take() {
+            self.reader.spawn(async move {
+                while read_frame(&mut stream).await.is_ok() {
+                    tokio::time::sleep(pause).await;
+                }
+            });
+        }
+    }
+
     /// Reads the rest of the stream in the background, so that no buffer fills up.
     pub fn listen(&mut self, mut on_frame: impl FnMut(Vec<u8>) + Send + 'static) {
         if let Some(mut stream) = self.unread.take() {

@@ -6,6 +6,8 @@ use synced_protocol::{
     link::CloseCode,
     message::Refusal,
     mutation::{Limit, Rejection},
+    network::Resource,
+    room::RoomRefusal,
     time::Micros,
 };
 use tokio::time::timeout;
@@ -14,7 +16,7 @@ use super::{
     attacker::{Attacker, Effort},
     connections,
     ending::Ending,
-    floods, malformed, world,
+    floods, malformed, rooms, world,
 };
 use crate::{Failure, Outcome};
 
@@ -149,6 +151,41 @@ pub static ATTACKS: &[Attack] = &[
         code: |it| Box::pin(connections::vanish_within_a_frame(it)),
     },
     Attack {
+        name: "slow joins",
+        expected: Ending::Completed,
+        code: |it| Box::pin(rooms::join_slowly(it)),
+    },
+    Attack {
+        name: "returns to a large room",
+        expected: Ending::CutOff(CloseCode::Flooding),
+        code: |it| Box::pin(rooms::return_often(it)),
+    },
+    Attack {
+        name: "path lookups",
+        expected: Ending::Confirmed,
+        code: |it| Box::pin(rooms::look_up_paths(it)),
+    },
+    Attack {
+        name: "loud voices",
+        expected: Ending::Completed,
+        code: |it| Box::pin(rooms::shout(it)),
+    },
+    Attack {
+        name: "a bait for quick matches",
+        expected: Ending::Completed,
+        code: |it| Box::pin(rooms::bait_quick_matches(it)),
+    },
+    Attack {
+        name: "many full rooms",
+        expected: Ending::Rejected(Rejection::Exhausted(Resource::AddressMemory)),
+        code: |it| Box::pin(rooms::fill_many(it)),
+    },
+    Attack {
+        name: "guessing names",
+        expected: Ending::Refused(Refusal::Room(RoomRefusal::TooManyAttempts)),
+        code: |it| Box::pin(rooms::guess_names(it)),
+    },
+    Attack {
         name: "taking every seat",
         expected: Ending::Refused(Refusal::NetworkFull),
         code: |it| Box::pin(connections::take_every_seat(it)),
@@ -163,6 +200,17 @@ pub static ATTACKS: &[Attack] = &[
         expected: Ending::Completed,
         code: |it| Box::pin(connections::abandon_handshakes(it)),
     },
+];
+
+/// The attacks that create rooms on a standalone server. They need about ten seconds to build up.
+pub const IN_OWN_ROOMS: [&str; 7] = [
+    "slow joins",
+    "returns to a large room",
+    "path lookups",
+    "loud voices",
+    "a bait for quick matches",
+    "many full rooms",
+    "guessing names",
 ];
 
 impl Attack {
@@ -195,7 +243,12 @@ impl Attack {
     /// Presses the attack for a second, unless the server ends it earlier. Returns a line that
     /// tells how it ended. Any ending is possible, because quotas may run out and servers may fail.
     pub fn sustain(&self, attacker: &Attacker) -> String {
-        let ended = self.run_for(attacker, Effort::Sustained, SUSTAINED_TIME);
+        self.sustain_for(attacker, SUSTAINED_TIME)
+    }
+
+    /// Like [`sustain`](Self::sustain), for any time.
+    pub fn sustain_for(&self, attacker: &Attacker, time: Duration) -> String {
+        let ended = self.run_for(attacker, Effort::Sustained, time);
         attacker.release();
         let name = self.name;
         match ended {

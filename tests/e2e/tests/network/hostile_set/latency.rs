@@ -13,10 +13,10 @@ use synced_harness::{
     server::SyncedServer,
     workload::{Operation, Rate, Workload},
 };
-use synced_protocol::{id::NodeId, mutation::Lane, value::Value};
+use synced_protocol::{id::NodeId, mutation::Lane, room::RoomRequest, value::Value};
 use synced_testbed::builders::set;
 
-use crate::game::{join, spawn};
+use crate::game::{join_room, spawn};
 
 const PLAYERS: usize = 10;
 /// The duration of a frame at 90 Hz.
@@ -41,10 +41,10 @@ struct TimedWrites {
 }
 
 impl LatencyMeter {
-    pub(super) fn start(server: &SyncedServer) -> Outcome<Self> {
+    pub(super) fn start(server: &SyncedServer, room: &RoomRequest) -> Outcome<Self> {
         let (mut bots, mut nodes) = (Vec::new(), Vec::new());
         for number in 0..PLAYERS {
-            let mut bot = join(server, &format!("honest {number}"))?;
+            let mut bot = join_room(server, &format!("honest {number}"), room.clone())?;
             nodes.push(spawn(&mut bot, vec![(Lane::Confirmed, Value::Int(0))]));
             bot.settle()?;
             bots.push(bot);

@@ -3,23 +3,25 @@
 
 mod latency;
 
-use std::{fs, net::Ipv4Addr, path::Path, thread};
+use std::{fs, net::Ipv4Addr, path::Path, thread, time::Duration};
 
 use synced_harness::{
     Failure, Outcome,
-    attack::{ATTACKS, Attacker, FORGED_LINE},
+    attack::{ATTACKS, Attack, Attacker, FORGED_LINE, IN_OWN_ROOMS},
     folder,
     server::SyncedServer,
     stalls::Stalls,
 };
+use synced_protocol::room::{RoomOptions, RoomRequest};
 
 use crate::game::{self, server};
 use latency::{FRAME, LatencyMeter};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 /// The allowed growth of the server's memory over the baseline with only honest players, in bytes.
-/// The world and each connection's queues have limits.
-const MEMORY_MAX: u64 = 400 << 20;
+const MEMORY_MAX: u64 = 128_000_000;
+/// The duration of each attack that first has to build a large room.
+const OWN_ROOM_TIME: Duration = Duration::from_secs(15);
 /// The limit for log lines of one kind. Further lines are suppressed.
 const LOG_LINES_MAX: usize = 1_500;
 /// The server counts this attack's datagrams as throttled. The check of the log needs that counter
@@ -38,14 +40,15 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
         SyncedServer::start(&folder.join(name), &server())
     };
     let (target, other) = (start("target")?, start("other")?);
-    let crowd = LatencyMeter::start(&target)?;
+    let crowd = LatencyMeter::start(&target, &RoomRequest::Default)?;
     crowd.frames_until_confirmed(|| Ok(()))?;
     let memory = resident_bytes(&target)?;
     // The first attack uses up the attackers' quotas and may delay other players. Only the second
     // attack is checked.
-    let attack_target = || attack(&target, &folder.join("target"));
+    let attack_target = || attack(&target, &folder.join("target"), in_default_room);
     let first = crowd.frames_until_confirmed(attack_target)?;
-    let elsewhere = crowd.frames_until_confirmed(|| attack(&other, &folder.join("other")))?;
+    let elsewhere =
+        crowd.frames_until_confirmed(|| attack(&other, &folder.join("other"), in_default_room))?;
     let stalls = Stalls::watch(FRAME);
     let here = crowd.frames_until_confirmed(attack_target)?;
     let longest_stall = stalls.end().iter().map(|stall| stall.late).max();
@@ -61,28 +64,76 @@ fn honest_players_stay_connected_under_attack_and_their_latency_recovers() -> Ou
     target.stop()?;
     other.stop()?;
     check_log(&folder.join("target/server.log"), throttled > 0)?;
-    let excess = FRAME * u32::try_from(here.saturating_sub(2 * elsewhere)).unwrap();
+    check_delay(here, elsewhere, longest_stall)
+}
+
+/// The usual latency is that without any attacker, and the first attack counts too.
+#[test]
+fn every_attack_of_one_address_leaves_other_rooms_their_latency_and_memory() -> Outcome {
+    let folder = folder::fresh("hostile-set-rooms")?;
+    let target = SyncedServer::start(&folder, &server())?;
+    let options = RoomOptions {
+        name: "honest".to_owned(),
+        ..RoomOptions::default()
+    };
+    let crowd = LatencyMeter::start(&target, &RoomRequest::JoinOrCreate(Box::new(options)))?;
+    let usual = crowd.frames_until_confirmed(|| Ok(()))?;
+    let (memory, stalls) = (resident_bytes(&target)?, Stalls::watch(FRAME));
+    let here = crowd.frames_until_confirmed(|| attack(&target, &folder, in_every_way))?;
+    let longest_stall = stalls.end().iter().map(|stall| stall.late).max();
+    let grown = peak_bytes(&target)?.saturating_sub(memory);
+    println!("99 % were confirmed within {usual} frames, and within {here} under attack");
+    println!(
+        "the server's memory has grown by at most {} MB",
+        grown / 1_000_000
+    );
+    assert!(grown <= MEMORY_MAX, "{grown} bytes more");
+    crowd.end()?;
+    target.stop()?;
+    check_delay(here, usual, longest_stall)
+}
+
+/// Checks that a latency is at most twice the usual one. Both are in frames.
+fn check_delay(here: u64, usual: u64, longest_stall: Option<Duration>) -> Outcome {
+    let excess = FRAME * u32::try_from(here.saturating_sub(2 * usual)).unwrap();
     if let Some(stall) = longest_stall.filter(|stall| !excess.is_zero() && *stall >= excess) {
         let reason = format!("the machine stalled for {stall:?}");
         return Err(Failure::inconclusive(reason));
     }
     assert!(
         excess.is_zero(),
-        "the attacks delay honest players: {here} frames instead of {elsewhere}"
+        "the attacks delay honest players: {here} frames instead of {usual}"
     );
     Ok(())
 }
 
-/// Runs each kind of attack in turn.
-fn attack(server: &SyncedServer, folder: &Path) -> Outcome {
+fn in_default_room(attacker: &Attacker) {
+    let is_wanted = |it: &&Attack| it.name != OMITTED && !IN_OWN_ROOMS.contains(&it.name);
+    for attack in ATTACKS.iter().filter(is_wanted) {
+        println!("{}", attack.sustain(attacker));
+    }
+}
+
+/// The attacker's rooms come first, so that they are still full during the other attacks.
+fn in_every_way(attacker: &Attacker) {
+    let (long, short): (Vec<_>, Vec<_>) = ATTACKS
+        .iter()
+        .partition(|it| IN_OWN_ROOMS.contains(&it.name));
+    for attack in long {
+        println!("{}", attack.sustain_for(attacker, OWN_ROOM_TIME));
+    }
+    for attack in short {
+        println!("{}", attack.sustain(attacker));
+    }
+}
+
+/// Runs attacks on a thread of their own.
+fn attack(server: &SyncedServer, folder: &Path, run: fn(&Attacker)) -> Outcome {
     let target = game::target(server, folder);
     let attack = move || {
         // If this fails, the test only becomes harder to pass.
         let _ = rustix::process::setpriority_process(None, LOW_PRIORITY);
-        let attacker = Attacker::new(ADDRESS, &target)?;
-        for attack in ATTACKS.iter().filter(|attack| attack.name != OMITTED) {
-            println!("{}", attack.sustain(&attacker));
-        }
+        run(&Attacker::new(ADDRESS, &target)?);
         Ok(())
     };
     let attacked = thread::spawn(attack).join();
@@ -94,6 +145,16 @@ fn resident_bytes(server: &SyncedServer) -> Outcome<u64> {
         .stats()?
         .resident_bytes
         .ok_or_else(|| Failure::new("the server reports no memory usage"))
+}
+
+/// Returns the most memory that the server has ever had resident.
+fn peak_bytes(server: &SyncedServer) -> Outcome<u64> {
+    let file = format!("/proc/{}/status", server.process_id());
+    let status = fs::read_to_string(&file).map_err(Failure::of(&file))?;
+    let mut words = status
+        .split_whitespace()
+        .skip_while(|word| *word != "VmHWM:");
+    Ok(words.nth(1).unwrap().parse::<u64>().unwrap() << 10)
 }
 
 /// Checks the server's log. On a busy machine, the attackers may be too slow to exceed their quota

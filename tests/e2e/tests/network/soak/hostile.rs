@@ -11,7 +11,7 @@ use std::{
 
 use synced_harness::{
     Failure, Outcome,
-    attack::{ATTACKS, Attacker, Target},
+    attack::{ATTACKS, Attacker, IN_OWN_ROOMS, Target},
     cluster::SyncedCluster,
 };
 
@@ -51,6 +51,9 @@ impl Attackers {
         // The first attack does not join, so it would only delay a single round.
         for turn in (1..).take_while(|_| load.goes_on()) {
             let (lap, kind) = (turn / ATTACKS.len(), turn % ATTACKS.len());
+            if IN_OWN_ROOMS.contains(&ATTACKS[kind].name) {
+                continue;
+            }
             let server = match (lap + kind) % 2 {
                 0 => turn / 2 % usize::from(SURVIVOR - 1),
                 _ => usize::from(SURVIVOR - 1),
