@@ -1076,6 +1076,7 @@ impl Room {
         let scan = || price::scan(self.world.amount().nodes);
         let (player, work) = match *change {
             Change::PlayerLeft { player } => (player, scan()),
+            Change::PlayerReturned { ref player, .. } => (player.player, 4 * scan()),
             Change::HostChanged { .. } => (self.world.host(), scan()),
             _ => (proposal?.0, 0),
         };

@@ -10,6 +10,8 @@ pub(crate) const HELLO: usize = 200;
 pub(crate) const DATAGRAM: usize = 2;
 /// One step of bringing a sketch up to date.
 pub(crate) const SKETCH_STEP: usize = 200;
+/// The token, the records and the messages of a transaction between rooms.
+pub(crate) const COORDINATION: usize = 500;
 
 /// Encoding or decoding a frame.
 pub(crate) const fn frame(bytes: usize) -> usize {
@@ -25,7 +27,7 @@ pub(crate) const fn proposal(cost: usize) -> usize {
 /// can match several nodes, up to a limit for the whole part, so the worst case is charged.
 pub(crate) fn room_part<'a>(paths: impl Iterator<Item = &'a String>) -> usize {
     let lookup = |path: &String| 4_usize.pow(path.matches('/').take(5).count() as u32);
-    100 + paths.map(lookup).sum::<usize>().min(1_024)
+    50 + paths.map(lookup).sum::<usize>().min(1_024)
 }
 
 /// Sending a commit to players.

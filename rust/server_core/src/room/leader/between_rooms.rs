@@ -468,6 +468,12 @@ impl LeaderState {
             }),
             Err(Obstacle::Refused(abort)) => Some(abort),
         };
+        let network = network_of(context.world, player);
+        context
+            .io
+            .gateway
+            .ledger()
+            .charge(context.io.now, network, price::COORDINATION);
         // The log keeps one transaction per player, which must remain the undecided one.
         if let Some(abort) = abort
             && matches!(context.latest().intents().last_of(player), Some((_, None)))

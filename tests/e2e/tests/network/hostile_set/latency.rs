@@ -70,21 +70,32 @@ impl LatencyMeter {
     /// Runs `act` and returns the 99th percentile of the confirmation latency during that time, in
     /// frames.
     pub(super) fn frames_until_confirmed(&self, act: impl FnOnce() -> Outcome) -> Outcome<u64> {
-        self.latencies.try_iter().for_each(drop);
-        act()?;
-        let mut frames: Vec<_> = self.latencies.try_iter().collect();
+        let mut frames = self.latencies_during(act)?;
         while frames.len() < WRITES_MIN {
             self.workload.wait_for_more(1)?;
             frames.extend(self.latencies.try_iter());
         }
-        frames.sort_unstable();
-        Ok(frames[frames.len() * 99 / 100])
+        Ok(percentile_99(&mut frames))
+    }
+
+    /// Runs `act` and returns the latency of each write that was confirmed meanwhile, in frames.
+    pub(super) fn latencies_during(&self, act: impl FnOnce() -> Outcome) -> Outcome<Vec<u64>> {
+        self.latencies.try_iter().for_each(drop);
+        act()?;
+        // The writes that the end of `act` has delayed count too.
+        self.workload.wait_for_more(PLAYERS as u64)?;
+        Ok(self.latencies.try_iter().collect())
     }
 
     /// Checks that no bot was disconnected and that every write was confirmed.
     pub(super) fn end(self) -> Outcome {
         self.workload.end().map(drop)
     }
+}
+
+pub(super) fn percentile_99(frames: &mut [u64]) -> u64 {
+    frames.sort_unstable();
+    frames[frames.len() * 99 / 100]
 }
 
 impl Operation for TimedWrites {

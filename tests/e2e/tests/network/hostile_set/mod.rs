@@ -15,13 +15,15 @@ use synced_harness::{
 use synced_protocol::room::{RoomOptions, RoomRequest};
 
 use crate::game::{self, server};
-use latency::{FRAME, LatencyMeter};
+use latency::{FRAME, LatencyMeter, percentile_99};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 /// The allowed growth of the server's memory over the baseline with only honest players, in bytes.
 const MEMORY_MAX: u64 = 128_000_000;
 /// The duration of each attack that first has to build a large room.
 const OWN_ROOM_TIME: Duration = Duration::from_secs(15);
+/// The time before each attack in which the address regains some handshakes. It is not measured.
+const PAUSE: Duration = Duration::from_millis(1_600);
 /// The limit for log lines of one kind. Further lines are suppressed.
 const LOG_LINES_MAX: usize = 1_500;
 /// The server counts this attack's datagrams as throttled. The check of the log needs that counter
@@ -79,7 +81,25 @@ fn every_attack_of_one_address_leaves_other_rooms_their_latency_and_memory() -> 
     let crowd = LatencyMeter::start(&target, &RoomRequest::JoinOrCreate(Box::new(options)))?;
     let usual = crowd.frames_until_confirmed(|| Ok(()))?;
     let (memory, stalls) = (resident_bytes(&target)?, Stalls::watch(FRAME));
-    let here = crowd.frames_until_confirmed(|| attack(&target, &folder, in_every_way))?;
+    // The attacker's rooms come first, so that they are still full during the other attacks.
+    let (mut attacks, mut all) = (Vec::from_iter(ATTACKS), Vec::new());
+    attacks.sort_by_key(|it| !IN_OWN_ROOMS.contains(&it.name));
+    for kind in attacks {
+        let run = |attacker: &Attacker| {
+            let ended = if IN_OWN_ROOMS.contains(&kind.name) {
+                kind.sustain_for(attacker, OWN_ROOM_TIME)
+            } else {
+                kind.sustain(attacker)
+            };
+            print!("{ended}");
+        };
+        thread::sleep(PAUSE);
+        let mut frames = crowd.latencies_during(|| attack(&target, &folder, run))?;
+        let late = frames.iter().filter(|it| **it > 2 * usual).count();
+        println!("; {late} of {} writes were late", frames.len());
+        all.append(&mut frames);
+    }
+    let here = percentile_99(&mut all);
     let longest_stall = stalls.end().iter().map(|stall| stall.late).max();
     let grown = peak_bytes(&target)?.saturating_sub(memory);
     println!("99 % were confirmed within {usual} frames, and within {here} under attack");
@@ -114,21 +134,12 @@ fn in_default_room(attacker: &Attacker) {
     }
 }
 
-/// The attacker's rooms come first, so that they are still full during the other attacks.
-fn in_every_way(attacker: &Attacker) {
-    let (long, short): (Vec<_>, Vec<_>) = ATTACKS
-        .iter()
-        .partition(|it| IN_OWN_ROOMS.contains(&it.name));
-    for attack in long {
-        println!("{}", attack.sustain_for(attacker, OWN_ROOM_TIME));
-    }
-    for attack in short {
-        println!("{}", attack.sustain(attacker));
-    }
-}
-
 /// Runs attacks on a thread of their own.
-fn attack(server: &SyncedServer, folder: &Path, run: fn(&Attacker)) -> Outcome {
+fn attack(
+    server: &SyncedServer,
+    folder: &Path,
+    run: impl FnOnce(&Attacker) + Send + 'static,
+) -> Outcome {
     let target = game::target(server, folder);
     let attack = move || {
         // If this fails, the test only becomes harder to pass.
