@@ -48,6 +48,7 @@ pub mod id;
 pub mod identity;
 pub mod input;
 pub mod intent;
+pub mod internal_error;
 pub mod latency;
 pub mod limits;
 pub mod link;

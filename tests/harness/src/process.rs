@@ -10,6 +10,7 @@ use std::{
 
 pub use rustix::process::Signal;
 use rustix::process::{Pid, kill_process};
+use synced_protocol::internal_error;
 
 use crate::{Failure, Outcome};
 
@@ -21,6 +22,10 @@ const PRINT_TIME_MAX: Duration = Duration::from_secs(60);
 const TAIL_LINES: usize = 40;
 
 /// A running program whose output goes to a file. It is killed when dropped.
+///
+/// # Panics
+/// Dropping it panics if the program has logged an [internal error](mod@internal_error), however
+/// the program has ended.
 #[derive(Debug)]
 pub struct Process {
     name: String,
@@ -258,6 +263,15 @@ impl Drop for Process {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
+        if !thread::panicking() {
+            let log = self.output();
+            let error = log.lines().find(|it| it.contains(internal_error::MARKER));
+            assert!(
+                error.is_none(),
+                "{}",
+                self.failure(error.unwrap_or_default())
+            );
+        }
     }
 }
 
@@ -292,6 +306,14 @@ mod tests {
             line.strip_prefix("port=").map(str::to_owned)
         });
         assert_eq!(port, Ok("7".to_owned()));
+    }
+
+    #[test]
+    #[should_panic(expected = "the sword is in both rooms")]
+    fn an_internal_error_fails_the_test_although_the_program_succeeds() {
+        let marker = internal_error::MARKER;
+        let script = format!("echo 'ERROR {marker}: the sword is in both rooms' >&2");
+        _ = shell("process-internal", &script).wait(SOON);
     }
 
     #[test]

@@ -46,6 +46,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{GroupId, LogIndex, PlayerId, ReplicaId, ServerId, Term},
     intent::TransactionMessage,
+    internal_error,
     live::{Datagram, Demand, LiveDatagram, Positions},
     log_throttle::LogThrottle,
     message::{LogEntry, ServerEntry},
@@ -738,7 +739,7 @@ impl Cluster {
                 EnvelopeKind::Transaction,
                 &[&room.0.to_le_bytes(), &body[..]].concat(),
             ),
-            Err(error) => tracing::error!("cannot encode a message about {}: {error}", message.id),
+            Err(error) => internal_error!("cannot encode a message about {}: {error}", message.id),
         }
     }
 

@@ -12,6 +12,7 @@ use synced_protocol::{
     control,
     id::{GroupId, LogIndex, ServerId},
     intent::{IntentCopy, MessageBody, TransactionId, TransactionMessage},
+    internal_error,
     live::Loss,
     message::Leader,
     peer::PeerOutput,
@@ -430,7 +431,7 @@ impl RoomCluster<'_> {
     ) {
         match replica::encode(message) {
             Ok(body) => self.send_for_room(now, to, lane, kind, &body),
-            Err(error) => tracing::error!(?kind, "cannot encode a message for {to}: {error}"),
+            Err(error) => internal_error!("cannot encode a message ({kind:?}) for {to}: {error}"),
         }
     }
 

@@ -16,6 +16,7 @@ use bytes::Bytes;
 use synced_consensus::RaftEvent;
 use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId},
+    internal_error,
     message::JoinKeyHash,
     replica::{self, ReplicaError},
     time::Micros,
@@ -282,7 +283,7 @@ impl Directory {
                 self.snapshot = Some(snapshot);
             }
             Some(Err(error)) => {
-                tracing::error!("cannot encode a snapshot of the directory: {error}")
+                internal_error!("cannot encode a snapshot of the directory: {error}")
             }
         }
     }

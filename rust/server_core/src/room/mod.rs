@@ -31,6 +31,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
     intent::{LocalPart, Outcome, Record, Rights, TransactionMessage},
+    internal_error,
     link::{CloseCode, ConnectionId},
     live::{LiveDatagram, Positions},
     message::{Change, Commit, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
@@ -616,7 +617,7 @@ impl Room {
             self.live.on_shown(connection, node);
         }
         if let Err(error) = result {
-            tracing::error!("cannot encode an update: {error}");
+            internal_error!("cannot encode an update: {error}");
             self.has_failed = true;
         }
     }
@@ -1113,7 +1114,7 @@ impl Room {
                         .keep_rejection(self.world.log_index(), player, frame);
                 }
             }
-            (Err(reason), None) => tracing::error!("cannot apply a log entry: {reason}"),
+            (Err(reason), None) => internal_error!("cannot apply a log entry: {reason}"),
         }
     }
 
@@ -1300,7 +1301,7 @@ impl Room {
                 );
             }
             Ok(None) => {}
-            Err(reason) => tracing::error!(
+            Err(reason) => internal_error!(
                 "cannot apply this room's part of a committed transaction: {reason}"
             ),
         }

@@ -128,6 +128,15 @@ fn a_server_with_an_invalid_snapshot_stops() {
 }
 
 #[test]
+#[should_panic(expected = "please report it): cannot decode log entry")]
+fn an_internal_error_fails_the_test() {
+    let session = TestSession::with_slow_disk(config(), raft_config());
+    let mut stored = session.stored.to_stored(GroupId(0));
+    add_entry(&mut stored, vec![replica::REPLICA_VERSION].into());
+    restarted(stored);
+}
+
+#[test]
 fn a_server_with_an_entry_of_a_later_version_stops() {
     let session = TestSession::with_slow_disk(config(), raft_config());
     let mut stored = session.stored.to_stored(GroupId(0));

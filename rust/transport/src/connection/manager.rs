@@ -10,7 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use quinn::{Endpoint, Incoming, VarInt};
-use synced_protocol::{limits::MAX_DATAGRAM_BYTES, link::CloseCode};
+use synced_protocol::{internal_error, limits::MAX_DATAGRAM_BYTES, link::CloseCode};
 use tokio::{
     sync::mpsc,
     task::{AbortHandle, JoinSet},
@@ -212,7 +212,7 @@ where
             Some((key, bytes)) = self.bulk.recv(), if has_bulk => ConnectionEvent::Bulk(key, bytes),
             Some(ended) = self.tasks.join_next() => {
                 if let Err(error) = ended && !error.is_cancelled() {
-                    tracing::error!("a transport task failed: {error}");
+                    internal_error!("a transport task failed: {error}");
                 }
                 return None;
             }

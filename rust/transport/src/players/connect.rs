@@ -12,7 +12,10 @@ use std::{
 };
 
 use quinn::{ConnectionError, Endpoint};
-use synced_protocol::link::{CloseReason, Target};
+use synced_protocol::{
+    internal_error,
+    link::{CloseReason, Target},
+};
 use tokio::{
     task::{JoinSet, spawn_blocking},
     time,
@@ -254,8 +257,8 @@ where
             ended = running.join_next() => match ended {
                 Some(Ok(Ok(established))) => return Ok(established),
                 Some(Ok(Err(failure))) => outcome = outcome.max(failure),
-                Some(Err(error)) => tracing::error!(
-                    "a connection attempt failed with an internal error: {error}"
+                Some(Err(error)) => internal_error!(
+                    "a connection attempt failed: {error}"
                 ),
                 None => return Err(outcome),
             },

@@ -11,8 +11,9 @@ use std::{
 };
 
 use quinn::{ConnectionError, Endpoint};
-use synced_protocol::link::{
-    CloseCode, CloseReason, ConnectionId, Event, Logic, Measurement, Output, Target,
+use synced_protocol::{
+    internal_error,
+    link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Measurement, Output, Target},
 };
 use tokio::task::AbortHandle;
 
@@ -137,10 +138,10 @@ impl PlayerConnections {
 
     fn connect(&mut self, connection: ConnectionId, to: Target) {
         if self.manager.contains(connection) || self.attempts.contains_key(&connection) {
-            return tracing::error!("cannot connect: the id of {connection} is already in use");
+            return internal_error!("cannot connect: the id of {connection} is already in use");
         }
         let Some(connector) = self.connector.clone() else {
-            return tracing::error!("cannot connect: only a client can open connections");
+            return internal_error!("cannot connect: only a client can open connections");
         };
         let events = self.manager.sender();
         let attempt = self.manager.spawn(async move {

@@ -39,6 +39,7 @@ pub fn run(seed: u64, time: Duration, bug: Option<InjectedBug>) -> Result<QuicRe
 /// Returns an error if the runtime cannot be created.
 pub fn in_virtual_time<T>(future: impl Future<Output = T>) -> Result<T, String> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+    synced_protocol::internal_error::make_fatal();
     let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let mut builder = tokio::runtime::Builder::new_current_thread();
     // Blocking tasks, such as creating certificate verifiers, run on one thread, so that they

@@ -139,6 +139,10 @@ impl QuicScenario {
         if let Some(host) = leader {
             self.network.kill(ip(host));
             if let Some(running) = self.servers.remove(&host) {
+                if running.is_finished() {
+                    let ended = Violation::new(Invariant::Sanity, "a server stopped unexpectedly");
+                    self.checker.lock().note(Err(ended));
+                }
                 running.abort();
             }
             self.checker.lock().server_killed(host);

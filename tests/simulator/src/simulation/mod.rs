@@ -50,6 +50,7 @@ const CONVERGENCE_CHECK_INTERVAL: Micros = Micros::from_millis(20);
 
 /// Runs a simulation. If there is a `trace`, adds all steps of the replicas to it and returns it.
 pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Option<RaftTrace>) {
+    synced_protocol::internal_error::make_fatal();
     let mut env = Environment::new(config);
     let mut simulation = Simulation {
         cluster: Cluster::new(&mut env, trace),

@@ -14,6 +14,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{LogIndex, PlayerId},
     intent::{Intent, Record},
+    internal_error,
     limits::MAX_MUTATION_BYTES,
     message::{Change, Commit, LogEntry},
     replica::{self, ReplicaError},
@@ -185,7 +186,7 @@ impl RoomLog {
             Ok(index) => index,
             Err(error) => {
                 if error == ProposeError::Size {
-                    tracing::error!("cannot append a log entry: {error}");
+                    internal_error!("cannot append a log entry: {error}");
                 }
                 return Err(entry.change);
             }
@@ -243,7 +244,7 @@ impl RoomLog {
                 Ok(Some(Commit { log_index, entry }))
             }
             Err(ReplicaError::Broken(error)) => {
-                tracing::error!("cannot decode log entry {log_index}: {error}");
+                internal_error!("cannot decode log entry {log_index}: {error}");
                 Ok(None)
             }
             Err(error) => Err(error),
@@ -290,7 +291,7 @@ impl RoomLog {
         match writer.encode_next() {
             Ok(None) => return,
             Ok(Some(parts)) => io.cluster.store_snapshot(*index, parts),
-            Err(error) => tracing::error!("cannot encode a snapshot of the world: {error}"),
+            Err(error) => internal_error!("cannot encode a snapshot of the world: {error}"),
         }
         self.snapshot = None;
     }
