@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod comments;
+mod computed_names;
 mod cycles;
 mod dependencies;
 mod layers;

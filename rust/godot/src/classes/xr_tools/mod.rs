@@ -37,6 +37,13 @@ pub(crate) struct SyncedXrTools {
     #[init(val = true)]
     show_hands: bool,
 
+    /// The hand scenes that other players may have, by file path. A hand that is not listed is
+    /// shown with the scene of this player's own hand. List the scenes if players have different
+    /// hands, or if some have none, such as spectators.
+    #[export]
+    #[var(hint = TYPE_STRING, hint_string = "4/13:*.tscn,*.scn")]
+    hand_scenes: PackedStringArray,
+
     spawner: Option<Gd<SyncedSpawner>>,
     /// The player id for which the hands were last spawned.
     shown_for: PlayerId,

@@ -1,10 +1,12 @@
 //! A real game against a malicious server.
 //!
 //! A hostile player can cause only a subset of these messages, so the same tests cover players.
+//! Those in `players` need a real server, and a second game as the attacker.
 
 mod arbitrary;
 mod attacks;
 mod fuzz;
+mod players;
 mod server;
 
 use std::{fs, path::PathBuf};
