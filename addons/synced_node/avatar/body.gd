@@ -45,6 +45,10 @@ func _notification(what: int) -> void:
 	if what == NOTIFICATION_READY:
 		set_process(true)
 	elif what == NOTIFICATION_PROCESS:
+		if not _is_whole():
+			set_process(false)
+			_set_player(0)
+			return
 		if synced.get_owner_id() != player_id:
 			_set_player(synced.get_owner_id())
 		_animate()
@@ -53,6 +57,11 @@ func _notification(what: int) -> void:
 ## Returns [code]true[/code] for the avatar of the player at this machine.
 func is_local() -> bool:
 	return player_id != 0 and player_id == SyncedSession.get_player_id()
+
+
+## A modified game can spawn an avatar without its tracked nodes, or despawn them later.
+func _is_whole() -> bool:
+	return is_instance_valid(head) and is_instance_valid(left_hand) and is_instance_valid(right_hand)
 
 
 ## Replaces the models that are not null, and paints all of them.
@@ -105,16 +114,17 @@ func _add_voice(settings: Dictionary[StringName, Variant]) -> void:
 
 
 func _set_player(id: int) -> void:
-	if voice != null:
+	if is_instance_valid(voice):
 		voice.free()
-		voice = null
+	voice = null
 	player_id = id
 	color = Color.from_ok_hsl(fposmod(id * _GOLDEN_RATIO, 1.0), 0.85, 0.68)
 	# The session's name, since a synced property would let a player change it at will.
 	var player_name: String = SyncedSession.get_players().get(id, "")
 	name_tag.text = "Player %d" % id if player_name == "Player" else player_name
 	name_tag.visible = not is_local()
-	$Head/Model.visible = not is_local()
+	if is_instance_valid(head):
+		head.get_node(^"Model").visible = not is_local()
 	hide()
 	_player_changed.emit()
 

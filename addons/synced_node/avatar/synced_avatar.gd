@@ -87,6 +87,8 @@ var _rig := _Rig.new()
 var _avatars: Dictionary[int, Body] = {}
 ## This player's avatar, also before the server has confirmed it.
 var _own: Body
+## The avatars that this player owns but does not use. They are despawned, to make room for its own.
+var _unwanted: Array = []
 ## Whether this player may lack an avatar. It is cleared by an attempt to spawn one, so that a
 ## rejected spawn is not repeated in every frame.
 var _is_due := true
@@ -117,7 +119,7 @@ func _ready() -> void:
 func _process(delta: float) -> void:
 	if _is_due and not SyncedSession.is_changing_room():
 		_spawn_own()
-	if _is_alive(_own) and _rig.find(follow, get_viewport()):
+	if _is_alive(_own) and _own._is_whole() and _own.synced.is_ownership_accepted() and _rig.find(follow, get_viewport()):
 		_rig.move(_own, delta, animate_hands)
 
 
@@ -171,7 +173,12 @@ func _spawn_own() -> void:
 	var state := SyncedSession.get_state()
 	_is_due = not is_inside_tree() or state == SyncedSession.STATE_RECONNECTING
 	# Connecting ends with a signal that leads here again.
-	if _is_due or state == SyncedSession.STATE_CONNECTING or _is_alive(_own):
+	if _is_due or state == SyncedSession.STATE_CONNECTING:
+		return
+	_unwanted = _unwanted.filter(func(it: Variant) -> bool: return _is_alive(it) and it != _own and it.synced.is_owner())
+	for avatar: Body in _unwanted:
+		avatar.synced.despawn()
+	if _is_alive(_own):
 		return
 	# The viewer of a recording is no player.
 	if SyncedSession.is_replaying():
@@ -209,12 +216,12 @@ func _on_spawned(node: Node) -> void:
 
 func _on_player_changed(avatar: Body) -> void:
 	_forget(avatar)
-	if avatar.player_id == 0:
-		return
 	# A modified game can spawn several avatars, or give one to another player.
-	if get_avatar(avatar.player_id) != null:
-		if avatar.is_local():
-			avatar.synced.despawn()
+	var is_given := avatar.is_local() and not avatar.synced.is_ownership_accepted()
+	if avatar.player_id == 0 or is_given or get_avatar(avatar.player_id) != null:
+		if avatar.synced.is_owner() and avatar not in _unwanted:
+			_unwanted.append(avatar)
+			_request_spawn()
 		return
 	_avatars[avatar.player_id] = avatar
 	if avatar.is_local():

@@ -119,6 +119,7 @@ public record SyncedNode(Node Native)
     public SyncedNode.Source TrackerSource { get => Native.Get("tracker_source").As<SyncedNode.Source>(); set => Native.Set("tracker_source", (long)value); }
     public string TraceFile { get => Native.Get("trace_file").As<string>(); set => Native.Set("trace_file", value); }
     public SyncedNode.Precision TrackerPrecision { get => Native.Get("tracker_precision").As<SyncedNode.Precision>(); set => Native.Set("tracker_precision", (long)value); }
+    public void AcceptOwnership() => Native.Call("accept_ownership");
     public long CallSynced(StringName method, Array args = null, bool immediate = false) => Native.Call("call_synced", method, args ?? new(), immediate).As<long>();
     public long CallSyncedTo(long playerId, StringName method, Array args = null) => Native.Call("call_synced_to", playerId, method, args ?? new()).As<long>();
     public long Despawn() => Native.Call("despawn").As<long>();
@@ -136,6 +137,7 @@ public record SyncedNode(Node Native)
     public bool IsAuthority() => Native.Call("is_authority").As<bool>();
     public bool IsInView() => Native.Call("is_in_view").As<bool>();
     public bool IsOwner() => Native.Call("is_owner").As<bool>();
+    public bool IsOwnershipAccepted() => Native.Call("is_ownership_accepted").As<bool>();
     public bool IsPending() => Native.Call("is_pending").As<bool>();
     public bool IsRecordingTrace() => Native.Call("is_recording_trace").As<bool>();
     public long ReleaseOwnership() => Native.Call("release_ownership").As<long>();
@@ -371,5 +373,6 @@ public record SyncedXRTools(Node Native)
 {
     public SyncedXRTools() : this(ClassDB.Instantiate("SyncedXRTools").As<Node>()) { }
     public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
+    public string[] HandScenes { get => Native.Get("hand_scenes").As<string[]>(); set => Native.Set("hand_scenes", value); }
     public event System.Action<Node3D, long> PickupDenied { add => Native.Connect("pickup_denied", Callable.From(value)); remove => Native.Disconnect("pickup_denied", Callable.From(value)); }
 }

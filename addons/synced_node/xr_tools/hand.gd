@@ -42,7 +42,7 @@ func _process(_delta: float) -> void:
 
 func _look_at_own_hand(tools: SyncedXRTools) -> void:
 	var hand := _get_own_hand(tools)
-	if hand == null:
+	if hand == null or not _synced.is_ownership_accepted():
 		return
 	scene = hand.scene_file_path
 	var mesh := hand.get_child(0) as Node3D

@@ -21,6 +21,7 @@ pub(crate) struct TrackingPass {
     moved: Vec<(Gd<Node3D>, InputFrame)>,
     jumped: Vec<NodeHandle>,
     faults: Vec<(NodeId, String)>,
+    unaccepted: Option<NodeHandle>,
     recorded: Vec<(NodeHandle, FinishedRecording)>,
     events: Vec<DeviceEvent>,
 }
@@ -43,6 +44,11 @@ impl TrackingPass {
         for (id, fault) in self.faults.drain(..) {
             report::error_at(session, id, &format!("{fault}. The tracker is disabled."));
         }
+        if let Some(node) = self.unaccepted.take() {
+            let message = "the tracker stays off, because this player was given the node without \
+                asking for it. If your game expects that, call accept_ownership()";
+            report::warning(&node, message);
+        }
         playout::move_nodes(&mut self.moved);
         playout::emit_jumps(&mut self.jumped);
         for (node, recorded) in self.recorded.drain(..) {
@@ -56,7 +62,15 @@ impl TrackingPass {
         let switched = state.scene.trackers().filter_map(|(id, node, tracker)| {
             let wanted = match node.ownership() {
                 _ if !node.is_alive() => CaptureMode::Off,
-                Some(ownership) if ownership.is_owned_by(me) => CaptureMode::Streamed,
+                Some(ownership) if ownership.is_owned_by(me) && state.consent.covers(id) => {
+                    CaptureMode::Streamed
+                }
+                Some(ownership) if ownership.is_owned_by(me) => {
+                    if state.connection.is_up() && state.reported.unaccepted_tracker() {
+                        self.unaccepted = Some(node.handle().clone());
+                    }
+                    CaptureMode::Off
+                }
                 // Exclude spawned nodes: they may be other players', and still exist for one frame
                 // after the session ends.
                 _ if is_offline && node.spawned_with().is_none() => CaptureMode::Local,

@@ -37,6 +37,7 @@ use super::{
         world_saves::WorldSave,
     },
     nodes::{
+        consent::OwnershipConsent,
         handles::{NodeHandle, SpawnerHandle},
         ownership::Myself,
         references::NodeReferences,
@@ -86,6 +87,7 @@ pub(crate) struct SessionState {
     pub simulators: SimulatorActivity,
     /// This player's pending proposals.
     pub proposals: PendingProposals,
+    pub consent: OwnershipConsent,
     pub reported: ReportedErrors,
     pub frame_stats: FrameStats,
     client_stats: Option<Box<ClientStats>>,
@@ -251,12 +253,13 @@ impl SessionState {
                 .all(|node| node.visibility().is_public)
     }
 
-    /// The spawner's scenes that this player owns and has not despawned.
+    /// The spawner's scenes that this player owns by its consent, and has not despawned.
     pub(crate) fn own_spawns(&self, spawner: SpawnerId) -> impl Iterator<Item = NodeId> {
         self.replicated.spawned_by(spawner).filter(|id| {
             self.replicated
                 .get(*id)
                 .is_some_and(|node| self.connection.is_mine(node.owner()))
+                && self.consent.covers(*id)
                 && !self.proposals.has(&OptimisticChange::Despawn(*id))
                 && !self.waiting.is_ending(*id)
         })
@@ -366,6 +369,7 @@ impl SessionState {
     pub(crate) fn forget(&mut self, nodes: &[NodeId]) {
         for id in nodes {
             self.replicated.remove(*id);
+            self.consent.end(*id);
             self.waiting.forget(*id);
             self.references.forget(*id);
             self.reported.forget(*id);
@@ -539,7 +543,9 @@ impl SessionState {
             changes,
         } = proposal;
         let me = self.connection.me();
+        let wanted = OwnershipConsent::wanted_by(&transaction, me);
         let seq = self.connection.channel()?.propose(transaction);
+        self.consent.request(seq, &wanted);
         for change in &changes {
             if let OptimisticChange::Ownership(node) = change {
                 self.end_streams(*node);
@@ -566,6 +572,9 @@ impl SessionState {
     /// Removes a decided proposal. Returns its optimistic changes.
     pub(crate) fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
         let changes = self.proposals.resolve(seq);
+        let me = self.connection.me();
+        self.consent
+            .resolve(seq, |id| self.replicated.is_owned_by(id, me));
         for change in &changes {
             let node = self.scene.get_mut(change.node());
             if let Some(binding) = node.and_then(SceneNode::binding_mut) {
@@ -610,6 +619,7 @@ impl SessionState {
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();
         self.inherited.clear();
+        self.consent = OwnershipConsent::default();
         self.view.end_session();
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();

@@ -11,6 +11,7 @@ use synced_harness::{
     ports::free_udp_port,
     voice::SoundServer,
 };
+use synced_protocol::id::PlayerId;
 
 use crate::{game_servers, scene_rules};
 
@@ -305,6 +306,9 @@ fn with_scene_rules_and_game_servers_an_avatar_survives_a_restart_and_changes_ro
     ben.until("world.get_node(\"Camera\").position.distance_to(Vector3(0, 1.6, 0)) > 0.9")?;
     sees(&mut ann, &["ann", "ben"])?;
     let moves = |mover: &mut Player, watcher: &mut Player, x: u8| {
+        mover.until(&format!(
+            "{OWN}.get_node(\"Head/SyncedNode\").is_ownership_accepted()"
+        ))?;
         mover.run(&format!("look_from({x})"))?;
         watcher.until(&format!(
             "absf({OTHER}.head.global_position.x - {x}) < 0.02"
@@ -319,6 +323,20 @@ fn with_scene_rules_and_game_servers_an_avatar_survives_a_restart_and_changes_ro
     sees(&mut ben, &["ben", "cat"])?;
     sees(&mut cat, &["ben", "cat"])?;
     moves(&mut ben, &mut cat, 4)?;
+    let carried = format!("Avatar_{}_", PlayerId::VISITOR.0);
+    assert!(
+        ben.get::<String>(&format!("{OWN}.name"))?
+            .starts_with(&carried)
+    );
+    // A restarted game cannot tell a carried avatar from a gift, and replaces it.
+    ben.kill()?;
+    let mut ben = enter("ben", "night")?;
+    sees(&mut ben, &["ben", "cat"])?;
+    cat.until(&format!(
+        "{AVATARS}.find_child(\"{carried}*\", false, false) == null"
+    ))?;
+    sees(&mut cat, &["ben", "cat"])?;
+    moves(&mut ben, &mut cat, 5)?;
     ben.run("await SyncedSession.change_room(\"day\", [])")?;
     sees(&mut cat, &["cat"])?;
     sees(&mut ben, &["ann", "ben"])?;

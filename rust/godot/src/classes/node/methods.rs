@@ -29,6 +29,7 @@ impl SyncedNode {
     }
 
     /// Transfers ownership to another player. Returns the proposal's sequence number.
+    /// A [member tracker] starts only once that player calls [method accept_ownership].
     #[func(gd_self)]
     fn give_ownership(this: Gd<Self>, player_id: i64) -> i64 {
         let Ok(player) = u32::try_from(player_id) else {
@@ -37,6 +38,34 @@ impl SyncedNode {
             return 0;
         };
         propose::give_ownership(&context::session(), &handles::node(&this), PlayerId(player))
+    }
+
+    /// Lets the [member tracker] of a node start that this player owns without having spawned or
+    /// requested it, for example because a game server has given it. The consent ends with the
+    /// ownership. Does nothing unless this player is the owner.
+    ///
+    /// Any owner can give a node away, and everyone who sees the node then sees this player's
+    /// movements. Accept only the nodes that your game expects.
+    #[func]
+    fn accept_ownership(&self) {
+        if let Some(id) = self.id.filter(|_| self.is_owner()) {
+            context::session().with(|state| state.consent.accept(id));
+        }
+    }
+
+    /// Returns `true` if this player owns the node, and has spawned it, requested it, or called
+    /// [method accept_ownership]. Check it before a script copies the camera's position or other
+    /// private input to the node.
+    #[func]
+    fn is_ownership_accepted(&self) -> bool {
+        let is_accepted = |id| {
+            context::session().with(|state| {
+                // This player's spawn enters the tree before it is proposed.
+                let scene = self.spawned.as_ref().map(|it| it.scene);
+                state.consent.covers(id) || scene.is_some_and(|it| !state.replicated.contains(it))
+            })
+        };
+        self.is_owner() && self.id.is_some_and(is_accepted)
     }
 
     /// Returns `true` if this player is the confirmed owner of the node.

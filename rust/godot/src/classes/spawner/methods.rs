@@ -96,6 +96,7 @@ impl SyncedSpawner {
     /// if not $SyncedSpawner.has_own_instance():
     ///     $SyncedSpawner.spawn("res://avatar.tscn")
     /// ```
+    /// A scene that the player was given counts only after [method SyncedNode.accept_ownership].
     #[func(gd_self)]
     fn has_own_instance(this: Gd<Self>) -> bool {
         let Some(spawner) = this.bind().id else {

@@ -36,6 +36,7 @@ pub(crate) struct ReportedErrors {
     node_errors: BTreeMap<NodeId, BTreeSet<NodeError>>,
     forbidden_spawners: BTreeSet<Option<SpawnerId>>,
     has_other_settings: bool,
+    has_unaccepted_tracker: bool,
     /// The hashes of reported messages and their nodes.
     messages: HashSet<u64>,
     remote_errors: HashSet<u64>,
@@ -63,6 +64,11 @@ impl ReportedErrors {
     /// the scene.
     pub(crate) const fn other_settings(&mut self) -> bool {
         !std::mem::replace(&mut self.has_other_settings, true)
+    }
+
+    /// Returns whether this is the session's first tracker that lacks the game's consent.
+    pub(crate) const fn unaccepted_tracker(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_unaccepted_tracker, true)
     }
 
     /// Returns whether this is the first time that the node has this error.

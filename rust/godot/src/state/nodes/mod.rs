@@ -1,5 +1,6 @@
 //! The nodes of the session and of the local scene, and those that wait in between.
 
+pub(super) mod consent;
 pub(super) mod handles;
 pub(super) mod node_map;
 pub(super) mod outdated;

@@ -126,6 +126,10 @@ impl ReplicatedNodes {
         self.nodes.contains_key(&id)
     }
 
+    pub(crate) fn is_owned_by(&self, id: NodeId, player: PlayerId) -> bool {
+        self.get(id).is_some_and(|node| node.owner() == player)
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &ReplicatedNode)> {
         self.nodes.iter().map(|(id, node)| (*id, node))
     }

@@ -2,10 +2,11 @@
 
 use std::fs;
 
-use synced_harness::{Failure, Outcome, folder, game_session::GameSession};
+use synced_harness::{Failure, Outcome, folder, game_session::GameSession, player::Player};
 
 use super::OUTSIDE_SCENE;
 
+const AVATARS: &str = "world.get_node(\"SyncedAvatar\")";
 /// Lets every pass and script of a game react to what has arrived.
 const FRAMES: &str = "for frame in 5: await player.get_tree().process_frame";
 
@@ -53,4 +54,95 @@ fn send_foreign_hands(session: GameSession) -> Outcome {
     );
     assert_eq!(victim.count_in_log("an unlisted scene"), 1);
     session.end([stranger, victim])
+}
+
+#[test]
+fn a_given_tracker_starts_only_after_it_is_accepted_or_requested() -> Outcome {
+    const HAND: &str = "hand().synced";
+    /// Only a running tracker moves the hand of its owner.
+    fn is_captured(owner: &mut Player) -> Outcome<bool> {
+        owner.until(&format!("hands().size() == 1 and {HAND}.is_owner()"))?;
+        owner.run(&format!(
+            "hand().position.y = -50\n{FRAMES}\nawait seconds(0.1)"
+        ))?;
+        owner.get("hand().position.y > 0")
+    }
+    let session = GameSession::begin_dedicated("hostile-tracker")?;
+    // The stranger joins first, and so has the host role.
+    let mut stranger = session.join("stranger", "hands")?;
+    let mut victim = session.join("victim", "hands")?;
+    stranger.run(
+        "spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"}).synced.give_ownership(2)",
+    )?;
+    for consent in ["accept_ownership", "request_ownership"] {
+        assert!(!is_captured(&mut victim)?);
+        victim.run(&format!("{HAND}.{consent}()"))?;
+        victim.until("hand().position.y > 0")?;
+        stranger.run("hand().position.y = -50")?;
+        stranger.until("hand().position.y > 0")?;
+
+        victim.run(&format!("{HAND}.give_ownership(1)"))?;
+        assert!(!is_captured(&mut stranger)?, "a spawn consents only once");
+        victim.until(&format!("not {HAND}.is_owner()"))?;
+        victim.run(&format!(
+            "{HAND}.accept_ownership()\n{HAND}.request_ownership()"
+        ))?;
+        victim.until("is_settled()")?;
+        stranger.run(&format!("{HAND}.give_ownership(2)"))?;
+    }
+    assert!(!is_captured(&mut victim)?);
+    assert_eq!(victim.count_in_log("the tracker stays off"), 1);
+    session.end([victim, stranger])
+}
+
+/// Returns a victim, and a stranger whose avatar is no longer managed by its `SyncedAvatar`.
+fn meet(session: &GameSession) -> Outcome<[Player; 2]> {
+    let mut victim = session.join("victim", "avatars")?;
+    let mut stranger = session.join("stranger", "avatars")?;
+    for player in [&mut victim, &mut stranger] {
+        player.until(&format!("{AVATARS}.get_avatars().size() == 2"))?;
+    }
+    stranger.run(&format!("{AVATARS}.set_process(false)"))?;
+    Ok([victim, stranger])
+}
+
+#[test]
+fn a_player_without_an_avatar_does_not_adopt_a_given_one() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-given-avatar")?;
+    let [mut victim, mut stranger] = meet(&session)?;
+    victim.run(&format!(
+        "{AVATARS}.set_process(false)\n{AVATARS}.despawn_all()"
+    ))?;
+    stranger.until(&format!("{AVATARS}.get_child_count() == 1"))?;
+    stranger.run(&format!("{AVATARS}.get_avatar().synced.give_ownership(1)"))?;
+    victim.until(&format!("{AVATARS}.get_avatar(2) == null"))?;
+    assert!(victim.get::<bool>(&format!("{AVATARS}.get_avatar() == null"))?);
+    assert!(!victim.get::<bool>(&format!("{AVATARS}.has_own_instance()"))?);
+    victim.run(&format!("{AVATARS}.set_process(true)"))?;
+    stranger.until(&format!(
+        "{AVATARS}.get_child_count() == 1 and {AVATARS}.get_avatar(1) != null and \
+         {AVATARS}.get_avatar(1).name.begins_with(\"Avatar_1_\")"
+    ))?;
+    session.end([stranger, victim])
+}
+
+#[test]
+fn an_avatar_without_its_parts_is_hidden_and_prints_no_error() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-headless-avatar")?;
+    let [mut victim, mut stranger] = meet(&session)?;
+    stranger.run(&format!(
+        "for part: String in [\"Head\", \"LeftHand\"]:\n\
+         \t{AVATARS}.get_avatar().get_node(part + \"/SyncedNode\").despawn()"
+    ))?;
+    stranger.until("is_settled()")?;
+    // For this player, the avatar is spawned without these parts.
+    let mut late = session.join("late", "avatars")?;
+    let avatar = format!("{AVATARS}.find_child(\"Avatar_2_*\", false, false)");
+    for player in [&mut victim, &mut late] {
+        player.until(&format!("not {avatar}.has_node(\"Head\")"))?;
+        player.run(FRAMES)?;
+        let is_shown = format!("{avatar}.visible or {AVATARS}.get_avatar(2) != null");
+        assert!(!player.get::<bool>(&is_shown)?);
+    }
+    session.end([late, stranger, victim])
 }
