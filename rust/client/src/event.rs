@@ -335,6 +335,8 @@ pub enum EndReason {
     Expired,
     /// A recording cannot be played. The string describes the cause.
     Unplayable(String),
+    /// The session has exceeded the limit of its [`MemoryGauge`](crate::MemoryGauge).
+    OutOfMemory,
 }
 
 /// A point in the playback of a recording.

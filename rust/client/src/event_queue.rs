@@ -1,6 +1,6 @@
 //! The queue of events for the game, with memory accounting.
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, fmt};
 
 use synced_protocol::{
     intent::Outcome,
@@ -16,16 +16,37 @@ use crate::{
     },
 };
 
+/// Measures all memory that a session holds, including what it has passed to the game.
+pub trait MemoryGauge: fmt::Debug + Send {
+    /// Whether the session has ever exceeded its limit. The session calls this on its own thread,
+    /// after each input and for each event.
+    fn is_exceeded(&self) -> bool;
+}
+
 /// A FIFO queue of events.
 #[derive(Debug, Default)]
 pub(crate) struct EventQueue {
     events: VecDeque<SessionEvent>,
     memory_bytes: usize,
     player_changes: u64,
+    gauge: Option<Box<dyn MemoryGauge>>,
 }
 
 impl EventQueue {
+    pub(crate) fn set_gauge(&mut self, gauge: Box<dyn MemoryGauge>) {
+        self.gauge = Some(gauge);
+    }
+
+    pub(crate) fn is_out_of_memory(&self) -> bool {
+        self.gauge.as_ref().is_some_and(|gauge| gauge.is_exceeded())
+    }
+
+    /// Once the session is out of memory, only its end is queued, because a single frame can cause
+    /// an event for every node. The game never sees the incomplete commit.
     pub(crate) fn push_back(&mut self, event: SessionEvent) {
+        if self.is_out_of_memory() && !matches!(event, SessionEvent::Ended(_)) {
+            return;
+        }
         self.memory_bytes += memory_bytes(&event);
         self.player_changes += u64::from(event.changes_players());
         self.events.push_back(event);
@@ -34,6 +55,10 @@ impl EventQueue {
     pub(crate) fn pop_front(&mut self) -> Option<SessionEvent> {
         let event = self.events.pop_front()?;
         self.memory_bytes -= memory_bytes(&event);
+        if self.events.is_empty() {
+            // Only a whole world needs more.
+            self.events.shrink_to(2 * QUEUED_EVENTS_LIVE_MAX);
+        }
         Some(event)
     }
 

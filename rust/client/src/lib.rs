@@ -59,6 +59,7 @@ mod world_diff;
 mod world_transfer;
 
 pub use config::{LiveConfig, PlayoutConfig, RetryPolicy, SessionConfig};
+pub use event_queue::MemoryGauge;
 pub use feed::TrackerFeed;
 pub use messages::{MessageQueue, OutgoingMessage, ReceivedMessage};
 pub use room_browser::RoomBrowser;

@@ -13,38 +13,14 @@ const MIB: usize = 1024 * 1024;
 
 /// The maximum amount of memory that a hostile server or host can make a game hold, in bytes.
 ///
-/// - 480 MiB (5 × [`MAX_WORLD_MEMORY_BYTES`]): five decoded worlds, which are the replica, an
-///   arriving snapshot, two diffs as events, and the game's copy. The game also holds up to five
-///   Variants per value: the confirmed, shown, read-back, script-held and temporary values.
-/// - 96 MiB ([`MAX_WORLD_MEMORY_BYTES`]): the game's index of references to missing nodes.
-/// - 200 MiB ([`QUEUED_EVENTS_MEMORY_MAX`] + [`EVENT_RING_MEMORY_MAX`]): events in the queue and in
-///   the ring buffer.
-/// - 49 MiB ([`SNAPSHOT_LIVE_MEMORY_MAX`]): the live values and poses of a snapshot.
-/// - 64 MiB (4 × [`LIVE_HEAP_MEMORY_MAX`]): four copies of the newest live strings and arrays.
-/// - 24 MiB (1.5 × [`PLAYOUT_MEMORY_MAX`]): older values in playout buffers.
-/// - 32 MiB ([`CACHED_UNITS_MEMORY_MAX`]): the cached units that are out of range.
-/// - 160 MiB ([`MESSAGES_INCOMPLETE_BYTES_MAX`] + [`MESSAGES_UNREAD_BYTES_MAX`] +
-///   [`EVENT_RING_MEMORY_MAX`] + [`MESSAGES_COLLECTED_BYTES_MAX`] + [`PEER_UNREAD_BYTES_MAX`]): the
-///   messages of other players.
-/// - 112 MiB: [`REMOTE_TRACKERS_MAX`] trackers, statistics for [`REMOTE_PLAYERS_MAX`] players, the
-///   player list, timestamps, one message and QUIC's buffers.
+/// It excludes instances of the game's own scenes (a server can spawn up to [`MAX_NODES`]), the
+/// fixed state of their `SyncedNode`s, and any data that scripts keep.
+pub const HOSTILE_SERVER_MEMORY_MAX: usize = 256 * MIB;
+/// A game ends a session whose [measured memory](crate::MemoryGauge) exceeds this many bytes.
 ///
-/// The total is never reached in practice, because no value is the worst case for all of these
-/// items at once. It excludes instances of the game's own scenes (a server can spawn up to
-/// [`MAX_NODES`]), the fixed state of their `SyncedNode`s, and any data that scripts keep.
-pub const HOSTILE_SERVER_MEMORY_MAX: usize = 6 * MAX_WORLD_MEMORY_BYTES
-    + QUEUED_EVENTS_MEMORY_MAX
-    + EVENT_RING_MEMORY_MAX
-    + SNAPSHOT_LIVE_MEMORY_MAX
-    + 4 * LIVE_HEAP_MEMORY_MAX
-    + 3 * PLAYOUT_MEMORY_MAX / 2
-    + CACHED_UNITS_MEMORY_MAX
-    + MESSAGES_INCOMPLETE_BYTES_MAX
-    + MESSAGES_UNREAD_BYTES_MAX
-    + EVENT_RING_MEMORY_MAX
-    + MESSAGES_COLLECTED_BYTES_MAX
-    + PEER_UNREAD_BYTES_MAX
-    + 112 * MIB;
+/// The rest of [`HOSTILE_SERVER_MEMORY_MAX`] is for what is not measured: playout buffers, live
+/// values in the engine, the allocator's gaps, and the growth between two checks.
+pub const SESSION_MEMORY_MAX: usize = 208 * MIB;
 /// The maximum [memory](synced_protocol::memory) cost of queued events, in bytes. It allows for a
 /// whole world with its live values, and the commits that follow. The session ends if it is
 /// exceeded.
@@ -165,7 +141,8 @@ pub const ROOM_RESTARTS_MAX: u8 = 3;
 /// The delay before a session asks for another room, so that the directory learns of the change.
 pub const ROOM_RESTART_DELAY: Micros = Micros::from_millis(250);
 
-const _: () = assert!(HOSTILE_SERVER_MEMORY_MAX == 1_217 * MIB);
+const _: () = assert!(SESSION_MEMORY_MAX < HOSTILE_SERVER_MEMORY_MAX);
+const _: () = assert!(2 * MAX_WORLD_MEMORY_BYTES < SESSION_MEMORY_MAX);
 const _: () = assert!(STANDBY_CONNECTIONS_MAX + DISCOVERY_CONNECTIONS_MAX < MAX_SERVERS);
 const _: () = assert!(DISCOVERY_BACKOFF_MAX.0 <= FAILOVER_GRACE.0);
 const _: () = assert!(PROPOSALS_IN_FLIGHT_MAX <= PROPOSALS_PENDING_MAX);

@@ -125,7 +125,10 @@ fn apply_change(
     events: &mut EventQueue,
 ) -> Result<(), Diverged> {
     let first = effects.len();
-    if events.has_overflowed() || world.apply_change(&change, effects).is_err() {
+    if events.has_overflowed()
+        || events.is_out_of_memory()
+        || world.apply_change(&change, effects).is_err()
+    {
         return Err(Diverged);
     }
     let version = world.log_index();

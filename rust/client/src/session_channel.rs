@@ -253,6 +253,8 @@ impl SessionChannel {
 
     fn pop_event(&mut self) -> Option<SessionEvent> {
         if self.commit.is_empty() {
+            // Only a whole world needs more.
+            self.commit.shrink_to(4 * EVENT_RING);
             let event = self.events.pop().ok()?;
             if !event.is_part_of_commit() {
                 self.see(&event);
@@ -308,6 +310,12 @@ impl SessionChannel {
     pub fn is_within_departure(&self) -> bool {
         let before_end = self.commit.iter().rev().nth(1);
         !self.is_commit_open && matches!(before_end, Some(SessionEvent::PlayerLeft(_)))
+    }
+
+    /// The size of the buffer in which the game's thread collects a commit, in bytes.
+    #[must_use]
+    pub fn buffer_bytes(&self) -> usize {
+        self.commit.capacity() * size_of::<SessionEvent>()
     }
 
     /// Whether the network end was dropped, so that no more events will be added.

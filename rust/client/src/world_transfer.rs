@@ -86,6 +86,7 @@ impl WorldTransfer {
     pub(crate) fn add_part(
         &mut self,
         mut part: SnapshotPart,
+        base: &World,
     ) -> Result<Option<Transferred>, InvalidTransfer> {
         let values = part
             .live
@@ -106,7 +107,9 @@ impl WorldTransfer {
             ..
         } = part;
         if self.patch.is_none() {
-            self.reader.add(part).map_err(|_| InvalidTransfer)?;
+            self.reader
+                .add_sharing(part, base)
+                .map_err(|_| InvalidTransfer)?;
         }
         if !last {
             return Ok(None);

@@ -125,6 +125,18 @@ impl Tree {
         self.nodes.range(from..)
     }
 
+    /// Replaces a node with that of `other` if the two are equal, so that it is stored only once.
+    pub(crate) fn share_node(&mut self, id: NodeId, other: &Self) {
+        let summary = |node: &Node| (node.hash(), node.creator(), node.amount());
+        if let Some(theirs) = other.nodes.get(&id)
+            && let Some(own) = self.nodes.get_mut(&id)
+            && summary(own) == summary(theirs)
+            && own.entry() == theirs.entry()
+        {
+            *own = Arc::clone(theirs);
+        }
+    }
+
     /// An upper bound on the size of all nodes in a snapshot.
     pub(crate) const fn bytes(&self) -> usize {
         self.bytes

@@ -77,7 +77,7 @@ impl Session {
             .or(self.offered.as_ref())
             .unwrap_or(&empty);
         match message {
-            ServerMessage::Snapshot(part) => return self.transfer.add_part(part),
+            ServerMessage::Snapshot(part) => return self.transfer.add_part(part, base),
             ServerMessage::Patch(corrections) => {
                 self.transfer.add_corrections(corrections, base)?
             }

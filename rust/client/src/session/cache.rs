@@ -26,7 +26,9 @@ impl Session {
     }
 
     pub(super) fn save_room(&mut self) {
-        if let Some(world) = &self.replica {
+        if let Some(world) = &self.replica
+            && !self.events.is_out_of_memory()
+        {
             self.device
                 .save(self.now, self.room.code(), world, &self.units);
         }

@@ -102,6 +102,10 @@ impl Session {
             return;
         };
         if !self.apply(earlier, update, own) {
+            // The next tick ends the session, with the true reason.
+            if self.events.is_out_of_memory() {
+                return;
+            }
             self.meter.counters.divergences += 1;
             self.protocol_error();
         } else if let Some(wire_seq) = wire_seq {

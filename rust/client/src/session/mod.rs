@@ -57,7 +57,7 @@ use crate::{
     connections::Connections,
     downstream::Downstream,
     event::{EndReason, SessionEvent},
-    event_queue::EventQueue,
+    event_queue::{EventQueue, MemoryGauge},
     interests::Interests,
     messages::Messenger,
     observers::ObserverReports,
@@ -243,6 +243,12 @@ impl Session {
         }
     }
 
+    /// Makes the session end with [`EndReason::OutOfMemory`] once `gauge` is exceeded. Without a
+    /// gauge, only each buffer's own limit applies.
+    pub fn limit_memory_by(&mut self, gauge: Box<dyn MemoryGauge>) {
+        self.events.set_gauge(gauge);
+    }
+
     /// Handles a command from the game at local time `now`. Any output becomes available after the
     /// next [`Logic::handle`].
     pub fn command(&mut self, now: Micros, command: SessionCommand) {
@@ -334,7 +340,9 @@ impl Session {
 
     /// Runs all work that is due.
     fn tick(&mut self) {
-        if self.events.has_overflowed() {
+        if self.events.is_out_of_memory() {
+            self.give_up(CloseCode::TooSlow, EndReason::OutOfMemory);
+        } else if self.events.has_overflowed() {
             self.give_up(
                 CloseCode::TooSlow,
                 EndReason::Closed(CloseReason::ByUs(CloseCode::TooSlow)),

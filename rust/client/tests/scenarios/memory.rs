@@ -1,5 +1,4 @@
-//! Tests that each component that stores data from a hostile server stays within its share of
-//! `HOSTILE_SERVER_MEMORY_MAX`.
+//! Tests that each component that stores data from a hostile server stays within its own limit.
 
 use allocation_counter::measure;
 use synced_client::{

@@ -7,6 +7,7 @@ pub(crate) mod concealment;
 pub(crate) mod directory;
 pub(crate) mod game_server;
 pub(crate) mod handle;
+pub(crate) mod heap;
 pub(crate) mod hierarchy;
 pub(crate) mod math;
 pub(crate) mod physics_interpolation;

@@ -115,6 +115,13 @@ impl ApplyPass {
             if self.is_over(state) {
                 return None;
             }
+            // This cannot wait for the end of a commit, which may hold a whole world.
+            if state.is_out_of_memory() {
+                state.connection.leave();
+                return Some(ScriptedEvent::Other(SessionEvent::Ended(
+                    EndReason::OutOfMemory,
+                )));
+            }
             let event = state.connection.channel()?.next_event()?;
             self.count(&event);
             self.within_commit &= !may_pause_after(&event, state);
@@ -222,8 +229,8 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             nodes::despawn_postponed(session);
             lifecycle::player_left(session, player);
         }
-        SessionEvent::Spawned(spawned) => nodes::spawn(session, *spawned),
-        SessionEvent::Reshaped(reshaped) => nodes::reshape(session, *reshaped),
+        SessionEvent::Spawned(spawned) => nodes::spawn(session, spawned),
+        SessionEvent::Reshaped(reshaped) => nodes::reshape(session, reshaped),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => {
             nodes::reset_world(session)
         }

@@ -1,6 +1,6 @@
 //! The codes and messages that tell scripts why a session or a request has ended.
 
-use synced_client::event::EndReason;
+use synced_client::{event::EndReason, limits::SESSION_MEMORY_MAX};
 use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::{Refusal, TokenFault},
@@ -28,6 +28,7 @@ pub(super) const fn end_code(reason: &EndReason) -> &'static str {
         EndReason::Refused(Refusal::Removed { .. }) => "banned",
         EndReason::Closed(reason) => close_code(reason),
         EndReason::Expired => "expired",
+        EndReason::OutOfMemory => "out_of_memory",
         EndReason::Unplayable(_) => "bad_recording",
         EndReason::Refused(Refusal::Room(refusal)) => room_code(*refusal),
     }
@@ -78,6 +79,11 @@ pub(super) fn describe(reason: &EndReason) -> String {
         EndReason::Refused(refusal) => format!("refused: {refusal}"),
         EndReason::Closed(reason) => reason.to_string(),
         EndReason::Unplayable(reason) => format!("cannot play the recording: {reason}"),
+        EndReason::OutOfMemory => format!(
+            "the data from the server needs more than {} MiB of memory. Join again, or sync fewer \
+             or smaller values",
+            SESSION_MEMORY_MAX >> 20
+        ),
         EndReason::Expired => {
             "the session could not be resumed: this player was disconnected for too long".to_owned()
         }

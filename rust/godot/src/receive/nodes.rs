@@ -25,14 +25,14 @@ use crate::{
     state::{OptimisticChange, PropertyKey, SessionHandle, SessionState},
 };
 
-pub(super) fn spawn(session: &SessionHandle, spawned: SpawnedNode) {
+pub(super) fn spawn(session: &SessionHandle, spawned: Box<SpawnedNode>) {
     let id = spawned.spawn.node;
     view::make_room(session, id);
     let is_own = |state: &mut SessionState| {
         state.replicated.contains(id) && !host_check::has_overtaken(state, &spawned.spawn)
     };
     if session.with(is_own) {
-        confirm_own(session, spawned);
+        confirm_own(session, *spawned);
         return;
     }
     let is_missing = session.with(|state| {
@@ -70,7 +70,7 @@ fn update_consent(state: &mut SessionState, spawn: &Spawn) {
 }
 
 /// Replaces a node's settings and properties, and binds it again.
-pub(super) fn reshape(session: &SessionHandle, reshaped: SpawnedNode) {
+pub(super) fn reshape(session: &SessionHandle, reshaped: Box<SpawnedNode>) {
     let id = reshaped.spawn.node;
     session.with(|state| {
         state.unbind(id);

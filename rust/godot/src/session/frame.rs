@@ -4,9 +4,9 @@
 use synced_protocol::time::Micros;
 use synced_transport::clock;
 
-use super::{alloc_count::allocations, retry::RetryPass, room_change, saved_world, server_log};
+use super::{retry::RetryPass, room_change, saved_world, server_log};
 use crate::{
-    engine::game_server::Heartbeats,
+    engine::{game_server::Heartbeats, heap::allocations},
     features::{
         Features,
         grab::GrabPass,
@@ -66,6 +66,7 @@ impl EarlyFrame {
             session.with(|state| state.connection.is_joined()),
         );
         room_lists::run(session);
+        session.with(|state| state.connection.release_retired());
         session.with(|state| {
             state
                 .connection

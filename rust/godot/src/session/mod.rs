@@ -1,7 +1,6 @@
 //! Starts a session and runs the per-frame passes. Also contains the session's settings and
 //! statistics.
 
-mod alloc_count;
 pub(crate) mod device_key;
 pub(crate) mod frame;
 pub(crate) mod mods;

@@ -31,7 +31,10 @@ use synced_transport::{
 use synced_world::World;
 
 use super::{device_key, mods::GameMods, room_cache::RoomFiles, saved_world, server_log};
-use crate::state::{HostedWorld, LocalSession, NetworkThreads, Route, SeenTimes, server_name};
+use crate::{
+    engine::heap::MemoryAccount,
+    state::{HostedWorld, LocalSession, NetworkThreads, Route, SeenTimes, server_name},
+};
 
 /// Why a session could not start.
 #[derive(Debug)]
@@ -98,6 +101,12 @@ pub(crate) fn connect(route: Route, seen: &SeenTimes) -> Result<NetworkThreads, 
     let waker = Waker::new();
     let wake = waker.clone();
     let mut session = Session::new(session, JoinKey(random()?), u64::from_le_bytes(random()?));
+    // A hosting game and a game server trust their server, and the whole room depends on them.
+    let memory = match route.config.host_token {
+        Some(_) => MemoryAccount::NONE,
+        None => MemoryAccount::open(),
+    };
+    session.limit_memory_by(Box::new(memory));
     if let Some(rules) = predicted {
         session.predict_by(rules);
     }
@@ -116,7 +125,7 @@ pub(crate) fn connect(route: Route, seen: &SeenTimes) -> Result<NetworkThreads, 
     }
     let (channel, logic) = session_channel(session, move || wake.wake());
     let client = endpoint.spawn(logic, waker)?;
-    Ok(NetworkThreads::new(channel, client, route))
+    Ok(NetworkThreads::new(channel, client, route, memory))
 }
 
 /// Starts fetching a list of rooms from the server at `address`.

@@ -17,6 +17,7 @@ use synced_client::cache::{CacheFault, CacheLabel, CachedRoom, RoomCopy, RoomSto
 use synced_protocol::{message::Game, room::RoomCode};
 
 use super::server_log;
+use crate::engine::heap::MemoryAccount;
 
 /// The upper limit of `cache_size_mb`.
 const SIZE_MB_MAX: i64 = 1_024;
@@ -172,9 +173,11 @@ fn writes() -> MutexGuard<'static, Writes> {
 fn write_later(path: PathBuf, change: impl FnOnce(&Path) -> io::Result<()> + Send + 'static) {
     let mut all = writes();
     let (previous, own) = (all.last.take(), path.clone());
+    let memory = MemoryAccount::of_this_thread();
     let thread = thread::Builder::new()
         .name("synced-cache".to_owned())
         .spawn(move || {
+            memory.pay_for_this_thread();
             _ = previous.map(JoinHandle::join);
             if let Err(error) = change(&own) {
                 server_log::warn(format!(

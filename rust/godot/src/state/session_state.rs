@@ -298,6 +298,14 @@ impl SessionState {
         spawner.cloned()
     }
 
+    /// Whether the session has exceeded its limit of memory, and must end.
+    pub(crate) fn is_out_of_memory(&self) -> bool {
+        let bytes = self.replicated.memory_bytes() + self.references.memory_bytes();
+        self.connection
+            .threads()
+            .is_some_and(|it| it.report_memory(bytes))
+    }
+
     /// Registers a `SyncedNode` that entered the tree.
     pub(crate) fn register(&mut self, id: NodeId, node: SceneNode) {
         self.directory

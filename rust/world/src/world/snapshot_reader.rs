@@ -75,6 +75,19 @@ impl SnapshotReader {
         Ok(self.complete)
     }
 
+    /// Like [`add`](Self::add), but the nodes that are the same in `base` take no further memory.
+    ///
+    /// # Errors
+    /// See [`add`](Self::add).
+    pub fn add_sharing(&mut self, part: SnapshotPart, base: &World) -> Result<bool, SnapshotError> {
+        let nodes: Vec<_> = part.nodes.iter().map(|it| it.spawn.node).collect();
+        let is_last = self.add(part)?;
+        for id in nodes {
+            self.world.tree.share_node(id, &base.tree);
+        }
+        Ok(is_last)
+    }
+
     /// Returns the completed world.
     ///
     /// # Errors

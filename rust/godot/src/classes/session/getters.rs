@@ -38,8 +38,8 @@ impl SyncedSession {
     /// `other_version` (of the game or the addon), `full`, `name_too_long`, `expired` (this player
     /// was disconnected for too long), `superseded` (by another connection of this player),
     /// `kicked` (by the server's operator, or for sending too much or reading too slowly), `banned`
-    /// (temporarily, by the operator) and `failed`. A server that requires signed tokens can also
-    /// refuse a player with `token_missing`, `token_expired`, `token_too_early`,
+    /// (temporarily, by the operator), `out_of_memory` and `failed`. A server that requires signed
+    /// tokens can also refuse a player with `token_missing`, `token_expired`, `token_too_early`,
     /// `token_other_session`, `token_unknown_key` or `token_invalid`.
     ///
     /// The codes for rooms are `malformed_code`, `room_not_found`, `room_closed` (also during

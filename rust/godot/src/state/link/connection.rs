@@ -372,12 +372,16 @@ impl SessionConnection {
         was_up
     }
 
-    /// Ends the session without waiting for its threads.
-    pub(crate) fn end(&mut self) {
+    /// Frees the worlds and the queues of earlier sessions whose threads have exited.
+    pub(crate) fn release_retired(&mut self) {
         self.retired
             .extract_if(.., |threads| threads.is_finished())
             .for_each(NetworkThreads::finish);
         self.retired_replays.retain(|thread| !thread.is_finished());
+    }
+
+    /// Ends the session without waiting for its threads.
+    pub(crate) fn end(&mut self) {
         match self.link.take() {
             Some(SessionLink::Network(threads)) => {
                 self.seen_before.record(threads.route(), threads.seen());

@@ -8,6 +8,7 @@ use synced_server_core::Server;
 use synced_transport::{ServerAddress, TransportStats, clock, lan::Announcer};
 
 use super::{route::Route, world_saves::HostedWorld};
+use crate::engine::heap::MemoryAccount;
 
 /// How long an exiting game waits for its last message to be sent.
 const LEAVE_TIME_MAX: Micros = Micros::from_millis(300);
@@ -20,6 +21,7 @@ pub(crate) struct NetworkThreads {
     client: synced_transport::DriverHandle<NetworkSession>,
     host: Option<HostedServer>,
     route: Route,
+    memory: MemoryAccount,
 }
 
 #[derive(Debug)]
@@ -36,12 +38,14 @@ impl NetworkThreads {
         channel: SessionChannel,
         client: synced_transport::DriverHandle<NetworkSession>,
         route: Route,
+        memory: MemoryAccount,
     ) -> Self {
         Self {
             channel,
             client,
             host: None,
             route,
+            memory,
         }
     }
 
@@ -66,6 +70,14 @@ impl NetworkThreads {
 
     pub(crate) const fn channel(&mut self) -> &mut SessionChannel {
         &mut self.channel
+    }
+
+    /// Records the bytes that the main thread holds for the session's nodes. Returns whether the
+    /// session is out of memory.
+    pub(in crate::state) fn report_memory(&self, bytes: usize) -> bool {
+        self.memory.report(bytes);
+        // The buffer's peak does not count, because the system takes such a large block back.
+        !self.memory.has_room_for(self.channel.buffer_bytes())
     }
 
     /// Whether the client thread has exited and all of its events have been read.

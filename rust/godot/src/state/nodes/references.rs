@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use synced_protocol::{
     id::{NodeId, PropertyId},
+    limits::MAX_NODES,
     value::Value,
 };
 
@@ -13,11 +14,15 @@ use crate::{
 };
 
 const LAST_NODE: NodeId = NodeId(u64::MAX);
+/// The maximum number of tracked references. A world full of arrays could have six times as many.
+const REFERENCES_MAX: usize = 2 * MAX_NODES;
+/// The memory of a reference in the two sets that hold it, in bytes.
+const REFERENCE_BYTES: usize = 96;
 
 /// References to missing nodes. A property is set again once the node it refers to enters the
 /// scene.
 ///
-/// Only the current values of existing nodes are tracked, so the world's limits bound the size.
+/// Only the current values of existing nodes are tracked, up to [`REFERENCES_MAX`].
 #[derive(Debug, Default)]
 pub(crate) struct NodeReferences {
     by_missing: BTreeSet<(NodeId, PropertyKey)>,
@@ -28,11 +33,18 @@ pub(crate) struct NodeReferences {
 }
 
 impl NodeReferences {
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.by_property.len() * REFERENCE_BYTES
+    }
+
     /// Records the nodes that a property's new value refers to, replacing those of its
     /// previous value.
     pub(crate) fn add(&mut self, at: PropertyKey, value: &Value, directory: &NodeDirectory) {
         self.remove(at..=at);
         variant::referred_nodes(value, &mut |node| {
+            if self.by_property.len() >= REFERENCES_MAX {
+                return;
+            }
             let index = match directory.root(node) {
                 Some(_) => &mut self.by_present,
                 None => &mut self.by_missing,
@@ -87,6 +99,18 @@ const fn key(node: NodeId, property: u8) -> PropertyKey {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn references_beyond_the_limit_are_not_tracked() {
+        let (mut references, directory) = (NodeReferences::default(), NodeDirectory::default());
+        let nodes = (0..=REFERENCES_MAX as u64).map(NodeId).map(Value::Node);
+        references.add(
+            key(NodeId(1), 0),
+            &Value::Array(nodes.collect()),
+            &directory,
+        );
+        assert_eq!(references.by_missing.len(), REFERENCES_MAX);
+    }
 
     #[test]
     fn only_the_current_references_of_existing_nodes_are_tracked() {

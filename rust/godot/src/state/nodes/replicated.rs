@@ -13,17 +13,26 @@ use synced_protocol::{
 };
 
 use super::node_map::NodeMap;
-use crate::state::values::synced_property::PropertyKey;
+use crate::{engine::variant::engine_bytes, state::values::synced_property::PropertyKey};
+
+/// The memory of a node's entries in the main thread's maps and sets, in bytes.
+const INDEX_BYTES: usize = 96;
 
 /// A node of the session.
 #[derive(Debug)]
 pub(crate) struct ReplicatedNode {
-    spawned: SpawnedNode,
+    /// The network thread's allocation is kept, because it is charged to the session.
+    spawned: Box<SpawnedNode>,
     /// False for this player's pending spawn, which holds the proposed state.
     is_confirmed: bool,
 }
 
 impl ReplicatedNode {
+    fn memory_bytes(&self) -> usize {
+        let properties = self.spawn().properties.iter();
+        INDEX_BYTES + properties.map(|it| engine_bytes(&it.value)).sum::<usize>()
+    }
+
     pub(crate) const fn spawn(&self) -> &Spawn {
         &self.spawned.spawn
     }
@@ -85,12 +94,22 @@ impl ReplicatedNode {
 pub(crate) struct ConfirmedValue<'a> {
     value: &'a mut Value,
     version: &'a mut LogIndex,
+    memory_bytes: &'a mut usize,
 }
 
 impl ConfirmedValue<'_> {
+    /// Returns the value itself, and leaves a copy until it is put back. Only the original is
+    /// charged to the session.
+    pub(crate) fn lend(self) -> Value {
+        let copy = self.value.clone();
+        std::mem::replace(self.value, copy)
+    }
+
     /// Returns whether the value has changed.
     pub(crate) fn replace(self, value: Value, version: LogIndex) -> bool {
         let is_other = *self.value != value;
+        *self.memory_bytes += engine_bytes(&value);
+        *self.memory_bytes -= engine_bytes(self.value);
         *self.value = value;
         *self.version = version;
         is_other
@@ -106,11 +125,18 @@ pub(crate) struct ReplicatedNodes {
     /// `(spawner, root)` pairs of spawned scenes.
     spawned: BTreeSet<(SpawnerId, NodeId)>,
     log_index: LogIndex,
+    memory_bytes: usize,
 }
 
 impl ReplicatedNodes {
     pub(crate) fn get(&self, id: NodeId) -> Option<&ReplicatedNode> {
         self.nodes.get(&id)
+    }
+
+    /// An estimate of the indexes, and of the engine's copies of the values, in bytes. It includes
+    /// the nodes that are not in the scene, because they can all enter it in one frame.
+    pub(crate) const fn memory_bytes(&self) -> usize {
+        self.memory_bytes
     }
 
     /// The last commit that was applied.
@@ -134,7 +160,7 @@ impl ReplicatedNodes {
         self.nodes.iter().map(|(id, node)| (*id, node))
     }
 
-    pub(crate) fn add_confirmed(&mut self, spawned: SpawnedNode) {
+    pub(crate) fn add_confirmed(&mut self, spawned: Box<SpawnedNode>) {
         let node = ReplicatedNode {
             spawned,
             is_confirmed: true,
@@ -146,13 +172,13 @@ impl ReplicatedNodes {
     pub(crate) fn add_proposed(&mut self, spawn: Spawn) {
         let versions = vec![LogIndex::ZERO; spawn.properties.len()];
         let node = ReplicatedNode {
-            spawned: SpawnedNode {
+            spawned: Box::new(SpawnedNode {
                 spawn,
                 versions,
                 simulator: Simulator::default(),
                 audience: None,
                 location: None,
-            },
+            }),
             is_confirmed: false,
         };
         self.insert(node);
@@ -171,6 +197,7 @@ impl ReplicatedNodes {
         self.children.insert((node.spawn().parent.anchor, id));
         self.spawned
             .extend(node.scene().map(|(spawner, _)| (spawner, id)));
+        self.memory_bytes += node.memory_bytes();
         self.nodes.insert(id, node);
     }
 
@@ -178,6 +205,7 @@ impl ReplicatedNodes {
         let Some(node) = self.nodes.remove(&id) else {
             return;
         };
+        self.memory_bytes -= node.memory_bytes();
         self.children.remove(&(node.spawn().parent.anchor, id));
         if let Some((spawner, _)) = node.scene() {
             self.spawned.remove(&(spawner, id));
@@ -238,6 +266,7 @@ impl ReplicatedNodes {
         Some(ConfirmedValue {
             value: &mut spawned.spawn.properties.get_mut(index)?.value,
             version: spawned.versions.get_mut(index)?,
+            memory_bytes: &mut self.memory_bytes,
         })
     }
 

@@ -13,6 +13,7 @@ use super::live_property::LiveProperty;
 use crate::engine::{
     property::{PropertyTarget, PropertyWrite},
     raw::EngineValue,
+    variant,
 };
 
 /// Identifies a property in the session.
@@ -203,7 +204,11 @@ impl SyncedProperty {
     }
 
     pub(crate) fn set_read_back(&mut self, value: EngineValue) {
-        self.read_back = Some(value);
+        // A container that is read back is a deep copy, which is worth its memory only if it
+        // differs.
+        let is_redundant = variant::is_container(value.kind())
+            && matches!(&self.state, PropertyState::Confirmed(slot) if *slot.shown() == value);
+        self.read_back = (!is_redundant).then_some(value);
     }
 
     /// Discards the read-back value once the property's current `value` equals the value that was

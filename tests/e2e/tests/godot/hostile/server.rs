@@ -19,7 +19,7 @@ use synced_protocol::{
         ResumeToken, ServerMessage, SnapshotPart, Welcome,
     },
     mutation::{Rejection, Transaction},
-    sketch::Epsilon,
+    sketch::{Epsilon, Occasion},
     time::Micros,
 };
 use synced_transport::{DriverHandle, ServerEndpoint, ServerEndpointConfig, ServerIdentity, Waker};
@@ -121,6 +121,14 @@ impl HostileServer {
             last: true,
             ..self.snapshot_part()
         }))
+    }
+
+    /// Fails the game's audit, after which it accepts another snapshot.
+    pub(super) fn fail_audit(&self) -> Outcome {
+        self.send(&ServerMessage::Digest {
+            digest: 1,
+            occasion: Occasion::Audit,
+        })
     }
 
     pub(super) fn add_player(&mut self, hosts: bool) -> Outcome<PlayerId> {
