@@ -5,7 +5,8 @@
 
 TARGET=${CARGO_TARGET_DIR:-$REPOSITORY/target}
 GODOT_API=$(sha256sum <"$REPOSITORY/rust/godot/extension_api.json" | cut -c 1-12)
-COMPILED=$CACHE/compiled-$(rustc --version | tr -c '[:alnum:].\n' -)-$GODOT_API
+COMPILED_RECIPE=2
+COMPILED=$CACHE/compiled-$(rustc --version | tr -c '[:alnum:].\n' -)-$GODOT_API-$COMPILED_RECIPE
 
 compiled_restore() {
   if [ ! -e "$TARGET" ] && [ -d "$COMPILED" ]; then
@@ -17,6 +18,14 @@ compiled_restore() {
   fi
   mkdir -p "$TARGET"
   echo "$GODOT_API" >"$TARGET/godot-api"
+  # Cargo generates the bindings again whenever this path changes, so all clones use the same one.
+  export GDRUST_GODOT_API_JSON=$CACHE/extension_api-$GODOT_API.json
+  with_lock "$CACHE/compiled.lock" compiled_share_api
+}
+
+compiled_share_api() {
+  local own=$REPOSITORY/rust/godot/extension_api.json
+  cmp --silent "$own" "$GDRUST_GODOT_API_JSON" || cp "$own" "$GDRUST_GODOT_API_JSON"
 }
 
 # Builds the server, the extension and the demo's runner together, so that shared crates compile

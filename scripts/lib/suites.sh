@@ -78,6 +78,15 @@ may_capture_packets() {
   (((0x${capabilities:-0} >> 13) & 1))
 }
 
+# Installs the tests' tools in the background, because a download leaves the cores idle. The check of
+# each prerequisite reports a failure later.
+suites_fetch() {
+  local tool
+  for tool in qemu manual mods network upnp prometheus browser redis; do
+    scripts/setup "$tool" || true
+  done >/dev/null 2>&1 &
+}
+
 suites_run_fast() {
   suites_need "user namespaces (unshare)" "package(synced-storage) and test(/^full_disk::a_/)" \
     available unshare --user --map-root-user --mount true
