@@ -97,6 +97,7 @@ var _is_due := true
 func _init() -> void:
 	spawnable_scenes = [body_scene]
 	spawn_path = ^"."
+	limit_per_player = 1
 	spawned.connect(_on_spawned)
 
 
@@ -129,7 +130,7 @@ func _unhandled_key_input(event: InputEvent) -> void:
 
 
 func _validate_property(property: Dictionary) -> void:
-	if property.name in ["spawnable_scenes", "spawn_path", "spawn_properties"]:
+	if property.name in ["spawnable_scenes", "spawn_path", "spawn_properties", "limit_per_player"]:
 		property.usage = PROPERTY_USAGE_NONE
 
 

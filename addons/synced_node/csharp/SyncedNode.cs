@@ -307,6 +307,8 @@ public record SyncedSpawner(Node Native)
     public NodePath SpawnPath { get => Native.Get("spawn_path").As<NodePath>(); set => Native.Set("spawn_path", value); }
     public SyncedNode.Access SpawnAccess { get => Native.Get("spawn_access").As<SyncedNode.Access>(); set => Native.Set("spawn_access", (long)value); }
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
+    public bool AcceptArrivals { get => Native.Get("accept_arrivals").As<bool>(); set => Native.Set("accept_arrivals", value); }
+    public long LimitPerPlayer { get => Native.Get("limit_per_player").As<long>(); set => Native.Set("limit_per_player", value); }
     public Callable SpawnFunction { get => Native.Get("spawn_function").As<Callable>(); set => Native.Set("spawn_function", value); }
     public void DespawnAll() => Native.Call("despawn_all");
     public bool HasOwnInstance() => Native.Call("has_own_instance").As<bool>();

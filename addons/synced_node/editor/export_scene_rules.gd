@@ -10,11 +10,13 @@ const Project := preload("res://addons/synced_node/testing/project.gd")
 const DEFAULT_FILE := "res://scene_rules.json"
 ## The setting that lists the nodes to which the game's scripts add scenes.
 const LEVEL_PARENTS := "synced_node/servers/level_parents"
+## The setting that lists the synced properties whose amounts players can move, but not create.
+const BALANCES := "synced_node/servers/balances"
 const SCENE_EXTENSIONS: PackedStringArray = ["tscn", "scn"]
 
 ## Godot parses every JSON number as a float, so the values of these keys are kept as strings until
 ## the file is written.
-const INTEGER_KEY := '("(?:team|radius_cm|owner_only)":)'
+const INTEGER_KEY := '("(?:team|radius_cm|owner_only|limit_per_player)":)'
 
 ## The description of each scene, by file path.
 var _scenes := {}
@@ -72,6 +74,7 @@ func _export(path: String) -> bool:
 	var opened := _opened()
 	_warn_of_conflicts(opened)
 	var rules := {"protocol": Engine.get_singleton("SyncedSession").call("_get_protocol_version"), "opened": opened, "scenes": _scenes}
+	rules["balances"] = ProjectSettings.get_setting(BALANCES, PackedStringArray())
 	DirAccess.make_dir_recursive_absolute(path.get_base_dir())
 	var file := FileAccess.open(path, FileAccess.WRITE)
 	if file == null:
@@ -130,8 +133,22 @@ func _opened() -> Array[Dictionary]:
 func _warn_of_conflicts(opened: Array[Dictionary]) -> void:
 	var first := {}
 	for place in opened.filter(func(place: Dictionary) -> bool: return not "/" in place["path"]):
+		var synced := {}
+		for node: Dictionary in _scenes[place["scene"]]["nodes"]:
+			synced.get_or_add(node["root"], node["path"])
 		for node: Dictionary in _scenes[place["scene"]]["nodes"]:
 			var path: String = (place["path"] as String).path_join(node["path"])
-			var known: Array = first.get_or_add(path, [node, place["scene"]])
-			if known[0] != node:
+			var rules := [node, _synced_ancestors(node["root"], synced)]
+			var known: Array = first.get_or_add(path, [rules, place["scene"]])
+			if known[0] != rules:
 				print("%s has different rules in %s and %s. The first scene's rules are used. Rename the root of one of the scenes." % [path, known[1], place["scene"]])
+
+
+## Returns the SyncedNodes above a root, which decide its anchor on a server. [param synced] has the
+## path of each SyncedNode by that of its root.
+static func _synced_ancestors(path: String, synced: Dictionary) -> Array:
+	var ancestors := []
+	while path != path.get_base_dir():
+		path = path.get_base_dir()
+		ancestors.append(synced[path] if path in synced else "")
+	return ancestors

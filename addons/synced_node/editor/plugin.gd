@@ -27,6 +27,7 @@ func _enter_tree() -> void:
 	_debugger_plugin = (load(DEBUGGER_PLUGIN) as GDScript).new()
 	add_debugger_plugin(_debugger_plugin)
 	_add_setting(ExportSceneRules.LEVEL_PARENTS, PackedStringArray())
+	_add_setting(ExportSceneRules.BALANCES, PackedStringArray())
 	add_tool_menu_item(EXPORT_ITEM, _export_scene_rules)
 	get_undo_redo().history_changed.connect(_update_warnings)  # On a new action.
 	get_undo_redo().version_changed.connect(_update_warnings)  # On undo or redo.

@@ -106,6 +106,9 @@ pub const MAX_NODES: usize = 102_400;
 pub const MAX_UNSUBSCRIBED_NODES: usize = 4_096;
 /// The maximum number of players for whom one node is made visible individually.
 pub const MAX_LISTED_PLAYERS: usize = 256;
+/// How many times a spawner's limit per player a site may use beyond those of its present players.
+/// It covers the scenes of players who have left, and those that have arrived from other rooms.
+pub const SPAWN_LIMITS_OF_ABSENT_PLAYERS: usize = 32;
 /// The maximum number of positions from which a player looks.
 pub const MAX_OBSERVERS: usize = 4;
 /// The maximum total [cost](crate::cache::Claim::cost) of the claims that a server keeps for one

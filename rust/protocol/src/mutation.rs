@@ -478,6 +478,18 @@ const _: () = assert!(size_of::<PropertySpec>() <= memory::PROPERTY_BYTES);
 const _: () = assert!(size_of::<PropertyShape>() <= memory::PROPERTY_BYTES);
 
 impl Mutation {
+    /// Returns the [id](SpawnerId::spawner) of the spawner if the step spawns a scene.
+    #[must_use]
+    pub const fn spawner(&self) -> Option<NodeId> {
+        match self {
+            Self::Spawn(Spawn {
+                origin: Origin::Scene { spawner, .. },
+                ..
+            }) => Some(spawner.spawner),
+            _ => None,
+        }
+    }
+
     fn memory_bytes(&self) -> usize {
         let slot = |value: &Value| memory::PROPERTY_BYTES + value.memory_bytes();
         let content = match self {
@@ -562,6 +574,14 @@ pub enum Guard {
         property: PropertyId,
         /// The expected version.
         version: LogIndex,
+    },
+    /// After the steps, the proposer has at most this many scenes of a spawner. Only the leader
+    /// adds this guard, and it fails with [`Limit::Spawns`].
+    SpawnLimit {
+        /// The spawner's [id](SpawnerId::spawner).
+        spawner: NodeId,
+        /// The number of scenes per player.
+        limit: u32,
     },
 }
 
@@ -710,9 +730,17 @@ limits! {
     Share = "per-IP quota of nodes and bytes",
 /// [`MAX_LISTED_PLAYERS`](crate::limits::MAX_LISTED_PLAYERS).
 ListedPlayers = "number of players for whom a node is visible individually (use a team)",
+    /// The limit of a [spawner](Guard::SpawnLimit).
+    Spawns = "number of scenes per player (despawn some, or raise the spawner's limit_per_player)",
 }
 
 impl Rejection {
+    /// Returns [`Self::AgainstRules`]. A long reason is cut.
+    #[must_use]
+    pub fn against_rules(reason: &str) -> Self {
+        Self::AgainstRules(Reason::new(reason))
+    }
+
     /// A stable identifier for game scripts.
     #[must_use]
     pub const fn code(self) -> &'static str {
@@ -727,6 +755,7 @@ impl Rejection {
             Self::PlayerMissing(_) => "player_missing",
             Self::PropertyMissing { .. } => "property_missing",
             Self::GuardFailed(_) => "guard_failed",
+            Self::TooLarge(Limit::Spawns) => "spawn_limit",
             Self::TooLarge(_) => "too_large",
             Self::TooMany => "too_many",
             Self::AgainstRules(_) => "against_rules",

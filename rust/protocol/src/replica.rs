@@ -53,6 +53,8 @@ pub enum ReplicaPart {
     },
     /// The state of transactions between rooms.
     Intents(#[serde(deserialize_with = "bounded::list")] Vec<StoredIntent>),
+    /// The nodes that were put into a spawned scene by a player who has no right to that scene.
+    Uninvited(#[serde(deserialize_with = "bounded::list")] Vec<NodeId>),
 }
 
 /// The per-player state that servers use to deduplicate retries and enforce rate limits. It is not
@@ -281,6 +283,7 @@ impl control::Message for LeaderReply {}
 impl control::Message for ReplicaPart {}
 impl control::Message for LiveSnapshot {}
 impl control::Message for LogEntry {}
+impl control::Message for Transaction {}
 impl control::Message for TransactionMessage {}
 
 /// Why a message cannot be decoded.

@@ -35,7 +35,7 @@ use crate::{
         io::{Latencies, RoomIo},
         rules::{
             game_rules::RuleFactory,
-            scene_rules::{SceneRules, SpawnAccess},
+            scene_rules::{SceneRules, SpawnerPolicies},
         },
     },
     room_table::{Opening, Rooms, games::Games, io::ServerIo, router::Router},
@@ -310,11 +310,11 @@ impl Server {
     }
 
     /// Sets which players may use which spawner in the default room.
-    pub fn restrict_spawners(&mut self, access: SpawnAccess) {
+    pub fn restrict_spawners(&mut self, policies: SpawnerPolicies) {
         let now = self.cluster.last_event_at();
         let (rooms, _, mut io) = self.split(now);
         rooms.with_room(GroupId::DEFAULT_ROOM, &mut io, |room, _| {
-            room.set_spawn_access(access)
+            room.set_spawner_policies(policies)
         });
     }
 

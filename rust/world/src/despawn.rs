@@ -10,7 +10,7 @@ use synced_protocol::{
     mutation::{Origin, Rejection},
 };
 
-use crate::{effect::Effect, node::Node, tree::Tree};
+use crate::{effect::Effect, node::Node, shares::Amount, tree::Tree};
 
 /// Whether despawned authored nodes can be spawned again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,23 +21,34 @@ pub(crate) enum Tombstones {
     Omit,
 }
 
-/// Despawns `top` and the descendants that belong to it, children before parents. Carried nodes
-/// first move to the parent of `top` with their descendants, unless `despawns_too` returns true for
-/// them.
+/// What becomes of a descendant of a despawned node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fate {
+    /// It is despawned too.
+    Goes,
+    /// It is despawned if it belongs to a despawned node.
+    GoesUnlessCarried,
+    /// It is despawned only if it loses its spawner.
+    Stays,
+}
+
+/// Despawns `top` and the descendants that go with it, children before parents. The others first
+/// move to the parent of `top` with their descendants, and take none of the `reserved` space.
 ///
 /// Visits each despawned or detached node once.
 pub(crate) fn despawn(
     tree: &mut Tree,
     top: NodeId,
     tombstones: Tombstones,
-    despawns_too: impl Fn(&Node) -> bool,
+    reserved: Amount,
+    fate: impl Fn(&Node) -> Fate,
     effects: &mut Vec<Effect>,
 ) -> Result<(), Rejection> {
     let mut below = BTreeSet::new();
     let mut carried = Vec::new();
     let visited = tree.subtree_where(top, |tree, id| {
         let is_despawned = |other: NodeId| other == top || below.contains(&other);
-        let goes = |node: &Node| belongs_to(node, is_despawned) || despawns_too(node);
+        let goes = |node: &Node| is_despawned_too(node, fate(node), is_despawned);
         if id == top {
             true
         } else if tree.node(id).is_some_and(goes) {
@@ -49,7 +60,10 @@ pub(crate) fn despawn(
     })?;
     for node in carried {
         let parent = tree.get(top)?.parent().clone();
-        let parent = Box::new(tree.detach(node, parent)?);
+        let parent = Box::new(tree.detach(node, parent, reserved)?);
+        if tree.get(top)?.is_uninvited() {
+            tree.set_uninvited(node, true)?;
+        }
         effects.push(Effect::Detached {
             node,
             carrier: top,
@@ -71,11 +85,15 @@ pub(crate) fn despawn(
     Ok(())
 }
 
-fn belongs_to(node: &Node, is_despawned: impl Fn(NodeId) -> bool) -> bool {
+fn is_despawned_too(node: &Node, fate: Fate, is_despawned: impl Fn(NodeId) -> bool) -> bool {
     // A late joiner cannot instantiate a scene whose spawner no longer exists.
     let loses_spawner = match node.origin() {
         Origin::Scene { spawner, .. } => is_despawned(spawner.within),
         Origin::Authored | Origin::Part => false,
     };
-    loses_spawner || is_despawned(node.home())
+    match fate {
+        Fate::Goes => true,
+        Fate::GoesUnlessCarried => loses_spawner || is_despawned(node.home()),
+        Fate::Stays => loses_spawner,
+    }
 }

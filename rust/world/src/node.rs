@@ -41,6 +41,7 @@ pub struct Node {
     location: Option<Location>,
     /// The network of the player who spawned the node. Not included in client snapshots.
     creator: NetworkHash,
+    is_uninvited: bool,
     properties: Vec<Property>,
     /// An upper bound on the size of this node in a snapshot.
     bytes: usize,
@@ -279,6 +280,7 @@ impl Node {
             audience: None,
             location: None,
             creator: NetworkHash::default(),
+            is_uninvited: false,
             properties: Vec::with_capacity(spawn.properties.len()),
             header_hash: 0,
         };
@@ -331,6 +333,7 @@ impl Node {
         let mut node = Self::build(spawn, std::iter::repeat(version), scratch)?;
         (node.creator, node.simulator) = (self.creator, self.simulator);
         (node.home, node.location) = (self.home, self.location);
+        node.is_uninvited = self.is_uninvited;
         // What a script has hidden stays hidden, and the other settings are those of the new scene.
         let audience = self.audience.clone().map(|mut audience| {
             let (old, new, set) = (
@@ -370,6 +373,16 @@ impl Node {
 
     pub(crate) const fn set_creator(&mut self, creator: NetworkHash) {
         self.creator = creator;
+    }
+
+    /// Whether the node was put into a spawned scene by a player who has no right to that scene.
+    /// Only servers know this.
+    pub(crate) const fn is_uninvited(&self) -> bool {
+        self.is_uninvited
+    }
+
+    pub(crate) const fn set_uninvited(&mut self, is_uninvited: bool) {
+        self.is_uninvited = is_uninvited;
     }
 
     /// The usage that the node adds to its creator's quota.

@@ -1,4 +1,4 @@
-//! Permission checks for writes, calls and ownership transfers.
+//! The rights that a player has on a node. `transaction::rights` lists which of them a step needs.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use synced_protocol::{
     voice::is_moderator,
 };
 
-use crate::{node::Node, player::Player};
+use crate::{despawn::Fate, node::Node, player::Player};
 
 /// The player who proposed a transaction.
 #[derive(Debug, Clone, Copy)]
@@ -181,11 +181,44 @@ impl<'a> Proposer<'a> {
         self.may_write(node)
     }
 
-    /// Whether this carried node is despawned too when the player despawns its carrier.
-    pub(crate) fn despawns_carried(self, node: &Node) -> bool {
-        matches!(node.origin(), Origin::Scene { .. })
-            && [self.player, PlayerId::SERVER].contains(&node.owner())
-            && self.may_write(node).is_ok()
+    /// Decides what becomes of a descendant when the player despawns a node with the origin `top`.
+    pub(crate) fn fate_of(self, node: &Node, top: Origin) -> Fate {
+        // The log does not tell a transfer from the despawn of a scene in the same kind of part.
+        let may_be_transfer = self.is_deferred && matches!(top, Origin::Scene { .. });
+        let is_unclaimed = [self.player, PlayerId::SERVER].contains(&node.owner());
+        match node.origin() {
+            _ if may_be_transfer && !self.takes_along(node) => Fate::Stays,
+            Origin::Scene { .. } if is_unclaimed && self.may_write(node).is_ok() => Fate::Goes,
+            _ => Fate::GoesUnlessCarried,
+        }
+    }
+
+    /// Whether a descendant may follow a scene that the player transfers. The answer depends only
+    /// on state that the intent locks, which excludes the player's team.
+    pub(crate) fn takes_along(self, node: &Node) -> bool {
+        let has_secrets = !node.visibility().is_public || node.visibility().owner_only != 0;
+        match node.origin() {
+            Origin::Scene { .. } => !node.is_uninvited() && (!has_secrets || self.owns(node)),
+            Origin::Part => true,
+            Origin::Authored => false,
+        }
+    }
+
+    /// Checks that the player may decide what a spawned scene contains.
+    pub(crate) fn may_fill(self, scene: &Node) -> Result<(), Rejection> {
+        let may_take = scene.owner() == PlayerId::SERVER && self.may_come_to_write(scene.policy());
+        if self.hosts || self.owns(scene) || may_take {
+            Ok(())
+        } else {
+            self.may_write(scene)
+        }
+    }
+
+    /// Whether the player may choose the first values of a node, because it could write them later.
+    pub(crate) fn may_initialize(self, origin: Origin, policy: Policy) -> bool {
+        // A player may spawn a scene as its owner.
+        self.may_come_to_write(policy)
+            || origin != Origin::Authored && policy.write == Access::Owner
     }
 
     /// Whether the player has simulation authority over an unowned body. It gives an intent no
@@ -207,7 +240,7 @@ impl<'a> Proposer<'a> {
 
     /// Whether the player could write an unowned node with this policy, taking ownership first if
     /// necessary.
-    pub(crate) fn may_come_to_write(self, policy: Policy) -> bool {
+    fn may_come_to_write(self, policy: Policy) -> bool {
         match (policy.write, policy.transfer) {
             (Access::Anyone, _) | (Access::Owner, Transfer::WhenFree | Transfer::Always) => true,
             (Access::Owner, Transfer::ByOwner) | (Access::Server, _) => self.acts_as_server,

@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::{Bound, RangeFrom, RangeInclusive},
-    sync::Arc,
+    sync::{Arc, OnceLock},
 };
 
 use synced_protocol::{
@@ -21,8 +21,10 @@ use synced_protocol::{
 
 use crate::{
     digest,
+    name_index::NameIndex,
     node::{Node, VersionedValue},
     shares::{Amount, Shares},
+    spawn_counts::SpawnCounts,
 };
 
 /// Visiting this many nodes costs about as much as despawning one node.
@@ -52,6 +54,10 @@ pub(crate) struct Tree {
     /// Nodes are copy-on-write and shared between clones of the world.
     nodes: BTreeMap<NodeId, Arc<Node>>,
     children: BTreeSet<(NodeId, NodeId)>,
+    /// Only a leader looks up paths, so the index is built on first use.
+    names: OnceLock<NameIndex>,
+    /// Only spawners with a limit need these, so they are counted on first use.
+    spawn_counts: OnceLock<SpawnCounts>,
     /// Each tombstone, with the network that spawned the node.
     tombstones: BTreeMap<NodeId, NetworkHash>,
     shares: Shares,
@@ -108,6 +114,7 @@ enum Undo {
     OwnerChanged(NodeId, PlayerId),
     SimulatorChanged(NodeId, Simulator),
     Located(NodeId, Option<Location>),
+    InvitationChanged(NodeId, bool),
     PropertySet(NodeId, PropertyId, VersionedValue),
 }
 
@@ -200,6 +207,15 @@ impl Tree {
         &self.shares
     }
 
+    pub(crate) fn names(&self) -> &NameIndex {
+        self.names.get_or_init(|| NameIndex::of(self.nodes()))
+    }
+
+    pub(crate) fn spawn_counts(&self) -> &SpawnCounts {
+        self.spawn_counts
+            .get_or_init(|| SpawnCounts::of(self.nodes()))
+    }
+
     /// Returns the creator of each node or tombstone with an id greater than `after`. Nodes spawned
     /// by the host are omitted.
     pub(crate) fn creators(&self, after: NodeId) -> impl Iterator<Item = (NodeId, NetworkHash)> {
@@ -218,6 +234,7 @@ impl Tree {
 
     /// Restores the creator of a node or tombstone. Returns `false` if the id is unknown.
     pub(crate) fn restore_creator(&mut self, id: NodeId, creator: NetworkHash) -> bool {
+        self.spawn_counts.take();
         let mut amount = TOMBSTONE;
         if let Some(node) = self.get_mut(id) {
             node.set_creator(creator);
@@ -429,6 +446,19 @@ impl Tree {
         Ok(())
     }
 
+    /// Sets [`Node::is_uninvited`].
+    pub(crate) fn set_uninvited(
+        &mut self,
+        id: NodeId,
+        is_uninvited: bool,
+    ) -> Result<(), Rejection> {
+        if self.get(id)?.is_uninvited() != is_uninvited {
+            self.change(id, |node| node.set_uninvited(is_uninvited))?;
+            self.undo.push(Undo::InvitationChanged(id, !is_uninvited));
+        }
+        Ok(())
+    }
+
     /// Charges for sending a node and its descendants to the players who come to see them.
     pub(crate) fn charge_reveal(&mut self, id: NodeId) -> Result<(), Rejection> {
         let nodes = self.subtree(id)?.nodes;
@@ -533,19 +563,20 @@ impl Tree {
     }
 
     /// Moves a node up to `parent` without checking limits, because a player's departure cannot be
-    /// rejected. The path is dropped if it would exceed the size limit of the node or the world.
-    /// Returns the new parent.
+    /// rejected. The path is dropped if it would exceed the size limit of the node or the world,
+    /// less the `reserved` space. Returns the new parent.
     pub(crate) fn detach(
         &mut self,
         id: NodeId,
         mut parent: ParentRef,
+        reserved: Amount,
     ) -> Result<ParentRef, Rejection> {
         let node = self.get(id)?;
         let growth = parent.path.len().saturating_sub(node.parent().path.len());
         if node.bytes() + growth > MAX_NODE_BYTES
-            || self.bytes + growth > MAX_WORLD_BYTES
+            || self.bytes + reserved.bytes + growth > MAX_WORLD_BYTES
             || node.memory_bytes() + growth > MAX_NODE_MEMORY_BYTES
-            || self.memory_bytes + growth > MAX_WORLD_MEMORY_BYTES
+            || self.memory_bytes + reserved.memory_bytes + growth > MAX_WORLD_MEMORY_BYTES
         {
             parent.path.clear();
         }
@@ -561,6 +592,9 @@ impl Tree {
         parent: ParentRef,
     ) -> Result<(NetworkHash, Amount, Amount), Rejection> {
         let anchor = parent.anchor;
+        if let Some((names, node)) = self.names.get_mut().zip(self.nodes.get(&id)) {
+            names.remove(node);
+        }
         let (before, resized) = self.change(id, |node| {
             let amount = node.amount();
             let before = node.set_parent(parent);
@@ -568,6 +602,9 @@ impl Tree {
         })?;
         self.children.remove(&(before.anchor, id));
         self.children.insert((anchor, id));
+        if let Some((names, node)) = self.names.get_mut().zip(self.nodes.get(&id)) {
+            names.add(node);
+        }
         self.undo.push(Undo::Reparented(id, before));
         Ok(resized)
     }
@@ -715,6 +752,12 @@ impl Tree {
         if !node.visibility().is_public {
             self.private_nodes.insert(node.id());
         }
+        if let Some(names) = self.names.get_mut() {
+            names.add(&node);
+        }
+        if let Some(counts) = self.spawn_counts.get_mut() {
+            counts.add(&node);
+        }
         self.children.insert((node.parent().anchor, node.id()));
         self.nodes.insert(node.id(), node);
     }
@@ -722,6 +765,12 @@ impl Tree {
     fn take(&mut self, id: NodeId) -> Option<Arc<Node>> {
         let node = self.nodes.remove(&id)?;
         self.private_nodes.remove(&id);
+        if let Some(names) = self.names.get_mut() {
+            names.remove(&node);
+        }
+        if let Some(counts) = self.spawn_counts.get_mut() {
+            counts.remove(&node);
+        }
         self.children.remove(&(node.parent().anchor, id));
         Some(node)
     }
@@ -757,6 +806,11 @@ impl Tree {
             Undo::Located(id, location) => {
                 if let Some(node) = self.get_mut(id) {
                     node.set_location(location);
+                }
+            }
+            Undo::InvitationChanged(id, is_uninvited) => {
+                if let Some(node) = self.get_mut(id) {
+                    node.set_uninvited(is_uninvited);
                 }
             }
             Undo::PropertySet(id, property, versioned) => {

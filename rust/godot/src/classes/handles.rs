@@ -5,11 +5,11 @@ use std::rc::Rc;
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
-    mutation::Access,
     time::Micros,
     value::Value,
     view::{Audience, VisibilityChange},
 };
+use synced_server_core::scene_rules::SpawnerPolicy;
 
 use super::{
     grab::SyncedGrab, node::SyncedNode, snap_zone::SyncedSnapZone, spawner::SyncedSpawner,
@@ -119,8 +119,8 @@ impl SpawnerClass for Gd<SyncedSpawner> {
         self.bind().assigned_id()
     }
 
-    fn access(&self) -> Access {
-        self.bind().access()
+    fn policy(&self) -> SpawnerPolicy {
+        self.bind().policy()
     }
 
     fn spawn_parent(&self) -> Option<Gd<Node>> {

@@ -4,7 +4,7 @@ use godot::prelude::*;
 
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
-    mutation::Rejection,
+    mutation::{Limit, Rejection},
     value::Value,
 };
 
@@ -14,7 +14,7 @@ use super::{
     view::withheld,
 };
 use crate::{
-    scene::{audience, confirm, confirmed_write::show_confirmed, ending, report, view},
+    scene::{audience, confirm, confirmed_write::show_confirmed, ending, host_check, report, view},
     state::{
         NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
         SessionState,
@@ -141,13 +141,15 @@ fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> Str
     report::with_paths(session, &text)
 }
 
-/// Reports a rejected spawn. Missing access is reported once per spawner, because a script may keep
+/// Reports a rejected spawn. A refusal by a spawner is reported once, because a script may keep
 /// retrying.
 fn report_refused_spawn(session: &SessionHandle, node: NodeId, reason: Rejection, described: &str) {
     let message = format!("the spawn was rejected, and the instance was removed: {described}");
     let is_forbidden = matches!(
         reason,
-        Rejection::RoleMissing { .. } | Rejection::ServerOnly(_)
+        Rejection::RoleMissing { .. }
+            | Rejection::ServerOnly(_)
+            | Rejection::TooLarge(Limit::Spawns)
     );
     let spawner = session.with(|state| state.spawner_of(node).filter(|_| is_forbidden));
     let Some(spawner) = spawner else {
@@ -275,6 +277,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         }),
         OptimisticChange::Reshape(node) => session.with(|state| {
             state.waiting.outdated_mut().decided(node);
+            host_check::on_reshape_rejected(state, node);
             state.unbind(node);
         }),
         OptimisticChange::EndScene(node) => session.with(|state| {

@@ -20,7 +20,7 @@ use crate::{
         binding::{self, BindingTime},
         confirm::{self, ConfirmedProperty, ReadBack},
         confirmed_write::{set_confirmed, show_confirmed},
-        host_check, instantiate, returning,
+        host_check, instantiate, returning, scene_export,
     },
     state::{OptimisticChange, PropertyKey, SessionHandle, SessionState},
 };
@@ -380,7 +380,10 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
     reparent(session, id, spawn.parent);
     let properties = spawn.properties.into_iter().zip(versions);
     for (at, (spec, version)) in PropertyKey::all_of(id).zip(properties) {
-        confirm_value(session, at, spec.value, version);
+        // The scene rules have no value for global coordinates, so the local one stays.
+        if spec.value != Value::Nil || !scene_export::is_global(&spec.path) {
+            confirm_value(session, at, spec.value, version);
+        }
     }
     if from != spawn.owner {
         change_owner(session, id, from, spawn.owner);

@@ -105,6 +105,7 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
         _ if !state.connection.is_up() => BindingAction::Wait,
         _ if state.view.is_outside(id) => BindingAction::Forget,
         None if state.takes_proposals(id) => BindingAction::Wait,
+        None if tree::awaits_anchor(state, id) => BindingAction::Wait,
         None if view::is_presumed_outside(state, id) => BindingAction::Conceal,
         None => BindingAction::Declare,
         Some(scene) if time == BindingTime::BetweenCommits && is_confirmed(scene) => {

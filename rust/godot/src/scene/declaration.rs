@@ -45,12 +45,21 @@ pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
     let is_reloaded = session.with(|state| {
         let node = state.scene.alive(id);
         node.is_some_and(|node| node.spawned_with().is_none() && node.binding().is_none())
-            && state.waiting.is_ending(id)
+            && (state.waiting.is_ending(id)
+                || !state.replicated.contains(id) && tree::awaits_anchor(state, id))
             && !state.proposals.has(&OptimisticChange::Declare(id))
     });
-    if is_reloaded {
-        propose_declared(session, id);
+    if !is_reloaded {
+        return;
     }
+    // The anchor comes first, because a private one must hide the node.
+    if let Some(anchor) = session
+        .with(|state| tree::synced_ancestors(state, id))
+        .first()
+    {
+        declare_if_reloaded(session, *anchor);
+    }
+    propose_declared(session, id);
 }
 
 /// Warns if a scene node's settings are ignored because the session already has different settings

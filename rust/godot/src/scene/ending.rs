@@ -44,7 +44,7 @@ fn is_forbidden(state: &SessionState, id: NodeId) -> bool {
     let spawner = state.replicated.get(id).and_then(ReplicatedNode::scene);
     spawner.zip(id.spawner()).is_some_and(|((spawner, _), by)| {
         let roles = state.roster.roles(by);
-        let access = state.scene.spawn_access();
+        let access = state.scene.spawner_policies();
         is_spawned_by_guest(state, id) && !access.allows(spawner.spawner, roles)
     })
 }

@@ -5,22 +5,31 @@
 
 use synced_protocol::{
     id::NodeId,
-    mutation::{Access, Mutation, Origin, ParentRef, Policy, Spawn, Transaction, Transfer},
+    mutation::{
+        Access, Lane, Mutation, Origin, ParentRef, Policy, PropertyShape, PropertySpec, Reshape,
+        Spawn, Transaction, Transfer,
+    },
 };
 
 use super::{declaration, ending, report, tree};
 use crate::{
-    engine::hierarchy,
+    engine::pose,
     state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
-/// Records a scene node that a guest has declared, for [`replaces`].
+/// Records a node that a guest has declared or spawned, for [`replaces`].
 pub(crate) fn note(state: &mut SessionState, spawn: &Spawn) {
     // The host's own replacement directly follows the removal of the old node.
     let is_replacement = state.proposals.has(&OptimisticChange::EndScene(spawn.node))
         || (state.takes_proposals(spawn.node) && !state.replicated.contains(spawn.node));
     let is_hosted = state.connection.is_hosting() && state.connection.is_joined();
-    if is_hosted && spawn.origin == Origin::Authored && !is_replacement {
+    let is_of_guest = match spawn.origin {
+        Origin::Authored => !is_replacement,
+        Origin::Scene { .. } => ending::is_spawned_by_guest(state, spawn.node),
+        // The anchor is no evidence, so the scene is looked up when the part is bound.
+        Origin::Part => true,
+    };
+    if is_hosted && is_of_guest {
         let parent = spawn.parent.clone();
         state.waiting.add_unchecked(spawn.node, parent);
     }
@@ -39,8 +48,8 @@ pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
 }
 
 /// On the host, checks a node that a guest has added against the local scene. On a mismatch,
-/// declares the node again or removes the spawned scene. Returns whether binding must be skipped
-/// for now.
+/// declares the node again, resets its values or removes the spawned scene. Returns whether binding
+/// must be skipped for now.
 pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
     let found = session.with(|state| {
         let is_confirmed = state.replicated.get(id)?.is_confirmed();
@@ -49,7 +58,19 @@ pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
         Some((node.spawned_with(), state.waiting.take_unchecked(id)))
     });
     match found {
-        Some((Some(scene), _)) => ends_spawned(session, id, scene),
+        Some((Some(scene), unchecked)) => {
+            ends_spawned(session, id, scene, unchecked.as_ref())
+                || unchecked.is_some() && resets_values(session, id, scene).is_some()
+        }
+        Some((None, Some(declared_below)))
+            if session.with(|state| tree::awaits_anchor(state, id)) =>
+        {
+            session.with(|state| {
+                state.waiting.add_unchecked(id, declared_below);
+                state.waiting.queue_binding(id);
+            });
+            true
+        }
         Some((None, Some(declared_below))) => {
             declares_again(session, id, &declared_below).is_some()
         }
@@ -58,11 +79,25 @@ pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
     }
 }
 
-fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
+fn ends_spawned(
+    session: &SessionHandle,
+    id: NodeId,
+    scene: NodeId,
+    unchecked: Option<&ParentRef>,
+) -> bool {
     let is_forged = session.with(|state| {
         let ours = state.scene.get(id).map(|node| node.config().policy);
         let theirs = state.replicated.get(id).map(|node| node.spawn().policy);
-        let is_forged = ending::is_spawned_by_guest(state, scene) && ours != theirs;
+        // An update cannot take spawn properties back, and the other guests apply them.
+        let is_set_once = |it: &PropertySpec| {
+            it.lane == Lane::Spawn && !it.path.is_empty() && !pose::is_part(&it.path)
+        };
+        let oversteps = unchecked.is_some()
+            && state.replicated.get(id).is_some_and(|node| {
+                !may_spawner_write(state, scene, node.spawn().policy)
+                    && node.spawn().properties.iter().any(is_set_once)
+            });
+        let is_forged = ending::is_spawned_by_guest(state, scene) && (ours != theirs || oversteps);
         if is_forged && !state.waiting.is_ending(scene) {
             ending::propose_end(state, &[scene]);
         }
@@ -70,21 +105,96 @@ fn ends_spawned(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
     });
     if is_forged {
         let message = "the scene was despawned, because a client spawned it with ownership \
-            settings that differ from the host's. Check that all players run the same version of \
-            the game";
+            settings that differ from the host's, or with spawn properties although it may not \
+            write the scene. Check that all players run the same version of the game";
         report::remote_error(session, id, message);
     }
     is_forged
 }
 
+/// Whether the host must ignore the values with which a guest has spawned the root of a scene.
+pub(super) fn distrusts_values(state: &SessionState, root: NodeId, policy: Policy) -> bool {
+    state.waiting.is_unchecked(root) && !may_spawner_write(state, root, policy)
+}
+
+/// Restores the scene's values in a node that the guest who has spawned it may not write. Returns
+/// `Some` if that was proposed. The node is bound when the new values arrive.
+fn resets_values(session: &SessionHandle, id: NodeId, scene: NodeId) -> Option<()> {
+    let policy = session.with(|state| {
+        let policy = state.scene.get(id)?.config().policy;
+        (ending::is_spawned_by_guest(state, scene) && !may_spawner_write(state, scene, policy))
+            .then_some(policy)
+    })?;
+    let ours = declaration::read_properties(session, id)?;
+    session.with(|state| {
+        let theirs = &state.replicated.get(id)?.spawn().properties;
+        let shapes = ours.into_iter().map(|spec| {
+            let is_placement = id == scene && pose::is_part(&spec.path);
+            let is_kept = theirs
+                .iter()
+                .find(|it| it.path == spec.path)
+                .is_some_and(|it| is_placement || *it == spec);
+            PropertyShape {
+                path: spec.path,
+                lane: spec.lane,
+                value: (!is_kept).then_some(spec.value),
+            }
+        });
+        let properties: Vec<_> = shapes.collect();
+        if properties.iter().all(|it| it.value.is_none()) {
+            return None;
+        }
+        let step = Mutation::Reshape(Reshape {
+            node: id,
+            policy,
+            properties,
+        });
+        state
+            .propose(Proposal::new(step, OptimisticChange::Reshape(id)))
+            .map(drop)
+    })
+}
+
+/// Despawns a guest's scene if the session has rejected the host's values for one of its nodes.
+pub(crate) fn on_reshape_rejected(state: &mut SessionState, id: NodeId) {
+    let scene = state.scene.get(id).and_then(|node| node.spawned_with());
+    if let Some(scene) = scene
+        && state.connection.is_hosting()
+        && ending::is_spawned_by_guest(state, scene)
+    {
+        ending::propose_end(state, &[id, scene]);
+    }
+}
+
+/// Whether the guest who has spawned `scene` may write one of its nodes.
+fn may_spawner_write(state: &SessionState, scene: NodeId, policy: Policy) -> bool {
+    match policy.write {
+        Access::Owner | Access::Anyone => true,
+        Access::Server => false,
+        Access::Role(role) => scene
+            .spawner()
+            .is_some_and(|guest| state.roster.roles(guest).contains(&role)),
+    }
+}
+
 /// Replaces a guest's declaration with the host's if they differ. Returns `Some` if a replacement
 /// was proposed. `declared_below` is the parent that the guest declared.
 fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRef) -> Option<()> {
-    let tree_root = hierarchy::tree_root()?;
     let (is_forged, has_fixed_values) = session.with(|state| {
         let (ours, theirs) = (state.scene.alive(id)?, state.replicated.get(id)?.spawn());
-        let is_misplaced =
-            tree::resolve_parent(state, declared_below, &tree_root) != ours.root().get_parent();
+        let parent = tree::parent_ref(state, &ours.root().get_parent()?);
+        // A guest can pass a private ancestor off as public, and move the node out of it.
+        let is_private = |id| {
+            state
+                .scene
+                .get(id)
+                .is_some_and(|it| !it.config().policy.visibility.is_public)
+        };
+        let is_misplaced = *declared_below != parent
+            || theirs.parent != parent
+                && tree::synced_ancestors(state, id)
+                    .into_iter()
+                    .any(is_private);
         let listed = ours.config().properties.iter();
         let specs = theirs.properties.iter();
         let is_alike = ours.config().policy == theirs.policy

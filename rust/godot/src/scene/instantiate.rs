@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 
 use super::{
-    confirm, ending,
+    confirm, ending, host_check,
     instance::{self, Blueprint, FUNCTION},
     pool_name, report, reshape, spawn_pose, spawn_properties, tree,
 };
@@ -197,9 +197,13 @@ fn set_values<'a>(
         properties: listed,
         ..
     } = own.class().config();
+    let is_distrusted =
+        session.with(|state| host_check::distrusts_values(state, spawn.node, policy));
     let is_body = listed.iter().any(|(_, lane)| *lane == Lane::Body);
     for (at, spec) in PropertyKey::all_of(spawn.node).zip(&spawn.properties) {
-        if spec.value == Value::Nil && policy.visibility.is_owner_only(at.property) {
+        if spec.value == Value::Nil && policy.visibility.is_owner_only(at.property)
+            || is_distrusted && !pose::is_part(&spec.path)
+        {
             continue;
         }
         let is_pose = pose::is_pose(&spec.path);

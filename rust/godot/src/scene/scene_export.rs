@@ -17,7 +17,7 @@ pub(crate) fn describe(session: &SessionHandle, root: &Gd<Node>) -> SceneEntry {
     } = SyncedParts::of(session, root);
     let spawners = spawners.iter().map(|spawner| SpawnerRules {
         path: path_to(root, spawner),
-        access: spawner.class().access(),
+        policy: spawner.class().policy(),
         scenes: spawner.class().listed_scenes(),
         spawn_path: spawner.class().plain_spawn_path(),
     });
@@ -65,7 +65,7 @@ fn value(session: &SessionHandle, root: &Gd<Node>, path: &str) -> Option<Value> 
 }
 
 /// Whether a property path refers to global coordinates.
-pub(super) fn is_global(path: &str) -> bool {
+pub(crate) fn is_global(path: &str) -> bool {
     path.split(':')
         .take(2)
         .any(|name| name.starts_with("global_"))

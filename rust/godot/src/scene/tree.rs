@@ -6,7 +6,10 @@ use synced_protocol::{
     mutation::ParentRef,
 };
 
-use crate::state::SessionState;
+use crate::{
+    engine::hierarchy::self_and_ancestors,
+    state::{OptimisticChange, SessionState},
+};
 
 /// Whether the engine treats a string as a plain child name, rather than as a special path.
 fn is_node_name(name: &str) -> bool {
@@ -91,12 +94,37 @@ pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
         .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
 }
 
+/// The synced ancestors of a node in the local scene, the nearest first.
+pub(super) fn synced_ancestors(state: &SessionState, id: NodeId) -> Vec<NodeId> {
+    let Some(root) = state.directory.root(id) else {
+        return Vec::new();
+    };
+    let ancestors = self_and_ancestors(&root).skip(1);
+    ancestors
+        .filter_map(|node| state.directory.id_of(node.instance_id()))
+        .collect()
+}
+
+/// Whether the host has yet to declare or replace an ancestor, which is no anchor until then.
+pub(super) fn awaits_anchor(state: &SessionState, id: NodeId) -> bool {
+    let is_pending = |id: NodeId| {
+        let is_new = id.is_derived()
+            && !id.is_part()
+            && state.waiting.is_binding_queued(id)
+            && !state.replicated.contains(id);
+        (is_new || state.waiting.is_ending(id))
+            && !state.proposals.has(&OptimisticChange::Declare(id))
+    };
+    state.connection.is_hosting() && synced_ancestors(state, id).into_iter().any(is_pending)
+}
+
 /// Returns the node's id if the node can be the anchor of a parent reference. A despawned node
 /// qualifies until it is freed, so that the session rejects nodes added below it. A node of a
-/// reloaded scene does not qualify until the node that it replaces has left the session.
+/// reloaded scene does not qualify until it is declared again.
 fn anchor_at(state: &SessionState, node: &Gd<Node>) -> Option<NodeId> {
     let id = state.directory.id_of(node.instance_id())?;
-    let is_current = state.replicated.contains(id) && !state.waiting.is_ending(id);
+    let is_current = state.replicated.contains(id) && !state.waiting.is_ending(id)
+        || state.proposals.has(&OptimisticChange::Declare(id));
     let is_known = !id.is_derived() || is_current || state.view.is_outside(id);
     (is_known || node.is_queued_for_deletion()).then_some(id)
 }

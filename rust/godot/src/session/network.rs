@@ -18,7 +18,7 @@ use synced_protocol::{
 };
 use synced_server_core::{
     RuleFactory, Server, ServerConfig,
-    scene_rules::{SceneRules, SpawnAccess},
+    scene_rules::{SceneRules, SpawnerPolicies},
     write_snapshot,
 };
 use synced_transport::{
@@ -79,7 +79,7 @@ pub(crate) struct HostOptions {
     /// The exported scenes, from which mods spawn.
     pub scene_rules: Option<SceneRules>,
     /// The access rule of each spawner, taken from the host's scenes.
-    pub spawn_access: SpawnAccess,
+    pub spawner_policies: SpawnerPolicies,
     /// The path of the saved world to start with.
     pub world_file: Option<String>,
 }
@@ -213,7 +213,7 @@ fn embedded_server(
     if let Some(scenes) = options.scene_rules {
         server.follow_scenes(&session.game, scenes);
     }
-    server.restrict_spawners(options.spawn_access);
+    server.restrict_spawners(options.spawner_policies);
     Ok((server, HostedWorld { game, despawned }))
 }
 

@@ -353,7 +353,7 @@ impl SessionState {
     pub(crate) fn parents_first(&self, mut nodes: Vec<NodeId>) -> Vec<NodeId> {
         nodes.sort_by_cached_key(|id| {
             let node = self.scene.alive(*id);
-            node.map_or(0, |node| node.handle().get_path().get_name_count())
+            node.map_or(0, |node| node.root().get_path().get_name_count())
         });
         nodes
     }

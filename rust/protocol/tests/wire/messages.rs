@@ -36,6 +36,10 @@ fn a_proposal_with_every_guard_matches_golden_bytes() {
                 property: PropertyId(4),
                 version: LogIndex(5),
             },
+            Guard::SpawnLimit {
+                spawner: node,
+                limit: 6,
+            },
         ],
         steps: vec![Mutation::Despawn { node }; 2],
     };
@@ -47,15 +51,16 @@ fn a_proposal_with_every_guard_matches_golden_bytes() {
         &proposal,
         "01              # Propose
          09              # seq
-         03              # guards
+         04              # guards
          00 01           # exists: node
          01 01 03        # owner is: node, player
          02 01 04 05     # version is: node, property, index
+         03 01 06        # spawn limit: spawner, limit
          02              # mutations
          01 01           # despawn: node
          01 01",
     );
-    assert_no_tag::<ClientMessage>("01 09 01 03");
+    assert_no_tag::<ClientMessage>("01 09 01 04");
 }
 
 /// The edit that appends "!" to a text of 100 bytes.

@@ -80,11 +80,12 @@ fn each_limit_matches_golden_bytes() {
         (Limit::Roles, "0a 0d"),
         (Limit::Share, "0a 0e"),
         (Limit::ListedPlayers, "0a 0f"),
+        (Limit::Spawns, "0a 10"),
     ];
     for (limit, golden) in limits {
         assert_rejection(Rejection::TooLarge(limit), golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "0a 10"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "0a 11"].concat());
 }
 
 #[test]

@@ -158,6 +158,7 @@ fn each_replica_part_matches_golden_bytes() {
     assert_replica(&end, "02  02  09 06 fd efcdab8967452301");
     let creators = vec![(NodeId(5), NetworkHash(8))];
     assert_replica(&ReplicaPart::Creators { creators }, "02  03  01  05 08");
+    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "02  05  01  05");
 }
 
 #[test]

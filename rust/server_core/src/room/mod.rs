@@ -73,7 +73,7 @@ use self::{
     rules::{
         ActiveRules, Trigger,
         game_rules::RuleSet,
-        scene_rules::{SceneRules, SpawnAccess},
+        scene_rules::{SceneRules, SpawnerPolicies},
     },
     start::Start,
     tally::Tally,
@@ -212,8 +212,8 @@ impl Room {
         self.update_world(io);
     }
 
-    pub(crate) fn set_spawn_access(&mut self, access: SpawnAccess) {
-        self.rules.set_spawn_access(access);
+    pub(crate) fn set_spawner_policies(&mut self, policies: SpawnerPolicies) {
+        self.rules.set_spawner_policies(policies);
     }
 
     pub(crate) fn set_rules(&mut self, now: Micros, rules: RuleSet) {

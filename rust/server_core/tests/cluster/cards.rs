@@ -42,8 +42,9 @@ fn equip(net: &mut Net, listed: &str) {
                 "visibility": {"owner_only": owner_only}},
         })
     };
-    let spawner =
-        json!({"path": "Dealer", "access": "Server", "scenes": [listed], "spawn_path": ".."});
+    let spawner = json!({
+        "path": "Dealer", "policy": {"access": "Server"}, "scenes": [listed], "spawn_path": "..",
+    });
     let cards = json!([{"path": "cards", "lane": "Confirmed", "value": null}]);
     let file = json!({
         "protocol": PROTOCOL_VERSION,

@@ -14,7 +14,7 @@ use synced_protocol::{
     short_text::Role,
     value::Value,
 };
-use synced_server_core::scene_rules::{SceneRules, SceneRulesFile, SpawnAccess};
+use synced_server_core::scene_rules::{SceneRules, SceneRulesFile, SpawnerPolicies, SpawnerPolicy};
 use synced_testbed::builders::{below, property};
 
 const OPEN_TO_ALL: Policy = Policy {
@@ -68,18 +68,30 @@ pub(crate) fn rules(players_can_despawn: bool) -> SceneRules {
         "spawners": [
             {
                 "path": "Spawner",
-                "access": "Anyone",
+                "policy": {"access": "Anyone"},
                 "scenes": ["res://coin.tscn", "res://gun.tscn"],
             },
-            {"path": "GuestSpawner", "access": {"Role": "guest"}, "scenes": ["res://coin.tscn"]},
-            {"path": "ServerSpawner", "access": "Server", "scenes": ["res://coin.tscn"]},
+            {
+                "path": "GuestSpawner",
+                "policy": {"access": {"Role": "guest"}},
+                "scenes": ["res://coin.tscn"],
+            },
+            {
+                "path": "ServerSpawner",
+                "policy": {"access": "Server"},
+                "scenes": ["res://coin.tscn"],
+            },
         ],
     });
     let gun = json!({
         "nodes": [node("SyncedNode", "", "Owner", "00")],
         "spawners": [
-            {"path": "Muzzle", "access": "Anyone", "scenes": ["res://coin.tscn"]},
-            {"path": "Grip/Spawner", "access": {"Role": "guest"}, "scenes": ["res://coin.tscn"]},
+            {"path": "Muzzle", "policy": {"access": "Anyone"}, "scenes": ["res://coin.tscn"]},
+            {
+                "path": "Grip/Spawner",
+                "policy": {"access": {"Role": "guest"}},
+                "scenes": ["res://coin.tscn"],
+            },
         ],
     });
     let coin = json!({
@@ -138,7 +150,7 @@ fn scene_rules_override_the_declaration_of_a_node() {
     let door = known("Main/Room/Door/SyncedNode");
     assert_eq!(door.policy().write, Access::Server);
     assert_eq!(door.policy().transfer, Transfer::WhenFree);
-    assert_eq!(door.parent(), &below(NodeId::ROOT, "Main/Room"));
+    assert_eq!(door.parent(), &below(node("Main/Room/SyncedNode"), ""));
     assert_eq!(door.name(), "Door");
     assert_eq!(door.properties()[0].value(), &Value::Bool(true));
     // She can still write the bell.
@@ -226,6 +238,76 @@ fn a_spawned_scene_gets_the_rules_listed_by_its_spawner() {
     assert_eq!(session.client(ann).rejected[0].2, refused);
 }
 
+fn part(scene: NodeId, path: &str) -> Spawn {
+    Spawn {
+        node: NodeId::derived(scene, path),
+        origin: Origin::Part,
+        ..declared("", below(scene, "Elsewhere"))
+    }
+}
+
+fn coin(player: PlayerId, counter: u32) -> Spawn {
+    let spawner = SpawnerId::opened("Main/Spawner");
+    Spawn {
+        origin: Origin::Scene { spawner, scene: 0 },
+        properties: vec![state(true)],
+        ..instance(player, counter)
+    }
+}
+
+#[test]
+fn a_node_cannot_be_declared_before_its_synced_ancestor() {
+    let mut session = session();
+    let ann = session.join("Ann");
+    let door = declared(
+        "Main/Room/Door/SyncedNode",
+        below(NodeId::ROOT, "Main/Room"),
+    );
+    session.propose(ann, Mutation::Spawn(door));
+    assert_eq!(
+        session.client(ann).rejected[0].2,
+        Rejection::NodeMissing(node("Main/Room/SyncedNode"))
+    );
+}
+
+#[test]
+fn a_spawn_neither_sets_nor_omits_a_node_that_the_player_cannot_write() {
+    let mut session = session();
+    let ann = session.join("Ann");
+    let mut coin = coin(session.player(ann), 1);
+    coin.properties
+        .push(property("Face:state", Lane::Spawn, Value::Int(1)));
+    session.propose(ann, Mutation::Spawn(coin.clone()));
+    assert_eq!(session.client(ann).rejected[0].2.code(), "against_rules");
+
+    let spawns = [coin.clone(), part(coin.node, "Face/SyncedNode")];
+    let with_extra = spawns.iter().cloned().chain([part(coin.node, "Unknown")]);
+    session.propose(ann, steps(with_extra.map(Mutation::Spawn)));
+    assert_eq!(session.client(ann).rejected[1].2.code(), "against_rules");
+
+    session.propose(ann, steps(spawns.clone().map(Mutation::Spawn)));
+    let [coin, face] = spawns.map(|it| session.server.world().node(it.node).unwrap().entry().spawn);
+    assert_eq!(coin.properties, [state(true)]);
+    assert_eq!(
+        (face.policy.write, &face.properties[0].value, face.parent),
+        (Access::Server, &Value::Nil, below(coin.node, ""))
+    );
+}
+
+#[test]
+fn a_spawner_or_a_scene_that_the_rules_lack_is_refused() {
+    let mut session = session();
+    let ann = session.join("Ann");
+    for (path, scene) in [
+        ("Main/Other", 0),
+        ("Main/Other", u16::MAX),
+        ("Main/Spawner", 2),
+    ] {
+        let (_, reason) = spawn_with(&mut session, ann, 1, (SpawnerId::opened(path), scene));
+        assert_eq!(reason.map(Rejection::code), Some("against_rules"));
+    }
+}
+
 /// Makes a player spawn a scene with write access for everybody. Returns the node's id, and the
 /// rejection if there is one.
 fn spawn_with(
@@ -240,7 +322,11 @@ fn spawn_with(
     spawn.properties = vec![state(true)];
     let id = spawn.node;
     let before = session.client(by).rejected.len();
-    session.propose(by, Mutation::Spawn(spawn));
+    let parts = (scene == 0).then(|| part(id, "Face/SyncedNode"));
+    session.propose(
+        by,
+        steps([spawn].into_iter().chain(parts).map(Mutation::Spawn)),
+    );
     let rejected = session.client(by).rejected.get(before);
     (id, rejected.map(|(.., reason)| *reason))
 }
@@ -331,14 +417,20 @@ fn a_spawner_within_a_spawned_scene_uses_that_scenes_rules() {
 #[test]
 fn a_hosting_game_sets_spawner_access_while_its_server_runs() {
     let mut session = TestSession::new();
-    let access = SpawnAccess::default();
+    let access = SpawnerPolicies::default();
     session.server.restrict_spawners(access.clone());
     let ann = session.join("Ann");
     let spawner = SpawnerId::opened("Main/Spawner");
     assert_eq!(spawn_with(&mut session, ann, 1, (spawner, 0)).1, None);
-    access.set(spawner.spawner, Access::Server);
+    access.set(
+        spawner.spawner,
+        SpawnerPolicy {
+            access: Access::Server,
+            ..SpawnerPolicy::default()
+        },
+    );
     let (_, reason) = spawn_with(&mut session, ann, 2, (spawner, 0));
     assert_eq!(reason, Some(Rejection::ServerOnly(spawner.spawner)));
-    access.set(spawner.spawner, Access::Anyone);
+    access.set(spawner.spawner, SpawnerPolicy::default());
     assert_eq!(spawn_with(&mut session, ann, 2, (spawner, 0)).1, None);
 }

@@ -15,9 +15,13 @@ use crate::{effect::Effect, tree::Tree};
 pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect]) -> Locks {
     let mut locks = Locks::default();
     for guard in &transaction.guards {
-        let (Guard::Exists { node } | Guard::OwnerIs { node, .. } | Guard::VersionIs { node, .. }) =
-            guard;
-        locks.read.push(*node);
+        match guard {
+            Guard::Exists { node }
+            | Guard::OwnerIs { node, .. }
+            | Guard::VersionIs { node, .. } => locks.read.push(*node),
+            // The limit counts the spawns of open intents instead.
+            Guard::SpawnLimit { .. } => {}
+        }
     }
     for step in &transaction.steps {
         match step {
@@ -42,6 +46,12 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
         }
     }
     add_ancestors(&mut locks, tree);
+    // The owner of a new parent decides whether the node is uninvited, and so what a despawn does.
+    let is_despawn = |step: &Mutation| matches!(step, Mutation::Despawn { .. });
+    if transaction.steps.iter().any(is_despawn) {
+        locks.read.extend(&locks.anchors);
+        sort(&mut locks);
+    }
     with_effects(locks, effects)
 }
 

@@ -8,7 +8,7 @@ use synced_protocol::{
     id::{ClientSeq, GroupId, NodeId, PlayerId},
     identity::PlayerIdentity,
     intent::{Intent, Locks, Outcome, Reservation, RoomRole, StoredIntent, TransactionId, Vote},
-    limits::RESERVATION_TIME,
+    limits::{MAX_NAME_BYTES, RESERVATION_TIME},
     mutation::{Mutation, Rejection},
     room_part::RoomFault,
     time::Micros,
@@ -112,14 +112,6 @@ impl Intents {
         !self.open.is_empty() || !self.reserved.is_empty()
     }
 
-    /// Whether an open intent writes or despawns a node.
-    #[must_use]
-    pub fn will_change(&self, node: NodeId) -> bool {
-        self.open
-            .values()
-            .any(|open| open.locks.written.binary_search(&node).is_ok())
-    }
-
     /// The time of the latest vote or outcome.
     #[must_use]
     pub const fn horizon(&self) -> Micros {
@@ -202,6 +194,13 @@ impl Intents {
         })
     }
 
+    /// Whether an open intent depends on the properties of a node, or on their size.
+    pub(crate) fn locks_properties(&self, node: NodeId) -> bool {
+        self.with_locks()
+            .flat_map(|(_, locks)| [&locks.read, &locks.written])
+            .any(|nodes| nodes.binary_search(&node).is_ok())
+    }
+
     /// Returns a node in one of these sorted lists that is reserved for a player.
     pub(crate) fn reserved_among<const N: usize>(
         &self,
@@ -245,18 +244,19 @@ impl Intents {
 }
 
 /// Returns an upper bound on what an intent adds to the world. The memory cost of any step exceeds
-/// its encoded size.
-pub(crate) fn growth_of(intent: &Intent) -> Amount {
+/// its encoded size. A node that is detached takes the path of its carrier, which no step contains.
+pub(crate) fn growth_of(intent: &Intent, locks: &Locks) -> Amount {
     let transaction = &intent.part.transaction;
     let nodes = transaction
         .steps
         .iter()
         .filter(|step| matches!(step, Mutation::Spawn(_)))
         .count();
+    let bytes = transaction.memory_bytes() + locks.moved.len() * MAX_NAME_BYTES;
     Amount {
         nodes,
-        bytes: transaction.memory_bytes(),
-        memory_bytes: transaction.memory_bytes(),
+        bytes,
+        memory_bytes: bytes,
     }
 }
 
@@ -303,7 +303,7 @@ impl Intents {
         self.open.insert(
             intent.id,
             Arc::new(OpenIntent {
-                growth: growth_of(&intent),
+                growth: growth_of(&intent, &locks),
                 intent,
                 locks,
             }),

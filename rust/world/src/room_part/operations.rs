@@ -3,12 +3,11 @@
 use std::cmp::Ordering;
 
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId},
+    id::{NodeId, PropertyId},
     limits::MAX_TRANSACTION_STEPS,
     mutation::{Guard, Lane, Limit, Mutation, Receivers, Rejection, Transaction},
     room_part::{Action, Comparison, Operation, RoomFault},
     value::Value,
-    view::Sight,
 };
 
 use super::paths::PathFinder;
@@ -30,7 +29,7 @@ pub fn add_operations(
     if operations.len() > MAX_TRANSACTION_STEPS {
         return Err(Rejection::TooLarge(Limit::Steps));
     }
-    let mut paths = PathFinder::new(world);
+    let mut paths = PathFinder::new(world, is_exported);
     for (index, Operation { path, action }) in (0..).zip(operations) {
         let property = match action {
             Action::Require { property, .. }
@@ -39,8 +38,7 @@ pub fn add_operations(
             Action::RequireExists | Action::Call { .. } | Action::Despawn => None,
         };
         let node = paths
-            .node(path, property, &is_exported)?
-            .filter(|node| world.sight(PlayerId::VISITOR, node.id()) != Sight::Hidden)
+            .node(path, property)?
             .ok_or(Rejection::Room(RoomFault::PathMissing(index)))?;
         let guard = Guard::Exists { node: node.id() };
         if !transaction.guards.contains(&guard) {

@@ -1,7 +1,7 @@
 //! Copies spawned scenes from one world to another. Ids are unique only within a room, so the
 //! copies get new ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
@@ -14,7 +14,7 @@ use synced_protocol::{
 };
 
 use super::paths::PathFinder;
-use crate::{effect::Effect, node::Node, tree::Tree, world::World};
+use crate::{effect::Effect, node::Node, permissions::Proposer, tree::Tree, world::World};
 
 /// Appends a despawn for each transfer to the home's transaction, and returns the scenes as they
 /// are after its earlier steps. The world stays as it is.
@@ -39,12 +39,12 @@ pub fn export_scenes(
     let (effects, _) = world.try_part(rights, transaction, usize::MAX, |_, effects| {
         effects.to_vec()
     })?;
-    let mut paths = PathFinder::new(world);
+
     // Only a scene that declares nodes here can be missed in the other room.
     let is_detectable = transfers
         .iter()
-        .map(|transfer| Ok(paths.has_scene(&transfer.spawner_scene)? == Some(true)));
-    let is_detectable = is_detectable.collect::<Result<Vec<_>, Rejection>>()?;
+        .map(|transfer| world.tree().names().has_scene(&transfer.spawner_scene) == Some(true));
+    let is_detectable: Vec<_> = is_detectable.collect();
     let export_all = |tree: &Tree, earlier: &[Effect]| {
         let mut despawned = effects[earlier.len()..]
             .iter()
@@ -60,6 +60,7 @@ pub fn export_scenes(
                 .collect();
             nodes.extend(tree.node(transfer.node));
             nodes.reverse();
+            keep_travelers(&mut nodes, Proposer::with_rights(rights));
             if nodes.len().max(transfer.parts.len()) > MAX_TRANSACTION_STEPS {
                 return Err(Rejection::TooLarge(Limit::Steps));
             }
@@ -95,6 +96,18 @@ pub fn export_scenes(
         Some((index, _)) => Err(Rejection::Room(RoomFault::NotTransferable(index))),
         None => Ok(scenes),
     }
+}
+
+/// Drops the despawned descendants that do not travel, so that they cannot block the transfer
+/// either. `nodes` has parents before children.
+fn keep_travelers(nodes: &mut Vec<&Node>, player: Proposer<'_>) {
+    let mut kept = BTreeSet::new();
+    nodes.retain(|node| {
+        let has_scene = node.origin() != Origin::Part || kept.contains(&node.home());
+        let travels = kept.is_empty()
+            || kept.contains(&node.parent().anchor) && has_scene && player.takes_along(node);
+        travels && kept.insert(node.id())
+    });
 }
 
 /// Lists each scene followed by its parts. `nodes` has parents before children.
@@ -139,7 +152,8 @@ pub struct Arrivals {
     pub owned: Vec<NodeId>,
 }
 
-/// Appends the spawns of transferred scenes to a visitor's transaction.
+/// Appends the spawns of transferred scenes to a visitor's transaction. `is_exported` is as for
+/// [`add_operations`](super::add_operations).
 ///
 /// # Errors
 /// Returns [`RoomFault::CannotSpawn`] if the room has other scenes open than that of a spawner, or
@@ -147,6 +161,7 @@ pub struct Arrivals {
 pub fn import_scenes(
     world: &World,
     scenes: &[ExportedScene],
+    is_exported: impl Fn(NodeId) -> bool,
     transaction: &mut Transaction,
 ) -> Result<Arrivals, Rejection> {
     let (mut ids, mut counter) = (BTreeMap::new(), world.last_shared_counter());
@@ -161,9 +176,10 @@ pub fn import_scenes(
         };
         ids.insert(node.spawn.node, id);
     }
-    let (mut paths, mut arrivals) = (PathFinder::new(world), Arrivals::default());
+    let (mut paths, mut arrivals) = (PathFinder::new(world, is_exported), Arrivals::default());
     for (index, scene) in (0..).zip(scenes) {
-        if !scene.spawner_scene.is_empty() && paths.has_scene(&scene.spawner_scene)? == Some(false)
+        if !scene.spawner_scene.is_empty()
+            && world.tree().names().has_scene(&scene.spawner_scene) == Some(false)
         {
             return Err(Rejection::Room(RoomFault::CannotSpawn(index)));
         }

@@ -2,7 +2,8 @@
 //!
 //! An intent is a promise, so nothing may make its part fail later. The part is tried when the
 //! intent is logged. Until the outcome, its locks keep the nodes as they were, and the space that
-//! it needs stays free.
+//! it needs stays free. The world enforces that for every entry that changes the tree: it rejects a
+//! transaction or a departure, and skips a final value.
 
 use std::collections::BTreeMap;
 
@@ -263,7 +264,7 @@ impl World {
         self.settle(&part, effects).map(|_| Some(part))
     }
 
-    /// Runs a committed part. Its rate limits and quotas were checked with its intent.
+    /// Runs a committed part. Its rights, rate limits and quotas were checked with its intent.
     fn settle(
         &mut self,
         part: &LocalPart,
@@ -281,7 +282,7 @@ impl World {
             self.log_index,
             effects,
         )
-        .execute(&part.transaction);
+        .settle(&part.transaction);
         self.tree.set_waives_quotas(false);
         self.finish(savepoint, result, effects, effects_before)
             .map(|_| ApplyOutcome::Applied)
@@ -368,7 +369,7 @@ impl World {
         }
         self.tree
             .left()
-            .check_covers(self.intents.growth().plus(growth_of(intent)))?;
+            .check_covers(self.intents.growth().plus(growth_of(intent, &wanted)))?;
         self.intents.add(intent.clone(), wanted);
         Ok(())
     }
@@ -426,7 +427,7 @@ impl World {
             self.log_index,
             &mut effects,
         )
-        .execute(transaction);
+        .execute(transaction, &self.intents);
         let result = result.map(|counter| (inspect(&self.tree, &effects), counter));
         self.tree.roll_back(savepoint);
         result

@@ -15,7 +15,9 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_PLAYERS, MAX_ROLES},
     message::{Admission, Change, FinalValue, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
-    mutation::{Access, Lane, Limit, Mutation, OnOwnerLeft, Policy, Rejection, Transaction},
+    mutation::{
+        Access, Lane, Limit, Mutation, OnOwnerLeft, Origin, Policy, Rejection, Transaction,
+    },
     simulation::Simulator,
     time::Micros,
     value::Value,
@@ -23,7 +25,7 @@ use synced_protocol::{
 };
 
 use crate::{
-    despawn::{Tombstones, despawn},
+    despawn::{Fate, Tombstones, despawn},
     effect::{ApplyOutcome, Effect},
     intents::Intents,
     leaky_bucket::TouchBucket,
@@ -186,12 +188,12 @@ impl World {
             .is_some_and(|proposer| proposer.owns(node))
     }
 
-    /// Whether the player could write an unowned node with this policy, taking ownership first if
-    /// necessary.
+    /// Whether the player may choose the first values of a node that it spawns or declares, because
+    /// it could write them later.
     #[must_use]
-    pub fn may_come_to_write(&self, player: PlayerId, policy: Policy) -> bool {
+    pub fn may_initialize(&self, player: PlayerId, origin: Origin, policy: Policy) -> bool {
         self.proposer(player)
-            .is_some_and(|proposer| proposer.may_come_to_write(policy))
+            .is_some_and(|proposer| proposer.may_initialize(origin, policy))
     }
 
     /// Checks that the player may use a spawner whose permission is `access`.
@@ -267,7 +269,8 @@ impl World {
     /// # Errors
     /// Returns the [`Rejection`] and leaves `effects` unchanged if the entry is rejected.
     /// [`Rejection::PlayerMissing`] is also returned for any other entry about an unknown
-    /// player, and for a join that has an invalid id or exceeds [`MAX_PLAYERS`].
+    /// player, and for a join that has an invalid id or exceeds [`MAX_PLAYERS`]. A departure
+    /// that has a [blocker](Self::blocker_of_departure) is rejected with [`Rejection::Locked`].
     pub fn apply(
         &mut self,
         log_index: LogIndex,
@@ -312,7 +315,10 @@ impl World {
                 self.return_player(player.player, client, *numbering, effects)
             }
             Change::HostChanged { player } => self.change_host(*player, effects),
-            Change::PlayerLeft { player } => self.leave(*player, effects),
+            Change::PlayerLeft { player } => match self.blocker_of_departure(*player) {
+                Some(blocker) => Err(Rejection::Locked(blocker.node)),
+                None => self.leave(*player, effects),
+            },
             Change::FinalValues { player, values } => {
                 self.set_final_values(*player, values, effects)
             }
@@ -394,7 +400,14 @@ impl World {
                         &mut self.tree,
                         node,
                         Tombstones::Add,
-                        goes_with_owner,
+                        self.intents.growth(),
+                        |node| {
+                            if goes_with_owner(node) {
+                                Fate::Goes
+                            } else {
+                                Fate::GoesUnlessCarried
+                            }
+                        },
                         effects,
                     )?;
                 }
@@ -440,21 +453,24 @@ impl World {
         };
         let property = node.property(final_value.property);
         self.owns(owner, node)
+            && !self.intents.locks_properties(node.id())
             && property.is_some_and(|property| {
                 property.lane() == Lane::Live && property.version() <= final_value.newer_than
             })
     }
 
-    /// Returns `false` if a limit is exceeded.
+    /// Returns `false` if the value exceeds a limit, or takes space that an intent needs.
     fn set_final_value(&mut self, final_value: &FinalValue) -> bool {
         let version = self.log_index;
         let savepoint = self.tree.savepoint();
+        let reserved = self.intents.growth().min(self.tree.left());
         let written = self.tree.set_property(
             final_value.node,
             final_value.property,
             &final_value.value,
             version,
         );
+        let written = written.and_then(|()| self.tree.left().check_covers(reserved));
         match written {
             Ok(()) => self.tree.commit(),
             Err(_) => self.tree.roll_back(savepoint),
@@ -540,7 +556,7 @@ impl World {
             self.log_index,
             effects,
         );
-        let mut result = executor.execute(transaction);
+        let mut result = executor.execute(transaction, &self.intents);
         if let (Some(left_before), Ok(counter)) = (left_before, &result) {
             result = self
                 .check_intents(now, transaction, &effects[effects_before..], left_before)

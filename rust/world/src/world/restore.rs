@@ -13,6 +13,7 @@ use synced_protocol::{
 use crate::{
     digest,
     leaky_bucket::TouchBucket,
+    node::Node,
     snapshot_writer::SnapshotWriter,
     world::{SnapshotError, SnapshotReader, World},
 };
@@ -73,6 +74,29 @@ impl World {
         Ok(())
     }
 
+    /// Returns the nodes that were put into a spawned scene by a player who has no right to that
+    /// scene, ordered by id. They stay behind when the scene is transferred to another room.
+    #[must_use]
+    pub fn uninvited(&self) -> Vec<NodeId> {
+        self.nodes_where(Node::is_uninvited)
+    }
+
+    /// Marks nodes as [uninvited](Self::uninvited). Missing nodes are skipped.
+    pub fn restore_uninvited(&mut self, nodes: &[NodeId]) {
+        for &node in nodes {
+            _ = self.tree.set_uninvited(node, true);
+        }
+        self.tree.commit();
+    }
+
+    /// Clears all marks of [`Self::restore_uninvited`], which a patch does not correct.
+    pub fn forget_uninvited(&mut self) {
+        for node in self.uninvited() {
+            _ = self.tree.set_uninvited(node, false);
+        }
+        self.tree.commit();
+    }
+
     /// The time at which the leaky bucket shared by all players will be empty.
     #[must_use]
     pub const fn touched_until(&self) -> Micros {
@@ -118,6 +142,7 @@ impl World {
             previous.log_index,
         );
         let creators = self.creators(NodeId::ROOT, usize::MAX);
+        let uninvited = self.uninvited();
         let mut reader = SnapshotReader::default();
         for mut part in SnapshotWriter::new(self, HlcTimestamp::default(), MAX_FRAME_BYTES / 2) {
             part.log_index = log_index;
@@ -130,6 +155,7 @@ impl World {
         for (node, creator) in creators {
             world.tree.restore_creator(node, creator);
         }
+        world.restore_uninvited(&uninvited);
         world.last_player = last_player;
         world.intents = previous.intents.clone();
         Ok(world)

@@ -68,14 +68,12 @@ impl Replicas {
         }
     }
 
-    /// Appends a change as a leader does.
+    /// Appends a change, also one that a leader would hold back.
     fn append(&mut self, change: Change, as_intent: bool) {
         let mut is_blocked = false;
         match &change {
-            Change::PlayerLeft { player }
-                if self.server.blocker_of_departure(*player).is_some() =>
-            {
-                return;
+            Change::PlayerLeft { player } => {
+                is_blocked = self.server.blocker_of_departure(*player).is_some()
             }
             Change::Transaction {
                 player,

@@ -302,20 +302,20 @@ fn the_other_rooms_scene_rules_decide_what_arrives() -> Outcome {
         &format!("room {code:?}, transfer of"),
     )?;
     ann.run(
+        "player.get_node(\"Portals/Armory\").spawn(\"res://things/thing.tscn\", {label = \"axe\"})",
+    )?;
+    assert_commits(&mut ann, &transfer("axe"))?;
+    ben.until("one(\"axe\") != null")?;
+    ann.run(
         "var forge := SyncedSpawner.new()
 forge.name = \"Forge\"
 forge.spawnable_scenes = [\"res://things/thing.tscn\"]
 player.get_node(\"Portals\").add_child(forge)
 forge.spawn(\"res://things/thing.tscn\", {label = \"blade\"})",
     )?;
-    assert_rejected(
-        &mut ann,
-        &transfer("blade"),
-        "cannot_spawn",
-        &format!("room {code:?}, transfer of"),
-    )?;
-    assert!(ann.get::<bool>("one(\"coin\") != null and one(\"blade\") != null")?);
-    session.end([ann, ben])
+    ann.until("one(\"coin\") != null and one(\"blade\") == null")?;
+    ann.quit_expecting(&["the scene rules lack this spawner"])?;
+    session.end([ben])
 }
 
 #[test]

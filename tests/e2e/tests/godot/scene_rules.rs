@@ -26,6 +26,7 @@ const CHANGED_VAULT: &str = "var vault: Node = load(\"res://things/vault.tscn\")
     player.add_child(vault)";
 const MINTING_REFUSED: &str = "SyncedSpawner at /root/Player/Vault/Mint: the spawn was rejected, \
     and the instance was removed";
+const OVER_THE_LIMIT: &str = "raise the spawner's limit_per_player";
 const VAULT: &str = "player.add_child(load(\"res://things/vault.tscn\").instantiate())";
 
 #[test]
@@ -79,6 +80,72 @@ fn the_hosts_scene_determines_the_rules() -> Outcome {
     host.until("labelled(\"\").size() == 3")?;
     guest.quit_expecting(&[MINTING_REFUSED])?;
     host.quit()
+}
+
+#[test]
+fn a_hosting_game_decides_anchors_first_values_and_the_number_of_spawns() -> Outcome {
+    let session = GameSession::begin_hosted("scene-rules-casino-hosted")?;
+    let (host, guest) = cheat_in_the_casino(&session)?;
+    guest.quit_expecting(&[OVER_THE_LIMIT])?;
+    session.end([host])
+}
+
+#[test]
+fn exported_rules_decide_anchors_first_values_and_the_number_of_spawns() -> Outcome {
+    let folder = folder::fresh("scene-rules-casino-export")?;
+    let rules = folder.join("scene_rules.json");
+    export(&folder, &rules)?;
+    let options = game_server()
+        .set("scene_rules_file", rules.display())
+        .set("host_rights", true);
+    let session = GameSession::begin_with("scene-rules-casino", &options)?;
+    let (host, guest) = cheat_in_the_casino(&session)?;
+    guest.quit_expecting(&["the server rejected the node", OVER_THE_LIMIT])?;
+    session.end([host])
+}
+
+/// A modified game opens the level before the host, without the private deck above the card. It
+/// then spawns too many scenes, with values that only the server may write.
+fn cheat_in_the_casino(session: &GameSession) -> Outcome<(Player, Player)> {
+    let [mut host, mut guest] = session.join_all(["host", "guest"], "nothing")?;
+    let casino = "var casino: Node = load(\"res://things/casino.tscn\").instantiate()";
+    guest.run(&format!(
+        "{casino}\ncasino.get_node(\"Deck/SyncedNode\").free()\n\
+         casino.get_node(\"Deck\").set_script(null)\nplayer.add_child(casino)\n\
+         for frame in 2: await player.get_tree().process_frame"
+    ))?;
+    guest.until("is_settled()")?;
+    host.run(&format!("{casino}\nplayer.add_child(casino)"))?;
+    let card = "player.get_node(\"Casino/Deck/Card\")";
+    host.until(&format!("is_settled() and not {card}.synced.is_pending()"))?;
+    host.run(&format!(
+        "SyncedTransaction.new().set_property({card}.synced, \"label\", \"ace\").commit()"
+    ))?;
+    host.until(&format!("is_settled() and {card}.label == \"ace\""))?;
+
+    guest.run(
+        "player.get_node(\"Casino\").child_entered_tree.connect(\
+         func(node: Node) -> void: node.get_node(\"Purse\").label = \"rich\")",
+    )?;
+    guest.run(
+        "for count in 3: player.get_node(\"Casino/Gamblers\").spawn(\"res://things/gambler.tscn\", \
+         {label = \"master\", position = Vector3.UP})",
+    )?;
+    guest.until("journal.count(\"mutation_rejected\") == 2")?;
+    assert_eq!(
+        guest.get::<String>("journal.last(\"mutation_rejected\")[1]")?,
+        "spawn_limit"
+    );
+    assert_eq!(guest.count_in_log(OVER_THE_LIMIT), 1);
+    for player in [&mut guest, &mut host] {
+        player.until(
+            "labelled(\"novice\").size() == 1 and labelled(\"poor\").size() == 1 and \
+             one(\"novice\").position == Vector3.UP and \
+             player.get_node(\"Casino/Sign\").position == Vector3(1, 2, 3)",
+        )?;
+    }
+    assert_eq!(guest.get::<String>(&format!("{card}.label"))?, "blank");
+    Ok((host, guest))
 }
 
 /// Makes the modified game attempt the changes that only its own scene allows.

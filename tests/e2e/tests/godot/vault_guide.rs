@@ -1,4 +1,5 @@
-//! The code of the guide to transactions between rooms, against a server with tokens and a mod.
+//! The code of the guide to transactions between rooms, against a server with tokens, scene rules
+//! and a mod. `things/bank.tscn` gives the rules the guide's main scene.
 
 use serde_json::Value;
 use synced_harness::{
@@ -10,7 +11,7 @@ use synced_harness::{
     setup,
 };
 
-use crate::{mods, tokens};
+use crate::{mods, scene_rules, tokens};
 
 const PAGE: &str = "addons/synced_node/docs/transactions_between_rooms.md";
 const MAIN: &str = "player.get_node(\"../Main\")";
@@ -23,19 +24,39 @@ fn coins_move_through_the_protected_vault_and_a_sword_changes_rooms() -> Outcome
     let rules = mods::build(&setup::path("mods")?, &folder.join("vault.c"), &source)?;
     let treasurer = tokens::signed(&folder, "synced token --player ann --role treasurer")?;
     let customer = tokens::signed(&folder, "synced token --player ben")?;
+    let scenes = folder.join("scene_rules.json");
+    scene_rules::export(&folder, &scenes)?;
     let options = game_server()
+        .set("scene_rules_file", scenes.display())
+        .set("host_rights", false)
         .set("mods", rules.display())
         .set("tokens", folder.join("synced-tokens/public.pem").display());
     let session = GameSession::begin_with("vault-guide", &options)?;
     let mut ann = start(&session, "ann", &treasurer, true)?;
-    assert_eq!(
-        rejection(&mut ann, &format!("{MAIN}.get_node(\"Vault\").coins = 99"))?,
-        "Use the vault from another room."
-    );
+    let vault = format!("{MAIN}.get_node(\"Vault/SyncedNode\")");
+    let takeover = format!("{vault}.ownership_denied.connect(print)\n{vault}.request_ownership()");
+    assert_rejected(&mut ann, &takeover, "Use the vault from another room.")?;
     ann.quit()?;
 
     let mut ann = start(&session, "ann", &treasurer, false)?;
     let mut ben = start(&session, "ben", &customer, false)?;
+    let deposit = "var move := SyncedTransaction.new()\n\
+        move.in_room(\"vault\").add_to_property(\"Main/Vault\", \"coins\", 11)";
+    let payment = "move.in_room(SyncedSession.get_room_code())\
+        .add_to_property(\"Main/Chest\", \"coins\", -11)";
+    for (cheat, reason) in [
+        (
+            format!("{MAIN}.get_node(\"Chest\").coins = 99"),
+            "only by add_to_property()",
+        ),
+        (format!("{deposit}\nmove.commit()"), "as much as it adds"),
+        (
+            format!("{deposit}\n{payment}\nmove.commit()"),
+            "cannot become negative",
+        ),
+    ] {
+        assert_rejected(&mut ben, &cheat, reason)?;
+    }
     for result in ["Deposit: done", "Deposit: done", "Deposit: guard_failed"] {
         press(&mut ben, "ui_up", result)?;
     }
@@ -120,8 +141,11 @@ fn press(player: &mut Player, action: &str, result: &str) -> Outcome {
     Ok(())
 }
 
-fn rejection(player: &mut Player, statement: &str) -> Outcome<String> {
+fn assert_rejected(player: &mut Player, statement: &str, reason: &str) -> Outcome {
+    player.run("journal.all(\"mutation_rejected\").clear()")?;
     player.run(statement)?;
     player.until("journal.count(\"mutation_rejected\") == 1")?;
-    player.get("journal.last(\"mutation_rejected\")[2]")
+    let message: String = player.get("journal.last(\"mutation_rejected\")[2]")?;
+    assert!(message.contains(reason), "{message}");
+    Ok(())
 }

@@ -4,7 +4,10 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::control::PROTOCOL_VERSION;
 
 use super::SyncedSession;
-use crate::{classes::context, scene::scene_export};
+use crate::{
+    classes::{context, xr_tools::SyncedXrTools},
+    scene::scene_export,
+};
 
 #[godot_api(secondary)]
 impl SyncedSession {
@@ -16,6 +19,17 @@ impl SyncedSession {
     /// Returns the scene's description as JSON.
     #[func(rename = _describe_scene)]
     fn describe_scene(root: Gd<Node>) -> GString {
+        // The scene never enters the tree, where these nodes would add their spawners.
+        let found = root
+            .find_children_ex("*")
+            .type_("SyncedXRTools")
+            .owned(false)
+            .done();
+        for node in found.iter_shared().chain([root.clone()]) {
+            if let Ok(mut tools) = node.try_cast::<SyncedXrTools>() {
+                tools.bind_mut().add_spawner();
+            }
+        }
         let described = serde_json::to_string(&scene_export::describe(&context::session(), &root));
         GString::from(&described.unwrap_or_default())
     }

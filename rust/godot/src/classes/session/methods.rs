@@ -304,7 +304,7 @@ pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<Ho
             .has("scene_rules")
             .then(|| load_scene_rules(&options.text("scene_rules", "")?))
             .transpose()?,
-        spawn_access: state.scene.spawn_access().clone(),
+        spawner_policies: state.scene.spawner_policies().clone(),
         world_file: options
             .has("world_file")
             .then(|| options.text("world_file", ""))

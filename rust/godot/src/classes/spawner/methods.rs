@@ -132,10 +132,10 @@ impl SyncedSpawner {
         if let Some(fault) = self.role_fault() {
             report::error(&this, &fault);
         }
-        let (id, access) = (self.scene_id(), self.access());
+        let (id, policy) = (self.scene_id(), self.policy());
         self.id = Some(id);
         context::session()
-            .with(|state| state.scene.add_spawner(id, handles::spawner(&this), access));
+            .with(|state| state.scene.add_spawner(id, handles::spawner(&this), policy));
         self.base_mut().call_deferred("_instantiate_waiting", &[]);
     }
 

@@ -8,7 +8,8 @@ use godot::{
     classes::{Node, PackedScene, ResourceUid},
     prelude::*,
 };
-use synced_protocol::{id::SpawnerId, mutation::Access};
+use synced_protocol::id::SpawnerId;
+use synced_server_core::scene_rules::SpawnerPolicy;
 
 use super::{
     access::{self, access, role_fault},
@@ -60,6 +61,23 @@ pub(crate) struct SyncedSpawner {
     /// server has every role. See [method SyncedSession.get_player_roles].
     #[export]
     required_role: GString,
+
+    /// If `true`, players may bring this spawner's scenes from another room even if
+    /// [member spawn_access] does not let them spawn any. Enable it for items that only the server
+    /// creates. See [method SyncedSession.change_room].
+    #[export]
+    accept_arrivals: bool,
+
+    /// How many of the scenes that one player has spawned may exist at once, whoever owns them now.
+    /// `0` means no limit. A further spawn is rejected with the code `spawn_limit`. A spawner
+    /// inside a spawned scene has one limit for all instances of that scene.
+    ///
+    /// The limit does not apply to a hosting game, a game server or a mod, nor to spawns if
+    /// [member spawn_access] is Server. Like that setting, it is read when the spawner enters the
+    /// tree, and a dedicated server needs the exported scene rules.
+    #[export(range = (0.0, 1024.0, 1.0, or_greater))]
+    #[init(val = SpawnerPolicy::default().limit_per_player)]
+    limit_per_player: u32,
 
     /// The function that [method spawn_custom] calls for every player, including late joiners. It
     /// receives the data, and must return a new node with a [SyncedNode] child. It must build the
@@ -118,9 +136,13 @@ impl SyncedSpawner {
         self.spawn_access
     }
 
-    /// The access rule for spawning.
-    pub(crate) fn access(&self) -> Access {
-        access(self.spawn_access.0, &self.required_role)
+    /// The settings that servers enforce.
+    pub(crate) fn policy(&self) -> SpawnerPolicy {
+        SpawnerPolicy {
+            access: access(self.spawn_access.0, &self.required_role),
+            accepts_arrivals: self.accept_arrivals,
+            limit_per_player: self.limit_per_player,
+        }
     }
 
     /// Returns an error message if a role is required but `required_role` is invalid.

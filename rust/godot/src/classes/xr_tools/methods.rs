@@ -48,21 +48,28 @@ impl SyncedXrTools {
         tools.with(|tools| tools.entered(handles::xr_tools(&this)));
         let mut tree = self.base().get_tree();
         tree.connect("node_added", &this.callable("_on_node_added"));
-        if self.spawner.is_none() {
-            let mut spawner = SyncedSpawner::new_alloc();
-            spawner.set_name("SyncedSpawner");
-            spawner.set(
-                "spawnable_scenes",
-                &PackedStringArray::from([HANDS.into()]).to_variant(),
-            );
-            self.spawner = Some(spawner.clone());
-            self.base_mut().add_child(&spawner);
-        }
+        self.add_spawner();
         let root = tree.get_root();
         let _this = self.base_mut();
         if let Some(root) = root {
             xr_tools::share_all(&context::session(), &tools, &this, &root.upcast());
         }
+    }
+
+    /// Adds the spawner of the hands, unless the node has it already.
+    pub(crate) fn add_spawner(&mut self) {
+        if self.spawner.is_some() {
+            return;
+        }
+        let mut spawner = SyncedSpawner::new_alloc();
+        spawner.set_name("SyncedSpawner");
+        spawner.set(
+            "spawnable_scenes",
+            &PackedStringArray::from([HANDS.into()]).to_variant(),
+        );
+        spawner.set("limit_per_player", &1.to_variant());
+        self.spawner = Some(spawner.clone());
+        self.base_mut().add_child(&spawner);
     }
 
     fn left_tree(&mut self) {

@@ -3,10 +3,10 @@
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
-    mutation::Access,
     value::Value,
     view::{Audience, VisibilityChange},
 };
+use synced_server_core::scene_rules::SpawnerPolicy;
 
 use super::replication_config::ReplicationConfig;
 use crate::engine::{handle::Handle, spawnable_scene::SceneFault};
@@ -67,8 +67,8 @@ pub(crate) trait SpawnerClass {
     fn assign(&self, id: SpawnerId);
     /// The id from [`Self::assign`].
     fn assigned_id(&self) -> Option<SpawnerId>;
-    /// The players who may spawn.
-    fn access(&self) -> Access;
+    /// The settings that servers enforce.
+    fn policy(&self) -> SpawnerPolicy;
     /// The node to which spawned scenes are added.
     fn spawn_parent(&self) -> Option<Gd<Node>>;
     /// Loads the scene at an index of `spawnable_scenes`. May run scripts.

@@ -6,9 +6,8 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{NodeId, SpawnerId},
     limits::MAX_NODES,
-    mutation::Access,
 };
-use synced_server_core::scene_rules::SpawnAccess;
+use synced_server_core::scene_rules::{SpawnerPolicies, SpawnerPolicy};
 
 use super::{handles::SpawnerHandle, node_map::NodeMap, scene_node::SceneNode};
 use crate::{
@@ -25,7 +24,7 @@ pub(crate) struct SceneNodes {
     nodes: NodeMap<SceneNode>,
     spawners: HashMap<SpawnerId, SpawnerHandle>,
     /// Shared with this game's embedded server, if any.
-    spawn_access: SpawnAccess,
+    spawner_policies: SpawnerPolicies,
     /// The node that is being reparented. Its descendants stay registered while they leave and
     /// reenter the tree.
     moving: Option<Gd<Node>>,
@@ -181,15 +180,20 @@ impl SceneNodes {
         spawners.filter(|spawner| spawner.is_instance_valid())
     }
 
-    /// Registers a spawner that has entered the tree, with its access rule.
-    pub(crate) fn add_spawner(&mut self, id: SpawnerId, spawner: SpawnerHandle, access: Access) {
-        self.spawn_access.set(id.spawner, access);
+    /// Registers a spawner that has entered the tree, with its policy.
+    pub(crate) fn add_spawner(
+        &mut self,
+        id: SpawnerId,
+        spawner: SpawnerHandle,
+        policy: SpawnerPolicy,
+    ) {
+        self.spawner_policies.set(id.spawner, policy);
         self.spawners.insert(id, spawner);
     }
 
-    /// The access rules of all current and former spawners in this scene.
-    pub(crate) const fn spawn_access(&self) -> &SpawnAccess {
-        &self.spawn_access
+    /// The policies of all current and former spawners in this scene.
+    pub(crate) const fn spawner_policies(&self) -> &SpawnerPolicies {
+        &self.spawner_policies
     }
 
     pub(crate) fn remove_spawner(&mut self, id: SpawnerId) {

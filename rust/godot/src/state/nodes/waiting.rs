@@ -42,7 +42,7 @@ pub(crate) struct WaitingNodes {
     moved: BTreeSet<NodeId>,
     /// Nodes that were moved out of a carrier before the game freed it.
     unloaded: BTreeSet<NodeId>,
-    /// On the host: scene nodes that a guest has declared and that are not bound yet, each with its
+    /// On the host: the nodes that a guest has added and that are not bound yet, each with its
     /// declared parent.
     unchecked: BTreeMap<NodeId, ParentRef>,
     /// Pooled scenes that are back in the tree and must be proposed.
@@ -79,6 +79,10 @@ impl WaitingNodes {
     /// Schedules a node for the next binding pass.
     pub(crate) fn queue_binding(&mut self, id: NodeId) {
         self.unbound.insert(id);
+    }
+
+    pub(crate) fn is_binding_queued(&self, id: NodeId) -> bool {
+        self.unbound.contains(&id)
     }
 
     pub(crate) fn cancel_binding(&mut self, id: NodeId) {
@@ -232,6 +236,10 @@ impl WaitingNodes {
 
     pub(crate) fn add_unchecked(&mut self, id: NodeId, parent: ParentRef) {
         self.unchecked.insert(id, parent);
+    }
+
+    pub(crate) fn is_unchecked(&self, id: NodeId) -> bool {
+        self.unchecked.contains_key(&id)
     }
 
     pub(crate) fn take_unchecked(&mut self, id: NodeId) -> Option<ParentRef> {

@@ -276,15 +276,17 @@ impl LeaderState {
         }
     }
 
-    /// A departure cannot be rejected, so it must not enter the log while it needs a locked node.
+    /// A departure is not repeated, so it must not enter the log while it needs a locked node.
     /// It also follows the player's proposals.
     pub(super) fn check_departure(
         &self,
         player: PlayerId,
         context: &LeaderContext<'_, '_>,
     ) -> Result<(), Option<Blocker>> {
+        // A queued change could still give the player a locked node.
+        let is_certain = context.log.queued() == 0 || !context.latest().intents().has_locks();
         match context.latest().blocker_of_departure(player) {
-            None if !self.waiting.has_proposals_of(player) => Ok(()),
+            None if is_certain && !self.waiting.has_proposals_of(player) => Ok(()),
             blocker => Err(blocker),
         }
     }

@@ -413,29 +413,21 @@ impl LeaderState {
         mut transaction: Transaction,
         context: &mut LeaderContext<'_, '_>,
     ) {
+        // A write must not pass for that of another property because its node is not committed yet.
+        if context.rules.has_balances() {
+            context.log.speculate(context.world, context.io);
+        }
         let (world, queued) = (
             context.log.latest_world(context.world),
             context.log.queued(),
         );
-        let admitted = context
-            .rules
-            .admit(
-                context.io.now,
-                world,
-                queued,
-                player,
-                seq.0,
-                &mut transaction,
-            )
-            .and_then(|()| {
-                reserve_growth(
-                    player,
-                    network_of(context.world, player),
-                    &transaction,
-                    context,
-                )
-            });
-        match admitted {
+        let network = network_of(context.world, player);
+        let (now, rules) = (context.io.now, &mut *context.rules);
+        let checked = rules.check_request(world, player, &transaction);
+        match checked
+            .and_then(|()| rules.admit(now, world, queued, player, seq.0, &mut transaction))
+            .and_then(|()| reserve_growth(player, network, &transaction, context))
+        {
             Ok(()) => {
                 self.mark_appended(player, seq);
                 append(
@@ -581,9 +573,6 @@ fn commit_final_values(
         log.last_in_flight_before(stamp)
             .unwrap_or(world.log_index())
     };
-    // A final value could make a node too large for an intent.
-    let is_wanted =
-        |node: &Node| is_wanted(node) && !log.latest_world(world).intents().will_change(node.id());
     for values in context
         .live
         .final_values(player, is_wanted, world, last_entry_before)

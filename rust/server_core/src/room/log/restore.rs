@@ -121,6 +121,7 @@ impl SnapshotContent {
     /// Begins after the world's parts, with a patched world whose server-only state is outdated.
     pub(crate) fn patched(mut world: World, hlc: HlcTimestamp) -> Self {
         world.abandon_intents();
+        world.forget_uninvited();
         Self {
             world: Some(world),
             hlc,
@@ -157,6 +158,10 @@ impl SnapshotContent {
                 for item in items {
                     world.restore_intent(item);
                 }
+            }
+            ReplicaPart::Uninvited(nodes) => {
+                let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
+                world.restore_uninvited(&nodes);
             }
             ReplicaPart::End {
                 last_player,

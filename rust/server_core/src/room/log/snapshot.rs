@@ -82,7 +82,7 @@ impl Iterator for ReplicaParts {
     }
 }
 
-/// Returns the player records, the intents and the final part.
+/// Returns the player records, the intents, the uninvited nodes and the final part.
 pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let ledger: Vec<PlayerRecord> = world.player_records().collect();
     let ledgers = ledger.chunks(LEDGER_PART_PLAYERS).map(|players| {
@@ -102,6 +102,14 @@ pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
         .chunks(1)
         .chain(small.chunks(INTENTS_PART_ITEMS))
         .map(|items| ReplicaPart::Intents(items.to_vec()));
-    let parts: Vec<_> = ledgers.chain(intents).chain([end]).collect();
+    let uninvited = world.uninvited();
+    let uninvited = uninvited
+        .chunks(CREATORS_PART_NODES)
+        .map(|nodes| ReplicaPart::Uninvited(nodes.to_vec()));
+    let parts: Vec<_> = ledgers
+        .chain(intents)
+        .chain(uninvited)
+        .chain([end])
+        .collect();
     parts.into_iter()
 }

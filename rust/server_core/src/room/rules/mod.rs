@@ -8,17 +8,18 @@ mod services;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    limits::MAX_MUTATION_MEMORY_BYTES,
+    limits::{MAX_MUTATION_MEMORY_BYTES, MAX_NODE_BYTES},
     message::NetworkHash,
-    mutation::{Limit, Rejection, Transaction},
+    mutation::{Guard, Limit, Mutation, Rejection, Transaction},
+    replica,
     time::Micros,
 };
-use synced_world::World;
+use synced_world::{Player, World};
 
 pub(super) use self::services::Trigger;
 use self::{
     game_rules::RuleSet,
-    scene_rules::{SceneRules, SpawnAccess, WorldUpdate},
+    scene_rules::{Balances, SceneRules, SpawnerPolicies, WorldUpdate},
     services::LeaderServices,
 };
 use crate::{config::APPEND_QUEUE_MAX, secret::Secret};
@@ -26,7 +27,8 @@ use crate::{config::APPEND_QUEUE_MAX, secret::Secret};
 /// The rules of a room, in the order in which they are applied.
 #[derive(Debug)]
 pub(super) struct ActiveRules {
-    spawn_access: SpawnAccess,
+    /// `None` on a server that does not know the game's scenes.
+    spawner_policies: Option<SpawnerPolicies>,
     scenes: Option<SceneRules>,
     game_rules: RuleSet,
     next_tick_at: Option<Micros>,
@@ -40,7 +42,7 @@ pub(super) struct ActiveRules {
 impl ActiveRules {
     pub(super) fn new(secret: Secret) -> Self {
         Self {
-            spawn_access: SpawnAccess::default(),
+            spawner_policies: None,
             scenes: None,
             game_rules: RuleSet::new(),
             next_tick_at: None,
@@ -55,7 +57,7 @@ impl ActiveRules {
     }
 
     pub(super) fn set_scene_rules(&mut self, scenes: SceneRules) {
-        self.spawn_access = scenes.spawn_access().clone();
+        self.spawner_policies = Some(scenes.spawner_policies().clone());
         self.scenes = Some(scenes);
         self.is_world_checked = false;
     }
@@ -76,8 +78,8 @@ impl ActiveRules {
         })
     }
 
-    pub(super) fn set_spawn_access(&mut self, access: SpawnAccess) {
-        self.spawn_access = access;
+    pub(super) fn set_spawner_policies(&mut self, policies: SpawnerPolicies) {
+        self.spawner_policies = Some(policies);
     }
 
     /// Whether a node is in the exported scenes. Without scene rules, any node may be.
@@ -96,6 +98,26 @@ impl ActiveRules {
         self.schedule_tick(now);
     }
 
+    pub(super) fn has_balances(&self) -> bool {
+        self.scenes
+            .as_ref()
+            .and_then(SceneRules::balances)
+            .is_some()
+    }
+
+    /// Checks a transaction as the player has sent it, before each room [admits](Self::admit) its
+    /// part.
+    pub(super) fn check_request(
+        &self,
+        world: &World,
+        player: PlayerId,
+        request: &Transaction,
+    ) -> Result<(), Rejection> {
+        self.balances_for(world, player).map_or(Ok(()), |balances| {
+            balances.check_request(world, player, request)
+        })
+    }
+
     /// Decides whether a transaction may enter the log. `queued` is the number of changes that are
     /// waiting ahead of it. `attempt` distinguishes equal transactions of one player.
     pub(super) fn admit(
@@ -107,16 +129,32 @@ impl ActiveRules {
         attempt: u64,
         transaction: &mut Transaction,
     ) -> Result<(), Rejection> {
-        // Queued changes are not in `world`, so the game's rules would decide on outdated state.
-        let queued_max = if self.game_rules.is_empty() {
-            APPEND_QUEUE_MAX
-        } else {
+        // Queued changes are not in `world`, so the rules would decide on outdated state.
+        // For balances, that matters only if a queued spawn can reuse the id of the written node.
+        let writes_part = |step: &Mutation| match step {
+            Mutation::SetProperties { node, .. } => node.is_part(),
+            _ => false,
+        };
+        let queued_max = if self.has_game_rules()
+            || self.has_balances() && transaction.steps.iter().any(writes_part)
+        {
             1
+        } else {
+            APPEND_QUEUE_MAX
         };
         if queued >= queued_max {
             return Err(Rejection::TooMany);
         }
-        self.spawn_access.check(world, player, transaction)?;
+        // A player could use this guard to count hidden scenes.
+        transaction
+            .guards
+            .retain(|guard| !matches!(guard, Guard::SpawnLimit { .. }));
+        if let Some(policies) = &self.spawner_policies {
+            policies.enforce(world, player, transaction)?;
+        }
+        if let Some(balances) = self.balances_for(world, player) {
+            balances.check_part(world, player, transaction)?;
+        }
         if let Some(scenes) = &mut self.scenes {
             scenes.correct(now, world, player, transaction)?;
         }
@@ -126,7 +164,9 @@ impl ActiveRules {
             rules.decide(now, world, player, transaction, services.next_rules())?;
         }
         // The rules may have replaced values, and every receiver has to decode the entry.
-        if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES {
+        if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES
+            || self.scenes.is_some() && outgrows_entry(transaction)
+        {
             return Err(Rejection::TooLarge(Limit::MutationBytes));
         }
         scene_rules::log_proposed(world, player, transaction);
@@ -180,6 +220,12 @@ impl ActiveRules {
         is_due
     }
 
+    /// A game server is the source of new amounts, so it has no such restriction.
+    fn balances_for(&self, world: &World, player: PlayerId) -> Option<&Balances> {
+        let balances = self.scenes.as_ref()?.balances()?;
+        (!world.player(player).is_some_and(Player::hosts)).then_some(balances)
+    }
+
     const fn split(&mut self, trigger: Trigger) -> (&mut RuleSet, LeaderServices<'_>) {
         let services = LeaderServices::new(
             self.secret,
@@ -197,4 +243,13 @@ impl ActiveRules {
             .filter_map(|rules| rules.tick_interval());
         self.next_tick_at = intervals.min().map(|interval| now + interval);
     }
+}
+
+/// Whether the values of a scene have made a spawn too large for the log, which it would block.
+fn outgrows_entry(transaction: &Transaction) -> bool {
+    let has_spawns = transaction
+        .steps
+        .iter()
+        .any(|step| matches!(step, Mutation::Spawn(_)));
+    has_spawns && !replica::encode(transaction).is_ok_and(|bytes| bytes.len() <= MAX_NODE_BYTES)
 }

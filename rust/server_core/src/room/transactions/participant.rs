@@ -100,13 +100,9 @@ fn intent_for(
         .speculative_world()
         .ok_or(Obstacle::Wait(None))?;
     let mut transaction = Transaction::default();
-    let arrivals = add_operations(
-        world,
-        operations,
-        |node| context.rules.is_exported(node),
-        &mut transaction,
-    )
-    .and_then(|()| import_scenes(world, scenes, &mut transaction));
+    let is_exported = |node| context.rules.is_exported(node);
+    let arrivals = add_operations(world, operations, is_exported, &mut transaction)
+        .and_then(|()| import_scenes(world, scenes, is_exported, &mut transaction));
     if let Some(blocker) = world.blocker_of_intent(session_time, rights, &transaction, contested) {
         return Err(Obstacle::Wait(Some(blocker)));
     }

@@ -49,6 +49,10 @@ pub(in crate::room) fn intent_for(
         .cloned()
         .zip(world.rights(player))
         .ok_or(at_home(Rejection::PlayerMissing(player)))?;
+    context
+        .rules
+        .check_request(world, player, proposal)
+        .map_err(at_home)?;
     let (mut transaction, parts) = split(proposal).map_err(at_home)?;
 
     let operations = parts.iter().flat_map(|part| &part.operations);

@@ -93,6 +93,7 @@ fn fit_transaction(
             | Guard::VersionIs { node, .. } => {
                 pick(node, known);
             }
+            Guard::SpawnLimit { .. } => {}
         }
     }
     for (number, step) in (0..).zip(&mut transaction.steps) {

@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 use synced_protocol::view::Visibility;
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
+    id::{ClientSeq, GroupId, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, Term},
+    intent::{Intent, LocalPart, Outcome, Record, RoomRole, TransactionId},
     message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
     mutation::{
         Access, Lane, Mutation, OnOwnerLeft, Origin, Policy, PropertySpec, Rejection, Spawn,
@@ -169,6 +170,51 @@ impl Session {
         let result = self.world.apply(self.last, &entry, &mut self.effects);
         self.log.push((self.last, entry));
         result
+    }
+
+    /// Logs an intent with a player's rights, which must be accepted.
+    pub fn promise(
+        &mut self,
+        player: PlayerId,
+        transaction: impl Into<Transaction>,
+    ) -> TransactionId {
+        let id = TransactionId {
+            started: HlcTimestamp(self.last.0),
+            home: GroupId(9),
+            term: Term(1),
+        };
+        let part = LocalPart {
+            rights: self.world.rights(player).unwrap(),
+            transaction: transaction.into(),
+        };
+        let role = RoomRole::Participant {
+            rooms: Vec::new(),
+            arrived: Vec::new(),
+            reservation: None,
+        };
+        _ = self.commit(Change::BetweenRooms(Box::new(Record::Prepare(Intent {
+            id,
+            part,
+            role,
+        }))));
+        assert!(
+            self.world.intents().get(id).is_some(),
+            "{:?}",
+            self.world.intents().vote(id)
+        );
+        id
+    }
+
+    /// Commits an intent, whose part must run.
+    pub fn fulfill(&mut self, id: TransactionId) {
+        let outcome = Outcome::Committed {
+            arrived: Vec::new(),
+        };
+        let record = Box::new(Record::Resolve { id, outcome });
+        assert_eq!(
+            self.commit(Change::BetweenRooms(record)),
+            Ok(ApplyOutcome::Applied)
+        );
     }
 
     pub fn owner(&self, node: NodeId) -> PlayerId {

@@ -1,13 +1,15 @@
 //! The scene rules file, which the addon exports and a server reads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
     control::PROTOCOL_VERSION,
-    mutation::{Access, Lane, Policy},
+    mutation::{Lane, Policy},
     value::Value,
 };
+
+use super::spawners::SpawnerPolicy;
 
 /// The settings of the synced nodes in a game's scenes.
 #[derive(Debug, PartialEq, Deserialize)]
@@ -20,6 +22,9 @@ pub struct SceneRulesFile {
     pub opened: Vec<OpenedScene>,
     /// The scenes that have synced nodes or spawners, by file.
     pub scenes: BTreeMap<String, SceneEntry>,
+    /// The paths of the synced properties whose amounts players can move, but not create.
+    #[serde(default)]
+    pub balances: BTreeSet<String>,
 }
 
 /// A scene that the game opens itself, without a spawner.
@@ -81,8 +86,8 @@ pub struct PropertyRules {
 pub struct SpawnerRules {
     /// The spawner's path, relative to the scene's root.
     pub path: String,
-    /// The players who may use the spawner.
-    pub access: Access,
+    /// Who may use the spawner, and how often.
+    pub policy: SpawnerPolicy,
     /// The files of the spawnable scenes.
     pub scenes: Vec<String>,
     /// The parent of spawned scenes: absolute, or relative to the spawner.
@@ -108,7 +113,39 @@ impl SceneRulesFile {
                  {PROTOCOL_VERSION}: export the scene rules again"
             ));
         }
-        serde_json::from_str(text).map_err(|error| error.to_string())
+        let file: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        file.balances
+            .iter()
+            .try_for_each(|it| file.check_balance(it))?;
+        Ok(file)
+    }
+
+    /// A misspelled or live balance would silently protect nothing.
+    fn check_balance(&self, path: &str) -> Result<(), String> {
+        let mut is_used = false;
+        for (file, scene) in &self.scenes {
+            for node in &scene.nodes {
+                for property in node.properties.iter().filter(|it| it.path == path) {
+                    if property.lane != Lane::Confirmed
+                        || !matches!(property.value, Some(Value::Int(0..)))
+                    {
+                        return Err(format!(
+                            "the balance {path:?} of {} in {file} must be a confirmed integer that \
+                             is not negative",
+                            node.path
+                        ));
+                    }
+                    is_used = true;
+                }
+            }
+        }
+        if !is_used {
+            return Err(format!(
+                "no scene syncs the balance {path:?}: correct the project setting \
+                 synced_node/servers/balances, and export the scene rules again"
+            ));
+        }
+        Ok(())
     }
 }
 
@@ -144,7 +181,7 @@ mod encoded_value {
 
 #[cfg(test)]
 mod tests {
-    use synced_protocol::short_text::Role;
+    use synced_protocol::{mutation::Access, short_text::Role};
 
     use super::*;
 
@@ -167,7 +204,10 @@ mod tests {
         };
         let spawner = SpawnerRules {
             path: "Spawner".to_owned(),
-            access: Access::Role(Role::new("admin")),
+            policy: SpawnerPolicy {
+                access: Access::Role(Role::new("admin")),
+                ..SpawnerPolicy::default()
+            },
             scenes: vec!["res://coin.tscn".to_owned()],
             spawn_path: "..".to_owned(),
         };
@@ -185,6 +225,18 @@ mod tests {
         let file = SceneRulesFile::parse(&text).unwrap();
         assert_eq!(file.scenes["res://main.tscn"], entry);
         assert_eq!(file.opened[0].path, "Main");
+    }
+
+    #[test]
+    fn a_balance_that_no_scene_syncs_is_an_error() {
+        let file = serde_json::json!({
+            "protocol": PROTOCOL_VERSION, "opened": [], "scenes": {}, "balances": ["cions"],
+        });
+        let error = SceneRulesFile::parse(&file.to_string()).unwrap_err();
+        assert!(
+            error.contains("no scene syncs the balance \"cions\""),
+            "{error}"
+        );
     }
 
     #[test]

@@ -146,7 +146,7 @@ pub(super) fn set(
 }
 
 /// Returns one bit each for the position, rotation and scale that a property of the root sets.
-fn pose_components(path: &str) -> u8 {
+pub(super) fn pose_components(path: &str) -> u8 {
     match path.strip_prefix("global_").unwrap_or(path) {
         "position" => 0b001,
         "rotation" | "rotation_degrees" | "quaternion" => 0b010,

@@ -1,14 +1,16 @@
 //! Validates spawns against the exported scene rules before they enter the log. Without these
 //! rules, the first player to declare a scene node sets its permissions.
 
+mod balances;
+mod correction;
 mod file;
 mod instance;
-mod spawn_access;
+mod spawners;
 mod update;
 
 use std::{
     collections::{HashMap, hash_map::Entry},
-    mem, slice,
+    mem,
     sync::Arc,
 };
 
@@ -17,19 +19,16 @@ use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
     limits::MAX_TRANSACTION_STEPS,
     log_throttle::LogThrottle,
-    mutation::{
-        Access, Lane, Limit, Mutation, Origin, ParentRef, Policy, PropertySpec, Rejection, Spawn,
-        Transaction,
-    },
-    short_text::Reason,
+    mutation::{Limit, Mutation, Origin, ParentRef, Rejection, Spawn, Transaction},
     time::Micros,
 };
 use synced_world::World;
 
-pub(super) use self::update::log_proposed;
+use self::correction::{Corrector, default_policy};
+pub(super) use self::{balances::Balances, update::log_proposed};
 pub use self::{
     file::{NodeRules, OpenedScene, PropertyRules, SceneEntry, SceneRulesFile, SpawnerRules},
-    spawn_access::SpawnAccess,
+    spawners::{SpawnerPolicies, SpawnerPolicy},
     update::WorldUpdate,
 };
 
@@ -46,7 +45,8 @@ pub struct SceneRules {
     spawners: Arc<HashMap<NodeId, Vec<SpawnableScene>>>,
     /// The spawners of opened scenes, by path relative to `/root`.
     opened_spawners: Arc<HashMap<String, OpenedSpawner>>,
-    spawn_access: SpawnAccess,
+    spawner_policies: SpawnerPolicies,
+    balances: Balances,
     corrected: LogThrottle,
     refused: LogThrottle,
     unknown: LogThrottle,
@@ -59,7 +59,8 @@ impl Clone for SceneRules {
             declared: Arc::clone(&self.declared),
             spawners: Arc::clone(&self.spawners),
             opened_spawners: Arc::clone(&self.opened_spawners),
-            spawn_access: self.spawn_access.clone(),
+            spawner_policies: self.spawner_policies.clone(),
+            balances: self.balances.clone(),
             ..Self::default()
         }
     }
@@ -74,6 +75,8 @@ struct DeclaredNode {
     rules: NodeRules,
     /// The path of the replicated node, relative to `/root`.
     root: String,
+    /// The place in the scene. Visibility follows the anchor, so no player may choose it.
+    parent: ParentRef,
 }
 
 /// A spawner that mods can use.
@@ -82,12 +85,6 @@ struct OpenedSpawner {
     parent: ParentRef,
     /// The file of each spawnable scene, and the name of its root.
     scenes: Vec<(String, String)>,
-}
-
-/// The remaining nodes of a scene whose root was just spawned.
-struct SpawnedParts<'a> {
-    scene: NodeId,
-    rules: Option<slice::Iter<'a, NodeRules>>,
 }
 
 impl SceneRules {
@@ -99,30 +96,53 @@ impl SceneRules {
             .iter()
             .map(|(name, scene)| (name.clone(), scene.nodes.as_slice().into()))
             .collect();
-        let mut rules = Self::default();
+        let mut rules = Self {
+            balances: Balances::new(mem::take(&mut file.balances)),
+            ..Self::default()
+        };
         for (name, scene) in &file.scenes {
             for spawner in &scene.spawners {
                 let id = SpawnerId::part(NodeId::ROOT, name, &spawner.path);
                 rules.add_spawner(id.spawner, spawner, &spawnable);
             }
         }
-        let mut anchors = HashMap::new();
-        for OpenedScene { path, scene } in mem::take(&mut file.opened) {
-            let Some(entry) = file.scenes.get(&scene) else {
-                continue;
+        let opened = file
+            .opened
+            .iter()
+            .filter_map(|it| Some((&it.path, file.scenes.get(&it.scene)?)));
+        // The first scene at a path comes last, so that it wins.
+        let anchors: HashMap<_, _> = opened
+            .clone()
+            .rev()
+            .flat_map(|(path, entry)| anchors_of(path, entry))
+            .collect();
+        for (path, entry) in opened {
+            // Another scene at the same path may sync ancestors that this one does not.
+            let own: HashMap<_, _> = anchors_of(path, entry).collect();
+            let anchor_at = |above: &str| {
+                if above.len() < path.len() {
+                    anchors.get(above).copied()
+                } else {
+                    own.get(above).copied()
+                }
             };
             for node in &entry.nodes {
-                let id = NodeId::derived(NodeId::ROOT, &join(&path, &node.path));
-                anchors.entry(join(&path, &node.root)).or_insert(id);
+                let (id, root) = (
+                    NodeId::derived(NodeId::ROOT, &join(path, &node.path)),
+                    join(path, &node.root),
+                );
+                let (parent, _) = root.rsplit_once('/').unwrap_or_default();
+                let declared = DeclaredNode {
+                    rules: node.clone(),
+                    parent: anchored(parent, anchor_at),
+                    root,
+                };
                 Arc::make_mut(&mut rules.declared)
                     .entry(id)
-                    .or_insert_with(|| DeclaredNode {
-                        rules: node.clone(),
-                        root: join(&path, &node.root),
-                    });
+                    .or_insert(declared);
             }
             for spawner in &entry.spawners {
-                let path = join(&path, &spawner.path);
+                let path = join(path, &spawner.path);
                 rules.add_spawner(SpawnerId::opened(&path).spawner, spawner, &spawnable);
                 let named = |scene: &String| {
                     let name = file.scenes.get(scene).map(|it| it.name.clone());
@@ -141,7 +161,7 @@ impl SceneRules {
             }
         }
         for spawner in Arc::make_mut(&mut rules.opened_spawners).values_mut() {
-            spawner.parent = anchored(&spawner.parent.path, &anchors);
+            spawner.parent = anchored(&spawner.parent.path, |above| anchors.get(above).copied());
         }
         rules
     }
@@ -156,7 +176,7 @@ impl SceneRules {
             let scenes = rules.scenes.iter();
             let scenes = scenes.map(|scene| spawnable.get(scene).cloned());
             entry.insert(scenes.collect());
-            self.spawn_access.set(id, rules.access);
+            self.spawner_policies.set(id, rules.policy);
         }
     }
 
@@ -169,8 +189,13 @@ impl SceneRules {
         declared.map(|(id, _)| *id)
     }
 
-    pub(crate) const fn spawn_access(&self) -> &SpawnAccess {
-        &self.spawn_access
+    pub(crate) const fn spawner_policies(&self) -> &SpawnerPolicies {
+        &self.spawner_policies
+    }
+
+    /// Returns `None` if the game has no balances.
+    pub(crate) fn balances(&self) -> Option<&Balances> {
+        Some(&self.balances).filter(|it| !it.is_empty())
     }
 
     /// Returns the number of synced nodes in opened scenes.
@@ -194,32 +219,51 @@ impl SceneRules {
     ) -> Result<(), Rejection> {
         let is_counted = |step: &&Mutation| !matches!(step, Mutation::Locate { .. });
         let count = transaction.steps.iter().filter(is_counted).count();
-        let mut comparisons = COMPARISONS_MAX;
-        let mut parts = None;
         for step in &mut transaction.steps {
-            let spawn = match step {
-                Mutation::Spawn(spawn) => spawn,
+            match step {
                 // The scene rules determine the shape of a node, even against the host.
                 Mutation::Reshape(reshape) => return Err(Rejection::ServerOnly(reshape.node)),
-                _ => continue,
-            };
-            match spawn.origin {
                 // Allow only one declaration per transaction. Corrections add values, so many
                 // declarations could make a small transaction large.
-                Origin::Authored if count > 1 => return Err(Rejection::TooLarge(Limit::Steps)),
-                Origin::Authored => {
-                    return self.correct_declared(now, world, player, spawn);
+                Mutation::Spawn(spawn) if spawn.origin == Origin::Authored => {
+                    return match count {
+                        1 => self.correct_declared(now, world, player, spawn),
+                        _ => Err(Rejection::TooLarge(Limit::Steps)),
+                    };
                 }
-                Origin::Scene { spawner, scene } => {
-                    let mut rules = self.spawnable(spawner.spawner, scene).map(<[_]>::iter);
-                    if let Some(root) = rules.as_mut().and_then(Iterator::next) {
-                        follow(spawn, root)?;
-                    }
-                    let scene = spawn.node;
-                    parts = Some(SpawnedParts { scene, rules });
-                }
-                Origin::Part => correct_part(spawn, parts.as_mut(), &mut comparisons)?,
+                _ => {}
             }
+        }
+        let corrector = Corrector {
+            world,
+            player,
+            balances: &self.balances,
+        };
+        let (mut comparisons, mut steps) = (0, transaction.steps.as_mut_slice());
+        while let Some(step) = steps.split_off_first_mut() {
+            let Mutation::Spawn(root) = step else {
+                continue;
+            };
+            let Origin::Scene { spawner, scene } = root.origin else {
+                return Err(Rejection::ForeignId(root.node));
+            };
+            if !self.can_spawn(root.origin) && !corrector.is_trusted() {
+                return Err(Rejection::against_rules(
+                    "the scene rules lack this spawner or scene: save it in a scene, and export \
+                     them again",
+                ));
+            }
+            let rules = self.spawnable(spawner.spawner, scene).unwrap_or_default();
+            comparisons += rules.len();
+            if comparisons > COMPARISONS_MAX {
+                return Err(Rejection::TooLarge(Limit::Steps));
+            }
+            let length = steps.iter().take_while(|it| it.spawner().is_none()).count();
+            corrector.scene(
+                root,
+                steps.split_off_mut(..length).unwrap_or_default(),
+                rules,
+            )?;
         }
         Ok(())
     }
@@ -290,33 +334,36 @@ impl SceneRules {
         player: PlayerId,
         spawn: &mut Spawn,
     ) -> Result<(), Rejection> {
+        let corrector = Corrector {
+            world,
+            player,
+            balances: &self.balances,
+        };
         let Some(known) = self.declared.get(&spawn.node) else {
             let policy = default_policy(spawn);
-            if mem::replace(&mut spawn.policy, policy) != policy && self.unknown.allows(now) {
+            if spawn.policy != policy && self.unknown.allows(now) {
                 tracing::warn!(
                     player = player.0,
                     name = ?spawn.name,
                     "a synced node is not in any exported scene and gets the default rules"
                 );
             }
-            return Ok(());
+            return corrector.unknown(spawn, policy);
         };
         let declared = (spawn.policy, spawn.parent.clone(), spawn.name.clone());
-        if let Err(reason) = follow(spawn, &known.rules) {
+        if let Err(reason) = corrector.node(spawn, &known.rules) {
             if self.refused.allows(now) {
                 tracing::warn!(player = player.0, "{} is refused: {reason}", known.root);
             }
             return Err(reason);
         }
-        self.correct_parent(spawn, &known.root);
-        if !world.may_come_to_write(player, spawn.policy) {
-            let properties = spawn.properties.iter_mut().zip(&known.rules.properties);
-            for (property, rules) in properties {
-                if let Some(value) = &rules.value {
-                    property.value.clone_from(value);
-                }
-            }
-        }
+        spawn.parent.clone_from(&known.parent);
+        known
+            .root
+            .rsplit('/')
+            .next()
+            .unwrap_or_default()
+            .clone_into(&mut spawn.name);
         let is_same = declared == (spawn.policy, spawn.parent.clone(), spawn.name.clone());
         if !is_same && self.corrected.allows(now) {
             tracing::warn!(
@@ -328,97 +375,17 @@ impl SceneRules {
         }
         Ok(())
     }
-
-    /// Gives a node the parent and name that it has in its scene. Any synced ancestor is accepted
-    /// as the anchor.
-    fn correct_parent(&self, spawn: &mut Spawn, root: &str) {
-        let (parent, name) = root.rsplit_once('/').unwrap_or(("", root));
-        let anchor = match spawn.parent.anchor {
-            NodeId::ROOT => Some(""),
-            anchor => self.declared.get(&anchor).map(|above| above.root.as_str()),
-        };
-        if anchor.is_none_or(|anchor| join(anchor, &spawn.parent.path) != parent) {
-            spawn.parent = ParentRef {
-                anchor: NodeId::ROOT,
-                path: parent.to_owned(),
-            };
-        }
-        if spawn.name != name {
-            name.clone_into(&mut spawn.name);
-        }
-    }
 }
 
-fn correct_part(
-    spawn: &mut Spawn,
-    parts: Option<&mut SpawnedParts<'_>>,
-    comparisons: &mut usize,
-) -> Result<(), Rejection> {
-    // Clients spawn a scene as a whole.
-    let parts = parts.filter(|parts| parts.scene == spawn.parent.anchor);
-    let parts = parts.ok_or(Rejection::ForeignId(spawn.node))?;
-    let Some(rules) = &mut parts.rules else {
-        return Ok(());
-    };
-    let found = rules.find(|part| {
-        *comparisons = comparisons.saturating_sub(1);
-        *comparisons == 0 || NodeId::derived(parts.scene, &part.path) == spawn.node
-    });
-    match found {
-        _ if *comparisons == 0 => Err(Rejection::TooLarge(Limit::Steps)),
-        Some(part) => follow(spawn, part),
-        None => {
-            spawn.policy = Policy::default();
-            Ok(())
-        }
-    }
-}
-
-/// Applies the policy from the scene rules to a spawn.
-///
-/// # Errors
-/// Returns [`Rejection::AgainstRules`] if the property list differs from the scene's. The root of a
-/// spawned scene may have further properties at the end.
-fn follow(spawn: &mut Spawn, rules: &NodeRules) -> Result<(), Rejection> {
-    let is_listed = |(property, rules): (&PropertySpec, &PropertyRules)| {
-        property.path == rules.path && property.lane == rules.lane
-    };
-    let (given, listed) = (spawn.properties.len(), rules.properties.len());
-    let has_all = match spawn.origin {
-        Origin::Scene { .. } => given >= listed,
-        Origin::Authored | Origin::Part => given == listed,
-    };
-    if !has_all
-        || !spawn
-            .properties
-            .iter()
-            .zip(&rules.properties)
-            .all(is_listed)
-    {
-        let reason = "the property list differs from the scene: check the game version";
-        return Err(Rejection::AgainstRules(Reason::new(reason)));
-    }
-    spawn.policy = rules.policy;
-    Ok(())
-}
-
-/// Returns the policy for a node that is in no scene. The exception is the node that the addon adds
-/// to each XR Tools snap zone at run time, which any player may write.
-fn default_policy(spawn: &Spawn) -> Policy {
-    // The default visibility could reveal what the scene hides.
-    let default = Policy {
-        visibility: spawn.policy.visibility,
-        ..Policy::default()
-    };
-    let is_snapped = |spec: &PropertySpec| spec.path == "snapped" && spec.lane == Lane::Confirmed;
-    if spawn.name == "SyncedSnapZone"
-        && spawn.properties.len() == 1
-        && spawn.properties.iter().all(is_snapped)
-    {
-        let write = Access::Anyone;
-        return Policy { write, ..default };
-    }
-    default
+/// Returns the path and the id of each synced node of a scene that is opened at `path`. The first
+/// `SyncedNode` of a root comes last.
+fn anchors_of(path: &str, scene: &SceneEntry) -> impl Iterator<Item = (String, NodeId)> {
+    scene.nodes.iter().rev().map(move |node| {
+        (
+            join(path, &node.root),
+            NodeId::derived(NodeId::ROOT, &join(path, &node.path)),
+        )
+    })
 }
 
 /// Joins two node paths, either of which may be empty.
@@ -446,9 +413,9 @@ fn resolve(from: &str, path: &str) -> String {
 }
 
 /// Refers to a path from its nearest synced ancestor, which hides and despawns what is below it.
-fn anchored(path: &str, anchors: &HashMap<String, NodeId>) -> ParentRef {
+fn anchored(path: &str, anchor_at: impl Fn(&str) -> Option<NodeId>) -> ParentRef {
     let mut ancestors = std::iter::successors(Some(path), |it| Some(it.rsplit_once('/')?.0));
-    let found = ancestors.find_map(|above| Some((*anchors.get(above)?, &path[above.len()..])));
+    let found = ancestors.find_map(|above| Some((anchor_at(above)?, &path[above.len()..])));
     let (anchor, rest) = found.unwrap_or((NodeId::ROOT, path));
     ParentRef {
         anchor,

@@ -1,5 +1,7 @@
 //! Executes a transaction. The caller rolls back the tree when a mutation fails.
 
+mod rights;
+
 use std::{collections::BTreeMap, iter};
 
 use synced_protocol::{
@@ -17,10 +19,12 @@ use synced_protocol::{
 use crate::{
     despawn::{Tombstones, despawn},
     effect::Effect,
+    intents::Intents,
     node::{Node, check_name, encode_value},
     permissions::Proposer,
     player::Player,
-    spawn::check_spawn,
+    shares::Amount,
+    spawn::use_counter,
     tree::Tree,
 };
 
@@ -57,7 +61,11 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     /// Executes the transaction and returns the proposer's new spawn counter.
-    pub(crate) fn execute(mut self, transaction: &Transaction) -> Result<u32, Rejection> {
+    pub(crate) fn execute(
+        mut self,
+        transaction: &Transaction,
+        intents: &Intents,
+    ) -> Result<u32, Rejection> {
         let Transaction { guards, steps } = transaction;
         if guards.len() > MAX_TRANSACTION_STEPS
             || steps.len() > MAX_TRANSACTION_STEPS
@@ -76,6 +84,20 @@ impl<'a> TransactionExecutor<'a> {
             }
         }
         for (index, step) in steps.iter().enumerate() {
+            self.authorize(step)?;
+            self.step(index, step)?;
+        }
+        for guard in guards {
+            if let Guard::SpawnLimit { spawner, limit } = *guard {
+                self.check_spawn_limit(spawner, limit as usize, intents)?;
+            }
+        }
+        Ok(self.spawn_counter)
+    }
+
+    /// Runs the steps of a committed part, which was [executed](Self::execute) for its intent.
+    pub(crate) fn settle(mut self, part: &Transaction) -> Result<u32, Rejection> {
+        for (index, step) in part.steps.iter().enumerate() {
             self.step(index, step)?;
         }
         Ok(self.spawn_counter)
@@ -108,13 +130,6 @@ impl<'a> TransactionExecutor<'a> {
         self.tree.get(id)
     }
 
-    fn check_anchor(&self, anchor: NodeId) -> Result<(), Rejection> {
-        if anchor == NodeId::ROOT || !self.tree.has_private_nodes() {
-            return Ok(());
-        }
-        self.get_placeable(anchor).map(drop)
-    }
-
     fn has_spawned(&self, node: NodeId) -> bool {
         self.effects[self.first_effect..].contains(&Effect::Spawned { node })
     }
@@ -122,6 +137,8 @@ impl<'a> TransactionExecutor<'a> {
     fn guard_holds(&self, guard: &Guard) -> bool {
         match *guard {
             Guard::Exists { node } => self.get(node).is_ok(),
+            // This guard concerns the state after the steps.
+            Guard::SpawnLimit { .. } => true,
             Guard::OwnerIs { node, owner } => {
                 self.get(node).is_ok_and(|node| node.owner() == owner)
             }
@@ -144,7 +161,7 @@ impl<'a> TransactionExecutor<'a> {
     fn step(&mut self, index: usize, mutation: &Mutation) -> Result<(), Rejection> {
         match mutation {
             Mutation::Spawn(spawn) => self.spawn(spawn),
-            Mutation::Despawn { node } => self.despawn(*node),
+            Mutation::Despawn { node } => self.remove(*node, Tombstones::Add),
             Mutation::Reparent { node, parent } => self.reparent(*node, parent),
             Mutation::SetProperties { node, properties } => self.set(*node, properties),
             Mutation::TransferOwnership { node, to } => self.transfer(*node, *to),
@@ -153,10 +170,10 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::Reshape(reshape) => self.reshape(reshape),
             Mutation::SetVisibility { node, change } => self.set_visibility(*node, *change),
             Mutation::SetTeam { player, team } => self.check_team(*player, *team),
-            Mutation::SetMuted { player, is_muted } => self.check_muted(*player, *is_muted),
+            Mutation::SetMuted { player, .. } => self.check_muted(*player),
             Mutation::Locate { nodes } => self.locate(nodes),
-            // The leader removes these steps before a transaction enters the log.
-            Mutation::InRoom(_) => Err(Rejection::TooLarge(Limit::Steps)),
+            // No player is authorized for this step.
+            Mutation::InRoom(_) => Ok(()),
             Mutation::Call {
                 node,
                 method,
@@ -170,11 +187,10 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     fn spawn(&mut self, spawn: &Spawn) -> Result<(), Rejection> {
-        // The reason for a rejection must not tell whether a hidden node exists.
-        if self.tree.has_private_nodes() {
-            self.check_anchor(spawn.parent.anchor)?;
+        self.tree.check_parent(spawn.node, spawn.parent.anchor)?;
+        if let Origin::Scene { .. } = spawn.origin {
+            use_counter(&mut self.spawn_counter, spawn)?;
         }
-        check_spawn(self.tree, &self.proposer, &mut self.spawn_counter, spawn)?;
         if ![PlayerId::SERVER, self.proposer.player].contains(&spawn.owner) {
             self.check_player(spawn.owner)?;
         }
@@ -182,45 +198,39 @@ impl<'a> TransactionExecutor<'a> {
         let versions = iter::repeat(self.version);
         let mut node = Node::build(spawn.clone(), versions, self.tree.scratch())?;
         node.set_creator(self.proposer.network);
+        node.set_uninvited(self.check_invitation(spawn.parent.anchor).is_err());
         self.tree.insert(node)?;
         self.effects.push(Effect::Spawned { node: spawn.node });
         Ok(())
     }
 
-    fn despawn(&mut self, node: NodeId) -> Result<(), Rejection> {
-        self.proposer.may_despawn(self.get(node)?)?;
-        self.remove(node, Tombstones::Add)
-    }
-
     fn remove(&mut self, node: NodeId, tombstones: Tombstones) -> Result<(), Rejection> {
-        let proposer = self.proposer;
-        let despawns_too = |carried: &Node| proposer.despawns_carried(carried);
-        despawn(self.tree, node, tombstones, despawns_too, self.effects)
+        let (proposer, top) = (self.proposer, self.tree.get(node)?.origin());
+        // The caller checks the reserved space after the last step.
+        let (reserved, fate) = (Amount::default(), |node: &Node| proposer.fate_of(node, top));
+        despawn(self.tree, node, tombstones, reserved, fate, self.effects)
     }
 
     fn reparent(&mut self, node: NodeId, parent: &ParentRef) -> Result<(), Rejection> {
-        self.proposer.may_write(self.get(node)?)?;
         check_name(&parent.path)?;
-        self.check_anchor(parent.anchor)?;
         self.tree.check_parent(node, parent.anchor)?;
         let restricts = |id| self.tree.lineage(id).any(|it| !it.visibility().is_open());
         if restricts(self.tree.get(node)?.parent().anchor) || restricts(parent.anchor) {
             self.tree.charge_reveal(node)?;
         }
         self.tree.reparent(node, parent.clone())?;
+        let is_uninvited = self.check_invitation(parent.anchor).is_err();
+        self.tree.set_uninvited(node, is_uninvited)?;
         self.effects.push(Effect::Reparented { node });
         Ok(())
     }
 
     fn set(&mut self, node: NodeId, properties: &[(PropertyId, Value)]) -> Result<(), Rejection> {
-        let target = self.get(node)?;
+        let target = self.tree.get(node)?;
         let is_body_property = |(property, _): &(PropertyId, Value)| {
             let property = target.property(*property);
             property.is_some_and(|property| property.lane() == Lane::Body)
         };
-        if !self.proposer.simulates(target) || !properties.iter().all(is_body_property) {
-            self.proposer.may_write(target)?;
-        }
         if properties.len() > MAX_PROPERTIES {
             return Err(Rejection::TooLarge(Limit::Properties));
         }
@@ -248,7 +258,6 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     fn transfer(&mut self, node: NodeId, to: PlayerId) -> Result<(), Rejection> {
-        self.proposer.may_transfer(self.get(node)?, to)?;
         if to != PlayerId::SERVER && !self.players.contains_key(&to) {
             return Err(Rejection::PlayerMissing(to));
         }
@@ -272,9 +281,12 @@ impl<'a> TransactionExecutor<'a> {
     fn simulate(&mut self, nodes: &[NodeId], claim: SimulationClaim) -> Result<(), Rejection> {
         self.tree.visit(nodes.len())?;
         for &id in nodes {
-            let node = self.get(id).ok();
-            if let Some(node) = node.filter(|node| self.proposer.may_simulate(node)) {
-                let to = claim.decide(node.simulator(), self.proposer.player, self.version);
+            if self.may_simulate(id) {
+                let to = claim.decide(
+                    self.tree.get(id)?.simulator(),
+                    self.proposer.player,
+                    self.version,
+                );
                 change_simulator(self.tree, id, to, self.effects)?;
             }
         }
@@ -284,10 +296,6 @@ impl<'a> TransactionExecutor<'a> {
     fn end_scene(&mut self, nodes: &[NodeId]) -> Result<(), Rejection> {
         self.tree.visit(nodes.len())?;
         for &id in nodes {
-            // This comes first, so that the result does not tell whether a hidden node exists.
-            if !self.proposer.hosts {
-                return Err(Rejection::ServerOnly(id));
-            }
             let is_all = id == NodeId::ROOT;
             if !is_all && self.tree.node(id).is_none() && !self.tree.is_tombstone(id) {
                 continue;
@@ -312,14 +320,6 @@ impl<'a> TransactionExecutor<'a> {
 
     fn reshape(&mut self, reshape: &Reshape) -> Result<(), Rejection> {
         let node = reshape.node;
-        if !self.proposer.acts_as_server {
-            return Err(Rejection::ServerOnly(node));
-        }
-        // A new policy could reveal what another player hides from the host.
-        let target = self.get(node)?;
-        if self.proposer.sight(target) != Sight::Full {
-            self.proposer.may_govern(target)?;
-        }
         self.tree.reshape(reshape, self.version)?;
         self.effects.push(Effect::Reshaped { node });
         // The node may no longer be a body, or its simulator may have lost access.
@@ -327,11 +327,7 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     fn set_visibility(&mut self, node: NodeId, change: VisibilityChange) -> Result<(), Rejection> {
-        let target = self.get(node)?;
-        // A player could have spawned its own scene as the owner, but not an authored node.
-        if target.origin() == Origin::Authored || !self.has_spawned(node) {
-            self.proposer.may_govern(target)?;
-        }
+        let target = self.tree.get(node)?;
         let before = target.audience().cloned().unwrap_or_else(|| Audience {
             visibility: *target.visibility(),
             players: Vec::new(),
@@ -352,9 +348,6 @@ impl<'a> TransactionExecutor<'a> {
     /// The caller changes the team once the transaction has succeeded, because only the tree can be
     /// rolled back.
     fn check_team(&mut self, player: PlayerId, team: Team) -> Result<(), Rejection> {
-        if !self.proposer.acts_as_server {
-            return Err(Rejection::ServerOnly(NodeId::ROOT));
-        }
         self.check_player(player)?;
         self.tree.charge_team(team)?;
         self.effects.push(Effect::TeamChanged { player });
@@ -362,10 +355,7 @@ impl<'a> TransactionExecutor<'a> {
     }
 
     /// The caller changes the player, as for [`Self::check_team`].
-    fn check_muted(&mut self, player: PlayerId, is_muted: bool) -> Result<(), Rejection> {
-        if !self.proposer.may_set_muted(player, is_muted) {
-            return Err(Rejection::ServerOnly(NodeId::ROOT));
-        }
+    fn check_muted(&mut self, player: PlayerId) -> Result<(), Rejection> {
         self.check_player(player)?;
         self.effects.push(Effect::MutedChanged { player });
         Ok(())
@@ -382,12 +372,7 @@ impl<'a> TransactionExecutor<'a> {
     fn locate(&mut self, nodes: &[(NodeId, Location)]) -> Result<(), Rejection> {
         self.tree.visit(nodes.len())?;
         for &(node, location) in nodes {
-            let may_locate = |it: &Node| {
-                it.location().is_none()
-                    || self.proposer.simulates(it)
-                    || self.proposer.may_write(it).is_ok()
-            };
-            if location.is_valid() && self.get_placeable(node).is_ok_and(may_locate) {
+            if location.is_valid() && self.may_locate(node) {
                 self.tree.set_location(node, Some(location))?;
                 self.effects.push(Effect::Located { node });
             }
@@ -411,7 +396,6 @@ impl<'a> TransactionExecutor<'a> {
         method: &str,
         arguments: &[Value],
     ) -> Result<(), Rejection> {
-        self.proposer.may_call(self.get(node)?)?;
         check_call(self.tree, method, arguments)?;
         self.effects.push(Effect::Called { node, step });
         Ok(())

@@ -1,0 +1,187 @@
+//! The check of rights, which every step passes before it changes the world.
+//!
+//! A declaration and an arrival are spawns, and a transfer is a despawn. The leader has already
+//! given each spawn the policy of its scene. `SECURITY.md` has the same rules as a table.
+
+use synced_protocol::{
+    id::{NodeId, PlayerId, PropertyId},
+    limits::SPAWN_LIMITS_OF_ABSENT_PLAYERS,
+    message::NetworkHash,
+    mutation::{Access, Lane, Limit, Mutation, Origin, Rejection, Spawn},
+    value::Value,
+    view::Sight,
+};
+
+use super::TransactionExecutor;
+use crate::{
+    intents::Intents, node::Node, permissions::Proposer, spawn::check_id, spawn_counts::Account,
+};
+
+impl TransactionExecutor<'_> {
+    /// Checks that the proposer has the rights for a step. A hidden node counts as missing, and the
+    /// reason for a rejection does not depend on one.
+    pub(super) fn authorize(&self, step: &Mutation) -> Result<(), Rejection> {
+        let proposer = self.proposer;
+        match *step {
+            Mutation::Spawn(ref spawn) => self.authorize_spawn(spawn),
+            Mutation::Despawn { node } => proposer.may_despawn(self.get(node)?),
+            Mutation::Reparent { node, ref parent } => {
+                proposer.may_write(self.get(node)?)?;
+                self.check_anchor(parent.anchor)
+            }
+            Mutation::SetProperties {
+                node,
+                ref properties,
+            } => self.authorize_write(self.get(node)?, properties),
+            Mutation::TransferOwnership { node, to } => proposer.may_transfer(self.get(node)?, to),
+            Mutation::Call { node, .. } => proposer.may_call(self.get(node)?),
+            Mutation::SetVisibility { node, .. } => match self.get(node)? {
+                // A player could have spawned its own scene as the owner, but not an authored node.
+                target if target.origin() != Origin::Authored && self.has_spawned(node) => Ok(()),
+                target => proposer.may_govern(target),
+            },
+            Mutation::Reshape(ref reshape) => {
+                proposer.may_use(Access::Server, reshape.node)?;
+                // A new policy could reveal what another player hides from the host.
+                match self.get(reshape.node)? {
+                    target if proposer.sight(target) == Sight::Full => Ok(()),
+                    target => proposer.may_govern(target),
+                }
+            }
+            Mutation::EndScene { ref nodes } => match nodes.first() {
+                Some(node) if !proposer.hosts => Err(Rejection::ServerOnly(*node)),
+                _ => Ok(()),
+            },
+            Mutation::SetTeam { .. } => proposer.may_use(Access::Server, NodeId::ROOT),
+            Mutation::SetMuted { player, is_muted } if proposer.may_set_muted(player, is_muted) => {
+                Ok(())
+            }
+            Mutation::SetMuted { .. } => Err(Rejection::ServerOnly(NodeId::ROOT)),
+            // These steps skip each node that fails `may_simulate` or `may_locate`.
+            Mutation::Simulate { .. } | Mutation::Locate { .. } => Ok(()),
+            // The leader removes these steps before a transaction enters the log.
+            Mutation::InRoom(_) => Err(Rejection::TooLarge(Limit::Steps)),
+        }
+    }
+
+    pub(super) fn may_simulate(&self, node: NodeId) -> bool {
+        self.get(node)
+            .is_ok_and(|node| self.proposer.may_simulate(node))
+    }
+
+    pub(super) fn may_locate(&self, node: NodeId) -> bool {
+        self.get_placeable(node).is_ok_and(|node| {
+            node.location().is_none()
+                || self.proposer.simulates(node)
+                || self.proposer.may_write(node).is_ok()
+        })
+    }
+
+    /// Checks the right to the spawned scene that contains `anchor`, if there is one. A node that
+    /// is placed without this right is [uninvited](Node::is_uninvited).
+    pub(super) fn check_invitation(&self, anchor: NodeId) -> Result<(), Rejection> {
+        match self
+            .tree
+            .lineage(anchor)
+            .find(|node| node.origin() != Origin::Part)
+        {
+            Some(scene) if scene.origin() != Origin::Authored && !self.has_spawned(scene.id()) => {
+                self.proposer.may_fill(scene)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks the proposer's scenes of a spawner, including those that open intents will add.
+    pub(super) fn check_spawn_limit(
+        &self,
+        spawner: NodeId,
+        limit: usize,
+        intents: &Intents,
+    ) -> Result<(), Rejection> {
+        let count = |account| {
+            let promised = intents
+                .open()
+                .map(|intent| &intent.part)
+                .filter(|part| {
+                    Account::both(part.rights.player, part.rights.network).contains(&account)
+                })
+                .flat_map(|part| &part.transaction.steps)
+                .filter(|step| step.spawner() == Some(spawner));
+            self.tree.spawn_counts().get(spawner, account) + promised.count()
+        };
+        let limit_of = |account| match account {
+            Account::Player(PlayerId::VISITOR) | Account::Site(NetworkHash::UNKNOWN) => usize::MAX,
+            Account::Player(_) => limit,
+            // A new player id costs nothing, so the scenes that an address leaves behind count too.
+            Account::Site(site) => {
+                let present = self.players.values().filter(|it| it.network.site() == site);
+                limit.saturating_mul(present.count() + SPAWN_LIMITS_OF_ABSENT_PLAYERS)
+            }
+        };
+        let accounts = Account::both(self.proposer.player, self.proposer.network);
+        if accounts.into_iter().any(|it| count(it) > limit_of(it)) {
+            return Err(Rejection::TooLarge(Limit::Spawns));
+        }
+        Ok(())
+    }
+
+    fn authorize_spawn(&self, spawn: &Spawn) -> Result<(), Rejection> {
+        let (player, anchor) = (self.proposer.player, spawn.parent.anchor);
+        let is_own = |id: NodeId| id.spawner() == Some(player) || id.is_part_spawned_by(player);
+        check_id(spawn)?;
+        // This comes first, because the next check would reveal whether a hidden scene exists.
+        if spawn.origin != Origin::Authored && !is_own(spawn.node) {
+            return Err(Rejection::ForeignId(spawn.node));
+        }
+        self.tree.check_unused(spawn.node)?;
+        check_owner(&self.proposer, spawn)?;
+        self.check_anchor(anchor)?;
+        match spawn.origin {
+            // The ids of another player's future parts are predictable.
+            Origin::Part if !is_own(self.tree.get(anchor)?.id()) => {
+                Err(Rejection::ForeignId(spawn.node))
+            }
+            Origin::Part => self.check_invitation(anchor),
+            Origin::Authored | Origin::Scene { .. } => Ok(()),
+        }
+    }
+
+    fn authorize_write(
+        &self,
+        node: &Node,
+        values: &[(PropertyId, Value)],
+    ) -> Result<(), Rejection> {
+        let is_body_value = |(id, _): &(PropertyId, Value)| {
+            node.property(*id).is_some_and(|it| it.lane() == Lane::Body)
+        };
+        if self.proposer.simulates(node) && values.iter().all(is_body_value) {
+            return Ok(());
+        }
+        self.proposer.may_write(node)
+    }
+
+    fn check_anchor(&self, anchor: NodeId) -> Result<(), Rejection> {
+        match anchor {
+            NodeId::ROOT => Ok(()),
+            _ => self.get_placeable(anchor).map(drop),
+        }
+    }
+}
+
+/// Checks the initial owner. Only the host may own an authored node when it is spawned. For other
+/// players the owner must be the server, because the first player to load a scene spawns its nodes
+/// for everyone. The server may name any owner.
+fn check_owner(proposer: &Proposer<'_>, spawn: &Spawn) -> Result<(), Rejection> {
+    let (node, owner) = (spawn.node, spawn.owner);
+    if owner == PlayerId::SERVER || proposer.player == PlayerId::SERVER {
+        return Ok(());
+    }
+    if owner != proposer.player {
+        return Err(Rejection::NotOwner { node, owner });
+    }
+    if spawn.origin == Origin::Authored && !proposer.governs(spawn.policy) {
+        return Err(Rejection::ServerOnly(node));
+    }
+    Ok(())
+}
