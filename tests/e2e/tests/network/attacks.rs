@@ -4,8 +4,8 @@
 use std::net::Ipv4Addr;
 
 use synced_harness::{
-    Outcome,
-    attack::{ATTACKS, Attack, Attacker, Ending, LARGE_NODES, Target},
+    Failure, Outcome,
+    attack::{self, ATTACKS, Attack, Attacker, CHEATS, Ending, LARGE_NODES, Target},
     folder,
     server::{ServerOptions, SyncedServer},
 };
@@ -56,13 +56,32 @@ fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Outcome 
 fn all_other_attacks_end_as_expected_and_players_notice_nothing() -> Outcome {
     let (mut server, target) = start("attacks-others", &server())?;
     let bystanders = start_bystanders(&server)?;
-    let is_other = |attack: &&Attack| !is_cut_off(attack) && !ON_QUOTAS.contains(&attack.name);
+    let is_other = |attack: &&Attack| {
+        !is_cut_off(attack) && !ON_QUOTAS.contains(&attack.name) && !CHEATS.contains(&attack.name)
+    };
     for (host, attack) in (1..).zip(ATTACKS.iter().filter(is_other)) {
         // Each attack has its own address, so that it finds its quotas unused.
         attack.run(&Attacker::new(Ipv4Addr::new(127, 0, 1, host), &target)?)?;
     }
     server.wait_for_log("the connection timed out")?;
     assert_undisturbed(bystanders)?;
+    server.stop()
+}
+
+#[test]
+fn no_cheat_works_on_a_server_with_scene_rules() -> Outcome {
+    let files = folder::fresh("attacks-cheats-files")?;
+    let rules = files.join("scene_rules.json");
+    std::fs::write(&rules, attack::scene_rules()).map_err(Failure::new)?;
+    let options = server()
+        .set("host_rights", true)
+        .set("scene_rules_file", rules.display())
+        .set("world_dir", files.join("world").display());
+    let (server, target) = start("attacks-cheats", &options)?;
+    let attacker = Attacker::new(STRANGER, &target)?;
+    for name in CHEATS {
+        Attack::named(name)?.run(&attacker)?;
+    }
     server.stop()
 }
 

@@ -10,9 +10,11 @@
 //! | `floods` | more messages than a player may send |
 //! | `connections` | too many connections, and connections that stall |
 //! | `world` | valid changes that cost the server much |
+//! | `cheats` | requests that would copy an item, reveal hidden state or bypass a right |
 //! | `rooms` | requests in rooms of the attacker that use up what all rooms share |
 
 mod attacker;
+mod cheats;
 mod connections;
 mod ending;
 mod floods;
@@ -24,9 +26,10 @@ mod table;
 mod world;
 
 pub use attacker::{Attacker, Target};
+pub use cheats::scene_rules;
 pub use connections::FORGED_LINE;
 pub use ending::Ending;
 pub use intruder::Intruder;
 pub use raw::RawClient;
-pub use table::{ATTACKS, Attack, IN_OWN_ROOMS};
+pub use table::{ATTACKS, Attack, CHEATS, IN_OWN_ROOMS};
 pub use world::LARGE_NODES;

@@ -207,11 +207,11 @@ pub(super) async fn guess_names(attacker: &Attacker) -> Outcome<Ending> {
     Ok(Ending::Completed)
 }
 
-fn create() -> RoomRequest {
+pub(super) fn create() -> RoomRequest {
     RoomRequest::Create(Box::default())
 }
 
-fn by_code(code: RoomCode) -> RoomRequest {
+pub(super) fn by_code(code: RoomCode) -> RoomRequest {
     RoomRequest::Code {
         code,
         password: Password::default(),
@@ -226,7 +226,7 @@ fn hello(attacker: &Attacker, name: &str, room: RoomRequest) -> Hello {
     }
 }
 
-async fn enter(
+pub(super) async fn enter(
     attacker: &Attacker,
     name: &str,
     room: RoomRequest,

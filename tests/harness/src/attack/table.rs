@@ -8,13 +8,14 @@ use synced_protocol::{
     mutation::{Limit, Rejection},
     network::Resource,
     room::RoomRefusal,
+    room_part::RoomFault,
     time::Micros,
 };
 use tokio::time::timeout;
 
 use super::{
     attacker::{Attacker, Effort},
-    connections,
+    cheats, connections,
     ending::Ending,
     floods, malformed, rooms, world,
 };
@@ -151,6 +152,41 @@ pub static ATTACKS: &[Attack] = &[
         code: |it| Box::pin(connections::vanish_within_a_frame(it)),
     },
     Attack {
+        name: "a duplicated item",
+        expected: Ending::Rejected(Rejection::Room(RoomFault::PathMissing(0))),
+        code: |it| Box::pin(cheats::duplicate_an_item(it)),
+    },
+    Attack {
+        name: "a probe for a hidden path",
+        expected: Ending::Confirmed,
+        code: |it| Box::pin(cheats::probe_a_hidden_path(it)),
+    },
+    Attack {
+        name: "a stowaway",
+        expected: Ending::Confirmed,
+        code: |it| Box::pin(cheats::stow_away(it)),
+    },
+    Attack {
+        name: "a declaration at the root",
+        expected: Ending::Rejected(Rejection::Room(RoomFault::PathMissing(0))),
+        code: |it| Box::pin(cheats::declare_at_the_root(it)),
+    },
+    Attack {
+        name: "chosen first values",
+        expected: Ending::Rejected(Rejection::Room(RoomFault::RequirementFailed(0))),
+        code: |it| Box::pin(cheats::choose_first_values(it)),
+    },
+    Attack {
+        name: "a flood of avatars",
+        expected: Ending::Rejected(Rejection::TooLarge(Limit::Spawns)),
+        code: |it| Box::pin(cheats::flood_with_avatars(it)),
+    },
+    Attack {
+        name: "minted coins",
+        expected: Ending::Rejected(Rejection::Room(RoomFault::RequirementFailed(0))),
+        code: |it| Box::pin(cheats::mint_coins(it)),
+    },
+    Attack {
         name: "slow joins",
         expected: Ending::Completed,
         code: |it| Box::pin(rooms::join_slowly(it)),
@@ -211,6 +247,18 @@ pub const IN_OWN_ROOMS: [&str; 7] = [
     "a bait for quick matches",
     "many full rooms",
     "guessing names",
+];
+
+/// The attacks whose endings need a server with [these rules](super::scene_rules), host rights and
+/// a world on disk.
+pub const CHEATS: [&str; 7] = [
+    "a duplicated item",
+    "a probe for a hidden path",
+    "a stowaway",
+    "a declaration at the root",
+    "chosen first values",
+    "a flood of avatars",
+    "minted coins",
 ];
 
 impl Attack {
