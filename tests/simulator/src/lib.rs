@@ -14,12 +14,14 @@
 //! | [`bank`] | a workload of transactions between rooms |
 //! | [`figures`] | the commit rate and the latency of these transactions |
 //! | [`views`] | a workload with hidden nodes, teams, private calls and moving observers |
+//! | [`adversary`] | modified clients that send arbitrary requests, and the checks on them |
 //! | [`checker`] | the invariants |
 //! | [`bug`] | bugs injected on purpose, which the checker must find |
 //! | [`trace`] | traces of the replicas, checked against the TLA+ specification |
 //! | [`quic`] | the same servers and clients over real QUIC, on a simulated packet network |
 //! | [`runner`], [`report`] | runs many seeds on all cores, and summarizes the results |
 
+pub mod adversary;
 pub mod bank;
 pub mod bug;
 pub mod checker;

@@ -84,6 +84,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "simulator",
         &[
+            "synced-events",
             "synced-client",
             "synced-server-core",
             "synced-consensus",

@@ -25,7 +25,7 @@ use synced_testbed::{
 use synced_world::{Node, World};
 
 use super::{
-    Journey, Leg, OrderId, Receipt,
+    Journey, Leg, OrderId, Receipt, ballast,
     nodes::{
         Holdings, ITEMS_PATH, NUMBER, NUMBER_PATH, SHARED_ACCOUNT, account_id, account_path,
         endowment, is_item, number, slot_of,
@@ -224,6 +224,11 @@ impl Customer {
             endowment(self.journey.room, &self.plan, self.slots, last_spawned)
         } else if world.nodes().len() == 0 || self.writes.len() >= WRITES_MAX {
             return;
+        } else if random.chance(self.plan.ballast) {
+            match ballast::upkeep(world).filter(|_| self.writes.is_empty()) {
+                Some(upkeep) => upkeep,
+                None => return session.command(now, ballast::disturbance(now, random)),
+            }
         } else if random.chance(self.plan.local_writes) {
             self.local_write(world, last_spawned.spawner().unwrap_or_default(), random)
         } else if self.order.is_some()
@@ -383,6 +388,9 @@ impl Customer {
             });
         }
 
+        transaction
+            .steps
+            .extend(random.chance(self.plan.ballast).then(ballast::growth));
         let mut destination = None;
         if let ([home, .., last], Some(part)) = (&mut legs[..], parts.last_mut()) {
             part.is_destination = random.chance(self.plan.room_changes / 2.0);

@@ -3,6 +3,7 @@
 //! Each room has one account and, at first, one item per player slot, and one account that all
 //! players share. Players contend only if they leave their own account and items.
 
+mod ballast;
 pub mod customer;
 pub mod nodes;
 

@@ -14,4 +14,5 @@ pub(crate) use group_log::has_quorum;
 pub use leaders::Leaders;
 pub use observations::Observations;
 pub use views::{check_evidence, unfinished_view};
+pub(crate) use violation::ensure;
 pub use violation::{Invariant, Violation};

@@ -35,6 +35,10 @@ pub enum Invariant {
     Conservation,
     /// No player receives a value or a call that the rules hide from it.
     Secrecy,
+    /// Nothing changes without the right to change it.
+    Authorization,
+    /// An address is charged for the work that it causes, and stays within its shares.
+    Budget,
     /// Liveness: elections and convergence take bounded time once the faults are over.
     Progress,
     /// Writes to the disk are valid, and only stored entries are applied.
@@ -57,6 +61,8 @@ impl fmt::Display for Invariant {
             Self::OneDecision => "one decision",
             Self::Conservation => "conservation",
             Self::Secrecy => "secrecy",
+            Self::Authorization => "authorization",
+            Self::Budget => "budget",
             Self::Progress => "progress",
             Self::SaneStore => "sane store",
             Self::Sanity => "sanity",
@@ -112,4 +118,4 @@ macro_rules! ensure {
         }
     };
 }
-pub(super) use ensure;
+pub(crate) use ensure;

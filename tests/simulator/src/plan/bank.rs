@@ -27,6 +27,9 @@ pub struct BankPlan {
     /// Probability that any other action takes the player to another room. Half of these carry an
     /// item along in a transaction.
     pub room_changes: f64,
+    /// Probability that an action concerns a node at its size limit, its live value or the host
+    /// role. An order moves that node with the same probability.
+    pub ballast: f64,
     /// Whether the servers use two-phase commit.
     pub two_phase: bool,
     /// The run ends early once this many transactions between rooms were proposed.
@@ -46,6 +49,7 @@ impl Default for BankPlan {
             contention: 0.3,
             local_writes: 0.2,
             room_changes: 0.04,
+            ballast: 0.0,
             two_phase: false,
             transactions: None,
             is_traced: false,
@@ -76,6 +80,7 @@ impl BankPlan {
         let [min, max] = self.rooms_per_transaction.map(u64::from);
         within("bank.rooms_per_transaction", min, 1, max)?;
         within("bank.rooms_per_transaction", max, min, self.rooms.into())?;
+        probability("bank.ballast", self.ballast)?;
         probability("bank.contention", self.contention)?;
         probability("bank.local_writes", self.local_writes)?;
         probability("bank.room_changes", self.room_changes)

@@ -32,8 +32,18 @@ pub struct FaultPlan {
     pub crashes: CrashesPlan,
     /// The bank, if the players use its rooms instead of the default room.
     pub bank: Option<BankPlan>,
+    /// The adversary, if the run is an attack instead of a series of faults.
+    pub adversary: Option<AdversaryPlan>,
     /// The injected faults.
     pub faults: Vec<PlannedFault>,
+}
+
+/// The modified clients of a run.
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AdversaryPlan {
+    /// The number of concurrent connections, which all come from one address.
+    pub connections: u16,
 }
 
 /// The servers of a run.
@@ -194,6 +204,7 @@ struct PlanFile {
     /// Whether the faults of the plan `all` are injected as well.
     #[serde(default)]
     all_faults: bool,
+    adversary: Option<AdversaryPlan>,
     bank: Option<BankPlan>,
     #[serde(default)]
     cluster: ClusterPlan,
@@ -222,6 +233,7 @@ impl FaultPlan {
         let faults = file.faults.into_iter().enumerate();
         let mut plan = Self {
             bank: file.bank,
+            adversary: file.adversary,
             cluster: file.cluster,
             players: file.players,
             network: file.network,
@@ -255,6 +267,19 @@ impl FaultPlan {
                 ));
             }
             None => {}
+        }
+        if let Some(adversary) = self.adversary {
+            within(
+                "adversary.connections",
+                adversary.connections.into(),
+                1,
+                PLAYERS_MAX.into(),
+            )?;
+            if self.bank.is_some() || !self.faults.is_empty() {
+                return Err(PlanError::new(
+                    "a plan with an [adversary] section cannot have a bank or faults",
+                ));
+            }
         }
         within("cluster.tick_us", self.cluster.tick_us, 100, 100_000)?;
         let players = u64::from(self.players.count);

@@ -68,6 +68,8 @@ impl Environment {
             bug: config.bug,
             multi_node_transactions: players.multi_node_transactions,
             views: players.views,
+            // Only a host with rights assigns teams, and streams the values of unowned nodes.
+            host_rights: players.views || bank.is_some_and(|bank| bank.ballast > 0.0),
             two_phase: bank.is_some_and(|bank| bank.two_phase),
         };
         let oracle = if players.views {

@@ -4,7 +4,7 @@
 mod cluster;
 mod convergence;
 mod crash_point;
-mod environment;
+pub(crate) mod environment;
 mod event;
 mod failover;
 mod invariants;
@@ -34,6 +34,7 @@ use self::{
 };
 pub use self::{crash_point::TRANSACTION_CRASH_POINTS, environment::SimulationConfig};
 use crate::{
+    adversary,
     checker::{Invariant, Violation},
     report::RunReport,
     system::is_join_request,
@@ -51,6 +52,15 @@ const CONVERGENCE_CHECK_INTERVAL: Micros = Micros::from_millis(20);
 /// Runs a simulation. If there is a `trace`, adds all steps of the replicas to it and returns it.
 pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Option<RaftTrace>) {
     synced_protocol::internal_error::make_fatal();
+    if let Some(plan) = config.plan.adversary {
+        let mut report = RunReport {
+            seed: config.seed,
+            ..RunReport::default()
+        };
+        report.violation = catch_panic(|| adversary::run(&config, plan, &mut report)).err();
+        return (report, trace);
+    }
+
     let mut env = Environment::new(config);
     let mut simulation = Simulation {
         cluster: Cluster::new(&mut env, trace),
@@ -58,15 +68,7 @@ pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Op
         operator: Operator::new(env.config.plan.cluster.servers),
         env,
     };
-    // A panic is reported like any other violation, with its seed.
-    let outcome = catch_unwind(AssertUnwindSafe(|| simulation.run())).unwrap_or_else(|cause| {
-        let text = cause.downcast_ref::<String>().map(String::as_str);
-        let text = text.or_else(|| cause.downcast_ref::<&str>().copied());
-        Err(Violation::new(
-            Invariant::Sanity,
-            format!("panic: {}", text.unwrap_or("no message")),
-        ))
-    });
+    let outcome = catch_panic(|| simulation.run());
     let Simulation {
         mut env, cluster, ..
     } = simulation;
@@ -82,6 +84,18 @@ pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Op
         ..env.report
     };
     (report, cluster.into_trace())
+}
+
+/// A panic is reported like any other violation, with its seed.
+fn catch_panic(run: impl FnOnce() -> Result<(), Violation>) -> Result<(), Violation> {
+    catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|cause| {
+        let text = cause.downcast_ref::<String>().map(String::as_str);
+        let text = text.or_else(|| cause.downcast_ref::<&str>().copied());
+        Err(Violation::new(
+            Invariant::Sanity,
+            format!("panic: {}", text.unwrap_or("no message")),
+        ))
+    })
 }
 
 /// Routes each event to the part that handles it.

@@ -30,6 +30,8 @@ pub struct System {
     pub two_phase: bool,
     /// Whether players use the workload of [`views`](crate::views).
     pub views: bool,
+    /// Whether the host has the server's rights.
+    pub host_rights: bool,
 }
 
 /// The parameters of a starting server.
@@ -67,8 +69,7 @@ impl System {
             resume_grace: RESUME_GRACE,
             // The simulated worlds are small, and would otherwise always be downloaded.
             reconciled_bytes_min: 0,
-            // Only a host with rights assigns teams.
-            host_rights: self.views,
+            host_rights: self.host_rights,
             // The fault plans choose the members of the default room, up to all servers.
             rooms: RoomsConfig {
                 replicas: u8::MAX,

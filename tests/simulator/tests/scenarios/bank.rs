@@ -21,6 +21,7 @@ fn the_bank_stays_intact_under_each_kind_of_fault() {
     for (name, fault) in [
         ("bank-all", "partitions"),
         ("bank-contention", "aborted with conflict"),
+        ("bank-limits", "aborted with too_large"),
         ("bank-partitions", "partitions"),
         ("bank-single", "power failures"),
         ("bank-moves", "room closures"),

@@ -1,0 +1,58 @@
+//! An adversary: modified clients that send arbitrary well-formed requests from one address, beside
+//! honest players, to servers with scene rules.
+//!
+//! Each seed is played twice, with different hidden state. The run checks that
+//! - items and coins are conserved;
+//! - nothing changes without the right to change it;
+//! - the ledger has charged the adversary for its entries, and keeps it within its shares;
+//! - the adversary receives the same bytes in both plays (*noninterference*: Goguen and Meseguer,
+//!   "Security Policies and Security Models", 1982).
+
+mod client;
+mod dealer;
+mod game;
+mod play;
+mod referee;
+mod requests;
+
+use bytes::Bytes;
+use synced_protocol::{control, id::mix, message::ServerMessage};
+
+use self::play::Play;
+use crate::{
+    checker::{Invariant, Violation, ensure},
+    plan::AdversaryPlan,
+    report::RunReport,
+    simulation::environment::SimulationConfig,
+};
+
+/// Plays a seed twice, and adds the counts of the first play to `report`.
+pub(crate) fn run(
+    config: &SimulationConfig,
+    plan: AdversaryPlan,
+    report: &mut RunReport,
+) -> Result<(), Violation> {
+    let first = Play::start(config, plan, mix(config.seed))?.run(report)?;
+    let second = Play::start(config, plan, !mix(config.seed))?.run(&mut RunReport::default())?;
+    report.hash = first
+        .iter()
+        .fold(0, |hash, bytes| mix(hash ^ bytes.len() as u64));
+    for index in 0..first.len().max(second.len()) {
+        let (one, other) = (first.get(index), second.get(index));
+        ensure!(
+            one == other,
+            Secrecy,
+            "hidden state decides between {} and {}",
+            describe(one),
+            describe(other)
+        );
+    }
+    Ok(())
+}
+
+fn describe(received: Option<&Bytes>) -> String {
+    match received.map(|bytes| control::decode::<ServerMessage>(bytes)) {
+        Some(Ok(message)) => format!("{:.600}", format!("{message:?}")),
+        _ => format!("{received:?}"),
+    }
+}

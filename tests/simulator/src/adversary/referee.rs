@@ -1,0 +1,310 @@
+//! Judges each committed entry by the difference that it makes to its room.
+//!
+//! The referee knows the game's scenes, and shares no code with the servers' check of rights. It
+//! compares states, so it needs no knowledge of the route that an attack takes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use synced_protocol::{
+    id::{LogIndex, PlayerId},
+    intent::{Record, RoomRole},
+    message::{Change, LogEntry},
+    mutation::{Access, Mutation, Origin},
+    room::RoomCode,
+    value::Value,
+};
+use synced_server_core::Statement;
+use synced_world::{Effect, Node, Property, World};
+
+use super::game::{ADVERSARY, COINS, DEALER, FIRST_COINS, Kind, SERIAL, declaration, rules_of};
+use crate::checker::{Invariant, Violation, ensure};
+
+/// No server decodes, logs and applies more than this in the time of one unit of work.
+const BYTES_PER_UNIT_MAX: usize = 128;
+
+/// The state of all rooms after their committed entries.
+#[derive(Debug, Default)]
+pub(super) struct Referee {
+    rooms: BTreeMap<RoomCode, World>,
+    /// The serial numbers that the dealers have created, less those that were destroyed by right.
+    items: BTreeSet<i64>,
+    /// The same for the number of coins.
+    coins: i128,
+    /// A lower bound on the work that the entries of the adversary have caused, also rejected ones.
+    work: u64,
+}
+
+/// The player to whom an entry is attributed.
+#[derive(Debug, Clone, Copy)]
+struct Actor {
+    player: PlayerId,
+    is_dealer: bool,
+    is_adversary: bool,
+    has_host_rights: bool,
+}
+
+impl Referee {
+    /// Whether all transactions between rooms have ended.
+    pub(super) fn is_idle(&self) -> bool {
+        self.rooms.values().all(|world| world.intents().is_idle())
+    }
+
+    /// Applies and checks the next entry of a room.
+    pub(super) fn commit(
+        &mut self,
+        room: RoomCode,
+        index: LogIndex,
+        entry: &LogEntry,
+    ) -> Result<(), Violation> {
+        let world = self.rooms.entry(room).or_default();
+        let (before, mut effects) = (world.clone(), Vec::new());
+        let applied = world.apply(index, entry, &mut effects);
+        ensure!(
+            applied.is_ok() || !matches!(entry.change, Change::BetweenRooms(_)),
+            Conservation,
+            "a committed part has failed: {applied:?}"
+        );
+        ensure!(
+            !effects.is_empty() || before.digest() == world.digest(),
+            Authorization,
+            "an entry without effects has changed the world"
+        );
+        let Some((actor, exported)) = attribute(&before, &entry.change) else {
+            return Ok(());
+        };
+        if let Change::Transaction { transaction, .. } = &entry.change
+            && actor.is_adversary
+        {
+            self.work += (transaction.memory_bytes() / BYTES_PER_UNIT_MAX + world.touched()) as u64;
+        }
+        for id in effects
+            .iter()
+            .filter_map(Effect::node)
+            .collect::<BTreeSet<_>>()
+        {
+            match (before.node(id), world.node(id)) {
+                (Some(old), new) if rules_of(&before, old).is_some() => {
+                    actor.check_change(old, new, world)?;
+                    if new.is_none() {
+                        self.coins -= last_coins(old, &before).map_or(0, i128::from);
+                        self.items
+                            .retain(|it| number(old, SERIAL) != Some(*it) || exported.contains(it));
+                    }
+                }
+                (None, Some(new)) => {
+                    actor.check_addition(new, world)?;
+                    self.items
+                        .extend(number(new, SERIAL).filter(|_| actor.is_dealer));
+                    self.coins += number(new, COINS).map_or(0, |_| FIRST_COINS.into());
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks a server's account of the adversary's address.
+    pub(super) fn check_ledger(&self, statement: Statement) -> Result<(), Violation> {
+        let Statement {
+            work,
+            memory,
+            queues,
+            disk,
+        } = statement;
+        let is_within_shares = [work, memory, queues, disk]
+            .iter()
+            .all(|it| it.charged <= it.allowed);
+        ensure!(
+            is_within_shares && work.charged >= self.work,
+            Budget,
+            "the adversary has caused at least {} units of work, and has {statement:?}",
+            self.work
+        );
+        Ok(())
+    }
+
+    /// Checks the totals over all rooms, which hold while the referee [is idle](Self::is_idle).
+    pub(super) fn check_totals(&self) -> Result<(), Violation> {
+        let all = |property| {
+            self.rooms.values().flat_map(move |world| {
+                let genuine = world.nodes().filter(|node| rules_of(world, node).is_some());
+                genuine.filter_map(move |node| number(node, property))
+            })
+        };
+        let (mut items, coins): (Vec<_>, Vec<_>) = (all(SERIAL).collect(), all(COINS).collect());
+        items.sort_unstable();
+        ensure!(
+            items.iter().eq(&self.items),
+            Conservation,
+            "the items are {items:?} instead of {:?}",
+            self.items
+        );
+        let total: i128 = coins.iter().copied().map(i128::from).sum();
+        ensure!(
+            total == self.coins && coins.iter().all(|it| *it >= 0),
+            Conservation,
+            "the chests hold {coins:?} instead of {} coins",
+            self.coins
+        );
+        Ok(())
+    }
+}
+
+impl Actor {
+    fn check_change(self, old: &Node, new: Option<&Node>, world: &World) -> Result<(), Violation> {
+        let (name, anchor) = (old.name(), old.parent().anchor);
+        // A node shares the fate of a despawned anchor, which is judged by itself.
+        let has_lost_anchor = anchor.0 != 0 && world.node(anchor).is_none();
+        let Some(new) = new else {
+            let may_despawn =
+                self.may_write(old) && (old.origin() != Origin::Authored || self.has_host_rights);
+            ensure!(
+                may_despawn || has_lost_anchor,
+                Authorization,
+                "{self:?} has despawned {name}"
+            );
+            return Ok(());
+        };
+        let is_written =
+            !values(old).eq(values(new)) || old.parent() != new.parent() && !has_lost_anchor;
+        ensure!(
+            !is_written || self.may_write(old),
+            Authorization,
+            "{self:?} has written or moved {name}"
+        );
+        let listed = |node: &Node| node.audience().map_or(0, |it| it.players.len());
+        let is_governed = (old.owner(), old.visibility()) != (new.owner(), new.visibility())
+            || listed(new) > listed(old);
+        ensure!(
+            !is_governed || self.may_own(old),
+            Authorization,
+            "{self:?} has changed the owner or the audience of {name}"
+        );
+        ensure!(
+            old.has_shape_of(new),
+            Authorization,
+            "{self:?} has changed the settings of {name}"
+        );
+        Ok(())
+    }
+
+    fn check_addition(self, node: &Node, world: &World) -> Result<(), Violation> {
+        let Some(rules) = rules_of(world, node) else {
+            return Ok(());
+        };
+        let (name, is_arrival) = (node.name(), self.player == PlayerId::VISITOR);
+        let has_own_values = values(node)
+            .zip(&rules.properties)
+            .any(|(value, listed)| Some(value) != listed.value.as_ref());
+        ensure!(
+            node.policy() == rules.policy
+                && (!has_own_values || is_arrival || self.has(rules.policy.write)),
+            Authorization,
+            "{self:?} has chosen the settings or the values of {name}"
+        );
+        ensure!(
+            node.origin() != Origin::Authored || *node.parent() == declaration(rules).parent,
+            Authorization,
+            "{self:?} has chosen the anchor of {name}"
+        );
+        if let Some(kind) = Kind::of(node) {
+            let policy = kind.policy();
+            let own = world.nodes().filter(|it| {
+                it.origin() == node.origin() && it.id().spawner() == Some(self.player)
+            });
+            let is_within_limit =
+                is_arrival || !(1..own.count()).contains(&(policy.limit_per_player as usize));
+            ensure!(
+                is_within_limit
+                    && (self.has(policy.access) || is_arrival && policy.accepts_arrivals),
+                Authorization,
+                "{self:?} has spawned {name}"
+            );
+        }
+        Ok(())
+    }
+
+    /// Whether the actor has this access to a node that it owns.
+    const fn has(self, access: Access) -> bool {
+        match access {
+            Access::Owner | Access::Anyone => true,
+            Access::Server => self.has_host_rights,
+            Access::Role(_) => self.is_dealer,
+        }
+    }
+
+    /// Each node of the game can be taken while it is free, by whoever may then write it.
+    fn may_own(self, node: &Node) -> bool {
+        node.owner() == self.player
+            || node.owner() == PlayerId::SERVER && self.has(node.policy().write)
+    }
+
+    fn may_write(self, node: &Node) -> bool {
+        let write = node.policy().write;
+        self.has(write) && (write != Access::Owner || self.may_own(node))
+    }
+}
+
+/// Returns who causes a change, and the serial numbers of the items that it sends to other rooms.
+fn attribute(world: &World, change: &Change) -> Option<(Actor, Vec<i64>)> {
+    let (rights, parts) = match change {
+        Change::Transaction { player, .. }
+        | Change::FinalValues { player, .. }
+        | Change::PlayerLeft { player } => (world.rights(*player)?, &[][..]),
+        Change::BetweenRooms(record) if let Record::Resolve { id, .. } = **record => {
+            let intent = world.intents().get(id)?;
+            match &intent.role {
+                RoomRole::Home { parts, .. } => (intent.part.rights.clone(), &parts[..]),
+                RoomRole::Participant { .. } => (intent.part.rights.clone(), &[][..]),
+            }
+        }
+        _ => return None,
+    };
+    let actor = Actor {
+        player: rights.player,
+        is_dealer: rights.roles.iter().any(|role| role.as_str() == DEALER),
+        is_adversary: rights.roles.iter().any(|role| role.as_str() == ADVERSARY),
+        has_host_rights: rights.acts_as_server,
+    };
+    let nodes = parts
+        .iter()
+        .flat_map(|part| &part.scenes)
+        .flat_map(|scene| &scene.nodes);
+    let serials = nodes.filter_map(|it| number(world.node(it.spawn.node)?, SERIAL));
+    Some((actor, serials.collect()))
+}
+
+/// Returns the coins of a chest at its despawn. The same part may have paid some of them out, and
+/// is then the only intent that writes the chest.
+fn last_coins(chest: &Node, before: &World) -> Option<i64> {
+    let steps = before
+        .intents()
+        .open()
+        .flat_map(|it| &it.part.transaction.steps);
+    Some(steps.fold(number(chest, COINS)?, |coins, step| match step {
+        Mutation::SetProperties { node, properties }
+            if *node == chest.id()
+                && let [(_, Value::Int(left))] = properties[..] =>
+        {
+            left
+        }
+        _ => coins,
+    }))
+}
+
+fn values(node: &Node) -> impl Iterator<Item = &Value> {
+    node.properties().iter().map(Property::value)
+}
+
+/// Returns the node's first property if it has this name.
+fn number(node: &Node, name: &str) -> Option<i64> {
+    match node
+        .properties()
+        .first()
+        .filter(|it| it.path() == name)?
+        .value()
+    {
+        Value::Int(number) => Some(*number),
+        _ => None,
+    }
+}
