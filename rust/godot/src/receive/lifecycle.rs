@@ -28,8 +28,17 @@ use crate::{
 const CLAIM_TIME_MAX: Micros = Micros::from_secs(5);
 
 pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
+    let unshown: Vec<_> = session.with(|state| {
+        let players = state.roster.players().keys().copied();
+        players
+            .filter(|_| state.connection.is_connecting())
+            .collect()
+    });
     session.with(|state| state.joined(joined));
     binding::run(session, BindingTime::BetweenCommits);
+    for player in unshown {
+        show_player(session, player);
+    }
     if joined.resumed {
         session.emit("session_resumed", &[]);
     } else if !session.with(|state| state.waiting.outdated_mut().postpone_join()) {
@@ -198,15 +207,25 @@ fn end_game_server(reason: &EndReason) {
 }
 
 pub(super) fn player_joined(session: &SessionHandle, player: PlayerEntry) {
-    let (id, name) = (player.player, GString::from(&player.name));
+    let id = player.player;
     session.with(|state| state.peer().greet(id));
-    let is_listed =
-        !player.is_game_server() && !session.with(|state| state.connection.is_implicit());
-    if session.with(|state| state.roster.add_player(player)) && is_listed {
-        session.emit(
-            "player_joined",
-            &[i64::from(id.0).to_variant(), name.to_variant()],
-        );
+    if session.with(|state| state.roster.add_player(player)) {
+        show_player(session, id);
+    }
+}
+
+/// Emits `player_joined`. Those who are there at the join are shown only by [`joined`], so that a
+/// handler finds the world and can change it.
+fn show_player(session: &SessionHandle, id: PlayerId) {
+    let name = session.with(|state| {
+        let player = state.roster.players().get(&id)?;
+        let is_shown = !player.is_game_server()
+            && !state.connection.is_implicit()
+            && !state.connection.is_connecting();
+        is_shown.then(|| GString::from(&player.name))
+    });
+    if let Some(name) = name {
+        session.emit("player_joined", vslice![i64::from(id.0), name]);
     }
 }
 

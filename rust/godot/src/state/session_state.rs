@@ -140,6 +140,10 @@ impl SessionState {
     }
 
     pub(crate) fn next_message(&mut self) -> Option<ReceivedMessage> {
+        // A message must follow its sender's `player_joined`, which waits for the world.
+        if self.connection.is_connecting() {
+            return None;
+        }
         self.inbox.pop()
     }
 

@@ -150,6 +150,8 @@ fn a_game_server_is_the_host_survives_a_kill_and_a_hang_and_stops_with_its_room(
     ann.run(&format!("thing(\"Board\").label = \"hang {second}\""))?;
     let third = next_referee(&mut ann, second)?;
     assert_nothing_lost(&mut ann)?;
+    // Each game server has spawned in `player_joined`, and has seen the earlier gifts there.
+    ann.until("labelled(\"gift\").size() == 3 and labelled(\"gift 2 for ann\").size() == 1")?;
     ann.until(
         "[me, SyncedSession.get_players().keys(), SyncedSession.get_room_info().players, \
          SyncedSession.is_game_server(), journal.all(\"host_changed\"), \

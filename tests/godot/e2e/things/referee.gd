@@ -6,6 +6,7 @@ extends Node
 
 
 func _ready() -> void:
+	SyncedSession.player_joined.connect(_on_player_joined)
 	if "--host" in OS.get_cmdline_user_args():
 		SyncedSession.host()
 		multiplayer.multiplayer_peer = SyncedSession.get_multiplayer_peer()
@@ -26,3 +27,11 @@ func _process(_delta: float) -> void:
 		players = SyncedSession.get_players().values(),
 		rung = _board.rung,
 	}
+
+
+## Spawns a gift for the player, numbered by the gifts that exist.
+func _on_player_joined(_player_id: int, player_name: String) -> void:
+	var gifts := $World.get_children().filter(func(node: Node) -> bool:
+		return node is Thing and (node as Thing).label.begins_with("gift"))
+	var label := "gift %d for %s" % [gifts.size(), player_name]
+	($World/SyncedSpawner as SyncedSpawner).spawn("res://things/thing.tscn", {label = label}, false)

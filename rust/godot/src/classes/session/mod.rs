@@ -235,7 +235,8 @@ impl SyncedSession {
     #[signal]
     fn lan_games_changed();
 
-    /// Emitted when a player joins the session, including this player.
+    /// Emitted when a player joins the session. For this player and those who are already there, it
+    /// is emitted once the world has arrived, before [signal session_joined]. A handler can spawn.
     #[signal]
     pub(crate) fn player_joined(player_id: i64, player_name: GString);
 

@@ -165,6 +165,11 @@ impl SessionConnection {
         self.replay().is_some()
     }
 
+    /// Whether the session has begun, but has not joined yet.
+    pub(crate) fn is_connecting(&self) -> bool {
+        self.state == ConnectionState::Connecting
+    }
+
     /// Whether the game waits for a whole world: at the first join, or after a seek in a recording.
     pub(crate) fn is_loading(&self) -> bool {
         self.state() == ConnectionState::Connecting || self.replay().is_some_and(Replay::is_seeking)
