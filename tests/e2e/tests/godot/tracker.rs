@@ -1,5 +1,6 @@
 //! Trackers: their owner samples them at 1 kHz, and other players play them back.
 
+use synced_client::playout::{EXTRAPOLATION_FULL, EXTRAPOLATION_MAX, SMOOTHING};
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
@@ -23,11 +24,12 @@ fn a_synthetic_hand_is_sampled_faster_than_frames_and_seen_by_others() -> Outcom
         "{samples_per_frame} samples per frame at 60 fps"
     );
 
-    // The hand must stay within the trajectory's bounds, plus the quantization error.
     ben.until("act(\"Watcher\").positions.size() > 60")?;
     let seen: Vec<(f64, f64, f64)> = ben.get("as_numbers(act(\"Watcher\").positions)")?;
     let is_on_the_way = |&&(x, y, z): &&(f64, f64, f64)| {
-        (x - 0.25).abs() < 0.152 && (y - 1.2).abs() < 0.202 && (z + 0.4).abs() < 0.102
+        (x - 0.25).abs() < shown_reach(0.15, 4.0)
+            && (y - 1.2).abs() < shown_reach(0.2, 5.0)
+            && (z + 0.4).abs() < shown_reach(0.1, 3.0)
     };
     let strays: Vec<_> = seen
         .iter()
@@ -69,6 +71,14 @@ fn a_hand_trace_is_played_back_and_seen_by_others() -> Outcome {
     )?;
     ben.until("hand().synced.get_controls().buttons == 3")?;
     session.end([ann, ben])
+}
+
+/// Returns how far from its center a sine wave of `rate` radians per second is shown, in meters.
+/// While samples are late, the playout follows the tangent, and smoothing prolongs that error.
+fn shown_reach(amplitude: f64, rate: f64) -> f64 {
+    const QUANTIZATION_M: f64 = 0.002;
+    let extrapolated = (EXTRAPOLATION_FULL + EXTRAPOLATION_MAX).as_secs_f64() / 2.0;
+    amplitude * (rate * (extrapolated + SMOOTHING.as_secs_f64())).hypot(1.0) + QUANTIZATION_M
 }
 
 /// One player spawns a hand, and another one watches it.
