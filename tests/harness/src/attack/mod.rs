@@ -10,9 +10,11 @@
 //! | `floods` | more messages than a player may send |
 //! | `connections` | too many connections, and connections that stall |
 //! | `world` | valid changes that cost the server much |
+//! | `access` | guessed codes and passwords, and forged tokens and senders |
 //! | `cheats` | requests that would copy an item, reveal hidden state or bypass a right |
 //! | `rooms` | requests in rooms of the attacker that use up what all rooms share |
 
+mod access;
 mod attacker;
 mod cheats;
 mod connections;

@@ -51,6 +51,10 @@ impl Dialer {
         })
     }
 
+    pub(super) const fn address(&self) -> Ipv4Addr {
+        self.from
+    }
+
     /// A plain socket that sends to the server's port.
     pub(super) fn socket(&self) -> Outcome<UdpSocket> {
         let socket = UdpSocket::bind((self.from, 0)).map_err(Failure::of("a socket"))?;

@@ -219,10 +219,11 @@ pub(super) fn by_code(code: RoomCode) -> RoomRequest {
 }
 
 /// A hello with a new join key, because a known one would lead to the room that it has created.
-fn hello(attacker: &Attacker, name: &str, room: RoomRequest) -> Hello {
+pub(super) fn hello(attacker: &Attacker, name: &str, room: RoomRequest) -> Hello {
+    let [.., host] = attacker.dialer().address().octets();
     Hello {
         room,
-        ..attacker.hello(&format!("{name} {}", attacker.connections()))
+        ..attacker.hello(&format!("{name} {host} {}", attacker.connections()))
     }
 }
 

@@ -4,7 +4,7 @@ use std::{pin::Pin, time::Duration};
 
 use synced_protocol::{
     link::CloseCode,
-    message::Refusal,
+    message::{Refusal, TokenFault},
     mutation::{Limit, Rejection},
     network::Resource,
     room::RoomRefusal,
@@ -14,6 +14,7 @@ use synced_protocol::{
 use tokio::time::timeout;
 
 use super::{
+    access,
     attacker::{Attacker, Effort},
     cheats, connections,
     ending::Ending,
@@ -220,6 +221,56 @@ pub static ATTACKS: &[Attack] = &[
         name: "guessing names",
         expected: Ending::Refused(Refusal::Room(RoomRefusal::TooManyAttempts)),
         code: |it| Box::pin(rooms::guess_names(it)),
+    },
+    Attack {
+        name: "forged senders",
+        expected: Ending::Completed,
+        code: |it| Box::pin(access::forge_senders(it)),
+    },
+    Attack {
+        name: "forged resume tokens",
+        expected: Ending::Refused(Refusal::Room(RoomRefusal::WrongPassword)),
+        code: |it| Box::pin(access::forge_resume_tokens(it)),
+    },
+    Attack {
+        name: "a forged ticket",
+        expected: Ending::Refused(Refusal::Token(TokenFault::Invalid)),
+        code: |it| Box::pin(access::forge_a_ticket(it)),
+    },
+    Attack {
+        name: "watching to skip a password",
+        expected: Ending::Refused(Refusal::Room(RoomRefusal::WrongPassword)),
+        code: |it| Box::pin(access::watch_before_joining(it)),
+    },
+    Attack {
+        name: "a return without the password",
+        expected: Ending::Refused(Refusal::Room(RoomRefusal::WrongPassword)),
+        code: |it| Box::pin(access::return_without_the_password(it)),
+    },
+    Attack {
+        name: "a visit without the password",
+        expected: access::refused_visit(RoomRefusal::WrongPassword),
+        code: |it| Box::pin(access::visit_without_the_password(it)),
+    },
+    Attack {
+        name: "guessing passwords in transactions",
+        expected: access::refused_visit(RoomRefusal::TooManyAttempts),
+        code: |it| Box::pin(access::guess_by_visiting(it, access::wrong_password)),
+    },
+    Attack {
+        name: "guessing passwords",
+        expected: Ending::Refused(Refusal::Room(RoomRefusal::TooManyAttempts)),
+        code: |it| Box::pin(access::guess_by_joining(it, access::wrong_password)),
+    },
+    Attack {
+        name: "guessing codes in transactions",
+        expected: access::refused_visit(RoomRefusal::TooManyAttempts),
+        code: |it| Box::pin(access::guess_by_visiting(it, access::wrong_code)),
+    },
+    Attack {
+        name: "guessing codes",
+        expected: Ending::Refused(Refusal::Room(RoomRefusal::TooManyAttempts)),
+        code: |it| Box::pin(access::guess_by_joining(it, access::wrong_code)),
     },
     Attack {
         name: "taking every seat",
