@@ -55,6 +55,13 @@ fn without_the_right_token_a_request_reveals_and_changes_nothing() {
         ("GET", "/v1/openapi.json"),
         ("GET", "/v1/nothing"),
         ("OPTIONS", "/v1/rooms"),
+        ("GET", "//v1/rooms"),
+        ("GET", "/health/../v1/rooms"),
+        ("GET", "/health;/v1/rooms"),
+        ("GET", "/assets/../v1/rooms"),
+        ("GET", "/assets/%2e%2e/v1/rooms"),
+        ("GET", "/assets/..%2fapi.key"),
+        ("GET", &format!("/v1/rooms?token={}", api.token)),
     ];
     requests.extend(
         others
@@ -64,10 +71,21 @@ fn without_the_right_token_a_request_reveals_and_changes_nothing() {
     );
 
     let mut responses = BTreeSet::new();
-    for (method, path) in &requests {
-        for stranger in [api.with_token(""), api.with_token(&api.token[1..])] {
-            let origin = [("origin", "https://example.org")];
-            let mut response = stranger.send(method, &example(path), &origin, "");
+    let claims = [
+        ("origin", "https://example.org"),
+        ("cookie", &format!("token={}", api.token)),
+        ("x-forwarded-for", "127.0.0.1"),
+        ("synced-read-only", "1"),
+    ];
+    let similar = [
+        &api.token[1..],
+        &api.token[..api.token.len() - 1],
+        &format!("{}0", api.token),
+        &api.token.to_uppercase(),
+    ];
+    for ((method, path), token) in requests.iter().zip(similar.iter().cycle()) {
+        for stranger in [api.with_token(""), api.with_token(token)] {
+            let mut response = stranger.send(method, &example(path), &claims, "");
             response.headers_mut().remove("date");
             let body = response.body_mut().read_to_string().unwrap();
             responses.insert(format!(
@@ -90,9 +108,39 @@ fn without_the_right_token_a_request_reveals_and_changes_nothing() {
         reader.get("/v1/rooms")["rooms"].as_array().unwrap().len(),
         1
     );
+    let disguise = [("x-http-method-override", "POST")];
+    assert_eq!(reader.send("GET", "/v1/kick", &disguise, "").status(), 405);
     for (method, path) in internal {
         assert_eq!(api.call(method, path, "").0, 403, "{path}");
     }
+    Api::stop(server);
+}
+
+#[test]
+fn the_policy_of_the_dashboard_allows_only_its_own_files_and_no_markup_from_text() {
+    let (server, api) = Api::start(&folder("api_policy"), &[]);
+    let page = api.with_token("").send("GET", "/", &[], "");
+    let policy = page.headers()["content-security-policy"].to_str().unwrap();
+    let directives: Vec<_> = policy
+        .split("; ")
+        .map(|it| it.split_once(' ').unwrap())
+        .collect();
+    for name in [
+        "default-src",
+        "base-uri",
+        "form-action",
+        "frame-ancestors",
+        "trusted-types",
+    ] {
+        assert!(directives.contains(&(name, "'none'")), "{name}: {policy}");
+    }
+    let others = directives
+        .iter()
+        .filter(|(_, value)| !["'none'", "'self'"].contains(value));
+    assert!(
+        others.eq(&[("require-trusted-types-for", "'script'")]),
+        "{policy}"
+    );
     Api::stop(server);
 }
 

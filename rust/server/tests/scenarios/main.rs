@@ -8,6 +8,7 @@ mod support;
 mod api;
 mod configuration;
 mod creating;
+mod hostile_text;
 mod mods;
 mod operating;
 mod recovering;

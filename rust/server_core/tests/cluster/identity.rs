@@ -113,3 +113,24 @@ fn a_client_whose_session_has_expired_does_not_displace_the_current_one() {
     net.run(Micros::from_secs(1));
     assert!(net.received(old).ended.is_some() && net.received(new).closed.is_empty());
 }
+
+#[test]
+fn a_public_identity_is_no_device_key() {
+    let mut net = Net::new(1);
+    let leader = net.wait_for_leader();
+    let ann = net.join_with(on_device("ann", 1), leader);
+    let id = net.client(ann).id();
+    let identity = net
+        .client(ann)
+        .world()
+        .player(id)
+        .unwrap()
+        .identity()
+        .unwrap();
+    let config = SessionConfig {
+        device: Some(DeviceKey(identity.0)),
+        ..client_config("thief")
+    };
+    let thief = net.join_with(config, leader);
+    assert_ne!(net.client(thief).id(), id);
+}

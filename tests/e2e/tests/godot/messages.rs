@@ -204,6 +204,74 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
     session.end([cat, ann])
 }
 
+#[test]
+fn a_guest_poses_neither_as_peer_1_nor_as_another_guest_and_sends_no_object() -> Outcome {
+    // The packets of `SceneMultiplayer`.
+    const ADD_PEER: u8 = 1;
+    const REMOVE_PEER: u8 = 2;
+    let system = |command: u8, peer: u8| vec![7, command, peer, 0, 0, 0];
+    let relay = |peer, packet| [system(3, peer), packet].concat();
+    let bytes = |byte: u8| vec![3, byte];
+    // Calls the first method of the node `Sink`, whose path follows the one argument.
+    let call = |argument: Vec<u8>| {
+        let path_at = 1 << 31 | (7 + argument.len() as u32);
+        [
+            &[0x20][..],
+            &path_at.to_le_bytes(),
+            &[0, 1],
+            &argument,
+            b"Sink\0",
+        ]
+        .concat()
+    };
+
+    let session = GameSession::begin_dedicated("peer-forger")?;
+    let mut players = [session.join("ann", "game")?, session.join("ben", "game")?];
+    for player in &mut players {
+        player
+            .run("world.api.auth_callback = Callable(); world.add_sink(); world.use_session()")?;
+    }
+    players[1].until("world.has(\"connected_to_server\")")?;
+    let mut eve = attacker(&session)?;
+    send(&mut eve, Service::Peer, &PeerControl::Hello(1).to_bytes());
+    for player in &mut players {
+        player.until("world.api.get_peers().size() == 2")?;
+        player.run("world.take()")?;
+    }
+
+    // Everything also goes directly to the other guest, whose link has the same number.
+    for control in [
+        PeerControl::Server(eve.player()),
+        PeerControl::Closed,
+        PeerControl::Welcome(1),
+    ] {
+        send(&mut eve, Service::Peer, &control.to_bytes());
+    }
+    let mut encode = |value| players[0].get(&format!("Array(var_to_bytes_with_objects({value}))"));
+    for packet in [
+        relay(2, relay(1, bytes(6))),
+        relay(1, relay(2, bytes(6))),
+        relay(0, relay(1, bytes(6))),
+        system(ADD_PEER, 99),
+        system(REMOVE_PEER, 2),
+        relay(2, system(ADD_PEER, 99)),
+        relay(2, system(REMOVE_PEER, 1)),
+        call(encode("Resource.new()")?),
+        call(encode("\"text\"")?),
+        relay(0, bytes(9)),
+    ] {
+        send(&mut eve, Service::Peer, &[vec![1], packet].concat());
+    }
+    let expected = [&["String <3>", "bytes [9] <3>"][..], &["bytes [9] <3>"]];
+    for (player, expected) in players.iter_mut().zip(expected) {
+        player.until("world.has(\"bytes [9]\")")?;
+        assert_eq!(player.get::<Vec<String>>("world.take()")?, expected);
+    }
+    // Godot logs an error for each packet that it refuses.
+    players.into_iter().try_for_each(Player::kill)?;
+    session.end([])
+}
+
 fn attacker(session: &GameSession) -> Outcome<Bot> {
     let config = Bot::config(GAME_NAME, GAME_VERSION, "eve");
     Bot::join(&session.server().url(), config)

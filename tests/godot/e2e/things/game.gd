@@ -30,6 +30,14 @@ class Cube extends Node3D:
 		is_greeted = true
 
 
+class Sink extends Node:
+	var game: PeerGame
+
+	@rpc("any_peer")
+	func accept(value: Variant) -> void:
+		game.record.append("%s <%d>" % [type_string(typeof(value)), multiplayer.get_remote_sender_id()])
+
+
 func _ready() -> void:
 	cubes.name = "Cubes"
 	add_child(cubes)
@@ -67,6 +75,14 @@ func use(peer: MultiplayerPeer) -> void:
 
 func use_session() -> void:
 	use(SyncedSession.get_multiplayer_peer())
+
+
+## Adds a node at the root that records the type of whatever it is called with.
+func add_sink() -> void:
+	var sink := Sink.new()
+	sink.name = "Sink"
+	sink.game = self
+	get_tree().root.add_child(sink)
 
 
 func has(beginning: String) -> bool:
