@@ -4,7 +4,8 @@
 //! Each seed is played twice, with different hidden state. The run checks that
 //! - items and coins are conserved;
 //! - nothing changes without the right to change it;
-//! - the ledger has charged the adversary for its entries, and keeps it within its shares;
+//! - the ledger has charged the adversary for its entries, and keeps it within its shares, also
+//!   during the flood with which two seeds in three end;
 //! - the adversary receives the same bytes in both plays (*noninterference*: Goguen and Meseguer,
 //!   "Security Policies and Security Models", 1982).
 
@@ -18,7 +19,7 @@ mod requests;
 use bytes::Bytes;
 use synced_protocol::{control, id::mix, message::ServerMessage};
 
-use self::play::Play;
+use self::{play::Play, requests::Flood};
 use crate::{
     checker::{Invariant, Violation, ensure},
     plan::AdversaryPlan,
@@ -32,8 +33,10 @@ pub(crate) fn run(
     plan: AdversaryPlan,
     report: &mut RunReport,
 ) -> Result<(), Violation> {
-    let first = Play::start(config, plan, mix(config.seed))?.run(report)?;
-    let second = Play::start(config, plan, !mix(config.seed))?.run(&mut RunReport::default())?;
+    let flood = [None, Some(Flood::Steps), Some(Flood::Lookups)][(config.seed % 3) as usize];
+    let first = Play::start(config, plan, mix(config.seed))?.run(flood, report)?;
+    let second =
+        Play::start(config, plan, !mix(config.seed))?.run(None, &mut RunReport::default())?;
     report.hash = first
         .iter()
         .fold(0, |hash, bytes| mix(hash ^ bytes.len() as u64));

@@ -16,7 +16,7 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::{
-    ClusterConfig, Server, ServerConfig,
+    ClusterConfig, Server, ServerConfig, Statement,
     requests::{CreateRoom, NewRoom, Request},
 };
 use synced_testbed::{EventLoop, NetworkConditions, Purpose, Random, Timeouts, initial_group};
@@ -26,7 +26,7 @@ use super::{
     dealer::Dealer,
     game::{ADVERSARY, DEALER, RoleTokens, game, rooms, scene_rules},
     referee::Referee,
-    requests::Requests,
+    requests::{Flood, Requests},
 };
 use crate::{
     checker::{Invariant, Violation, ensure},
@@ -42,6 +42,9 @@ const OBSERVED: ServerId = ServerId(1);
 /// The rooms must open, and the last transactions must end, within this many pauses.
 const PAUSES_MAX: usize = 200;
 const PAUSE: Micros = Micros::from_millis(50);
+/// The requests of each connection in a flood. They cost several times what its pauses allow.
+const FLOOD_REQUESTS: usize = 100;
+const FLOOD_PAUSES: usize = 10;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Conduct {
@@ -117,12 +120,15 @@ impl<'a> Play<'a> {
         Ok(play)
     }
 
-    /// Plays to the end, and returns everything that the adversary has received.
-    pub(super) fn run(mut self, report: &mut RunReport) -> Result<Vec<Bytes>, Violation> {
+    /// Plays to the end, and returns everything that the adversary has received before the flood.
+    pub(super) fn run(
+        mut self,
+        flood: Option<Flood>,
+        report: &mut RunReport,
+    ) -> Result<Vec<Bytes>, Violation> {
         let result = self.take_turns(report);
-        let (at, mut received) = (self.net.now(), Vec::new());
-        report.time = at;
-        for (client, conduct) in self.net.clients().zip(self.conducts) {
+        let mut received = Vec::new();
+        for (client, &conduct) in self.net.clients().zip(&self.conducts) {
             for answer in client.answers() {
                 report.count(format!("{conduct:?} requests: {answer}").to_lowercase());
                 report.resolved += 1;
@@ -131,6 +137,9 @@ impl<'a> Play<'a> {
                 received.extend_from_slice(client.received());
             }
         }
+        let result = result.and_then(|()| flood.map_or(Ok(()), |it| self.flood(it, report)));
+        let at = self.net.now();
+        report.time = at;
         result
             .map(|()| received)
             .map_err(|violation| Violation { at, ..violation })
@@ -158,7 +167,39 @@ impl<'a> Play<'a> {
             Progress,
             "a transaction between rooms does not end"
         );
-        self.referee.check_totals()
+        self.referee.check_totals()?;
+        let (now, statement) = self.statement();
+        self.referee.close_period(now, statement)
+    }
+
+    /// Lets all connections of the adversary send one kind of request as fast as they can.
+    fn flood(&mut self, flood: Flood, report: &mut RunReport) -> Result<(), Violation> {
+        for seat in self
+            .seats
+            .iter()
+            .filter(|it| it.conduct == Conduct::Hostile)
+        {
+            self.net.act_as_client(seat.client, |client, now| {
+                if let Some((view, next)) = client.view() {
+                    let request =
+                        Requests::new(view, seat.room, next, &mut self.random).costly(flood);
+                    (0..FLOOD_REQUESTS).for_each(|_| client.propose(now, request.clone()));
+                }
+            });
+        }
+        let mut was_in_debt = false;
+        for _ in 0..FLOOD_PAUSES {
+            self.advance(PAUSE, report)?;
+            let (now, statement) = self.statement();
+            was_in_debt |= self.referee.debt(now, statement) > 0;
+        }
+        report.count(if was_in_debt {
+            "floods into debt"
+        } else {
+            "floods without debt"
+        });
+        let (now, statement) = self.statement();
+        self.referee.close_period(now, statement)
     }
 
     fn take_turn(&mut self, seat: usize) {
@@ -214,9 +255,17 @@ impl<'a> Play<'a> {
                 report.entries += 1;
             }
         }
-        let (server, now) = (self.net.server(OBSERVED), self.net.local(OBSERVED));
-        self.referee
-            .check_ledger(server.statement(now, ADVERSARY_ADDRESS.into()))
+        let (now, statement) = self.statement();
+        self.referee.check_ledger(now, statement)
+    }
+
+    /// Returns the time, and the observed server's account of the adversary.
+    fn statement(&self) -> (Micros, Statement) {
+        let (server, local) = (self.net.server(OBSERVED), self.net.local(OBSERVED));
+        (
+            self.net.now(),
+            server.statement(local, ADVERSARY_ADDRESS.into()),
+        )
     }
 
     fn connect(&mut self, seat: usize) {

@@ -11,9 +11,10 @@ use synced_protocol::{
     message::{Change, LogEntry},
     mutation::{Access, Mutation, Origin},
     room::RoomCode,
+    time::Micros,
     value::Value,
 };
-use synced_server_core::Statement;
+use synced_server_core::{Statement, config::NETWORK_WORK};
 use synced_world::{Effect, Node, Property, World};
 
 use super::game::{ADVERSARY, COINS, DEALER, FIRST_COINS, Kind, SERIAL, declaration, rules_of};
@@ -21,6 +22,12 @@ use crate::checker::{Invariant, Violation, ensure};
 
 /// No server decodes, logs and applies more than this in the time of one unit of work.
 const BYTES_PER_UNIT_MAX: usize = 128;
+/// The least work of a step, of a transaction between rooms, and of a name in one of its paths.
+const STEP_WORK_MIN: usize = 4;
+const INTENT_WORK_MIN: usize = 400;
+const NAME_WORK_MIN: usize = 6;
+/// Work is charged afterwards, so the requests that are under way can overdraw this much.
+const DEBT_MAX: u64 = 50_000;
 
 /// The state of all rooms after their committed entries.
 #[derive(Debug, Default)]
@@ -30,6 +37,14 @@ pub(super) struct Referee {
     items: BTreeSet<i64>,
     /// The same for the number of coins.
     coins: i128,
+    period: Period,
+}
+
+/// A span of time whose work is judged by itself.
+#[derive(Debug, Default)]
+struct Period {
+    start: Micros,
+    charged_before: u64,
     /// A lower bound on the work that the entries of the adversary have caused, also rejected ones.
     work: u64,
 }
@@ -39,7 +54,6 @@ pub(super) struct Referee {
 struct Actor {
     player: PlayerId,
     is_dealer: bool,
-    is_adversary: bool,
     has_host_rights: bool,
 }
 
@@ -69,14 +83,10 @@ impl Referee {
             Authorization,
             "an entry without effects has changed the world"
         );
+        self.period.work += hostile_work(&entry.change, world) as u64;
         let Some((actor, exported)) = attribute(&before, &entry.change) else {
             return Ok(());
         };
-        if let Change::Transaction { transaction, .. } = &entry.change
-            && actor.is_adversary
-        {
-            self.work += (transaction.memory_bytes() / BYTES_PER_UNIT_MAX + world.touched()) as u64;
-        }
         for id in effects
             .iter()
             .filter_map(Effect::node)
@@ -104,7 +114,7 @@ impl Referee {
     }
 
     /// Checks a server's account of the adversary's address.
-    pub(super) fn check_ledger(&self, statement: Statement) -> Result<(), Violation> {
+    pub(super) fn check_ledger(&self, now: Micros, statement: Statement) -> Result<(), Violation> {
         let Statement {
             work,
             memory,
@@ -114,12 +124,47 @@ impl Referee {
         let is_within_shares = [work, memory, queues, disk]
             .iter()
             .all(|it| it.charged <= it.allowed);
+        let debt = self.debt(now, statement);
         ensure!(
-            is_within_shares && work.charged >= self.work,
+            is_within_shares && debt <= DEBT_MAX,
             Budget,
-            "the adversary has caused at least {} units of work, and has {statement:?}",
-            self.work
+            "the adversary is served with a debt of {debt} units of work, and has {statement:?}"
         );
+        Ok(())
+    }
+
+    /// Returns the work of this period beyond what an address may cause in that time.
+    pub(super) fn debt(&self, now: Micros, statement: Statement) -> u64 {
+        let Period {
+            start,
+            charged_before,
+            work,
+        } = self.period;
+        let earned = now.since(start).0 * u64::from(NETWORK_WORK.per_second) / 1_000_000;
+        let caused = work.max(statement.work.charged - charged_before);
+        caused.saturating_sub(earned + u64::from(NETWORK_WORK.burst))
+    }
+
+    /// Checks that the work of this period was charged, and begins the next period.
+    pub(super) fn close_period(
+        &mut self,
+        now: Micros,
+        statement: Statement,
+    ) -> Result<(), Violation> {
+        let (work, charged) = (
+            self.period.work,
+            statement.work.charged - self.period.charged_before,
+        );
+        ensure!(
+            charged >= work,
+            Budget,
+            "the adversary has caused at least {work} units of work, and was charged {charged}"
+        );
+        self.period = Period {
+            start: now,
+            charged_before: statement.work.charged,
+            work: 0,
+        };
         Ok(())
     }
 
@@ -245,6 +290,39 @@ impl Actor {
     }
 }
 
+/// Returns the least work of a change that `world` has just applied, if it is the adversary's.
+fn hostile_work(change: &Change, world: &World) -> usize {
+    let (player, work) = match change {
+        Change::Transaction {
+            player,
+            transaction,
+            ..
+        } => {
+            let size = transaction.memory_bytes() / BYTES_PER_UNIT_MAX;
+            (
+                *player,
+                size + STEP_WORK_MIN * transaction.steps.len() + world.touched(),
+            )
+        }
+        Change::BetweenRooms(record)
+            if let Record::Prepare(intent) = &**record
+                && let RoomRole::Home { parts, .. } = &intent.role =>
+        {
+            let operations = parts.iter().flat_map(|part| &part.operations);
+            let names = operations.flat_map(|it| it.path.split('/')).count();
+            (
+                intent.part.rights.player,
+                INTENT_WORK_MIN + NAME_WORK_MIN * names,
+            )
+        }
+        _ => return 0,
+    };
+    let rights = world.rights(player);
+    let is_hostile =
+        rights.is_some_and(|it| it.roles.iter().any(|role| role.as_str() == ADVERSARY));
+    if is_hostile { work } else { 0 }
+}
+
 /// Returns who causes a change, and the serial numbers of the items that it sends to other rooms.
 fn attribute(world: &World, change: &Change) -> Option<(Actor, Vec<i64>)> {
     let (rights, parts) = match change {
@@ -263,7 +341,6 @@ fn attribute(world: &World, change: &Change) -> Option<(Actor, Vec<i64>)> {
     let actor = Actor {
         player: rights.player,
         is_dealer: rights.roles.iter().any(|role| role.as_str() == DEALER),
-        is_adversary: rights.roles.iter().any(|role| role.as_str() == ADVERSARY),
         has_host_rights: rights.acts_as_server,
     };
     let nodes = parts

@@ -6,7 +6,7 @@
 use synced_client::{command::SessionCommand, teleport::TeleportMark};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
-    limits::{MAX_NAME_BYTES, MAX_NODE_BYTES},
+    limits::{MAX_NAME_BYTES, MAX_NODE_BYTES, MAX_TRANSACTION_STEPS},
     mutation::{
         Access, Guard, Lane, Mutation, Origin, ParentRef, Policy, Reshape, Spawn, Transaction,
         Transfer,
@@ -28,6 +28,15 @@ use super::game::{COINS, Kind, LEVEL, LIVE, SEATS, SECRETS, SERIAL, authored, de
 /// Three values of this size leave a crate the space for a long path or for a large live value, but
 /// not for both.
 const PADDING_BYTES: usize = (MAX_NODE_BYTES - 600) / 3;
+
+/// A kind of costly request. A flood has only one, so that no other price makes up for its own.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Flood {
+    /// Full transactions, which the pace of changes holds back.
+    Steps,
+    /// Paths in another room, which only the debt of their address holds back.
+    Lookups,
+}
 
 /// The requests of one player at one moment.
 pub(super) struct Requests<'a> {
@@ -139,6 +148,24 @@ impl<'a> Requests<'a> {
     pub(super) fn tight_transfer(&mut self) -> Transaction {
         let item = self.scene(Kind::Item);
         steps([self.growth(), give(item, self.me()), self.transfer(item)])
+    }
+
+    /// Returns one request of a flood.
+    pub(super) fn costly(&self, flood: Flood) -> Transaction {
+        match flood {
+            Flood::Steps => steps(vec![
+                give(authored("Door/Knob"), self.me());
+                MAX_TRANSACTION_STEPS
+            ]),
+            Flood::Lookups => {
+                let (path, action) = ("Main/Door/Knob".to_owned(), Action::RequireExists);
+                in_room(
+                    self.other_room(),
+                    vec![Operation { path, action }; MAX_TRANSACTION_STEPS / 2],
+                )
+                .into()
+            }
+        }
     }
 
     /// Returns a live value, mostly for a node that has a live property.
