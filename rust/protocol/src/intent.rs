@@ -20,6 +20,7 @@ use crate::{
     limits::TRANSACTION_TIME_MAX,
     mutation::{Rejection, Spawn, Transaction},
     network::NetworkHash,
+    refusal::GameId,
     room_part::{Operation, PartPath},
     short_text::Role,
     time::Micros,
@@ -137,6 +138,8 @@ pub struct Reservation {
 pub struct RemotePart {
     /// The room that must run this part.
     pub room: GroupId,
+    /// The version for which the part was made. A room of another version refuses it.
+    pub game: GameId,
     /// The position among the [`RoomPart`](crate::room_part::RoomPart)s of the proposal.
     pub index: u8,
     /// The player's permissions as a visitor.

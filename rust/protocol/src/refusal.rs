@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{bounded, room::RoomRefusal, short_text::Reason};
+use crate::{bounded, id::mix, room::RoomRefusal, short_text::Reason};
 
 /// Why a handshake failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -129,6 +129,20 @@ pub struct Game {
     #[serde(deserialize_with = "bounded::text")]
     pub version: String,
 }
+
+impl Game {
+    /// Returns the short form in which servers name this game and version to each other.
+    #[must_use]
+    pub fn id(&self) -> GameId {
+        // No text contains the separator, because it is not valid UTF-8.
+        let bytes = self.name.bytes().chain([0xff]).chain(self.version.bytes());
+        GameId(bytes.fold(1, |hash, byte| mix(hash ^ u64::from(byte))))
+    }
+}
+
+/// A hash of a [`Game`]. Only operators choose the hashed texts, so it need not resist attacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GameId(pub u64);
 
 impl fmt::Display for Game {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -16,6 +16,7 @@ use crate::{
     intent::{StoredIntent, TransactionMessage},
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     mutation::{Rejection, Transaction},
+    refusal::GameId,
     short_text::Role,
     sketch::{Correction, SketchCells, SketchRequest},
     time::Micros,
@@ -96,7 +97,8 @@ pub struct LiveSnapshot {
 }
 
 /// A request from a server to the leader on behalf of a player. The server resends undecided
-/// requests after a leader change or a lost connection.
+/// requests after a leader change or a lost connection. It travels with the [`GameId`] that the
+/// player was admitted for.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum LeaderRequest {
     /// Add a player to the session, unless a player with the same key is already present. If a
@@ -155,6 +157,15 @@ pub enum LeaderRequest {
 }
 
 impl LeaderRequest {
+    /// Whether the request lets a player play, which only a leader with the game's rules may do.
+    #[must_use]
+    pub const fn needs_rules(&self) -> bool {
+        match self {
+            Self::Join { .. } | Self::Propose(_) | Self::Attached { .. } => true,
+            Self::Leave { .. } | Self::Detached { .. } | Self::Away { .. } => false,
+        }
+    }
+
     /// Returns the timestamp that a join must follow, or zero.
     #[must_use]
     pub const fn seen(&self) -> HlcTimestamp {
@@ -278,7 +289,7 @@ pub enum WantedState {
 }
 
 impl control::Message for AgreementMessage {}
-impl control::Message for LeaderRequest {}
+impl control::Message for (GameId, LeaderRequest) {}
 impl control::Message for LeaderReply {}
 impl control::Message for ReplicaPart {}
 impl control::Message for LiveSnapshot {}

@@ -1,6 +1,7 @@
 //! A server's configuration, and every limit that it enforces.
 
 use synced_protocol::{
+    id::mix,
     input::MAX_BATCH_FRAMES,
     limits::{
         MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_LIVE_VALUE_BYTES, MAX_MUTATION_BYTES,
@@ -314,6 +315,17 @@ impl ServerConfig {
     /// Returns all games that the server carries, that of the default room first.
     pub fn games(&self) -> impl Iterator<Item = &Game> {
         std::iter::once(&self.game).chain(&self.other_games)
+    }
+
+    /// Whether the server has the configuration, and thus the rules, of a game in this version.
+    pub(crate) fn carries(&self, game: &Game) -> bool {
+        self.games().any(|carried| carried == game)
+    }
+
+    /// Returns a hash of the carried games, in which only the first one's position matters.
+    pub(crate) fn games_digest(&self) -> u64 {
+        let others = self.other_games.iter().map(|game| game.id().0);
+        others.fold(mix(self.game.id().0), u64::wrapping_add)
     }
 }
 

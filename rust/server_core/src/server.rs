@@ -140,6 +140,7 @@ impl Server {
 
     fn start(config: ServerConfig, cluster: Cluster, secret: [u8; 32], now: Micros) -> Self {
         let secret = Secret::new(secret);
+        let cluster = cluster.with_games(config.games_digest());
         let mut server = Self {
             secret,
             games: Games::default(),
@@ -509,8 +510,7 @@ impl Logic for Server {
         }
         if matches!(event, Event::Woken) {
             self.cluster.tick(now);
-            self.directory
-                .tick(now, &mut self.cluster, &self.config.rooms);
+            self.directory.tick(now, &mut self.cluster, &self.config);
         }
         let (rooms, Handlers { lobby, .. }, mut io) = self.split(now);
         let room = match &event {

@@ -109,6 +109,12 @@ pub enum ShapeChange {
 }
 
 impl ShapeChange {
+    /// Whether the change discards a saved value.
+    #[must_use]
+    pub const fn is_loss(&self) -> bool {
+        matches!(self, Self::Dropped(_) | Self::Reset(_))
+    }
+
     /// Lists what `reshape` would do to `node`. A new order of the properties is not listed.
     #[must_use]
     pub fn list(node: &Node, reshape: &Reshape) -> Vec<Self> {

@@ -92,7 +92,8 @@ impl Subscriber for Collector {
         let mut text = LineText::default();
         event.record(&mut text);
         let text = text.message + &text.fields;
-        if *event.metadata().level() <= Level::WARN {
+        // Dropped properties are routine while a game is being developed.
+        if *event.metadata().level() <= Level::WARN && event.metadata().target() != "update" {
             warn(format!("hosted server: {text}"));
         } else {
             push(Line {

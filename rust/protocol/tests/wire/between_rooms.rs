@@ -12,6 +12,7 @@ use synced_protocol::{
     message::{Change, ClientMessage, LogEntry, ServerMessage},
     mutation::{Mutation, Rejection},
     network::NetworkHash,
+    refusal::GameId,
     replica::ReplicaPart,
     room::Password,
     room_part::{Action, Comparison, Operation, PartPath, RoomPart, SceneTransfer},
@@ -98,6 +99,7 @@ fn remote_part() -> RemotePart {
     };
     RemotePart {
         room: GroupId(9),
+        game: GameId(12),
         index: 1,
         rights: rights(),
         follower: Some(PlayerIdentity([0x1d; 16])),
@@ -114,7 +116,7 @@ fn remote_part_bytes() -> String {
     let lists = "01  01 61  05        # operations
                  01  01 70  01 73  01 # scenes: parent, spawner scene, nodes\n";
     [
-        "09 01",
+        "09 0c 01 # room, game, index\n",
         RIGHTS,
         "01",
         IDENTITY,

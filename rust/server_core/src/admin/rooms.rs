@@ -59,10 +59,7 @@ pub(super) fn find<'a>(room: &RoomRef, io: &ServerIo<'a>) -> Result<&'a RoomReco
 
 pub(super) fn ticket(room: &RoomRef, io: &ServerIo<'_>) -> Result<requests::Ticket, RequestError> {
     let room = find(room, io)?;
-    let game = room
-        .settings
-        .as_ref()
-        .map_or(&io.config.game, |settings| &settings.game);
+    let game = io.directory.game_of(room, io.config, io.cluster);
     if io.config.game_server_mode(game).is_none() {
         return Err(
             "this room's game has no game servers: start the server with --game-server external"
@@ -107,10 +104,11 @@ pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Room {
     if !io.cluster.is_clustered() {
         entry.servers = vec![io.cluster.replica().server().0];
     }
+    let game = io.directory.default_game(io.config, io.cluster);
     Room {
         code: DEFAULT_ROOM.to_owned(),
-        game: io.config.game.name.clone(),
-        game_version: io.config.game.version.clone(),
+        game: game.name.clone(),
+        game_version: game.version.clone(),
         persistent: true,
         players_max: io.config.players_max,
         replicas: replica_count(entry.servers.len()),
@@ -220,6 +218,7 @@ pub(super) fn create(
     let mut request = open_request(key, game, RoomSearch::None, options, io)
         .map_err(|error| error.to_string())?;
     let settings = &mut request.settings;
+    settings.is_operators = true;
     settings.is_named = !settings.info.name.is_empty();
     settings.info.code = code.unwrap_or(settings.info.code);
     if request.servers.is_empty() {

@@ -4,12 +4,14 @@ use synced_protocol::{bytes_io::Reader, error::DecodeError, live::Loss};
 
 use super::config::RegionName;
 
-/// The state of a server: `[is drained u8][accepts players u8][region 16]`.
+/// The state of a server: `[is drained u8][accepts players u8][region 16][games u64 LE]`.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ServerLoad {
     pub(super) is_drained: bool,
     pub(super) accepts_players: bool,
     pub(super) region: RegionName,
+    /// The digest of the games and versions that the server carries.
+    pub(super) games: u64,
 }
 
 impl ServerLoad {
@@ -17,6 +19,7 @@ impl ServerLoad {
         [
             &[self.is_drained.into(), self.accepts_players.into()],
             &self.region[..],
+            &self.games.to_le_bytes(),
         ]
         .concat()
     }
@@ -27,6 +30,7 @@ impl ServerLoad {
             is_drained: reader.u8()? != 0,
             accepts_players: reader.u8()? != 0,
             region: reader.array()?,
+            games: u64::from_le_bytes(reader.array()?),
         };
         reader.finish().map(|()| load)
     }
@@ -64,6 +68,7 @@ mod tests {
         let load = ServerLoad {
             is_drained: true,
             accepts_players: false,
+            games: 7,
             region: *b"eu-west\0\0\0\0\0\0\0\0\0",
         };
         let presence = Presence {

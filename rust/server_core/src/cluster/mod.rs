@@ -52,6 +52,7 @@ use synced_protocol::{
     message::{LogEntry, ServerEntry},
     peer::{PeerOutput, RequestId},
     push::ValuesDatagram,
+    refusal::GameId,
     replica::{self, AgreementMessage, LeaderReply, LeaderRequest, LiveSnapshot, ReplicaError},
     store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup},
     time::Micros,
@@ -90,7 +91,7 @@ pub(crate) enum PeerMessage<'a> {
 /// A message from another replica of a room.
 #[derive(Debug)]
 pub(crate) enum RoomMessage<'a> {
-    Request(LeaderRequest),
+    Request(GameId, LeaderRequest),
     Reply(LeaderReply),
     LiveValues(LiveSnapshot),
     /// A player's datagram, which the player's server has validated.
@@ -123,6 +124,8 @@ pub(crate) struct Cluster {
     is_in_memory: bool,
     name: String,
     region: RegionName,
+    /// The digest of the games and versions that this server carries.
+    games: u64,
     /// The directory's members are the servers of the cluster, and its leader keeps session time.
     directory: Membership,
     peers: Peers,
@@ -233,6 +236,7 @@ impl Cluster {
         Ok(Self {
             consensus,
             is_in_memory: false,
+            games: 0,
             name: String::new(),
             region: RegionName::default(),
             directory: Membership::new(own_id, members),
@@ -381,7 +385,25 @@ impl Cluster {
             is_drained: self.is_drained,
             accepts_players: !self.is_drained && !self.has_store_failed && self.is_synced(),
             region: self.region,
+            games: self.games,
         }
+    }
+
+    pub(crate) const fn with_games(mut self, digest: u64) -> Self {
+        self.games = digest;
+        self
+    }
+
+    /// Whether a server has reported other games or versions than this one carries.
+    pub(crate) fn has_other_games(&self, server: ServerId) -> bool {
+        self.load(server)
+            .is_some_and(|load| load.games != self.games)
+    }
+
+    /// Whether every connected member has reported the games and versions that this one carries.
+    pub(crate) fn agrees_on_games(&self) -> bool {
+        let mut members = self.peers.ids().filter(|id| self.directory.contains(*id));
+        members.all(|id| self.load(id).is_some_and(|load| load.games == self.games))
     }
 
     pub(crate) fn is_drained(&self, server: ServerId) -> bool {
@@ -653,7 +675,7 @@ impl Cluster {
             }
             EnvelopeKind::Request => {
                 return read_for_room(&body, |rest| {
-                    replica::decode(rest).map(RoomMessage::Request)
+                    replica::decode(rest).map(|(game, request)| RoomMessage::Request(game, request))
                 });
             }
             EnvelopeKind::Reply => {

@@ -16,6 +16,7 @@ use synced_protocol::{
     live::Loss,
     message::Leader,
     peer::PeerOutput,
+    refusal::GameId,
     replica::{self, AgreementMessage, LeaderReply, LeaderRequest, LiveSnapshot},
     room::RoomCode,
     time::Micros,
@@ -318,6 +319,7 @@ impl RoomCluster<'_> {
         let is_near = |server: &ServerId| {
             self.accepts_players(now, *server)
                 && !self.group.dissents(*server)
+                && !self.has_other_games(*server)
                 && self
                     .peers
                     .load(*server)
@@ -339,7 +341,12 @@ impl RoomCluster<'_> {
         Some(server)
     }
 
-    pub(crate) fn send_request(&mut self, now: Micros, to: ServerId, request: &LeaderRequest) {
+    pub(crate) fn send_request(
+        &mut self,
+        now: Micros,
+        to: ServerId,
+        request: &(GameId, LeaderRequest),
+    ) {
         self.send_encoded(now, to, PeerLane::Frame, EnvelopeKind::Request, request);
     }
 

@@ -4,11 +4,15 @@ use serde::{Deserialize, Serialize};
 use synced_protocol::{
     control::Message,
     id::{GroupId, ReplicaId, ServerId},
+    message::Game,
     room::{RoomCode, RoomFilter},
     time::Micros,
 };
 
-use super::record::{GameReach, RoomRecord, RoomSettings, RoomStatus, RoomUsage, ServerRecord};
+use super::{
+    record::{RoomRecord, RoomSettings, RoomStatus, RoomUsage, ServerRecord},
+    versions::GameReach,
+};
 
 /// A change to the directory. Any server can submit one, and repeats it until it takes effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -31,11 +35,14 @@ pub(crate) enum DirectoryChange {
         server: ServerId,
         is_damaged: bool,
     },
-    /// Hands a saved room to another version of its game.
-    Upgrade {
+    /// Hands a room to another version of its game, if it still has the version `from`.
+    SetVersion {
         room: GroupId,
-        version: String,
+        from: String,
+        to: String,
     },
+    /// Sets the game of a cluster's default room.
+    SetDefaultGame(Game),
     /// Closes a room.
     Close {
         room: GroupId,
@@ -92,6 +99,7 @@ pub(super) enum DirectoryPart {
         next_room: GroupId,
         servers: Vec<ServerRecord>,
         closed: Vec<RoomCode>,
+        default_game: Option<Game>,
     },
     Rooms(Vec<RoomRecord>),
     /// Follows the part with its rooms.

@@ -9,6 +9,7 @@ mod placement;
 pub(crate) mod record;
 pub(crate) mod state;
 pub(crate) mod stored;
+pub(crate) mod versions;
 
 use std::{fmt, mem};
 
@@ -17,7 +18,7 @@ use synced_consensus::RaftEvent;
 use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId},
     internal_error,
-    message::JoinKeyHash,
+    message::{Game, JoinKeyHash},
     replica::{self, ReplicaError},
     time::Micros,
 };
@@ -25,11 +26,12 @@ use synced_protocol::{
 use self::{
     change::{DirectoryChange, DirectoryEntry, DirectoryPart},
     placement::Placement,
+    record::RoomRecord,
     state::{Applied, DirectoryState, Opened},
 };
 use crate::{
     cluster::Cluster,
-    config::{LOG_SNAPSHOT_PART_INTERVAL, RoomsConfig},
+    config::{LOG_SNAPSHOT_PART_INTERVAL, ServerConfig},
     timers::earliest,
 };
 
@@ -103,6 +105,30 @@ impl Directory {
         &self.state
     }
 
+    /// Returns the game and version that a room runs, which this server may not carry.
+    pub(crate) fn game_of<'a>(
+        &'a self,
+        room: &'a RoomRecord,
+        config: &'a ServerConfig,
+        cluster: &Cluster,
+    ) -> &'a Game {
+        room.settings.as_ref().map_or_else(
+            || self.default_game(config, cluster),
+            |settings| &settings.game,
+        )
+    }
+
+    /// Returns the game of the default room. In a cluster, it follows the configuration only once
+    /// the servers agree, or each change of leader could update the world back and forth.
+    pub(crate) fn default_game<'a>(
+        &'a self,
+        config: &'a ServerConfig,
+        cluster: &Cluster,
+    ) -> &'a Game {
+        let agreed = self.state.default_game().filter(|_| cluster.is_clustered());
+        agreed.unwrap_or(&config.game)
+    }
+
     /// Whether the log cannot be applied. The server must then stop, because it would delete the
     /// rooms that are missing from its copy.
     pub(crate) const fn has_failed(&self) -> bool {
@@ -156,7 +182,7 @@ impl Directory {
     }
 
     /// Plans the next moves and continues a snapshot, if they are due.
-    pub(crate) fn tick(&mut self, now: Micros, cluster: &mut Cluster, config: &RoomsConfig) {
+    pub(crate) fn tick(&mut self, now: Micros, cluster: &mut Cluster, config: &ServerConfig) {
         self.continue_snapshot(now, cluster);
         if self
             .leader
@@ -170,7 +196,13 @@ impl Directory {
             return;
         };
         if leader.last_planned <= self.applied {
-            for change in leader.placement.plan(now, &self.state, cluster, config) {
+            let release = (self.state.default_game() != Some(&config.game)
+                && cluster.agrees_on_games())
+            .then(|| DirectoryChange::SetDefaultGame(config.game.clone()));
+            let moves = leader
+                .placement
+                .plan(now, &self.state, cluster, &config.rooms);
+            for change in moves.into_iter().chain(release) {
                 leader.last_planned = append(now, change, cluster).unwrap_or(leader.last_planned);
             }
         }
@@ -287,6 +319,23 @@ impl Directory {
             }
         }
     }
+}
+
+/// Returns the change that hands a room to another version, or `None` while the servers carry
+/// different versions. A server with an old configuration would otherwise take rooms back.
+pub(crate) fn version_change(
+    room: &RoomRecord,
+    to: &Game,
+    cluster: &Cluster,
+) -> Option<DirectoryChange> {
+    let settings = room.settings.as_ref()?;
+    cluster
+        .agrees_on_games()
+        .then(|| DirectoryChange::SetVersion {
+            room: room.id,
+            from: settings.game.version.clone(),
+            to: to.version.clone(),
+        })
 }
 
 /// Passes a change to the directory's leader, which may be this server. Without a leader, the

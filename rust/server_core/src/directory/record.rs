@@ -18,8 +18,6 @@ use crate::gateway::{
 
 /// How much more a room with players weighs in a server's load than an empty room.
 const IN_PLAY_WEIGHT: u32 = 5;
-/// The number of former versions that a room remembers.
-const FORMER_VERSIONS_MAX: usize = 4;
 /// How long quick match counts a player who has not arrived in the room yet.
 const RESERVATION_TIME: Micros = Micros::from_secs(3);
 
@@ -37,10 +35,10 @@ pub(crate) struct RoomSettings {
     /// The description for players. Its number of players is always 0.
     pub(crate) info: RoomInfo,
     pub(crate) game: Game,
-    /// The versions that the room has left. A return to one would drop the later properties.
-    pub(crate) former_versions: Vec<String>,
     /// Whether join-or-create finds the room by its name.
     pub(crate) is_named: bool,
+    /// Whether an operator created the room, which gives it precedence for its name.
+    pub(crate) is_operators: bool,
     /// The keyed hash of the password.
     pub(crate) password: Option<[u8; 32]>,
     pub(crate) replicas: u8,
@@ -48,42 +46,6 @@ pub(crate) struct RoomSettings {
     pub(crate) request: JoinKeyHash,
     /// `None` for an operator, and for a player on a server's own machine.
     pub(crate) creator: Option<Requester>,
-}
-
-/// The rooms that a client can enter: those of its version, and the empty rooms of versions that
-/// the server no longer carries.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct GameReach {
-    game: Game,
-    /// The versions of the game that the server carries.
-    carried: Vec<String>,
-}
-
-impl GameReach {
-    pub(crate) fn new<'a>(game: &Game, carried: impl Iterator<Item = &'a Game>) -> Self {
-        let carried = carried.filter(|other| other.name == game.name);
-        Self {
-            game: game.clone(),
-            carried: carried.map(|other| other.version.clone()).collect(),
-        }
-    }
-
-    pub(crate) fn includes(&self, room: &RoomRecord) -> bool {
-        room.settings
-            .as_ref()
-            .is_some_and(|settings| settings.game == self.game)
-            || self.can_upgrade(room)
-    }
-
-    /// Whether the room can pass from its version to the client's.
-    pub(crate) fn can_upgrade(&self, room: &RoomRecord) -> bool {
-        room.status.players == 0
-            && room.settings.as_ref().is_some_and(|settings| {
-                settings.game.name == self.game.name
-                    && !self.carried.contains(&settings.game.version)
-                    && !settings.former_versions.contains(&self.game.version)
-            })
-    }
 }
 
 /// The state of a room, as its leader reports it.
@@ -107,17 +69,6 @@ pub(crate) struct RoomUsage {
     pub(crate) sites: u32,
     /// Who held how much of a persistent room when it was last empty.
     pub(crate) saved: Vec<(Payer, Holding)>,
-}
-
-/// Returns the settings after a room has passed to another version of its game.
-pub(super) fn upgraded(settings: &RoomSettings, version: String) -> RoomSettings {
-    let mut settings = settings.clone();
-    if settings.game.version != version {
-        let former = std::mem::replace(&mut settings.game.version, version);
-        settings.former_versions.insert(0, former);
-        settings.former_versions.truncate(FORMER_VERSIONS_MAX);
-    }
-    settings
 }
 
 /// A room in the directory.

@@ -9,14 +9,15 @@ use std::{
 use synced_protocol::{
     id::{GroupId, ServerId, mix},
     limits::MAX_LISTED_ROOMS,
-    message::JoinKeyHash,
+    message::{Game, JoinKeyHash},
     room::{RoomCode, RoomFilter, RoomInfo},
     time::Micros,
 };
 
 use super::{
     change::{DirectoryChange, DirectoryPart, OpenRequest, RoomSearch},
-    record::{GameReach, RoomRecord, RoomSettings, RoomStatus, ServerRecord, upgraded},
+    record::{RoomRecord, RoomSettings, RoomStatus, ServerRecord},
+    versions::GameReach,
 };
 use crate::gateway::attempts::Requester;
 
@@ -54,6 +55,7 @@ pub(crate) struct DirectoryState {
     servers: BTreeMap<ServerId, ServerRecord>,
     rooms: BTreeMap<GroupId, Arc<RoomRecord>>,
     next_room: GroupId,
+    default_game: Option<Game>,
     closed: VecDeque<RoomCode>,
     index: RoomIndex,
     loads: BTreeMap<ServerId, RoomLoad>,
@@ -128,8 +130,13 @@ impl DirectoryState {
         self.room(*self.index.by_request.get(&request)?)
     }
 
-    /// Returns the room that a name leads to: an operator's if there is one, or else the oldest.
-    pub(crate) fn by_name(&self, name: &str, reach: &GameReach) -> Option<&RoomRecord> {
+    pub(super) const fn default_game(&self) -> Option<&Game> {
+        self.default_game.as_ref()
+    }
+
+    /// Returns the room that a name leads to in every version of a game: an operator's if there is
+    /// one, or else the oldest.
+    pub(crate) fn by_name(&self, name: &str, game: &str) -> Option<&RoomRecord> {
         let ids = (name.to_owned(), GroupId(0))..=(name.to_owned(), GroupId(u32::MAX));
         let rooms = self
             .index
@@ -137,12 +144,10 @@ impl DirectoryState {
             .range(ids)
             .filter_map(|(_, id)| self.room(*id));
         rooms
-            .filter(|room| reach.includes(room))
-            .min_by_key(|room| {
-                room.settings
-                    .as_ref()
-                    .is_some_and(|settings| settings.creator.is_some())
-            })
+            .filter_map(|room| Some((room, room.settings.as_ref()?)))
+            .filter(|(_, settings)| settings.game.name == game)
+            .min_by_key(|(_, settings)| !settings.is_operators)
+            .map(|(room, _)| room)
     }
 
     pub(crate) fn was_closed(&self, code: RoomCode) -> bool {
@@ -200,6 +205,7 @@ impl DirectoryState {
             servers: BTreeMap::new(),
             rooms: BTreeMap::new(),
             next_room: GroupId::FIRST_ROOM,
+            default_game: None,
             closed: VecDeque::new(),
             index: RoomIndex::default(),
             loads: BTreeMap::new(),
@@ -246,12 +252,16 @@ impl DirectoryState {
                 room.damaged.retain(|damaged| *damaged != server);
                 room.damaged.extend(is_damaged.then_some(server));
             }),
-            DirectoryChange::Upgrade { room, version } => self.update(room, |room| {
-                if let Some(settings) = room.settings.as_mut().filter(|_| room.status.players == 0)
+            DirectoryChange::SetVersion { room, from, to } => self.update(room, |room| {
+                if let Some(settings) = room.settings.as_mut().filter(|it| it.game.version == from)
                 {
-                    *settings = Arc::new(upgraded(settings, version));
+                    Arc::make_mut(settings).game.version = to;
                 }
             }),
+            DirectoryChange::SetDefaultGame(game) => {
+                self.default_game = Some(game);
+                Applied::Room(GroupId::DEFAULT_ROOM)
+            }
             DirectoryChange::Close {
                 room,
                 until,
@@ -287,7 +297,7 @@ impl DirectoryState {
         let found = match &request.search {
             RoomSearch::None => None,
             RoomSearch::ByName => self
-                .by_name(&settings.info.name, &request.reach)
+                .by_name(&settings.info.name, &settings.game.name)
                 .map(|room| room.id),
             RoomSearch::Fullest(filter) => self
                 .public(&request.reach, filter)
@@ -411,6 +421,7 @@ impl DirectoryState {
             next_room: self.next_room,
             servers: self.servers.values().cloned().collect(),
             closed: self.closed.iter().copied().collect(),
+            default_game: self.default_game.clone(),
         };
         let mut rooms = self.rooms.values().cloned().collect::<Vec<_>>().into_iter();
         let rooms = std::iter::from_fn(move || {
@@ -435,7 +446,9 @@ impl DirectoryState {
                 next_room,
                 servers,
                 closed,
+                default_game,
             } => {
+                self.default_game = default_game;
                 (self.next_room, self.closed) = (next_room, closed.into());
                 self.set_servers(servers);
             }

@@ -3,7 +3,6 @@
 use synced_consensus::GroupPresence;
 use synced_protocol::{
     id::GroupId,
-    limits::MAX_GAME_BYTES,
     message::{Game, Hello, JoinKeyHash, NetworkHash, Refusal, RoomQuery, SignedToken},
     room::{RoomCode, RoomInfo, RoomOptions, RoomRefusal, RoomRequest},
     time::Micros,
@@ -14,8 +13,9 @@ use crate::{
     directory::{
         self,
         change::{DirectoryChange, RoomSearch},
-        record::{GameReach, RoomRecord},
+        record::RoomRecord,
         state::Opened,
+        versions::{GameReach, can_pass, check_carried},
     },
     gateway::{
         admission::{Grant, TokenVerdict},
@@ -32,6 +32,10 @@ use crate::{
 const UNKNOWN_CODE_WAIT: Micros = Micros::from_millis(200);
 /// The time after which a request to the directory is repeated.
 const RESUBMIT_INTERVAL: Micros = Micros::from_millis(200);
+/// How long a client waits for the servers to report the same games.
+const AGREEMENT_WAIT: Micros = Micros::from_secs(2);
+const DISAGREEMENT: &str = "the room cannot change its version while the servers carry different \
+    games or versions: restart them all with the same game_version and [[games]]";
 
 /// The answer to an inquiry.
 #[derive(Debug)]
@@ -145,6 +149,13 @@ impl Inquiry {
             event => matches!(event, ClientEvent::Watch(_, None)),
         };
         match event {
+            ClientEvent::Hello(_, hello)
+                if is_default
+                    && hello.game == io.config.game
+                    && hello.game != *io.directory.default_game(io.config, io.cluster) =>
+            {
+                Err(self.wait_for_agreement(io))
+            }
             _ if is_default => Ok(Answer::Room(GroupId::DEFAULT_ROOM)),
             _ if !io.config.rooms.is_enabled => Err(RoomRefusal::Disabled.into()),
             ClientEvent::Hello(_, hello) => {
@@ -176,7 +187,7 @@ impl Inquiry {
         query: &RoomQuery,
         io: &mut ServerIo<'_>,
     ) -> Result<Vec<RoomInfo>, Obstacle> {
-        check_game(&query.game, io)?;
+        check_carried(&query.game, io.config)?;
         query.filter.check().map_err(RoomRefusal::Invalid)?;
         self.verify(&query.token, io)?;
         self.pay_for_search(io)?;
@@ -194,6 +205,7 @@ impl Inquiry {
         let state = io.directory.state();
         if let (RoomRequest::Code { code, .. }, Some(resume)) = (&hello.room, hello.resume) {
             // A player of the room is no guesser, whatever its neighbors on the network have done.
+            // The room checks its hello like any other.
             if let Some(room) = state
                 .by_code(*code)
                 .filter(|room| is_resume_token(io.secret.for_room(room.id), resume.token))
@@ -204,13 +216,13 @@ impl Inquiry {
             // yet. If the room is found, the token is made up.
             self.look_up(*code, Some(&hello.game), io)?;
         }
-        check_game(&hello.game, io)?;
+        check_carried(&hello.game, io.config)?;
         self.verify(&hello.token, io)?;
         let room = match &hello.room {
             RoomRequest::Code { code, .. } => self.look_up(*code, Some(&hello.game), io)?,
             _ => self.find_or_create(hello, io)?,
         };
-        self.upgrade(room, hello, io)?;
+        self.change_version(room, hello, io)?;
         Ok(room)
     }
 
@@ -282,8 +294,7 @@ impl Inquiry {
         }
         if let RoomRequest::JoinOrCreate(options) = &hello.room {
             self.pay_for_guess(Attempt::Name, io)?;
-            let reach = GameReach::new(&hello.game, io.config.games());
-            if let Some(room) = state.by_name(&options.name, &reach) {
+            if let Some(room) = state.by_name(&options.name, &hello.game.name) {
                 self.refund_guess(Attempt::Name, io);
                 return Ok(room);
             }
@@ -370,9 +381,9 @@ impl Inquiry {
         self.charge(Attempt::Create, io)
     }
 
-    /// Hands an empty saved room to the client's version, if the server no longer carries the
-    /// room's. Only a client that may enter the room can cause this.
-    fn upgrade(
+    /// Hands a room to the client's version, if it can pass to that. Only a client that may enter
+    /// the room can cause this.
+    fn change_version(
         &mut self,
         room: &RoomRecord,
         hello: &Hello,
@@ -381,7 +392,7 @@ impl Inquiry {
         let (Some(settings), Some(grant)) = (&room.settings, &self.grant) else {
             return Ok(());
         };
-        if !GameReach::new(&hello.game, io.config.games()).can_upgrade(room) {
+        if !can_pass(room, &hello.game, io.config) {
             return Ok(());
         }
         let who = self.requesters();
@@ -394,14 +405,20 @@ impl Inquiry {
             io.now,
             io.port,
         )?;
-        let version = hello.game.version.clone();
-        Err(self.submit(
-            DirectoryChange::Upgrade {
-                room: room.id,
-                version,
+        Err(
+            match directory::version_change(room, &hello.game, io.cluster) {
+                Some(change) => self.submit(change, io),
+                None => self.wait_for_agreement(io),
             },
-            io,
-        ))
+        )
+    }
+
+    fn wait_for_agreement(&self, io: &ServerIo<'_>) -> Obstacle {
+        if io.now < self.started_at + AGREEMENT_WAIT || io.cluster.agrees_on_games() {
+            return Obstacle::Pending;
+        }
+        let refusal = Refusal::Room(RoomRefusal::Unavailable);
+        Obstacle::Refused(Box::new(refusal), DISAGREEMENT.to_owned())
     }
 
     fn submit(&mut self, change: DirectoryChange, io: &mut ServerIo<'_>) -> Obstacle {
@@ -444,23 +461,4 @@ impl Inquiry {
         let is_allowed = io.port.attempts.take(io.now, self.requesters(), attempt);
         is_allowed.then_some(()).ok_or(RoomRefusal::TooManyAttempts)
     }
-}
-
-/// Checks that the server carries a client's game in the client's version.
-fn check_game(game: &Game, io: &ServerIo<'_>) -> Result<(), Refusal> {
-    if game.name.len().max(game.version.len()) > MAX_GAME_BYTES {
-        return Err(Refusal::NameTooLong);
-    }
-    if io.config.games().any(|carried| carried == game) {
-        return Ok(());
-    }
-    let nearest = io
-        .config
-        .games()
-        .filter(|carried| carried.name == game.name)
-        .last();
-    Err(Refusal::Game {
-        server: nearest.unwrap_or(&io.config.game).clone(),
-        client: game.clone(),
-    })
 }

@@ -8,7 +8,8 @@ use synced_protocol::{
 use crate::{
     directory::{
         change::{OpenRequest, RoomSearch},
-        record::{GameReach, RoomSettings},
+        record::RoomSettings,
+        versions::GameReach,
     },
     room_table::io::ServerIo,
 };
@@ -105,8 +106,8 @@ pub(crate) fn open_request(
         settings: RoomSettings {
             info,
             game: game.clone(),
-            former_versions: Vec::new(),
             is_named,
+            is_operators: false,
             password,
             replicas,
             request: key,

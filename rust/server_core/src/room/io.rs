@@ -21,6 +21,7 @@ pub(crate) struct RoomIo<'a> {
     pub(crate) config: &'a ServerConfig,
     /// `None` for the default room.
     pub(crate) settings: Option<&'a RoomSettings>,
+    pub(crate) game: &'a Game,
     pub(crate) directory: &'a Directory,
     pub(crate) gateway: &'a mut Gateway<'a>,
     pub(crate) cluster: &'a mut RoomCluster<'a>,
@@ -38,9 +39,14 @@ pub struct Latencies {
 }
 
 impl<'a> RoomIo<'a> {
-    pub(crate) fn game(&self) -> &'a Game {
-        self.settings
-            .map_or(&self.config.game, |settings| &settings.game)
+    pub(crate) const fn game(&self) -> &'a Game {
+        self.game
+    }
+
+    /// Whether this server knows the rules of the room's version. If not, it keeps its copy and
+    /// finishes open transactions, but lets nobody play.
+    pub(crate) fn has_rules(&self) -> bool {
+        self.config.carries(self.game)
     }
 
     pub(crate) fn info(&self) -> Option<&'a RoomInfo> {

@@ -34,7 +34,7 @@ use synced_protocol::{
     internal_error,
     link::{CloseCode, ConnectionId},
     live::{LiveDatagram, Positions},
-    message::{Change, Commit, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
+    message::{Change, Commit, Game, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
     messaging::Packets,
     mutation::{Rejection, Transaction},
     push::{Ack, ValueCheck, ValuesDatagram},
@@ -210,6 +210,30 @@ impl Room {
     pub(crate) fn set_scene_rules(&mut self, scenes: SceneRules, io: &mut RoomIo<'_>) {
         self.rules.set_scene_rules(scenes);
         self.update_world(io);
+    }
+
+    /// Removes the rules and the clients of the version that the room has left. The rules of its
+    /// new version must be set before the next event.
+    pub(crate) fn leave_version(&mut self, former: &Game, io: &mut RoomIo<'_>) {
+        self.rules.clear_scene_rules();
+        self.set_rules(io.now, RuleSet::new());
+        if let Some(leader) = &mut self.leader {
+            leader.drop_waiting_players();
+        }
+        let players = io
+            .gateway
+            .connections()
+            .filter(|(_, state)| state.is_player());
+        for (id, _) in players.collect::<Vec<_>>() {
+            let (server, client) = (io.game().clone(), former.clone());
+            io.gateway.clear_backlog(id);
+            self.leave(id, io);
+            io.gateway
+                .refuse(io.now, id, Refusal::Game { server, client }, "");
+        }
+        self.handle_released(io);
+        // The requests of servers that learned of the new version earlier were dropped.
+        self.announce_leadership(&io.cluster.peer_ids(), io);
     }
 
     pub(crate) fn set_spawner_policies(&mut self, policies: SpawnerPolicies) {
@@ -687,8 +711,16 @@ impl Room {
     ) {
         let result = match message {
             // A player who joined now would get an id that the restored world may use.
-            RoomMessage::Request(LeaderRequest::Join { .. }) if self.is_restoring(io.now) => return,
-            RoomMessage::Request(request) => {
+            RoomMessage::Request(_, LeaderRequest::Join { .. }) if self.is_restoring(io.now) => {
+                return;
+            }
+            // The sender repeats the request when a leader with these rules announces itself.
+            RoomMessage::Request(game, request)
+                if request.needs_rules() && !(game == io.game().id() && io.has_rules()) =>
+            {
+                return;
+            }
+            RoomMessage::Request(_, request) => {
                 return self.as_leader(io, |leader, context| leader.handle(from, request, context));
             }
             RoomMessage::Reply(reply) => return self.on_leader_reply(from, reply, io),
@@ -756,6 +788,7 @@ impl Room {
             let from = io.cluster.membership().own_id();
             self.as_leader(io, |leader, context| leader.handle(from, request, context));
         } else if let Some(leader) = self.link.leader() {
+            let request = (io.game().id(), request);
             io.cluster.send_request(io.now, leader, &request);
         }
     }
@@ -1306,6 +1339,7 @@ impl Room {
             ),
         }
         self.as_leader(io, |leader, context| leader.on_record(record, context));
+        self.update_world(io);
         if let Some(player) = proposer
             && let Some((_, Some(outcome))) = self.world.intents().last_of(player)
         {

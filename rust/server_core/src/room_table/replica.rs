@@ -8,7 +8,7 @@ use synced_protocol::{
     game_server::Ticket,
     id::{GroupId, ServerId},
     link::{CloseCode, ConnectionId},
-    message::{Hello, Refusal},
+    message::{Game, Hello, Refusal},
     room::{RoomRefusal, RoomRequest},
     time::Micros,
 };
@@ -47,6 +47,8 @@ pub(super) struct Replica {
     clients: Clients,
     group: RoomGroup,
     settings: Option<Arc<RoomSettings>>,
+    /// The version whose rules the room has been given.
+    game: Game,
     lifecycle: RoomLifecycle,
     /// Adds the room's code to log lines.
     span: Span,
@@ -73,6 +75,7 @@ impl Replica {
             clients: Clients::new(),
             group: RoomGroup::new(record.id, code, io.cluster),
             settings: record.settings.clone(),
+            game: io.directory.game_of(record, io.config, io.cluster).clone(),
             lifecycle: RoomLifecycle {
                 upkeep: Upkeep::new(io.now),
                 held: VecDeque::new(),
@@ -118,7 +121,7 @@ impl Replica {
     ) -> Option<GameServerDemand> {
         self.room.world().game_server()?;
         let settings = self.settings.as_deref();
-        let game = settings.map_or(&io.config.game, |settings| &settings.game);
+        let game = &self.game;
         (io.config.game_server_mode(game)? == GameServerMode::Supervised).then(|| {
             GameServerDemand {
                 ticket: Ticket {
@@ -154,6 +157,7 @@ impl Replica {
             now: io.now,
             config: io.config,
             settings: self.settings.as_deref(),
+            game: &self.game,
             directory: io.directory,
             gateway: &mut Gateway::new(io.port, &mut self.clients),
             cluster: &mut RoomCluster::new(io.cluster, &mut self.group),
@@ -171,8 +175,15 @@ impl Replica {
         io: &mut ServerIo<'_>,
     ) {
         self.lifecycle.upkeep.check_by(io.now);
-        if self.settings != record.settings {
-            self.settings.clone_from(&record.settings);
+        self.settings.clone_from(&record.settings);
+        let game = io.directory.game_of(record, io.config, io.cluster);
+        if self.game != *game {
+            let former = std::mem::replace(&mut self.game, game.clone());
+            // After a restart, the former scene rules must not be applied to the updated world.
+            io.cluster
+                .consensus_mut()
+                .persist_commit(GroupId::DIRECTORY);
+            self.act(latencies, io, |room, _, io| room.leave_version(&former, io));
             self.apply_game(latencies, io);
         }
     }
@@ -260,6 +271,13 @@ impl RoomLifecycle {
         room: &mut Room,
         io: &mut RoomIo<'_>,
     ) {
+        if let RoomMessage::Request(game, request) = &message
+            && !io.has_rules()
+            && request.needs_rules()
+            && *game == io.game().id()
+        {
+            self.upkeep.yield_to(io.now, from);
+        }
         match message {
             RoomMessage::Unload => self.upkeep.on_leader_unloaded(io.now),
             message => room.on_peer_message(from, message, io),

@@ -70,6 +70,8 @@ pub(super) struct Upkeep {
     /// Since when the game server is alone in the room.
     abandoned_since: Option<Micros>,
     was_visited: bool,
+    /// A server with players and with the room's rules, which this leader lacks.
+    successor: Option<ServerId>,
     /// When this follower considers sending its players to the leader.
     gather_at: Option<Micros>,
     /// The time from which this follower tries to unload the room, as its leader did.
@@ -89,6 +91,7 @@ impl Upkeep {
             empty_since: None,
             abandoned_since: None,
             was_visited: false,
+            successor: None,
             gather_at: None,
             unload_at: None,
             reported: None,
@@ -110,10 +113,17 @@ impl Upkeep {
 
     /// Handles a change of the room's leader or members.
     pub(super) fn on_group_changed(&mut self, now: Micros) {
-        self.unload_at = None;
+        (self.unload_at, self.successor) = (None, None);
         // By then, a new leader has its lease.
         self.gather_at = Some(now + RETRY_INTERVAL);
         self.check_by(now);
+    }
+
+    /// Passes the leadership on to a server that has the room's rules.
+    pub(super) fn yield_to(&mut self, now: Micros, server: ServerId) {
+        if self.successor.replace(server).is_none() {
+            self.check_by(now);
+        }
     }
 
     /// Treats the room as if it had just been opened.
@@ -155,6 +165,7 @@ impl Upkeep {
             self.set_pace(room, record, others_active, io);
             vacate_if_leaving(room, record, io);
             self.gather_players(room, record, io);
+            self.yield_leadership(io);
         }
         let is_settled = io.cluster.is_leader() && self.lead(room.world(), record, io);
         if self.occupancy.players > 0
@@ -258,6 +269,18 @@ impl Upkeep {
         io.cluster.consensus_mut().set_pace(record.id, io.now, pace);
     }
 
+    fn yield_leadership(&mut self, io: &mut RoomIo<'_>) {
+        self.successor.take_if(|server| {
+            !io.cluster.is_leader() || io.has_rules() || !io.cluster.is_up(*server)
+        });
+        if self.successor.is_some() {
+            let id = io.cluster.id();
+            // A failed transfer is repeated at the next check.
+            let _ = io.cluster.consensus_mut().transfer(id, self.successor);
+            self.retry(io);
+        }
+    }
+
     /// Sends the players of a small room to its preferred leader, once that has taken over. The
     /// failure of their server is noticed within milliseconds only if it is the leader.
     fn gather_players(&mut self, room: &mut Room, record: &RoomRecord, io: &mut RoomIo<'_>) {
@@ -279,6 +302,7 @@ impl Upkeep {
             && record.target.first() == Some(&leader)
             && io.cluster.region_of(leader) == Some(io.cluster.own_region())
             && io.cluster.accepts_players(io.now, leader)
+            && !io.cluster.has_other_games(leader)
         {
             room.send_players_to(Some(leader), io);
         }
@@ -453,7 +477,12 @@ fn hand_over(record: &RoomRecord, players: usize, io: &mut RoomIo<'_>) -> bool {
     });
     let is_drained = io.cluster.is_drained(own_id);
     let preferred = fit.next().filter(|server| {
-        is_drained || players > 0 && record.settings.is_some() && record.target[0] == *server
+        is_drained
+            || players > 0
+                && record.settings.is_some()
+                && record.target[0] == *server
+                && io.has_rules()
+                && !io.cluster.has_other_games(*server)
     });
     let Some((server, up_since)) =
         preferred.and_then(|server| Some((server, io.cluster.up_since(server)?)))

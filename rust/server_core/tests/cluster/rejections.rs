@@ -172,9 +172,9 @@ fn early_rejections_of_a_partitioned_leader_are_decided_again() {
 
 /// Rules that reject every change.
 #[derive(Debug, Clone)]
-struct HandsOff;
+pub struct HandsOff;
 
-fn hands_off() -> Rejection {
+pub fn hands_off() -> Rejection {
     Rejection::AgainstRules(Reason::new("hands off"))
 }
 

@@ -134,6 +134,13 @@ impl LeaderState {
         }
     }
 
+    /// Forgets the undecided proposals and joins, after their players were refused.
+    pub(super) fn drop_waiting_players(&mut self) {
+        self.deferred.clear();
+        self.waiting
+            .remove(|request| matches!(request, Request::Proposal { .. } | Request::Join(..)));
+    }
+
     pub(super) fn has_deferred_requests(&self) -> bool {
         !self.deferred.is_empty()
     }

@@ -185,7 +185,7 @@ impl WaitList {
         is_waiting
     }
 
-    fn remove(&mut self, is_removed: impl Fn(&Request) -> bool) {
+    pub(super) fn remove(&mut self, is_removed: impl Fn(&Request) -> bool) {
         for (waiter, bytes) in self
             .take()
             .into_iter()

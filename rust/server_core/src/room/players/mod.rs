@@ -12,10 +12,10 @@ use synced_protocol::{
     game_server,
     id::{LogIndex, PlayerId, ServerId},
     identity::{PlayerIdentity, is_seq_base, token_base},
-    limits::{MAX_GAME_BYTES, MAX_NAME_BYTES},
+    limits::MAX_NAME_BYTES,
     link::{CloseCode, ConnectionId},
     message::{
-        Game, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, Resume, ResumeToken, ServerMessage,
+        Hello, JoinKeyHash, Leader, NetworkHash, Refusal, Resume, ResumeToken, ServerMessage,
         TokenFault, Welcome,
     },
     replica::LeaderRequest,
@@ -32,6 +32,7 @@ use self::{
 use super::{io::RoomIo, leader_link::LeaderLink, start::Start};
 use crate::{
     config::{CATCH_UP_MAX, RETRY_WHEN_BEHIND},
+    directory::versions::check_carried,
     gateway::{
         Gateway,
         admission::{Grant, TokenVerdict},
@@ -112,7 +113,8 @@ impl Players {
         }
     }
 
-    /// Refuses, redirects, resumes or joins a client.
+    /// Refuses, redirects, resumes or joins a client. This is the only way into a room, so that a
+    /// resume, a return and a game server's ticket pass the checks of a join.
     pub(super) fn on_hello(
         &mut self,
         id: ConnectionId,
@@ -121,7 +123,7 @@ impl Players {
         link: &LeaderLink,
         io: &mut RoomIo<'_>,
     ) -> Option<PlayerEvent> {
-        if let Err(refusal) = check_game(&hello, io.game()) {
+        if let Err(refusal) = check_game(&hello, io) {
             io.gateway.refuse(io.now, id, refusal, "");
             return None;
         }
@@ -207,8 +209,9 @@ impl Players {
         world: &World,
         io: &mut RoomIo<'_>,
     ) -> Option<Grant> {
-        if let Some(key) = game_server_key_of(hello) {
-            let detail = if self.sessions.read_token(key).is_none() {
+        let key = game_server_key_of(hello);
+        if key.is_some() || known.and_then(Player::identity) == Some(PlayerIdentity::GAME_SERVER) {
+            let detail = if key.is_some_and(|key| self.sessions.read_token(key).is_none()) {
                 "the game server's ticket is not for this room, or is from before a restart"
             } else if io.game_server_mode().is_none() {
                 "a game server tried to join, but the setting game_server is not set"
@@ -223,6 +226,9 @@ impl Players {
         let admission = known.and_then(Player::admission);
         let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
             Some("the time for resuming the session has passed")
+        } else if known.is_some() && admission.is_none() {
+            // A server that requires no tokens ignores the reason.
+            Some("the player joined before the server required tokens")
         } else {
             // The account may have rejoined as a new player, which this stale client must not
             // replace.
@@ -736,12 +742,13 @@ fn game_server_key_of(hello: &Hello) -> Option<ResumeToken> {
         .filter(|token| game_server::is_key(*token))
 }
 
-/// All players need the same version of the same game.
-fn check_game(hello: &Hello, game: &Game) -> Result<(), Refusal> {
-    let game_bytes = hello.game.name.len().max(hello.game.version.len());
-    if hello.player_name.len() > MAX_NAME_BYTES || game_bytes > MAX_GAME_BYTES {
+/// All players need the room's version, and this server needs the rules of that version.
+fn check_game(hello: &Hello, io: &RoomIo<'_>) -> Result<(), Refusal> {
+    if hello.player_name.len() > MAX_NAME_BYTES {
         return Err(Refusal::NameTooLong);
     }
+    check_carried(&hello.game, io.config)?;
+    let game = io.game();
     if hello.game != *game {
         return Err(Refusal::Game {
             server: game.clone(),

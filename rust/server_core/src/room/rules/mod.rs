@@ -8,6 +8,7 @@ mod services;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
+    intent::TransactionId,
     limits::{MAX_MUTATION_MEMORY_BYTES, MAX_NODE_BYTES},
     message::NetworkHash,
     mutation::{Guard, Limit, Mutation, Rejection, Transaction},
@@ -34,6 +35,8 @@ pub(super) struct ActiveRules {
     next_tick_at: Option<Micros>,
     /// Whether the world was compared with the scene rules in this term.
     is_world_checked: bool,
+    /// The transactions that were open at that time, and may bring scenes of another version.
+    open_at_check: Vec<TransactionId>,
     secret: Secret,
     /// The counter of the last scene that the rules have spawned, which the world may not have yet.
     last_counter: u32,
@@ -47,6 +50,7 @@ impl ActiveRules {
             game_rules: RuleSet::new(),
             next_tick_at: None,
             is_world_checked: false,
+            open_at_check: Vec::new(),
             secret,
             last_counter: 0,
         }
@@ -62,6 +66,10 @@ impl ActiveRules {
         self.is_world_checked = false;
     }
 
+    pub(super) fn clear_scene_rules(&mut self) {
+        (self.spawner_policies, self.scenes) = (None, None);
+    }
+
     /// Makes the next [`Self::update_world`] check the world again. The previous leader may have
     /// had other scene rules.
     pub(super) const fn begin_term(&mut self) {
@@ -69,9 +77,18 @@ impl ActiveRules {
     }
 
     /// Returns the transactions that update outdated nodes to the scene rules, once per term and
-    /// set of rules. Only the leader may call this.
+    /// set of rules, and again after the transactions that were open then. Only the leader may call
+    /// this.
     pub(super) fn update_world(&mut self, world: &World) -> Vec<Transaction> {
-        let is_due = !std::mem::replace(&mut self.is_world_checked, true);
+        let open = &mut self.open_at_check;
+        let is_due = if std::mem::replace(&mut self.is_world_checked, true) {
+            let were_open = !open.is_empty();
+            open.retain(|id| world.intents().get(*id).is_some());
+            were_open && open.is_empty()
+        } else {
+            *open = world.intents().open().map(|intent| intent.id).collect();
+            true
+        };
         let scenes = self.scenes.as_ref().filter(|_| is_due);
         scenes.map_or_else(Vec::new, |scenes| {
             WorldUpdate::plan(scenes, world).carry_out()

@@ -11,11 +11,7 @@ use synced_world::Player;
 
 use super::Obstacle;
 use crate::{
-    directory::{
-        self,
-        change::DirectoryChange,
-        record::{GameReach, RoomRecord},
-    },
+    directory::{self, record::RoomRecord, versions::can_pass},
     gateway::{
         admission::{Grant, TokenVerdict},
         attempts::{Attempt, Requesters},
@@ -64,7 +60,6 @@ pub(super) fn find_room(
         grant.admission.map(|admission| admission.account),
         player.network(),
     );
-    let reach = GameReach::new(io.game(), io.config.games());
     // A transaction must not be a cheaper way to guess codes than a join.
     if !io
         .gateway
@@ -74,7 +69,7 @@ pub(super) fn find_room(
     {
         return Err(RoomFault::Refused(RoomRefusal::TooManyAttempts).into());
     }
-    let room = look_up(&part.room, &reach, io)?;
+    let room = look_up(&part.room, io)?;
     let port = io.gateway.port_mut();
     port.attempts.refund(who, Attempt::Guess);
     if room.id == io.cluster.id() {
@@ -96,18 +91,13 @@ pub(super) fn find_room(
             .admit_load(io.now, who, player.network(), &room.status.usage.saved)
             .map_err(|resource| RoomFault::Refused(RoomRefusal::Exhausted(resource)))?;
     }
-    if reach.can_upgrade(room) {
+    if can_pass(room, io.game(), io.config) {
         // Players may never join a shared room, so a transaction also brings it to a new version.
-        directory::submit(
-            io.now,
-            DirectoryChange::Upgrade {
-                room: room.id,
-                version: io.game().version.clone(),
-            },
-            io.cluster,
-        );
+        if let Some(change) = directory::version_change(room, io.game(), io.cluster) {
+            directory::submit(io.now, change, io.cluster);
+        }
         Err(Obstacle::Wait(None))
-    } else if settings.map_or(&io.config.game, |settings| &settings.game) != io.game() {
+    } else if io.directory.game_of(room, io.config, io.cluster) != io.game() {
         Err(RoomFault::OtherVersion.into())
     } else if !room.has_quorum(|server| io.cluster.is_up(server)) {
         Err(RoomFault::Unavailable.into())
@@ -116,24 +106,16 @@ pub(super) fn find_room(
     }
 }
 
-fn look_up<'a>(
-    name: &str,
-    reach: &GameReach,
-    io: &RoomIo<'a>,
-) -> Result<&'a RoomRecord, RoomFault> {
+fn look_up<'a>(name: &str, io: &RoomIo<'a>) -> Result<&'a RoomRecord, RoomFault> {
     let (state, code) = (io.directory.state(), name.parse().ok());
     // A code is never taken for a name, or anyone could take the place of a room that has closed.
     let found = match code {
         Some(code) => state.by_code(code),
         None if name == "default" => state.room(GroupId::DEFAULT_ROOM),
-        None => state.by_name(name, reach),
+        None => state.by_name(name, &io.game().name),
     };
     let is_visible = |room: &&RoomRecord| {
-        room.settings
-            .as_ref()
-            .map_or(&io.config.game, |settings| &settings.game)
-            .name
-            == io.game().name
+        io.directory.game_of(room, io.config, io.cluster).name == io.game().name
     };
     found.filter(is_visible).ok_or_else(|| {
         if code.is_some_and(|code| state.was_closed(code)) {

@@ -55,6 +55,13 @@ pub(in crate::room) fn prepare(
     if context.latest().intents().get(request.id).is_some() {
         return Ok(());
     }
+    if request.part.game != context.io.game().id() {
+        // The home's server may have learned of this room's new version before this one.
+        return Err(Obstacle::Wait(None));
+    }
+    if !context.io.has_rules() {
+        return Err(Rejection::Room(RoomFault::OtherVersion).into());
+    }
     if !has_slot {
         return Err(Rejection::Room(RoomFault::Full).into());
     }

@@ -133,6 +133,7 @@ pub(in crate::room) fn intent_for(
         let follower = known.identity().filter(|_| part.is_destination);
         parts.push(RemotePart {
             room,
+            game: context.io.game().id(),
             index,
             rights: visitor.clone(),
             follower,

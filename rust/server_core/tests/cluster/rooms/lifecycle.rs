@@ -1,9 +1,9 @@
 //! Closing, unloading, backing up and restoring rooms.
 
 use serde_json::json;
-use synced_client::{SessionConfig, event::EndReason};
+use synced_client::event::EndReason;
 use synced_protocol::{
-    message::{Game, Refusal},
+    message::Refusal,
     mutation::{Mutation, Rejection},
     network::Resource,
     room::{RoomOptions, RoomRefusal},
@@ -13,7 +13,7 @@ use synced_protocol::{
 use synced_server_core::config::TALLY_INTERVAL;
 
 use super::{SECOND, by_code, cluster, in_room, persistent};
-use crate::{game, messages::instance, net::Net};
+use crate::{messages::instance, net::Net};
 
 const CLOSED: Refusal = Refusal::Room(RoomRefusal::Closed);
 
@@ -108,34 +108,6 @@ fn an_unloaded_room_counts_against_the_disk_also_after_a_restart() {
         fill(&mut net, 500).1,
         Some(Rejection::Exhausted(Resource::ServerDisk))
     );
-}
-
-#[test]
-fn a_saved_room_passes_to_the_version_that_replaces_its_own() {
-    let mut net = with_short_delays(3);
-    let (ann, cup) = net.open_with_cup(persistent());
-    net.leave(ann);
-    net.run(Micros::from_millis(100));
-    let game = Game {
-        version: "2.0".to_owned(),
-        ..game()
-    };
-    net.config.game = game.clone();
-    restart(&mut net);
-    let bob = net.attempt(SessionConfig {
-        game,
-        ..in_room("Bob", by_code(net.code(ann)))
-    });
-    assert_eq!(net.received(bob).ended, None);
-    assert_eq!(net.color(bob, cup), Value::Int(1));
-
-    // A return to the earlier version would drop the properties of the later one.
-    net.leave(bob);
-    net.run(Micros::from_millis(100));
-    net.config.game = crate::game();
-    restart(&mut net);
-    let refusal = net.refusal(in_room("Cleo", by_code(net.code(ann))));
-    assert!(matches!(refusal, Refusal::Game { .. }), "{refusal}");
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod game_servers;
 mod joining;
 mod lifecycle;
 mod placement;
+mod releases;
 mod transactions;
 
 use serde_json::Value as Json;

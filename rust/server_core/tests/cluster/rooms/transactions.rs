@@ -819,6 +819,34 @@ impl Rules for Toll {
 }
 
 #[test]
+fn a_leader_without_the_rules_refuses_a_part() {
+    let (mut net, [a, _, c]) = three_banks();
+    net.release_on(&[server(5)], &["2.0"]);
+    assert_eq!(
+        net.transact(a.player, pay(a, c, 1)),
+        aborted(1, RoomFault::OtherVersion)
+    );
+}
+
+#[test]
+fn an_open_transaction_ends_after_its_version_is_retired() {
+    let (mut net, [a, b, c]) = three_banks();
+    net.stall((a, b), c);
+    net.release(&["2.0"]);
+    net.heal();
+    net.run(Micros::from_secs(3));
+    assert_eq!([a, b].map(|bank| net.open_intents(bank)), [0, 0]);
+    let updated = |net: &mut Net, bank: Bank| Bank {
+        player: net.enter_as("2.0", by_code(bank.code)),
+        ..bank
+    };
+    let a = updated(&mut net, a);
+    assert_eq!(net.transact(a.player, pay(a, b, 5)), COMMITTED);
+    let b = updated(&mut net, b);
+    assert_eq!(net.coins([a, b]), [95, 105]);
+}
+
+#[test]
 fn rules_judge_a_visitor_and_react_on_the_values_after_a_lock() {
     let (mut net, [a, b, c]) = three_banks();
     for id in net.alive() {

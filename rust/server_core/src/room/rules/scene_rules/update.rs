@@ -21,8 +21,8 @@ pub struct WorldUpdate {
     transactions: Vec<Transaction>,
     /// The encoded size and the memory of the last transaction, in bytes.
     last_size: (usize, usize),
-    /// The number of nodes that each line applies to.
-    lines: BTreeMap<String, usize>,
+    /// The number of nodes that each line applies to, by the line and whether it is a warning.
+    lines: BTreeMap<(String, bool), usize>,
     unknown: usize,
 }
 
@@ -66,7 +66,7 @@ impl WorldUpdate {
 
     /// Returns one line for each change. The instances of a spawned scene share their lines.
     pub fn lines(&self) -> impl Iterator<Item = String> {
-        self.lines.iter().map(|(line, count)| match count {
+        self.lines.iter().map(|((line, _), count)| match count {
             1 => line.clone(),
             count => format!("{line} ({count} instances)"),
         })
@@ -80,7 +80,9 @@ impl WorldUpdate {
 
     /// Logs the changes, and returns the transactions that make them.
     pub(crate) fn carry_out(self) -> Vec<Transaction> {
-        self.lines().for_each(|line| log(&line));
+        for (line, (_, is_warning)) in self.lines().zip(self.lines.keys()) {
+            log(&line, *is_warning);
+        }
         self.transactions
     }
 
@@ -91,10 +93,12 @@ impl WorldUpdate {
         let step = Mutation::Reshape(reshape);
         let (bytes, memory_bytes) = match try_step(&step, trial) {
             Ok(size) => size,
-            Err(reason) => return self.count(format!("{label}: cannot be updated: {reason}")),
+            Err(reason) => {
+                return self.count(format!("{label}: cannot be updated: {reason}"), true);
+            }
         };
         for change in changes {
-            self.count(format!("{label}: {change}"));
+            self.count(format!("{label}: {change}"), change.is_loss());
         }
         let total = (self.last_size.0 + bytes, self.last_size.1 + memory_bytes);
         match self.transactions.last_mut() {
@@ -109,8 +113,8 @@ impl WorldUpdate {
         }
     }
 
-    fn count(&mut self, line: String) {
-        *self.lines.entry(line).or_default() += 1;
+    fn count(&mut self, line: String, is_warning: bool) {
+        *self.lines.entry((line, is_warning)).or_default() += 1;
     }
 }
 
@@ -122,14 +126,21 @@ pub(crate) fn log_proposed(world: &World, player: PlayerId, transaction: &Transa
             && let Some(node) = world.node(reshape.node)
         {
             for change in ShapeChange::list(node, reshape) {
-                log(&format!("{}: {change}", label(world, node)));
+                log(
+                    &format!("{}: {change}", label(world, node)),
+                    change.is_loss(),
+                );
             }
         }
     }
 }
 
-fn log(line: &str) {
-    tracing::info!(target: "update", "world update: {line}");
+fn log(line: &str, is_warning: bool) {
+    if is_warning {
+        tracing::warn!(target: "update", "world update: {line}");
+    } else {
+        tracing::info!(target: "update", "world update: {line}");
+    }
 }
 
 fn reshape_of(node: &Node, rules: &NodeRules) -> Option<Reshape> {
