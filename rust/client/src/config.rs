@@ -162,6 +162,9 @@ impl Default for PlayoutConfig {
 pub struct RetryPolicy {
     /// Whether to retry when the first connection fails.
     pub first_connect: bool,
+    /// Whether the player comes from another room of the same servers. The first join is then
+    /// retried like a lost session.
+    pub is_changing_room: bool,
     /// Whether to reconnect after an established session loses its connection. A failover that
     /// completes within [`FAILOVER_GRACE`](crate::limits::FAILOVER_GRACE) does not count as a loss.
     pub reconnect: bool,
@@ -182,6 +185,7 @@ impl Default for RetryPolicy {
     fn default() -> Self {
         Self {
             first_connect: false,
+            is_changing_room: false,
             reconnect: true,
             initial: Micros::from_millis(250),
             max: Micros::from_secs(5),

@@ -99,7 +99,7 @@ impl Session {
         let reason = match refusal {
             // Another server, or a later attempt, can still find the player's room.
             Refusal::Room(RoomRefusal::Unavailable | RoomRefusal::TooManyAttempts)
-                if self.has_joined() =>
+                if self.is_playing() =>
             {
                 return self.drop_connection(CloseCode::Done);
             }
@@ -241,7 +241,7 @@ impl Session {
     /// allows no more attempts.
     pub(super) fn schedule_attempt(&mut self, reason: &CloseReason) -> Option<NextAttempt> {
         let policy = self.config.retry;
-        let allowed = if self.has_joined() {
+        let allowed = if self.is_playing() {
             policy.reconnect
         } else {
             // A cached world that no patch fits must not make the join fail.
@@ -255,6 +255,11 @@ impl Session {
             reason: reason.clone(),
         });
         Some(next)
+    }
+
+    /// Whether giving up would interrupt a game in progress.
+    fn is_playing(&self) -> bool {
+        self.has_joined() || self.config.retry.is_changing_room
     }
 
     pub(super) fn has_joined(&self) -> bool {

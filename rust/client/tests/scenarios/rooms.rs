@@ -242,6 +242,22 @@ fn a_joined_session_outlasts_an_unavailable_directory_but_not_its_room() {
 }
 
 #[test]
+fn a_room_change_outlasts_an_outage_as_long_as_a_session() {
+    let mut config = SessionConfig::new(game(), "ann");
+    config.retry.is_changing_room = true;
+    let mut script = ScriptedServer::new(config);
+    script.connect();
+    script.reconnect();
+    script.send_first(&ServerMessage::Refused(Refusal::Room(
+        RoomRefusal::Unavailable,
+    )));
+    script.advance(ms(55_000));
+    assert_eq!(script.game.ended, None);
+    script.advance(ms(6_000));
+    assert!(matches!(script.game.ended, Some(EndReason::Closed(_))));
+}
+
+#[test]
 fn a_browser_returns_the_list_the_refusal_or_a_timeout() {
     let disabled = Refusal::Room(RoomRefusal::Disabled);
     for (answer, result) in [

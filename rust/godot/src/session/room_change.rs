@@ -79,6 +79,7 @@ pub(crate) fn begin(
             .route()
             .clone();
         route.config.room = destination(room, Password(password));
+        route.config.retry.is_changing_room = true;
         let accepted = accepted_nodes(state, &nodes);
         let seq = state.propose(proposal).ok_or(NO_SESSION)?;
         let (answer, change) = (

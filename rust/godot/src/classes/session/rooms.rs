@@ -219,8 +219,8 @@ impl SyncedSession {
     ///
     /// On failure, the result is empty and [method get_fault] gives the cause. If the other room
     /// refuses, [signal mutation_rejected] is emitted, and the player and the nodes stay. If the
-    /// connection fails, [signal session_failed] is emitted, and the nodes are in one of the two
-    /// rooms.
+    /// servers stay unreachable for a minute, [signal session_failed] is emitted, and the nodes are
+    /// in one of the two rooms.
     ///
     /// Options: `password`; `parent_path`: the new parent of the scenes (their spawner's spawn
     /// parent).
