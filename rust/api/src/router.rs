@@ -25,6 +25,7 @@ fn guarded() -> OpenApiRouter<ApiState> {
     OpenApiRouter::with_openapi(openapi::base())
         .merge(monitoring::routes())
         .merge(routes::servers::routes())
+        .merge(routes::maintenance::routes())
         .merge(routes::rooms::routes())
         .merge(routes::worlds::routes())
         .merge(routes::events::routes())

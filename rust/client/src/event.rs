@@ -51,6 +51,18 @@ pub enum SessionEvent {
     },
     /// The session has ended permanently.
     Ended(EndReason),
+    /// The operator has announced maintenance. Each announcement is reported once per session, and
+    /// not before [`SessionEvent::Joined`].
+    MaintenanceAnnounced {
+        /// The time until the start, or zero if the maintenance has begun.
+        starts_in: Micros,
+        /// How long the maintenance is expected to last from then on.
+        duration: Micros,
+        /// The operator's text for the players, which may be empty.
+        message: String,
+    },
+    /// The operator has withdrawn the announcement before its end.
+    MaintenanceCancelled,
     /// The estimate of session time has changed.
     Clock(ClockEstimate),
 

@@ -134,6 +134,7 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
             }
             Outcome::Aborted(_) => size_of::<Outcome>(),
         },
+        SessionEvent::MaintenanceAnnounced { message, .. } => message.len(),
         SessionEvent::Stats(stats) => size_of_val(&**stats),
         SessionEvent::Inspection(inspection) => {
             let entries = inspection.timeline.iter().map(|entry| {

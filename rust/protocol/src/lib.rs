@@ -54,6 +54,7 @@ pub mod limits;
 pub mod link;
 pub mod live;
 pub mod log_throttle;
+pub mod maintenance;
 pub mod memory;
 pub mod message;
 pub mod messaging;

@@ -12,6 +12,7 @@ use crate::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     identity::Numbering,
     intent::{Outcome, Record},
+    maintenance::Maintenance,
     memory,
     mutation::{Rejection, Transaction},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
@@ -241,6 +242,8 @@ pub enum ServerMessage {
         /// Why it is sent.
         occasion: Occasion,
     },
+    /// The operator's latest announcement. It is sent when it changes, and after each welcome.
+    Maintenance(Maintenance),
 }
 
 /// The leader and the voters of a room. A server that holds no replica of the room sends the

@@ -18,8 +18,8 @@ use clap::Parser as _;
 use crate::{
     cli::{Cli, Command},
     commands::{
-        api_token, backup, check_update, cluster, mods, players, recording, repair, rooms, serve,
-        status, token,
+        api_token, backup, check_update, cluster, maintenance, mods, players, recording, repair,
+        rooms, serve, status, token,
     },
 };
 
@@ -33,6 +33,7 @@ fn main() -> ExitCode {
         Command::Cluster(command) => cluster::run(command),
         Command::Status(options) => status::show(&options),
         Command::Rooms(options) => rooms::run(options),
+        Command::Maintenance(options) => maintenance::run(options),
         Command::Kick(options) => players::kick(&options),
         Command::Unban(options) => players::unban(&options),
         Command::Respawn(options) => repair::respawn(&options),

@@ -33,6 +33,7 @@ use crate::{
     room::{
         Room,
         io::{Latencies, RoomIo},
+        maintenance,
         rules::{
             game_rules::RuleFactory,
             scene_rules::{SceneRules, SpawnerPolicies},
@@ -451,6 +452,9 @@ impl Server {
         let (rooms, Handlers { lobby, admin, .. }, mut io) = self.split(now);
         for event in events {
             match event {
+                DirectoryEvent::Maintenance => {
+                    rooms.for_each(&mut io, |_, io| maintenance::tell_all(io))
+                }
                 DirectoryEvent::Everything => rooms.reconcile_all(&mut io),
                 DirectoryEvent::Room { id, is_recent } => {
                     let opening = if is_recent {

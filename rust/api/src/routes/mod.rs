@@ -2,6 +2,7 @@
 
 pub(crate) mod events;
 pub(crate) mod internal;
+pub(crate) mod maintenance;
 pub(crate) mod players;
 pub(crate) mod recording;
 pub(crate) mod rooms;

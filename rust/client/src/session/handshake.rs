@@ -43,6 +43,7 @@ impl Session {
                     self.welcomed(connection, welcome);
                 }
                 Ok(ServerMessage::Refused(refusal)) => self.refused(refusal),
+                Ok(ServerMessage::Maintenance(latest)) => self.handle_maintenance(latest),
                 Ok(message) => self.handle_transfer(connection, message),
                 Err(_) => self.protocol_error(),
             },
@@ -61,6 +62,7 @@ impl Session {
                 Ok(ServerMessage::Digest { digest, occasion }) => {
                     self.check_view(connection, digest, occasion)
                 }
+                Ok(ServerMessage::Maintenance(latest)) => self.handle_maintenance(latest),
                 Ok(message) if self.repairs.is_requested() => {
                     self.handle_transfer(connection, message)
                 }
@@ -292,5 +294,8 @@ impl Session {
             last_spawn_counter: welcome.last_spawn_counter,
             log_index: self.log_index(),
         }));
+        if !resumed && self.maintenance.is_some() {
+            self.emit_maintenance();
+        }
     }
 }

@@ -25,6 +25,7 @@ mod discovery;
 mod handshake;
 mod inspection;
 mod live_lane;
+mod maintenance;
 mod messages;
 mod predicted_rules;
 mod prediction;
@@ -40,6 +41,7 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId, ServerId, Term},
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Measurement, Output},
     live::Loss,
+    maintenance::Maintenance,
     message::{JoinKey, ResumeToken, Welcome},
     time::Micros,
 };
@@ -122,6 +124,7 @@ pub struct Session {
     voice: VoiceLane,
     interests: Interests,
     presence: Presence,
+    maintenance: Option<Maintenance>,
     observers: ObserverReports,
     losses: LossReport,
     meter: SessionMeter,
@@ -233,6 +236,7 @@ impl Session {
             voice: VoiceLane::default(),
             interests: Interests::default(),
             presence: Presence::default(),
+            maintenance: None,
             losses: LossReport::default(),
             meter: SessionMeter::default(),
             reported_counters: Counters::default(),

@@ -258,6 +258,15 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Decided { seq, .. } => between_rooms::decided(session, seq),
         SessionEvent::Outcome { seq, outcome } => between_rooms::ended(session, seq, *outcome),
         SessionEvent::MessagesDropped(player) => messages::dropped(session, player),
+        SessionEvent::MaintenanceAnnounced {
+            starts_in,
+            duration,
+            message,
+        } => session.emit(
+            "maintenance_announced",
+            vslice![starts_in.as_secs_f64(), duration.as_secs_f64(), message],
+        ),
+        SessionEvent::MaintenanceCancelled => session.emit("maintenance_cancelled", &[]),
         SessionEvent::CommitsSkipped => lifecycle::changes_skipped(session),
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         SessionEvent::PlaybackJumped(at) => replay::jumped(session, at),

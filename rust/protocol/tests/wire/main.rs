@@ -16,6 +16,7 @@ mod handshake;
 mod hostile;
 mod ids;
 mod joints;
+mod maintenance;
 mod messages;
 mod messaging;
 mod mutations;

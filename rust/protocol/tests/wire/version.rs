@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use synced_protocol::{control::PROTOCOL_VERSION, id::mix};
 
 /// The protocol version, and the digest of all golden bytes in these tests at that version.
-const RECORDED: (u16, u64) = (12, 15_617_368_940_829_914_223);
+const RECORDED: (u16, u64) = (12, 17_370_440_687_896_560_685);
 
 /// Returns the string literals in a test file that contain only golden bytes, with comments
 /// removed.

@@ -2,6 +2,7 @@
 
 mod admin;
 mod cluster;
+mod maintenance;
 mod recording;
 mod rooms;
 mod serve;
@@ -20,6 +21,7 @@ pub(crate) use self::{
         Unban,
     },
     cluster::{Add, ClusterCommand, Drain, NewCluster, Recover, Remove, Transfer, Up},
+    maintenance::{Maintenance, MaintenanceCommand},
     recording::{Record, RecordedTime, State},
     rooms::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
     serve::Serve,
@@ -62,6 +64,9 @@ pub(crate) enum Command {
     /// List, create, close, move or restore rooms. Lists them if no command is given.
     #[command(after_help = exit::HELP)]
     Rooms(Rooms),
+    /// Announce maintenance to the players, or cancel it. Shows it if no command is given.
+    #[command(after_help = exit::HELP)]
+    Maintenance(Maintenance),
     /// Disconnect a player, and optionally ban the player.
     #[command(after_help = exit::HELP)]
     Kick(Kick),

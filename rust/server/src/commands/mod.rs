@@ -5,6 +5,7 @@ pub(crate) mod api_token;
 pub(crate) mod backup;
 pub(crate) mod check_update;
 pub(crate) mod cluster;
+pub(crate) mod maintenance;
 pub(crate) mod mods;
 pub(crate) mod players;
 pub(crate) mod recording;

@@ -252,6 +252,19 @@ fn real_requests_and_responses_match_the_openapi_description() {
     call("POST /v1/rooms/{room}/restore", backup, 200);
     call("DELETE /v1/rooms/{room}?force=false", none(), 200);
     call("GET /v1/rooms/{room}", none(), 404);
+    let notice = |at: u32, text: &str| json!({"starts_at_s": at, "duration_s": 9, "message": text});
+    call("POST /v1/maintenance", notice(600, "past"), 422);
+    call(
+        "POST /v1/maintenance",
+        notice(u32::MAX, &"a".repeat(96)),
+        422,
+    );
+    call("POST /v1/maintenance", notice(u32::MAX, "soon"), 200);
+    assert_eq!(
+        call("GET /v1/maintenance", none(), 200)["announcement"],
+        notice(u32::MAX, "soon")
+    );
+    assert!(call("DELETE /v1/maintenance", none(), 200)["announcement"].is_null());
     call("POST /v1/servers/{server}/drain", none(), 202);
     let new = json!({"server": 2, "peer_address": "127.0.0.1:1", "players_address": "127.0.0.1:2"});
     call("POST /v1/servers", json!({"servers": [new]}), 422);

@@ -1,6 +1,7 @@
 //! Executes the [requests](crate::requests) of operators.
 
 mod backup;
+mod maintenance;
 mod players;
 mod recent;
 mod repair;
@@ -89,6 +90,15 @@ impl Admin {
             Request::Members(it) => answer(it, |_| Ok(servers::list(io))),
             Request::Add(it) => answer(it, |it| servers::add(it.0.servers, io)),
             Request::Remove(it) => answer(it, |it| servers::remove(&it.0.servers, io)),
+            Request::Maintenance(it) => {
+                answer(it, |_| lead_directory(io).map(|()| maintenance::status(io)))
+            }
+            Request::Announce(it) => answer(it, |it| {
+                lead_directory(io).and_then(|()| maintenance::announce(&it, io))
+            }),
+            Request::CancelMaintenance(it) => answer(it, |_| {
+                lead_directory(io).and_then(|()| maintenance::cancel(io))
+            }),
             Request::Drain(it) => answer(it, |_| drain(held, io)),
             Request::Players(it) => answer(it, |it| list_players(it.room, held, io)),
             Request::Kick(it) => answer(it, |it| {
@@ -245,6 +255,16 @@ fn as_leader<T>(
         }
     });
     result.unwrap_or_else(|| Err(RequestError::temporary("the room is being loaded")))
+}
+
+/// Names the directory's leader unless that is this server, because any other copy may lag.
+fn lead_directory(io: &ServerIo<'_>) -> Result<(), RequestError> {
+    let directory = io.cluster.directory();
+    if directory.is_leader() {
+        Ok(())
+    } else {
+        Err(not_leader(directory.leader(), io.cluster))
+    }
 }
 
 fn close_room(

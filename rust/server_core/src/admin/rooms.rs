@@ -342,7 +342,7 @@ fn refuse_default_room(room: &RoomRef) -> Result<&str, &'static str> {
         .ok_or("the default room can be neither closed nor moved")
 }
 
-fn submit(change: DirectoryChange, io: &mut ServerIo<'_>) -> RequestError {
+pub(super) fn submit(change: DirectoryChange, io: &mut ServerIo<'_>) -> RequestError {
     directory::submit(io.now, change, io.cluster);
     RequestError::temporary("the directory has not confirmed the change: check `synced status`")
 }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use synced_protocol::{
     control::Message,
     id::{GroupId, ReplicaId, ServerId},
+    maintenance::Maintenance,
     message::Game,
     room::{RoomCode, RoomFilter},
     time::Micros,
@@ -43,6 +44,7 @@ pub(crate) enum DirectoryChange {
     },
     /// Sets the game of a cluster's default room.
     SetDefaultGame(Game),
+    Announce(Maintenance),
     /// Closes a room.
     Close {
         room: GroupId,
@@ -100,6 +102,7 @@ pub(super) enum DirectoryPart {
         servers: Vec<ServerRecord>,
         closed: Vec<RoomCode>,
         default_game: Option<Game>,
+        maintenance: Option<Box<Maintenance>>,
     },
     Rooms(Vec<RoomRecord>),
     /// Follows the part with its rooms.

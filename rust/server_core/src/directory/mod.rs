@@ -45,6 +45,8 @@ const RECENT_ENTRY_AGE: Micros = Micros::from_secs(1);
 /// A change to this server's copy of the directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DirectoryEvent {
+    /// The announcement of maintenance may have changed.
+    Maintenance,
     /// Any room may be affected.
     Everything,
     Room {
@@ -273,6 +275,7 @@ impl Directory {
             self.plan_soon(now);
         }
         match applied {
+            Applied::Maintenance => self.events.push(DirectoryEvent::Maintenance),
             Applied::Servers => {}
             Applied::Room(id) => self.events.push(DirectoryEvent::Room { id, is_recent }),
             Applied::Open(request, opened) => {
@@ -296,6 +299,7 @@ impl Directory {
         for part in parts {
             self.state.restore(replica::decode(part)?);
         }
+        self.events.push(DirectoryEvent::Maintenance);
         self.events.push(DirectoryEvent::Everything);
         Ok(())
     }

@@ -9,6 +9,7 @@ use std::{
 use synced_protocol::{
     id::{GroupId, ServerId, mix},
     limits::MAX_LISTED_ROOMS,
+    maintenance::Maintenance,
     message::{Game, JoinKeyHash},
     room::{RoomCode, RoomFilter, RoomInfo},
     time::Micros,
@@ -38,6 +39,7 @@ pub(crate) enum Opened {
 /// The part of the directory that a change has affected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Applied {
+    Maintenance,
     Servers,
     Room(GroupId),
     Open(JoinKeyHash, Opened),
@@ -56,6 +58,8 @@ pub(crate) struct DirectoryState {
     rooms: BTreeMap<GroupId, Arc<RoomRecord>>,
     next_room: GroupId,
     default_game: Option<Game>,
+    /// It is kept when it is over, for the players who were disconnected during a cancellation.
+    maintenance: Option<Maintenance>,
     closed: VecDeque<RoomCode>,
     index: RoomIndex,
     loads: BTreeMap<ServerId, RoomLoad>,
@@ -128,6 +132,10 @@ impl DirectoryState {
 
     pub(crate) fn by_request(&self, request: JoinKeyHash) -> Option<&RoomRecord> {
         self.room(*self.index.by_request.get(&request)?)
+    }
+
+    pub(crate) const fn maintenance(&self) -> Option<Maintenance> {
+        self.maintenance
     }
 
     pub(super) const fn default_game(&self) -> Option<&Game> {
@@ -206,6 +214,7 @@ impl DirectoryState {
             rooms: BTreeMap::new(),
             next_room: GroupId::FIRST_ROOM,
             default_game: None,
+            maintenance: None,
             closed: VecDeque::new(),
             index: RoomIndex::default(),
             loads: BTreeMap::new(),
@@ -258,6 +267,10 @@ impl DirectoryState {
                     Arc::make_mut(settings).game.version = to;
                 }
             }),
+            DirectoryChange::Announce(maintenance) => {
+                self.maintenance = Some(maintenance);
+                Applied::Maintenance
+            }
             DirectoryChange::SetDefaultGame(game) => {
                 self.default_game = Some(game);
                 Applied::Room(GroupId::DEFAULT_ROOM)
@@ -422,6 +435,7 @@ impl DirectoryState {
             servers: self.servers.values().cloned().collect(),
             closed: self.closed.iter().copied().collect(),
             default_game: self.default_game.clone(),
+            maintenance: self.maintenance.map(Box::new),
         };
         let mut rooms = self.rooms.values().cloned().collect::<Vec<_>>().into_iter();
         let rooms = std::iter::from_fn(move || {
@@ -447,8 +461,10 @@ impl DirectoryState {
                 servers,
                 closed,
                 default_game,
+                maintenance,
             } => {
                 self.default_game = default_game;
+                self.maintenance = maintenance.map(|boxed| *boxed);
                 (self.next_room, self.closed) = (next_room, closed.into());
                 self.set_servers(servers);
             }

@@ -10,6 +10,7 @@
 //! must have a default.
 
 mod field;
+mod maintenance;
 mod players;
 mod request;
 mod response;
@@ -20,5 +21,6 @@ mod status;
 mod worlds;
 
 pub use self::{
-    players::*, request::*, response::*, room_ref::*, rooms::*, servers::*, status::*, worlds::*,
+    maintenance::*, players::*, request::*, response::*, room_ref::*, rooms::*, servers::*,
+    status::*, worlds::*,
 };

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
+    maintenance::{Announcement, CancelMaintenance, GetMaintenance, MaintenanceStatus},
     players::{AddBans, Bans, GetBans, Kick, ListPlayers, Player, Removal, Unban},
     response::{Empty, RequestError},
     room_ref::InRoom,
@@ -53,6 +54,9 @@ requests! {
     Members(ListMembers) -> Vec<Member>,
     Transfer(InRoom<Transfer>) -> Transferred,
     Drain(Drain) -> Empty,
+    Maintenance(GetMaintenance) -> MaintenanceStatus,
+    Announce(Announcement) -> MaintenanceStatus,
+    CancelMaintenance(CancelMaintenance) -> MaintenanceStatus,
     Players(ListPlayers) -> Vec<Player>,
     Kick(Kick) -> Removal,
     Bans(GetBans) -> Bans,
@@ -75,7 +79,7 @@ requests! {
 
 const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, respawn, despawn, \
     backup, restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, \
-    drain, add or remove";
+    maintenance, announce, cancel_maintenance, drain, add or remove";
 
 impl Request {
     /// Returns the JSON that a server executes.
@@ -117,6 +121,9 @@ mod tests {
             r#"{"do": "members"}"#,
             r#"{"do": "transfer", "room": "BBBBBB", "to": 2}"#,
             r#"{"do": "drain"}"#,
+            r#"{"do": "maintenance"}"#,
+            r#"{"do": "announce", "starts_at_s": 9, "duration_s": 60, "message": ""}"#,
+            r#"{"do": "cancel_maintenance"}"#,
             r#"{"do": "players", "room": null}"#,
             r#"{"do": "kick", "who": {"name": "Ann"}, "room": null, "ban_s": 9, "reason": ""}"#,
             r#"{"do": "bans"}"#,

@@ -10,6 +10,7 @@ mod leader;
 mod leader_link;
 mod live;
 pub(crate) mod log;
+pub(crate) mod maintenance;
 mod messages;
 mod players;
 mod proposals;

@@ -64,6 +64,8 @@ pub struct Received {
     /// The codes with which servers closed connections.
     pub closed: Vec<CloseCode>,
     pub ended: Option<EndReason>,
+    /// The messages of announced maintenance, and `None` for each cancellation.
+    pub maintenance: Vec<Option<String>>,
     /// All frames and datagrams, one after the other.
     pub traffic: Vec<u8>,
     /// The methods that were called, in order.
@@ -244,6 +246,7 @@ impl Player {
             ServerMessage::SketchRequest(request) => self.received.sketch_requests.push(request),
             ServerMessage::Patch(_)
             | ServerMessage::Digest { .. }
+            | ServerMessage::Maintenance(_)
             | ServerMessage::Update(_)
             | ServerMessage::Refused(_)
             | ServerMessage::Decided { .. }
@@ -295,6 +298,10 @@ impl Player {
             SessionEvent::Input { .. } | SessionEvent::PlayoutDelay { .. } => {
                 received.streams.push(event)
             }
+            SessionEvent::MaintenanceAnnounced { message, .. } => {
+                received.maintenance.push(Some(message))
+            }
+            SessionEvent::MaintenanceCancelled => received.maintenance.push(None),
             SessionEvent::Ended(reason) => received.ended = Some(reason),
             _ => {}
         }

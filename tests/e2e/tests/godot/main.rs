@@ -46,6 +46,7 @@ mod own_ways;
 mod peer_conformance;
 mod recording;
 mod rejections;
+mod release_guide;
 mod reloading;
 mod repairing;
 mod replay;

@@ -207,6 +207,19 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn changes_skipped();
 
+    /// Emitted when the server's operator announces maintenance, and when this player enters a room
+    /// while an announcement applies. It replaces any earlier announcement. The maintenance starts
+    /// in `starts_in` seconds, and is expected to take `duration` seconds. If it has begun,
+    /// `starts_in` is `0` and `duration` is the remaining time. `message` is plain text for the
+    /// user, and may be empty.
+    #[signal]
+    fn maintenance_announced(starts_in: f64, duration: f64, message: GString);
+
+    /// Emitted when the operator withdraws the announcement of [signal maintenance_announced]. No
+    /// signal is emitted when the announced time has passed.
+    #[signal]
+    fn maintenance_cancelled();
+
     /// Emitted when [method save_world] has finished. `error` is [constant OK], or
     /// [constant ERR_FILE_CANT_WRITE] if the file could not be written. The previous file is then
     /// unchanged.

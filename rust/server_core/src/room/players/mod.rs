@@ -29,7 +29,7 @@ use self::{
     resume_tokens::hash_join_key,
     sessions::{Departure, JoinRequest, Sessions},
 };
-use super::{io::RoomIo, leader_link::LeaderLink, start::Start};
+use super::{io::RoomIo, leader_link::LeaderLink, maintenance, start::Start};
 use crate::{
     config::{CATCH_UP_MAX, RETRY_WHEN_BEHIND},
     directory::versions::check_carried,
@@ -534,6 +534,7 @@ impl Players {
         }
         io.gateway
             .send_message(id, &ServerMessage::Welcome(welcome));
+        maintenance::tell(id, io);
         true
     }
 }

@@ -220,3 +220,31 @@ fn the_operators_room_takes_its_name_from_a_player_on_localhost() {
     let cleo = net.enter("Cleo", by_code(net.code(ann)));
     assert_eq!(net.color(cleo, cup), Value::Int(1));
 }
+
+#[test]
+fn maintenance_reaches_each_player_once_until_it_is_cancelled_or_over() {
+    let (mut net, ann, _) = playing_in(home());
+    let announce = |net: &mut Net, seconds: u32| {
+        let now = net.truth().0 / SECOND.0;
+        net.operate(
+            &json!({"do": "announce", "starts_at_s": now, "duration_s": seconds, "message": "Hi"}),
+        );
+        net.run(SECOND);
+    };
+    let told = Some("Hi".to_owned());
+    announce(&mut net, 600);
+    assert_eq!(net.received(ann).maintenance.len(), 1);
+    net.release(&["1.0"]);
+    let late = net.enter("Late", RoomRequest::Default);
+    net.disconnect(ann);
+    net.operate(&json!({"do": "cancel_maintenance"}));
+    net.reconnect(ann);
+    net.run(SECOND);
+    for player in [ann, late] {
+        assert_eq!(net.received(player).maintenance, [told.clone(), None]);
+    }
+    announce(&mut net, 2);
+    net.run(SECOND);
+    let after = net.enter("After", home());
+    assert_eq!(net.received(after).maintenance, []);
+}

@@ -186,6 +186,7 @@ impl Client {
                 log_index,
                 reason,
             } => self.rejected.push((seq, log_index, reason)),
+            ServerMessage::Maintenance(_) => panic!("no maintenance was announced"),
             ServerMessage::Rooms(rooms) => self.rooms = rooms,
             ServerMessage::Decided { .. } | ServerMessage::Outcome { .. } => {
                 panic!("these clients have only one room")

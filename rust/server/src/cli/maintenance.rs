@@ -1,0 +1,38 @@
+//! The flags of `synced maintenance`.
+
+use clap::{Args, Subcommand};
+use synced_protocol::limits::MAX_REASON_BYTES;
+
+use super::admin::TargetDirectory;
+use crate::{
+    config::values::{HumanDuration, Text},
+    exit,
+};
+
+#[derive(Debug, Args)]
+pub(crate) struct Maintenance {
+    #[command(subcommand)]
+    pub(crate) command: Option<MaintenanceCommand>,
+    #[command(flatten)]
+    pub(crate) target_dir: TargetDirectory,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum MaintenanceCommand {
+    /// Tell all present and later players about maintenance. Stops no server
+    #[command(after_help = exit::HELP)]
+    Announce {
+        /// The time until the maintenance starts, such as 90s, 10m or 2d
+        #[arg(long = "in", value_name = "TIME")]
+        starts_in: HumanDuration<365>,
+        /// The expected duration, after which the announcement expires
+        #[arg(long, value_name = "TIME", default_value = "5m")]
+        duration: HumanDuration<365>,
+        /// The text for the players
+        #[arg(long, value_name = "TEXT", default_value = "")]
+        message: Text<MAX_REASON_BYTES>,
+    },
+    /// Withdraw the announcement
+    #[command(after_help = exit::HELP)]
+    Cancel,
+}

@@ -1,0 +1,57 @@
+//! Announces and cancels maintenance.
+
+use synced_protocol::{
+    limits::MAX_REASON_BYTES, maintenance::Maintenance, short_text::Reason, time::Micros,
+};
+
+use super::rooms::submit;
+use crate::{
+    directory::change::DirectoryChange,
+    requests::{Announcement, MaintenanceStatus, RequestError},
+    room_table::io::ServerIo,
+};
+
+pub(super) fn status(io: &ServerIo<'_>) -> MaintenanceStatus {
+    let seconds = |time: Micros| (time.0 / Micros::from_secs(1).0) as u32;
+    let (latest, now) = (
+        io.directory.state().maintenance(),
+        io.cluster.session_time(io.now),
+    );
+    let announcement = latest.filter(|it| !it.is_over(now)).map(|it| Announcement {
+        starts_at_s: seconds(it.starts_at),
+        duration_s: seconds(it.ends_at.since(it.starts_at)),
+        message: it.message.to_string(),
+    });
+    MaintenanceStatus { announcement }
+}
+
+pub(super) fn announce(
+    request: &Announcement,
+    io: &mut ServerIo<'_>,
+) -> Result<MaintenanceStatus, RequestError> {
+    let message = Reason::whole(&request.message)
+        .ok_or_else(|| format!("the message is too long: use at most {MAX_REASON_BYTES} bytes"))?;
+    let starts_at = Micros::from_secs(request.starts_at_s.into());
+    let ends_at = starts_at + Micros::from_secs(request.duration_s.into());
+    let maintenance = Maintenance {
+        starts_at,
+        ends_at,
+        message,
+    };
+    if maintenance.is_over(io.cluster.session_time(io.now)) {
+        return Err("the maintenance would already be over: check its start and your clock".into());
+    }
+    set(maintenance, io)
+}
+
+pub(super) fn cancel(io: &mut ServerIo<'_>) -> Result<MaintenanceStatus, RequestError> {
+    set(Maintenance::cancellation(), io)
+}
+
+fn set(maintenance: Maintenance, io: &mut ServerIo<'_>) -> Result<MaintenanceStatus, RequestError> {
+    if io.directory.state().maintenance() == Some(maintenance) {
+        Ok(status(io))
+    } else {
+        Err(submit(DirectoryChange::Announce(maintenance), io))
+    }
+}
