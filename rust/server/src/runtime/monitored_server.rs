@@ -109,6 +109,7 @@ pub(crate) struct MonitoredServer {
     game_servers_at: Option<Micros>,
     leader: LatencyHistogram,
     batch: Option<Batch>,
+    has_logged_failure: bool,
 }
 
 /// The input received since the server's output queue was last empty.
@@ -135,6 +136,7 @@ impl MonitoredServer {
             game_servers_at: has_game_servers.then_some(Micros::ZERO),
             leader: LatencyHistogram::default(),
             batch: None,
+            has_logged_failure: false,
         }
     }
 
@@ -146,8 +148,14 @@ impl MonitoredServer {
         }
     }
 
-    fn publish(&self) {
+    fn publish(&mut self) {
         let report = self.report();
+        // Raft fails without an error of the store if it finds that the disk is an old copy.
+        if let Some(failure) = &report.server.failure
+            && !mem::replace(&mut self.has_logged_failure, true)
+        {
+            tracing::error!("this server has failed: {failure}");
+        }
         let sample = Sample {
             stats: report.server.clone(),
             latencies: self.server.latencies().clone(),
@@ -247,6 +255,7 @@ impl Logic for MonitoredServer {
 impl PeerLogic for MonitoredServer {
     fn handle_peer(&mut self, now: Micros, event: PeerEvent) {
         if let PeerEvent::StoreFailed { reason } = &event {
+            self.has_logged_failure = true;
             tracing::error!(
                 "{reason}: this server has stopped serving; free disk space or repair the disk, \
                  then restart the server"

@@ -58,6 +58,7 @@ impl RefusalReason {
     /// which is not a violation.
     pub(crate) fn of(error: &ConnectionError) -> Option<Self> {
         match code(error).map(u64::from) {
+            _ if is_stray_packet(error) => None,
             None | Some(APPLICATION_ERROR) => None,
             Some(CERTIFICATE_REQUIRED) => Some(Self::NoCertificate),
             Some(UNKNOWN_CA | BAD_CERTIFICATE | CERTIFICATE_EXPIRED | DECRYPT_ERROR) => {
@@ -67,6 +68,12 @@ impl RefusalReason {
             _ => Some(Self::ProtocolViolation),
         }
     }
+}
+
+/// Whether the first packet of a connection could not be decrypted. A late packet of a handshake
+/// that was abandoned, as around a restart, looks like that. quinn has no code for this case.
+fn is_stray_packet(error: &ConnectionError) -> bool {
+    matches!(error, ConnectionError::TransportError(it) if it.reason == "authentication failed")
 }
 
 fn code(error: &ConnectionError) -> Option<TransportErrorCode> {

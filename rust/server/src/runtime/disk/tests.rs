@@ -137,7 +137,8 @@ fn a_large_write_that_fails_is_reported_and_nothing_is_written_after_it() {
             .unwrap_err()
             .contains("log index 7")
     );
-    drop(disk.write(append(1, 100)));
+    let later = disk.write(append(1, 100)).unwrap_err();
+    assert!(later.contains("log index 7"), "{later}");
     disk.end();
     assert_eq!(found(&folder), (0, LastStop::Killed));
 }

@@ -3,7 +3,7 @@
 use std::{
     io,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicUsize, Ordering},
         mpsc::{self, Receiver, Sender},
     },
@@ -34,6 +34,9 @@ pub(super) struct WriteQueue {
 struct SharedStore {
     store: Mutex<Option<Store>>,
     waiting_bytes: AtomicUsize,
+    /// The error that has ended the thread. The next write can fail before the thread's report
+    /// arrives, and only the first failure is logged.
+    failure: OnceLock<String>,
 }
 
 impl WriteQueue {
@@ -78,9 +81,11 @@ impl WriteQueue {
         {
             return Err(too_slow());
         }
-        self.queue
-            .send(write)
-            .map_err(|_| "an earlier write failed".to_owned())
+        let failure = || self.shared.failure.get().cloned();
+        if failure().is_none() && self.queue.send(write).is_ok() {
+            return Ok(());
+        }
+        Err(failure().unwrap_or_else(|| "the thread that writes to the disk has ended".to_owned()))
     }
 
     /// Waits for all pending writes. Returns the store, unless a write failed or the store was
@@ -106,7 +111,7 @@ impl SharedStore {
                 return;
             };
             if let Err(error) = store.write_all(&writes) {
-                return report.send(Err(error.to_string()));
+                return report.send(Err(self.failure.get_or_init(|| error.to_string()).clone()));
             }
             *self.store() = Some(store);
             let bytes = writes.iter().map(bytes_of).sum();
