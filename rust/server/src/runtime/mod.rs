@@ -11,6 +11,7 @@ mod cluster_member;
 pub(crate) mod cluster_store;
 mod deployment;
 mod disk;
+mod disk_metrics;
 mod export;
 mod feed_readers;
 mod game_servers;

@@ -15,6 +15,7 @@ use super::{
     certificate_files::CertificateFiles,
     cluster_member::ClusterMember,
     deployment::{Deployment, OpenedServer},
+    disk_metrics::DiskMetrics,
     export::Export,
     feed_readers::FeedReaders,
     game_servers::{self, GameServers},
@@ -111,7 +112,9 @@ fn start(
     }
     let peer_stats = config.cluster.is_some().then(|| endpoint.peer_stats());
     let stats = settings.stats_file.as_ref();
+    let store_dir = settings.world_dir.as_ref().unwrap_or(&settings.data_dir);
     let files = ServerFiles {
+        disk: DiskMetrics::register(&store_dir.0, &api.monitor),
         mods,
         certificate: CertificateFiles::of(&config.certificate, players.certificate()),
         bans: BanFile::of(&settings.data_dir.0, &mut server),

@@ -9,6 +9,7 @@ use tokio::{runtime::Runtime, time};
 use super::{
     ban_file::BanFile,
     certificate_files::CertificateFiles,
+    disk_metrics::DiskMetrics,
     game_servers::GameServers,
     leaderless::LeaderlessWarning,
     logging,
@@ -28,6 +29,7 @@ const STOP_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The files that a running server watches or writes.
 pub(super) struct ServerFiles {
+    pub(super) disk: DiskMetrics,
     pub(super) mods: Vec<ModFiles>,
     pub(super) certificate: Option<CertificateFiles>,
     pub(super) bans: BanFile,
@@ -139,6 +141,7 @@ impl Supervisor {
                 _ = ticks.tick() => {}
             }
             logging::report_suppressed_lines();
+            self.files.disk.update();
             self.reload_mods();
             self.reload_certificate();
             let report = self.control.read();
