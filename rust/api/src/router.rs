@@ -34,7 +34,7 @@ fn guarded() -> OpenApiRouter<ApiState> {
         .merge(routes::internal::routes())
 }
 
-/// The routes that anybody may request. They must reveal nothing about the server's state.
+/// The routes that anybody may request. They must tell a stranger nothing about the server's state.
 fn open() -> OpenApiRouter<ApiState> {
     OpenApiRouter::default().merge(monitoring::probes())
 }

@@ -18,6 +18,8 @@ pub(crate) enum Exit {
     ServerEnded = 10,
     Mod = 12,
     Degraded = 13,
+    RoomUnavailable = 14,
+    CannotStop = 15,
 }
 
 /// The help section that lists the exit codes.
@@ -35,7 +37,9 @@ Exit codes:
   9  the server rejected the request
  10  the servers of `synced cluster up` exited unexpectedly
  12  a mod failed to compile or run
- 13  the cluster serves players, but a server is down or has failed";
+ 13  the cluster serves players, but a server is down or has failed, or a room lacks a copy
+ 14  a room has no majority
+ 15  it is not safe to stop the server of `synced status --can-stop`";
 
 /// An error that ends the program with an exit code.
 #[derive(Debug)]

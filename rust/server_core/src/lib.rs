@@ -30,11 +30,13 @@
 mod admin;
 mod backup_file;
 pub mod cluster;
+mod cluster_health;
 pub mod config;
 mod directory;
 mod feed;
 mod game_server;
 mod gateway;
+mod health;
 #[cfg(feature = "openapi")]
 mod latency_schema;
 mod lobby;
@@ -50,6 +52,7 @@ mod timers;
 
 pub use backup_file::BackupFile;
 pub use cluster::{ClusterConfig, ClusterStats};
+pub use cluster_health::{ClusterHealth, StopRefusal, can_stop};
 pub use config::{CommitProtocol, GameServerMode, InputLimits, Limits, RoomsConfig, ServerConfig};
 pub use directory::stored::{StoredRoom, stored_rooms};
 pub use game_server::{GameServerDemand, GameServerStatus};
@@ -58,6 +61,9 @@ pub use gateway::{
     attempts::Requester,
     bans::Ban,
     ledger::{Statement, Usage},
+};
+pub use health::{
+    AffectedRooms, CopySurvey, DIRECTORY_NAME, HealthSummary, NAMED_ROOMS_MAX, RoomHealth,
 };
 pub use room::{
     io::Latencies,

@@ -209,7 +209,7 @@ impl Server {
     }
 
     /// Returns whether this server counts toward the majority of the directory and of all its
-    /// rooms, and knows of no entry that it lacks. It visits every room of the cluster.
+    /// rooms that have one, and knows of no entry that it lacks. It visits every room.
     #[must_use]
     pub fn has_caught_up(&self) -> bool {
         self.cluster.has_caught_up(GroupId::DIRECTORY)

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 use synced_protocol::latency::LatencySummary;
 
-use crate::cluster::stats::ClusterStats;
 #[cfg(feature = "openapi")]
 use crate::latency_schema::Latency;
+use crate::{cluster::stats::ClusterStats, health::HealthSummary};
 
 /// A server's counters and measurements since its start.
 // The OpenAPI description names only the fields that programs can rely on.
@@ -57,6 +57,12 @@ pub struct ServerStats {
     /// Counts of the other rooms, such as `total`, `stored`, `loaded`, `led` and `players`.
     #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, u64>))]
     pub rooms: RoomStats,
+    /// The rooms of the whole cluster that lack a copy or a majority, as this server sees them.
+    #[serde(default)]
+    pub health: HealthSummary,
+    /// The unfinished transactions between rooms, counted in each room that this server leads.
+    #[serde(default)]
+    pub open_transactions: u64,
     /// The state of the cluster. A standalone server has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterStats>,

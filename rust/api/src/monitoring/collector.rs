@@ -1,11 +1,15 @@
 //! Turns a server's statistics into metrics, on each scrape.
 //!
-//! No label names a room, a player or a node, so the number of series grows only with the servers.
+//! No label names a player or a node, and only a few unhealthy rooms are named, so the number of
+//! series grows only with the servers.
 
-use std::{fmt, sync::Arc, time::Instant};
+use std::{collections::BTreeMap, fmt, sync::Arc, time::Instant};
 
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
-use synced_server_core::{ClusterStats, ServerStats, cluster::PeerStats};
+use synced_server_core::{
+    ClusterStats, DIRECTORY_NAME, HealthSummary, ServerStats, cluster::PeerStats,
+    requests::DEFAULT_ROOM,
+};
 use synced_transport::{TransportCounters, TransportStats, clock, process_usage};
 
 use super::{
@@ -48,6 +52,7 @@ impl<R: Fn() -> (Arc<Sample>, Vitals) + Send + Sync + 'static> Collector for Ser
         server(out, stats, vitals.state(Instant::now()))?;
         players(out, stats)?;
         rooms(out, stats)?;
+        health(out, &stats.health)?;
         lanes(out, stats)?;
         latencies(out, &sample)?;
         network(out, &self.players.counters(), &self.peers.counters())?;
@@ -189,6 +194,29 @@ fn rooms(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
     )
 }
 
+fn health(out: &mut Encoder<'_>, health: &HealthSummary) -> fmt::Result {
+    out.gauges(
+        "synced_unhealthy_rooms",
+        "health",
+        "Rooms of the whole cluster that lack a copy (degraded) or a majority (unavailable).",
+        [
+            ("degraded", health.degraded.count),
+            ("unavailable", health.unavailable.count),
+        ],
+    )?;
+    // These two are the oldest rooms, so they are healthy unless they are named.
+    let mut levels = BTreeMap::from([(DIRECTORY_NAME, 0_u32), (DEFAULT_ROOM, 0)]);
+    for (affected, level) in [(&health.degraded, 1), (&health.unavailable, 2)] {
+        levels.extend(affected.rooms.iter().map(|room| (room.as_str(), level)));
+    }
+    out.gauges(
+        "synced_room_health",
+        "room",
+        "1 if the room lacks a copy, and 2 if it has no majority; up to ten rooms of each kind.",
+        levels,
+    )
+}
+
 fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
     let counters = &stats.counters;
     out.counter(
@@ -218,6 +246,11 @@ fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
             ("committed", counters.transactions_committed),
             ("aborted", counters.transactions_aborted),
         ],
+    )?;
+    out.gauge(
+        "synced_room_transactions_open",
+        "Unfinished transactions between rooms, counted in each room that this server leads.",
+        stats.open_transactions,
     )?;
     out.counter(
         "synced_live_blocks_relayed",

@@ -10,6 +10,7 @@ use prometheus_client::{
     encoding::text,
     registry::{Metric, Registry},
 };
+use synced_server_core::HealthSummary;
 use synced_transport::TransportStats;
 
 use super::{collector::ServerCollector, sample::Sample, vitals::Vitals};
@@ -62,6 +63,10 @@ impl Monitor {
 
     pub(super) fn vitals(&self) -> Vitals {
         lock(&self.state).1
+    }
+
+    pub(super) fn room_health(&self) -> HealthSummary {
+        lock(&self.state).0.stats.health.clone()
     }
 
     /// Returns all metrics in the OpenMetrics text format.

@@ -2,12 +2,17 @@
 
 use std::time::Instant;
 
-use axum::{extract::State, response::IntoResponse};
+use axum::{
+    Extension, Json,
+    extract::State,
+    response::{IntoResponse, Response},
+};
 use http::{StatusCode, header};
+use synced_server_core::HealthSummary;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::vitals;
-use crate::{error::ApiError, state::ApiState};
+use crate::{caller::Access, error::ApiError, state::ApiState};
 
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -46,15 +51,23 @@ async fn health(State(state): State<ApiState>) -> StatusCode {
 }
 
 /// Tells whether this server takes part in its cluster and accepts players.
+///
+/// Only a request with a token gets a body, which names the rooms that lack a copy or a majority.
 #[utoipa::path(get, path = "/ready", tag = "monitoring", responses(
-    (status = 200, description = "The server is ready"),
+    (status = 200, description = "The server is ready", body = HealthSummary),
     (
         status = 503,
         description = "The server is catching up, cut off, drained, stopping or unhealthy",
+        body = HealthSummary,
     ),
 ))]
-async fn ready(State(state): State<ApiState>) -> StatusCode {
-    status(state.monitor().vitals().state(Instant::now()) == vitals::State::Ready)
+async fn ready(State(state): State<ApiState>, Extension(access): Extension<Access>) -> Response {
+    let code = status(state.monitor().vitals().state(Instant::now()) == vitals::State::Ready);
+    // A room's code admits players.
+    if access == Access::Anonymous {
+        return code.into_response();
+    }
+    (code, Json(state.monitor().room_health())).into_response()
 }
 
 const fn status(is_good: bool) -> StatusCode {

@@ -10,6 +10,7 @@ use synced_server_core::requests::{
     AddBans, AddServers, Drain, Empty, GetBans, GetStatus, Member, NewServers, RemoveServers,
     ServerIds, ServerStatus,
 };
+use synced_server_core::{ClusterHealth, HealthSummary};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -36,6 +37,8 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 struct ServerList {
     /// The id of the server that has collected this list.
     answered_by: u16,
+    /// The rooms that lack a copy or a majority.
+    health: HealthSummary,
     servers: Vec<Server>,
 }
 
@@ -90,6 +93,7 @@ async fn list_servers(State(state): State<ApiState>) -> Result<Json<ServerList>,
     };
     Ok(Json(ServerList {
         answered_by: state.id().0,
+        health: ClusterHealth::new(responses.answers().map(|(_, status)| status)).rooms(),
         servers: responses.0.into_iter().map(entry).collect(),
     }))
 }

@@ -59,7 +59,7 @@ impl Consensus {
     /// Adds a group that was in the store when the server started. An invalid room counts as
     /// unloaded, so that it does not stop the other rooms. Loading it reports the error.
     pub(super) fn restart_group(&mut self, stored: StoredGroup) -> Result<(), ConsensusError> {
-        let id = stored.group;
+        let (id, index) = (stored.group, stored.snapshot.index);
         if self.presence(id) != GroupPresence::Absent {
             return Err(ConsensusError::Stored(
                 id,
@@ -81,7 +81,7 @@ impl Consensus {
                 return started;
             }
         }
-        self.unloaded.insert(id, GroupPresence::Unloaded);
+        self.unloaded.insert(id, (GroupPresence::Unloaded, index));
         Ok(())
     }
 
@@ -146,7 +146,8 @@ impl Consensus {
             return false;
         };
         self.stop_group(group);
-        self.unloaded.insert(group, GroupPresence::Unloaded);
+        self.unloaded
+            .insert(group, (GroupPresence::Unloaded, hard_state.committed));
         queue_write(&mut self.split().1, group, |write| {
             write.hard_state = Some(hard_state);
             write.lifecycle = Some(Lifecycle::Unload);
@@ -157,8 +158,8 @@ impl Consensus {
     /// Asks the store for an [unloaded](GroupPresence::Unloaded) group. Pass the result to
     /// [`Consensus::loaded`].
     pub fn load_group(&mut self, group: GroupId) {
-        if self.presence(group) == GroupPresence::Unloaded {
-            self.unloaded.insert(group, GroupPresence::Loading);
+        if let Some((presence @ GroupPresence::Unloaded, _)) = self.unloaded.get_mut(&group) {
+            *presence = GroupPresence::Loading;
             self.write_lifecycle(group, Lifecycle::Load);
         }
     }
@@ -190,7 +191,21 @@ impl Consensus {
     pub fn presence(&self, group: GroupId) -> GroupPresence {
         match self.groups.get(group) {
             Some(_) => GroupPresence::Running,
-            None => *self.unloaded.get(&group).unwrap_or(&GroupPresence::Absent),
+            None => self
+                .unloaded
+                .get(&group)
+                .map_or(GroupPresence::Absent, |(presence, _)| *presence),
+        }
+    }
+
+    /// Returns the last entry that this server's state of a group includes, whether or not it is
+    /// loaded. That is zero while the state is distrusted or awaits a snapshot. Returns `None` if
+    /// the replica is absent, empty or failed, and so cannot vote.
+    #[must_use]
+    pub fn intact_until(&self, group: GroupId) -> Option<LogIndex> {
+        match self.groups.get(group) {
+            Some(group) => group.intact_until(),
+            None => Some(self.unloaded.get(&group)?.1).filter(|index| *index > LogIndex::ZERO),
         }
     }
 

@@ -15,7 +15,7 @@ use std::{
 use bytes::Bytes;
 use synced_protocol::{
     error::DecodeError,
-    id::{GroupId, LogIndex, ServerId, Term},
+    id::{GroupId, LogIndex, ReplicaId, ServerId, Term},
     peer::PeerAddress,
     store::{MemberAddress, Members, StoredGroup, WriteId},
     time::Micros,
@@ -49,8 +49,8 @@ pub struct Consensus {
     config: RaftConfig,
     now: Micros,
     groups: RunningGroups,
-    /// The groups that are unloaded or loading.
-    unloaded: BTreeMap<GroupId, GroupPresence>,
+    /// The groups that are unloaded or loading, each with the last index of its snapshot.
+    unloaded: BTreeMap<GroupId, (GroupPresence, LogIndex)>,
     /// The groups for [`Consensus::poll_wanted`].
     wanted: BTreeSet<GroupId>,
     /// A group that is loaded grants no votes before this time, because it may have promised so
@@ -442,6 +442,20 @@ impl Consensus {
     #[must_use]
     pub fn members(&self, group: GroupId) -> Option<&Members> {
         self.groups.get(group).map(Group::members)
+    }
+
+    /// Returns the reason why a running group has stopped participating, if it has.
+    #[must_use]
+    pub fn failure(&self, group: GroupId) -> Option<&str> {
+        self.groups.get(group)?.failure()
+    }
+
+    /// Returns the replica of a connected peer, once its hello has arrived. A peer that presents an
+    /// earlier incarnation than it once did has none.
+    #[must_use]
+    pub fn peer_replica(&self, server: ServerId) -> Option<ReplicaId> {
+        let replica = self.peers.replica(server);
+        replica.filter(|replica| self.peers.has_greeted(*replica))
     }
 
     /// The protocol versions that a peer supports, once its hello has arrived.

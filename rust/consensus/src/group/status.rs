@@ -8,7 +8,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::Group;
+use super::{Group, Trust};
 use crate::{
     liveness::{Liveness, Pinger},
     members,
@@ -40,15 +40,27 @@ impl Group {
             applied: LogIndex(self.applied),
             snapshot: self.engine.store().snapshot().index,
             log_bytes: self.engine.store().bytes_since_snapshot(),
-            awaits_snapshot: self
-                .incoming_snapshot
-                .as_ref()
-                .is_some_and(|incoming| incoming.offer().position.index > self.applied),
+            awaits_snapshot: self.awaits_snapshot(),
             members: self.members.clone(),
             peers: self.peers(now, liveness),
             counters: self.counters,
             failure: self.failure.clone(),
         }
+    }
+
+    fn awaits_snapshot(&self) -> bool {
+        let incoming = self.incoming_snapshot.as_ref();
+        incoming.is_some_and(|incoming| incoming.offer().position.index > self.applied)
+    }
+
+    pub(crate) fn failure(&self) -> Option<&str> {
+        self.failure.as_deref()
+    }
+
+    pub(crate) fn intact_until(&self) -> Option<LogIndex> {
+        let is_usable = self.trust != Trust::Suspect && !self.awaits_snapshot();
+        let index = LogIndex(if is_usable { self.applied } else { 0 });
+        (self.failure.is_none() && !self.members.voters.is_empty()).then_some(index)
     }
 
     pub(crate) fn position(&self) -> LogPosition {

@@ -5,7 +5,7 @@ use std::{net::IpAddr, path::PathBuf};
 use clap::Args;
 use synced_protocol::{limits::MAX_REASON_BYTES, room::RoomCode};
 
-use crate::config::values::{HumanDuration, Text};
+use crate::config::values::{BoundedInt, HumanDuration, Text};
 
 #[derive(Debug, Args)]
 pub(crate) struct TargetDirectory {
@@ -41,6 +41,10 @@ pub(crate) struct Status {
     /// List only the players of the room with this code
     #[arg(long, value_name = "CODE", requires = "players")]
     pub(crate) room: Option<RoomCode>,
+    /// Exit with 0 if the server with this id can stop and lose its disk while every room keeps its
+    /// majority and its data, and with 15 if not
+    #[arg(long, value_name = "NUMBER")]
+    pub(crate) can_stop: Option<BoundedInt<1, 65_535>>,
     /// Print the servers' full responses as JSON
     #[arg(long)]
     pub(crate) json: bool,

@@ -57,8 +57,8 @@ pub(crate) enum Command {
     /// Show each server's role, replication lag, clock offset, players and bans.
     ///
     /// Queries every known server and prints a table, or the full responses with --json. Exits with
-    /// 0 if all servers are healthy, 13 if a server is down or cannot write, and 8 if there is no
-    /// leader.
+    /// 0 if all servers and rooms are healthy, 13 if a server is down or cannot write or a room
+    /// lacks a copy, 14 if a room has no majority, and 8 if there is no leader.
     #[command(after_help = exit::HELP)]
     Status(Status),
     /// List, create, close, move or restore rooms. Lists them if no command is given.

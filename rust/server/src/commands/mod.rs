@@ -10,6 +10,7 @@ pub(crate) mod mods;
 pub(crate) mod players;
 pub(crate) mod recording;
 pub(crate) mod repair;
+mod room_health;
 mod room_list;
 pub(crate) mod rooms;
 pub(crate) mod serve;

@@ -8,7 +8,7 @@ use std::{
 use http::StatusCode;
 use synced_protocol::{hexadecimal, room::RoomCode};
 use synced_server_core::{
-    BackupFile,
+    BackupFile, RoomHealth,
     requests::{self, Backup, CloseRoom, GetTicket, InRoom, Move, NewRoom, Room},
 };
 
@@ -89,6 +89,14 @@ fn table(rooms: &[Room]) -> String {
         }
         if !room.damaged.is_empty() {
             servers = format!("{servers}, damaged on {}", listed(&room.damaged));
+        }
+        match room.health {
+            Some(RoomHealth::Unavailable) => servers += ", NO MAJORITY",
+            Some(RoomHealth::Degraded) => servers += ", degraded",
+            Some(RoomHealth::Healthy) | None => {}
+        }
+        if !room.lacking.is_empty() {
+            servers = format!("{servers}, no current copy on {}", listed(&room.lacking));
         }
         // Players choose names and regions, so they could contain terminal control sequences.
         table.row([

@@ -1,9 +1,11 @@
 //! `synced status`: prints the state of a standalone server or a cluster.
 
+use std::{thread, time::Duration};
+
 use serde::Serialize;
 use synced_protocol::{id::ServerId, peer::PeerAddress, store::MemberAddress};
 use synced_server_core::{
-    ClusterStats, ServerStats,
+    ClusterHealth, ClusterStats, ServerStats,
     cluster::PeerStats,
     requests::{ClusterStatus, GetStatus, Player, ServerReply, ServerStatus},
 };
@@ -11,18 +13,22 @@ use synced_server_core::{
 use super::{
     admin_client::AdminClient,
     cluster::folder::ClusterFolder,
-    players, repair,
+    players, repair, room_health,
     status_line::{self, LastStatus},
     table::Table,
     target::Target,
 };
 use crate::{
     cli::Status,
+    config::server_list::server_id,
     exit::{Exit, Failure},
     output,
 };
 
 const UNKNOWN: &str = "-";
+/// How often a server is asked again if its answer is behind that of the directory's leader.
+const RETRIES_MAX: usize = 3;
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The output of `--json`.
 #[derive(Serialize)]
@@ -36,11 +42,12 @@ struct Printed<T> {
 /// Queries all servers and prints their status.
 ///
 /// # Errors
-/// Fails if no server responds, there is no leader, a server is unhealthy, or a standalone server
-/// cannot write its log.
+/// Fails if no server responds, there is no leader, or a server or a room is unhealthy. With
+/// `--can-stop`, it fails instead if that server is needed.
 pub(crate) fn show(options: &Status) -> Result<(), Failure> {
     let target = Target::find(&options.target_dir)?;
     let list_players = || players::list(&target, options.room);
+    let to_stop = options.can_stop.map(server_id);
     let Some(folder) = target.cluster() else {
         let status = target.client().ask(&GetStatus {})?;
         let players = options.players.then(list_players).transpose()?;
@@ -52,7 +59,10 @@ pub(crate) fn show(options: &Status) -> Result<(), Failure> {
                 players,
             },
         )?;
-        return check_standalone(&status);
+        return match to_stop {
+            Some(server) => room_health::check_stop(server, [ServerId(1)], &[&status]),
+            None => check_standalone(&status),
+        };
     };
     let status = cluster_status(folder, replies(target.client(), folder.servers().to_vec()))?;
     let is_answering = status.servers.iter().any(|reply| reply.answer.is_some());
@@ -72,7 +82,15 @@ pub(crate) fn show(options: &Status) -> Result<(), Failure> {
             players,
         },
     )?;
-    check(&status.servers)
+    let known = status.servers.iter().map(|reply| reply.member.peer.server);
+    match to_stop {
+        Some(server) => room_health::check_stop(server, known, &answers(&status.servers)),
+        None => check(&status.servers),
+    }
+}
+
+fn answers(replies: &[ServerReply]) -> Vec<&ServerStatus> {
+    replies.iter().flat_map(|reply| &reply.answer).collect()
 }
 
 fn print(options: &Status, text: &str, printed: Printed<impl Serialize>) -> Result<(), Failure> {
@@ -88,16 +106,16 @@ fn print(options: &Status, text: &str, printed: Printed<impl Serialize>) -> Resu
 /// Formats the status of a standalone server.
 fn standalone(status: &ServerStatus) -> String {
     let ServerStats {
-        players,
+        served,
         nodes,
         log_index,
         ..
     } = status.server;
     let away = repair::remark(&status.server);
     let bans = players::ban_table([status].into_iter());
-    let rooms = rooms_line([status].into_iter());
+    let rooms = rooms_line([status].into_iter()) + &room_health::lines(&[status]);
     format!(
-        "standalone server, version {}; default room: players: {players}; synced nodes: {nodes}; \
+        "standalone server, version {}; players: {served}; default room: synced nodes: {nodes}; \
          {log_index} committed\n{rooms}{away}{bans}",
         status.version
     )
@@ -134,7 +152,7 @@ fn rooms_line<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> String {
 
 fn check_standalone(status: &ServerStatus) -> Result<(), Failure> {
     let Some(failure) = &status.server.failure else {
-        return Ok(());
+        return room_health::check_majorities(&[status]);
     };
     Err(Failure::storage(format_args!(
         "the server cannot write its world and serves no players: {failure}; free disk space or \
@@ -158,7 +176,28 @@ fn replies(operator: &AdminClient, known: Vec<MemberAddress>) -> Vec<ServerReply
     let further: Vec<_> = peers.map(address_of).filter(is_new).collect();
     replies.extend(ask(operator, further));
     replies.sort_by_key(|reply| reply.member.peer.server);
+    ask_unconfirmed_again(operator, &mut replies);
     replies
+}
+
+/// In a busy cluster, some server is always a moment behind the directory's leader. The leader's
+/// answer is therefore kept, while the others get time to reach it.
+fn ask_unconfirmed_again(operator: &AdminClient, replies: &mut [ServerReply]) {
+    for _ in 0..RETRIES_MAX {
+        let unconfirmed = ClusterHealth::new(answers(replies)).unconfirmed().to_vec();
+        let behind: Vec<_> = replies
+            .iter_mut()
+            .filter(|it| it.answer.is_some() && unconfirmed.contains(&it.member.peer.server))
+            .collect();
+        if behind.is_empty() {
+            return;
+        }
+        thread::sleep(RETRY_INTERVAL);
+        let members = behind.iter().map(|reply| reply.member.clone()).collect();
+        for (reply, later) in behind.into_iter().zip(ask(operator, members)) {
+            *reply = later;
+        }
+    }
 }
 
 fn address_of(peer: &PeerStats) -> MemberAddress {
@@ -228,13 +267,14 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
             ),
         ));
     }
+    room_health::check_majorities(&answers(replies))?;
     let is_well = |reply| view(reply).is_some_and(|view| view.failure.is_none());
     let missing = replies.iter().filter(|reply| !is_well(reply));
     let missing: Vec<_> = missing
         .map(|reply| reply.member.peer.server.to_string())
         .collect();
     if missing.is_empty() {
-        return Ok(());
+        return room_health::check_copies(&answers(replies));
     }
     let problem = format_args!(
         "the cluster serves players, but these servers are unavailable: {}",
@@ -253,6 +293,7 @@ fn cluster_status(
         cluster: folder.file().id.0.as_str().to_owned(),
         leader: leading.map(|(server, _)| server.0),
         term: leading.and_then(|(_, stats)| stats.leader_term()),
+        health: ClusterHealth::new(answers(&servers)).rooms(),
         invite: folder.invitation()?.to_string(),
         servers,
     })
@@ -285,13 +326,14 @@ fn table(status: &ClusterStatus) -> String {
             leader.and_then(|leader| leader.cluster.as_ref()),
         ));
     }
+    let health = room_health::lines(&answers(replies));
     let remarks: String = replies.iter().filter_map(remark).collect();
     let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
     let rooms = rooms_line(answers.clone());
     let bans = players::ban_table(answers);
     let away = leader.map(repair::remark).unwrap_or_default();
     format!(
-        "cluster {}: {}\n{rooms}\n{table}{remarks}{away}{bans}",
+        "cluster {}: {}\n{rooms}{health}\n{table}{remarks}{away}{bans}",
         status.cluster,
         status_line::line(&last_statuses(replies))
     )

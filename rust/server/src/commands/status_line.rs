@@ -24,7 +24,9 @@ pub(crate) fn line(last_statuses: &[LastStatus]) -> String {
     let Some((server, stats)) = leading(last_statuses) else {
         return format!("no leader; {up} of {all} servers respond");
     };
-    let (term, players) = (stats.leader_term().unwrap_or_default(), stats.players);
+    let term = stats.leader_term().unwrap_or_default();
+    let answers = last_statuses.iter().flat_map(|last| &last.stats);
+    let players: usize = answers.map(|stats| stats.served).sum();
     let committed = stats.cluster.as_ref().map_or(0, |it| it.committed);
     format!(
         "{server} leads in term {term}; {up} of {all} servers up; players: {players}; \
@@ -64,7 +66,7 @@ mod tests {
         };
         let server_stats = ServerStats {
             cluster: Some(cluster),
-            players: 3,
+            served: server.into(),
             ..ServerStats::default()
         };
         LastStatus {
@@ -83,7 +85,7 @@ mod tests {
         assert_eq!(leader(&last_statuses), Some(ServerId(3)));
         assert_eq!(
             line(&last_statuses),
-            "server 3 leads in term 5; 3 of 3 servers up; players: 3; 7 committed"
+            "server 3 leads in term 5; 3 of 3 servers up; players: 6; 7 committed"
         );
     }
 

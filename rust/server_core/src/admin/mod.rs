@@ -8,6 +8,7 @@ mod repair;
 mod rooms;
 mod servers;
 pub(crate) mod status;
+mod survey;
 
 use bytes::Bytes;
 use synced_consensus::ChangeError;

@@ -17,6 +17,7 @@ use crate::{
     directory::{
         self,
         change::{DirectoryChange, RoomSearch},
+        copies::{self, Copies},
         record::RoomRecord,
     },
     lobby::open_request::open_request,
@@ -94,6 +95,17 @@ pub(super) fn list(from: u32, io: &ServerIo<'_>) -> RoomPage {
 
 /// Returns a room's entry in the list.
 pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Room {
+    let copies = Copies::of(room, io.cluster);
+    let wanted = copies::wanted(room, io.directory.state(), &io.config.rooms);
+    let lacks = |server: &ServerId| copies.current().all(|other| other != *server);
+    Room {
+        health: Some(copies.health(wanted)),
+        lacking: room.servers().filter(lacks).map(|it| it.0).collect(),
+        ..without_health(room, io)
+    }
+}
+
+fn without_health(room: &RoomRecord, io: &ServerIo<'_>) -> Room {
     if let Some(mut entry) = describe(room) {
         // The setting is only an upper bound, which matters again when servers are added.
         let servers = io.cluster.directory().latest_replicas().len();
@@ -273,7 +285,7 @@ pub(super) fn close(
         Ok(room) => {
             let until = if request.force {
                 Micros(u64::MAX)
-            } else if room.has_quorum(|server| io.cluster.is_up(server)) {
+            } else if Copies::of(room, io.cluster).has_majority() {
                 seal(io)?
             } else {
                 return Err(RequestError::temporary(NO_QUORUM));

@@ -2,6 +2,7 @@
 
 use synced_protocol::store::Durability;
 
+use super::survey::survey;
 use crate::{
     cluster::{Cluster, stats::ClusterStats},
     directory::Directory,
@@ -48,8 +49,13 @@ pub(super) fn status(
         Durability::Memory => "quorum-memory",
         Durability::Disk => "quorum-disk",
     };
+    let (health, survey) = survey(io);
     ServerStatus {
-        server: collect(rooms, io.port, io.cluster, io.directory),
+        server: ServerStats {
+            health,
+            ..collect(rooms, io.port, io.cluster, io.directory)
+        },
+        survey,
         connections: (io.port.connection_count() + lobby.connection_count()) as u64,
         version: env!("CARGO_PKG_VERSION").to_owned(),
         durability: durability.to_owned(),

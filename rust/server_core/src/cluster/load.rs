@@ -4,11 +4,13 @@ use synced_protocol::{bytes_io::Reader, error::DecodeError, live::Loss};
 
 use super::config::RegionName;
 
-/// The state of a server: `[is drained u8][accepts players u8][region 16][games u64 LE]`.
+/// The state of a server:
+/// `[is drained u8][accepts players u8][has failed u8][region 16][games u64 LE]`.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ServerLoad {
     pub(super) is_drained: bool,
     pub(super) accepts_players: bool,
+    pub(super) has_failed: bool,
     pub(super) region: RegionName,
     /// The digest of the games and versions that the server carries.
     pub(super) games: u64,
@@ -17,7 +19,11 @@ pub(crate) struct ServerLoad {
 impl ServerLoad {
     pub(super) fn encode(self) -> Vec<u8> {
         [
-            &[self.is_drained.into(), self.accepts_players.into()],
+            &[
+                self.is_drained.into(),
+                self.accepts_players.into(),
+                self.has_failed.into(),
+            ],
             &self.region[..],
             &self.games.to_le_bytes(),
         ]
@@ -29,6 +35,7 @@ impl ServerLoad {
         let load = Self {
             is_drained: reader.u8()? != 0,
             accepts_players: reader.u8()? != 0,
+            has_failed: reader.u8()? != 0,
             region: reader.array()?,
             games: u64::from_le_bytes(reader.array()?),
         };
@@ -69,6 +76,7 @@ mod tests {
             is_drained: true,
             accepts_players: false,
             games: 7,
+            has_failed: true,
             region: *b"eu-west\0\0\0\0\0\0\0\0\0",
         };
         let presence = Presence {

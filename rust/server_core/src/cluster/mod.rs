@@ -301,7 +301,12 @@ impl Cluster {
     pub(crate) fn failure(&self) -> Option<String> {
         [GroupId::DEFAULT_ROOM, GroupId::DIRECTORY]
             .into_iter()
-            .find_map(|group| self.consensus.status(group)?.failure)
+            .find_map(|group| self.consensus.failure(group).map(str::to_owned))
+    }
+
+    /// Whether this server has stopped following the directory, as after a failure of its store.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.consensus.failure(GroupId::DIRECTORY).is_some()
     }
 
     /// Returns whether this replica of a group has a leader, has applied all that it knows of, and
@@ -367,6 +372,18 @@ impl Cluster {
         self.is_own(server) || self.peers.up_since(server).is_some()
     }
 
+    /// Returns the present replica of a server that is up and has not failed. The connection shows
+    /// a new disk before the directory does.
+    pub(crate) fn live_replica(&self, server: ServerId) -> Option<ReplicaId> {
+        if self.load(server)?.has_failed {
+            None
+        } else if self.is_own(server) {
+            Some(self.replica())
+        } else {
+            self.consensus.peer_replica(server)
+        }
+    }
+
     /// Returns the local time since which another server has been connected.
     pub(crate) fn up_since(&self, server: ServerId) -> Option<Micros> {
         self.peers.up_since(server)
@@ -380,10 +397,11 @@ impl Cluster {
         }
     }
 
-    const fn own_load(&self) -> ServerLoad {
+    fn own_load(&self) -> ServerLoad {
         ServerLoad {
             is_drained: self.is_drained,
             accepts_players: !self.is_drained && !self.has_store_failed && self.is_synced(),
+            has_failed: self.has_failed(),
             region: self.region,
             games: self.games,
         }

@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 
 use super::{
-    record::{RoomRecord, RoomSettings, RoomStatus, RoomUsage, ServerRecord},
+    record::{CopyState, RoomRecord, RoomSettings, RoomStatus, RoomUsage, ServerRecord},
     versions::GameReach,
 };
 
@@ -35,6 +35,12 @@ pub(crate) enum DirectoryChange {
         room: GroupId,
         server: ServerId,
         is_damaged: bool,
+    },
+    /// Records what a member has found by comparing its copy with the room's last report.
+    SetCopy {
+        room: GroupId,
+        replica: ReplicaId,
+        state: CopyState,
     },
     /// Hands a room to another version of its game, if it still has the version `from`.
     SetVersion {

@@ -5,6 +5,7 @@
 //! directory with the state that it wants, and submits the change again if they still differ.
 
 pub(crate) mod change;
+pub(crate) mod copies;
 mod placement;
 pub(crate) mod record;
 pub(crate) mod state;

@@ -187,11 +187,7 @@ impl Placement {
         config: &RoomsConfig,
     ) -> Option<Vec<ServerId>> {
         let settings = room.settings.as_deref();
-        let replicas = match settings {
-            _ if room.is_pinned => room.target.len(),
-            Some(settings) => settings.replicas.into(),
-            None => config.replicas.into(),
-        };
+        let replicas = room.replicas(config);
         let is_fit = |server| {
             self.servers
                 .get(server)

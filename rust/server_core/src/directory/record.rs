@@ -11,9 +11,13 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::gateway::{
-    attempts::Requester,
-    ledger::{Holding, Payer},
+use crate::{
+    config::RoomsConfig,
+    gateway::{
+        attempts::Requester,
+        ledger::{Holding, Payer},
+    },
+    requests::DEFAULT_ROOM,
 };
 
 /// How much more a room with players weighs in a server's load than an empty room.
@@ -54,7 +58,7 @@ pub(crate) struct RoomStatus {
     /// The voters. A leader reports only while no membership change is in progress.
     pub(crate) members: Vec<ReplicaId>,
     pub(crate) term: Term,
-    /// The last index of the leader's log.
+    /// The last index of the leader's log. A room in a cluster reports it before it is unloaded.
     pub(crate) index: LogIndex,
     pub(crate) players: u32,
     /// It is stored beside the status, so that directories from before it existed remain readable.
@@ -69,6 +73,16 @@ pub(crate) struct RoomUsage {
     pub(crate) sites: u32,
     /// Who held how much of a persistent room when it was last empty.
     pub(crate) saved: Vec<(Payer, Holding)>,
+}
+
+/// The state of a member's copy of a room. The variants are ordered from best to worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum CopyState {
+    /// The copy includes the entry of the room's last report.
+    Current,
+    Outdated,
+    /// The member has no copy with which it could vote.
+    Missing,
 }
 
 /// A room in the directory.
@@ -89,6 +103,8 @@ pub(crate) struct RoomRecord {
     pub(crate) is_pinned: bool,
     /// The servers whose copy of the room is unusable.
     pub(crate) damaged: Vec<ServerId>,
+    /// The members that have found their copy not to be current.
+    pub(crate) incomplete: Vec<(ReplicaId, CopyState)>,
     /// The number of players that quick match expects, and the session time of its last choice.
     pub(crate) reserved: (u32, Micros),
 }
@@ -111,6 +127,7 @@ impl RoomRecord {
             },
             is_pinned: false,
             damaged: Vec::new(),
+            incomplete: Vec::new(),
             reserved: (0, Micros::ZERO),
         }
     }
@@ -132,6 +149,32 @@ impl RoomRecord {
 
     pub(crate) fn members(&self) -> impl Iterator<Item = ServerId> {
         self.status.members.iter().map(|member| member.server())
+    }
+
+    /// Returns the members, and the servers to which the room is moving.
+    pub(crate) fn servers(&self) -> impl Iterator<Item = ServerId> {
+        let leaving = self.members().filter(|it| !self.target.contains(it));
+        self.target.iter().copied().chain(leaving)
+    }
+
+    /// Returns the text by which operators select the room.
+    pub(crate) fn label(&self) -> String {
+        let code = self.settings.as_ref().map(|settings| settings.info.code);
+        code.map_or_else(|| DEFAULT_ROOM.to_owned(), |code| code.to_string())
+    }
+
+    /// Returns the number of servers that should hold the room, if the cluster has that many.
+    pub(super) fn replicas(&self, config: &RoomsConfig) -> usize {
+        match &self.settings {
+            _ if self.is_pinned => self.target.len(),
+            Some(settings) => settings.replicas.into(),
+            None => config.replicas.into(),
+        }
+    }
+
+    pub(crate) fn copy_state(&self, member: ReplicaId) -> CopyState {
+        let listed = self.incomplete.iter().find(|(other, _)| *other == member);
+        listed.map_or(CopyState::Current, |(_, state)| *state)
     }
 
     /// Whether most members are intact and up. The default room is assumed to have a quorum until

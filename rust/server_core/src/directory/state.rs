@@ -17,7 +17,7 @@ use synced_protocol::{
 
 use super::{
     change::{DirectoryChange, DirectoryPart, OpenRequest, RoomSearch},
-    record::{RoomRecord, RoomSettings, RoomStatus, ServerRecord},
+    record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
     versions::GameReach,
 };
 use crate::gateway::attempts::Requester;
@@ -251,6 +251,16 @@ impl DirectoryState {
                 if !target.is_empty() {
                     (room.target, room.is_pinned) = (target, is_pinned);
                     room.is_reported = false;
+                }
+            }),
+            DirectoryChange::SetCopy {
+                room,
+                replica,
+                state,
+            } => self.update(room, |room| {
+                room.incomplete.retain(|(other, _)| *other != replica);
+                if state != CopyState::Current && room.status.members.contains(&replica) {
+                    room.incomplete.push((replica, state));
                 }
             }),
             DirectoryChange::SetDamaged {
@@ -496,6 +506,8 @@ fn report(room: &mut RoomRecord, status: RoomStatus) {
     let before = &room.status.members;
     room.is_original &= status.members.len() == before.len()
         && status.members.iter().all(|member| before.contains(member));
+    room.incomplete
+        .retain(|(replica, _)| status.members.contains(replica));
     (room.status, room.is_reported) = (status, true);
     if room.target.is_empty() {
         room.target = room.members().collect();

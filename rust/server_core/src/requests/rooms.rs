@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{field::present, room_ref::RoomRef};
+use crate::health::RoomHealth;
 
 /// Lists the rooms of the cluster but the default room, a page at a time.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -66,6 +67,12 @@ pub struct Room {
     pub target: Vec<u16>,
     /// The servers whose copy is unusable.
     pub damaged: Vec<u16>,
+    /// The servers that hold the room or should, but have no current copy within reach.
+    #[serde(default)]
+    pub lacking: Vec<u16>,
+    /// Whether the room has all its copies, and a majority. A backup leaves this out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health: Option<RoomHealth>,
     /// Only the HTTP API reports this, because the directory does not know it.
     #[serde(flatten, deserialize_with = "present")]
     #[cfg_attr(feature = "openapi", schema(inline, value_type = RoomActivity))]

@@ -6,7 +6,12 @@ use synced_protocol::{id::ServerId, latency::LatencySummary, store::MemberAddres
 use super::field::present;
 #[cfg(feature = "openapi")]
 use crate::latency_schema::Latency;
-use crate::{cluster::stats::ClusterStats, game_server::GameServerStatus, stats::ServerStats};
+use crate::{
+    cluster::stats::ClusterStats,
+    game_server::GameServerStatus,
+    health::{CopySurvey, HealthSummary},
+    stats::ServerStats,
+};
 
 /// Returns the state of one server.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -18,6 +23,9 @@ pub struct GetStatus {}
 pub struct ServerStatus {
     /// The same counters and measurements as in the server's statistics file.
     pub server: ServerStats,
+    /// This server's part in deciding whether a server can stop.
+    #[serde(default)]
+    pub survey: CopySurvey,
     /// The number of player connections, including standby connections.
     pub connections: u64,
     /// The version of the program.
@@ -71,6 +79,8 @@ pub struct ClusterStatus {
     pub leader: Option<u16>,
     /// The term of `leader`.
     pub term: Option<u64>,
+    /// The rooms that lack a copy or a majority.
+    pub health: HealthSummary,
     /// The URL with which players join.
     pub invite: String,
     /// All servers, in the order of their ids.

@@ -5,6 +5,7 @@
 
 pub(crate) mod games;
 pub(crate) mod io;
+pub(crate) mod patrol;
 pub(crate) mod referral;
 mod replica;
 pub(crate) mod router;
@@ -24,12 +25,18 @@ use synced_world::World;
 
 use self::{
     io::ServerIo,
+    patrol::Patrol,
     replica::{Replica, RoomLifecycle},
     upkeep::Residence,
 };
 use crate::{
     cluster::{Cluster, RoomMessage},
-    directory::{self, Directory, change::DirectoryChange, record::RoomRecord},
+    directory::{
+        self, Directory,
+        change::DirectoryChange,
+        copies::{self, Copies},
+        record::{CopyState, RoomRecord},
+    },
     game_server::GameServerDemand,
     gateway::{
         connection::Connection,
@@ -76,6 +83,7 @@ pub(crate) struct Rooms {
     /// The rooms that have failed or that the directory lists as damaged here, and the time of the
     /// next report.
     damaged: (BTreeSet<GroupId>, Micros),
+    patrol: Patrol,
     latencies: Latencies,
     /// The counters of the rooms that are no longer loaded.
     retired: ServerStats,
@@ -148,6 +156,7 @@ impl Rooms {
             self.deadlines.first().map(|(at, _)| *at),
             pending(&self.backlog),
             pending(&self.damaged),
+            self.patrol.deadline(),
         ])
     }
 
@@ -166,6 +175,9 @@ impl Rooms {
                 .map(|(_, slot)| &slot.replica)
         };
         let world = self.default_world();
+        let replicas = self.loaded.values().map(|slot| &slot.replica);
+        let led = replicas.filter(|replica| replica.group().membership().is_leader());
+        let intents = led.flat_map(|replica| replica.room().world().intents().open());
         ServerStats {
             propagation: self.latencies.propagation.summary(),
             replication: self.latencies.replication.summary(),
@@ -174,6 +186,8 @@ impl Rooms {
             despawned: world.count_despawned(),
             log_index: world.log_index().0,
             digest: format!("{:016x}", world.digest()),
+            health: self.patrol.health().clone(),
+            open_transactions: intents.count() as u64,
             rooms: RoomStats {
                 total: 0,
                 stored: cluster
@@ -203,18 +217,20 @@ impl Rooms {
         let is_own =
             |room: &&RoomRecord| room.target.is_empty() || room.target.contains(&own.server());
         let has_caught_up = |room: &RoomRecord| {
-            // No other server can replace a lost or damaged copy that was the only one.
-            let is_only_copy = room.target.len() == 1;
-            is_only_copy
+            // Waiting cannot bring a majority back, and would keep this server from other rooms.
+            !Copies::of(room, cluster).has_majority()
                 || match cluster.consensus().presence(room.id) {
                     GroupPresence::Running => cluster.has_caught_up(room.id),
-                    GroupPresence::Unloaded => room.status.members.contains(&own),
+                    GroupPresence::Unloaded => {
+                        !cluster.is_clustered()
+                            || copies::own_state(room, cluster) == Some(CopyState::Current)
+                    }
                     GroupPresence::Loading => false,
                     GroupPresence::Absent => room.target.is_empty(),
                 }
         };
         let rooms = directory.state().rooms_from(GroupId::DEFAULT_ROOM);
-        self.backlog.0.is_empty() && rooms.filter(is_own).all(has_caught_up)
+        rooms.filter(is_own).all(has_caught_up)
     }
 }
 
@@ -360,7 +376,7 @@ impl Rooms {
         }
     }
 
-    /// Runs the work that is due: the rooms' timers and snapshots, the backlog, and damage reports.
+    /// Runs the work that is due: the rooms' timers, the patrol, the backlog, and damage reports.
     pub(crate) fn tick(&mut self, io: &mut ServerIo<'_>) {
         while let Some(&(at, id)) = self.deadlines.first()
             && at <= io.now
@@ -371,10 +387,20 @@ impl Rooms {
                 slot.scheduled = None;
             }
         }
+        for id in self.patrol.step(io, has_work) {
+            match io.cluster.consensus().failure(id).map(str::to_owned) {
+                Some(reason) if !self.failed.contains(&id) => self.fail(id, &reason, io),
+                _ => self.reconcile(id, Opening::InTurn, io),
+            }
+        }
         if !self.backlog.0.is_empty() && self.backlog.1 <= io.now {
             self.backlog.1 = io.now + BACKLOG_INTERVAL;
             for _ in 0..BACKLOG_ROOMS {
-                if let Some(id) = self.backlog.0.pop_first() {
+                // Another server may have finished the repair since.
+                if let Some(id) = self.backlog.0.pop_first()
+                    && let Some(record) = io.directory.state().room(id)
+                    && has_work(record, &Copies::of(record, io.cluster), io.cluster)
+                {
                     self.open(id, io);
                 }
             }
@@ -508,22 +534,8 @@ impl Rooms {
             .consensus()
             .stored_groups()
             .filter(|id| *id != GroupId::DIRECTORY);
-        let replicas = io.cluster.directory().latest_replicas();
         for id in listed.chain(stored).collect::<BTreeSet<_>>() {
             self.reconcile(id, Opening::InTurn, io);
-            // The leader replaces a member that has lost its disk, but only in a loaded room.
-            let has_lost_member = |record: &RoomRecord| {
-                record.status.members.iter().any(|member| {
-                    replicas
-                        .iter()
-                        .any(|latest| latest.server() == member.server() && latest > member)
-                })
-            };
-            if io.cluster.consensus().presence(id) == GroupPresence::Unloaded
-                && io.directory.state().room(id).is_some_and(has_lost_member)
-            {
-                self.backlog.0.insert(id);
-            }
         }
     }
 
@@ -559,14 +571,11 @@ impl Rooms {
         if !self.loaded.contains_key(&id) {
             tally_saved(id, io);
         }
-        let is_needed = match presence {
-            GroupPresence::Absent => record.is_original,
-            GroupPresence::Unloaded => !record.has_arrived() || !record.is_persistent(),
-            GroupPresence::Running | GroupPresence::Loading => false,
-        };
-        if is_needed && opening == Opening::AtOnce {
+        if must_run(record, presence) && opening == Opening::AtOnce {
             self.open(id, io);
-        } else if is_needed {
+        } else if presence != GroupPresence::Running
+            && has_work(record, &Copies::of(record, io.cluster), io.cluster)
+        {
             self.backlog.0.insert(id);
         } else if let Some(slot) = self.loaded.get_mut(&id) {
             slot.replica
@@ -627,6 +636,31 @@ impl Rooms {
 
     pub(crate) fn is_damaged(&self, id: GroupId) -> bool {
         self.failed.contains(&id)
+    }
+}
+
+/// Whether a room that involves this server must be opened, because it is new, moving or temporary.
+fn must_run(record: &RoomRecord, presence: GroupPresence) -> bool {
+    match presence {
+        GroupPresence::Absent => record.is_original,
+        GroupPresence::Unloaded => !record.has_arrived() || !record.is_persistent(),
+        GroupPresence::Running | GroupPresence::Loading => false,
+    }
+}
+
+/// Whether this server must open, give up or delete its replica of a room.
+fn has_work(record: &RoomRecord, copies: &Copies, cluster: &Cluster) -> bool {
+    match cluster.consensus().presence(record.id) {
+        presence if !record.involves(cluster.replica().server()) => {
+            presence != GroupPresence::Absent
+        }
+        // A failure of the default room is that of the server, which the operator resolves.
+        GroupPresence::Running => {
+            record.settings.is_some() && cluster.consensus().failure(record.id).is_some()
+        }
+        // Even a room that seems to have no majority is opened, because its report may be old.
+        GroupPresence::Unloaded if copies.needs_repair() => true,
+        presence => must_run(record, presence),
     }
 }
 

@@ -15,6 +15,7 @@ use crate::{
     directory::{
         self,
         change::DirectoryChange,
+        copies::Copies,
         record::{RoomRecord, RoomStatus, RoomUsage},
     },
     room::{Room, io::RoomIo, tally::saved_holdings},
@@ -251,6 +252,7 @@ impl Upkeep {
             || self.occupancy.has_game_server
             || self.occupancy.has_connections
             || self.occupancy.has_transactions;
+        let copies = Copies::of(record, io.cluster);
         let pace = if is_used && self.is_active() {
             if others_active {
                 Pace::Active
@@ -260,6 +262,7 @@ impl Upkeep {
         } else if is_used
             || record.id == GroupId::DEFAULT_ROOM
             || !record.has_arrived()
+            || copies.needs_repair() && copies.has_majority()
             || !self.has_reached(self.opened_at + OPENING_TIME, io)
         {
             Pace::Idle
@@ -308,8 +311,8 @@ impl Upkeep {
         }
     }
 
-    /// Does the leader's work. Returns whether the room is where the directory wants it, and the
-    /// directory knows that.
+    /// Does the leader's work. Returns whether the room is where the directory wants it, no running
+    /// server waits for its copy, and the directory knows that.
     fn lead(&mut self, world: &World, record: &RoomRecord, io: &mut RoomIo<'_>) -> bool {
         let membership = io.cluster.membership();
         let is_stable = membership.members().are_settled();
@@ -324,11 +327,12 @@ impl Upkeep {
             io.cluster.change_members(record.id, target);
         }
         let is_reported = is_stable && self.report(world, record, io);
-
-        if !(is_placed && is_reported) || hand_over(record, self.occupancy.players, io) {
+        // Raft replaces a member with a new disk by itself, as long as the room stays loaded.
+        let is_settled = is_placed && is_reported && !Copies::of(record, io.cluster).needs_repair();
+        if !is_settled || hand_over(record, self.occupancy.players, io) {
             self.retry(io);
         }
-        is_placed && is_reported
+        is_settled
     }
 
     /// Returns whether the directory has the room's status. If not, the status is reported.
@@ -351,8 +355,20 @@ impl Upkeep {
             record.status.usage.saved.clone()
         };
         let usage = RoomUsage { sites, saved };
+        let Some(position) = io.cluster.consensus().position(record.id) else {
+            return false;
+        };
+        let index = position.last_led.unwrap_or(position.applied);
+        // The members compare their copies with the reported index. It must therefore be the last
+        // one of a room that may be unloaded, and never one that a former leader failed to commit.
+        let is_final = io.cluster.is_clustered()
+            && io.info().is_some_and(|info| info.is_persistent)
+            && players == 0
+            && !self.occupancy.has_transactions
+            && !self.occupancy.has_game_server;
         let is_current = |status: &RoomStatus| {
             status.players == players
+                && (status.index == index || status.index < index && !is_final)
                 && status.usage == usage
                 && status.members.len() == members.len()
                 && members.iter().all(|member| status.members.contains(member))
@@ -365,13 +381,7 @@ impl Upkeep {
             .reported
             .as_ref()
             .is_some_and(|(status, until)| io.now < *until && is_current(status));
-        if let Some(position) = io
-            .cluster
-            .consensus()
-            .position(record.id)
-            .filter(|_| !is_on_its_way)
-        {
-            let index = position.last_led.unwrap_or(position.applied);
+        if !is_on_its_way {
             let status = RoomStatus {
                 members: members.clone(),
                 term: position.term,

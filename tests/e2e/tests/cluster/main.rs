@@ -12,6 +12,7 @@ mod catching_up;
 mod disk;
 mod export;
 mod failover;
+mod health;
 mod linearizable;
 mod membership;
 mod monitoring;

@@ -17,13 +17,14 @@ use synced_harness::{
 
 use crate::{CLUSTER_COMMAND_TIME, WRITES, options, start_workload, until};
 
-const READ_TOKEN: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+pub(crate) const READ_TOKEN: &str =
+    "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
 fn deploy(path: &str) -> PathBuf {
     folder::repository().join("rust/server/deploy").join(path)
 }
 
-fn with_api(folder: &Path) -> ClusterOptions {
+pub(crate) fn with_api(folder: &Path) -> ClusterOptions {
     let token = folder.join("read-token");
     fs::write(&token, READ_TOKEN).unwrap();
     // The tick is that of the Kubernetes manifest.
@@ -33,7 +34,7 @@ fn with_api(folder: &Path) -> ClusterOptions {
         .set("api_read_token_file", token.display())
 }
 
-fn api_address(cluster: &mut SyncedCluster, server: u16) -> Outcome<String> {
+pub(crate) fn api_address(cluster: &mut SyncedCluster, server: u16) -> Outcome<String> {
     cluster.process(server)?.printed("api http://")
 }
 
@@ -151,6 +152,7 @@ fn prometheus_finds_data_for_every_panel_and_alert() -> Outcome {
     });
     let activity = [
         "sum(synced_players) == 2",
+        "synced_disk_free_bytes > 0 and synced_data_folder_bytes > 0",
         "sum(synced_state{state='ready'}) == 3",
         "rate(synced_commit_duration_seconds_sum[1m]) > 0",
         "rate(synced_network_sent_bytes_total{endpoint='players'}[1m]) > 0",

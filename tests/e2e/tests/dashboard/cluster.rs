@@ -3,7 +3,13 @@
 use std::process::Command;
 
 use synced_e2e::browser::Browser;
-use synced_harness::{Outcome, folder, process::Process, server};
+use synced_harness::{
+    Outcome,
+    cluster::{ClusterOptions, SyncedCluster},
+    folder,
+    process::Process,
+    server,
+};
 
 use crate::{TIME_MAX, assert_no_errors};
 
@@ -41,4 +47,24 @@ fn all_servers_are_shown_and_one_is_drained() -> Outcome {
     browser.until_text("#servers tr:nth-child(3)", "drained")?;
     assert_no_errors(&browser);
     up.stop(TIME_MAX)
+}
+
+#[test]
+fn rooms_that_lack_a_copy_or_a_majority_are_named() -> Outcome {
+    let folder = folder::fresh("dashboard-health")?;
+    let options = ClusterOptions::new("dashboard", "1").servers(3);
+    let mut cluster = SyncedCluster::start(&folder, &options.set("api_listen", "127.0.0.1:0"))?;
+    cluster.run_command(&["rooms", "create", "--code", "KWDMXB", "--persistent"])?;
+    cluster.run_command(&["rooms", "move", "KWDMXB", "--to", "3"])?;
+    cluster.kill(3)?;
+    let address = cluster.process(1)?.printed("api ")?;
+    let token = cluster.run_command(&["api-token"])?;
+    let mut browser = Browser::start(&folder, &[])?;
+    browser.open(&format!("{address}/#token={}", token.trim_end()))?;
+    browser.until_text("#problems", "Rooms without a majority: KWDMXB.")?;
+    browser.until_text("#problems", "Rooms that lack a copy: directory, default.")?;
+    browser.click("a[href='#/rooms']")?;
+    browser.until_text("#rooms", "no majority")?;
+    assert_no_errors(&browser);
+    Ok(())
 }

@@ -11,6 +11,7 @@ export class Cluster {
   rooms = [];
   players = [];
   bans = [];
+  health = null;
   history = new History();
   commitRate = null;
   updatedAt = null;
@@ -19,7 +20,8 @@ export class Cluster {
   /** Throws if the server does not answer, and then keeps the old values. */
   async refresh() {
     try {
-      const [{ servers }, { players }] = await Promise.all([request("GET", "servers"), request("GET", "players"), this.#listRooms()]);
+      const [{ servers, health }, { players }] = await Promise.all([request("GET", "servers"), request("GET", "players"), this.#listRooms()]);
+      this.health = health;
       this.#set(servers.map(describeServer), players);
     } catch (error) {
       for (const { history } of [this, ...this.players]) history.add({});
@@ -35,6 +37,12 @@ export class Cluster {
   problems() {
     const problems = this.servers.flatMap(({ id, problems }) => problems.map((text) => `Server ${id}: ${text}.`));
     if (!this.servers.some((server) => server.role === "leader")) problems.unshift("The default room has no leader.");
+    const { degraded, unavailable } = this.health ?? {};
+    if (degraded?.count) problems.push(`Rooms that lack a copy: ${named(degraded)}.`);
+    if (unavailable?.count) {
+      const command = unavailable.rooms[0] === "directory" ? "synced cluster recover" : "synced rooms recover CODE";
+      problems.unshift(`Rooms without a majority: ${named(unavailable)}. Restart their servers or, if their data is lost, run "${command}".`);
+    }
     return problems;
   }
 
@@ -113,6 +121,7 @@ function measure(servers, players) {
   };
 }
 
+const named = ({ count, rooms }) => rooms.join(", ") + (count > rooms.length ? ` and ${count - rooms.length} more` : "");
 const sorted = (items, read) => items.map(read).filter((value) => value != null).sort((a, b) => a - b);
 const sum = (values) => values.reduce((total, value) => total + value, 0);
 const mean = (values) => (values.length ? sum(values) / values.length : null);

@@ -42,6 +42,8 @@ export function roomLink(code) {
 
 export function roomBadges(room) {
   const settings = [room.public && "public", room.has_password && "password", room.persistent && "persistent"].filter(Boolean).map((setting) => badge(setting));
+  if (room.health === "unavailable") settings.push(badge("no majority", "bad"));
+  if (room.health === "degraded") settings.push(badge("lacks a copy", "warn"));
   return room.damaged?.length ? [...settings, badge("damaged copy", "bad")] : settings;
 }
 

@@ -2,6 +2,7 @@
 
 mod faults;
 mod game_servers;
+mod health;
 mod joining;
 mod lifecycle;
 mod placement;

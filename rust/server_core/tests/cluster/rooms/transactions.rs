@@ -222,6 +222,19 @@ fn three_banks() -> (Net, [Bank; 3]) {
 }
 
 #[test]
+fn a_transaction_is_counted_as_open_until_it_is_decided() {
+    let mut net = cluster(3, |_| ());
+    let (home, other) = (net.bank_on(&[1]), net.bank_on(&[2]));
+    let until = net.now() + Micros::from_millis(50);
+    net.pause(server(2), until);
+    let seq = net.propose(home.player, pay(home, other, 1));
+    net.run(MOMENT);
+    assert_eq!(net.core(server(1)).stats().open_transactions, 1);
+    assert_eq!(net.outcome(home.player, seq), COMMITTED);
+    assert_eq!(net.core(server(1)).stats().open_transactions, 0);
+}
+
+#[test]
 fn a_commit_is_decided_three_message_delays_after_its_receipt() {
     let mut net = cluster(5, |_| {});
     let banks @ [a, b, c] =
