@@ -34,12 +34,35 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The server is drained, cut off or still catching up. See its synced_state.
+      # Only ready servers count, because one that is cut off sees no majority in any room.
+      - alert: SyncedRoomWithoutMajority
+        expr: >-
+          max by (job, room) (synced_room_health
+          and on (job, instance) synced_state{state="ready"} == 1) == 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Room {{ $labels.room }} has no majority. Restart its servers, or recover it as `synced status` says.
+      - alert: SyncedRoomLacksCopy
+        expr: >-
+          max by (job, room) (synced_room_health
+          and on (job, instance) synced_state{state="ready"} == 1) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Room {{ $labels.room }} lacks a copy. Stop a server only if `synced status --can-stop` allows it.
+      - alert: SyncedDiskAlmostFull
+        expr: synced_disk_free_bytes < 1e9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk has less than 1 GB left, and the server fails once it is full. Free some space.
       - alert: SyncedRoomsWithoutLeader
         expr: min_over_time(synced_rooms{state="leaderless"}[2m]) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Rooms have lost the majority of their servers. See `synced rooms`.
+          summary: Loaded rooms elect no leader. See `synced status`, and check the load and the network.
       - alert: SyncedRoomDamaged
         expr: synced_rooms{state="damaged"} > 0
         for: 5m

@@ -68,7 +68,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: synced, instance: a, state: leaderless}
             exp_annotations:
-              summary: Rooms have lost the majority of their servers. See `synced rooms`.
+              summary: Loaded rooms elect no leader. See `synced status`, and check the load and the network.
   - input_series:
       - {series: 'synced_rooms{job="synced", instance="a", state="damaged"}', values: 1x20}
       - {series: 'synced_rooms{job="synced", instance="b", state="damaged"}', values: 0x20}
@@ -163,3 +163,31 @@ tests:
           - exp_labels: {severity: warning, job: synced, instance: a, sink: redis}
             exp_annotations:
               summary: Events were lost before they were exported. Raise export.history_bytes.
+  - input_series:
+      - {series: 'synced_state{job="synced", instance="a", state="ready"}', values: 1x20}
+      - {series: 'synced_state{job="synced", instance="b", state="ready"}', values: 0x20}
+      - {series: 'synced_room_health{job="synced", instance="a", room="default"}', values: 0x20}
+      - {series: 'synced_room_health{job="synced", instance="b", room="default"}', values: 2x20}
+      - {series: 'synced_room_health{job="synced", instance="a", room="KWDMXB"}', values: 2x20}
+      - {series: 'synced_room_health{job="synced", instance="a", room="BXMDWK"}', values: 1x20}
+      - {series: 'synced_disk_free_bytes{job="synced", instance="a"}', values: 500000000x20}
+      - {series: 'synced_disk_free_bytes{job="synced", instance="b"}', values: 5000000000x20}
+    alert_rule_test:
+      - alertname: SyncedRoomWithoutMajority
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synced, room: KWDMXB}
+            exp_annotations:
+              summary: Room KWDMXB has no majority. Restart its servers, or recover it as `synced status` says.
+      - alertname: SyncedRoomLacksCopy
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synced, room: BXMDWK}
+            exp_annotations:
+              summary: Room BXMDWK lacks a copy. Stop a server only if `synced status --can-stop` allows it.
+      - alertname: SyncedDiskAlmostFull
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synced, instance: a}
+            exp_annotations:
+              summary: The disk has less than 1 GB left, and the server fails once it is full. Free some space.
