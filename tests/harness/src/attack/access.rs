@@ -78,11 +78,11 @@ pub(super) async fn visit_without_the_password(attacker: &Attacker) -> Outcome<E
 }
 
 /// Watching needs no password and already attaches the connection to the room. The hello then asks
-/// for any room.
+/// for a new room, or for this one.
 pub(super) async fn watch_before_joining(attacker: &Attacker) -> Outcome<Ending> {
     let (_owner, code) = lock_a_room(attacker).await?;
     let mut endings = Vec::new();
-    for room in [RoomRequest::Default, create(), by_code(code)] {
+    for room in [create(), by_code(code)] {
         let (mut raw, (sender, mut frames)) = (attacker.connect().await?, unbounded_channel());
         raw.listen(move |frame| _ = sender.send(frame));
         raw.send_first(&ClientMessage::Watch { room: Some(code) })
@@ -103,6 +103,17 @@ pub(super) async fn watch_before_joining(attacker: &Attacker) -> Outcome<Ending>
         });
     }
     common(&endings)
+}
+
+/// Watches a room, and then asks for the default room, which has no password.
+pub(super) async fn switch_rooms_after_watching(attacker: &Attacker) -> Outcome<Ending> {
+    let (_owner, code) = lock_a_room(attacker).await?;
+    let mut raw = attacker.connect().await?;
+    raw.send_first(&ClientMessage::Watch { room: Some(code) })
+        .await?;
+    raw.send(&ClientMessage::Hello(attacker.hello("switch")))
+        .await?;
+    raw.ending_or(CloseCode::Malformed).await
 }
 
 /// Presents the owner's token with a wrong signature, and the token of the same id in another room.

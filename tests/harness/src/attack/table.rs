@@ -243,6 +243,11 @@ pub static ATTACKS: &[Attack] = &[
         code: |it| Box::pin(access::watch_before_joining(it)),
     },
     Attack {
+        name: "watching one room and joining another",
+        expected: Ending::CutOff(CloseCode::Malformed),
+        code: |it| Box::pin(access::switch_rooms_after_watching(it)),
+    },
+    Attack {
         name: "a return without the password",
         expected: Ending::Refused(Refusal::Room(RoomRefusal::WrongPassword)),
         code: |it| Box::pin(access::return_without_the_password(it)),
