@@ -262,7 +262,11 @@ fn a_guest_poses_neither_as_peer_1_nor_as_another_guest_and_sends_no_object() ->
     ] {
         send(&mut eve, Service::Peer, &[vec![1], packet].concat());
     }
-    let expected = [&["String <3>", "bytes [9] <3>"][..], &["bytes [9] <3>"]];
+    // Godot passes null in place of an object.
+    let expected = [
+        &["Nil <3>", "String <3>", "bytes [9] <3>"][..],
+        &["bytes [9] <3>"],
+    ];
     for (player, expected) in players.iter_mut().zip(expected) {
         player.until("world.has(\"bytes [9]\")")?;
         assert_eq!(player.get::<Vec<String>>("world.take()")?, expected);
