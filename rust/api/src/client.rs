@@ -41,8 +41,8 @@ pub enum ClientError {
         /// A description of the failure.
         why: String,
     },
-    /// The server has responded with an error.
-    #[error("{message}")]
+    /// The server has responded with an error. It can quote a player, and is shown in terminals.
+    #[error("{}", message.replace(char::is_control, "\u{fffd}"))]
     Status {
         /// The response's status.
         status: StatusCode,
