@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 
 use super::{
-    record::{CopyState, RoomRecord, RoomSettings, RoomStatus, RoomUsage, ServerRecord},
+    record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
     versions::GameReach,
 };
 
@@ -22,8 +22,6 @@ pub(crate) enum DirectoryChange {
     SetServers(Vec<ServerRecord>),
     ForgetServer(ServerId),
     Open(Box<OpenRequest>),
-    /// Only the logs of earlier builds have this entry.
-    ReportWithoutUsage(GroupId, RoomStatus),
     /// Sets a room's target servers.
     Place {
         room: GroupId,
@@ -61,7 +59,7 @@ pub(crate) enum DirectoryChange {
         /// leader.
         only_if_empty: bool,
     },
-    Report(GroupId, RoomStatus, RoomUsage),
+    Report(GroupId, RoomStatus),
 }
 
 /// A request to find or create a room. It contains all that the decision depends on, so every
@@ -85,8 +83,6 @@ pub(crate) struct OpenRequest {
 pub(crate) enum RoomSearch {
     None,
     ByName,
-    /// The quick match of earlier builds. Their logs must lead to the same rooms when replayed.
-    Fullest(RoomFilter),
     ByFilter {
         filter: RoomFilter,
         /// Whether the room must have the size of the one that would be created.
@@ -111,8 +107,6 @@ pub(super) enum DirectoryPart {
         maintenance: Option<Box<Maintenance>>,
     },
     Rooms(Vec<RoomRecord>),
-    /// Follows the part with its rooms.
-    Usage(Vec<(GroupId, RoomUsage)>),
 }
 
 impl Message for DirectoryChange {}

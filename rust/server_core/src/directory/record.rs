@@ -61,8 +61,6 @@ pub(crate) struct RoomStatus {
     /// The last index of the leader's log. A room in a cluster reports it before it is unloaded.
     pub(crate) index: LogIndex,
     pub(crate) players: u32,
-    /// It is stored beside the status, so that directories from before it existed remain readable.
-    #[serde(skip)]
     pub(crate) usage: RoomUsage,
 }
 

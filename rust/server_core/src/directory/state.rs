@@ -237,12 +237,7 @@ impl DirectoryState {
             DirectoryChange::Open(request) => {
                 Applied::Open(request.settings.request, self.open(now, *request))
             }
-            DirectoryChange::ReportWithoutUsage(room, status) => {
-                self.update(room, |room| report(room, status))
-            }
-            DirectoryChange::Report(room, status, usage) => {
-                self.update(room, |room| report(room, RoomStatus { usage, ..status }))
-            }
+            DirectoryChange::Report(room, status) => self.update(room, |room| report(room, status)),
             DirectoryChange::Place {
                 room,
                 target,
@@ -322,11 +317,6 @@ impl DirectoryState {
             RoomSearch::ByName => self
                 .by_name(&settings.info.name, &settings.game.name)
                 .map(|room| room.id),
-            RoomSearch::Fullest(filter) => self
-                .public(&request.reach, filter)
-                .filter(is_open)
-                .max_by_key(|(room, _)| (room.expected_players(now), Reverse(room.id)))
-                .map(|(room, _)| room.id),
             RoomSearch::ByFilter { filter, has_size } => self
                 .public(&request.reach, filter)
                 .filter(is_open)
@@ -454,13 +444,9 @@ impl DirectoryState {
                 .take(PART_ROOMS)
                 .map(Arc::unwrap_or_clone)
                 .collect();
-            let usage = part
-                .iter()
-                .map(|it| (it.id, it.status.usage.clone()))
-                .collect();
-            (!part.is_empty()).then_some([DirectoryPart::Rooms(part), DirectoryPart::Usage(usage)])
+            (!part.is_empty()).then_some(DirectoryPart::Rooms(part))
         });
-        std::iter::once(head).chain(rooms.flatten())
+        std::iter::once(head).chain(rooms)
     }
 
     /// Adds a part of a snapshot to a new directory.
@@ -479,11 +465,6 @@ impl DirectoryState {
                 self.set_servers(servers);
             }
             DirectoryPart::Rooms(rooms) => rooms.into_iter().for_each(|room| self.insert(room)),
-            DirectoryPart::Usage(rooms) => {
-                for (id, usage) in rooms {
-                    self.update(id, |room| room.status.usage = usage);
-                }
-            }
         }
     }
 }
@@ -511,28 +492,5 @@ fn report(room: &mut RoomRecord, status: RoomStatus) {
     (room.status, room.is_reported) = (status, true);
     if room.target.is_empty() {
         room.target = room.members().collect();
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use synced_protocol::replica;
-
-    use super::*;
-    use crate::{directory::record::RoomUsage, gateway::ledger::Holding};
-
-    #[test]
-    fn a_snapshot_keeps_the_usage_of_rooms() {
-        let (mut state, mut copy) = (DirectoryState::new(), DirectoryState::new());
-        let (id, saved) = (GroupId::DEFAULT_ROOM, vec![(None, Holding::ROOM)]);
-        let usage = RoomUsage { sites: 3, saved };
-        state.apply(
-            Micros::ZERO,
-            DirectoryChange::Report(id, RoomStatus::default(), usage.clone()),
-        );
-        for part in state.parts() {
-            copy.restore(replica::decode(&replica::encode(&part).unwrap()).unwrap());
-        }
-        assert_eq!(copy.room(id).unwrap().status.usage, usage);
     }
 }

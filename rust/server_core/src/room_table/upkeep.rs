@@ -387,11 +387,11 @@ impl Upkeep {
                 term: position.term,
                 index,
                 players,
-                usage: usage.clone(),
+                usage,
             };
             directory::submit(
                 io.now,
-                DirectoryChange::Report(record.id, status.clone(), usage),
+                DirectoryChange::Report(record.id, status.clone()),
                 io.cluster,
             );
             self.reported = Some((status, io.now + RETRY_INTERVAL));
