@@ -40,7 +40,7 @@ pub use self::{
     monitoring::{Monitor, Sample},
     routes::{
         internal::{ApiTokens, GetTokens},
-        players::{Kicked, Lifted, PlayerList},
+        players::{Kicked, PlayerList, Unban},
         servers::DrainServer,
         worlds::BackUp,
     },

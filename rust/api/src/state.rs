@@ -80,22 +80,13 @@ impl ApiState {
         typed(self.execute_here(request.into().encode()).await?)
     }
 
-    /// Executes an admin request on the server with this peer address.
-    pub(crate) async fn ask_at<R: Operation>(
-        &self,
-        address: &str,
-        request: R,
-    ) -> Result<R::Answer, ApiError> {
-        typed(self.execute_at(address, request.into().encode()).await?)
-    }
-
     /// Like [`ask_here`](Self::ask_here), for an encoded request. The code that waits and retries
     /// uses this, so that it is compiled once for all types of requests.
     pub(crate) async fn execute_here(&self, request: Bytes) -> Result<Value, ApiError> {
         answer_of(self.exchange(request).await?)
     }
 
-    /// Like [`ask_at`](Self::ask_at), for an encoded request.
+    /// Executes an encoded admin request on the server with this peer address.
     pub(crate) async fn execute_at(
         &self,
         address: &str,

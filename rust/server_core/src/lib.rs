@@ -4,9 +4,9 @@
 //! [`PeerLogic`](synced_protocol::peer::PeerLogic) for other servers, operators and the disk. A
 //! driver passes in events with the local time, and polls the outputs. The server has these parts:
 //!
-//! - `gateway`: client connections, rate limits, the ledger of each address, tokens and bans;
+//! - `gateway`: client connections, rate limits, the ledger of each address, and tokens;
 //! - [`cluster`]: Raft, the other servers, and the clock;
-//! - `directory`: the replicated list of servers and rooms, and their placement;
+//! - `directory`: the replicated lists of servers, rooms and bans, and the placement of rooms;
 //! - `lobby`: finds or creates the room that a new connection asks for;
 //! - `room_table`: opens, schedules, unloads and deletes this server's replicas of rooms;
 //! - `room`: one world with its players, rules, log and live values;
@@ -29,6 +29,7 @@
 
 mod admin;
 mod backup_file;
+mod bans;
 pub mod cluster;
 mod cluster_health;
 pub mod config;
@@ -59,7 +60,6 @@ pub use game_server::{GameServerDemand, GameServerStatus};
 pub use gateway::{
     admission::{Grant, TokenVerdict, TokenVerifier},
     attempts::Requester,
-    bans::Ban,
     ledger::{Statement, Usage},
 };
 pub use health::{

@@ -27,7 +27,7 @@ use crate::{
     directory::{self, Directory, DirectoryEvent},
     feed::Feed,
     game_server::{GameServerDemand, GameServerStatus},
-    gateway::{admission::TokenVerifier, bans::Ban, ledger::Statement, port::PlayerPort},
+    gateway::{admission::TokenVerifier, ledger::Statement, port::PlayerPort},
     lobby::Lobby,
     requests::{RequestError, RoomRef},
     room::{
@@ -294,17 +294,6 @@ impl Server {
         self.port.admission.set_verifier(verifier);
     }
 
-    /// Returns this server's bans, which may include expired ones.
-    #[must_use]
-    pub fn bans(&self) -> &[Ban] {
-        self.port.bans.all()
-    }
-
-    /// Replaces the bans with those that were saved before a restart.
-    pub fn restore_bans(&mut self, bans: Vec<Ban>) {
-        self.port.bans.replace(bans);
-    }
-
     /// Validates all later spawns in the rooms of a game against exported scene rules.
     pub fn follow_scenes(&mut self, game: &Game, scenes: SceneRules) {
         self.games.set_scenes(game, scenes);
@@ -464,6 +453,7 @@ impl Server {
                     };
                     rooms.reconcile(id, opening, &mut io);
                 }
+                DirectoryEvent::Bans => rooms.for_each(&mut io, Room::kick_banned),
                 DirectoryEvent::Decided(key, opened) => {
                     lobby.on_decided(key, opened, &mut io);
                     admin.on_decided(key, opened);

@@ -1,4 +1,4 @@
-//! Lists, kicks and bans players. Each server has its own players and bans, so all are asked.
+//! Lists, kicks and bans players. Each server has its own players, so all are asked.
 
 use axum::{
     Json,
@@ -6,7 +6,8 @@ use axum::{
 };
 use serde::{Deserialize, Serialize};
 use synced_server_core::requests::{
-    ActiveBan, AddBans, DEFAULT_ROOM, GetStatus, Kick, ListPlayers, Player, RemovedPlayer, Unban,
+    ActiveBan, AddBan, DEFAULT_ROOM, Empty, FindBans, GetStatus, Kick, LiftBan, ListPlayers,
+    Player, RemovedPlayer,
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -42,22 +43,20 @@ pub struct Kicked {
     pub removed: Vec<RemovedPlayer>,
     /// Whether a ban was added.
     pub banned: bool,
-    /// The servers that have not applied the request.
+    /// The servers that have missed a kick. Empty for a ban, which they apply when they are back.
     pub failures: Vec<ServerFailure>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 struct BanList {
     bans: Vec<ActiveBan>,
-    /// The servers whose bans are missing.
-    failures: Vec<ServerFailure>,
 }
 
-/// A ban is lifted on all servers that have responded.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct Lifted {
-    /// The servers that may still have the ban.
-    pub failures: Vec<ServerFailure>,
+/// Lifts the bans with a name or on an address.
+#[derive(Debug, Clone)]
+pub struct Unban {
+    /// The `who` of the ban, or an IP address.
+    pub who: String,
 }
 
 /// Lists the connected players.
@@ -107,23 +106,24 @@ async fn kick_players(
     State(state): State<ApiState>,
     JsonBody(kick): JsonBody<Kick>,
 ) -> Result<Json<Kicked>, ApiError> {
-    let responses = cluster::ask_all(&state, kick).await?;
+    let responses = cluster::ask_all(&state, kick.clone()).await?;
     // Every server of a room knows all of its players, but disconnects only its own.
     let removed = responses.distinct(|answer| &answer.removed);
-    let bans = responses.distinct(|answer| &answer.bans);
-    let banned = !bans.is_empty();
-    let mut failures = responses.failures();
-    if removed.is_empty() && !banned {
-        let unknown = || ApiError::not_found("no such player is connected: list the players");
-        return Err(responses.rejection().unwrap_or_else(unknown));
-    }
-    if banned {
-        // Only the servers of the player's room know whom to ban, but the ban applies to all.
-        let spread = cluster::ask_all(&state, AddBans { bans }).await?;
-        failures.extend(spread.failures());
-        failures.sort_by_key(|failure| failure.server);
-        failures.dedup_by_key(|failure| failure.server);
-    }
+    // Only the servers of a player's room know its account and its network.
+    let ban = responses
+        .answers()
+        .find_map(|(_, answer)| answer.ban.clone());
+    let (banned, failures) = match ban {
+        Some(ban) => {
+            cluster::ask_leader(&state, AddBan { ban }).await?;
+            (true, Vec::new())
+        }
+        None if removed.is_empty() => {
+            let unknown = || ApiError::not_found(kick.no_match());
+            return Err(responses.rejection().unwrap_or_else(unknown));
+        }
+        None => (false, responses.failures()),
+    };
     Ok(Json(Kicked {
         removed,
         banned,
@@ -141,33 +141,31 @@ impl Endpoint for Kick {
 
 /// Lists the active bans.
 #[utoipa::path(get, path = "/v1/bans", tag = "players", responses(
-    (status = 200, description = "The bans of all servers", body = BanList),
+    (status = 200, description = "The bans, by name", body = BanList),
 ))]
 async fn list_bans(State(state): State<ApiState>) -> Result<Json<BanList>, ApiError> {
-    let responses = cluster::ask_all(&state, GetStatus {}).await?;
-    let mut bans = responses.distinct(|status| &status.bans);
-    bans.sort_by(|a, b| a.who.cmp(&b.who));
-    bans.dedup_by(|a, b| a.who == b.who);
-    let failures = responses.failures();
-    Ok(Json(BanList { bans, failures }))
+    let mut bans = state.ask_here(GetStatus {}).await?.bans;
+    bans.sort();
+    Ok(Json(BanList { bans }))
 }
 
 /// Lifts a ban.
 #[utoipa::path(delete, path = "/v1/bans", tag = "players",
     params(("who" = String, Query, description = "The `who` of the ban, or an IP address")),
-    responses((status = 200, description = "The ban is lifted", body = Lifted)),
+    responses((status = 200, description = "The ban is lifted", body = Empty)),
 )]
 async fn lift_ban(
     State(state): State<ApiState>,
-    Query(request): Query<Unban>,
-) -> Result<Json<Lifted>, ApiError> {
-    let responses = cluster::ask_all(&state, request).await?.accepted()?;
-    let failures = responses.failures();
-    Ok(Json(Lifted { failures }))
+    Query(request): Query<FindBans>,
+) -> Result<Json<Empty>, ApiError> {
+    for ban in cluster::ask_leader(&state, request).await? {
+        cluster::ask_leader(&state, LiftBan { ban }).await?;
+    }
+    Ok(Json(Empty {}))
 }
 
 impl Endpoint for Unban {
-    type Answer = Lifted;
+    type Answer = Empty;
 
     fn call(&self) -> Call {
         let who: String = self

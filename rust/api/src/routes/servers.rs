@@ -7,8 +7,7 @@ use axum::{
 use http::StatusCode;
 use serde::Serialize;
 use synced_server_core::requests::{
-    AddBans, AddServers, Drain, Empty, GetBans, GetStatus, Member, NewServers, RemoveServers,
-    ServerIds, ServerStatus,
+    AddServers, Drain, Empty, GetStatus, Member, NewServers, RemoveServers, ServerIds, ServerStatus,
 };
 use synced_server_core::{ClusterHealth, HealthSummary};
 use utoipa::ToSchema;
@@ -21,9 +20,6 @@ use crate::{
     error::ApiError,
     state::ApiState,
 };
-
-/// The number of bans that surely fit in one request.
-const BANS_PER_REQUEST: usize = 100;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::default()
@@ -109,14 +105,6 @@ async fn add_servers(
     State(state): State<ApiState>,
     JsonBody(new): JsonBody<NewServers>,
 ) -> Result<(StatusCode, Json<ServerIds>), ApiError> {
-    // A new server needs the bans before any player is sent to it.
-    let responses = cluster::ask_all(&state, GetBans {}).await?;
-    let bans = responses.distinct(|answer| &answer.bans);
-    for server in &new.servers {
-        for bans in bans.chunks(BANS_PER_REQUEST).map(<[_]>::to_vec) {
-            state.ask_at(&server.peer_address, AddBans { bans }).await?;
-        }
-    }
     let servers = cluster::ask_leader(&state, AddServers(new)).await?;
     Ok((StatusCode::ACCEPTED, Json(servers)))
 }

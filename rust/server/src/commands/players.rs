@@ -16,7 +16,7 @@ use crate::{
 /// Kicks and optionally bans players.
 ///
 /// # Errors
-/// Fails if no player matches, or if a server does not respond.
+/// Fails if no player matches, if a server misses a kick, or if a ban cannot be committed.
 pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
     let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
     let request = requests::Kick {
@@ -48,10 +48,10 @@ pub(super) fn selected(selector: &PlayerSelector) -> Result<Who, Failure> {
 /// Lifts a ban.
 ///
 /// # Errors
-/// Fails if there is no such ban, or if a server does not respond.
+/// Fails if there is no such ban, or if the directory has no leader.
 pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
     let (target, who) = (Target::find(&options.target_dir)?, options.who.clone());
-    check(&target.client().ask(&requests::Unban { who })?.failures)?;
+    target.client().ask(&synced_api::Unban { who })?;
     output::print(&format!("{} is no longer banned\n", options.who))
 }
 

@@ -5,7 +5,6 @@ pub(crate) mod admin_file;
 pub(crate) mod allocator;
 mod announcement;
 mod api;
-mod ban_file;
 mod certificate_files;
 mod cluster_member;
 pub(crate) mod cluster_store;

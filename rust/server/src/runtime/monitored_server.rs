@@ -16,9 +16,7 @@ use synced_protocol::{
     peer::{PeerEvent, PeerLogic, PeerOutput},
     time::Micros,
 };
-use synced_server_core::{
-    Ban, GameServerDemand, GameServerStatus, RuleFactory, Server, ServerStats,
-};
+use synced_server_core::{GameServerDemand, GameServerStatus, RuleFactory, Server, ServerStats};
 use synced_transport::clock;
 
 use super::feed_readers::FeedReaders;
@@ -37,7 +35,6 @@ pub(crate) struct ServerReport {
     /// QUIC.
     pub(crate) leader: LatencySummary,
     pub(crate) server: ServerStats,
-    pub(crate) bans: Vec<Ban>,
 }
 
 /// State shared with the main thread: the latest report, new rules, and the stop request.
@@ -144,7 +141,6 @@ impl MonitoredServer {
         ServerReport {
             leader: self.leader.summary(),
             server: self.server.stats(),
-            bans: self.server.bans().to_vec(),
         }
     }
 

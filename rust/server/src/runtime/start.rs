@@ -11,7 +11,6 @@ use tokio::runtime;
 
 use super::{
     announcement, api,
-    ban_file::BanFile,
     certificate_files::CertificateFiles,
     cluster_member::ClusterMember,
     deployment::{Deployment, OpenedServer},
@@ -117,7 +116,6 @@ fn start(
         disk: DiskMetrics::register(&store_dir.0, &api.monitor),
         mods,
         certificate: CertificateFiles::of(&config.certificate, players.certificate()),
-        bans: BanFile::of(&settings.data_dir.0, &mut server),
         stats: stats.map(|file| StatsFile::new(&file.0, players.stats(), peer_stats)),
     };
 

@@ -7,7 +7,6 @@ use synced_transport::{DriverHandle, Waker, lan::Announcer, limits::CLOSE_FLUSH_
 use tokio::{runtime::Runtime, time};
 
 use super::{
-    ban_file::BanFile,
     certificate_files::CertificateFiles,
     disk_metrics::DiskMetrics,
     game_servers::GameServers,
@@ -32,7 +31,6 @@ pub(super) struct ServerFiles {
     pub(super) disk: DiskMetrics,
     pub(super) mods: Vec<ModFiles>,
     pub(super) certificate: Option<CertificateFiles>,
-    pub(super) bans: BanFile,
     pub(super) stats: Option<StatsFile>,
 }
 
@@ -92,7 +90,6 @@ impl Supervisor {
             }
         });
         let report = self.handle.join()?.report();
-        self.files.bans.keep(report.bans.clone());
         if let Some(stats) = &self.files.stats {
             stats.write(&report)?;
         }
@@ -145,7 +142,6 @@ impl Supervisor {
             self.reload_mods();
             self.reload_certificate();
             let report = self.control.read();
-            self.files.bans.keep(report.bans.clone());
             let status = report.server.cluster.as_ref();
             if let Some(advice) = status.and_then(|status| leaderless.check(status)) {
                 tracing::warn!("{advice}");

@@ -119,7 +119,8 @@ fn failed_admin_commands_explain_the_reason() {
     let server = serve(&folder, &[]);
     let _player = join(server.invitation(), ann()).unwrap();
     for (arguments, reason) in [
-        (&["kick", "Ben"][..], "Ben is not in the session"),
+        (&["kick", "Ben"][..], "Ben is not in the default room"),
+        (&["kick", "--address", "192.0.2.1"], "no player in any room"),
         (&["kick", "Ann", "--ban", "1h"], "omit --ban"),
         (&["kick", "--account", "ann"], "requires no tokens"),
         (&["unban", "Ann"], "is not banned"),

@@ -25,8 +25,8 @@ use crate::{
     game_server::GameServerStatus,
     lobby::Lobby,
     requests::{
-        BackupParts, Bans, CloseRoom, Empty, GetBackupParts, InRoom, Kick, Operation, Player,
-        Request, RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
+        BackupParts, CloseRoom, Empty, GetBackupParts, InRoom, Kick, Operation, Player, Request,
+        RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
     },
     room::{Room, io::RoomIo},
     room_table::{Availability, Rooms, io::ServerIo, referral::referral},
@@ -105,16 +105,9 @@ impl Admin {
             Request::Kick(it) => answer(it, |it| {
                 players::kick(&it, &kicked_from(&it, held, io)?, held, io)
             }),
-            Request::Bans(it) => answer(it, |_| {
-                let bans = io.port.bans.all().to_vec();
-                Ok(Bans { bans })
-            }),
-            Request::Ban(it) => answer(it, |it| {
-                let now = io.cluster.session_time(io.now);
-                io.port.bans.add(now, it.bans);
-                Ok(Empty {})
-            }),
-            Request::Unban(it) => answer(it, |it| players::unban(&it.who, io.port)),
+            Request::Bans(it) => answer(it, |it| players::find_bans(&it.who, io)),
+            Request::Ban(it) => answer(it, |it| players::add_ban(it.ban, io)),
+            Request::Unban(it) => answer(it, |it| players::lift_ban(it.ban, io)),
             Request::Rooms(it) => answer(it, |it| Ok(rooms::list(it.from, io))),
             Request::Room(it) => answer(it, |it| Ok(rooms::entry(rooms::find(&it.room, io)?, io))),
             Request::Led(it) => answer(it, |it| Ok(rooms::led(it.rooms, held, io))),

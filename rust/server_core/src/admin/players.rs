@@ -6,10 +6,13 @@ use synced_protocol::{
     short_text::{Reason, Role},
     time::Micros,
 };
-use synced_world::Player;
+use synced_world::{Player, World};
 
+use super::rooms::submit;
 use crate::{
-    gateway::{bans::Ban, event::ConnectionState, port::PlayerPort},
+    bans::{Ban, BanTarget},
+    directory::change::DirectoryChange,
+    gateway::{event::ConnectionState, port::PlayerPort},
     requests::{
         self, Empty, ErrorKind, Kick, PlayerConnection, Removal, RemovedPlayer, RequestError, Who,
     },
@@ -49,89 +52,127 @@ pub(super) fn list(room: &Room, io: &RoomIo<'_>) -> Vec<requests::Player> {
     players.collect()
 }
 
-/// Removes players from these rooms and, unless `ban_s` is zero, bans them from the whole server.
+/// Removes players from these rooms, or returns the ban that will remove them.
 pub(super) fn kick(
     request: &Kick,
     ids: &[GroupId],
     rooms: &mut Rooms,
     io: &mut ServerIo<'_>,
 ) -> Result<Removal, RequestError> {
-    let (target, ban) = (&request.who, Micros::from_secs(request.ban_s.into()));
     let mut players = Vec::new();
     for &room in ids {
         if let Some(world) = rooms.world(room) {
-            players.extend(
-                find(target, world.players(), io.port)?
-                    .into_iter()
-                    .map(|(id, known)| (room, id, known.clone())),
-            );
+            let found = find(&request.who, world.players(), io.port)?.into_iter();
+            players.extend(found.map(|(id, known)| (room, id, known.clone())));
         }
+    }
+    if let Some(ban) = requested_ban(request, players.first().map(|(.., known)| known), io)? {
+        let worlds = rooms
+            .loaded_ids()
+            .into_iter()
+            .filter_map(|id| rooms.world(id));
+        let banned = worlds.flat_map(World::players).filter(|(_, known)| {
+            !known.hosts() && BanTarget::all_of(known).any(|target| target == ban.target)
+        });
+        let removed = banned.map(|(id, known)| describe(id, known)).collect();
+        return Ok(Removal {
+            removed,
+            ban: Some(ban),
+        });
     }
     // If this server lacks a room, another server may know the player.
-    let knows_all = ids.iter().all(|room| rooms.world(*room).is_some());
-    let (reason, now) = (
-        Reason::new(&request.reason),
-        io.cluster.session_time(io.now),
-    );
-    let new_ban = |who: &str, account, network| {
-        Ban::new(who, account, network, now + ban, reason).ok_or_else(|| {
-            format!(
-                "{who} is on the server's own machine and has no account, so a ban is not \
-                 possible: omit --ban"
-            )
-        })
+    if players.is_empty() && ids.iter().all(|room| rooms.world(*room).is_some()) {
+        return Err(not_found(request.no_match()));
+    }
+    let refusal = Refusal::Removed {
+        reason: Reason::new(&request.reason),
+        minutes: 0,
     };
-    let new_ban = match (target, players.first()) {
-        (_, None) if ban == Micros::ZERO && knows_all => {
-            return Err(not_found(format!(
-                "{target} is not in the session; if the player is in a room with a code, name \
-                 that room"
-            )));
-        }
-        _ if ban == Micros::ZERO => None,
-        (Who::Account(name), _) => Some(new_ban(
-            name,
-            Some(io.port.admission.account(name)?),
-            NetworkHash::UNKNOWN,
-        )?),
-        (Who::Address(address), _) => Some(new_ban(
-            &address.to_string(),
-            None,
-            io.port.network_hash(*address),
-        )?),
-        (_, Some((.., known))) => Some(new_ban(known.name(), account_of(known), known.network())?),
-        (_, None) if knows_all => {
-            return Err(not_found(format!(
-                "{target} is not in the session: ban an account or an address instead"
-            )));
-        }
-        (_, None) => None,
-    };
-    let refusal = new_ban
-        .as_ref()
-        .map_or(Refusal::Removed { reason, minutes: 0 }, |ban| {
-            ban.refusal(now)
-        });
-    let bans = Vec::from_iter(new_ban);
-    io.port.bans.add(now, bans.clone());
     let removed = players.iter().map(|(room, id, known)| {
         rooms.with_room(*room, io, |room, io| room.kick(*id, &refusal, io));
-        RemovedPlayer {
-            player: id.0,
-            name: known.name().to_owned(),
-        }
+        describe(*id, known)
     });
-    let removed = removed.collect();
-    Ok(Removal { removed, bans })
+    Ok(Removal {
+        removed: removed.collect(),
+        ban: None,
+    })
 }
 
-pub(super) fn unban(who: &str, port: &mut PlayerPort) -> Result<Empty, RequestError> {
-    let network = who.parse().ok().map(|address| port.network_hash(address));
-    if port.bans.remove(who, network) {
-        Ok(Empty {})
-    } else {
-        Err(not_found(format!("{who:?} is not banned")))
+fn describe(id: PlayerId, known: &Player) -> RemovedPlayer {
+    RemovedPlayer {
+        player: id.0,
+        name: known.name().to_owned(),
     }
+}
+
+/// Returns `None` if no ban is requested, or if it needs a player whom this server has not `found`.
+fn requested_ban(
+    request: &Kick,
+    found: Option<&Player>,
+    io: &ServerIo<'_>,
+) -> Result<Option<Ban>, String> {
+    let (who, target) = match (&request.who, found) {
+        _ if request.ban_s == 0 => return Ok(None),
+        (Who::Account(name), _) => (
+            name.clone(),
+            BanTarget::Account(io.port.admission.account(name)?),
+        ),
+        (Who::Address(address), _) => (
+            address.to_string(),
+            BanTarget::Network(io.port.network_hash(*address)),
+        ),
+        (_, Some(known)) => (
+            known.name().to_owned(),
+            account_of(known).map_or(BanTarget::Network(known.network()), BanTarget::Account),
+        ),
+        (_, None) => return Ok(None),
+    };
+    let until = io.cluster.session_time(io.now) + Micros::from_secs(request.ban_s.into());
+    let ban = Ban::new(&who, target, until, Reason::new(&request.reason));
+    ban.map(Some).ok_or_else(|| {
+        format!(
+            "{who} is on the server's own machine and has no account, so a ban is not possible: \
+             omit --ban"
+        )
+    })
+}
+
+pub(super) fn find_bans(who: &str, io: &ServerIo<'_>) -> Result<Vec<Ban>, RequestError> {
+    if !io.cluster.has_caught_up(GroupId::DIRECTORY) {
+        return Err(RequestError::temporary(
+            "this server's list of bans may be outdated: check `synced status`",
+        ));
+    }
+    let network = who
+        .parse()
+        .map(|address| BanTarget::Network(io.port.network_hash(address)));
+    let active = io
+        .directory
+        .state()
+        .bans()
+        .active(io.cluster.session_time(io.now));
+    let found: Vec<_> = active
+        .filter(|ban| ban.who == who || network == Ok(ban.target))
+        .cloned()
+        .collect();
+    if found.is_empty() {
+        return Err(not_found(format!("{who:?} is not banned")));
+    }
+    Ok(found)
+}
+
+pub(super) fn add_ban(ban: Ban, io: &mut ServerIo<'_>) -> Result<Empty, RequestError> {
+    if io.directory.state().bans().contains(&ban) {
+        return Ok(Empty {});
+    }
+    Err(submit(DirectoryChange::Ban(Box::new(ban)), io))
+}
+
+pub(super) fn lift_ban(ban: Ban, io: &mut ServerIo<'_>) -> Result<Empty, RequestError> {
+    if !io.directory.state().bans().contains(&ban) {
+        return Ok(Empty {});
+    }
+    Err(submit(DirectoryChange::Unban(Box::new(ban)), io))
 }
 
 /// Returns the players that match a target.

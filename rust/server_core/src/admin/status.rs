@@ -39,11 +39,11 @@ pub(super) fn status(
     io: &ServerIo<'_>,
 ) -> ServerStatus {
     let now = io.cluster.session_time(io.now);
-    let bans = io.port.bans.active(now);
+    let bans = io.directory.state().bans().active(now);
     let bans = bans.map(|ban| ActiveBan {
         who: ban.who.clone(),
         remaining_s: ban.seconds_left(now),
-        reason: ban.reason().as_str().to_owned(),
+        reason: ban.reason.as_str().to_owned(),
     });
     let durability = match io.cluster.consensus().config().durability {
         Durability::Memory => "quorum-memory",

@@ -14,6 +14,7 @@ use super::{
     record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
     versions::GameReach,
 };
+use crate::bans::Ban;
 
 /// A change to the directory. Any server can submit one, and repeats it until it takes effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -22,6 +23,9 @@ pub(crate) enum DirectoryChange {
     SetServers(Vec<ServerRecord>),
     ForgetServer(ServerId),
     Open(Box<OpenRequest>),
+    /// Adds a ban, in place of any other on the same account or network.
+    Ban(Box<Ban>),
+    Unban(Box<Ban>),
     /// Sets a room's target servers.
     Place {
         room: GroupId,
@@ -107,6 +111,7 @@ pub(super) enum DirectoryPart {
         maintenance: Option<Box<Maintenance>>,
     },
     Rooms(Vec<RoomRecord>),
+    Bans(Vec<Ban>),
 }
 
 impl Message for DirectoryChange {}

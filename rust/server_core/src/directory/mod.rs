@@ -1,4 +1,4 @@
-//! The directory: the Raft group that lists a cluster's servers and rooms.
+//! The directory: the Raft group that lists a cluster's servers, rooms and bans.
 //!
 //! Every server is a member, and answers lookups from its own copy. Only changes need the leader,
 //! so running rooms do not depend on one. No change is acknowledged: its submitter compares the
@@ -54,6 +54,8 @@ pub(crate) enum DirectoryEvent {
         id: GroupId,
         is_recent: bool,
     },
+    /// Any connected player may have been banned.
+    Bans,
     /// The request with this key was decided.
     Decided(JoinKeyHash, Opened),
 }
@@ -278,6 +280,7 @@ impl Directory {
         match applied {
             Applied::Maintenance => self.events.push(DirectoryEvent::Maintenance),
             Applied::Servers => {}
+            Applied::Bans => self.events.push(DirectoryEvent::Bans),
             Applied::Room(id) => self.events.push(DirectoryEvent::Room { id, is_recent }),
             Applied::Open(request, opened) => {
                 if let Opened::Created(id) = opened {
@@ -300,8 +303,11 @@ impl Directory {
         for part in parts {
             self.state.restore(replica::decode(part)?);
         }
-        self.events.push(DirectoryEvent::Maintenance);
-        self.events.push(DirectoryEvent::Everything);
+        self.events.extend([
+            DirectoryEvent::Maintenance,
+            DirectoryEvent::Everything,
+            DirectoryEvent::Bans,
+        ]);
         Ok(())
     }
 

@@ -20,12 +20,14 @@ use super::{
     record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
     versions::GameReach,
 };
-use crate::gateway::attempts::Requester;
+use crate::{bans::BanList, gateway::attempts::Requester};
 
 /// The number of closed rooms whose codes are remembered, to tell them from mistyped codes.
 const CLOSED_CODES_MAX: usize = 4_096;
 /// The number of rooms per part of a snapshot. A record has at most about 1,500 bytes.
 const PART_ROOMS: usize = 32;
+/// The number of bans per part of a snapshot. A ban has at most about 1,200 bytes.
+const PART_BANS: usize = 32;
 
 /// The result of an [`OpenRequest`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,6 +43,7 @@ pub(crate) enum Opened {
 pub(super) enum Applied {
     Maintenance,
     Servers,
+    Bans,
     Room(GroupId),
     Open(JoinKeyHash, Opened),
 }
@@ -61,6 +64,7 @@ pub(crate) struct DirectoryState {
     /// It is kept when it is over, for the players who were disconnected during a cancellation.
     maintenance: Option<Maintenance>,
     closed: VecDeque<RoomCode>,
+    bans: BanList,
     index: RoomIndex,
     loads: BTreeMap<ServerId, RoomLoad>,
 }
@@ -110,6 +114,10 @@ impl DirectoryState {
 
     pub(crate) fn server(&self, id: ServerId) -> Option<&ServerRecord> {
         self.servers.get(&id)
+    }
+
+    pub(crate) const fn bans(&self) -> &BanList {
+        &self.bans
     }
 
     pub(crate) fn room(&self, id: GroupId) -> Option<&RoomRecord> {
@@ -216,6 +224,7 @@ impl DirectoryState {
             default_game: None,
             maintenance: None,
             closed: VecDeque::new(),
+            bans: BanList::default(),
             index: RoomIndex::default(),
             loads: BTreeMap::new(),
         };
@@ -233,6 +242,15 @@ impl DirectoryState {
             DirectoryChange::ForgetServer(server) => {
                 self.servers.remove(&server);
                 Applied::Servers
+            }
+            DirectoryChange::Ban(ban) => {
+                self.bans.drop_expired(now);
+                self.bans.insert(*ban);
+                Applied::Bans
+            }
+            DirectoryChange::Unban(ban) => {
+                self.bans.remove(&ban);
+                Applied::Bans
             }
             DirectoryChange::Open(request) => {
                 Applied::Open(request.settings.request, self.open(now, *request))
@@ -446,7 +464,12 @@ impl DirectoryState {
                 .collect();
             (!part.is_empty()).then_some(DirectoryPart::Rooms(part))
         });
-        std::iter::once(head).chain(rooms)
+        let bans: Vec<_> = self.bans.active(Micros::ZERO).cloned().collect();
+        let bans: Vec<_> = bans
+            .chunks(PART_BANS)
+            .map(|part| DirectoryPart::Bans(part.to_vec()))
+            .collect();
+        std::iter::once(head).chain(rooms).chain(bans)
     }
 
     /// Adds a part of a snapshot to a new directory.
@@ -465,6 +488,7 @@ impl DirectoryState {
                 self.set_servers(servers);
             }
             DirectoryPart::Rooms(rooms) => rooms.into_iter().for_each(|room| self.insert(room)),
+            DirectoryPart::Bans(bans) => bans.into_iter().for_each(|ban| self.bans.insert(ban)),
         }
     }
 }

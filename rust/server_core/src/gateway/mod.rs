@@ -12,7 +12,6 @@
 pub(crate) mod admission;
 pub(crate) mod attempts;
 pub(crate) mod backlog;
-pub(crate) mod bans;
 pub(crate) mod budget;
 mod charges;
 pub(crate) mod connection;

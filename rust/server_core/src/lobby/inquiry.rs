@@ -445,7 +445,7 @@ impl Inquiry {
             io.cluster.session_time(io.now),
             grant.admission.map(|admission| admission.account),
         );
-        if let Some(ban) = io.port.bans.find(now, account, self.network) {
+        if let Some(ban) = io.directory.state().bans().find(now, account, self.network) {
             return Err(ban.refusal(now).into());
         }
         self.grant = Some(*grant);

@@ -1,11 +1,11 @@
-//! Requests that list, kick and ban players. Each server has its own players and bans.
+//! Requests that list, kick and ban players. Each server has its own players.
 
 use std::{fmt, net::IpAddr};
 
 use serde::{Deserialize, Serialize};
 
 use super::field::present;
-use crate::gateway::bans::Ban;
+pub use crate::bans::Ban;
 
 /// Selects players.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,13 +99,35 @@ pub struct Kick {
     pub reason: String,
 }
 
-/// What a [`Kick`] has done on one server.
+impl Kick {
+    /// Returns the error message for a request that matches no player.
+    #[must_use]
+    pub fn no_match(&self) -> String {
+        let who = &self.who;
+        let place = self.room.as_ref().map(|room| format!("room {room}"));
+        match (who, place) {
+            (Who::Account(_) | Who::Address(_), place) => format!(
+                "{who} has no player in {}: see `synced status --players`, or add --ban to keep \
+                 its players out",
+                place.as_deref().unwrap_or("any room")
+            ),
+            (_, Some(place)) => format!("{who} is not in {place}: see `synced status --players`"),
+            (_, None) => format!(
+                "{who} is not in the default room: name the player's room with --room, or use \
+                 --account or --address"
+            ),
+        }
+    }
+}
+
+/// One server's answer to a [`Kick`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Removal {
     /// The matching players of the server's rooms, including those on other servers.
     pub removed: Vec<RemovedPlayer>,
-    /// The new bans, which the other servers still need.
-    pub bans: Vec<Ban>,
+    /// The requested ban, if this server knows the player. The players then stay until [`AddBan`]
+    /// has succeeded, so that a request that fails can be repeated.
+    pub ban: Option<Ban>,
 }
 
 /// A player who was kicked.
@@ -118,29 +140,26 @@ pub struct RemovedPlayer {
     pub name: String,
 }
 
-/// Lists a server's bans in the form that [`AddBans`] takes.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct GetBans {}
-
-/// All bans of one server.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Bans {
-    /// Some of them may have expired.
-    pub bans: Vec<Ban>,
-}
-
-/// Adds bans that another server has returned.
+/// Returns the bans with a name or on an address, and fails if there are none.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct AddBans {
-    /// They replace the bans on the same accounts or networks.
-    pub bans: Vec<Ban>,
-}
-
-/// Lifts a ban.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Unban {
+pub struct FindBans {
     /// The `who` of the ban, or an IP address.
     pub who: String,
+}
+
+/// Enters a ban in the directory. Each server removes the banned players when it applies the entry.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AddBan {
+    /// The ban of a [`Removal`]. It replaces any other on the same account or network.
+    pub ban: Ban,
+}
+
+/// Removes a ban from the directory.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LiftBan {
+    /// A result of [`FindBans`].
+    pub ban: Ban,
 }

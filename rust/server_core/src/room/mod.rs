@@ -82,6 +82,7 @@ use self::{
     voice::VoiceRelay,
 };
 use crate::{
+    bans::BanTarget,
     cluster::{Cluster, RoomMessage, load::Presence, room_group::RoomGroup},
     config::{Limits, SKIPPED_REJECTIONS_MAX},
     gateway::{
@@ -496,6 +497,26 @@ impl Room {
         io.gateway.refuse(io.now, id, refusal.clone(), "");
     }
 
+    /// Removes the players whom the directory bans.
+    pub(crate) fn kick_banned(&mut self, io: &mut RoomIo<'_>) {
+        for player in self.world.players().map(|(id, _)| id).collect::<Vec<_>>() {
+            self.kick_if_banned(player, io);
+        }
+    }
+
+    fn kick_if_banned(&mut self, player: PlayerId, io: &mut RoomIo<'_>) {
+        let Some(known) = self.world.player(player).filter(|known| !known.hosts()) else {
+            return;
+        };
+        // A player can resume from another network than that of its join.
+        let connection = self.players.connection_of(player);
+        let network = connection.map(|id| BanTarget::Network(io.gateway.network(id)));
+        let (bans, now) = (io.directory.state().bans(), io.cluster.session_time(io.now));
+        if let Some(ban) = bans.find_any(now, BanTarget::all_of(known).chain(network)) {
+            self.kick(player, &ban.refusal(now), io);
+        }
+    }
+
     /// Redirects all of this server's players to `server`, or else to any other server.
     pub(crate) fn send_players_to(&mut self, server: Option<ServerId>, io: &mut RoomIo<'_>) {
         self.join_snapshots.cancel();
@@ -559,6 +580,8 @@ impl Room {
                 self.proposals.open(player, decided.unwrap_or_default());
                 self.ask_leader(LeaderRequest::Attached { player, token_used }, io);
                 self.catch_up(connection, player, cursor, io);
+                // A ban may have been applied while the join was being committed.
+                self.kick_if_banned(player, io);
             }
             PlayerEvent::Detached(player) => {
                 self.proposals.close(player);

@@ -129,11 +129,13 @@ fn any_server_answers_for_the_whole_cluster() -> Outcome {
         let servers = &it["servers"];
         servers[1]["error"].is_string() && servers[2]["status"]["server"]["served"] == 1
     });
-    api.until(1, "GET /v1/bans", &none, |it| {
+    api.until(1, "GET /v1/players", &none, |it| {
         it["failures"][0]["server"] == 2
     });
     cluster.run(2)?;
-    api.until(1, "GET /v1/bans", &none, |it| it["failures"] == json!([]));
+    api.until(1, "GET /v1/players", &none, |it| {
+        it["failures"] == json!([])
+    });
     api.until(2, &format!("DELETE {room}"), &none, any);
     assert_eq!(api.call(2, &format!("GET {room}"), &none).0, 404);
     cluster.end()

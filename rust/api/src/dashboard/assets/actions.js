@@ -76,7 +76,7 @@ export function ban(player) {
     verb: "Ban",
     async run({ kind, who, seconds, reason }) {
       const selection = player ? { who: { player: player.player }, room: player.room } : { who: { [kind]: who.trim() } };
-      await requestAll("POST", "kick", { ...selection, ban_s: Number(seconds), reason });
+      await request("POST", "kick", { ...selection, ban_s: Number(seconds), reason });
       return `Banned ${quoted(player?.name ?? who)}.`;
     },
   });
@@ -89,7 +89,7 @@ export function unban(who) {
     verb: "Unban",
     isDangerous: false,
     async run() {
-      await requestAll("DELETE", `bans?${new URLSearchParams({ who })}`);
+      await request("DELETE", `bans?${new URLSearchParams({ who })}`);
       return `${quoted(who)} is no longer banned.`;
     },
   });

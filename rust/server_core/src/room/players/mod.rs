@@ -260,7 +260,12 @@ impl Players {
             .or(admission)
             .map(|admission| admission.account);
         let (_, network) = io.gateway.address(id)?;
-        if let Some(ban) = io.gateway.port().bans.find(session_time, account, network) {
+        if let Some(ban) = io
+            .directory
+            .state()
+            .bans()
+            .find(session_time, account, network)
+        {
             let refusal = ban.refusal(session_time);
             io.gateway.refuse(io.now, id, refusal, "");
             return None;

@@ -38,12 +38,11 @@ pub(super) fn verify(
     if account != player.admission().map(|admission| admission.account) {
         return Err(RoomFault::Token(TokenFault::Invalid).into());
     }
-    match io
-        .gateway
-        .port()
-        .bans
-        .find(io.cluster.session_time(io.now), account, player.network())
-    {
+    match io.directory.state().bans().find(
+        io.cluster.session_time(io.now),
+        account,
+        player.network(),
+    ) {
         Some(_) => Err(RoomFault::Banned.into()),
         None => Ok(grant),
     }

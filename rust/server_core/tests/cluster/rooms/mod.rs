@@ -1,5 +1,6 @@
 //! Many rooms in one cluster.
 
+mod bans;
 mod faults;
 mod game_servers;
 mod health;

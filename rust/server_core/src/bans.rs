@@ -1,0 +1,116 @@
+//! Bans of accounts and networks, which the directory holds. All times are session times.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use synced_protocol::{
+    limits::MAX_NAME_BYTES,
+    message::{AccountHash, NetworkHash, Refusal},
+    short_text::Reason,
+    time::Micros,
+};
+use synced_world::Player;
+
+/// What a ban applies to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum BanTarget {
+    Account(AccountHash),
+    Network(NetworkHash),
+}
+
+impl BanTarget {
+    /// Returns what a player can be banned by, the account first.
+    pub(crate) fn all_of(player: &Player) -> impl Iterator<Item = Self> + use<> {
+        Self::all(player.admission().map(|it| it.account), player.network())
+    }
+
+    fn all(account: Option<AccountHash>, network: NetworkHash) -> impl Iterator<Item = Self> {
+        account
+            .map(Self::Account)
+            .into_iter()
+            .chain([Self::Network(network)])
+    }
+}
+
+/// A temporary ban from all rooms.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ban {
+    /// The player, account or address, as the operator named it.
+    pub(crate) who: String,
+    pub(crate) target: BanTarget,
+    pub(crate) until: Micros,
+    pub(crate) reason: Reason,
+}
+
+impl Ban {
+    /// Returns `None` for the server's own machine.
+    pub(crate) fn new(who: &str, target: BanTarget, until: Micros, reason: Reason) -> Option<Self> {
+        (target != BanTarget::Network(NetworkHash::UNKNOWN)).then(|| Self {
+            // The length of an account is unlimited, but that of a log entry is not.
+            who: who.chars().take(MAX_NAME_BYTES).collect(),
+            target,
+            until,
+            reason,
+        })
+    }
+
+    /// Returns the remaining seconds, rounded up.
+    pub(crate) fn seconds_left(&self, now: Micros) -> u32 {
+        u32::try_from(self.until.since(now).0.div_ceil(1_000_000)).unwrap_or(u32::MAX)
+    }
+
+    pub(crate) fn refusal(&self, now: Micros) -> Refusal {
+        Refusal::Removed {
+            reason: self.reason,
+            minutes: self.seconds_left(now).div_ceil(60),
+        }
+    }
+}
+
+/// At most one ban per target. Names are not unique, because any player can choose any name.
+#[derive(Debug, Default)]
+pub(crate) struct BanList(BTreeMap<BanTarget, Ban>);
+
+impl BanList {
+    pub(crate) fn active(&self, now: Micros) -> impl Iterator<Item = &Ban> {
+        self.0.values().filter(move |ban| ban.until > now)
+    }
+
+    pub(crate) fn contains(&self, ban: &Ban) -> bool {
+        self.0.get(&ban.target) == Some(ban)
+    }
+
+    pub(crate) fn find(
+        &self,
+        now: Micros,
+        account: Option<AccountHash>,
+        network: NetworkHash,
+    ) -> Option<&Ban> {
+        self.find_any(now, BanTarget::all(account, network))
+    }
+
+    pub(crate) fn find_any(
+        &self,
+        now: Micros,
+        targets: impl Iterator<Item = BanTarget>,
+    ) -> Option<&Ban> {
+        targets
+            .filter_map(|target| self.0.get(&target))
+            .find(|ban| ban.until > now)
+    }
+
+    pub(crate) fn insert(&mut self, ban: Ban) {
+        self.0.insert(ban.target, ban);
+    }
+
+    /// Lifts exactly this ban, so that a repeated entry cannot lift a later one.
+    pub(crate) fn remove(&mut self, ban: &Ban) {
+        if self.contains(ban) {
+            self.0.remove(&ban.target);
+        }
+    }
+
+    pub(crate) fn drop_expired(&mut self, now: Micros) {
+        self.0.retain(|_, ban| ban.until > now);
+    }
+}
