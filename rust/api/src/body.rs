@@ -6,7 +6,7 @@ use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use serde::de::DeserializeOwned;
 use tokio::time;
 
-use crate::{error::ApiError, limits};
+use crate::{audit::BodyArguments, error::ApiError, limits};
 
 /// A request's body, of at most `BYTES_MAX` bytes. An empty body stands for `{}`. The content type
 /// is ignored, so that `curl -d` is enough: no browser adds the token to a forged request.
@@ -24,6 +24,7 @@ impl<S: Sync, T: DeserializeOwned, const BYTES_MAX: usize> FromRequest<S>
         } else {
             limits::RECEIVE_TIMEOUT
         };
+        let audited = request.extensions().get::<BodyArguments>().cloned();
         let body = Limited::new(request.into_body(), BYTES_MAX).collect();
         let bytes = match time::timeout(timeout, body).await {
             Ok(Ok(body)) => body.to_bytes(),
@@ -38,6 +39,9 @@ impl<S: Sync, T: DeserializeOwned, const BYTES_MAX: usize> FromRequest<S>
             }
         };
         let json: &[u8] = if bytes.is_empty() { b"{}" } else { &bytes };
+        if let Some(arguments) = audited {
+            arguments.record(json);
+        }
         let value = serde_json::from_slice(json);
         value
             .map(Self)

@@ -12,6 +12,7 @@
 //! The requests and most answers are the types of [`synced_server_core::requests`]. This crate adds
 //! the answers that it merges, and tells clients the route of each request ([`Endpoint`]).
 
+mod audit;
 mod body;
 mod caller;
 mod client;
@@ -32,6 +33,7 @@ mod state;
 mod token;
 
 pub use self::{
+    audit::AUDIT_TARGET,
     client::{Client, ClientError},
     cluster::ServerFailure,
     endpoint::{Call, Endpoint, room_path},

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// How often a request has been passed on. Servers with outdated directories can name each other.
-const HOPS: HeaderName = HeaderName::from_static("synced-hops");
+pub(crate) const HOPS: HeaderName = HeaderName::from_static("synced-hops");
 
 /// Repeats a `GET` that failed with [`ApiError::elsewhere`] at that server, and streams the
 /// response. The other server trusts this one to have authorized the request.

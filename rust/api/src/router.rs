@@ -13,6 +13,7 @@ use http::header;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::{
+    audit::{self, AuditLog},
     caller::Caller,
     dashboard,
     guard::{self, Guard},
@@ -51,7 +52,11 @@ pub(crate) fn router(state: ApiState) -> Router {
     let guarded: Router = Router::new()
         .fallback_service(guarded.with_state::<()>(state.clone()))
         .layer(from_fn_with_state(state.clone(), proxy::pass_on))
-        .layer(from_fn(guard::authorize));
+        .layer(from_fn(guard::authorize))
+        .layer(from_fn_with_state(
+            AuditLog::new(state.tokens().cloned()),
+            audit::record,
+        ));
     let guard = Arc::new(Guard::new(state.tokens().cloned()));
     let identify = move |Extension(caller): Extension<Caller>, request: Request, next: Next| {
         let guard = guard.clone();

@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-use ring::hmac;
+use ring::{digest, hmac};
 use synced_protocol::hexadecimal;
 
 /// The length of 128 bits in hexadecimal.
@@ -32,6 +32,11 @@ impl Token {
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
+    }
+
+    /// Returns the start of the token's SHA-256 hash, which names the token without revealing it.
+    pub(crate) fn id(&self) -> String {
+        hexadecimal::encode(&digest::digest(&digest::SHA256, self.0.as_bytes()).as_ref()[..6])
     }
 
     /// Compares in constant time.

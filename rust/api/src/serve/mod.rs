@@ -126,7 +126,7 @@ fn serve(connection: HttpConnection, router: Router, connections: &mut Connectio
             client,
             certificate,
         } => {
-            let caller = Caller::new(client, certificate);
+            let caller = Caller::new(client, certificate).with_fingerprint_of(&connection);
             connections.spawn(caller.clone(), http3::serve(connection, router, caller));
         }
         HttpConnection::Tcp {

@@ -6,6 +6,7 @@
 mod support;
 
 mod api;
+mod audit;
 mod configuration;
 mod creating;
 mod hostile_text;

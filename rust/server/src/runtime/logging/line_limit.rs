@@ -5,6 +5,7 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
+use synced_api::AUDIT_TARGET;
 use synced_protocol::{log_throttle::LogThrottle, time::Micros};
 use synced_transport::clock;
 use tracing::{Event, Level, Subscriber, callsite::Identifier};
@@ -21,7 +22,7 @@ pub(crate) const GAME_OUTPUT: &str = "game_server";
 static SUPPRESSED: AtomicU64 = AtomicU64::new(0);
 static REPORTS: Mutex<LogThrottle> = Mutex::new(LogThrottle::new(1));
 
-/// Throttles log lines per call site. Debug and trace lines are not throttled.
+/// Throttles log lines per call site. Debug, trace and audit lines are not throttled.
 #[derive(Debug)]
 pub(super) struct LineLimit(Mutex<LogThrottle<Identifier>>);
 
@@ -44,7 +45,7 @@ impl<S: Subscriber> Layer<S> for LineLimit {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let metadata = event.metadata();
         let is_allowed = *metadata.level() > Level::INFO
-            || metadata.target() == GAME_OUTPUT
+            || [GAME_OUTPUT, AUDIT_TARGET].contains(&metadata.target())
             || self.allows(clock::now(), metadata.callsite());
         if !is_allowed {
             SUPPRESSED.fetch_add(1, Ordering::Relaxed);
@@ -92,6 +93,10 @@ mod tests {
             assert!((1_000..1_100).contains(&flood), "{flood}");
             tracing::warn!("the disk is full");
             assert_eq!(count.load(Ordering::Relaxed), flood + 1);
+            for _ in 0..5_000 {
+                tracing::info!(target: AUDIT_TARGET, "an action");
+            }
+            assert_eq!(count.load(Ordering::Relaxed), flood + 5_001);
         });
     }
 }

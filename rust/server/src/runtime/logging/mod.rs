@@ -5,6 +5,7 @@ mod one_line;
 
 use std::io::{self, IsTerminal as _};
 
+use synced_api::AUDIT_TARGET;
 use tracing_subscriber::{EnvFilter, layer::SubscriberExt as _, util::SubscriberInitExt as _};
 
 use crate::config::values::{LogFilter, LogFormat};
@@ -16,11 +17,14 @@ pub(crate) use line_limit::{GAME_OUTPUT, report_suppressed_lines};
 /// The JIT compiler logs all generated code at the `info` level.
 const SILENCED: &str = "cranelift=warn";
 
-/// Starts logging to standard error.
+/// Starts logging to standard error. The audit log is on unless the filter names it.
 pub(crate) fn start(filter: &LogFilter, format: LogFormat) {
     let has_colors = io::stderr().is_terminal();
     let logs = tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new(format!("{SILENCED},{}", filter.0)))
+        .with_env_filter(EnvFilter::new(format!(
+            "{SILENCED},{AUDIT_TARGET}=info,{}",
+            filter.0
+        )))
         .with_writer(move || OneLine::new(io::stderr(), has_colors))
         .with_ansi(has_colors);
     match format {
