@@ -357,6 +357,8 @@ pub struct RoomsConfig {
     pub close_after: Micros,
     /// How long a persistent room stays in memory without players.
     pub unload_after: Micros,
+    /// How long a persistent room is kept without a visit. `None` keeps it until it is closed.
+    pub expire_after: Option<Micros>,
     /// How long a server may be down before other servers take its replicas.
     pub replace_after: Micros,
     /// The protocol for transactions between rooms. All servers must have the same.
@@ -383,6 +385,7 @@ impl RoomsConfig {
         allows_anonymous_persistent: false,
         close_after: Micros::from_secs(60),
         unload_after: Micros::from_secs(60),
+        expire_after: None,
         replace_after: Micros::from_secs(30),
         commit_protocol: CommitProtocol::Parallel,
     };

@@ -249,6 +249,7 @@ async fn add_leaders(state: &ApiState, rooms: &mut [Room]) -> Result<(), ApiErro
         for room in &mut *rooms {
             if let Some(led) = led.get(&room.code) {
                 room.players = u32::try_from(led.players).unwrap_or(u32::MAX);
+                room.size_bytes = led.size_bytes;
                 room.activity = Some(RoomActivity {
                     leader: Some(server),
                     nodes: Some(led.nodes as u64),

@@ -69,9 +69,18 @@ fn table(rooms: &[Room]) -> String {
     if rooms.is_empty() {
         return "there are no rooms besides the default room\n".to_owned();
     }
-    let mut table = Table::with_left(&[1, 2, 4, 5, 6]);
+    let mut table = Table::with_left(&[1, 2, 7, 8, 9]);
     table.row([
-        "code", "name", "game", "players", "options", "region", "servers",
+        "code",
+        "name",
+        "game",
+        "players",
+        "size",
+        "age",
+        "last visit",
+        "options",
+        "region",
+        "servers",
     ]);
     for room in rooms {
         let options = [
@@ -104,12 +113,29 @@ fn table(rooms: &[Room]) -> String {
             room.name.escape_debug().to_string(),
             format!("{} {}", room.game, room.game_version),
             format!("{}/{}", room.players, room.players_max),
+            format!("{} kB", room.size_bytes / 1_000),
+            time_since(room.created_at.as_deref()).unwrap_or_default(),
+            match time_since(room.visited_at.as_deref()) {
+                _ if room.players > 0 => "now".to_owned(),
+                Some(time) => format!("{time} ago"),
+                None => "never".to_owned(),
+            },
             options.join(","),
             room.region.escape_debug().to_string(),
             servers,
         ]);
     }
     table.to_string()
+}
+
+/// Formats the time that has passed since an RFC 3339 timestamp.
+fn time_since(timestamp: Option<&str>) -> Option<String> {
+    let elapsed = humantime::parse_rfc3339(timestamp?).ok()?.elapsed();
+    Some(match elapsed.unwrap_or_default().as_secs() / 60 {
+        minutes @ ..120 => format!("{minutes}m"),
+        minutes @ 120..2_880 => format!("{}h", minutes / 60),
+        minutes => format!("{}d", minutes / 1_440),
+    })
 }
 
 fn listed(servers: &[u16]) -> String {

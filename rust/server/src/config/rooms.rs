@@ -1,12 +1,12 @@
 //! The `[rooms]` and `[[games]]` sections.
 
 use serde::Deserialize;
-use synced_protocol::{limits::MAX_GAME_BYTES, message::Game};
+use synced_protocol::{limits::MAX_GAME_BYTES, message::Game, time::Micros};
 use synced_server_core::RoomsConfig;
 
 use super::{
     game_server::GameServerCommand,
-    values::{BoundedInt, FilePath, Millis, Replicas, Text},
+    values::{BoundedInt, FilePath, HumanDuration, Millis, Replicas, Text},
 };
 
 const WEEK_MS: u32 = 7 * 24 * 3_600_000;
@@ -22,6 +22,7 @@ pub(crate) struct RoomSettings {
     anonymous_persistent: bool,
     close_after_ms: Millis<100, WEEK_MS>,
     unload_after_ms: Millis<100, WEEK_MS>,
+    expire_after: Option<HumanDuration<3_650>>,
     replace_after_ms: Millis<100, WEEK_MS>,
 }
 
@@ -35,6 +36,9 @@ impl RoomSettings {
             allows_anonymous_persistent: self.anonymous_persistent,
             close_after: self.close_after_ms.0,
             unload_after: self.unload_after_ms.0,
+            expire_after: self
+                .expire_after
+                .map(|time| Micros::from_secs(time.0.as_secs())),
             replace_after: self.replace_after_ms.0,
             ..RoomsConfig::DEFAULT
         }

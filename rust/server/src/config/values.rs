@@ -39,6 +39,7 @@ pub(crate) use deserialize_from_text;
 
 deserialize_from_text!(
     [const MAX: usize] Text<MAX>,
+    [const DAYS_MAX: u64] HumanDuration<DAYS_MAX>,
     [] ListenAddress,
     [] FilePath,
     [] LogFilter,

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use synced_events::json;
 use synced_protocol::{
     game_server::Ticket,
     hexadecimal,
@@ -18,7 +19,7 @@ use crate::{
         self,
         change::{DirectoryChange, RoomSearch},
         copies::{self, Copies},
-        record::RoomRecord,
+        record::{RoomRecord, listed_bytes},
     },
     lobby::open_request::open_request,
     requests::{
@@ -140,7 +141,14 @@ pub(super) fn led(codes: Vec<String>, held: &Rooms, io: &ServerIo<'_>) -> LedRoo
         let id = find(&code.clone().into(), io).ok()?.id;
         let world = held.world(id).filter(|_| held.leader(id) == Some(own_id))?;
         let (players, nodes) = (world.player_count(), world.nodes().len());
-        Some((code, LedRoom { players, nodes }))
+        Some((
+            code,
+            LedRoom {
+                players,
+                nodes,
+                size_bytes: listed_bytes(world),
+            },
+        ))
     });
     led.collect()
 }
@@ -177,6 +185,9 @@ pub(super) fn describe(room: &RoomRecord) -> Option<Room> {
 /// Returns what the directory knows about every room, including the default room.
 fn without_settings(room: &RoomRecord) -> Room {
     Room {
+        created_at: room.created_at.map(json::time),
+        visited_at: room.visited_at.map(json::time),
+        size_bytes: room.status.usage.bytes,
         players: room.status.players,
         servers: room.members().map(|server| server.0).collect(),
         target: room.target.iter().map(|server| server.0).collect(),

@@ -26,6 +26,8 @@ pub(crate) enum DirectoryChange {
     /// Adds a ban, in place of any other on the same account or network.
     Ban(Box<Ban>),
     Unban(Box<Ban>),
+    /// Records the session time of a visit that no report of players has shown.
+    Visit(GroupId, Micros),
     /// Sets a room's target servers.
     Place {
         room: GroupId,

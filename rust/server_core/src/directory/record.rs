@@ -10,6 +10,7 @@ use synced_protocol::{
     store::MemberAddress,
     time::Micros,
 };
+use synced_world::World;
 
 use crate::{
     config::RoomsConfig,
@@ -71,6 +72,13 @@ pub(crate) struct RoomUsage {
     pub(crate) sites: u32,
     /// Who held how much of a persistent room when it was last empty.
     pub(crate) saved: Vec<(Payer, Holding)>,
+    /// The [size](listed_bytes) of a persistent room when it was last empty.
+    pub(crate) bytes: u64,
+}
+
+/// Returns a world's size in bytes, rounded up so that most changes need no entry in the directory.
+pub(crate) const fn listed_bytes(world: &World) -> u64 {
+    (world.bytes() as u64).next_multiple_of(1_000)
 }
 
 /// The state of a member's copy of a room. The variants are ordered from best to worst.
@@ -105,6 +113,10 @@ pub(crate) struct RoomRecord {
     pub(crate) incomplete: Vec<(ReplicaId, CopyState)>,
     /// The number of players that quick match expects, and the session time of its last choice.
     pub(crate) reserved: (u32, Micros),
+    /// The session time of the creation. `None` for the default room.
+    pub(crate) created_at: Option<Micros>,
+    /// The session time at which the room was last known to have a player or a transaction.
+    pub(crate) visited_at: Option<Micros>,
 }
 
 impl RoomRecord {
@@ -127,6 +139,8 @@ impl RoomRecord {
             damaged: Vec::new(),
             incomplete: Vec::new(),
             reserved: (0, Micros::ZERO),
+            created_at: None,
+            visited_at: None,
         }
     }
 
@@ -143,6 +157,15 @@ impl RoomRecord {
         self.settings
             .as_ref()
             .is_none_or(|settings| settings.info.is_persistent)
+    }
+
+    /// Whether a persistent room has had no visit for `lifetime`, at a session time.
+    pub(crate) fn is_expired(&self, now: Micros, lifetime: Micros) -> bool {
+        let used_at = self.created_at.max(self.visited_at);
+        self.settings.is_some()
+            && self.is_persistent()
+            && self.status.players == 0
+            && used_at.is_some_and(|at| now.since(at) >= lifetime)
     }
 
     pub(crate) fn members(&self) -> impl Iterator<Item = ServerId> {

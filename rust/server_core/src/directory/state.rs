@@ -255,7 +255,12 @@ impl DirectoryState {
             DirectoryChange::Open(request) => {
                 Applied::Open(request.settings.request, self.open(now, *request))
             }
-            DirectoryChange::Report(room, status) => self.update(room, |room| report(room, status)),
+            DirectoryChange::Report(room, status) => {
+                self.update(room, |room| report(now, room, status))
+            }
+            DirectoryChange::Visit(room, at) => {
+                self.update(room, |room| room.visited_at = room.visited_at.max(Some(at)))
+            }
             DirectoryChange::Place {
                 room,
                 target,
@@ -349,7 +354,7 @@ impl DirectoryState {
                 })
                 .map(|(room, _)| room.id),
         };
-        let opened = found.map_or_else(|| self.create(request), Opened::Found);
+        let opened = found.map_or_else(|| self.create(now, request), Opened::Found);
         if let Opened::Created(id) | Opened::Found(id) = opened {
             self.update(id, |room| {
                 room.reserved = (room.expected_players(now).saturating_add(1), now)
@@ -358,7 +363,7 @@ impl DirectoryState {
         opened
     }
 
-    fn create(&mut self, request: OpenRequest) -> Opened {
+    fn create(&mut self, now: Micros, request: OpenRequest) -> Opened {
         let OpenRequest {
             mut settings,
             mut servers,
@@ -407,7 +412,10 @@ impl DirectoryState {
                 self.load(replica.server()).leaders,
             )
         });
-        self.insert(RoomRecord::new(id, Some(Arc::new(settings)), servers));
+        self.insert(RoomRecord {
+            created_at: Some(now),
+            ..RoomRecord::new(id, Some(Arc::new(settings)), servers)
+        });
         Opened::Created(id)
     }
 
@@ -504,9 +512,12 @@ fn count(loads: &mut BTreeMap<ServerId, RoomLoad>, room: &RoomRecord, add: fn(u3
 }
 
 /// Ignores a report that a later one has overtaken.
-fn report(room: &mut RoomRecord, status: RoomStatus) {
+fn report(now: Micros, room: &mut RoomRecord, status: RoomStatus) {
     if (status.term, status.index) < (room.status.term, room.status.index) {
         return;
+    }
+    if room.status.players > 0 || status.players > 0 {
+        room.visited_at = room.visited_at.max(Some(now));
     }
     let before = &room.status.members;
     room.is_original &= status.members.len() == before.len()

@@ -53,6 +53,13 @@ pub struct Room {
     pub has_password: bool,
     /// Whether the room stays open without players.
     pub persistent: bool,
+    /// When the room was created, in RFC 3339. Null for the default room.
+    pub created_at: Option<String>,
+    /// When a player last joined or left, or a transaction last reached the empty room, to within a
+    /// minute, in RFC 3339. Null if that has never happened, and for the default room.
+    pub visited_at: Option<String>,
+    /// An upper bound on the encoded size of the world, without its log, in steps of 1,000 bytes.
+    pub size_bytes: u64,
     /// The number of players on all servers.
     pub players: u32,
     /// The number of players at which the room is full.
@@ -120,6 +127,8 @@ pub struct LedRoom {
     pub players: usize,
     /// The number of synced nodes.
     pub nodes: usize,
+    /// See [`Room::size_bytes`].
+    pub size_bytes: u64,
 }
 
 /// Creates a room.

@@ -3,6 +3,7 @@
 //! An event visits only its own room, and a room without work has no deadline, so the cost of an
 //! event does not depend on the number of rooms.
 
+mod expiry;
 pub(crate) mod games;
 pub(crate) mod io;
 pub(crate) mod patrol;
@@ -399,7 +400,7 @@ impl Rooms {
                 // Another server may have finished the repair since.
                 if let Some(id) = self.backlog.0.pop_first()
                     && let Some(record) = io.directory.state().room(id)
-                    && has_work(record, &Copies::of(record, io.cluster), io.cluster)
+                    && has_work(record, &Copies::of(record, io.cluster), io)
                 {
                     self.open(id, io);
                 }
@@ -574,7 +575,7 @@ impl Rooms {
         if must_run(record, presence) && opening == Opening::AtOnce {
             self.open(id, io);
         } else if presence != GroupPresence::Running
-            && has_work(record, &Copies::of(record, io.cluster), io.cluster)
+            && has_work(record, &Copies::of(record, io.cluster), io)
         {
             self.backlog.0.insert(id);
         } else if let Some(slot) = self.loaded.get_mut(&id) {
@@ -648,11 +649,15 @@ fn must_run(record: &RoomRecord, presence: GroupPresence) -> bool {
     }
 }
 
-/// Whether this server must open, give up or delete its replica of a room.
-fn has_work(record: &RoomRecord, copies: &Copies, cluster: &Cluster) -> bool {
+/// Whether this server must open, close, give up or delete its replica of a room.
+fn has_work(record: &RoomRecord, copies: &Copies, io: &ServerIo<'_>) -> bool {
+    let cluster = &*io.cluster;
     match cluster.consensus().presence(record.id) {
         presence if !record.involves(cluster.replica().server()) => {
             presence != GroupPresence::Absent
+        }
+        GroupPresence::Running | GroupPresence::Unloaded if expiry::is_due(record, copies, io) => {
+            true
         }
         // A failure of the default room is that of the server, which the operator resolves.
         GroupPresence::Running => {

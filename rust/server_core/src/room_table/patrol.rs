@@ -50,7 +50,7 @@ impl Patrol {
     pub(super) fn step(
         &mut self,
         io: &mut ServerIo<'_>,
-        has_work: impl Fn(&RoomRecord, &Copies, &Cluster) -> bool,
+        has_work: impl Fn(&RoomRecord, &Copies, &ServerIo<'_>) -> bool,
     ) -> Vec<GroupId> {
         let (mut selected, mut reports) = (Vec::new(), 0);
         if io.now < self.step_at {
@@ -69,7 +69,7 @@ impl Patrol {
             health = health.with(copies.health(wanted), || room.label());
             if !io.cluster.has_failed() {
                 reports += usize::from(report_copy(room, io));
-                selected.extend(has_work(room, &copies, io.cluster).then_some(room.id));
+                selected.extend(has_work(room, &copies, io).then_some(room.id));
             }
         }
         (self.health, self.step_at) = (health, io.now + ROUND_INTERVAL);

@@ -10,13 +10,14 @@ use synced_protocol::{
 };
 use synced_world::World;
 
+use super::expiry::{Visits, is_expired};
 use crate::{
     cluster::config::PLAYERS_MORE_MAX,
     directory::{
         self,
         change::DirectoryChange,
         copies::Copies,
-        record::{RoomRecord, RoomStatus, RoomUsage},
+        record::{RoomRecord, RoomStatus, RoomUsage, listed_bytes},
     },
     room::{Room, io::RoomIo, tally::saved_holdings},
 };
@@ -73,6 +74,8 @@ pub(super) struct Upkeep {
     was_visited: bool,
     /// A server with players and with the room's rules, which this leader lacks.
     successor: Option<ServerId>,
+    visits: Visits,
+    is_expiry_logged: bool,
     /// When this follower considers sending its players to the leader.
     gather_at: Option<Micros>,
     /// The time from which this follower tries to unload the room, as its leader did.
@@ -93,6 +96,8 @@ impl Upkeep {
             abandoned_since: None,
             was_visited: false,
             successor: None,
+            visits: Visits::default(),
+            is_expiry_logged: false,
             gather_at: None,
             unload_at: None,
             reported: None,
@@ -169,6 +174,10 @@ impl Upkeep {
             self.yield_leadership(io);
         }
         let is_settled = io.cluster.is_leader() && self.lead(room.world(), record, io);
+        let is_visit_listed = self.visits.report(room.world(), record, io);
+        if !is_visit_listed {
+            self.retry(io);
+        }
         if self.occupancy.players > 0
             || self.occupancy.has_local_players
             || self.occupancy.has_transactions
@@ -194,12 +203,24 @@ impl Upkeep {
             room.release_buffers();
             self.abandoned_since.unwrap_or(io.now)
         });
-        if record.is_persistent() {
-            return self.unload(empty_since, is_settled, io);
+        // A connection may be that of a player who is about to join.
+        let has_expired = io.cluster.is_leader()
+            && is_visit_listed
+            && !self.occupancy.has_connections
+            && is_expired(record, io);
+        if record.is_persistent() && !has_expired {
+            return self.unload(empty_since, is_settled && is_visit_listed, io);
         }
-        if io.cluster.is_leader() && self.has_reached(empty_since + io.config.rooms.close_after, io)
+        if has_expired
+            || io.cluster.is_leader()
+                && self.has_reached(empty_since + io.config.rooms.close_after, io)
         {
             if let Some(until) = room.seal(io) {
+                if has_expired && !std::mem::replace(&mut self.is_expiry_logged, true) {
+                    tracing::info!(
+                        "closing the room, which has had no visit for rooms.expire_after"
+                    );
+                }
                 directory::submit(
                     io.now,
                     DirectoryChange::Close {
@@ -349,12 +370,18 @@ impl Upkeep {
         } else {
             0
         };
-        let saved = if players == 0 && io.info().is_some_and(|info| info.is_persistent) {
-            saved_holdings(world, io.creator())
+        let usage = if players == 0 && io.info().is_some_and(|info| info.is_persistent) {
+            RoomUsage {
+                sites,
+                saved: saved_holdings(world, io.creator()),
+                bytes: listed_bytes(world),
+            }
         } else {
-            record.status.usage.saved.clone()
+            RoomUsage {
+                sites,
+                ..record.status.usage.clone()
+            }
         };
-        let usage = RoomUsage { sites, saved };
         let Some(position) = io.cluster.consensus().position(record.id) else {
             return false;
         };

@@ -7,15 +7,17 @@ export const count = orDash(new Intl.NumberFormat("en", { maximumFractionDigits:
 export const percent = orDash((value) => `${Number(value.toFixed(1))}%`);
 export const duration = orDash((us) => (us < 1e6 ? `${digits(us / 1e3)} ms` : `${digits(us / 1e6)} s`));
 
-export const rate = orDash((bytes) => {
-  if (bytes < 1e3) return `${digits(bytes)} B/s`;
-  return bytes < 1e6 ? `${digits(bytes / 1e3)} kB/s` : `${digits(bytes / 1e6)} MB/s`;
+export const size = orDash((bytes) => {
+  if (bytes < 1e3) return `${digits(bytes)} B`;
+  return bytes < 1e6 ? `${digits(bytes / 1e3)} kB` : `${digits(bytes / 1e6)} MB`;
 });
+export const rate = orDash((bytes) => `${size(bytes)}/s`);
 
-export function minutes(total) {
+export const minutes = orDash((total) => {
   if (total < 120) return `${total} min`;
   return total < 2880 ? `${Math.round(total / 60)} h` : `${Math.round(total / 1440)} days`;
-}
+});
+export const ago = orDash((total) => (total === 0 ? "now" : `${minutes(total)} ago`));
 
 export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
 

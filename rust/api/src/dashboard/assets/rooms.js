@@ -19,6 +19,9 @@ export function roomsPage() {
       { title: "Settings", show: (_, room) => roomBadges(room) },
       { title: "Players", class: "number", value: (room) => room.players, show: occupancy },
       { title: "Nodes", class: "number", value: (room) => room.nodes, show: format.count },
+      { title: "Size", class: "number", value: (room) => room.size_bytes, show: format.size },
+      { title: "Age", class: "number", value: (room) => minutesSince(room.created_at), show: format.minutes },
+      { title: "Last visit", class: "number", value: (room) => (room.players > 0 ? 0 : minutesSince(room.visited_at)), show: format.ago },
       { title: "Leader", value: (room) => room.leader },
       { title: "Servers", value: (room) => room.servers.join(", ") },
       { title: "Actions", class: "actions", show: (_, room) => roomButtons(cluster, room.code) },
@@ -57,4 +60,8 @@ export function roomButtons(cluster, code) {
 
 function occupancy(players, room) {
   return room.players_max ? `${format.count(players)} of ${format.count(room.players_max)}` : format.count(players);
+}
+
+function minutesSince(time) {
+  return time && Math.max(0, Math.floor((Date.now() - Date.parse(time)) / 60e3));
 }

@@ -162,3 +162,41 @@ fn a_backup_of_a_room_is_restored_into_a_new_room() {
     net.paint(bob, cup, 3);
     net.run_until(SECOND, |net| net.has_copies(bob, 3));
 }
+
+#[test]
+fn a_persistent_room_expires_and_a_backup_or_a_move_is_no_visit() {
+    let mut net = with_short_delays(3);
+    let [(ann, _), (bob, _)] = [(); 2].map(|()| net.open_with_cup(persistent()));
+    let (code, room) = (net.code(ann), net.code(ann).to_string());
+    net.run(SECOND);
+    net.leave(ann);
+    let left_at = net.now();
+    net.run_until(Micros::from_secs(3), |net| net.holders(code).is_empty());
+    let listed = net.operate(&json!({"do": "room", "room": room}));
+    assert_eq!(listed["size_bytes"], 1_000);
+    for (field, second) in [("created_at", 20), ("visited_at", 21)] {
+        let time = listed[field].as_str().unwrap();
+        assert!(
+            time.starts_with(&format!("2023-11-14T22:13:{second}")),
+            "{listed}"
+        );
+    }
+
+    let lifetime = Micros::from_secs(8);
+    net.config.rooms.expire_after = Some(lifetime);
+    restart(&mut net);
+    net.operate(&json!({"do": "backup", "from": 0, "room": room}));
+    net.operate(&json!({"do": "move_room", "room": room, "to": [2]}));
+    net.run_until(lifetime, |net| net.holders(code).is_empty());
+    net.run_until(lifetime, |net| {
+        net.running()
+            .all(|(_, server, _)| server.core.room_group(code).is_none())
+    });
+    let unvisited = net.now().since(left_at);
+    assert!(
+        (lifetime..lifetime + Micros::from_millis(1_500)).contains(&unvisited),
+        "{unvisited:?}"
+    );
+    assert_eq!(net.refusal(in_room("Cleo", by_code(code))), CLOSED);
+    assert!(net.has_copies(bob, 3), "a room with a player stays");
+}

@@ -235,6 +235,47 @@ fn a_transaction_is_counted_as_open_until_it_is_decided() {
 }
 
 #[test]
+fn payments_keep_a_vault_from_expiring() {
+    let lifetime = Micros::from_secs(5);
+    let mut net = cluster(3, |net| {
+        net.config.rooms.expire_after = Some(lifetime);
+        net.config.rooms.unload_after = SECOND;
+    });
+    let [home, vault] = [(); 2].map(|()| net.bank(persistent()));
+    net.leave(vault.player);
+    for _ in 0..3 {
+        net.run(Micros::from_secs(4));
+        assert_eq!(net.transact(home.player, pay(home, vault, 1)), COMMITTED);
+    }
+    net.run(lifetime + Micros::from_secs(2));
+    let closed = RoomFault::Refused(RoomRefusal::Closed);
+    assert_eq!(
+        net.transact(home.player, pay(home, vault, 1)),
+        aborted(1, closed)
+    );
+    assert_eq!(net.coins([home]), [97]);
+}
+
+#[test]
+fn a_vault_does_not_expire_while_a_payment_is_undecided() {
+    let mut net = cluster(3, |net| net.config.rooms.expire_after = Some(SECOND));
+    let (home, vault) = (net.bank_on(&[3]), net.bank(persistent()));
+    net.operate(&json!({"do": "move_room", "room": vault.code.to_string(), "to": [1]}));
+    net.run(SECOND);
+    net.leave(vault.player);
+    net.run(MOMENT);
+    net.propose(home.player, pay(home, vault, 1));
+    net.run_until(SECOND, |net| net.open_intents(vault) == 1);
+    net.kill(server(3));
+    net.run(Micros::from_secs(5));
+    assert_eq!(net.open_intents(vault), 1);
+    net.start(server(3));
+    net.run_until(Micros::from_secs(8), |net| {
+        net.core(server(1)).room_group(vault.code).is_none()
+    });
+}
+
+#[test]
 fn a_commit_is_decided_three_message_delays_after_its_receipt() {
     let mut net = cluster(5, |_| {});
     let banks @ [a, b, c] =
