@@ -44,6 +44,7 @@ pub use self::{
         internal::{ApiTokens, GetTokens},
         players::{Kicked, PlayerList, Unban},
         servers::DrainServer,
+        stored_data::{Assign, IdentityAction, IdentityPage, RoomFailure, SearchIdentity},
         worlds::BackUp,
     },
     serve::{ApiConfig, ApiServer},

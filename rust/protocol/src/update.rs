@@ -52,9 +52,10 @@ pub enum Cause {
 
 impl Cause {
     /// Returns the cause for a player's transaction. Its `seq` is 0 if it answers no proposal.
+    /// That of the server identifies an operator's request, which does not concern players.
     #[must_use]
     pub const fn of(player: PlayerId, seq: ClientSeq) -> Self {
-        if seq.0 == 0 {
+        if seq.0 == 0 || player.0 == PlayerId::SERVER.0 {
             Self::Entry
         } else {
             Self::Proposal { player, seq }

@@ -19,7 +19,7 @@ use crate::{
     cli::{Cli, Command},
     commands::{
         api_token, backup, check_update, cluster, maintenance, mods, players, recording, repair,
-        rooms, serve, status, token,
+        rooms, serve, status, stored_data, token,
     },
 };
 
@@ -43,6 +43,8 @@ fn main() -> ExitCode {
         Command::ApiToken(options) => api_token::print(&options),
         Command::Record(options) => recording::record(&options),
         Command::State(options) => recording::show(&options),
+        Command::Set(options) => stored_data::set(options),
+        Command::Identity(command) => stored_data::identity(command),
         Command::CheckUpdate(options) => check_update::run(&options),
         Command::Mod(command) => mods::run(command),
         Command::Token(options) => token::run(&options),

@@ -11,6 +11,7 @@
 //! - `room_table`: opens, schedules, unloads and deletes this server's replicas of rooms;
 //! - `room`: one world with its players, rules, log and live values;
 //! - `admin`: executes the [`requests`] of operators;
+//! - `stored_data`: finds saved values for operators, and turns their edits into transactions;
 //! - `feed`: passes on the log entries of watched rooms.
 //!
 //! A proposal on the confirmed lane goes through these steps:
@@ -49,6 +50,7 @@ mod secret;
 mod server;
 mod stats;
 mod stats_report;
+mod stored_data;
 mod timers;
 
 pub use backup_file::BackupFile;

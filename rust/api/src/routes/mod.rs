@@ -7,4 +7,5 @@ pub(crate) mod players;
 pub(crate) mod recording;
 pub(crate) mod rooms;
 pub(crate) mod servers;
+pub(crate) mod stored_data;
 pub(crate) mod worlds;

@@ -111,8 +111,8 @@ impl Endpoint for CreateRoom {
     }
 }
 
-/// Returns the key by which the directory recognizes a repeated request.
-fn request_key(headers: &HeaderMap) -> Result<Vec<u8>, ApiError> {
+/// Returns the key by which a server recognizes a repeated request.
+pub(super) fn request_key(headers: &HeaderMap) -> Result<Vec<u8>, ApiError> {
     match headers.get("idempotency-key") {
         Some(key) if key.is_empty() => {
             Err(ApiError::bad_request("Idempotency-Key must not be empty"))

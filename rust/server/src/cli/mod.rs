@@ -6,6 +6,7 @@ mod maintenance;
 mod recording;
 mod rooms;
 mod serve;
+mod stored_data;
 
 use std::path::PathBuf;
 
@@ -25,6 +26,7 @@ pub(crate) use self::{
     recording::{Record, RecordedTime, State},
     rooms::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
     serve::Serve,
+    stored_data::{Identity, IdentityCommand, Set},
 };
 use crate::{
     config::values::{HumanDuration, Text},
@@ -103,6 +105,12 @@ pub(crate) enum Command {
     /// Print the players, nodes and properties of a running room, or of a recording at any time.
     #[command(after_help = exit::HELP)]
     State(State),
+    /// Set a saved value with the rights of the server, and wait until that is confirmed.
+    #[command(after_help = exit::HELP)]
+    Set(Set),
+    /// Export or delete what all rooms store under a player's identity.
+    #[command(subcommand, after_help = exit::HELP)]
+    Identity(IdentityCommand),
     /// Show what a new version of the game would change in saved worlds. Changes nothing.
     ///
     /// Compares a backup, or each room in the folder of a stopped server, with the new version's

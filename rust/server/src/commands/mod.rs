@@ -16,6 +16,7 @@ pub(crate) mod rooms;
 pub(crate) mod serve;
 pub(crate) mod status;
 mod status_line;
+pub(crate) mod stored_data;
 mod table;
 mod target;
 pub(crate) mod token;

@@ -41,7 +41,9 @@ fn operations(description: &Value) -> BTreeSet<(String, String)> {
 }
 
 fn example(path: &str) -> String {
-    path.replace("{room}", "default").replace("{server}", "1")
+    path.replace("{room}", "default")
+        .replace("{server}", "1")
+        .replace("{identity}", &"a".repeat(32))
 }
 
 #[test]
@@ -248,6 +250,10 @@ fn real_requests_and_responses_match_the_openapi_description() {
         json!({"who": {"player": 1}}),
         422,
     );
+    let assignment = json!({"node": "Main", "property": "coins", "keys": ["a"], "value": 1});
+    call("POST /v1/rooms/{room}/set", assignment, 422);
+    call("POST /v1/identities/{identity}/export", none(), 200);
+    call("POST /v1/identities/{identity}/delete?from=0", none(), 200);
     let backup = call("POST /v1/rooms/{room}/backup", none(), 200);
     call("POST /v1/rooms/{room}/restore", backup, 200);
     call("DELETE /v1/rooms/{room}?force=false", none(), 200);

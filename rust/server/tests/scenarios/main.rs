@@ -15,4 +15,5 @@ mod operating;
 mod recovering;
 mod rooms;
 mod serving;
+mod stored_data;
 mod tokens;

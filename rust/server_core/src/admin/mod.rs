@@ -8,6 +8,7 @@ mod repair;
 mod rooms;
 mod servers;
 pub(crate) mod status;
+mod stored_data;
 mod survey;
 
 use bytes::Bytes;
@@ -118,6 +119,25 @@ impl Admin {
             Request::Transfer(it) => answer(it, |InRoom { room, body }| {
                 as_leader(&room, Lease::Optional, held, io, |_, io| {
                     transfer(body.to.map(ServerId), io)
+                })
+            }),
+            Request::Set(it) => answer(it, |it| {
+                as_leader(&it.room, Lease::Required, held, io, |room, io| {
+                    stored_data::set(&it, room, io)
+                })
+            }),
+            Request::CurrentRooms(it) => answer(it, |it| {
+                rooms::require_current(io).map(|()| rooms::list(it.0.from, io))
+            }),
+            Request::FindIdentity(it) => answer(it, |it| {
+                stored_data::admit_load(&it.room, io)?;
+                as_leader(&it.room, Lease::Required, held, io, |room, io| {
+                    Ok(stored_data::find(&it, room, io))
+                })
+            }),
+            Request::EraseIdentity(it) => answer(it, |it| {
+                as_leader(&it.room, Lease::Required, held, io, |room, io| {
+                    stored_data::erase(&it, room, io)
                 })
             }),
             Request::Respawn(it) => answer(it, |InRoom { room, body }| {

@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 use synced_world::{Player, World};
 
-use super::rooms::submit;
+use super::rooms::{require_current, submit};
 use crate::{
     bans::{Ban, BanTarget},
     directory::change::DirectoryChange,
@@ -138,11 +138,7 @@ fn requested_ban(
 }
 
 pub(super) fn find_bans(who: &str, io: &ServerIo<'_>) -> Result<Vec<Ban>, RequestError> {
-    if !io.cluster.has_caught_up(GroupId::DIRECTORY) {
-        return Err(RequestError::temporary(
-            "this server's list of bans may be outdated: check `synced status`",
-        ));
-    }
+    require_current(io)?;
     let network = who
         .parse()
         .map(|address| BanTarget::Network(io.port.network_hash(address)));

@@ -59,6 +59,16 @@ pub(super) fn find<'a>(room: &RoomRef, io: &ServerIo<'a>) -> Result<&'a RoomReco
     })
 }
 
+/// Fails for as long as this server's copy of the directory may lack a room or a ban.
+pub(super) fn require_current(io: &ServerIo<'_>) -> Result<(), RequestError> {
+    if io.cluster.has_caught_up(GroupId::DIRECTORY) {
+        return Ok(());
+    }
+    Err(RequestError::temporary(
+        "this server's directory may be outdated: check `synced status`",
+    ))
+}
+
 pub(super) fn ticket(room: &RoomRef, io: &ServerIo<'_>) -> Result<requests::Ticket, RequestError> {
     let room = find(room, io)?;
     let game = io.directory.game_of(room, io.config, io.cluster);

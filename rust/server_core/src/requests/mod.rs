@@ -18,9 +18,10 @@ mod room_ref;
 mod rooms;
 mod servers;
 mod status;
+mod stored_data;
 mod worlds;
 
 pub use self::{
     maintenance::*, players::*, request::*, response::*, room_ref::*, rooms::*, servers::*,
-    status::*, worlds::*,
+    status::*, stored_data::*, worlds::*,
 };

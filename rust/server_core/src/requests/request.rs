@@ -9,11 +9,12 @@ use super::{
     response::{Empty, RequestError},
     room_ref::InRoom,
     rooms::{
-        CloseRoom, CreateRoom, Created, GetLedRooms, GetRoom, GetTicket, LedRooms, ListRooms, Move,
-        Room, RoomPage, Ticket, Transfer, Transferred,
+        CloseRoom, CreateRoom, Created, GetLedRooms, GetRoom, GetTicket, LedRooms,
+        ListCurrentRooms, ListRooms, Move, Room, RoomPage, Ticket, Transfer, Transferred,
     },
     servers::{AddServers, Drain, ListMembers, Member, RemoveServers, ServerIds},
     status::{GetStatus, ServerStatus},
+    stored_data::{Assigned, EraseIdentity, FindIdentity, IdentityData, SetValue},
     worlds::{BackupParts, Despawn, GetBackupParts, NodeCount, Respawn, RestorePart},
 };
 
@@ -62,6 +63,10 @@ requests! {
     Bans(FindBans) -> Vec<Ban>,
     Ban(AddBan) -> Empty,
     Unban(LiftBan) -> Empty,
+    Set(SetValue) -> Assigned,
+    CurrentRooms(ListCurrentRooms) -> RoomPage,
+    FindIdentity(FindIdentity) -> IdentityData,
+    EraseIdentity(EraseIdentity) -> Empty,
     Respawn(InRoom<Respawn>) -> NodeCount,
     Despawn(InRoom<Despawn>) -> NodeCount,
     Backup(GetBackupParts) -> BackupParts,
@@ -77,7 +82,8 @@ requests! {
     Remove(RemoveServers) -> ServerIds,
 }
 
-const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, respawn, despawn, \
+const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, set, \
+    current_rooms, find_identity, erase_identity, respawn, despawn, \
     backup, restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, \
     maintenance, announce, cancel_maintenance, drain, add or remove";
 

@@ -17,6 +17,10 @@ pub struct ListRooms {
     pub from: u32,
 }
 
+/// Like [`ListRooms`], but waits until the server knows of no entry that its directory lacks.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct ListCurrentRooms(pub ListRooms);
+
 /// A part of the list of rooms.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]

@@ -60,6 +60,7 @@ use self::{
     log::{
         RoomLog,
         backup_parts::{BackupParts, RestoreProgress},
+        receipts::EditReceipt,
         restore,
     },
     messages::MessageRelay,
@@ -91,6 +92,7 @@ use crate::{
     },
     secret::Secret,
     stats::ServerStats,
+    stored_data::OperatorEdit,
     timers::earliest,
 };
 
@@ -793,6 +795,18 @@ impl Room {
         });
     }
 
+    /// Submits an operator's edit, if this server is the leader. The caller repeats this until the
+    /// edit has a [receipt](Self::edit_receipt).
+    pub(crate) fn submit_edit(&mut self, key: ClientSeq, edit: OperatorEdit, io: &mut RoomIo<'_>) {
+        if !self.is_restoring(io.now) {
+            self.as_leader(io, |leader, context| leader.submit_edit(key, edit, context));
+        }
+    }
+
+    pub(crate) fn edit_receipt(&mut self, key: ClientSeq) -> Option<EditReceipt> {
+        self.log.receipts().get(key)
+    }
+
     /// On the leader, updates a saved world to the scene rules. Must run before any request is
     /// handled, so that joining players see the result.
     fn update_world(&mut self, io: &mut RoomIo<'_>) {
@@ -1160,6 +1174,15 @@ impl Room {
                 .apply(commit.log_index, &commit.entry, &mut self.effects),
             proposal,
         ) {
+            (Ok(ApplyOutcome::Applied), Some((PlayerId::SERVER, key @ ClientSeq(1..)))) => {
+                self.log
+                    .receipts()
+                    .set(key, EditReceipt::Applied(commit.log_index));
+                self.on_applied(commit, edits, io);
+            }
+            (Err(reason), Some((PlayerId::SERVER, key @ ClientSeq(1..)))) => {
+                self.log.receipts().set(key, EditReceipt::Rejected(reason));
+            }
             (Ok(ApplyOutcome::Applied), _) => self.on_applied(commit, edits, io),
             (Ok(ApplyOutcome::Duplicate), _) => self.log.count_duplicate(),
             (Err(reason), Some((PlayerId::SERVER, _))) => {

@@ -24,6 +24,7 @@ use crate::{
     gateway::ledger::price,
     room::{
         context::{LeaderContext, append, append_record, network_of},
+        log::receipts::EditReceipt,
         rules::Trigger,
         tally::reserve_part,
         transactions::{
@@ -32,6 +33,7 @@ use crate::{
             proposal,
         },
     },
+    stored_data::OperatorEdit,
 };
 
 /// The interval at which a leader with transactions or waiting requests looks at their timeouts.
@@ -233,6 +235,21 @@ impl LeaderState {
         }
     }
 
+    /// Appends an operator's edit once its nodes are free, unless it is waiting already.
+    pub(in crate::room) fn submit_edit(
+        &mut self,
+        key: ClientSeq,
+        edit: OperatorEdit,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        if !self
+            .waiting
+            .has(|request| matches!(request, Request::Edit(other, _) if *other == key))
+        {
+            self.submit(Request::Edit(key, edit), LOCK_WAIT_MAX, context);
+        }
+    }
+
     /// Appends the reactions of the game's rules to the transactions that were just appended.
     pub(in crate::room) fn react_to_accepted(&mut self, context: &mut LeaderContext<'_, '_>) {
         while let Some(Commit { log_index, entry }) = context.log.pop_accepted() {
@@ -348,6 +365,8 @@ impl LeaderState {
             ),
             Request::Join(from, request) => self.decide(from, request, context),
             Request::Departure(_) => self.waiting.push(waiter),
+            // The operator's request is repeated.
+            Request::Edit(..) => {}
             Request::Server(_) | Request::Reaction(..) | Request::Tick => tracing::warn!(
                 "a change by the server was dropped, because too many changes wait for locked nodes"
             ),
@@ -389,8 +408,11 @@ impl LeaderState {
                 .check_departure(*player, context)
                 .map(|()| self.remove_if_disconnected(*player, context)),
             Request::Server(transaction) => {
-                append_unless_locked(vec![transaction.clone()], context)
+                append_unless_locked(vec![transaction.clone()], ClientSeq::default(), context)
             }
+            Request::Edit(key, edit) if may_wait => append_edit(*key, edit, context),
+            // An edit must not take effect long after the operator has given up.
+            Request::Edit(..) => Ok(()),
             Request::Reaction(author, transaction, trigger) => {
                 react(author, transaction, *trigger, context)
             }
@@ -399,7 +421,7 @@ impl LeaderState {
                 let actions = context
                     .rules
                     .tick(context.log.latest_world(context.world), session_time);
-                append_unless_locked(actions, context)
+                append_unless_locked(actions, ClientSeq::default(), context)
             }
         };
         let work = price::effort(effort, context.latest().effort());
@@ -577,12 +599,30 @@ fn react(
         Some(world) => react(world),
         None => react(context.world),
     };
-    append_unless_locked(reactions, context)
+    append_unless_locked(reactions, ClientSeq::default(), context)
 }
 
-/// Appends all of the server's transactions, or none.
+fn append_edit(
+    key: ClientSeq,
+    edit: &OperatorEdit,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<(), Option<Blocker>> {
+    if !context.log.speculate(context.world, context.io) {
+        return Err(None);
+    }
+    // The repeated request reports an error once the change that causes it is committed.
+    let transactions = edit.plan(context.latest()).unwrap_or_default();
+    if !transactions.is_empty() {
+        append_unless_locked(transactions, key, context)?;
+        context.log.receipts().set(key, EditReceipt::Pending);
+    }
+    Ok(())
+}
+
+/// Appends all of the server's transactions, or none. `seq` is the key of an edit, or else zero.
 fn append_unless_locked(
     transactions: Vec<Transaction>,
+    seq: ClientSeq,
     context: &mut LeaderContext<'_, '_>,
 ) -> Result<(), Option<Blocker>> {
     if let Some(blocker) = transactions
@@ -595,7 +635,7 @@ fn append_unless_locked(
         append(
             Change::Transaction {
                 player: PlayerId::SERVER,
-                seq: ClientSeq::default(),
+                seq,
                 transaction,
             },
             context,

@@ -18,6 +18,7 @@ use crate::{
         rules::Trigger,
         transactions::{Contested, participant::VoteRequest},
     },
+    stored_data::OperatorEdit,
 };
 
 /// The memory that any waiting request is charged, in bytes. It limits their number to 16,384.
@@ -39,6 +40,8 @@ pub(super) enum Request {
     Departure(PlayerId),
     /// A transaction of the operator, or an update of the world.
     Server(Transaction),
+    /// An edit with its key. It is planned once its nodes are free, from the values they have then.
+    Edit(ClientSeq, OperatorEdit),
     /// The rules run again, because their changes were computed from values that may change.
     Reaction(Rights, Transaction, Trigger),
     Tick,
@@ -64,7 +67,7 @@ impl Request {
                     .chain(part.operations.iter().map(Operation::memory_bytes))
                     .sum()
             }
-            Self::Join(..) | Self::Departure(_) | Self::Tick => 0,
+            Self::Edit(..) | Self::Join(..) | Self::Departure(_) | Self::Tick => 0,
         })
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) mod backup_parts;
 mod change_queue;
 mod in_flight;
+pub(crate) mod receipts;
 pub(crate) mod restore;
 pub(crate) mod snapshot;
 
@@ -22,7 +23,10 @@ use synced_protocol::{
 };
 use synced_world::{ApplyOutcome, World};
 
-use self::{change_queue::ChangeQueue, in_flight::InFlight, snapshot::LogSnapshotWriter};
+use self::{
+    change_queue::ChangeQueue, in_flight::InFlight, receipts::EditReceipts,
+    snapshot::LogSnapshotWriter,
+};
 use super::io::RoomIo;
 use crate::{
     config::{APPEND_QUEUE_MAX, LOG_SNAPSHOT_PART_INTERVAL},
@@ -46,6 +50,7 @@ pub(super) struct RoomLog {
     /// is being transferred.
     queue: ChangeQueue,
     in_flight: InFlight,
+    receipts: EditReceipts,
     is_speculative: bool,
     /// The world with all uncommitted entries applied. The game's rules and the intents of
     /// transactions between rooms must see those entries. It is kept until the term ends.
@@ -74,6 +79,10 @@ impl RoomLog {
     /// leader does not separate them. An in-memory log commits at once, and needs no second world.
     pub(super) fn reacts_on_append(&self, io: &RoomIo<'_>) -> bool {
         self.is_speculative && !io.cluster.is_in_memory()
+    }
+
+    pub(super) const fn receipts(&mut self) -> &mut EditReceipts {
+        &mut self.receipts
     }
 
     /// Returns the next appended transaction to which the rules have yet to react.
@@ -224,6 +233,7 @@ impl RoomLog {
     /// Discards all uncommitted changes after a change of leader. The players' servers resend them.
     pub(super) fn forget_uncommitted(&mut self) {
         self.in_flight.clear();
+        self.receipts.forget_pending();
         self.queue.clear();
         self.accepted.clear();
         self.speculative_world = None;

@@ -8,6 +8,7 @@ mod joining;
 mod lifecycle;
 mod placement;
 mod releases;
+mod stored_data;
 mod transactions;
 
 use serde_json::Value as Json;

@@ -20,7 +20,9 @@ use synced_protocol::{
 use synced_server_core::{BackupFile, Rules, read_snapshot};
 use synced_world::World;
 
-use super::{SECOND, by_code, cluster, create, in_room, persistent, replicas};
+use super::{
+    SECOND, by_code, cluster, create, in_room, persistent, replicas, stored_data::set_request,
+};
 use crate::{
     game,
     messages::{CONFIRMED, instance, set, steps},
@@ -273,6 +275,20 @@ fn a_vault_does_not_expire_while_a_payment_is_undecided() {
     net.run_until(Micros::from_secs(8), |net| {
         net.core(server(1)).room_group(vault.code).is_none()
     });
+}
+
+#[test]
+fn an_operator_sets_a_locked_value_after_its_transaction() {
+    let (mut net, [a, b, silent]) = three_banks();
+    let seq = net.stall((a, b), silent);
+    let request = set_request(a.code, a.purse, &[], &json!(500));
+    net.request(server(1), &request.to_string());
+    net.run(MOMENT);
+    assert_eq!(net.coins([a, b]), [100, 100]);
+    net.heal();
+    assert_eq!(net.outcome(a.player, seq), COMMITTED);
+    net.operate(&request);
+    assert_eq!(net.coins([a, b]), [500, 101]);
 }
 
 #[test]

@@ -1,0 +1,131 @@
+//! `synced set` and `synced identity`: corrects a saved value, and exports or deletes the data of
+//! one player.
+
+use synced_api::{Assign, IdentityAction, IdentityPage, SearchIdentity};
+use synced_protocol::hexadecimal;
+use synced_server_core::requests::{Assignment, IdentityData};
+
+use super::target::Target;
+use crate::{
+    auth::random_secret::random_secret,
+    cli::{Identity, IdentityCommand, Set},
+    exit::{Exit, Failure},
+    output,
+};
+
+/// Sets a value.
+///
+/// # Errors
+/// Fails if the value does not exist or has another type, or if the room has no leader.
+pub(crate) fn set(options: Set) -> Result<(), Failure> {
+    let request = Assign {
+        room: options.room.room.into(),
+        key: hexadecimal::encode(&random_secret()?),
+        assignment: Assignment {
+            node: options.node,
+            property: options.property,
+            keys: options.key,
+            value: options
+                .value
+                .parse()
+                .unwrap_or_else(|_| options.value.into()),
+        },
+    };
+    let index = Target::find(&options.target_dir)?
+        .client()
+        .ask(&request)?
+        .log_index;
+    output::print(&format!("the value is confirmed at log index {index}\n"))
+}
+
+/// Exports or deletes the data of an identity.
+///
+/// # Errors
+/// Fails if any room is unavailable, after handling all others.
+pub(crate) fn identity(command: IdentityCommand) -> Result<(), Failure> {
+    let (action, options) = match command {
+        IdentityCommand::Export(options) => (IdentityAction::Export, options),
+        IdentityCommand::Delete(options) => (IdentityAction::Delete, options),
+    };
+    let IdentityPage {
+        rooms, failures, ..
+    } = search(action, &options)?;
+    let text = match action {
+        IdentityAction::Export => {
+            serde_json::to_string_pretty(&rooms).map_err(Failure::internal)?
+        }
+        IdentityAction::Delete if rooms.is_empty() => "nothing was deleted".to_owned(),
+        IdentityAction::Delete => Vec::from_iter(rooms.iter().flat_map(deletion_lines)).join("\n"),
+    };
+    output::print(&format!("{text}\n"))?;
+    if failures.is_empty() {
+        return Ok(());
+    }
+    let failures = failures
+        .iter()
+        .map(|it| format!("room {}: {}", it.room, it.error));
+    let failures = Vec::from_iter(failures).join("\n");
+    Err(Failure::new(
+        Exit::Unanswered,
+        format_args!("repeat the command when these rooms are available:\n{failures}"),
+    ))
+}
+
+fn search(action: IdentityAction, options: &Identity) -> Result<IdentityPage, Failure> {
+    let target = Target::find(&options.target_dir)?;
+    let (mut all, mut next) = (IdentityPage::default(), Some(0));
+    while let Some(from) = next {
+        let identity = options.identity.clone();
+        let page = target.client().ask(&SearchIdentity {
+            identity,
+            action,
+            from,
+        })?;
+        all.rooms.extend(page.rooms);
+        all.failures.extend(page.failures);
+        next = page.next;
+    }
+    Ok(all)
+}
+
+fn deletion_lines(found: &IdentityData) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (verb, values) in [
+        ("deleted", &found.entries),
+        ("kept a mention in", &found.mentions),
+    ] {
+        for value in values {
+            // Players choose names and keys, so they could contain terminal control sequences.
+            let place = [&value.path]
+                .into_iter()
+                .chain(&value.property)
+                .chain(&value.keys);
+            let place = Vec::from_iter(place.map(|name| name.escape_debug().to_string()));
+            lines.push(format!("{verb} {}", place.join(" ")));
+        }
+    }
+    let remarks = [
+        (
+            found.truncated,
+            "the list is cut, but all entries are deleted",
+        ),
+        (
+            found.in_settings,
+            "kept a mention in the room's settings; `synced rooms close` deletes the room",
+        ),
+        (
+            found.player_name.is_some(),
+            "the player is here, so the game may store new data",
+        ),
+    ];
+    lines.extend(
+        remarks
+            .into_iter()
+            .filter(|(applies, _)| *applies)
+            .map(|(_, text)| text.to_owned()),
+    );
+    lines
+        .iter()
+        .map(|line| format!("room {}: {line}", found.room))
+        .collect()
+}

@@ -1,0 +1,102 @@
+//! The commands that show, correct and delete saved data.
+
+use serde_json::{Value as Json, json};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::{Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Spawn},
+    room::{Password, RoomRequest},
+    value::Value,
+};
+
+use crate::{
+    operating::ask,
+    support::{
+        folder,
+        joining::{in_room, join},
+        serve, stop,
+    },
+};
+
+const ANN: &str = "471247b2ec8de993b0b7d2a3359705a5";
+
+fn scoreboard() -> Mutation {
+    let scores = [ANN, "bob"].map(|key| (Value::String(key.to_owned()), Value::Int(1)));
+    Mutation::Spawn(Spawn {
+        node: NodeId::derived(NodeId::ROOT, "Main/Board/SyncedNode"),
+        origin: Origin::Authored,
+        parent: ParentRef {
+            anchor: NodeId::ROOT,
+            path: "Main".to_owned(),
+        },
+        name: "Board".to_owned(),
+        policy: Policy::default(),
+        owner: PlayerId::SERVER,
+        properties: vec![PropertySpec {
+            path: ".:scores".to_owned(),
+            lane: Lane::Confirmed,
+            value: Value::Dictionary(scores.into()),
+        }],
+    })
+}
+
+#[test]
+fn the_data_of_an_identity_is_corrected_exported_and_deleted_in_all_rooms() {
+    let folder = folder("stored_data");
+    let run = |command: &str| {
+        let (text, code) = ask(&folder, &Vec::from_iter(command.split(' ')));
+        assert_eq!(code, Some(0), "{command}: {text}");
+        text
+    };
+    let export = || {
+        let rooms: Vec<Json> =
+            serde_json::from_str(&run(&format!("identity export {ANN}"))).unwrap();
+        Json::from_iter(
+            rooms
+                .iter()
+                .map(|it| json!([it["room"], it["entries"][0]["value"]])),
+        )
+    };
+    let server = serve(&folder, &["--world-dir", "world"]);
+    run("rooms create --persistent --code BBBBBB");
+    run(&format!(
+        "rooms create --persistent --code CCCCCC --name home-{ANN}"
+    ));
+    let by_code = RoomRequest::Code {
+        code: "BBBBBB".parse().unwrap(),
+        password: Password::default(),
+    };
+    let players = [RoomRequest::Default, by_code].map(|room| {
+        let mut player = join(server.invitation(), in_room(room)).unwrap();
+        player.confirm(scoreboard()).unwrap();
+        player
+    });
+    let rooms = run("rooms");
+    assert!(
+        ["1 kB", " now ", " never "]
+            .iter()
+            .all(|it| rooms.contains(it)),
+        "{rooms}"
+    );
+    drop(players);
+
+    run(&format!(
+        "set Main/Board scores -5 --key {ANN} --room BBBBBB"
+    ));
+    assert_eq!(
+        export(),
+        json!([["BBBBBB", -5], ["CCCCCC", null], ["default", 1]])
+    );
+    assert_eq!(ask(&folder, &["identity", "delete", "b"]).1, Some(2));
+    let report = run(&format!("identity delete {ANN}"));
+    assert!(
+        report.contains("room default: deleted Main/Board scores")
+            && report.contains("room CCCCCC: kept"),
+        "{report}"
+    );
+    stop(server);
+
+    let server = serve(&folder, &["--world-dir", "world"]);
+    assert_eq!(export(), json!([["CCCCCC", null]]));
+    assert!(run("state --room BBBBBB").contains("bob"));
+    stop(server);
+}

@@ -1,0 +1,94 @@
+//! Sets saved values, and finds and deletes those of an identity. A request that changes the world
+//! gets a temporary error until the change is committed.
+
+use synced_consensus::GroupPresence;
+use synced_protocol::{
+    id::ClientSeq,
+    message::NetworkHash,
+    mutation::Rejection,
+    room::{RoomInfo, RoomValue},
+};
+
+use super::rooms;
+use crate::{
+    gateway::attempts::Requesters,
+    requests::{
+        Assigned, Empty, EraseIdentity, FindIdentity, IdentityData, RequestError, RoomRef, SetValue,
+    },
+    room::{Room, io::RoomIo, log::receipts::EditReceipt},
+    room_table::io::ServerIo,
+    stored_data::{OperatorEdit, identity},
+};
+
+const NOT_COMMITTED: &str = "the change is not committed yet, or a transaction between rooms has \
+    locked its node: check `synced status`";
+
+pub(super) fn set(
+    request: &SetValue,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<Assigned, RequestError> {
+    let key = ClientSeq(request.key.get());
+    match room.edit_receipt(key) {
+        Some(EditReceipt::Applied(index)) => return Ok(Assigned { log_index: index.0 }),
+        Some(EditReceipt::Rejected(reason)) => return Err(rejected(reason)),
+        Some(EditReceipt::Pending) => {}
+        None => {
+            let edit = OperatorEdit::Set(request.assignment.clone());
+            edit.plan(room.world())?;
+            room.submit_edit(key, edit, io);
+        }
+    }
+    Err(RequestError::temporary(NOT_COMMITTED))
+}
+
+pub(super) fn erase(
+    request: &EraseIdentity,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<Empty, RequestError> {
+    let key = ClientSeq(request.key.get());
+    match room.edit_receipt(key) {
+        Some(EditReceipt::Rejected(reason)) => return Err(rejected(reason)),
+        Some(EditReceipt::Pending) => {}
+        Some(EditReceipt::Applied(_)) | None => {
+            let edit = OperatorEdit::Erase(request.identity.clone());
+            if edit.plan(room.world())?.is_empty() {
+                return Ok(Empty {});
+            }
+            room.submit_edit(key, edit, io);
+        }
+    }
+    Err(RequestError::temporary(NOT_COMMITTED))
+}
+
+pub(super) fn find(request: &FindIdentity, room: &Room, io: &RoomIo<'_>) -> IdentityData {
+    let wanted = &request.identity;
+    let is_in_settings = |info: &RoomInfo| {
+        wanted.is_in(&info.name)
+            || info.properties.iter().any(|it| {
+                wanted.is_in(&it.key)
+                    || matches!(&it.value, RoomValue::Text(text) if wanted.is_in(text))
+            })
+    };
+    IdentityData {
+        room: request.room.to_string(),
+        in_settings: io.info().is_some_and(is_in_settings),
+        ..identity::find(wanted, room.world())
+    }
+}
+
+/// Delays the loading of a room while memory is short, because a search loads every saved room.
+pub(super) fn admit_load(room: &RoomRef, io: &mut ServerIo<'_>) -> Result<(), RequestError> {
+    let (record, network) = (rooms::find(room, io)?, NetworkHash::UNKNOWN);
+    if io.cluster.consensus().presence(record.id) != GroupPresence::Unloaded {
+        return Ok(());
+    }
+    let (who, saved) = (Requesters::new(None, network), &record.status.usage.saved);
+    let admitted = io.port.ledger.admit_load(io.now, who, network, saved);
+    admitted.map_err(|resource| RequestError::temporary(&resource.to_string()))
+}
+
+fn rejected(reason: Rejection) -> RequestError {
+    format!("the world has rejected the change: {reason}").into()
+}
