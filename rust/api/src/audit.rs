@@ -21,14 +21,17 @@ use crate::{
     caller::{Access, Caller},
     limits,
     proxy::HOPS,
+    state::COPIES_PATH,
     token::Tokens,
 };
 
 /// The `tracing` target of the audit log.
 pub const AUDIT_TARGET: &str = "audit";
 
-/// The lists that monitoring and the dashboard request every second.
-const POLLED_PATHS: [&str; 6] = [
+/// The lists that monitoring and the dashboard request every second, and the thousands of reads of
+/// one backup, whose start has its own line.
+const POLLED_PATHS: [&str; 7] = [
+    COPIES_PATH,
     "/metrics",
     "/v1/server",
     "/v1/servers",
@@ -41,13 +44,15 @@ const POLL_INTERVAL: Micros = Micros::from_secs(3_600);
 /// The number of polls that are remembered. Every further one is logged each time.
 const POLLS_MAX: usize = 1_024;
 /// The arguments whose values are logged. Any other one may be a secret.
-const SHOWN_ARGUMENTS: [&str; 18] = [
+const SHOWN_ARGUMENTS: [&str; 20] = [
     "ban_s",
     "below",
     "code",
+    "do",
     "duration_s",
     "force",
     "from",
+    "group",
     "keys",
     "message",
     "name",
@@ -139,7 +144,7 @@ impl AuditLog {
             (None, _) => format!("token:{}", self.tokens.as_ref()?.operator.id()),
         };
         if let Some(polled) = POLLED_PATHS.into_iter().find(|polled| *polled == path)
-            && method == Method::GET
+            && (method == Method::GET || path == COPIES_PATH)
             && self.is_repeated(clock::now(), (by.clone(), address, polled))
         {
             return None;

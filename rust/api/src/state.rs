@@ -20,6 +20,8 @@ use crate::{
 
 /// The path at which a server executes the admin requests that other servers forward.
 pub(crate) const FORWARD_PATH: &str = "/internal/request";
+/// Takes only the requests that read copies of rooms.
+pub(crate) const COPIES_PATH: &str = "/internal/copies";
 
 /// The ways to this server's thread and to the other servers.
 #[derive(Debug, Clone)]

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use synced_protocol::{
-    id::{LogIndex, Term},
-    store::{EntryKind, HardState, LogSnapshot, Members, RaftEntry, StoredGroup},
+    id::{GroupId, LogIndex, Term},
+    store::{HardState, LogSnapshot, Members, StoredGroup},
 };
 
 /// The gap between the last known index and the indexes of a recreated log. The old log may have
@@ -18,50 +18,52 @@ pub const TERM_GAP: u64 = 1 << 20;
 
 /// First index, term and members of a recreated log.
 ///
-/// The old replicas are not members, so they neither vote nor count toward quorums. Every entry has
-/// a new term, so no old log matches the recreated log.
+/// The old replicas are not members, so they neither vote nor count toward quorums. The term is
+/// new, so no old log matches the recreated log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecreatedLog {
-    /// The new members, which must be replicas that have never existed before.
+    /// The new members. None of them may keep an older log of the group.
     pub members: Members,
     /// The index of the snapshot, at least [`INDEX_GAP`] beyond every known index.
     pub index: LogIndex,
-    /// The term of all entries, at least [`TERM_GAP`] beyond every known term.
+    /// The term of the snapshot, at least [`TERM_GAP`] beyond every known term.
     pub term: Term,
 }
 
 impl RecreatedLog {
-    /// Returns the store that each member starts with. It contains all entries of `former`, even
-    /// uncommitted entries, because clients may have received confirmations for them. Earlier
-    /// membership changes have no effect. `parts` is the content of the new snapshot.
+    /// Returns a log that follows one whose latest known term and index are these.
     #[must_use]
-    pub fn restore_from(&self, former: &StoredGroup, parts: Vec<Bytes>) -> StoredGroup {
-        let covered = former.snapshot.index.0;
-        let moved = |index: LogIndex| LogIndex(self.index.0 + index.0.saturating_sub(covered));
-        let entry = |entry: &RaftEntry| RaftEntry {
-            index: moved(entry.index),
-            term: self.term,
-            kind: EntryKind::Normal,
-            data: match entry.kind {
-                EntryKind::Normal => entry.data.clone(),
-                EntryKind::Membership => Bytes::new(),
-            },
-        };
-        let snapshot = LogSnapshot {
-            index: self.index,
-            term: self.term,
-            members: self.members.clone(),
-            parts,
-        };
+    pub const fn after((term, index): (Term, LogIndex), members: Members) -> Self {
+        Self {
+            members,
+            index: LogIndex(index.0 + INDEX_GAP),
+            term: Term(term.0 + TERM_GAP),
+        }
+    }
+
+    /// Returns the store that each member starts with. `parts` must hold the state after all kept
+    /// entries. No entry is carried over, because its meaning can depend on its index.
+    #[must_use]
+    pub fn into_group(self, group: GroupId, parts: Vec<Bytes>) -> StoredGroup {
+        let Self {
+            members,
+            index,
+            term,
+        } = self;
         StoredGroup {
-            group: former.group,
+            group,
             hard_state: HardState {
-                term: self.term,
+                term,
                 vote: None,
-                committed: moved(former.hard_state.committed),
+                committed: index,
             },
-            snapshot: Arc::new(snapshot),
-            entries: former.entries.iter().map(entry).collect(),
+            snapshot: Arc::new(LogSnapshot {
+                index,
+                term,
+                members,
+                parts,
+            }),
+            entries: Vec::new(),
             is_unloaded: false,
         }
     }

@@ -49,6 +49,8 @@ pub struct GroupStatus {
     pub leader: Option<ServerId>,
     /// The last index in the log.
     pub last: LogIndex,
+    /// The term of the entry at that index.
+    pub last_term: Term,
     /// The last entry known to be committed.
     pub committed: LogIndex,
     /// The last entry that was reported as an event.

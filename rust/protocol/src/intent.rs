@@ -307,6 +307,14 @@ pub enum StoredIntent {
     Last(PlayerId, ClientSeq, Option<Outcome>),
     /// A reservation, and the session time at which it ends.
     Reserved(Reservation, Micros),
+    /// The latest commits that the room has shared with another room, the oldest first. Each has
+    /// the session time at which this room ran its part.
+    Shared(
+        GroupId,
+        #[serde(deserialize_with = "bounded::list")] Vec<(TransactionId, Micros)>,
+    ),
+    /// The shared commits that began up to this session time are no longer all listed.
+    SharedSince(Micros),
 }
 
 /// A message from one room to another. Messages can be lost, so their senders repeat them.

@@ -134,6 +134,14 @@ pub struct Members {
 }
 
 impl Members {
+    /// Whether the replicas that count are most of the voters, and during a change also most of the
+    /// old ones. A replica that knows of no voters has no majority.
+    pub fn has_majority(&self, counts: impl Fn(ReplicaId) -> bool) -> bool {
+        let is_most =
+            |all: &[ReplicaId]| 2 * all.iter().filter(|it| counts(**it)).count() > all.len();
+        is_most(&self.voters) && (self.outgoing.is_empty() || is_most(&self.outgoing))
+    }
+
     /// Whether all members vote, and no change is in progress.
     #[must_use]
     pub const fn are_settled(&self) -> bool {
@@ -177,6 +185,15 @@ pub struct StoredGroup {
 }
 
 impl StoredGroup {
+    /// The last entry's term and index, by which logs are compared (Raft, section 5.4.1).
+    #[must_use]
+    pub fn last(&self) -> (Term, LogIndex) {
+        let snapshot = (self.snapshot.term, self.snapshot.index);
+        self.entries
+            .last()
+            .map_or(snapshot, |entry| (entry.term, entry.index))
+    }
+
     /// Creates the state of an unloaded group. Only the index and term of its snapshot are known.
     #[must_use]
     pub fn unloaded(group: GroupId, hard_state: HardState, index: LogIndex, term: Term) -> Self {

@@ -39,7 +39,7 @@ fn main() -> ExitCode {
         Command::Respawn(options) => repair::respawn(&options),
         Command::Despawn(options) => repair::despawn(&options),
         Command::Backup(options) => backup::back_up(&options),
-        Command::Restore(options) => backup::restore(&options),
+        Command::Restore(options) => backup::restore(options),
         Command::ApiToken(options) => api_token::print(&options),
         Command::Record(options) => recording::record(&options),
         Command::State(options) => recording::show(&options),

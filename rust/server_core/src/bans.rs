@@ -68,7 +68,7 @@ impl Ban {
 }
 
 /// At most one ban per target. Names are not unique, because any player can choose any name.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct BanList(BTreeMap<BanTarget, Ban>);
 
 impl BanList {

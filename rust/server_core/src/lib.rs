@@ -27,8 +27,12 @@
 //! The live lane bypasses the log: the room validates each block of a datagram and relays it.
 //!
 //! A standalone server ([`Server::new`], [`Server::stored`]) is a cluster with one voter.
+//!
+//! [`backup`] and [`recovery`] hold the logic of the operator's commands, which the simulator runs
+//! too.
 
 mod admin;
+pub mod backup;
 mod backup_file;
 mod bans;
 pub mod cluster;
@@ -43,6 +47,7 @@ mod health;
 mod latency_schema;
 mod lobby;
 mod rate_limit;
+pub mod recovery;
 pub mod requests;
 mod room;
 mod room_table;
@@ -53,11 +58,12 @@ mod stats_report;
 mod stored_data;
 mod timers;
 
+pub use admin::backup::room_backup;
 pub use backup_file::BackupFile;
 pub use cluster::{ClusterConfig, ClusterStats};
 pub use cluster_health::{ClusterHealth, StopRefusal, can_stop};
 pub use config::{CommitProtocol, GameServerMode, InputLimits, Limits, RoomsConfig, ServerConfig};
-pub use directory::stored::{StoredRoom, stored_rooms};
+pub use directory::stored::find_stored_room;
 pub use game_server::{GameServerDemand, GameServerStatus};
 pub use gateway::{
     admission::{Grant, TokenVerdict, TokenVerifier},
@@ -69,10 +75,7 @@ pub use health::{
 };
 pub use room::{
     io::Latencies,
-    log::restore::{
-        RestoreError, StoredSession, read_snapshot, rebase_snapshot, without_players,
-        write_snapshot,
-    },
+    log::restore::{RestoreError, StoredSession, read_snapshot, without_players, write_snapshot},
     rules::{
         game_rules::{RuleFactory, RuleSet, Rules, copies_of},
         mod_rules::ModRules,

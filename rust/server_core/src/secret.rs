@@ -21,6 +21,11 @@ impl Secret {
         Self(key)
     }
 
+    /// Returns the key itself, for the operator's copy of the cluster's authority.
+    pub(crate) const fn reveal(self) -> [u8; 32] {
+        self.0
+    }
+
     /// Returns a second key, so that two uses of one secret never share a keystream.
     pub(crate) fn inverted(self) -> Self {
         Self(self.0.map(|byte| !byte))

@@ -400,6 +400,13 @@ impl Server {
         loop {
             let mut is_lobby_due = false;
             while let Some((group, event)) = self.cluster.poll_event(now) {
+                if let RaftEvent::Committed { data, .. } = &event
+                    && self.admin.cuts().is_holding(now)
+                {
+                    let (rooms, Handlers { admin, .. }, io) = self.split(now);
+                    admin.cuts().before_commit(group, data, rooms, &io);
+                }
+
                 if group == GroupId::DIRECTORY {
                     self.directory.on_raft_event(now, event, &self.cluster);
                 } else {
@@ -597,6 +604,9 @@ impl PeerLogic for Server {
             PeerEvent::Request { request, bytes } => {
                 let response = admin.respond(&bytes, rooms, lobby, &mut io);
                 io.cluster.respond(request, response);
+            }
+            PeerEvent::Loaded { group, stored } if admin.cuts().is_reading(group) => {
+                admin.cuts().on_read(group, stored.ok())
             }
             PeerEvent::Loaded { group, stored } => {
                 rooms.on_loaded(group, stored, &mut io);

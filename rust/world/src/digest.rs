@@ -149,8 +149,8 @@ pub(crate) fn hash_shares(shares: &Shares) -> u64 {
 }
 
 /// Returns 0 for a room that has had no transaction with another room.
-pub(crate) fn hash_intents(summary: [u64; 7]) -> u64 {
-    if summary == [0; 7] {
+pub(crate) fn hash_intents(summary: [u64; 8]) -> u64 {
+    if summary == [0; 8] {
         return 0;
     }
     let mut hasher = Hasher::new(Domain::Intents);

@@ -35,7 +35,7 @@ mod tree;
 mod world;
 
 pub use effect::{ApplyOutcome, Effect};
-pub use intents::{Blocker, Intents};
+pub use intents::{Blocker, Intents, SHARED_COMMITS_MAX};
 pub use node::{Node, Property};
 pub use player::Player;
 pub use reshape::{SceneProperty, ShapeChange, changed_settings, plan_reshape};

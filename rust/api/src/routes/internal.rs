@@ -8,6 +8,7 @@ use axum::{
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use synced_server_core::requests::Request;
 use synced_transport::cluster::Subject;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -16,7 +17,7 @@ use crate::{
     caller::Caller,
     endpoint::{Call, Endpoint},
     error::ApiError,
-    state::{ApiState, FORWARD_PATH},
+    state::{ApiState, COPIES_PATH, FORWARD_PATH},
 };
 
 const TOKENS_PATH: &str = "/internal/tokens";
@@ -24,6 +25,7 @@ const TOKENS_PATH: &str = "/internal/tokens";
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::default()
         .route(FORWARD_PATH, post(execute))
+        .route(COPIES_PATH, post(read_copies))
         .route(TOKENS_PATH, get(tokens))
 }
 
@@ -40,16 +42,34 @@ pub struct ApiTokens {
     pub read_only: String,
 }
 
-/// Executes an admin request for another server.
+/// Executes an admin request for another server, or for a command that asks each server itself.
 async fn execute(
     State(state): State<ApiState>,
     Extension(caller): Extension<Caller>,
     JsonBody(request): JsonBody<Value>,
 ) -> Result<Json<Value>, ApiError> {
-    if !matches!(caller.certificate(), Some(Subject::Server(_))) {
-        return Err(forbidden("a server's"));
+    if caller.certificate().is_none() {
+        return Err(forbidden("a server's or the operator's"));
     }
     state.exchange(request.to_string().into()).await.map(Json)
+}
+
+async fn read_copies(
+    State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
+    JsonBody(request): JsonBody<Request>,
+) -> Result<Json<Value>, ApiError> {
+    if caller.certificate() != Some(Subject::Operator) {
+        return Err(forbidden("the operator's"));
+    }
+    if !reads_copies(&request) {
+        return Err(ApiError::not_found("this path only reads copies of rooms"));
+    }
+    state.exchange(request.encode()).await.map(Json)
+}
+
+const fn reads_copies(request: &Request) -> bool {
+    matches!(request, Request::Copies(_) | Request::CopyParts(_))
 }
 
 /// Returns the tokens for `synced api-token`.
@@ -76,6 +96,22 @@ impl Endpoint for GetTokens {
 
     fn call(&self) -> Call {
         Call::get(TOKENS_PATH)
+    }
+}
+
+/// Only the server that receives this call executes it. The answer is the whole response.
+impl Endpoint for Request {
+    type Answer = Value;
+
+    fn call(&self) -> Call {
+        Call::post(
+            if reads_copies(self) {
+                COPIES_PATH
+            } else {
+                FORWARD_PATH
+            },
+            self,
+        )
     }
 }
 

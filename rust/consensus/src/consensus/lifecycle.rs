@@ -164,6 +164,33 @@ impl Consensus {
         }
     }
 
+    /// Asks the store for an [unloaded](GroupPresence::Unloaded) group, which stays unloaded. The
+    /// result precedes that of any later load, and must not be passed to [`Consensus::loaded`].
+    pub fn read_group(&mut self, group: GroupId) {
+        if self.presence(group) == GroupPresence::Unloaded {
+            self.write_lifecycle(group, Lifecycle::Load);
+            self.write_lifecycle(group, Lifecycle::Unload);
+        }
+    }
+
+    /// Replaces a running group by a [recreated log](crate::RecreatedLog), in one atomic write.
+    ///
+    /// # Errors
+    /// Returns [`ConsensusError::Stored`] if the log is invalid.
+    pub fn recreate_group(
+        &mut self,
+        now: Micros,
+        stored: StoredGroup,
+    ) -> Result<(), ConsensusError> {
+        self.set_now(now);
+        self.stop_group(stored.group);
+        queue_write(&mut self.split().1, stored.group, |write| {
+            write.snapshot = Some(Arc::clone(&stored.snapshot));
+            write.hard_state = Some(stored.hard_state);
+        });
+        self.start_group(stored, Micros::ZERO)
+    }
+
     /// Starts a group that the store has read. Does nothing unless the group is
     /// [loading](GroupPresence::Loading).
     ///

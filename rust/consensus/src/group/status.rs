@@ -36,6 +36,7 @@ impl Group {
             vote: hard_state.vote,
             leader: self.leader(),
             last: LogIndex(self.engine.raft.raft_log.last_index()),
+            last_term: Term(self.engine.raft.raft_log.last_term()),
             committed: hard_state.committed,
             applied: LogIndex(self.applied),
             snapshot: self.engine.store().snapshot().index,

@@ -41,19 +41,21 @@ fn stored(cluster: &TestCluster, id: ServerId) -> StoredGroup {
 /// The store that all servers start with, recreated from one server's former store.
 fn recreated(cluster: &TestCluster, from: ServerId) -> StoredGroup {
     let former = stored(cluster, from);
-    let last = former.entries.last();
-    let last = last.map_or(former.snapshot.index, |entry| entry.index);
+    let mut state = AppliedEntries::from_parts(&former.snapshot.parts);
+    let changes = former
+        .entries
+        .iter()
+        .filter(|it| it.kind == EntryKind::Normal && !it.data.is_empty());
+    state
+        .entries
+        .extend(changes.map(|it| (it.index.0, it.data.clone())));
     let voters = (1..=5).map(|id| ReplicaId::new(server(id), INCARNATION));
-    let recreated = RecreatedLog {
-        members: Members {
-            voters: voters.collect(),
-            addresses: addresses(&cluster.server_ids()),
-            ..Members::default()
-        },
-        index: LogIndex(last.0 + INDEX_GAP),
-        term: synced_protocol::id::Term(former.hard_state.term.0 + TERM_GAP),
+    let members = Members {
+        voters: voters.collect(),
+        addresses: addresses(&cluster.server_ids()),
+        ..Members::default()
     };
-    recreated.restore_from(&former, former.snapshot.parts.clone())
+    RecreatedLog::after(former.last(), members).into_group(GROUP, state.parts())
 }
 
 fn store_on(cluster: &mut TestCluster, ids: impl IntoIterator<Item = u16>, stored: &StoredGroup) {
@@ -80,7 +82,7 @@ fn new_replicas_continue_with_all_entries_of_the_survivor() {
     ] {
         let mut cluster = stopped_cluster(seed, set);
         let recreated = recreated(&cluster, server(4));
-        assert_eq!(recreated.snapshot.parts.is_empty(), seed == 70);
+
         store_on(&mut cluster, 1..=5, &recreated);
         start(&mut cluster, 1..=5);
         cluster.elect();
@@ -92,31 +94,6 @@ fn new_replicas_continue_with_all_entries_of_the_survivor() {
             assert!(cluster.status(id).term.0 > TERM_GAP);
         }
     }
-}
-
-#[test]
-fn uncommitted_entries_are_kept_but_membership_changes_are_not() {
-    let mut cluster = stopped_cluster(72, |_| {});
-    let mut former = stored(&cluster, server(2));
-    former.hard_state.committed = former.snapshot.index;
-    let position = former.entries.len() / 2;
-    former.entries[position].kind = EntryKind::Membership;
-    let lost = former.entries[position].data[0];
-    cluster.machine_mut(server(2)).disk = SimulatedDisk::new(vec![former]);
-    let recreated = recreated(&cluster, server(2));
-    store_on(&mut cluster, 1..=5, &recreated);
-    start(&mut cluster, 1..=5);
-    cluster.elect();
-    cluster.converge(Micros::from_millis(200));
-    let expected: Vec<u8> = (0..40).filter(|number| *number != lost).collect();
-    assert_eq!(contents(cluster.state(server(1))), expected);
-    let members = cluster.status(server(1)).members;
-    assert!(
-        members
-            .voters
-            .iter()
-            .all(|voter| voter.incarnation() == INCARNATION)
-    );
 }
 
 #[test]
@@ -164,7 +141,7 @@ fn a_quorum_of_former_replicas_does_not_affect_new_ones() {
     }
     for id in [4, 5].map(server) {
         let status = cluster.status(id);
-        assert_eq!(status.last, recreated.entries.last().unwrap().index);
+        assert_eq!(status.last, recreated.snapshot.index);
         assert_eq!(stored(&cluster, id).entries, recreated.entries);
         assert_eq!(status.failure, None);
     }

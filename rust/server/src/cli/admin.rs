@@ -117,33 +117,3 @@ pub(crate) struct Despawn {
     #[command(flatten)]
     pub(crate) target_dir: TargetDirectory,
 }
-
-#[derive(Debug, Args)]
-pub(crate) struct Backup {
-    /// The file to write
-    #[arg(value_name = "FILE")]
-    pub(crate) file: PathBuf,
-    #[command(flatten)]
-    pub(crate) room: RoomSelector,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct Restore {
-    /// A file written by `synced backup`
-    #[arg(value_name = "FILE")]
-    pub(crate) file: PathBuf,
-    /// The world folder to create for a standalone server; run it with
-    /// `synced serve --world-dir FOLDER`
-    #[arg(
-        long,
-        value_name = "FOLDER",
-        required_unless_present = "directory",
-        conflicts_with = "directory"
-    )]
-    pub(crate) world_dir: Option<PathBuf>,
-    /// The folder of a cluster that was created with `synced cluster init` and never started
-    #[arg(long, value_name = "FOLDER")]
-    pub(crate) directory: Option<PathBuf>,
-}

@@ -51,7 +51,7 @@ pub(crate) enum ClusterCommand {
     /// With quorum-memory, a server whose machine crashed cannot rejoin with its old state. If a
     /// majority crashed together, no leader can be elected. Stop all servers, then run this command
     /// on a machine that has their folders. It recreates every room from its most up-to-date
-    /// remaining log. The most recently confirmed changes may be lost. The old data is kept.
+    /// remaining log. It prints what each room keeps and loses. The old data is kept.
     #[command(after_help = exit::HELP)]
     Recover(Recover),
 }
@@ -197,4 +197,17 @@ pub(crate) struct Recover {
     /// Recover even if a quorum may be intact. The servers must never run with their old data again
     #[arg(long)]
     pub(crate) force: bool,
+    #[command(flatten)]
+    pub(crate) flags: RecoveryFlags,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RecoveryFlags {
+    /// Print what would be kept and lost, and change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Go on even if a transaction between rooms stays partial, or if a room's only copies are on
+    /// other machines
+    #[arg(long)]
+    pub(crate) accept_loss: bool,
 }

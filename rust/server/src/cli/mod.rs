@@ -1,6 +1,7 @@
 //! The command line.
 
 mod admin;
+mod backup;
 mod cluster;
 mod maintenance;
 mod recording;
@@ -17,14 +18,14 @@ use synced_protocol::{
 };
 
 pub(crate) use self::{
-    admin::{
-        ApiToken, Backup, Despawn, Kick, PlayerSelector, Respawn, Restore, Status, TargetDirectory,
-        Unban,
+    admin::{ApiToken, Despawn, Kick, PlayerSelector, Respawn, Status, TargetDirectory, Unban},
+    backup::{Backup, Restore},
+    cluster::{
+        Add, ClusterCommand, Drain, NewCluster, Recover, RecoveryFlags, Remove, Transfer, Up,
     },
-    cluster::{Add, ClusterCommand, Drain, NewCluster, Recover, Remove, Transfer, Up},
     maintenance::{Maintenance, MaintenanceCommand},
     recording::{Record, RecordedTime, State},
-    rooms::{CreateRoom, MoveRoom, RestoreRoom, Rooms, RoomsCommand},
+    rooms::{CreateRoom, MoveRoom, RecoverRooms, RestoreRoom, Rooms, RoomsCommand},
     serve::Serve,
     stored_data::{Identity, IdentityCommand, Set},
 };
@@ -84,11 +85,15 @@ pub(crate) enum Command {
     /// Despawn all nodes that a player spawned, even if the player has left. The session continues.
     #[command(after_help = exit::HELP)]
     Despawn(Despawn),
-    /// Save a room's world and settings to a file, without interrupting players.
+    /// Save the whole service as it is at one instant, without interrupting players.
+    ///
+    /// The file has all rooms with their names, settings and password hashes, and the bans. The
+    /// secret keys are written to a second file, the authority. A restore needs both.
     #[command(after_help = exit::HELP)]
     Backup(Backup),
-    /// Create the data of a new server or cluster, with a backup as its default room.
+    /// Create a cluster or a standalone server from a backup, at any addresses.
     ///
+    /// The backup of a single room becomes the default room.
     /// To restore a room of a running server, use `synced rooms restore`.
     #[command(after_help = exit::HELP)]
     Restore(Restore),

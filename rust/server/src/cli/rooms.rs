@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use synced_events::RoomName;
 use synced_protocol::{
     limits::{MAX_GAME_BYTES, MAX_REGION_BYTES, MAX_ROOM_NAME_BYTES},
     room::RoomCode,
 };
 
-use super::admin::TargetDirectory;
+use super::{admin::TargetDirectory, cluster::RecoveryFlags};
 use crate::config::values::{BoundedInt, InvalidValue, Replicas, Text};
 
 #[derive(Debug, Args)]
@@ -45,6 +46,11 @@ pub(crate) enum RoomsCommand {
     ///
     /// If the room no longer exists, it is created with its old code and settings.
     Restore(RestoreRoom),
+    /// Continue rooms that have lost most of their copies, while the other rooms keep running.
+    ///
+    /// Each room continues from its most up-to-date remaining copy. The command prints what it
+    /// keeps.
+    Recover(RecoverRooms),
     /// Print the secret ticket with which you can start a room's game server yourself.
     Ticket {
         /// The room's code; the default room if omitted
@@ -106,15 +112,29 @@ pub(crate) struct RestoreRoom {
     /// A file written by `synced backup`
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// The code of the room to restore into; defaults to the room that the backup was made of
+    /// The code of the room to restore into, or `default`; defaults to the room that the backup was
+    /// made of. It also selects the room from a backup of the whole service
     #[arg(long, value_name = "CODE")]
-    pub(crate) room: Option<RoomCode>,
-    /// The password of the room, if it must be created. Backups contain no passwords
+    pub(crate) room: Option<RoomName>,
+    /// The password of the room, if it must be created. Only `synced restore` keeps passwords
     #[arg(long, value_name = "TEXT")]
     pub(crate) password: Option<Text<MAX_ROOM_NAME_BYTES>>,
     /// The game version of the room, if it must be created; defaults to the backup's
     #[arg(long, value_name = "VERSION")]
     pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RecoverRooms {
+    /// The codes of the rooms, or `default`; defaults to all rooms without a majority
+    #[arg(value_name = "CODE")]
+    pub(crate) rooms: Vec<RoomName>,
+    /// Recover even if some of the room's servers are only unreachable. They must never run with
+    /// their old data again
+    #[arg(long)]
+    pub(crate) force: bool,
+    #[command(flatten)]
+    pub(crate) flags: RecoveryFlags,
 }
 
 fn property(text: &str) -> Result<(String, serde_json::Value), InvalidValue> {

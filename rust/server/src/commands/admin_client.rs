@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use synced_api::{Call, Client, ClientError, Endpoint, limits};
 use synced_protocol::{id::ServerId, peer::PeerAddress};
-use synced_server_core::requests::{GetStatus, ServerStatus};
+use synced_server_core::requests::{GetStatus, Request, ServerStatus};
 use synced_transport::{cluster::Credentials, limits::PEER_HTTP_IDLE_TIMEOUT};
 use tokio::runtime::{self, Runtime};
 
@@ -128,6 +128,23 @@ impl AdminClient {
         request: &E,
     ) -> Result<E::Answer, Failure> {
         typed(self.call(address, &request.call())?.map_err(failure)?.1)
+    }
+
+    /// Lets one server execute a request for itself. Returns `None` if the server does not respond.
+    pub(crate) fn exchange_at(&self, address: &str, request: &Request) -> Option<Value> {
+        loop {
+            match self.call(address, &request.call()).ok()? {
+                Err(ClientError::Status {
+                    status: StatusCode::TOO_MANY_REQUESTS,
+                    ..
+                }) => thread::sleep(RETRY_INTERVAL),
+                response => return Some(response.ok()?.1),
+            }
+        }
+    }
+
+    pub(crate) fn servers(&self) -> &[PeerAddress] {
+        &self.servers
     }
 
     /// Requests the status of several servers concurrently. Each is asked directly, so this works

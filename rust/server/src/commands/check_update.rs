@@ -1,17 +1,19 @@
 //! `synced check-update`: shows what new scene rules would do to saved worlds.
 
-use std::{fmt, fs, path::Path};
+use std::path::Path;
 
-use synced_protocol::{id::GroupId, store::StoredGroup};
 use synced_server_core::{
-    BackupFile, RestoreError, StoredSession, read_snapshot,
+    read_snapshot,
+    recovery::{NewReplicas, Recovery, Remains},
     scene_rules::{SceneRules, WorldUpdate},
-    stored_rooms,
 };
 use synced_storage::Store;
 use synced_world::World;
 
+use super::backup::Saved;
 use crate::{cli::CheckUpdate, exit::Failure, output, runtime::scene_rules};
+
+const DEFAULT_TITLE: &str = "the default room";
 
 /// Prints the changes to each world in a backup file or a server's folder, and makes none of them.
 ///
@@ -20,55 +22,50 @@ use crate::{cli::CheckUpdate, exit::Failure, output, runtime::scene_rules};
 pub(crate) fn run(options: &CheckUpdate) -> Result<(), Failure> {
     let rules = scene_rules::load(&options.scene_rules)?;
     if let Some(path) = &options.file {
-        let bytes = fs::read(path).map_err(|error| unreadable(path, error))?;
-        let (_, parts) = BackupFile::parse(&bytes).map_err(|error| unreadable(path, error))?;
-        let world = read_snapshot(&parts).map_err(|error| unreadable(path, error))?;
-        report(&path.display().to_string(), &rules, &world)?;
+        let saved = Saved::read(path)?;
+        let default_title = saved
+            .service()
+            .map_or_else(|| path.display().to_string(), |_| DEFAULT_TITLE.to_owned());
+        report_all(
+            &saved.restore(&NewReplicas::standalone())?,
+            &default_title,
+            &rules,
+        )?;
     }
     if let Some(folder) = &options.world_dir {
-        let found = Store::salvage(folder).map_err(Failure::storage)?;
-        let rooms = stored_rooms(&found.groups).map_err(|error| unreadable(folder, error))?;
-        let mut damaged = 0;
-        for group in found
-            .groups
-            .iter()
-            .filter(|it| it.group != GroupId::DIRECTORY)
-        {
-            let title = match rooms.get(&group.group) {
-                Some(room) => format!("room {}", room.code),
-                None if group.group == GroupId::DEFAULT_ROOM => "the default room".to_owned(),
-                // The room was closed, and the server deletes it at its next start.
-                None => continue,
-            };
-            match latest_world(group) {
-                Ok(world) => report(&title, &rules, &world)?,
-                Err(error) => {
-                    damaged += 1;
-                    output::print(&format!("{title}: cannot be read: {error}\n"))?;
-                }
-            }
-        }
-        if damaged > 0 {
-            return Err(unreadable(
-                folder,
-                format_args!("{damaged} rooms cannot be read"),
-            ));
-        }
+        report_all(&read_folder(folder)?, DEFAULT_TITLE, &rules)?;
     }
     output::print("this was a dry run: nothing was changed\n")
 }
 
 /// Includes the entries that are not known to be committed, because a restart usually commits them.
-fn latest_world(group: &StoredGroup) -> Result<World, RestoreError> {
-    if group.is_unloaded && group.snapshot.parts.is_empty() {
-        return Err(RestoreError::Incomplete);
+fn read_folder(folder: &Path) -> Result<Recovery, Failure> {
+    let found = Store::salvage(folder).map_err(Failure::storage)?;
+    let remains = Remains {
+        replica: found.identity.replica(),
+        is_intact: true,
+        groups: &found.groups,
+    };
+    Recovery::of(&[remains], &NewReplicas::standalone())
+        .map_err(|error| Failure::storage(format_args!("{}: {error}", folder.display())))
+}
+
+fn report_all(service: &Recovery, default_title: &str, rules: &SceneRules) -> Result<(), Failure> {
+    for room in service.rooms() {
+        let title = room
+            .name
+            .0
+            .map_or_else(|| default_title.to_owned(), |code| format!("room {code}"));
+        match room.source.and(service.snapshot(room.group)) {
+            Some(snapshot) => report(
+                &title,
+                rules,
+                &read_snapshot(&snapshot.parts).map_err(Failure::internal)?,
+            )?,
+            None => output::print(&format!("{title}: this server has no intact copy\n"))?,
+        }
     }
-    let StoredSession { mut world, commits } = StoredSession::read(group)?;
-    for commit in commits {
-        // Entries that were rejected originally are rejected again.
-        let _ = world.apply(commit.log_index, &commit.entry, &mut Vec::new());
-    }
-    Ok(world)
+    Ok(())
 }
 
 fn report(title: &str, rules: &SceneRules, world: &World) -> Result<(), Failure> {
@@ -88,8 +85,4 @@ fn report(title: &str, rules: &SceneRules, world: &World) -> Result<(), Failure>
         "{title} ({nodes} nodes):\n  {}\n",
         lines.join("\n  ")
     ))
-}
-
-fn unreadable(path: &Path, error: impl fmt::Display) -> Failure {
-    Failure::storage(format_args!("{}: {error}", path.display()))
 }

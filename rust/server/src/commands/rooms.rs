@@ -13,7 +13,8 @@ use synced_server_core::{
 };
 
 use super::{
-    admin_client::AdminClient, backup, room_list::all_rooms, table::Table, target::Target,
+    admin_client::AdminClient, backup::Saved, room_list::all_rooms, room_recovery, table::Table,
+    target::Target,
 };
 use crate::{
     auth::random_secret::random_secret,
@@ -58,6 +59,7 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         }
         RoomsCommand::Move(options) => move_room(client, &options),
         RoomsCommand::Restore(options) => restore(client, &options),
+        RoomsCommand::Recover(options) => room_recovery::recover(client, &options),
         RoomsCommand::Ticket { room } => {
             let ticket = client.ask(&GetTicket { room: room.into() })?.ticket;
             output::print(&format!("{ticket}\n"))
@@ -197,11 +199,11 @@ fn move_room(client: &AdminClient, MoveRoom { room, to }: &MoveRoom) -> Result<(
 }
 
 fn restore(client: &AdminClient, options: &RestoreRoom) -> Result<(), Failure> {
-    let file = backup::read(&options.file)?;
+    let file = Saved::read(&options.file)?.into_room(options.room)?;
     let saved_code = file.room.as_ref().map(|room| room.code.parse()).transpose();
     let saved_code = saved_code
         .map_err(|error| Failure::storage(format_args!("{}: {error}", options.file.display())))?;
-    let room = options.room.or(saved_code);
+    let room = options.room.map_or(saved_code, |room| room.0);
     if let Some(code) = room {
         ensure_room(client, code, &file, options)?;
     }
@@ -241,7 +243,7 @@ fn ensure_room(
     };
     if saved.has_password && options.password.is_none() {
         return Err(Failure::configuration(
-            "the room had a password, which backups do not contain; pass --password TEXT, or \
+            "the room had a password, which this does not restore; pass --password TEXT, or \
              --password \"\" for none",
         ));
     }

@@ -81,6 +81,11 @@ impl Target {
         &self.client
     }
 
+    /// Returns `None` for a cluster.
+    pub(crate) fn data_dir(&self) -> Option<&Path> {
+        self.data_dir.as_deref()
+    }
+
     /// Returns `None` for a standalone server.
     pub(crate) const fn cluster(&self) -> Option<&ClusterFolder> {
         self.cluster.as_ref()

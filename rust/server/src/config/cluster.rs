@@ -22,6 +22,8 @@ use crate::exit::Failure;
 /// The file with the key for resume tokens. All servers share the key, so any server can resume a
 /// player's session.
 pub(crate) const RESUME_KEY_FILE: &str = "resume.key";
+/// The secret from which a standalone server derives its API tokens, in its `data_dir`.
+pub(crate) const API_KEY_FILE: &str = "api.key";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ClusterConfig {

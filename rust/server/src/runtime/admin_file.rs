@@ -7,14 +7,13 @@ use std::{
     fs,
     net::{SocketAddr, UdpSocket},
     path::Path,
-    process,
 };
 
 use synced_transport::cluster::{CertificateFiles, Credentials, IssuedCertificate};
 
 use crate::{
     exit::{Exit, Failure},
-    files::{cannot_write, with_suffix, write_private},
+    files::{cannot_write, replace_private},
 };
 
 const FILE: &str = "operator";
@@ -26,14 +25,9 @@ pub(super) fn write(
     operator: &IssuedCertificate,
 ) -> Result<(), Failure> {
     let path = data_dir.join(FILE);
-    let draft = with_suffix(&path, &format!(".{}.tmp", process::id()));
-    // A killed process with the same id may have left a draft.
-    let _ = fs::remove_file(&draft);
     let text = format!("{address}\n{}", operator.to_pem());
-    fs::create_dir_all(data_dir)
-        .and_then(|()| write_private(&draft, text.as_bytes()))
-        .and_then(|()| fs::rename(&draft, &path))
-        .map_err(|error| cannot_write(&path, error))
+    fs::create_dir_all(data_dir).map_err(|error| cannot_write(&path, error))?;
+    replace_private(&path, text.as_bytes())
 }
 
 /// Returns whether a standalone server has used `folder` as its `data_dir`.

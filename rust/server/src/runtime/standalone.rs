@@ -27,12 +27,10 @@ use super::{
 };
 use crate::{
     auth::random_secret::random_secret,
-    config::settings::Settings,
+    config::{cluster::API_KEY_FILE, settings::Settings},
     exit::Failure,
     files::{cannot_write, write_private},
 };
-
-const API_KEY_FILE: &str = "api.key";
 
 pub(super) struct Standalone {
     data_dir: PathBuf,

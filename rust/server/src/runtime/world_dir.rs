@@ -4,8 +4,9 @@ use std::{fmt, fs, io, path::Path};
 
 use synced_protocol::{
     id::{GroupId, ServerId},
-    store::{Durability, Members, StoredGroup},
+    store::{Durability, StoredGroup},
 };
+use synced_server_core::recovery::NewReplicas;
 use synced_storage::{OpenedStore, StorageError, StorageResult, Store, StoreIdentity};
 
 use crate::{
@@ -28,9 +29,14 @@ impl SavedWorld {
     /// Fails if the folder belongs to another game, is in use, or is corrupt.
     pub(crate) fn open(folder: &Path, game: &str) -> Result<Self, Failure> {
         let opened = match Store::open(folder) {
-            Err(StorageError::NotCreated { .. }) => create(folder, game, |members| {
-                StoredGroup::new(GroupId(0), members)
-            })
+            Err(StorageError::NotCreated { .. }) => create(
+                folder,
+                game,
+                &[StoredGroup::new(
+                    GroupId(0),
+                    NewReplicas::standalone().members,
+                )],
+            )
             .and_then(|()| Store::open(folder)),
             opened => opened,
         };
@@ -50,26 +56,18 @@ impl SavedWorld {
     }
 }
 
-/// Creates a game's world folder, with the group that `make` builds for its only member.
+/// Creates a game's world folder, with groups whose only member is [`NewReplicas::standalone`].
 ///
 /// # Errors
 /// Fails if the folder already has a world, or cannot be written.
-pub(crate) fn create(
-    folder: &Path,
-    game: &str,
-    make: impl FnOnce(Members) -> StoredGroup,
-) -> StorageResult<()> {
+pub(crate) fn create(folder: &Path, game: &str, groups: &[StoredGroup]) -> StorageResult<()> {
     let identity = StoreIdentity {
         cluster: game.to_owned(),
         server: ServerId(1),
         incarnation: 0,
         durability: Durability::Disk,
     };
-    let members = Members {
-        voters: vec![identity.replica()],
-        ..Members::default()
-    };
-    Store::create(folder, &identity, &[make(members)])
+    Store::create(folder, &identity, groups)
 }
 
 /// Reads the key for resume tokens, or generates it if it is missing.

@@ -6,17 +6,21 @@ use synced_protocol::{
     id::{GroupId, LogIndex},
     limits::MAX_FRAME_BYTES,
     replica,
+    room::RoomCode,
 };
 use synced_world::World;
 
-use super::rooms::HAS_TRANSACTIONS;
+use super::rooms::{HAS_TRANSACTIONS, describe};
 use crate::{
-    requests::{self, BackupParts, Empty, RequestError, RestorePart},
+    backup::key_id,
+    recovery::Recovery,
+    requests::{self, BackupParts, Empty, RequestError, RestorePart, Service},
     room::{
         Room,
         io::RoomIo,
         log::{backup_parts::RestoreProgress, snapshot::ReplicaParts},
     },
+    room_table::io::ServerIo,
 };
 
 /// The number of parts that are encoded at once.
@@ -139,4 +143,42 @@ pub(super) fn restore(
     } else {
         Ok(Empty {})
     }
+}
+
+pub(super) fn describe_service(io: &mut ServerIo<'_>) -> Result<Service, RequestError> {
+    if !io.cluster.is_synced() {
+        return Err(RequestError::temporary(
+            "this server's clock is not synchronized yet",
+        ));
+    }
+    Ok(Service {
+        game: io.config.game.clone(),
+        key_id: key_id(io.secret.reveal()),
+        time: io.cluster.stamp(io.now).physical(),
+    })
+}
+
+/// Takes the backup of one room out of a restored service, whose default room belongs to `game`.
+/// A `code` of `None` selects the default room. Returns `None` if the service has no such room.
+#[must_use]
+pub fn room_backup(
+    service: &Recovery,
+    game: &str,
+    code: Option<RoomCode>,
+) -> Option<requests::Backup> {
+    let id = service.rooms().iter().find(|it| it.name.0 == code)?.group;
+    let (snapshot, room) = (
+        service.snapshot(id)?,
+        describe(service.directory().room(id)?),
+    );
+    Some(requests::Backup {
+        game: room.as_ref().map_or(game, |room| &room.game).to_owned(),
+        log_index: snapshot.index.0,
+        parts: snapshot
+            .parts
+            .iter()
+            .map(|part| hexadecimal::encode(part))
+            .collect(),
+        room,
+    })
 }

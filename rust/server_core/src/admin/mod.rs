@@ -1,9 +1,11 @@
 //! Executes the [requests](crate::requests) of operators.
 
-mod backup;
+pub(crate) mod backup;
+mod cuts;
 mod maintenance;
 mod players;
 mod recent;
+mod recovery;
 mod repair;
 mod rooms;
 mod servers;
@@ -19,7 +21,7 @@ use synced_protocol::{
     message::JoinKeyHash,
 };
 
-use self::{backup::Backups, recent::LatencyWindow, rooms::HAS_TRANSACTIONS};
+use self::{backup::Backups, cuts::Cuts, recent::LatencyWindow, rooms::HAS_TRANSACTIONS};
 use crate::{
     cluster::Cluster,
     directory::state::Opened,
@@ -50,6 +52,7 @@ enum Lease {
 #[derive(Debug, Default)]
 pub(crate) struct Admin {
     backups: Backups,
+    cuts: Cuts,
     recent: LatencyWindow,
     /// The key of the last request for a room that the directory has refused.
     refused: Option<JoinKeyHash>,
@@ -68,6 +71,10 @@ impl Admin {
         let response =
             Request::decode(request).and_then(|request| self.execute(request, rooms, lobby, io));
         response.unwrap_or_else(|error| error.encode())
+    }
+
+    pub(crate) const fn cuts(&mut self) -> &mut Cuts {
+        &mut self.cuts
     }
 
     pub(crate) fn set_game_servers(&mut self, statuses: Vec<GameServerStatus>) {
@@ -150,6 +157,13 @@ impl Admin {
                     Ok(repair::despawn(&body.who, room, io)?)
                 })
             }),
+            Request::Service(it) => answer(it, |_| backup::describe_service(io)),
+            Request::Secret(it) => answer(it, |_| Ok(io.secret.reveal())),
+            Request::HoldCut(it) => answer(it, |it| Ok(self.cuts.hold(it.cut, io.now))),
+            Request::Copies(it) => answer(it, |it| Ok(self.cuts.copies(&it, held, io))),
+            Request::CopyParts(it) => answer(it, |it| self.cuts.parts(&it, held, io)),
+            Request::ReleaseCut(it) => answer(it, |it| Ok(self.cuts.release(it.cut))),
+            Request::RecoverRoom(it) => answer(it, |it| recovery::recover(&it, held, io)),
             Request::Backup(it) => answer(it, |it| self.back_up(&it, held, io)),
             Request::Restore(it) => answer(it, |it| {
                 as_leader(&it.room, Lease::Optional, held, io, |room, io| {

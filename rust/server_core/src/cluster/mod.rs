@@ -159,7 +159,7 @@ impl Cluster {
                 index,
                 term: Term(1),
             };
-            group = log.restore_from(&group, parts);
+            group = log.into_group(GroupId::DEFAULT_ROOM, parts);
         }
         let cluster = Self::standalone(
             RaftConfig::new(replica),

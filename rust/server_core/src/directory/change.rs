@@ -97,14 +97,14 @@ pub(crate) enum RoomSearch {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct DirectoryEntry {
+pub(crate) struct DirectoryEntry {
     /// The session time at which the leader appended the entry.
-    pub(super) at: Micros,
-    pub(super) change: DirectoryChange,
+    pub(crate) at: Micros,
+    pub(crate) change: DirectoryChange,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum DirectoryPart {
+pub(crate) enum DirectoryPart {
     Head {
         next_room: GroupId,
         servers: Vec<ServerRecord>,

@@ -65,6 +65,8 @@ pub(crate) enum DirectoryEvent {
 pub(crate) struct Directory {
     state: DirectoryState,
     applied: LogIndex,
+    /// No applied entry is later than this session time.
+    changed_at: Micros,
     events: Vec<DirectoryEvent>,
     /// Present while this server leads the directory of a cluster.
     leader: Option<DirectoryLeader>,
@@ -99,6 +101,7 @@ impl Directory {
         Self {
             state: DirectoryState::new(),
             applied: LogIndex::ZERO,
+            changed_at: Micros::ZERO,
             events: vec![DirectoryEvent::Everything],
             leader: None,
             snapshot: None,
@@ -132,6 +135,10 @@ impl Directory {
     ) -> &'a Game {
         let agreed = self.state.default_game().filter(|_| cluster.is_clustered());
         agreed.unwrap_or(&config.game)
+    }
+
+    pub(crate) const fn changed_at(&self) -> Micros {
+        self.changed_at
     }
 
     /// Whether the log cannot be applied. The server must then stop, because it would delete the
@@ -226,7 +233,10 @@ impl Directory {
             RaftEvent::Committed { index, data, .. } => {
                 self.on_committed(now, index, &data, cluster)
             }
-            RaftEvent::Restored { index, parts } => self.restore(index, &parts),
+            RaftEvent::Restored { index, parts } => {
+                self.changed_at = cluster.session_time(now);
+                self.restore(index, &parts)
+            }
             RaftEvent::Leading { .. } => {
                 self.leader = cluster.is_clustered().then(DirectoryLeader::default);
                 Ok(())
@@ -269,7 +279,7 @@ impl Directory {
         cluster: &Cluster,
     ) -> Result<(), ReplicaError> {
         let DirectoryEntry { at, change } = replica::decode(data)?;
-        self.applied = index;
+        (self.applied, self.changed_at) = (index, self.changed_at.max(at));
         let is_recent = cluster.session_time(now).since(at) < RECENT_ENTRY_AGE;
         let needs_plan = matches!(change, DirectoryChange::SetDamaged { .. });
         let applied = self.state.apply(at, change);
@@ -366,7 +376,7 @@ pub(crate) fn append(
     cluster: &mut Cluster,
 ) -> Option<LogIndex> {
     let entry = replica::encode(&DirectoryEntry {
-        at: cluster.session_time(now),
+        at: cluster.stamp(now).physical(),
         change,
     })
     .ok()?;

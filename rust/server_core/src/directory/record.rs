@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use synced_events::RoomName;
 use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId, ServerId, Term},
     message::{Game, JoinKeyHash},
@@ -151,6 +152,10 @@ impl RoomRecord {
             players: self.status.players,
             ..info
         })
+    }
+
+    pub(crate) fn name(&self) -> RoomName {
+        RoomName(self.settings.as_ref().map(|settings| settings.info.code))
     }
 
     pub(crate) fn is_persistent(&self) -> bool {

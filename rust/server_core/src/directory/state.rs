@@ -12,6 +12,7 @@ use synced_protocol::{
     maintenance::Maintenance,
     message::{Game, JoinKeyHash},
     room::{RoomCode, RoomFilter, RoomInfo},
+    store::{LogSnapshot, MemberAddress},
     time::Micros,
 };
 
@@ -55,7 +56,7 @@ pub(super) struct RoomLoad {
     pub(super) leaders: u32,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct DirectoryState {
     servers: BTreeMap<ServerId, ServerRecord>,
     rooms: BTreeMap<GroupId, Arc<RoomRecord>>,
@@ -70,7 +71,7 @@ pub(crate) struct DirectoryState {
 }
 
 /// Finds rooms by their settings.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 struct RoomIndex {
     by_code: BTreeMap<RoomCode, GroupId>,
     by_request: BTreeMap<JoinKeyHash, GroupId>,
@@ -216,7 +217,7 @@ impl DirectoryState {
 // Changes.
 impl DirectoryState {
     /// Creates a directory with only the default room.
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let mut state = Self {
             servers: BTreeMap::new(),
             rooms: BTreeMap::new(),
@@ -452,10 +453,34 @@ impl DirectoryState {
     }
 }
 
+// Recovery.
+impl DirectoryState {
+    /// Forgets the servers that are not at these addresses, and leaves out the next `lost` ids of
+    /// rooms. The next leader lists the missing servers.
+    pub(crate) fn continue_on(&mut self, addresses: &[MemberAddress], lost: u32) {
+        self.servers
+            .retain(|_, server| addresses.contains(&server.address));
+        self.next_room.0 = self.next_room.0.saturating_add(lost);
+    }
+
+    /// Records that a room begins a new log with this snapshot.
+    pub(crate) fn recreate_room(&mut self, id: GroupId, start: &LogSnapshot) {
+        self.update(id, |room| {
+            room.status.members.clone_from(&start.members.voters);
+            (room.status.term, room.status.index) = (start.term, start.index);
+            let target = room.members().collect();
+            room.is_pinned &= room.target == target;
+            (room.target, room.is_reported, room.is_original) = (target, true, false);
+            room.damaged.clear();
+            room.incomplete.clear();
+        });
+    }
+}
+
 // Snapshots.
 impl DirectoryState {
     /// Returns the parts of a snapshot. Later changes do not affect them.
-    pub(super) fn parts(&self) -> impl Iterator<Item = DirectoryPart> + Send + use<> {
+    pub(crate) fn parts(&self) -> impl Iterator<Item = DirectoryPart> + Send + use<> {
         let head = DirectoryPart::Head {
             next_room: self.next_room,
             servers: self.servers.values().cloned().collect(),

@@ -1,9 +1,7 @@
-//! Reads the directory of a stopped server.
-
-use std::collections::BTreeMap;
+//! Reads the directory of a stopped server, or of a backup.
 
 use synced_protocol::{
-    id::{GroupId, ServerId},
+    id::GroupId,
     replica::{self, ReplicaError},
     room::RoomCode,
     store::{EntryKind, StoredGroup},
@@ -11,24 +9,8 @@ use synced_protocol::{
 
 use super::{change::DirectoryEntry, state::DirectoryState};
 
-/// A room as a stored directory lists it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StoredRoom {
-    /// The code by which players find the room.
-    pub code: RoomCode,
-    /// The servers that should hold the room.
-    pub servers: Vec<ServerId>,
-}
-
-/// Returns the rooms other than the default room, after all entries of the directory's log.
-/// There are none if `groups` lacks the directory.
-///
-/// # Errors
-/// Fails if the snapshot or an entry cannot be decoded.
-pub fn stored_rooms(groups: &[StoredGroup]) -> Result<BTreeMap<GroupId, StoredRoom>, ReplicaError> {
-    let Some(directory) = groups.iter().find(|it| it.group == GroupId::DIRECTORY) else {
-        return Ok(BTreeMap::new());
-    };
+/// Returns the state after all entries of the directory's log.
+pub(crate) fn read_directory(directory: &StoredGroup) -> Result<DirectoryState, ReplicaError> {
     let mut state = DirectoryState::new();
     for part in &directory.snapshot.parts {
         state.restore(replica::decode(part)?);
@@ -39,14 +21,18 @@ pub fn stored_rooms(groups: &[StoredGroup]) -> Result<BTreeMap<GroupId, StoredRo
             state.apply(at, change);
         }
     }
-    let rooms = state.rooms_from(GroupId::FIRST_ROOM).filter_map(|room| {
-        Some((
-            room.id,
-            StoredRoom {
-                code: room.settings.as_ref()?.info.code,
-                servers: room.target.clone(),
-            },
-        ))
-    });
-    Ok(rooms.collect())
+    Ok(state)
+}
+
+/// Returns the group of the room with this code, if the directory among `groups` lists it.
+///
+/// # Errors
+/// Fails if the directory's snapshot or one of its entries cannot be decoded.
+pub fn find_stored_room(
+    groups: &[StoredGroup],
+    code: RoomCode,
+) -> Result<Option<GroupId>, ReplicaError> {
+    let directory = groups.iter().find(|it| it.group == GroupId::DIRECTORY);
+    let state = directory.map(read_directory).transpose()?;
+    Ok(state.and_then(|state| Some(state.by_code(code)?.id)))
 }

@@ -9,6 +9,7 @@
 //! `Admin::execute`. Servers of two versions exchange these types during an upgrade, so a new field
 //! must have a default.
 
+mod copies;
 mod field;
 mod maintenance;
 mod players;
@@ -22,6 +23,6 @@ mod stored_data;
 mod worlds;
 
 pub use self::{
-    maintenance::*, players::*, request::*, response::*, room_ref::*, rooms::*, servers::*,
-    status::*, stored_data::*, worlds::*,
+    copies::*, maintenance::*, players::*, request::*, response::*, room_ref::*, rooms::*,
+    servers::*, status::*, stored_data::*, worlds::*,
 };

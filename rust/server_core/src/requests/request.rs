@@ -4,6 +4,10 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
+    copies::{
+        CopyParts, CopyReport, GetCopies, GetCopyParts, GetSecret, GetService, HoldCut,
+        RecoverRoom, ReleaseCut, Service,
+    },
     maintenance::{Announcement, CancelMaintenance, GetMaintenance, MaintenanceStatus},
     players::{AddBan, Ban, FindBans, Kick, LiftBan, ListPlayers, Player, Removal},
     response::{Empty, RequestError},
@@ -71,6 +75,13 @@ requests! {
     Despawn(InRoom<Despawn>) -> NodeCount,
     Backup(GetBackupParts) -> BackupParts,
     Restore(RestorePart) -> Empty,
+    Service(GetService) -> Service,
+    Secret(GetSecret) -> [u8; 32],
+    HoldCut(HoldCut) -> Empty,
+    Copies(GetCopies) -> Vec<CopyReport>,
+    CopyParts(GetCopyParts) -> CopyParts,
+    ReleaseCut(ReleaseCut) -> Empty,
+    RecoverRoom(RecoverRoom) -> Empty,
     Rooms(ListRooms) -> RoomPage,
     Room(GetRoom) -> Room,
     Led(GetLedRooms) -> LedRooms,

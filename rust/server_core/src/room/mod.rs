@@ -157,6 +157,11 @@ impl Room {
         &self.world
     }
 
+    /// No entry in the world is later than this timestamp.
+    pub(crate) const fn stamp(&self) -> HlcTimestamp {
+        self.log.stamp()
+    }
+
     /// Whether the game server is connected to this server.
     pub(crate) fn serves_game_server(&self) -> bool {
         self.players.serves_game_server()
@@ -316,7 +321,7 @@ impl Room {
         self.log.continue_snapshot(io);
         if let Some(repaired) = self.agreement.tick(&self.world, io) {
             self.send_players_to(None, io);
-            self.replace_world(repaired, io.timestamp(), io);
+            self.replace_world(repaired, io.timestamp().max(self.log.stamp()), io);
         }
         self.join_snapshots
             .tick(&self.world, &self.live, &self.views, io);
@@ -1051,7 +1056,7 @@ impl Room {
     fn replace_world(&mut self, world: World, time: HlcTimestamp, io: &mut RoomIo<'_>) {
         report(io, || FeedItem::World(Arc::new(world.clone()), time));
         self.world = world;
-        self.log.restart_at(self.world.log_index());
+        self.log.restart_at(self.world.log_index(), time);
         self.publisher.restart_at(self.world.log_index());
         self.views = Views::new(&self.world);
         self.players.reset(&self.world);

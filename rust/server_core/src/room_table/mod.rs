@@ -113,6 +113,12 @@ impl Rooms {
         Some(self.loaded.get(&id)?.replica.room().world())
     }
 
+    /// Returns a loaded room, unless the other replicas disagree with its state.
+    pub(crate) fn trusted(&self, id: GroupId) -> Option<&Room> {
+        let replica = &self.loaded.get(&id)?.replica;
+        (!replica.group().is_diverged() && !replica.room().has_failed()).then(|| replica.room())
+    }
+
     pub(crate) fn default_world(&self) -> &World {
         self.world(GroupId::DEFAULT_ROOM)
             .unwrap_or(&self.empty_world)
@@ -582,6 +588,15 @@ impl Rooms {
             slot.replica
                 .on_record_changed(record, &mut self.latencies, io);
             self.act(id, io, |_, _, _| ());
+        }
+    }
+
+    /// Replaces a loaded room's log by a recreated one.
+    pub(crate) fn recreate(&mut self, stored: StoredGroup, io: &mut ServerIo<'_>) {
+        let id = stored.group;
+        self.drop_replica(id, io);
+        if let Err(error) = io.cluster.consensus_mut().recreate_group(io.now, stored) {
+            self.fail(id, &error.to_string(), io);
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use synced_protocol::store::StoredGroup;
+use synced_protocol::{id::LogIndex, store::StoredGroup};
 
 use crate::{
     disk::FolderLock,
@@ -25,7 +25,7 @@ pub struct Salvage {
     pub standing: StorageResult<LastStop>,
     /// Every group, ordered by id, with all writes up to the first gap. This includes everything
     /// that was synced. Unloaded groups keep their flag, but include their snapshot. Rooms with
-    /// a damaged snapshot are left out.
+    /// a damaged snapshot are left out. The previous replica supplies those that this one lacks.
     pub groups: Vec<StoredGroup>,
     _lock: FolderLock,
 }
@@ -51,9 +51,17 @@ impl Store {
             (Ok((_, groups)), Some(former)) if !has_data(&groups) => {
                 (former, Err(StorageError::MemoryLost(folder.to_owned())))
             }
-            (Ok(found), _) => {
+            (Ok((identity, mut groups)), former) => {
+                // A room whose majority has crashed never reaches the new replica.
+                let former = former.into_iter().flat_map(|(_, groups)| groups);
+                groups.extend(former);
+                groups.sort_by_key(|it| (it.group, it.last().1 == LogIndex::ZERO));
+                groups.dedup_by_key(|it| it.group);
                 let trusted = read_trusted(&latest);
-                (found, trusted.map(|(_, _, last_stop, _)| last_stop))
+                (
+                    (identity, groups),
+                    trusted.map(|(_, _, last_stop, _)| last_stop),
+                )
             }
             (Err(error), Some(former)) => (former, Err(error)),
             (Err(error), None) => return Err(error),

@@ -1,5 +1,6 @@
 //! The replicated state of a room's transactions with other rooms. Only servers have it.
 
+mod journal;
 pub(crate) mod locks;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -14,6 +15,8 @@ use synced_protocol::{
     time::Micros,
 };
 
+use self::journal::Journal;
+pub use self::journal::SHARED_COMMITS_MAX;
 use crate::shares::Amount;
 
 /// The vote on a transaction that is over, or whose deadline has passed.
@@ -45,6 +48,7 @@ pub struct Intents {
     /// An entry is dropped after its deadline, which then refuses the intent by itself.
     finished: BTreeMap<TransactionId, Rejection>,
     committed: BTreeMap<TransactionId, Vec<GroupId>>,
+    journal: Journal,
     last: BTreeMap<PlayerId, (ClientSeq, Option<Outcome>)>,
     /// Each reservation, with its nodes sorted, and its end.
     reserved: BTreeMap<PlayerIdentity, (Reservation, Micros)>,
@@ -90,6 +94,32 @@ impl Intents {
     #[must_use]
     pub fn is_committed(&self, id: TransactionId) -> bool {
         self.committed.contains_key(&id)
+    }
+
+    /// The latest [`SHARED_COMMITS_MAX`] transactions that this room has run together with each
+    /// other room. A participant also lists itself, because a world does not know its own id.
+    pub fn shared_commits(&self) -> impl Iterator<Item = (GroupId, TransactionId)> {
+        self.journal.commits()
+    }
+
+    /// Whether this room remembers that it has run its part of a transaction with `partner`.
+    #[must_use]
+    pub fn has_run(&self, partner: GroupId, id: TransactionId) -> bool {
+        self.is_committed(id) || self.journal.contains(partner, id)
+    }
+
+    /// Whether this room, whose id is `own`, has lost its part of a transaction that `partner` has
+    /// run. That happens only if most of its replicas have lost the end of their logs.
+    #[must_use]
+    pub fn lacks(&self, own: GroupId, partner: GroupId, id: TransactionId) -> bool {
+        let is_past = if own == id.home {
+            self.horizon > id.started.physical()
+        } else {
+            self.vote(id).is_some()
+        };
+        let is_forgotten =
+            self.journal.begins_after(id) || is_past && self.journal.may_have_dropped(partner, id);
+        self.get(id).is_none() && !self.has_run(partner, id) && !is_forgotten
     }
 
     /// Returns a player's last transaction between rooms, and its outcome if it has one.
@@ -173,6 +203,7 @@ impl Intents {
             .chain(committed)
             .chain(last)
             .chain(reserved)
+            .chain(self.journal.stored())
     }
 }
 
@@ -230,7 +261,7 @@ impl Intents {
     }
 
     /// Returns the numbers that a replica's digest covers.
-    pub(crate) fn summary(&self) -> [u64; 7] {
+    pub(crate) fn summary(&self) -> [u64; 8] {
         [
             self.horizon.0,
             self.last_spawn_counter.into(),
@@ -239,6 +270,7 @@ impl Intents {
             self.committed.len() as u64,
             self.last.len() as u64,
             self.reserved.len() as u64,
+            self.journal.partner_count() as u64,
         ]
     }
 }
@@ -272,6 +304,12 @@ impl Intents {
                 (self.horizon, self.sealed_until) = (horizon, sealed_until);
                 self.last_spawn_counter = last_spawn_counter;
             }
+            StoredIntent::Shared(partner, commits) => {
+                for (id, at) in commits {
+                    self.journal.add(partner, id, at);
+                }
+            }
+            StoredIntent::SharedSince(time) => self.journal.begin_after(time),
             StoredIntent::Open(intent, locks) => self.add(*intent, locks),
             StoredIntent::Finished(id, reason) => _ = self.finished.insert(id, reason),
             StoredIntent::Committed(id, rooms) => _ = self.committed.insert(id, rooms),
@@ -335,6 +373,13 @@ impl Intents {
             }
         } else {
             self.prevent(id, TOO_LATE);
+        }
+        if is_committed {
+            let is_participant = matches!(intent.role, RoomRole::Participant { .. });
+            let home = is_participant.then_some(id.home);
+            for partner in intent.participants().into_iter().chain(home) {
+                self.journal.add(partner, id, now);
+            }
         }
         if let Some(mut reservation) = reservation_of(&intent).filter(|_| is_committed).cloned() {
             reservation.nodes.sort_unstable();

@@ -167,6 +167,11 @@ impl World {
         self.log_index = self.log_index.max(log_index);
     }
 
+    /// Leaves out the next `count` player ids, because lost entries may have assigned them.
+    pub fn skip_player_ids(&mut self, count: u32) {
+        self.last_player.0 = self.last_player.0.saturating_add(count);
+    }
+
     /// Returns a digest of all state that affects later decisions, including the state that
     /// [`World::digest`] omits. It is recomputed on each call.
     #[must_use]

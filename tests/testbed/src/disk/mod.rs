@@ -137,6 +137,15 @@ impl SimulatedDisk {
             .collect()
     }
 
+    /// Returns every readable group with its snapshot, as a recovery reads them.
+    #[must_use]
+    pub fn salvage(&self) -> Vec<StoredGroup> {
+        self.latest
+            .keys()
+            .filter_map(|group| self.load(*group).ok())
+            .collect()
+    }
+
     /// Makes all writes durable.
     pub fn sync_all(&mut self) {
         self.sync(self.last);

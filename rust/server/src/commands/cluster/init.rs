@@ -1,11 +1,6 @@
 //! Creates a cluster.
 
-use std::{
-    ffi::OsString,
-    fs,
-    path::{Path, PathBuf},
-    process, thread,
-};
+use std::{fs, path::Path, thread};
 
 use synced_protocol::{
     id::{GroupId, ServerId},
@@ -21,8 +16,8 @@ use super::{
     server_file::server_toml,
 };
 use crate::{
-    auth::random_secret::random_secret,
     cli::NewCluster,
+    commands::authority::{Authority, CLUSTER_KEYS},
     config::{
         checks,
         cluster::{RESUME_KEY_FILE, initial_members},
@@ -31,7 +26,7 @@ use crate::{
         values::{DurabilitySetting, Replicas},
     },
     exit::Failure,
-    files::{cannot_write, replace_file, write_private},
+    files::{cannot_write, create_folder, has_entries, replace_file, write_private},
 };
 
 /// The default number of servers.
@@ -43,31 +38,47 @@ const SERVERS: u16 = 5;
 /// Fails if the options are invalid, or if the folder cannot be created.
 pub(crate) fn init(path: &Path, new_cluster: &NewCluster) -> Result<ClusterFolder, Failure> {
     let file = cluster_file(new_cluster)?;
-    refuse_taken(path)?;
-    let draft = draft_folder(path)?;
-    fs::create_dir_all(path.parent().unwrap_or(path))
-        .and_then(|()| fs::create_dir(&draft))
-        .map_err(|error| cannot_write(&draft, error))?;
-    let made = fill(&ClusterFolder::new(draft.clone(), file.clone()))
-        .and_then(|()| fs::rename(&draft, path).map_err(|error| cannot_write(path, error)));
-    if made.is_err() {
-        let _ = fs::remove_dir_all(&draft);
-    }
-    made.map(|()| ClusterFolder::new(path.to_owned(), file))
+    let group = StoredGroup::new(GroupId(0), initial_members(&file.servers.0, 0));
+    create(path, file, &Authority::random()?, 0, |_| {
+        vec![group.clone()]
+    })
 }
 
-/// Returns a temporary sibling of `path` that is unique to this process.
-fn draft_folder(path: &Path) -> Result<PathBuf, Failure> {
-    let name = path.file_name().ok_or_else(|| {
-        Failure::configuration(format_args!(
-            "--directory {}: must end in a folder name",
-            path.display()
-        ))
+/// Like [`init`], but with these keys, and with the groups that `held_by` gives each server.
+pub(crate) fn create(
+    path: &Path,
+    mut file: ClusterFile,
+    keys: &Authority,
+    incarnation: u32,
+    held_by: impl Fn(ServerId) -> Vec<StoredGroup>,
+) -> Result<ClusterFolder, Failure> {
+    refuse_taken(path)?;
+    create_folder(path, |draft| {
+        keys.install_secret(draft)?;
+        let authority = if keys.is_of_cluster() {
+            keys.install(draft, CLUSTER_KEYS)?;
+            CertificateAuthority::load(draft)?
+        } else {
+            CertificateAuthority::create(draft, &file.id.0)?
+        };
+        file.id.0 = authority.cluster().clone();
+        authority.operator()?.write(draft, OPERATOR_FILES)?;
+        let folder = ClusterFolder::new(draft.to_owned(), file.clone());
+        for member in folder.servers() {
+            let server = member.peer.server;
+            create_server_folder(&folder, &authority, member, Membership::Original)?;
+            let identity = StoreIdentity {
+                cluster: file.id.0.to_string(),
+                server,
+                incarnation,
+                durability: file.durability.0,
+            };
+            let data = folder.server(server).join(DATA_DIR);
+            Store::create(&data, &identity, &held_by(server)).map_err(Failure::storage)?;
+        }
+        folder.write_file()
     })?;
-    let mut draft = OsString::from(".");
-    draft.push(name);
-    draft.push(format!(".{}", process::id()));
-    Ok(path.with_file_name(draft))
+    Ok(ClusterFolder::new(path.to_owned(), file))
 }
 
 /// Returns the commands that start the servers, followed by the invitation.
@@ -80,7 +91,7 @@ pub(crate) fn instructions(folder: &ClusterFolder) -> Result<String, Failure> {
     Ok(format!("{servers}invite {}\n", folder.invitation()?))
 }
 
-fn cluster_file(new_cluster: &NewCluster) -> Result<ClusterFile, Failure> {
+pub(crate) fn cluster_file(new_cluster: &NewCluster) -> Result<ClusterFile, Failure> {
     let count = server_count(new_cluster)?;
     let game = new_cluster
         .game
@@ -141,10 +152,7 @@ fn no_game() -> Failure {
 }
 
 fn refuse_taken(path: &Path) -> Result<(), Failure> {
-    let Ok(mut entries) = fs::read_dir(path) else {
-        return Ok(());
-    };
-    if entries.next().is_none() {
+    if !has_entries(path) {
         return Ok(());
     }
     let what = if ClusterFolder::is_at(path) {
@@ -156,18 +164,6 @@ fn refuse_taken(path: &Path) -> Result<(), Failure> {
         "{} {what}; choose another folder with --directory",
         path.display()
     )))
-}
-
-fn fill(folder: &ClusterFolder) -> Result<(), Failure> {
-    let authority = CertificateAuthority::create(folder.path(), &folder.file().id.0)?;
-    let operator = authority.operator()?;
-    operator.write(folder.path(), OPERATOR_FILES)?;
-    write_resume_key(folder.path(), &random_secret()?)?;
-    for member in folder.servers() {
-        create_server_folder(folder, &authority, member, Membership::Original)?;
-        create_store(folder, member.peer.server)?;
-    }
-    folder.write_file()
 }
 
 /// How a server becomes a member of its cluster.
@@ -199,18 +195,6 @@ pub(crate) fn create_server_folder(
     write_resume_key(&server_dir, &key)?;
     let text = server_toml(folder.file(), member, membership == Membership::Original);
     replace_file(&folder.server_config(server), &text)
-}
-
-fn create_store(folder: &ClusterFolder, server: ServerId) -> Result<(), Failure> {
-    let identity = StoreIdentity {
-        cluster: folder.file().id.0.to_string(),
-        server,
-        incarnation: 0,
-        durability: folder.file().durability.0,
-    };
-    let group = StoredGroup::new(GroupId(0), initial_members(folder.servers(), 0));
-    let data = folder.server(server).join(DATA_DIR);
-    Store::create(&data, &identity, &[group]).map_err(Failure::storage)
 }
 
 /// Returns the distinct hosts of a server's addresses.

@@ -6,10 +6,10 @@ mod change;
 mod child;
 mod dashboard_link;
 pub(crate) mod folder;
-mod init;
+pub(super) mod init;
 mod new_servers;
 mod recover;
-pub(crate) mod restore;
+
 mod server_file;
 mod up;
 

@@ -15,7 +15,7 @@ use synced_protocol::{
     room::RoomCode,
     store::StoredGroup,
 };
-use synced_server_core::{StoredSession, stored_rooms};
+use synced_server_core::{StoredSession, find_stored_room};
 use synced_storage::{StorageError, Store};
 use synced_world::{Player, World};
 
@@ -106,9 +106,8 @@ pub(super) fn test(file: &Path, world_dir: &Path, room: Option<RoomCode>) -> Res
 fn log_of(code: Option<RoomCode>, groups: Vec<StoredGroup>) -> Result<StoredGroup, String> {
     let mut id = GroupId::DEFAULT_ROOM;
     if let Some(code) = code {
-        let rooms = stored_rooms(&groups).map_err(|error| error.to_string())?;
-        let found = rooms.into_iter().find(|(_, room)| room.code == code);
-        (id, _) = found.ok_or_else(|| format!("no room has the code {code}"))?;
+        let found = find_stored_room(&groups, code).map_err(|error| error.to_string())?;
+        id = found.ok_or_else(|| format!("no room has the code {code}"))?;
     }
     let log = groups.into_iter().find(|group| group.group == id);
     log.ok_or_else(|| "the folder has no intact log of this room".to_owned())

@@ -19,6 +19,7 @@ use synced_protocol::{
     limits::MAX_MUTATION_BYTES,
     message::{Change, Commit, LogEntry},
     replica::{self, ReplicaError},
+    store::Durability,
     time::Micros,
 };
 use synced_world::{ApplyOutcome, World};
@@ -35,6 +36,10 @@ use crate::{
 
 /// The maximum size of an intent, in bytes. A snapshot stores it in one frame with its locks.
 const INTENT_BYTES_MAX: usize = MAX_MUTATION_BYTES + 16 * 1024;
+
+/// With `quorum-memory`, a snapshot waits until its last transaction between rooms has this age,
+/// and has thus reached the other rooms' disks. A recovery can undo an entry, but not a snapshot.
+const SNAPSHOT_HOLD: Micros = Micros::from_millis(500);
 
 /// Why an intent was not appended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,8 +64,12 @@ pub(super) struct RoomLog {
     accepted: VecDeque<Commit>,
     /// The last entry that was returned as committed.
     applied: LogIndex,
+    /// No entry in the world is later than this. It is usually the last entry's timestamp.
+    stamp: HlcTimestamp,
     /// The snapshot that is being encoded, its last entry, and the time of its next part.
     snapshot: Option<(LogSnapshotWriter, LogIndex, Micros)>,
+    /// The snapshot does not continue before this local time.
+    snapshot_held_until: Micros,
 
     commits: u64,
     duplicates: u64,
@@ -263,6 +272,7 @@ impl RoomLog {
 
     /// Records that the entry with this timestamp was applied.
     pub(super) fn on_applied(&mut self, hlc: HlcTimestamp, io: &mut RoomIo<'_>) {
+        self.stamp = hlc;
         let session_time = io.cluster.session_time(io.now);
         self.in_flight.committed(hlc, |appended_at| {
             io.latencies
@@ -272,8 +282,12 @@ impl RoomLog {
     }
 
     /// Resets the applied index after a snapshot was restored.
-    pub(super) const fn restart_at(&mut self, log_index: LogIndex) {
-        self.applied = log_index;
+    pub(super) const fn restart_at(&mut self, log_index: LogIndex, stamp: HlcTimestamp) {
+        (self.applied, self.stamp) = (log_index, stamp);
+    }
+
+    pub(super) const fn stamp(&self) -> HlcTimestamp {
+        self.stamp
     }
 
     /// Drops a snapshot whose request Raft has withdrawn, because its world was replaced.
@@ -287,8 +301,19 @@ impl RoomLog {
             // Store an empty snapshot, because no server will ever read it.
             io.cluster.store_snapshot(self.applied, Vec::new());
         } else if self.snapshot.is_none() {
-            let writer = LogSnapshotWriter::new(world.clone(), io.cluster.stamp(io.now));
-            self.snapshot = Some((writer, self.applied, io.now + LOG_SNAPSHOT_PART_INTERVAL));
+            let writer = LogSnapshotWriter::new(world.clone(), self.stamp);
+            let (horizon, durability) = (
+                world.intents().horizon(),
+                io.cluster.consensus().config().durability,
+            );
+            if durability == Durability::Memory && horizon > Micros::ZERO {
+                let age = io.cluster.session_time(io.now).since(horizon);
+                self.snapshot_held_until = io.now + SNAPSHOT_HOLD.since(age);
+            }
+            let first_part_at = self
+                .snapshot_held_until
+                .max(io.now + LOG_SNAPSHOT_PART_INTERVAL);
+            self.snapshot = Some((writer, self.applied, first_part_at));
         }
     }
 
@@ -297,6 +322,9 @@ impl RoomLog {
         let Some((writer, index, next_part_at)) = &mut self.snapshot else {
             return;
         };
+        if io.now < self.snapshot_held_until {
+            return;
+        }
         *next_part_at = io.now + LOG_SNAPSHOT_PART_INTERVAL;
         match writer.encode_next() {
             Ok(None) => return,

@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::LogIndex,
     message::{Change, Commit, LogEntry},
     replica::{self, ReplicaError, ReplicaPart},
     store::{EntryKind, RaftEntry, StoredGroup},
@@ -12,24 +11,20 @@ use synced_world::{ReplicaMismatch, SnapshotError, SnapshotReader, World};
 
 use super::snapshot::ReplicaParts;
 
-/// Moves a snapshot to a later log index, so that clients with an earlier cursor receive the whole
-/// world. Empty `parts` stand for an empty world.
-///
-/// # Errors
-/// Returns a [`RestoreError`] if the parts are not a valid snapshot.
-pub fn rebase_snapshot(parts: &[Bytes], to: LogIndex) -> Result<Vec<Bytes>, RestoreError> {
-    let mut world = read_snapshot(parts)?;
-    world.skip_to(to);
-    write_snapshot(world)
-}
-
 /// Encodes a world as the parts of a log snapshot.
 ///
 /// # Errors
 /// Returns [`RestoreError::Part`] if a part cannot be encoded.
 pub fn write_snapshot(world: World) -> Result<Vec<Bytes>, RestoreError> {
-    // The timestamp of a part is never read.
-    let parts = ReplicaParts::new(world, HlcTimestamp::default());
+    encode_snapshot(world, HlcTimestamp::ZERO)
+}
+
+/// Encodes a world that has no entry later than `stamp`.
+pub(crate) fn encode_snapshot(
+    world: World,
+    stamp: HlcTimestamp,
+) -> Result<Vec<Bytes>, RestoreError> {
+    let parts = ReplicaParts::new(world, stamp);
     let encoded: Result<_, _> = parts.map(|part| replica::encode(&part)).collect();
     encoded.map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))
 }
@@ -65,13 +60,26 @@ pub fn read_snapshot(parts: &[Bytes]) -> Result<World, RestoreError> {
     decode_snapshot(parts).map(|(world, _)| world)
 }
 
-/// Returns the world in a snapshot, and the timestamp at which the snapshot was taken.
+/// Returns the world in a snapshot, and a timestamp that none of its entries exceeds.
 pub(crate) fn decode_snapshot(parts: &[Bytes]) -> Result<(World, HlcTimestamp), RestoreError> {
     let mut content = SnapshotContent::default();
     for part in parts {
         content.take(replica::decode(part)?)?;
     }
     content.finish()
+}
+
+/// Returns the timestamp of a snapshot, which no entry in it exceeds, from its first part.
+pub(crate) fn snapshot_stamp(parts: &[Bytes]) -> Result<HlcTimestamp, RestoreError> {
+    match parts
+        .first()
+        .map(|part| replica::decode(part))
+        .transpose()?
+    {
+        None => Ok(HlcTimestamp::ZERO),
+        Some(ReplicaPart::World(part)) => Ok(part.hlc),
+        Some(_) => Err(RestoreError::Incomplete),
+    }
 }
 
 /// The content of a stored log: a snapshot, and the later commits in order.
@@ -112,7 +120,7 @@ impl StoredSession {
 pub(crate) struct SnapshotContent {
     reader: SnapshotReader,
     world: Option<World>,
-    /// When the snapshot was taken.
+    /// No entry in the snapshot is later than this.
     hlc: HlcTimestamp,
     is_whole: bool,
 }
@@ -129,7 +137,7 @@ impl SnapshotContent {
         }
     }
 
-    /// Returns the verified world, and the timestamp at which the snapshot was taken.
+    /// Returns the verified world, and a timestamp that none of its entries exceeds.
     pub(crate) fn finish(self) -> Result<(World, HlcTimestamp), RestoreError> {
         let world = self.world.filter(|_| self.is_whole);
         Ok((world.ok_or(RestoreError::Incomplete)?, self.hlc))
@@ -199,6 +207,7 @@ pub enum RestoreError {
 #[cfg(test)]
 mod tests {
     use synced_protocol::{
+        id::LogIndex,
         id::{ClientSeq, NodeId, PlayerId},
         message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
         mutation::{Access, Mutation, Policy, Spawn, Transfer},
@@ -275,11 +284,11 @@ mod tests {
     }
 
     #[test]
-    fn a_rebased_snapshot_is_the_same_world_at_another_index() {
+    fn a_snapshot_keeps_the_state_that_only_servers_have() {
         let before = world_with_players();
-        let parts = rebase_snapshot(&encoded(&before), LogIndex(1_000)).unwrap();
+        let parts = encoded(&before);
         let after = read_snapshot(&parts).unwrap();
-        assert_eq!(after.log_index(), LogIndex(1_000));
+        assert_eq!(after.log_index(), before.log_index());
         assert_eq!(after.digest(), before.digest());
         let creators = [(NodeId::derived(NodeId::ROOT, "Cup"), NetworkHash(7))];
         assert_eq!(after.creators(NodeId(0), 9), creators);
@@ -288,19 +297,11 @@ mod tests {
     }
 
     #[test]
-    fn the_snapshot_of_a_new_log_rebases_to_an_empty_world() {
-        let parts = rebase_snapshot(&[], LogIndex(9)).unwrap();
-        let world = read_snapshot(&parts).unwrap();
-        assert_eq!(world.log_index(), LogIndex(9));
-        assert_eq!(world.digest(), World::new().digest());
-    }
-
-    #[test]
-    fn a_snapshot_with_a_missing_part_is_not_rebased() {
+    fn a_snapshot_with_a_missing_part_is_refused() {
         let mut parts = encoded(&world_with_players());
         parts.pop();
         assert!(matches!(
-            rebase_snapshot(&parts, LogIndex(9)),
+            read_snapshot(&parts),
             Err(RestoreError::Incomplete)
         ));
     }

@@ -7,6 +7,7 @@ mod health;
 mod joining;
 mod lifecycle;
 mod placement;
+mod recovery;
 mod releases;
 mod stored_data;
 mod transactions;

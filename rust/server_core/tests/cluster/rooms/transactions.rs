@@ -34,10 +34,10 @@ const MOMENT: Micros = Micros::from_millis(20);
 /// A room with one player, and two nodes named `Purse` and `Lamp` that anyone may write. Each has
 /// the value 100.
 #[derive(Debug, Clone, Copy)]
-struct Bank {
-    player: usize,
-    code: RoomCode,
-    purse: NodeId,
+pub(super) struct Bank {
+    pub(super) player: usize,
+    pub(super) code: RoomCode,
+    pub(super) purse: NodeId,
     lamp: NodeId,
 }
 
@@ -87,7 +87,7 @@ fn across(parts: impl IntoIterator<Item = RoomPart>) -> Transaction {
     }
 }
 
-fn pay(from: Bank, to: Bank, amount: i64) -> Transaction {
+pub(super) fn pay(from: Bank, to: Bank, amount: i64) -> Transaction {
     across([
         part(from.code, [at_least(amount), add(-amount)]),
         part(to.code, [add(amount)]),
@@ -117,7 +117,7 @@ const COMMITTED: Outcome = Outcome::Committed {
 };
 
 impl Net {
-    fn bank(&mut self, options: RoomOptions) -> Bank {
+    pub(super) fn bank(&mut self, options: RoomOptions) -> Bank {
         let player = self.enter(&format!("Teller {}", self.clients().len()), create(options));
         let [purse, lamp] = [(1, "Purse"), (2, "Lamp")].map(|(counter, name)| {
             let spawn = Spawn {
@@ -145,7 +145,7 @@ impl Net {
     }
 
     /// Opens a room on these servers, led by the first.
-    fn bank_on(&mut self, servers: &[u16]) -> Bank {
+    pub(super) fn bank_on(&mut self, servers: &[u16]) -> Bank {
         let bank = self.bank(replicas(1));
         self.operate(&json!({"do": "move_room", "room": bank.code.to_string(), "to": servers}));
         let leader = Some(server(servers[0]));

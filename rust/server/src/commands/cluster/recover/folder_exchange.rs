@@ -9,13 +9,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use synced_storage::StorageError;
-
 use super::survey::{DataFolder, Survey};
 use crate::{
     commands::cluster::folder::{ClusterFolder, DATA_DIR},
     exit::Failure,
-    files::{cannot_write, with_suffix},
+    files::{cannot_write, rename_durably, with_suffix},
     runtime::cluster_store::{RECOVERED_SUFFIX, is_recovery_interrupted},
 };
 
@@ -50,14 +48,14 @@ impl FolderExchange {
     pub(crate) fn draft(
         &self,
         data: &Path,
-        make: impl FnOnce(&Path) -> Result<(), StorageError>,
+        make: impl FnOnce(&Path) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let draft = with_suffix(data, RECOVERED_SUFFIX);
         match fs::remove_dir_all(&draft) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 Err(cannot_write(&draft, error))
             }
-            _ => make(&draft).map_err(Failure::storage),
+            _ => make(&draft),
         }
     }
 
@@ -85,11 +83,11 @@ impl FolderExchange {
     }
 }
 
-/// Completes an exchange that was interrupted.
+/// Completes an exchange that was interrupted, and returns whether there was one.
 ///
 /// # Errors
 /// Fails if a server is running, or if a folder cannot be renamed.
-pub(crate) fn complete(folder: &ClusterFolder) -> Result<(), Failure> {
+pub(crate) fn complete(folder: &ClusterFolder) -> Result<bool, Failure> {
     let data_folders = DataFolder::all(folder)?
         .into_iter()
         .map(|data_folder| data_folder.data);
@@ -101,21 +99,22 @@ pub(crate) fn complete(folder: &ClusterFolder) -> Result<(), Failure> {
             .any(|data| with_suffix(data, ending).exists())
     };
     let Some(previous_suffix) = endings.take_while(was_used).last() else {
-        return Ok(());
+        return Ok(false);
     };
     let is_away = |data: &PathBuf| {
         is_recovery_interrupted(data) && with_suffix(data, &previous_suffix).exists()
     };
     if !data_folders.iter().any(is_away) {
-        return Ok(());
+        return Ok(false);
     }
     // Fails if a server runs.
     drop(Survey::of(folder)?);
-    FolderExchange { previous_suffix }.exchange(&data_folders)
+    FolderExchange { previous_suffix }.exchange(&data_folders)?;
+    Ok(true)
 }
 
 fn rename_if_exists(from: &Path, to: &Path) -> Result<(), Failure> {
-    match fs::rename(from, to) {
+    match rename_durably(from, to) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         result => result.map_err(|error| cannot_write(to, error)),
     }

@@ -5,18 +5,28 @@
 //! log is therefore given to new replicas on the same servers, which are not bound by earlier
 //! votes.
 
-mod choose_log;
 mod folder_exchange;
 mod report;
 mod survey;
 
+use std::path::Path;
+
+use synced_protocol::{id::ReplicaId, store::StoredGroup};
+use synced_server_core::recovery::{NewReplicas, Recovery, Remains};
 use synced_storage::{Store, StoreIdentity};
 use synced_transport::clock;
 
 pub(crate) use self::folder_exchange::complete;
-use self::{choose_log::RecoveredLogs, folder_exchange::FolderExchange, survey::Survey};
+use self::{folder_exchange::FolderExchange, survey::Survey};
 use super::folder::ClusterFolder;
-use crate::{cli::Recover, exit::Failure, output};
+use crate::{
+    cli::Recover,
+    commands::recovery_report::present,
+    config::{checks::VOTERS_MAX, cluster::initial_members},
+    exit::{Exit, Failure},
+    output,
+    runtime::cluster_store::is_recovery_interrupted,
+};
 
 /// Recreates every server's store from the most up-to-date logs among them.
 ///
@@ -25,23 +35,47 @@ use crate::{cli::Recover, exit::Failure, output};
 /// left, or a file operation fails.
 pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
-    complete(&folder)?;
+    if !options.flags.dry_run && complete(&folder)? {
+        return output::print("The interrupted recovery is now complete. Start all servers.\n");
+    }
     let survey = Survey::of(&folder)?;
+    if options.flags.dry_run && survey.here().any(|it| is_recovery_interrupted(&it.data)) {
+        return output::print("A recovery was interrupted. Repeat it without --dry-run.\n");
+    }
     survey.check(options.force)?;
-    let recovered = RecoveredLogs::of(folder.servers(), &survey, clock::unix_now())?;
+    let incarnation = survey.next_incarnation(clock::unix_now());
+    let recovered = plan(&folder, &survey, incarnation)?;
+    output::print(
+        &survey
+            .servers()
+            .iter()
+            .map(report::server_line)
+            .collect::<String>(),
+    )?;
+    if !present(recovered.rooms(), recovered.partial(), &options.flags)? {
+        return Ok(());
+    }
+    let lacks_room = recovered.rooms().iter().any(|room| room.source.is_none());
+    if lacks_room && !survey.remote().is_empty() && !options.flags.accept_loss {
+        return Err(Failure::new(
+            Exit::Declined,
+            "nothing was changed, because the missing rooms may be on the other machines; copy \
+             their folders here, or pass --accept-loss",
+        ));
+    }
     let swap = FolderExchange::new(&survey);
     for data_folder in survey.here() {
         let identity = StoreIdentity {
             cluster: folder.file().id.0.to_string(),
             server: data_folder.server,
-            incarnation: recovered.incarnation,
+            incarnation,
             durability: data_folder.durability,
         };
         swap.draft(&data_folder.data, |draft| {
-            Store::create(draft, &identity, &recovered.held_by(data_folder.server))
+            write_checked(draft, &identity, &recovered.held_by(data_folder.server))
         })?;
     }
-    let report = report::of(&folder, &survey, &recovered, &swap);
+    let report = report::next_steps(&folder, &survey, &swap);
     // Some systems cannot rename a folder with open files.
     let data_folders: Vec<_> = survey
         .here()
@@ -50,4 +84,41 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     drop(survey);
     swap.exchange(&data_folders)?;
     output::print(&report)
+}
+
+fn plan(folder: &ClusterFolder, survey: &Survey, incarnation: u32) -> Result<Recovery, Failure> {
+    let (mut servers, remote) = (folder.servers().to_vec(), survey.remote());
+    if servers.len() > VOTERS_MAX {
+        // A majority of the voters must be among the recovered servers.
+        servers.sort_by_key(|member| remote.contains(&member.peer.server));
+    }
+    let new = NewReplicas {
+        members: initial_members(&servers, incarnation),
+        stored: survey
+            .here()
+            .map(|it| ReplicaId::new(it.server, incarnation))
+            .collect(),
+    };
+    let remains = survey.salvages().map(|salvage| Remains {
+        replica: salvage.identity.replica(),
+        is_intact: salvage.standing.is_ok(),
+        groups: &salvage.groups,
+    });
+    Recovery::of(&remains.collect::<Vec<_>>(), &new).map_err(Failure::storage)
+}
+
+/// Creates a store, and reads it back.
+fn write_checked(
+    folder: &Path,
+    identity: &StoreIdentity,
+    groups: &[StoredGroup],
+) -> Result<(), Failure> {
+    Store::create(folder, identity, groups).map_err(Failure::storage)?;
+    if Store::salvage(folder).map_err(Failure::storage)?.groups == groups {
+        return Ok(());
+    }
+    Err(Failure::storage(format_args!(
+        "{} does not hold what was written; check the disk. The old data is unchanged",
+        folder.display()
+    )))
 }

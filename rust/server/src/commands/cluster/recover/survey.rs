@@ -1,10 +1,11 @@
 //! Reads the data that is left in each server's folder.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::path::PathBuf;
 
 use synced_protocol::{
-    id::{GroupId, LogIndex, ServerId, Term},
-    store::{Durability, StoredGroup},
+    id::{GroupId, ServerId},
+    store::Durability,
+    time::Micros,
 };
 use synced_storage::{Salvage, StorageError, Store};
 
@@ -13,9 +14,6 @@ use crate::{
     config::settings::Settings,
     exit::{Exit, Failure},
 };
-
-/// The logs of one group, by server.
-pub(crate) type Logs<'a> = BTreeMap<ServerId, &'a StoredGroup>;
 
 /// The data folders of all servers, which stay locked until this value is dropped.
 pub(crate) struct Survey {
@@ -102,17 +100,19 @@ impl Survey {
         })
     }
 
-    /// The logs of each group, from the folders that have data.
-    pub(crate) fn logs(&self) -> BTreeMap<GroupId, Logs<'_>> {
-        let mut logs = BTreeMap::<_, Logs<'_>>::new();
-        for salvage in self.salvages().filter(|salvage| salvage.has_data()) {
-            for group in &salvage.groups {
-                logs.entry(group.group)
-                    .or_default()
-                    .insert(salvage.identity.server, group);
-            }
-        }
-        logs
+    /// Returns an incarnation above all known ones. As for any server that lost its state, it is
+    /// at least the Unix time in seconds.
+    pub(crate) fn next_incarnation(&self, unix_now: Micros) -> u32 {
+        let seconds = u32::try_from(unix_now.0 / 1_000_000).unwrap_or(u32::MAX);
+        let known = self.salvages().flat_map(|salvage| {
+            let members = salvage.groups.iter().map(|group| &group.snapshot.members);
+            let lists = members.flat_map(|it| [&it.voters, &it.outgoing, &it.learners]);
+            let replicas = lists.flatten().map(|replica| replica.incarnation());
+            replicas.chain([salvage.incarnation_max])
+        });
+        known
+            .map(|known| known.saturating_add(1))
+            .fold(seconds, u32::max)
     }
 
     /// Checks that a recovery is necessary and possible.
@@ -132,6 +132,12 @@ impl Survey {
                  servers, copy their folders here, and copy them back afterwards",
                 listed(&elsewhere)
             )));
+        }
+        if !self.salvages().any(Salvage::has_data) {
+            return Err(Failure::storage(
+                "no folder has data to recover; restore a backup with `synced restore`, or create \
+                 a new cluster with `synced cluster init`",
+            ));
         }
         Ok(())
     }
@@ -167,20 +173,6 @@ impl Survey {
 pub(crate) fn listed(servers: &[ServerId]) -> String {
     let names: Vec<_> = servers.iter().map(ServerId::to_string).collect();
     names.join(", ")
-}
-
-/// The log of the default room.
-pub(crate) fn group(salvage: &Salvage) -> Option<&StoredGroup> {
-    let mut groups = salvage.groups.iter();
-    groups.find(|group| group.group == GroupId::DEFAULT_ROOM)
-}
-
-/// The last entry's term and index, by which logs are compared (Raft, section 5.4.1).
-pub(crate) fn last(group: &StoredGroup) -> (Term, LogIndex) {
-    let last = group.entries.last();
-    last.map_or((group.snapshot.term, group.snapshot.index), |entry| {
-        (entry.term, entry.index)
-    })
 }
 
 /// A replica that knows of no voters has not caught up yet.

@@ -1,0 +1,149 @@
+//! `synced backup` and `synced restore`: saves a running service or one of its rooms to a file, and
+//! creates a service from that file.
+
+mod restore;
+mod saved;
+
+use std::path::Path;
+
+use bytes::Bytes;
+use synced_api::BackUp;
+use synced_events::RoomName;
+use synced_server_core::{
+    recovery::NewReplicas,
+    requests::{GetSecret, Room, Service},
+};
+
+pub(crate) use self::{restore::restore, saved::Saved};
+use super::{
+    authority::{Authority, CLUSTER_KEYS, STANDALONE_KEYS},
+    recovery_report::{names, time},
+    service::ServiceClient,
+    target::Target,
+};
+use crate::{
+    cli::Backup,
+    exit::{Exit, Failure},
+    files::replace_private,
+    output,
+};
+
+/// Writes all confirmed state to a file, or verifies a file.
+///
+/// # Errors
+/// Fails if a room has no majority, or if a file cannot be used. An existing backup then stays.
+pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
+    if options.verify {
+        return verify(options);
+    }
+    let (target, path) = (Target::find(&options.target_dir)?, &options.file);
+    if let Some(room) = options.room {
+        return back_up_room(&target, room, path);
+    }
+    let mut servers = ServiceClient::connect(target.client())?;
+    let collected = servers.collect()?;
+    if !collected.dead.is_empty() {
+        return Err(Failure::new(
+            Exit::Unanswered,
+            format_args!(
+                "no backup was written, because these rooms lack a majority: {}; restart their \
+             servers, or run `synced rooms recover`",
+                names(collected.dead.iter().map(|room| room.name))
+            ),
+        ));
+    }
+    let (bytes, service) = (
+        Bytes::from(collected.backup.encode()),
+        collected.backup.service,
+    );
+    let summary = summarize(&Saved::parse(path, &bytes)?)?;
+    replace_private(path, &bytes)?;
+    output::print(&format!("wrote {} with {summary}\n", path.display()))?;
+    if options.without_authority {
+        return Ok(());
+    }
+    save_authority(servers.ask_any(&GetSecret {})?, &target, &service, options)
+}
+
+fn save_authority(
+    secret: [u8; 32],
+    target: &Target,
+    service: &Service,
+    options: &Backup,
+) -> Result<(), Failure> {
+    let (folder, keys) = match target.cluster() {
+        Some(cluster) => (cluster.path(), CLUSTER_KEYS),
+        None => (target.data_dir().unwrap_or(Path::new("")), STANDALONE_KEYS),
+    };
+    let authority = Authority::gather(secret, folder, keys)?;
+    if target.cluster().is_some() && !authority.is_of_cluster() {
+        return Err(Failure::storage(format_args!(
+            "no authority file was written, because {} lacks {}; use the folder that `synced \
+             cluster init` created, or pass --without-authority",
+            folder.display(),
+            keys.join(" or ")
+        )));
+    }
+    let path = Authority::path(options.authority.as_deref(), &options.file, service);
+    if authority.save(&path, service)? {
+        output::print(&format!(
+            "wrote {} with the secret keys that a restore needs; keep it in a safe place\n",
+            path.display()
+        ))?;
+    }
+    Ok(())
+}
+
+fn back_up_room(target: &Target, RoomName(code): RoomName, path: &Path) -> Result<(), Failure> {
+    let mut backup = target.client().ask(&BackUp { room: code.into() })?;
+    backup.room = backup.room.map(Room::without_activity);
+    let bytes = Bytes::from(serde_json::to_vec(&backup).map_err(Failure::internal)?);
+    // The server keeps one such backup at a time, so a concurrent one can mix its parts into this
+    // one. Such a result must not replace a good file.
+    if Saved::parse(path, &bytes)
+        .and_then(|saved| summarize(&saved))
+        .is_err()
+    {
+        return Err(Failure::new(
+            Exit::Declined,
+            "another backup was started meanwhile: start the backup again",
+        ));
+    }
+    replace_private(path, &bytes)?;
+    output::print(&format!(
+        "wrote {} with the world at log index {}\n",
+        path.display(),
+        backup.log_index
+    ))
+}
+
+fn verify(options: &Backup) -> Result<(), Failure> {
+    let saved = Saved::read(&options.file)?;
+    output::print(&format!(
+        "{} is intact, with {}\n",
+        options.file.display(),
+        summarize(&saved)?
+    ))?;
+    let Some(service) = saved.service().filter(|_| !options.without_authority) else {
+        return Ok(());
+    };
+    let path = Authority::path(options.authority.as_deref(), &options.file, service);
+    Authority::read(&path, service)?;
+    output::print(&format!("{} is its authority\n", path.display()))
+}
+
+/// Restores a backup in memory, and describes its content.
+fn summarize(saved: &Saved<'_>) -> Result<String, Failure> {
+    let restored = saved.restore(&NewReplicas::standalone())?;
+    let nodes: usize = restored.rooms().iter().map(|room| room.nodes).sum();
+    let others = restored.rooms().len() - 1;
+    Ok(saved.service().map_or_else(
+        || format!("one room of {nodes} nodes"),
+        |service| {
+            format!(
+                "the default room and {others} other rooms ({nodes} nodes) as of {}",
+                time(service.time)
+            )
+        },
+    ))
+}

@@ -1,0 +1,110 @@
+//! Reads a backup file of either kind.
+
+use std::{fmt, fs, path::Path};
+
+use bytes::Bytes;
+use synced_consensus::RecreatedLog;
+use synced_events::RoomName;
+use synced_protocol::{
+    id::{GroupId, LogIndex, Term},
+    message::Game,
+    store::Members,
+    time::Micros,
+};
+use synced_server_core::{
+    BackupFile,
+    backup::{InvalidBackup, ServiceBackup},
+    recovery::{NewReplicas, Recovery},
+    requests::{Backup, Service},
+    room_backup,
+};
+
+use crate::exit::Failure;
+
+/// A backup whose checksum and structure are intact.
+pub(crate) struct Saved<'a> {
+    path: &'a Path,
+    /// The backup of a single room appears as a service with only a default room.
+    backup: ServiceBackup,
+    single_room: Option<Backup>,
+}
+
+impl<'a> Saved<'a> {
+    /// # Errors
+    /// Fails if the file is not a complete backup.
+    pub(crate) fn read(path: &'a Path) -> Result<Self, Failure> {
+        let bytes = fs::read(path).map_err(|error| unusable(path, &error))?;
+        Self::parse(path, &bytes.into())
+    }
+
+    pub(super) fn parse(path: &'a Path, bytes: &Bytes) -> Result<Self, Failure> {
+        match ServiceBackup::decode(bytes.clone()) {
+            Ok(backup) => {
+                return Ok(Self {
+                    path,
+                    backup,
+                    single_room: None,
+                });
+            }
+            Err(InvalidBackup::OtherFormat) => {}
+            Err(error) => return Err(unusable(path, &error)),
+        }
+        let (file, parts) = BackupFile::parse(bytes).map_err(|error| unusable(path, &error))?;
+        let single: Backup =
+            serde_json::from_slice(bytes).map_err(|error| unusable(path, &error))?;
+        let version = single.room.as_ref().map(|room| room.game_version.clone());
+        let log = RecreatedLog {
+            members: Members::default(),
+            index: LogIndex(file.log_index.max(1)),
+            term: Term(0),
+        };
+        let backup = ServiceBackup {
+            service: Service {
+                game: Game {
+                    name: file.game,
+                    version: version.unwrap_or_default(),
+                },
+                key_id: String::new(),
+                time: Micros::ZERO,
+            },
+            groups: vec![log.into_group(GroupId::DEFAULT_ROOM, parts)],
+        };
+        Ok(Self {
+            path,
+            backup,
+            single_room: Some(single),
+        })
+    }
+
+    pub(super) const fn game(&self) -> &Game {
+        &self.backup.service.game
+    }
+
+    /// Returns `None` for the backup of a single room.
+    pub(crate) fn service(&self) -> Option<&Service> {
+        self.single_room.is_none().then_some(&self.backup.service)
+    }
+
+    /// Decodes and checks every room, and finishes the open transactions. Nothing is written.
+    pub(crate) fn restore(&self, new: &NewReplicas) -> Result<Recovery, Failure> {
+        Recovery::of_backup(&self.backup, new).map_err(|error| unusable(self.path, &error))
+    }
+
+    /// Returns the file's only room, or the `wanted` room of a service.
+    pub(crate) fn into_room(self, wanted: Option<RoomName>) -> Result<Backup, Failure> {
+        let (path, restored) = (self.path, self.restore(&NewReplicas::standalone())?);
+        match (self.single_room, wanted) {
+            (Some(room), _) => Ok(room),
+            (None, None) => Err(unusable(
+                path,
+                &"holds the whole service; select a room with --room",
+            )),
+            (None, Some(name)) => room_backup(&restored, &self.backup.service.game.name, name.0)
+                .ok_or_else(|| unusable(path, &format_args!("has no room {name}"))),
+        }
+    }
+}
+
+fn unusable(path: &Path, what: &dyn fmt::Display) -> Failure {
+    Failure::storage(format_args!("{}: {what}", path.display()))
+}

@@ -1,0 +1,401 @@
+//! Builds the stores of new replicas from what is left of all rooms.
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use synced_consensus::RecreatedLog;
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::{GroupId, LogIndex, ReplicaId, ServerId},
+    intent::{Outcome, Record, TransactionId},
+    replica::{self, ReplicaError},
+    store::{EntryKind, LogSnapshot, Members, StoredGroup},
+    time::Micros,
+};
+use synced_world::World;
+
+use super::{
+    history::{END, LOST_IDS, Replayed, continue_at},
+    report::{PartialTransaction, RecoveryError, RoomReport},
+    settlement::Settlement,
+};
+use crate::{
+    backup::ServiceBackup,
+    directory::{record::RoomRecord, state::DirectoryState, stored::read_directory},
+    room::log::restore::{RestoreError, encode_snapshot, read_snapshot},
+};
+
+/// At most this much of a room's last play is undone for the sake of a transaction. A power cut
+/// needs far less, and one outdated disk must not set all rooms back.
+const UNDO_TIME_MAX: Micros = Micros::from_secs(5);
+
+/// What is left on one server's disk.
+#[derive(Debug, Clone, Copy)]
+pub struct Remains<'a> {
+    /// The replica that wrote the groups.
+    pub replica: ReplicaId,
+    /// Whether the groups hold every write that the replica has acknowledged.
+    pub is_intact: bool,
+    /// The groups, each with its snapshot.
+    pub groups: &'a [StoredGroup],
+}
+
+/// The replicas that continue the service. None of them may have existed before.
+#[derive(Debug, Clone)]
+pub struct NewReplicas {
+    /// The members of the directory.
+    pub members: Members,
+    /// Those that get a store, and can thus hold rooms. They must include most of the voters.
+    pub stored: Vec<ReplicaId>,
+}
+
+impl NewReplicas {
+    /// Returns the only replica of a standalone server.
+    #[must_use]
+    pub fn standalone() -> Self {
+        Self::all(Members {
+            voters: vec![ReplicaId::new(ServerId(1), 0)],
+            ..Members::default()
+        })
+    }
+
+    /// Gives every member a store.
+    #[must_use]
+    pub fn all(members: Members) -> Self {
+        let stored = [&members.voters[..], &members.learners].concat();
+        Self { members, stored }
+    }
+
+    /// Keeps a room on its servers if they exist, and spreads the other rooms evenly.
+    fn members_of(&self, room: &RoomRecord) -> Members {
+        let Some(settings) = &room.settings else {
+            let mut members = Members {
+                learners: Vec::new(),
+                ..self.members.clone()
+            };
+            members.addresses.retain(|it| {
+                members
+                    .voters
+                    .iter()
+                    .any(|voter| voter.server() == it.peer.server)
+            });
+            return members;
+        };
+        let mut voters = self.stored.clone();
+        voters.rotate_left(room.id.0 as usize % self.stored.len().max(1));
+        voters.sort_by_key(|voter| {
+            room.target
+                .iter()
+                .position(|it| *it == voter.server())
+                .unwrap_or(usize::MAX)
+        });
+        voters.truncate(if room.is_pinned {
+            room.target.len()
+        } else {
+            settings.replicas.max(1).into()
+        });
+        Members {
+            voters,
+            ..Members::default()
+        }
+    }
+}
+
+/// The first state of a recovered or restored service. It has no open transactions.
+#[derive(Debug)]
+pub struct Recovery {
+    directory: DirectoryState,
+    groups: BTreeMap<GroupId, StoredGroup>,
+    rooms: Vec<RoomReport>,
+    partial: Vec<PartialTransaction>,
+}
+
+/// The copies of one group, the longest log first.
+type Copies<'a> = Vec<(Remains<'a>, &'a StoredGroup)>;
+
+/// The copy from which a room continues. Its world is decoded again when it is needed, so that only
+/// one world is in memory at a time.
+#[derive(Debug, Clone)]
+struct Source<'a> {
+    server: ServerId,
+    log: &'a StoredGroup,
+    /// The first entry that is undone.
+    end: LogIndex,
+    stamp: HlcTimestamp,
+    digest: u64,
+    /// The entries that can be undone, by the transaction whose part they have run.
+    recent_parts: BTreeMap<TransactionId, LogIndex>,
+}
+
+type Sources<'a> = BTreeMap<GroupId, Source<'a>>;
+
+impl Recovery {
+    /// Recovers every room that the remaining directory lists.
+    ///
+    /// # Errors
+    /// Fails if there are rooms, but no readable directory.
+    pub fn of(remains: &[Remains<'_>], new: &NewReplicas) -> Result<Self, RecoveryError> {
+        let copies = copies_by_group(remains);
+        let copies_of = |group| copies.get(&group).map_or(&[][..], Vec::as_slice);
+        let directory = match copies_of(GroupId::DIRECTORY) {
+            // A server creates its directory when it first starts.
+            [] if copies.range(GroupId::FIRST_ROOM..).next().is_none() => {
+                Some(DirectoryState::new())
+            }
+            all => all.iter().find_map(|(_, log)| read_directory(log).ok()),
+        };
+        let directory = directory.ok_or(RecoveryError::NoDirectory)?;
+        let (mut sources, mut settlement) = (Sources::new(), Settlement::default());
+        for room in directory.rooms_from(GroupId::DEFAULT_ROOM) {
+            if let Some((source, world)) = copies_of(room.id).iter().find_map(Source::read) {
+                settlement.set(room.id, &world);
+                sources.insert(room.id, source);
+            }
+        }
+        if let Some(whole) = undo_partial(sources.clone(), settlement.clone()) {
+            (sources, settlement) = whole;
+        }
+        let stamp = sources
+            .values()
+            .map(|it| it.stamp)
+            .max()
+            .unwrap_or_default();
+        let partial = settlement.partial().into_iter();
+        let mut recovery = Self {
+            directory: directory.clone(),
+            groups: BTreeMap::new(),
+            rooms: Vec::new(),
+            partial: partial
+                .map(|(id, split)| split.report(id, &directory))
+                .collect(),
+        };
+        for room in directory.rooms_from(GroupId::DEFAULT_ROOM) {
+            let (source, copies) = (sources.get(&room.id), copies_of(room.id));
+            let last = copies
+                .first()
+                .map(|(_, log)| log.last())
+                .unwrap_or_default();
+            let log = RecreatedLog::after(
+                last.max((room.status.term, room.status.index)),
+                new.members_of(room),
+            );
+            let (group, mut report) = recover_room(room, source, &settlement, log, stamp)?;
+            report.is_complete = source.is_some_and(|it| it.is_complete(room, copies));
+            recovery.directory.recreate_room(room.id, &group.snapshot);
+            recovery.groups.insert(room.id, group);
+            recovery.rooms.push(report);
+        }
+        recovery
+            .directory
+            .continue_on(&new.members.addresses, LOST_IDS);
+        let parts: Result<_, _> = recovery
+            .directory
+            .parts()
+            .map(|part| replica::encode(&part))
+            .collect();
+        let parts = parts.map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))?;
+        let last = copies_of(GroupId::DIRECTORY)
+            .first()
+            .map(|(_, log)| log.last());
+        let log = RecreatedLog::after(last.unwrap_or_default(), new.members.clone());
+        recovery.groups.insert(
+            GroupId::DIRECTORY,
+            log.into_group(GroupId::DIRECTORY, parts),
+        );
+        Ok(recovery)
+    }
+
+    /// Restores a backup.
+    ///
+    /// # Errors
+    /// Fails unless the directory and each of its rooms are in the backup and match their digests.
+    pub fn of_backup(backup: &ServiceBackup, new: &NewReplicas) -> Result<Self, RecoveryError> {
+        let remains = Remains {
+            replica: ReplicaId::new(ServerId(1), 0),
+            is_intact: false,
+            groups: &backup.groups,
+        };
+        let recovery = Self::of(&[remains], new)?;
+        match recovery.rooms.iter().find(|room| room.source.is_none()) {
+            Some(room) => Err(RecoveryError::Damaged(room.name)),
+            None => Ok(recovery),
+        }
+    }
+
+    /// What each room keeps, in the order of the rooms' creation.
+    #[must_use]
+    pub fn rooms(&self) -> &[RoomReport] {
+        &self.rooms
+    }
+
+    /// The transactions that could be neither completed nor undone.
+    #[must_use]
+    pub fn partial(&self) -> &[PartialTransaction] {
+        &self.partial
+    }
+
+    /// Returns the snapshot with which a group starts.
+    #[must_use]
+    pub fn snapshot(&self, group: GroupId) -> Option<&LogSnapshot> {
+        Some(&self.groups.get(&group)?.snapshot)
+    }
+
+    pub(crate) const fn directory(&self) -> &DirectoryState {
+        &self.directory
+    }
+
+    /// Returns the content of a server's new store, ordered by group.
+    #[must_use]
+    pub fn held_by(&self, server: ServerId) -> Vec<StoredGroup> {
+        let is_member = |group: &&StoredGroup| {
+            let Members {
+                voters, learners, ..
+            } = &group.snapshot.members;
+            voters
+                .iter()
+                .chain(learners)
+                .any(|it| it.server() == server)
+        };
+        self.groups.values().filter(is_member).cloned().collect()
+    }
+}
+
+impl<'a> Source<'a> {
+    fn read(&(remains, log): &(Remains<'a>, &'a StoredGroup)) -> Option<(Self, World)> {
+        let Replayed {
+            world,
+            stamp,
+            parts,
+            ..
+        } = Replayed::of(log, END).ok()?;
+        let recent = parts
+            .into_iter()
+            .filter(|(.., at)| stamp.physical() <= at.physical() + UNDO_TIME_MAX);
+        let source = Self {
+            server: remains.replica.server(),
+            log,
+            end: END,
+            stamp,
+            digest: world.digest(),
+            recent_parts: recent.map(|(id, index, _)| (id, index)).collect(),
+        };
+        Some((source, world))
+    }
+
+    /// Whether a majority of the room's last members is intact, and has nothing beyond this log.
+    fn is_complete(&self, room: &RoomRecord, copies: &[(Remains<'_>, &StoredGroup)]) -> bool {
+        let changed = self
+            .log
+            .entries
+            .iter()
+            .rfind(|it| it.kind == EntryKind::Membership);
+        let reported = Members {
+            voters: room.status.members.clone(),
+            ..Members::default()
+        };
+        let members = match changed {
+            None => &self.log.snapshot.members,
+            Some(entry) if (entry.index..=self.log.last().1).contains(&room.status.index) => {
+                &reported
+            }
+            Some(_) => return false,
+        };
+        let vouches = |voter| {
+            copies.iter().any(|(it, log)| {
+                it.replica == voter && it.is_intact && log.last() <= self.log.last()
+            })
+        };
+        self.end == END && members.has_majority(vouches)
+    }
+}
+
+/// Leaves out the replicas that have never received a log. Among equal logs, the one with the
+/// oldest snapshot comes first, because more of it can be undone.
+fn copies_by_group<'a>(remains: &[Remains<'a>]) -> BTreeMap<GroupId, Copies<'a>> {
+    let mut copies = BTreeMap::<_, Copies<'_>>::new();
+    for disk in remains {
+        for log in disk
+            .groups
+            .iter()
+            .filter(|log| log.last().1 > LogIndex::ZERO)
+        {
+            copies.entry(log.group).or_default().push((*disk, log));
+        }
+    }
+    for logs in copies.values_mut() {
+        logs.sort_by_key(|(_, log)| (Reverse(log.last()), log.snapshot.index));
+    }
+    copies
+}
+
+/// Shortens the logs until no room has run a transaction that another has lost. An undone entry can
+/// be the intent of a later transaction, so this repeats. Returns `None` if a part is too old.
+fn undo_partial(
+    mut sources: Sources<'_>,
+    mut settlement: Settlement,
+) -> Option<(Sources<'_>, Settlement)> {
+    loop {
+        let mut ends = BTreeMap::new();
+        for (id, split) in settlement.partial() {
+            for room in split.kept_in {
+                let end = ends.entry(room).or_insert(END);
+                *end = sources.get_mut(&room)?.recent_parts.remove(&id)?.min(*end);
+            }
+        }
+        if ends.is_empty() {
+            return Some((sources, settlement));
+        }
+        for (room, end) in ends {
+            let source = sources.get_mut(&room)?;
+            source.end = end;
+            settlement.set(room, &Replayed::of(source.log, end).ok()?.world);
+        }
+    }
+}
+
+fn recover_room(
+    room: &RoomRecord,
+    source: Option<&Source<'_>>,
+    settlement: &Settlement,
+    mut log: RecreatedLog,
+    stamp: HlcTimestamp,
+) -> Result<(StoredGroup, RoomReport), RecoveryError> {
+    let empty = StoredGroup::new(room.id, Members::default());
+    let (old, end) = source.map_or((&empty, END), |it| (it.log, it.end));
+    let replayed = Replayed::of(old, end)?;
+    let mut report = replayed.report(old, room.name(), source.map(|it| it.server));
+    let mut world = replayed.world;
+    let open = world.intents().open();
+    let outcomes: Vec<_> = open
+        .map(|it| (it.id, settlement.outcome(room.id, it)))
+        .collect();
+    for (id, outcome) in &outcomes {
+        match outcome {
+            Outcome::Committed { .. } => report.completed.push(*id),
+            Outcome::Aborted(_) => report.aborted.push(*id),
+        }
+    }
+    continue_at(&mut world, log.index, stamp, outcomes)?;
+    if !world.intents().is_idle() {
+        let forget = Record::Forget(world.intents().committed().map(|(id, _)| id).collect());
+        // This record runs no steps, and cannot fail.
+        let _ = world.apply_record(world.log_index().next(), stamp, &forget, &mut Vec::new());
+    }
+    log.index = world.log_index();
+    let is_unloaded =
+        room.settings.is_some() && room.status.players == 0 && world.players().len() == 0;
+    let parts = encode_snapshot(world, stamp)?;
+    // The comparison uses the world that a server will decode.
+    let recovered = read_snapshot(&parts)?;
+    if report.completed.is_empty() && recovered.digest() != report.digest {
+        return Err(RecoveryError::Damaged(report.name));
+    }
+    report.digest_before = source.map_or(report.digest, |it| it.digest);
+    (report.digest, report.nodes) = (recovered.digest(), recovered.nodes().len());
+    Ok((
+        StoredGroup {
+            is_unloaded,
+            ..log.into_group(room.id, parts)
+        },
+        report,
+    ))
+}
