@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{LogIndex, ReplicaId},
     store::{EntryKind, Members, RaftEntry},
 };
+use synced_world::World;
 
 use super::{
     group_log::GroupLog,
@@ -28,11 +29,18 @@ impl CommittedLog {
     pub fn new(oracle: WorldOracle, members: Members) -> Self {
         Self {
             oracle,
-            history: GroupLog::new(members),
+            history: GroupLog::new(LogIndex(1), members),
             last: LogIndex::ZERO,
             effects: BTreeMap::new(),
             applied: BTreeMap::new(),
         }
+    }
+
+    /// Begins another history, with a recovered world and its new members.
+    pub fn restart(&mut self, world: World, members: Members) {
+        self.last = world.log_index();
+        self.history = GroupLog::new(self.last, members);
+        self.effects = [(self.last, self.oracle.restart(world))].into();
     }
 
     /// The last index that any server has applied.

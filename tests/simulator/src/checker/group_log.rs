@@ -15,7 +15,8 @@ use crate::trace::replica_names;
 /// The committed entries of a group.
 #[derive(Debug, Default)]
 pub(super) struct GroupLog {
-    /// Starts at index 2, because index 1 is the creation of the group.
+    /// The index at which the group was created. The entries follow it.
+    start: LogIndex,
     entries: Vec<CommittedEntry>,
     /// The replicas that have stored each uncommitted entry.
     holders: BTreeMap<(LogIndex, Term), Vec<ReplicaId>>,
@@ -33,8 +34,9 @@ struct CommittedEntry {
 }
 
 impl GroupLog {
-    pub(super) fn new(members: Members) -> Self {
+    pub(super) fn new(start: LogIndex, members: Members) -> Self {
         Self {
+            start,
             members: [members.clone(), members],
             ..Self::default()
         }
@@ -42,7 +44,7 @@ impl GroupLog {
 
     /// The last committed index.
     pub(super) const fn last(&self) -> LogIndex {
-        LogIndex(self.entries.len() as u64 + 1)
+        LogIndex(self.entries.len() as u64 + self.start.0)
     }
 
     pub(super) fn chain(&self) -> u64 {
@@ -140,7 +142,7 @@ impl GroupLog {
     }
 
     fn get(&self, index: LogIndex) -> Option<&CommittedEntry> {
-        let position = index.0.checked_sub(2)?;
+        let position = index.0.checked_sub(self.start.next().0)?;
         self.entries.get(usize::try_from(position).ok()?)
     }
 }

@@ -8,7 +8,7 @@ mod observations;
 mod views;
 mod violation;
 
-pub use audit::Audit;
+pub use audit::{Audit, Recovered};
 pub use committed_log::CommittedLog;
 pub(crate) use group_log::has_quorum;
 pub use leaders::Leaders;

@@ -67,17 +67,42 @@ pub enum FaultKind {
     MoveRoom,
     /// An operator closes a room of the bank, and creates another.
     CloseRoom,
+    /// An operator carries out a procedure, unless another one is in progress.
+    Procedure(Procedure),
     /// A player's connection is lost.
     PlayerDisconnect,
     /// A player crashes, and another one joins.
     PlayerCrash,
 }
 
+/// A task of the operator, with the accident that calls for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Procedure {
+    /// All machines lose power and their unsynced writes, and the cluster is recovered.
+    Recover,
+    /// All processes are killed, and the cluster is recovered without need. Nothing may be lost.
+    ForcedRecover,
+    /// Most of a room's disks are lost, and the dead rooms are recovered in the running cluster.
+    RecoverRooms,
+    /// The running service is backed up.
+    Backup,
+    /// All servers are replaced by the last backup. If there is none, one is taken first.
+    Restore,
+    /// A server gets an empty disk, if the servers' status allows that.
+    ReplaceDisk,
+    /// All servers restart with the next version of the game, or with the previous one again.
+    Release,
+}
+
 impl FaultKind {
     pub(super) const fn needs_rooms(&self) -> bool {
         matches!(
             self,
-            Self::MoveRoom | Self::CloseRoom | Self::Partition(PartitionShape::Room)
+            Self::MoveRoom
+                | Self::CloseRoom
+                | Self::Procedure(_)
+                | Self::Partition(PartitionShape::Room)
         )
     }
 
@@ -102,6 +127,7 @@ impl FaultKind {
             Self::RestartAll => "restarts of all servers",
             Self::MoveRoom => "room moves",
             Self::CloseRoom => "room closures",
+            Self::Procedure(_) => "calls for a procedure",
             Self::PlayerDisconnect => "player disconnects",
             Self::PlayerCrash => "player crashes",
         }
@@ -164,6 +190,7 @@ pub(super) struct FaultEntry {
     lasts_ms: Option<[u64; 2]>,
     target: Option<FaultTarget>,
     loses: Option<DataLoss>,
+    procedure: Option<Procedure>,
     shape: Option<PartitionShape>,
     probability: Option<f64>,
     by_us: Option<u64>,
@@ -190,6 +217,7 @@ enum FaultName {
     RestartAll,
     MoveRoom,
     CloseRoom,
+    Operator,
     PlayerDisconnect,
     PlayerCrash,
 }
@@ -203,6 +231,7 @@ impl FaultName {
                 | Self::RollingRestart
                 | Self::MoveRoom
                 | Self::CloseRoom
+                | Self::Operator
                 | Self::PlayerDisconnect
                 | Self::PlayerCrash
         )
@@ -269,6 +298,9 @@ impl FaultEntry {
             FaultName::RestartAll => FaultKind::RestartAll,
             FaultName::MoveRoom => FaultKind::MoveRoom,
             FaultName::CloseRoom => FaultKind::CloseRoom,
+            FaultName::Operator => {
+                FaultKind::Procedure(require("procedure", self.procedure.take())?)
+            }
             FaultName::PlayerDisconnect => FaultKind::PlayerDisconnect,
             FaultName::PlayerCrash => FaultKind::PlayerCrash,
         })
@@ -333,6 +365,7 @@ impl FaultEntry {
             ("lasts_ms", self.lasts_ms.is_some()),
             ("target", self.target.is_some()),
             ("loses", self.loses.is_some()),
+            ("procedure", self.procedure.is_some()),
             ("shape", self.shape.is_some()),
             ("probability", self.probability.is_some()),
             ("by_us", self.by_us.is_some()),

@@ -9,7 +9,9 @@ use serde::Deserialize;
 use synced_protocol::{limits::MAX_SERVERS, store::Durability, time::Micros};
 
 pub use bank::{BANK_PLAYERS_MAX, BankPlan};
-pub use fault::{DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, PlannedFault};
+pub use fault::{
+    DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, PlannedFault, Procedure,
+};
 pub use validation::{DRIFT_PPM_MAX, PROBABILITY_MAX, PlanError};
 use validation::{probability, within};
 
@@ -223,6 +225,14 @@ struct PlanFile {
 }
 
 impl FaultPlan {
+    /// Returns whether an operator carries out [procedures](Procedure).
+    #[must_use]
+    pub fn has_procedures(&self) -> bool {
+        self.faults
+            .iter()
+            .any(|fault| matches!(fault.kind, FaultKind::Procedure(_)))
+    }
+
     /// Parses a plan.
     ///
     /// # Errors

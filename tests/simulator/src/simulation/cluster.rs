@@ -7,7 +7,7 @@ use synced_protocol::{
     store::Members,
     time::Micros,
 };
-use synced_testbed::{HostId, Input};
+use synced_testbed::{HostId, Input, initial_group};
 
 use super::{
     environment::Environment,
@@ -37,6 +37,8 @@ pub(super) struct Cluster {
     failover: FailoverTimer,
     trace: Option<RaftTrace>,
     last_incarnation: u32,
+    /// Whether the operator keeps all servers stopped.
+    is_halted: bool,
 }
 
 impl Cluster {
@@ -49,6 +51,7 @@ impl Cluster {
             failover: FailoverTimer::default(),
             trace,
             last_incarnation: 0,
+            is_halted: false,
         }
     }
 
@@ -105,7 +108,7 @@ impl Cluster {
 
     /// Starts a server, unless it is running and its disk is not full.
     pub(super) fn restart(&mut self, env: &mut Environment, host: HostId) -> Result<(), Violation> {
-        if self.server(host).is_running() && !self.server(host).disk().is_full() {
+        if self.is_halted || self.server(host).is_running() && !self.server(host).disk().is_full() {
             return Ok(());
         }
         self.kill(env, host);
@@ -231,9 +234,31 @@ impl Cluster {
 
     /// Turns a stopped server into a new replica with an empty disk.
     pub(super) fn recreate(&mut self, env: &Environment, host: HostId) {
+        let (empty, incarnation) = (
+            initial_group(env.config.plan.cluster.servers),
+            self.next_incarnation(),
+        );
+        self.server_mut(host).recreate(vec![empty], incarnation);
+    }
+
+    pub(super) const fn next_incarnation(&mut self) -> u32 {
         self.last_incarnation += 1;
-        self.servers[host.index() - 1]
-            .recreate(env.config.plan.cluster.servers, self.last_incarnation);
+        self.last_incarnation
+    }
+
+    /// Kills all servers, and keeps them stopped until [`Self::start_all`].
+    pub(super) fn halt(&mut self, env: &mut Environment) {
+        for host in self.hosts(SimulatedServer::is_running) {
+            self.kill(env, host);
+        }
+        self.is_halted = true;
+    }
+
+    pub(super) fn start_all(&mut self, env: &mut Environment) -> Result<(), Violation> {
+        // A restored cluster can repeat the terms of the one that it replaces.
+        (self.is_halted, self.checker) = (false, ServerChecker::default());
+        let mut hosts = self.hosts(SimulatedServer::is_enabled).into_iter();
+        hosts.try_for_each(|host| self.restart(env, host))
     }
 
     pub(super) fn note_fault(&mut self, now: Micros, host: HostId) {

@@ -66,6 +66,7 @@ impl Environment {
         let (players, bank) = (&config.plan.players, config.plan.bank);
         let system = System {
             bug: config.bug,
+            is_updated: false,
             multi_node_transactions: players.multi_node_transactions,
             views: players.views,
             // Only a host with rights assigns teams, and streams the values of unowned nodes.
@@ -82,7 +83,7 @@ impl Environment {
             transport: transport(&config.plan, config.seed),
             log: CommittedLog::new(oracle, initial_members(config.plan.cluster.servers)),
             observations: Observations::default(),
-            rooms: Rooms::new(config.plan.bank),
+            rooms: Rooms::new(&config.plan),
             crash_turn: config.seed,
             random: RandomStreams {
                 clocks: stream(Purpose::Clocks),

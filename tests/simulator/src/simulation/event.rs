@@ -3,6 +3,8 @@
 use synced_protocol::{store::WriteId, time::Micros};
 use synced_testbed::{HostId, NetworkEvent, Path};
 
+use crate::plan::Procedure;
+
 /// The maximum number of servers in a run.
 pub(super) const SERVERS_MAX: u16 = 9;
 
@@ -28,6 +30,10 @@ pub(super) enum SimulatorEvent {
     Recover(Recovery),
     /// The operator compares the members with the desired members.
     CheckMembers,
+    /// The operator takes the next step of a procedure.
+    ContinueProcedure,
+    /// The operator is asked for a procedure.
+    BeginProcedure(Procedure),
 }
 
 /// The end of a fault, or its next step.

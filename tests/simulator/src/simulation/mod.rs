@@ -11,6 +11,7 @@ mod invariants;
 mod nemesis;
 mod operator;
 mod players;
+mod procedures;
 mod rooms;
 mod server;
 mod tracing;
@@ -30,6 +31,7 @@ use self::{
     event::{Recovery, SimulatorEvent},
     operator::Operator,
     players::Players,
+    procedures::{Procedures, Stage},
     server::SimulatedServer,
 };
 pub use self::{crash_point::TRANSACTION_CRASH_POINTS, environment::SimulationConfig};
@@ -66,6 +68,7 @@ pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Op
         cluster: Cluster::new(&mut env, trace),
         players: Players::new(&mut env),
         operator: Operator::new(env.config.plan.cluster.servers),
+        procedures: Procedures::default(),
         env,
     };
     let outcome = catch_panic(|| simulation.run());
@@ -104,6 +107,7 @@ struct Simulation {
     cluster: Cluster,
     players: Players,
     operator: Operator,
+    procedures: Procedures,
 }
 
 impl Simulation {
@@ -122,7 +126,11 @@ impl Simulation {
         convergence::check_failures(&self.cluster)?;
         nemesis::end_all_faults(&mut self.env, &mut self.cluster, &mut self.operator)?;
         self.run_until(end + ACT_TIME)?;
-        while let Some(what) = convergence::divergence(&self.env, &self.cluster, &self.players) {
+        while let Some(what) = self
+            .procedures
+            .unfinished()
+            .or_else(|| convergence::divergence(&self.env, &self.cluster, &self.players))
+        {
             if self.env.now() > end + CONVERGENCE_TIMEOUT {
                 return Err(Violation::new(
                     Invariant::Progress,
@@ -182,6 +190,7 @@ impl Simulation {
             cluster,
             players,
             operator,
+            procedures,
         } = self;
         match event {
             SimulatorEvent::Network(event) => return self.handle_network(event),
@@ -195,6 +204,12 @@ impl Simulation {
             }
             SimulatorEvent::Act { host, generation } => return players.act(env, host, generation),
             SimulatorEvent::CheckMembers => return operator.check_members(env, cluster),
+            SimulatorEvent::BeginProcedure(procedure) => {
+                procedures.begin(procedure, Stage::new(env, cluster, players, operator))?
+            }
+            SimulatorEvent::ContinueProcedure => {
+                procedures.step(Stage::new(env, cluster, players, operator))?
+            }
             SimulatorEvent::StartFault(fault) => {
                 nemesis::inject(env, cluster, players, operator, fault)?
             }

@@ -100,6 +100,9 @@ pub(super) fn inject(
                 env.rooms.close_room(code);
             }
         }
+        FaultKind::Procedure(procedure) => env
+            .scheduler
+            .after(Micros::ZERO, SimulatorEvent::BeginProcedure(procedure)),
         FaultKind::RestartAll => {
             let loss = if env.config.plan.is_on_disk() {
                 DataLoss::Power

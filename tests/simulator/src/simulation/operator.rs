@@ -1,6 +1,7 @@
 //! The operator: changes the members, manages rooms, transfers the leadership and performs rolling
 //! restarts.
 
+use bytes::Bytes;
 use synced_protocol::{
     id::ServerId,
     peer::{PeerEvent, RequestId},
@@ -114,23 +115,23 @@ impl Operator {
         self.ask(env, cluster, leader, request).map(drop)
     }
 
-    /// Sends a request to a server, and returns whether it has succeeded at once.
+    /// Sends a request to a server, and returns the response if it comes at once.
     pub(super) fn ask(
         &mut self,
         env: &mut Environment,
         cluster: &mut Cluster,
         host: HostId,
         request: &Request,
-    ) -> Result<bool, Violation> {
+    ) -> Result<Bytes, Violation> {
         self.last_request += 1;
         let (request, bytes) = (RequestId(self.last_request), request.encode());
-        cluster.server_mut(host).take_success();
+        cluster.server_mut(host).take_response();
         cluster.deliver(
             env,
             host,
             Input::Peer(PeerEvent::Request { request, bytes }),
         )?;
-        Ok(cluster.server_mut(host).take_success())
+        Ok(cluster.server_mut(host).take_response())
     }
 
     /// Sends each outstanding request for a room of the bank to a random server.
@@ -146,7 +147,9 @@ impl Operator {
         let awake = cluster.hosts(SimulatedServer::is_awake);
         for (room, request) in env.rooms.requests() {
             if let Some(host) = env.random.faults.choose(&awake)
-                && self.ask(env, cluster, *host, &request)?
+                && self
+                    .ask(env, cluster, *host, &request)?
+                    .starts_with(b"{\"ok\"")
             {
                 env.rooms.finish_request(env.scheduler.now(), room);
             }

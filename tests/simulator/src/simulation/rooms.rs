@@ -1,20 +1,21 @@
 //! The rooms of the bank: their place in the cluster, the operator's requests for them, and the
 //! audit of their logs.
 
+use synced_consensus::INDEX_GAP;
 use synced_protocol::{
     id::{GroupId, LogIndex},
     room::RoomCode,
     store::Members,
     time::Micros,
 };
-use synced_server_core::Server;
 use synced_server_core::requests::{CloseRoom, CreateRoom, InRoom, Move, NewRoom, Request};
+use synced_server_core::{Server, read_snapshot, recovery::RoomReport};
 use synced_testbed::{HostId, Random, SimulatedDisk};
 
 use crate::{
     bank::{Journey, Receipt, customer::Customer},
-    checker::{Audit, Violation},
-    plan::BankPlan,
+    checker::{Audit, Invariant, Violation},
+    plan::{BankPlan, FaultPlan},
     report::{ABORTED, COMMITTED, PROPOSED, RunReport},
     trace::TransactionLine,
 };
@@ -41,18 +42,20 @@ struct Room {
     /// The request that the operator repeats until it succeeds.
     request: Option<Request>,
     is_closing: bool,
+    /// Whether the audit is rewound to `committed`, and waits for the start of a new log.
+    is_rewound: bool,
     /// The last index at which each server's copy was compared.
     compared: Vec<LogIndex>,
 }
 
 impl Rooms {
-    pub(super) fn new(plan: Option<BankPlan>) -> Self {
-        let Some(plan) = plan else {
+    pub(super) fn new(faults: &FaultPlan) -> Self {
+        let Some(plan) = faults.bank else {
             return Self::default();
         };
         let mut rooms = Self {
             plan,
-            audit: Audit::new(plan.is_traced),
+            audit: Audit::new(plan.is_traced, faults.has_procedures()),
             ..Self::default()
         };
         (0..plan.rooms).for_each(|_| rooms.create());
@@ -61,6 +64,17 @@ impl Rooms {
 
     pub(super) const fn audit(&self) -> &Audit {
         &self.audit
+    }
+
+    /// Adopts an audit in which these rooms are [rewound](Audit::rewind).
+    pub(super) fn rewind(&mut self, audit: Audit, reports: &[RoomReport]) {
+        self.audit = audit;
+        for room in &mut self.rooms {
+            if let Some(report) = reports.iter().find(|it| Some(it.group) == room.group) {
+                (room.committed, room.is_rewound) = (report.kept, true);
+                room.compared.clear();
+            }
+        }
     }
 
     pub(super) fn take_trace(&mut self) -> Vec<TransactionLine> {
@@ -146,6 +160,7 @@ impl Rooms {
             members: Members::default(),
             request: Some(request.into()),
             is_closing: false,
+            is_rewound: false,
             compared: Vec::new(),
         });
     }
@@ -193,6 +208,23 @@ impl Rooms {
         }
     }
 
+    /// Continues the audit of the rewound rooms whose new logs have appeared on this disk.
+    pub(super) fn adopt_new_logs(&mut self, disk: &SimulatedDisk) -> Result<(), Violation> {
+        for room in self.rooms.iter_mut().filter(|room| room.is_rewound) {
+            let start = room
+                .group
+                .and_then(|group| Some(disk.group(group)?.snapshot()));
+            if let Some(start) = start.filter(|it| it.index.0 >= room.committed.0 + INDEX_GAP) {
+                let world = read_snapshot(&start.parts)
+                    .map_err(|error| Violation::new(Invariant::SaneStore, error.to_string()))?;
+                self.audit.restart(room.code, world)?;
+                (room.committed, room.members, room.is_rewound) =
+                    (start.index, start.members.clone(), false);
+            }
+        }
+        Ok(())
+    }
+
     /// Passes a server's new commits to the audit, and compares its copies of the rooms.
     pub(super) fn check_server(
         &mut self,
@@ -201,6 +233,7 @@ impl Rooms {
         server: &Server,
         disk: &SimulatedDisk,
     ) -> Result<(), Violation> {
+        self.adopt_new_logs(disk)?;
         let consensus = server.consensus();
         for room in &mut self.rooms {
             let code = room.code;
@@ -218,6 +251,9 @@ impl Rooms {
             if std::mem::replace(&mut room.compared[host.index()], position.applied)
                 == position.applied
             {
+                continue;
+            }
+            if room.is_rewound {
                 continue;
             }
             if position.applied > room.committed

@@ -10,7 +10,7 @@ use synced_protocol::{
     link::{Logic, Output},
     peer::{PeerEvent, PeerLogic, PeerOutput},
     replica,
-    store::{Durability, Lifecycle, Members, StoreWrite, WriteId},
+    store::{Durability, Lifecycle, Members, StoreWrite, StoredGroup, WriteId},
     time::Micros,
 };
 use synced_server_core::Server;
@@ -180,9 +180,9 @@ impl SimulatedServer {
             .is_some_and(|logic| logic.consensus().holds_lease(GROUP, self.local(now)))
     }
 
-    /// Returns whether the operator's last request has succeeded, and forgets the response.
-    pub(super) fn take_success(&mut self) -> bool {
-        std::mem::take(&mut self.response).starts_with(b"{\"ok\"")
+    /// Returns the response to the operator's last request, and forgets it.
+    pub(super) fn take_response(&mut self) -> Bytes {
+        std::mem::take(&mut self.response)
     }
 
     /// Returns whether an entry of a new term was stored since the last call.
@@ -253,10 +253,10 @@ impl SimulatedServer {
         env.transport.crash(&mut env.scheduler, self.host);
     }
 
-    /// Replaces the disk with an empty one, and the replica with a new incarnation.
-    pub(super) fn recreate(&mut self, initial_servers: u16, incarnation: u32) {
+    /// Replaces the disk with one that holds these groups, and the replica with a new incarnation.
+    pub(super) fn recreate(&mut self, groups: Vec<StoredGroup>, incarnation: u32) {
         self.replica = ReplicaId::new(ServerId(self.host.0), incarnation);
-        self.disk = SimulatedDisk::new(vec![initial_group(initial_servers)]);
+        self.disk = SimulatedDisk::new(groups);
     }
 
     /// Switches the version of the peer protocol that the next process supports.

@@ -32,6 +32,8 @@ pub struct System {
     pub views: bool,
     /// Whether the host has the server's rights.
     pub host_rights: bool,
+    /// Whether servers and players that start now have the second version of the game.
+    pub is_updated: bool,
 }
 
 /// The parameters of a starting server.
@@ -81,7 +83,7 @@ impl System {
                 },
                 ..RoomsConfig::DEFAULT
             },
-            ..ServerConfig::new(game())
+            ..ServerConfig::new(game(self.is_updated))
         };
         let cluster = ClusterConfig::new("simulated", boot.consensus);
         Server::clustered(config, cluster, boot.groups, [7; 32], boot.now)
@@ -99,7 +101,7 @@ impl System {
                 give_up_after: None,
                 ..RetryPolicy::default()
             },
-            ..SessionConfig::new(game(), format!("player {}", boot.number))
+            ..SessionConfig::new(game(self.is_updated), format!("player {}", boot.number))
         };
         if let Some(customer) = &boot.customer {
             customer.configure(&mut config);
@@ -115,9 +117,9 @@ impl System {
     }
 }
 
-fn game() -> Game {
+fn game(is_updated: bool) -> Game {
     Game {
         name: "simulated".to_owned(),
-        version: "1".to_owned(),
+        version: if is_updated { "2" } else { "1" }.to_owned(),
     }
 }

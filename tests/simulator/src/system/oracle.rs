@@ -61,6 +61,12 @@ impl WorldOracle {
         self.history.as_ref()
     }
 
+    /// Continues with a recovered world, and returns its state.
+    pub fn restart(&mut self, world: World) -> EntryEffect {
+        self.world = world;
+        self.state()
+    }
+
     /// Applies a committed entry.
     pub fn apply(&mut self, entry: &RaftEntry) -> EntryEffect {
         let Ok(LogEntry { hlc, change }) = replica::decode::<LogEntry>(&entry.data) else {

@@ -38,6 +38,26 @@ fn the_bank_stays_intact_under_each_kind_of_fault() {
 }
 
 #[test]
+fn the_bank_loses_only_what_the_operators_commands_report() {
+    let mut missing = vec![
+        "recovered rooms that lost commits",
+        "recovered rooms with undone entries",
+        "recovered rooms with completed parts",
+        "rooms recovered in a running cluster",
+        "backups with open transactions",
+        "restores",
+        "replaced disks",
+        "rollbacks",
+    ];
+    let has_all_happened = (1..=200).any(|seed| {
+        let counts = run("bank-operator", seed, 15).counts;
+        missing.retain(|what| !counts.contains_key(*what));
+        missing.is_empty()
+    });
+    assert!(has_all_happened, "no {missing:?}");
+}
+
+#[test]
 fn the_bank_stays_intact_when_a_leader_crashes_at_any_step_of_a_transaction() {
     // A run starts at the crash point whose number is its seed, and continues with the next ones.
     let mut point = 0;

@@ -4,6 +4,7 @@
 //! The legs of an order add up to zero, and an entry may change a room's holdings only by the leg
 //! of a committed order, once. The sum over all rooms and all unresolved legs is thus constant.
 
+mod recovery;
 mod room_log;
 
 use std::collections::BTreeMap;
@@ -20,7 +21,8 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use self::room_log::RoomLog;
+pub use self::recovery::Recovered;
+use self::{recovery::History, room_log::RoomLog};
 use super::violation::{Invariant, Violation, ensure};
 use crate::{
     bank::{Journey, Leg, OrderId, Receipt, customer::order_of, nodes::Holdings},
@@ -34,7 +36,7 @@ const MEMORY_TIME: Micros = Micros::from_secs(60);
 const JOIN_WAIT_MAX: Micros = Micros::from_millis(999);
 
 /// The reference state of the bank.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub struct Audit {
     rooms: BTreeMap<RoomCode, RoomLog>,
     orders: BTreeMap<OrderId, Order>,
@@ -46,10 +48,14 @@ pub struct Audit {
     known: BTreeMap<(u64, RoomCode), OrderId>,
     forgotten_at: Micros,
     trace: Option<Vec<TransactionLine>>,
+    /// Present if an operator can take rooms back to an earlier entry.
+    histories: Option<BTreeMap<RoomCode, History>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Order {
+    /// The attempt that has committed.
+    transaction: Option<TransactionId>,
     /// The legs, each with the index at which its room has run it. The home's leg is first.
     legs: Vec<(Leg, Option<LogIndex>)>,
     /// Whether the player was told that the order is committed, or that it is aborted.
@@ -74,10 +80,12 @@ impl Order {
 }
 
 impl Audit {
-    /// Creates an audit, which also collects a trace if `is_traced`.
+    /// Creates an audit, which also collects a trace if `is_traced`. It keeps all entries if
+    /// `has_recoveries`.
     #[must_use]
-    pub fn new(is_traced: bool) -> Self {
+    pub fn new(is_traced: bool, has_recoveries: bool) -> Self {
         Self {
+            histories: has_recoveries.then(BTreeMap::new),
             trace: is_traced.then(Vec::new),
             ..Self::default()
         }
@@ -118,6 +126,9 @@ impl Audit {
         group: GroupId,
         raft: &RaftEntry,
     ) -> Result<(), Violation> {
+        if let Some(histories) = &mut self.histories {
+            histories.entry(room).or_default().push(raft);
+        }
         let (EntryKind::Normal, Ok(entry)) = (raft.kind, replica::decode::<LogEntry>(&raft.data))
         else {
             return Ok(());
@@ -198,6 +209,7 @@ impl Audit {
                     );
                     if is_committed {
                         change = self.run_leg(order, room, raft.index)?;
+                        self.order(order)?.transaction = Some(*id);
                     }
                     // The home does not keep a commit that has no participants.
                     if is_committed && is_alone {
@@ -269,6 +281,7 @@ impl Audit {
                 self.orders.insert(
                     id,
                     Order {
+                        transaction: None,
                         legs,
                         told: None,
                         at: now,

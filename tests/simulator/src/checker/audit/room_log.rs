@@ -14,7 +14,7 @@ use crate::{
 const STATES_MAX: usize = 1 << 16;
 
 /// A world that only applies a room's committed log, and its recent states.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(super) struct RoomLog {
     world: World,
     states: VecDeque<State>,
@@ -34,6 +34,34 @@ pub(super) struct State {
 }
 
 impl RoomLog {
+    /// Begins with a world whose holdings have been checked.
+    pub(super) fn starting_with(world: World) -> Self {
+        let holdings = (world.nodes().len() > 0).then(|| Holdings::of(&world));
+        Self {
+            holdings,
+            states: VecDeque::new(),
+            world,
+        }
+    }
+
+    /// Takes the states of the history before a recovery, which players and old replicas still
+    /// show.
+    pub(super) fn take_states(&mut self, earlier: Self) {
+        self.states = earlier.states;
+    }
+
+    /// Continues with the equal world at the start of a new log.
+    pub(super) fn restart(&mut self, world: World) {
+        let hlc = self.states.back().copied().unwrap_or_default().hlc;
+        self.states.push_back(State {
+            index: world.log_index(),
+            hlc,
+            digest: world.replica_digest(),
+            view: world.digest(),
+        });
+        self.world = world;
+    }
+
     pub(super) const fn world(&self) -> &World {
         &self.world
     }
