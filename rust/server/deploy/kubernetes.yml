@@ -1,5 +1,5 @@
 # Five servers on Kubernetes 1.31 or later. The addon's docs/containers.md explains how to create
-# the Secret "synced", which this file expects in the same namespace.
+# the Secrets "synced" and "synced-operator", which this file expects in the same namespace.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -208,3 +208,67 @@ spec:
   ports:
     - {name: players, port: 4870, protocol: UDP}
     - {name: players-tcp, port: 4870, protocol: TCP}
+---
+# Keeps one backup for each day of the week. The Secret "synced-operator" has the operator's
+# certificate, but not the key of the certificate authority.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: synced-backup
+spec:
+  schedule: "0 4 * * *"
+  timeZone: Etc/UTC
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      activeDeadlineSeconds: 3600
+      template:
+        metadata:
+          labels: {app.kubernetes.io/name: synced-backup}
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 10001
+            runAsGroup: 10001
+            fsGroup: 10001
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: {type: RuntimeDefault}
+          containers:
+            - name: backup
+              # Use the image of the servers.
+              image: synced:local
+              command:
+                - sh
+                - -c
+                - >-
+                  exec synced backup /var/lib/synced-backups/`date +%a`.backup
+                  --directory /etc/synced --without-authority
+              # The command holds the whole backup in memory, several times.
+              resources:
+                requests: {cpu: 250m, memory: 1Gi}
+                limits: {memory: 1Gi}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
+              volumeMounts:
+                - {name: backups, mountPath: /var/lib/synced-backups}
+                - {name: operator, mountPath: /etc/synced, readOnly: true}
+          volumes:
+            - name: backups
+              persistentVolumeClaim: {claimName: synced-backups}
+            - name: operator
+              secret: {secretName: synced-operator, defaultMode: 288} # 0440
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: synced-backups
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 10Gi}

@@ -85,7 +85,7 @@ impl Endpoint for InRoom<Despawn> {
 /// Returns all confirmed state of a room, while its players continue.
 #[utoipa::path(post, path = "/v1/rooms/{room}/backup", tag = "worlds",
     params(("room" = String, Path, description = "The room's code, or `default`")),
-    responses((status = 200, description = "The file that `synced backup` writes", body = Backup)),
+    responses((status = 200, description = "The backup file of this room", body = Backup)),
 )]
 async fn back_up_room(
     State(state): State<ApiState>,

@@ -39,7 +39,7 @@ pub(crate) fn load(path: &str, game: &str) -> Result<World, String> {
     let damaged = |fault: String| {
         format!(
             "world_file \"{path}\" cannot be loaded: {fault}. Use a file that save_world() or \
-             `synced backup` has written"
+             `synced backup --room` has written"
         )
     };
     let (file, parts) =
