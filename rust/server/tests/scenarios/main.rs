@@ -7,6 +7,7 @@ mod support;
 
 mod api;
 mod audit;
+mod backups;
 mod configuration;
 mod creating;
 mod hostile_text;

@@ -6,11 +6,18 @@ use std::{
     sync::Arc,
 };
 
-use crate::support::{error_text, folder, run, synced};
+use crate::support::{error_text, files, folder, run, synced, wrapped};
+use synced_harness::bot::spawn::{NUMBER, spawn_number};
 use synced_protocol::{
-    id::{GroupId, LogIndex, ReplicaId, ServerId, Term},
+    hlc::HlcTimestamp,
+    id::{ClientSeq, GroupId, LogIndex, NodeId, PlayerId, ReplicaId, ServerId, Term},
+    message::{Change, LogEntry},
+    mutation::{Guard, Mutation, Transaction},
+    replica,
     store::{Durability, EntryKind, HardState, LogSnapshot, Members, RaftEntry, StoredGroup},
+    value::Value,
 };
+use synced_server_core::read_snapshot;
 use synced_storage::{Store, StoreIdentity};
 
 const RECOVER: [&str; 4] = ["cluster", "recover", "--directory", "cups"];
@@ -39,7 +46,38 @@ fn data(folder: &Path, server: u16) -> PathBuf {
     folder.join(format!("cups/server-{server}/data"))
 }
 
-/// A log with entries of these terms, each with its index and term as content.
+fn node() -> NodeId {
+    NodeId::spawned(PlayerId::SERVER, 1)
+}
+
+/// The first entry spawns a node. Each later one writes its index and term as two digits, provided
+/// that the previous entry has kept its index.
+fn change(index: u64, term: u64) -> LogEntry {
+    let transaction = match index {
+        2 => Mutation::Spawn(spawn_number(node(), PlayerId::SERVER)).into(),
+        _ => Transaction {
+            guards: vec![Guard::VersionIs {
+                node: node(),
+                property: NUMBER,
+                version: LogIndex(index - 1),
+            }],
+            steps: vec![Mutation::SetProperties {
+                node: node(),
+                properties: vec![(NUMBER, Value::Int((10 * index + term) as i64))],
+            }],
+        },
+    };
+    LogEntry {
+        hlc: HlcTimestamp::ZERO,
+        change: Change::Transaction {
+            player: PlayerId::SERVER,
+            seq: ClientSeq(0),
+            transaction,
+        },
+    }
+}
+
+/// A log with a [`change`] for each of these terms.
 fn log(terms: &[u64], committed: u64) -> StoredGroup {
     let voters = (1..=5).map(|server| ReplicaId::new(ServerId(server), 0));
     let snapshot = LogSnapshot {
@@ -55,7 +93,7 @@ fn log(terms: &[u64], committed: u64) -> StoredGroup {
         index: LogIndex(index),
         term: Term(*term),
         kind: EntryKind::Normal,
-        data: format!("{index} of {term}").into(),
+        data: replica::encode(&change(index, *term)).unwrap(),
     };
     StoredGroup {
         group: GroupId(0),
@@ -88,6 +126,15 @@ fn recover(folder: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+/// Returns the output of a dry run, which must change no file.
+fn dry_run(folder: &Path) -> String {
+    let before = files(folder);
+    let output = run(synced(folder, &RECOVER).args(["--force", "--dry-run"]));
+    assert!(output.status.success(), "{}", error_text(&output));
+    assert!(files(folder) == before);
+    String::from_utf8(output.stdout).unwrap()
+}
+
 fn fails(folder: &Path, more: &[&str], code: i32) -> String {
     let output = run(synced(folder, &RECOVER).args(more));
     let text = error_text(&output);
@@ -100,7 +147,7 @@ fn held_by_all(folder: &Path) -> (u32, StoredGroup) {
     let opened = (1..=5).map(|server| {
         let opened = Store::open(&data(folder, server)).unwrap();
         assert_eq!(opened.identity.server, ServerId(server));
-        let [group] = &opened.groups[..] else {
+        let [group, _directory] = &opened.groups[..] else {
             panic!("{:?}", opened.groups);
         };
         (opened.identity.incarnation, group.clone())
@@ -111,8 +158,21 @@ fn held_by_all(folder: &Path) -> (u32, StoredGroup) {
     all.remove(0)
 }
 
-fn contents(group: &StoredGroup) -> Vec<&[u8]> {
-    group.entries.iter().map(|entry| &entry.data[..]).collect()
+fn number(group: &StoredGroup) -> Value {
+    let world = read_snapshot(&group.snapshot.parts).unwrap();
+    world
+        .node(node())
+        .unwrap()
+        .property(NUMBER)
+        .unwrap()
+        .value()
+        .clone()
+}
+
+/// Returns the server and the index that a report names for the default room.
+fn source(report: &str) -> Vec<&str> {
+    let row = report.lines().find_map(|line| line.strip_prefix("default"));
+    row.unwrap().split_whitespace().take(2).collect()
 }
 
 #[test]
@@ -122,31 +182,14 @@ fn recovery_chooses_the_latest_term_and_then_the_longest_log() {
     holds(&folder, 2, 0, &log(&[1, 1, 3], 3));
     holds(&folder, 3, 7, &log(&[1, 1, 3, 3], 2));
     let text = recover(&folder);
-    for part in [
-        "server 1 reached log index 7 of term 1, with log index 5 known to be committed",
-        "server 4 has no data",
-        "recovered from server 3",
-    ] {
-        assert!(text.contains(part), "{part} is not in\n{text}");
-    }
+    assert!(text.contains("server 4 has no data"), "{text}");
+    assert_eq!(source(&text), ["3", "5"]);
+    assert!(text.contains("later changes, if any"), "{text}");
     let (incarnation, group) = held_by_all(&folder);
     assert!(incarnation > 7);
-    let expected = ["2 of 1", "3 of 1", "4 of 3", "5 of 3"].map(str::as_bytes);
-    assert_eq!(contents(&group), expected);
-    let covered = group.snapshot.index;
-    assert!(covered.0 > FAR);
-    assert!(
-        group
-            .entries
-            .iter()
-            .all(|entry| entry.term == group.snapshot.term)
-    );
+    assert_eq!(number(&group), Value::Int(53));
+    assert!(group.snapshot.index.0 > FAR && group.entries.is_empty());
     assert!(group.hard_state.term > Term(3) && group.hard_state.vote.is_none());
-    assert_eq!(
-        group.hard_state.committed,
-        LogIndex(covered.0 + 4),
-        "the highest known commit index within the log"
-    );
     let voters = &group.snapshot.members.voters;
     let expected = (1..=5).map(|server| ReplicaId::new(ServerId(server), incarnation));
     assert!(voters.iter().copied().eq(expected), "{voters:?}");
@@ -166,8 +209,8 @@ fn a_corrupt_folder_is_skipped_reported_and_kept() {
     assert!(text.contains("server 2 is skipped"), "{text}");
     let damaged = format!("server-2/data/{file} is damaged");
     assert!(text.contains(&damaged), "{text}");
-    assert!(text.contains("recovered from server 1"), "{text}");
-    assert_eq!(held_by_all(&folder).1.entries.len(), 2);
+    assert_eq!(source(&text), ["1", "3"]);
+    assert_eq!(number(&held_by_all(&folder).1), Value::Int(31));
     let kept = folder.join("cups/server-2/data.before-recover-1");
     assert_eq!(fs::read(kept.join(file)).unwrap(), bytes);
 }
@@ -188,7 +231,8 @@ fn a_recovered_cluster_can_be_recovered_again() {
     assert!(second.0 > first.0);
     assert!(second.1.snapshot.index > first.1.snapshot.index);
     assert!(second.1.snapshot.term > first.1.snapshot.term);
-    assert_eq!(contents(&second.1), contents(&first.1));
+    assert_eq!(number(&second.1), Value::Int(31));
+    assert!(text.contains("No confirmed change is lost"), "{text}");
 }
 
 #[test]
@@ -259,8 +303,36 @@ fn an_interrupted_recovery_is_completed_by_the_next_run() {
         let data = data(&folder, server);
         fs::rename(&data, data.with_extension("recovered")).unwrap();
     }
-    let text = fails(&folder, &[], 9);
-    assert!(text.contains("5 of 5 servers"), "{text}");
+    assert!(dry_run(&folder).contains("was interrupted"));
+    let text = recover(&folder);
+    assert!(text.contains("is now complete"), "{text}");
     let (_, group) = held_by_all(&folder);
     assert!(group.snapshot.index.0 > FAR);
+}
+
+#[test]
+fn a_dry_run_prints_the_report_of_the_recovery() {
+    let folder = cluster("dry-run");
+    holds(&folder, 2, 0, &log(&[1, 1], 3));
+    let text = dry_run(&folder);
+    let (report, _) = text.split_once("This was a dry run").unwrap();
+    assert_eq!(source(report), ["2", "3"]);
+    assert!(recover(&folder).starts_with(report));
+}
+
+#[test]
+fn a_recovery_that_is_killed_while_it_writes_leaves_the_old_data() {
+    let folder = cluster("killed");
+    holds(&folder, 1, 0, &log(&[1, 1], 3));
+    let before = files(&data(&folder, 1));
+    // The kernel kills the command when a file exceeds this size.
+    let limit = ["prlimit", "--core=0", "--fsize=100"];
+    let output = run(&mut wrapped(
+        &limit,
+        synced(&folder, &RECOVER).arg("--force"),
+    ));
+    assert_eq!(output.status.code(), None, "{}", error_text(&output));
+    assert!(files(&data(&folder, 1)) == before);
+    recover(&folder);
+    assert_eq!(number(&held_by_all(&folder).1), Value::Int(31));
 }

@@ -21,20 +21,20 @@ use crate::{
 };
 
 /// Runs a command that must succeed, and returns its output.
-fn done(folder: &Path, command: &str) -> String {
+pub(crate) fn done(folder: &Path, command: &str) -> String {
     let (text, code) = ask(folder, &command.split(' ').collect::<Vec<_>>());
     assert_eq!(code, Some(0), "{command}: {text}");
     text.trim_end().to_owned()
 }
 
-fn by_code(code: &str, password: &str) -> RoomRequest {
+pub(crate) fn by_code(code: &str, password: &str) -> RoomRequest {
     RoomRequest::Code {
         code: code.parse().unwrap(),
         password: Password(password.to_owned()),
     }
 }
 
-fn refused(refusal: RoomRefusal) -> Option<EndReason> {
+pub(crate) fn refused(refusal: RoomRefusal) -> Option<EndReason> {
     Some(EndReason::Refused(Refusal::Room(refusal)))
 }
 

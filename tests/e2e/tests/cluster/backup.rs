@@ -34,8 +34,7 @@ fn a_new_cluster_continues_from_the_backup_of_another() -> Outcome {
 }
 
 fn restored(folder: &Path, file: &str, options: &ClusterOptions) -> Outcome<SyncedCluster> {
-    let mut cluster = SyncedCluster::create(folder, options)?;
-    cluster.run_command(&["restore", file])?;
+    let mut cluster = SyncedCluster::restore(folder, options, Path::new(file))?;
     for server in 1..=options.count() {
         cluster.run(server)?;
     }

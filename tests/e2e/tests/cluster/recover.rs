@@ -126,9 +126,8 @@ fn a_cluster_recovers_after_all_its_machines_lost_power_at_once() -> Outcome {
     }
     let output = cluster.run_command(&["cluster", "recover"])?;
     for part in [
-        "recovered from server",
-        "server 3 reached",
-        "may be lost",
+        "server 3 has 1 rooms, but may have lost its last writes",
+        "later changes, if any",
         "data.before-recover-1",
     ] {
         assert!(output.contains(part), "{part} is not in\n{output}");
@@ -200,8 +199,7 @@ fn recovering_a_cluster_that_could_continue_requires_force() -> Outcome {
         refused.contains("cluster recovery was interrupted"),
         "{refused}"
     );
-    let completed = cluster.command(&["cluster", "recover"]).output().unwrap();
-    assert_eq!(completed.status.code(), Some(9));
+    cluster.run_command(&["cluster", "recover"])?;
     for server in ALL {
         cluster.run(server)?;
     }

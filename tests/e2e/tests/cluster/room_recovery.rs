@@ -42,7 +42,12 @@ fn a_room_that_has_moved_is_recovered_on_its_new_servers() -> Outcome {
     drop(builder);
 
     let report = cluster.run_command(&["cluster", "recover"])?;
-    assert!(report.contains("1 other rooms were recovered"), "{report}");
+    assert!(
+        report
+            .lines()
+            .any(|line| line.split_whitespace().take(2).eq([code, "3"])),
+        "{report}"
+    );
     (1..=3).try_for_each(|server| cluster.run(server))?;
     let visitor = Bot::join(cluster.url(), config("visitor"))?;
     assert_eq!(visitor.numbers().get(node), Some(0));

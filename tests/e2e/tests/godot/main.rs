@@ -6,6 +6,7 @@
 
 mod apply;
 mod avatars;
+mod backup_guide;
 mod between_rooms;
 mod bodies;
 mod cache;

@@ -45,6 +45,8 @@ fn a_restored_world_has_every_write_confirmed_before_the_backup() -> Outcome {
 
 fn synced(command: &str, file: &Path, flag: &str, folder: &Path) -> Outcome {
     let mut synced = Command::new(program()?);
+    // A restore writes the certificate into the working directory.
+    synced.current_dir(file.with_file_name(""));
     let status = synced.arg(command).arg(file).arg(flag).arg(folder).status();
     let status = status.map_err(Failure::of("synced"))?;
     if status.success() {

@@ -8,6 +8,7 @@ pub mod joining;
 pub mod openapi;
 
 use std::{
+    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
     process::{Command, Output},
@@ -21,6 +22,18 @@ pub const STOP_TIME_MAX: Duration = Duration::from_secs(60);
 /// An empty folder for this test.
 pub fn folder(test: &str) -> PathBuf {
     synced_harness::folder::fresh(&format!("server/{test}")).unwrap()
+}
+
+/// Returns everything below a folder, with the content of each file.
+pub fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut found = BTreeMap::new();
+    for path in fs::read_dir(folder).unwrap().map(|it| it.unwrap().path()) {
+        if path.is_dir() {
+            found.extend(files(&path));
+        }
+        found.insert(path.clone(), fs::read(path).unwrap_or_default());
+    }
+    found
 }
 
 /// Returns a command for `synced` with these arguments, and without `SYNCED_` variables.
