@@ -13,6 +13,7 @@ CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::
 # on a busy machine.
 QUICK_MEASUREMENTS='binary_id(synced-e2e::xr) and test(/^capture::/)'
 SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|marks)::/))
+  or (binary_id(synced-e2e::cluster) and test(/^backup_load::/))
   or (binary_id(synced-e2e::xr) and test(/^samples::samples_are_fresh/))
   or (binary_id(synced-e2e::godot) and test(/^trajectory::the_playout_delay_follows_jitter/))
   or (binary_id(synced-e2e::network) and test(/^(hostile_set::|soak::nothing)/))'
@@ -26,6 +27,7 @@ LONG='binary_id(synced-e2e::cluster_godot)
     or test(/^many_players::four_players|^hostile::(fuzz::arbitrary|memory::worlds)/)))
   or (binary_id(synced-e2e::cluster) and test(/^health::disks_/))
   or (package(synced-server-core) and test(/^rooms::health::three_hundred/))
+  or (binary_id(synced-e2e::cluster) and test(/^drills::many_/))
   or (binary_id(synced-e2e::hands) and test(/^packets::/))
   or (binary_id(synced-e2e::xr) and test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/))
   or (package(synced-consensus) and test(/^failover::a_killed_leader_is_replaced_within/))

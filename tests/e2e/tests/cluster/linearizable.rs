@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    env, thread,
+    thread,
     time::{Duration, Instant},
 };
 
@@ -20,7 +20,7 @@ use synced_protocol::{
     room::{Password, RoomRequest},
 };
 
-use crate::{GAME, WRITE_INTERVAL, assert_same_worlds, start_five};
+use crate::{GAME, WRITE_INTERVAL, assert_same_worlds, rounds, start_five};
 
 const PLAYERS: usize = 6;
 const PROPERTIES: u32 = 3;
@@ -38,8 +38,6 @@ const FAULTS: [ServerFault; 7] = [
     ServerFault::HandOver,
     ServerFault::Kill(&[Leader, Follower]),
 ];
-/// The environment variable that sets the number of faults. [`FAULTS`] is repeated as needed.
-const ROUNDS_VARIABLE: &str = "SYNCED_NODE_ROUNDS";
 /// The time between two faults, and the delay before a killed server is restarted.
 const PAUSE: Duration = Duration::from_millis(900);
 /// How long a server stays frozen: longer than an election.
@@ -207,11 +205,6 @@ fn spawn(node: NodeId, owner: &Bot) -> Spawn {
         },
         ..spawn_number(node, owner.player())
     }
-}
-
-fn rounds(default: usize) -> usize {
-    let set = env::var(ROUNDS_VARIABLE).ok();
-    set.map_or(default, |rounds| rounds.parse().unwrap())
 }
 
 /// The role of an affected server when the fault begins.

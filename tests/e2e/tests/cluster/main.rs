@@ -8,8 +8,10 @@
 
 mod api;
 mod backup;
+mod backup_load;
 mod catching_up;
 mod disk;
+mod drills;
 mod export;
 mod failover;
 mod health;
@@ -26,7 +28,7 @@ mod room_recovery;
 
 use std::{
     collections::BTreeSet,
-    thread,
+    env, thread,
     time::{Duration, Instant},
 };
 
@@ -61,6 +63,11 @@ fn options() -> ClusterOptions {
 /// Starts the workload with players who know all servers.
 fn start_workload(cluster: &SyncedCluster) -> Outcome<Workload<Counters>> {
     Counters::start_pair([cluster.url(), cluster.url()], GAME, WRITE_INTERVAL)
+}
+
+/// Returns the number of rounds of faults, which `SYNCED_NODE_ROUNDS` overrides.
+fn rounds(default: usize) -> usize {
+    env::var("SYNCED_NODE_ROUNDS").map_or(default, |rounds| rounds.parse().unwrap())
 }
 
 /// Polls a condition until it holds.
