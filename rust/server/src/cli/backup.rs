@@ -33,7 +33,8 @@ pub(crate) struct Restore {
     /// A file written by `synced backup`
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// The file with the service's secret keys; defaults to KEY-ID.authority beside FILE
+    /// The file with the service's secret keys, or the old cluster's folder; defaults to
+    /// KEY-ID.authority beside FILE
     #[arg(long, value_name = "FILE")]
     pub(crate) authority: Option<PathBuf>,
     /// Create new keys, because the authority file is lost. The invite URL and the identities of

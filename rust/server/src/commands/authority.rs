@@ -13,7 +13,7 @@ use synced_protocol::hexadecimal;
 use synced_server_core::{backup::key_id, requests::Service};
 use synced_transport::{
     CERTIFICATE_FILE, KEY_FILE,
-    cluster::{AUTHORITY_FILE, AUTHORITY_KEY_FILE},
+    cluster::{AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateAuthority},
 };
 
 use crate::{
@@ -65,20 +65,16 @@ impl Authority {
         )
     }
 
+    /// Reads an authority file, or the keys in a cluster's folder.
+    ///
     /// # Errors
     /// Fails if the file is missing or damaged, or belongs to another service.
     pub(super) fn read(path: &Path, service: &Service) -> Result<Self, Failure> {
-        let text = fs::read_to_string(path).map_err(|error| {
-            unusable(
-                path,
-                &format_args!("{error}; pass the backup's authority file with --authority"),
-            )
-        })?;
-        let authority: Self = text
-            .split_once('\n')
-            .filter(|(json, sum)| checksum(json) == sum.trim())
-            .and_then(|(json, _)| serde_json::from_str(json).ok())
-            .ok_or_else(|| unusable(path, &"not an intact authority file; use another copy"))?;
+        let authority = if path.is_dir() {
+            Self::read_cluster(path)?
+        } else {
+            Self::read_file(path)?
+        };
         let (found, wanted) = (key_id(authority.secret), &service.key_id);
         if found != *wanted {
             return Err(unusable(
@@ -88,6 +84,39 @@ impl Authority {
                 ),
             ));
         }
+        Ok(authority)
+    }
+
+    fn read_file(path: &Path) -> Result<Self, Failure> {
+        let text = fs::read_to_string(path).map_err(|error| {
+            unusable(
+                path,
+                &format_args!("{error}; pass the backup's authority file with --authority"),
+            )
+        })?;
+        text.split_once('\n')
+            .filter(|(json, sum)| checksum(json) == sum.trim())
+            .and_then(|(json, _)| serde_json::from_str(json).ok())
+            .ok_or_else(|| unusable(path, &"not an intact authority file; use another copy"))
+    }
+
+    /// An operator who keeps this folder outside the servers' network never gets an authority file.
+    fn read_cluster(folder: &Path) -> Result<Self, Failure> {
+        let lacks = || {
+            unusable(
+                folder,
+                &"lacks a cluster's keys; pass the folder that `synced cluster init` created",
+            )
+        };
+        let secret = fs::read(folder.join(RESUME_KEY_FILE))
+            .ok()
+            .and_then(|bytes| bytes.try_into().ok());
+        let authority = Self::gather(secret.ok_or_else(lacks)?, folder, CLUSTER_KEYS)?;
+        if !authority.is_of_cluster() {
+            return Err(lacks());
+        }
+        // These files have no checksum.
+        CertificateAuthority::load(folder)?;
         Ok(authority)
     }
 
