@@ -134,6 +134,12 @@ impl RaftLog {
         bytes
     }
 
+    /// Returns the last `count` entries, in order.
+    pub(crate) fn newest(&self, count: usize) -> impl Iterator<Item = &Entry> {
+        self.entries
+            .range(self.entries.len().saturating_sub(count)..)
+    }
+
     fn drop_last(&mut self) {
         if let Some(entry) = self.entries.pop_back() {
             let size = size(&entry);
@@ -158,6 +164,8 @@ impl RaftLog {
             .rev()
             .take_while(|entry| entry.index > covered);
         self.bytes_since_snapshot = since_snapshot.map(size).sum();
+        // A burst of small entries would otherwise keep its slots for good.
+        self.entries.shrink_to(2 * self.entries.len());
     }
 
     /// Whether the log is larger than `kept_max` bytes, and has entries that the snapshot covers.
@@ -348,5 +356,15 @@ mod tests {
         assert_eq!(first_kept(115, u64::MAX), 101);
         assert_eq!(first_kept(115, 80), 81);
         assert_eq!(first_kept(115, 0), 61);
+    }
+
+    #[test]
+    fn a_later_snapshot_frees_the_slots_of_a_burst() {
+        let mut log = log(1_000, &Bytes::from(vec![1; ENTRY_BYTES]));
+        for index in [995, 1_000] {
+            log.compact(snapshot(index));
+            log.trim(KEPT, u64::MAX);
+        }
+        assert!(log.entries.capacity() < 100);
     }
 }

@@ -93,9 +93,11 @@ impl Group {
         }
         let snapshot = snapshot.map(|_| Arc::clone(self.engine.store().snapshot()));
         let hard_state = self.hard_state();
+        // The store keeps its entries until the next snapshot, so it must share the log's copies.
+        let entries = self.engine.store().newest(entries.len());
         let write = self.write(io, |write| {
             write.snapshot = snapshot;
-            write.entries = entries.iter().map(entry_from).collect();
+            write.entries = entries.map(entry_from).collect();
             write.hard_state = Some(hard_state);
         });
         io.awaited_writes.push_back((write, self.id));

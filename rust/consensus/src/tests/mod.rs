@@ -4,6 +4,7 @@ mod hostile_peers;
 mod leader_contact;
 mod leader_lease;
 mod leader_stickiness;
+mod memory;
 mod vote_persistence;
 
 use std::sync::Arc;
