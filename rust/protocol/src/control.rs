@@ -45,7 +45,8 @@ pub fn encode(message: &impl Message) -> Result<Bytes, DecodeError> {
     encode_behind(bytes, message).map(Bytes::from)
 }
 
-/// Encodes an update as one frame, or as several if it is large.
+/// Encodes an update as one frame, or as several if it is large. The frames have no spare capacity,
+/// because a server keeps them in buffers whose limits count only their length.
 ///
 /// # Errors
 /// Returns [`DecodeError::TooLong`] if a single change exceeds the protocol's limits.
@@ -61,14 +62,20 @@ pub fn encode_update(mut update: Update, mut each: impl FnMut(Bytes)) -> Result<
                     is_last: false,
                     ..update
                 };
-                each(encode(&ServerMessage::Update(part))?);
+                each(encode_exact(&ServerMessage::Update(part))?);
                 weight = change.weight();
             }
             part.push(change);
         }
         update.changes = part;
     }
-    encode(&ServerMessage::Update(update)).map(each)
+    encode_exact(&ServerMessage::Update(update)).map(each)
+}
+
+fn encode_exact(message: &ServerMessage) -> Result<Bytes, DecodeError> {
+    let mut size = bincode::enc::write::SizeWriter::default();
+    bincode::serde::encode_into_writer(message, &mut size, CONFIG).map_err(|_| TOO_LONG)?;
+    encode_behind(Vec::with_capacity(size.bytes_written), message).map(Bytes::from)
 }
 
 /// Encodes the first frame of a connection: magic bytes, protocol version, message.

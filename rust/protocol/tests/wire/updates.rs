@@ -185,6 +185,22 @@ fn each_view_change_matches_golden_bytes() {
 }
 
 #[test]
+fn the_frames_of_an_update_have_no_spare_capacity() {
+    for (count, bytes) in [(1, 1), (1, 3_000), (20, 10_000)] {
+        let set = ViewChange::Set {
+            node: NODE,
+            property: PropertyId(0),
+            value: Value::PackedByteArray(vec![7; bytes]),
+        };
+        control::encode_update(update(Cause::Entry, vec![set; count]), |frame| {
+            let buffer = frame.try_into_mut().unwrap();
+            assert_eq!(buffer.capacity(), buffer.len());
+        })
+        .unwrap();
+    }
+}
+
+#[test]
 fn a_large_update_is_split_into_frames_in_order() {
     let set = |number| ViewChange::Set {
         node: NODE,
