@@ -101,6 +101,10 @@ impl GroupState {
         self.bytes -= data_bytes(self.entries.drain(..covered));
         self.snapshot = snapshot;
         self.truncate(last);
+        if covered > 0 {
+            // The longest log ever would otherwise keep its slots for good.
+            self.entries.shrink_to_fit();
+        }
         self.release_memory();
     }
 
@@ -320,5 +324,13 @@ mod tests {
             assert!(compacted.clone().append(&wrong, 9).is_err(), "{what}");
         }
         assert!(compacted.take_snapshot(snapshot(2, 1)).is_err());
+    }
+
+    #[test]
+    fn a_snapshot_frees_the_slots_of_the_entries_that_it_covers() {
+        let mut log = GroupState::default();
+        log.append(&entries(1, &[1; 1_000]), 1).unwrap();
+        log.take_snapshot(snapshot(990, 1)).unwrap();
+        assert!(log.entries.capacity() < 100);
     }
 }

@@ -31,9 +31,9 @@ pub(crate) const LOG: &str = "log-";
 const RECORD_BYTES_KEPT_MAX: usize = 1024 * 1024;
 /// The size of the segments that are kept, in addition to twice the size of all entries. Older
 /// entries are written again, so that a quiet group does not keep the busy groups' segments.
-const SPARE_BYTES: u64 = 64 * 1024 * 1024;
+const SPARE_BYTES: u64 = 8 * 1024 * 1024;
 /// The minimum size that a segment counts for, which limits the number of files.
-const SEGMENT_COST_MIN: u64 = 256 * 1024;
+const SEGMENT_COST_MIN: u64 = 32 * 1024;
 
 #[derive(Debug)]
 pub(crate) struct Log {

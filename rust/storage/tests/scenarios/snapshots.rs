@@ -171,6 +171,21 @@ fn a_quiet_group_does_not_keep_segments_forever() {
 }
 
 #[test]
+fn a_quiet_group_keeps_few_obsolete_entries_on_disk() {
+    let folder = Folder::in_memory();
+    let mut store = created(&folder, Durability::Memory).store;
+    let [busy, quiet] = GROUPS;
+    store.write(&one_entry(quiet, 1)).unwrap();
+    for index in 1..=16 {
+        let mut write = one_entry(busy, index);
+        write.entries[0].data = vec![7; 1 << 20].into();
+        store.write(&write).unwrap();
+        store.write(&compaction(busy, index)).unwrap();
+    }
+    assert!(segments(&folder.image()).len() <= 10);
+}
+
+#[test]
 fn groups_are_added_and_removed_while_the_store_is_open() {
     let folder = Folder::in_memory();
     let mut store = created(&folder, Durability::Memory).store;
