@@ -77,6 +77,9 @@ use crate::timers::earliest;
 
 /// The first byte of a relayed datagram that names its room.
 const ROOM_PREFIX: u8 = u8::MAX;
+/// The budget of the directory's log, in bytes, unless its snapshot is larger. With the budget of a
+/// room, its few small entries would accumulate for many hours.
+const DIRECTORY_LOG_BYTES: usize = 256 * 1024;
 
 /// A message from another server that the cluster does not handle itself.
 #[derive(Debug)]
@@ -229,6 +232,7 @@ impl Cluster {
         };
         let mut consensus = Consensus::new(raft, now, groups)?;
         consensus.set_pace(GroupId::DIRECTORY, now, Pace::Idle);
+        consensus.limit_log(GroupId::DIRECTORY, DIRECTORY_LOG_BYTES);
         let members = consensus
             .members(GroupId::DIRECTORY)
             .cloned()

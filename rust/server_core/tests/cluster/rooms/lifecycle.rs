@@ -3,6 +3,7 @@
 use serde_json::json;
 use synced_client::event::EndReason;
 use synced_protocol::{
+    id::GroupId,
     message::Refusal,
     mutation::{Mutation, Rejection},
     network::Resource,
@@ -199,4 +200,20 @@ fn a_persistent_room_expires_and_a_backup_or_a_move_is_no_visit() {
     );
     assert_eq!(net.refusal(in_room("Cleo", by_code(code))), CLOSED);
     assert!(net.has_copies(bob, 3), "a room with a player stays");
+}
+
+#[test]
+fn closed_rooms_do_not_accumulate_in_the_log_of_the_directory() {
+    let mut net = with_short_delays(1);
+    for key in 0..1_200 {
+        let answer = net.operate(&json!({"do": "create_room", "key": format!("{key:032x}")}));
+        assert!(answer["code"].is_string(), "{answer}");
+        net.run(Micros::from_millis(20));
+    }
+    let consensus = net.core(net.alive()[0]).consensus();
+    let status = consensus.status(GroupId::DIRECTORY).unwrap();
+    assert!(
+        status.snapshot.0 > 1_000 && status.log_bytes < 300_000,
+        "{status:?}"
+    );
 }
