@@ -71,6 +71,8 @@ impl Supervisor {
         runtime: &Runtime,
         stops: StopRequests,
     ) -> Result<(), Failure> {
+        #[cfg(all(target_os = "linux", target_env = "gnu"))]
+        runtime.spawn(super::allocator::trim_periodically());
         runtime.block_on(async {
             self.supervise(stops).await;
             if let Some(announcer) = self.announcer.take() {
