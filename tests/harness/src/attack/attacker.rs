@@ -12,6 +12,7 @@ use std::{
 use synced_protocol::{
     hlc::HlcTimestamp,
     message::{Game, Hello, JoinKey, Refusal, ServerMessage, SignedToken, Welcome},
+    mutation::{OnOwnerLeft, Spawn},
     room::RoomRequest,
     view::Observers,
 };
@@ -51,6 +52,7 @@ pub(super) enum Effort {
 pub struct Attacker {
     dialer: Dialer,
     game: Game,
+    on_left: OnOwnerLeft,
     effort: Cell<Effort>,
     connections: Cell<u64>,
     joins: Cell<u64>,
@@ -67,12 +69,27 @@ impl Attacker {
         Ok(Self {
             dialer: Dialer::new(from, target.server, &target.certificate)?,
             game: target.game.clone(),
+            on_left: OnOwnerLeft::Release,
             effort: Cell::new(Effort::Single),
             connections: Cell::new(0),
             joins: Cell::new(0),
             held: RefCell::default(),
             runtime: runtime()?,
         })
+    }
+
+    /// Lets the nodes that the clients spawn in the default room leave with them. By default they
+    /// stay, so that each repetition of an attack adds to the world.
+    #[must_use]
+    pub const fn without_leftovers(mut self) -> Self {
+        self.on_left = OnOwnerLeft::Despawn;
+        self
+    }
+
+    /// Sets whether a node outlasts the client that spawns it.
+    pub(super) const fn with_lifetime(&self, mut spawn: Spawn) -> Spawn {
+        spawn.policy.on_owner_left = self.on_left;
+        spawn
     }
 
     /// How many connections the server has accepted.

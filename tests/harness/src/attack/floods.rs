@@ -95,7 +95,7 @@ pub(super) async fn stream(attacker: &Attacker, ahead: Micros) -> Outcome<Ending
         let name = format!("{number}+{} streams", ahead.0);
         let mut intruder = attacker.join(&name).await?;
         let (node, live) = (intruder.new_node(), property("a", Lane::Live, Value::Nil));
-        let spawn = open_node(node, intruder.player(), vec![live]);
+        let spawn = attacker.with_lifetime(open_node(node, intruder.player(), vec![live]));
         intruder.propose(Mutation::Spawn(spawn)).await?;
         streamers.push((intruder, node));
     }

@@ -61,7 +61,8 @@ pub(super) async fn damage_messages(attacker: &Attacker) -> Outcome<Ending> {
         for number in 0..DAMAGED_FRAMES {
             let step = if seed % 2 == 0 {
                 let node = intruder.new_node();
-                Mutation::Spawn(open_node(node, intruder.player(), vec![large("a")]))
+                let spawn = open_node(node, intruder.player(), vec![large("a")]);
+                Mutation::Spawn(attacker.with_lifetime(spawn))
             } else {
                 set(MISSING, PropertyId(0), Value::String("a value".to_owned()))
             };

@@ -24,7 +24,7 @@ const NODES_PER_TRANSACTION: usize = 60;
 pub(super) async fn move_tree(attacker: &Attacker) -> Outcome<Ending> {
     let mut intruder = attacker.join("moves a tree").await?;
     let (me, root) = (intruder.player(), intruder.new_node());
-    let spawn = |node| open_node(node, me, Vec::new());
+    let spawn = |node| attacker.with_lifetime(open_node(node, me, Vec::new()));
     intruder.propose(Mutation::Spawn(spawn(root))).await?;
     for _ in 0..TREE_NODES.div_ceil(MAX_TRANSACTION_STEPS) {
         let child = |_| {
@@ -82,6 +82,7 @@ pub(super) async fn fill(attacker: &Attacker) -> Outcome<Ending> {
     for _ in attacker.rounds(LARGE_NODES) {
         let properties = vec![large("a"), large("b")];
         let spawn = open_node(intruder.new_node(), intruder.player(), properties);
+        let spawn = attacker.with_lifetime(spawn);
         intruder.propose(Mutation::Spawn(spawn)).await?;
     }
     attacker.hold(intruder);

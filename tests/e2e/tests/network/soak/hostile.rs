@@ -59,7 +59,7 @@ impl Attackers {
                 _ => usize::from(SURVIVOR - 1),
             };
             let address = Ipv4Addr::new(127, 0, 1, 1 + kind as u8);
-            let attacker = Attacker::new(address, &self.servers[server])?;
+            let attacker = Attacker::new(address, &self.servers[server])?.without_leftovers();
             let ended = ATTACKS[kind].sustain(&attacker);
             let joins = attacker.joins();
             writeln!(log, "server {}, {joins} joins, {ended}", server + 1).map_err(Failure::new)?;
