@@ -3,7 +3,7 @@
 use serde_json::json;
 use synced_client::{SessionConfig, event::EndReason};
 use synced_protocol::{
-    id::{NodeId, ServerId},
+    id::{GroupId, NodeId, ServerId},
     message::{Game, Refusal},
     mutation::{Mutation, Rejection},
     room::{RoomOptions, RoomRefusal, RoomRequest},
@@ -173,12 +173,18 @@ fn a_leader_without_the_rules_hands_over_instead_of_deciding() {
         let updated = server(net.client(ann).home().unwrap().0 % 3 + 1);
         net.forbid_changes("1.0");
         net.release_on(&[updated], &["2.0"]);
+        let group = code.and_then(|code| net.core(updated).room_group(code));
+        let group = group.unwrap_or(GroupId::DEFAULT_ROOM);
+        let term = |net: &Net| net.core(updated).consensus().position(group).unwrap().term;
+        let before = term(&net);
         let room = code.map(|code| code.to_string());
         net.operate(&json!({"do": "transfer", "room": room, "to": updated.0}));
-        net.run_until(SECOND, |net| leader(net) == Some(updated));
+        // The proposal waits for the election, and is the first request that the winner gets.
+        net.run_until(SECOND, |net| term(net) > before);
         assert_eq!(net.verdict_on_spawn(ann), Some(hands_off()));
         net.run(SECOND);
         assert_ne!(leader(&net), Some(updated));
+        assert_eq!(term(&net).0, before.0 + 2);
         assert_eq!(net.received(ann).ended, None);
     }
 }
