@@ -276,6 +276,8 @@ public static class SyncedSession
     public static event System.Action<string, string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
     public static event System.Action SessionResumed { add => Native.Connect("session_resumed", Callable.From(value)); remove => Native.Disconnect("session_resumed", Callable.From(value)); }
     public static event System.Action ChangesSkipped { add => Native.Connect("changes_skipped", Callable.From(value)); remove => Native.Disconnect("changes_skipped", Callable.From(value)); }
+    public static event System.Action<double, double, string> MaintenanceAnnounced { add => Native.Connect("maintenance_announced", Callable.From(value)); remove => Native.Disconnect("maintenance_announced", Callable.From(value)); }
+    public static event System.Action MaintenanceCancelled { add => Native.Connect("maintenance_cancelled", Callable.From(value)); remove => Native.Disconnect("maintenance_cancelled", Callable.From(value)); }
     public static event System.Action<Error> WorldSaved { add => Native.Connect("world_saved", Callable.From(value)); remove => Native.Disconnect("world_saved", Callable.From(value)); }
     public static event System.Action<long> ServerChanged { add => Native.Connect("server_changed", Callable.From(value)); remove => Native.Disconnect("server_changed", Callable.From(value)); }
     public static event System.Action SessionLeft { add => Native.Connect("session_left", Callable.From(value)); remove => Native.Disconnect("session_left", Callable.From(value)); }
