@@ -42,8 +42,7 @@ const OBSERVED: ServerId = ServerId(1);
 /// The rooms must open, and the last transactions must end, within this many pauses.
 const PAUSES_MAX: usize = 200;
 const PAUSE: Micros = Micros::from_millis(50);
-/// The requests of each connection in a flood. They cost several times what its pauses allow.
-const FLOOD_REQUESTS: usize = 100;
+/// A flood lasts this many pauses.
 const FLOOD_PAUSES: usize = 10;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -183,7 +182,7 @@ impl<'a> Play<'a> {
                 if let Some((view, next)) = client.view() {
                     let request =
                         Requests::new(view, seat.room, next, &mut self.random).costly(flood);
-                    (0..FLOOD_REQUESTS).for_each(|_| client.propose(now, request.clone()));
+                    (0..flood.requests()).for_each(|_| client.propose(now, request.clone()));
                 }
             });
         }

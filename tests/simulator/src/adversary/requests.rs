@@ -38,6 +38,17 @@ pub(super) enum Flood {
     Lookups,
 }
 
+impl Flood {
+    /// The number of requests of each connection.
+    pub(super) const fn requests(self) -> usize {
+        match self {
+            // More would not reach the log in time, and their decoding would hide a missing charge.
+            Self::Steps => 8,
+            Self::Lookups => 100,
+        }
+    }
+}
+
 /// The requests of one player at one moment.
 pub(super) struct Requests<'a> {
     view: &'a World,
