@@ -152,7 +152,8 @@ pub(super) fn describe_service(io: &mut ServerIo<'_>) -> Result<Service, Request
         ));
     }
     Ok(Service {
-        game: io.config.game.clone(),
+        game: io.config.game.name.clone(),
+        game_version: io.config.game.version.clone(),
         key_id: key_id(io.secret.reveal()),
         time: io.cluster.stamp(io.now).physical(),
     })

@@ -139,19 +139,16 @@ fn take_block(file: &mut Bytes) -> Option<Bytes> {
 
 #[cfg(test)]
 mod tests {
-    use synced_protocol::{message::Game, time::Micros};
+    use synced_protocol::time::Micros;
 
     use super::*;
 
     #[test]
     fn every_truncation_and_every_changed_byte_is_refused() {
-        let game = Game {
-            name: "Bank".to_owned(),
-            version: "1".to_owned(),
-        };
         let backup = ServiceBackup {
             service: Service {
-                game,
+                game: "A \"Bank\"".to_owned(),
+                game_version: "1".to_owned(),
                 key_id: key_id([1; 32]),
                 time: Micros(5),
             },

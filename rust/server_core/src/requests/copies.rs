@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId, Term},
     intent::TransactionId,
-    message::Game,
     store::Members,
     time::Micros,
 };
@@ -19,7 +18,9 @@ pub struct GetService {}
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Service {
     /// The game of the default room.
-    pub game: Game,
+    pub game: String,
+    /// The version of that game.
+    pub game_version: String,
     /// The [public name](crate::backup::key_id) of the service's secret.
     pub key_id: String,
     /// The instant, in session time.

@@ -60,10 +60,8 @@ impl<'a> Saved<'a> {
         };
         let backup = ServiceBackup {
             service: Service {
-                game: Game {
-                    name: file.game,
-                    version: version.unwrap_or_default(),
-                },
+                game: file.game,
+                game_version: version.unwrap_or_default(),
                 key_id: String::new(),
                 time: Micros::ZERO,
             },
@@ -76,8 +74,11 @@ impl<'a> Saved<'a> {
         })
     }
 
-    pub(super) const fn game(&self) -> &Game {
-        &self.backup.service.game
+    pub(super) fn game(&self) -> Game {
+        Game {
+            name: self.backup.service.game.clone(),
+            version: self.backup.service.game_version.clone(),
+        }
     }
 
     /// Returns `None` for the backup of a single room.
@@ -99,7 +100,7 @@ impl<'a> Saved<'a> {
                 path,
                 &"holds the whole service; select a room with --room",
             )),
-            (None, Some(name)) => room_backup(&restored, &self.backup.service.game.name, name.0)
+            (None, Some(name)) => room_backup(&restored, &self.backup.service.game, name.0)
                 .ok_or_else(|| unusable(path, &format_args!("has no room {name}"))),
         }
     }
