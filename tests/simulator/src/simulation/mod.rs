@@ -18,6 +18,7 @@ mod tracing;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use synced_consensus::INDEX_GAP;
 use synced_protocol::{
     link::{ConnectionId, Event},
     peer::PeerEvent,
@@ -79,7 +80,8 @@ pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Op
     let report = RunReport {
         seed: env.config.seed,
         time: at,
-        entries: env.log.last().0,
+        // Each recovery skips one gap.
+        entries: env.log.last().0 % INDEX_GAP,
         resolved: env.report.resolved + env.observations.resolved(),
         transaction_trace: env.rooms.take_trace(),
         hash: env.report.hash ^ env.log.chain(),
