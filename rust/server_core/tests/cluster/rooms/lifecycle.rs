@@ -175,7 +175,7 @@ fn a_persistent_room_expires_and_a_backup_or_a_move_is_no_visit() {
     net.run_until(Micros::from_secs(3), |net| net.holders(code).is_empty());
     let listed = net.operate(&json!({"do": "room", "room": room}));
     assert_eq!(listed["size_bytes"], 1_000);
-    for (field, second) in [("created_at", 20), ("visited_at", 21)] {
+    for (field, second) in [("created_at", 21), ("visited_at", 22)] {
         let time = listed[field].as_str().unwrap();
         assert!(
             time.starts_with(&format!("2023-11-14T22:13:{second}")),
