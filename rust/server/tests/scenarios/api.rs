@@ -344,7 +344,7 @@ fn invalid_requests_get_json_errors() {
             "/v1/kick",
             r#"{"who": {"player": 1}}"#,
             404,
-            "not in the session",
+            "not in the default room",
         ),
     ] {
         let (found, body) = api.call(method, path, body);
