@@ -216,7 +216,9 @@ impl Logic for MonitoredServer {
             shared.0 = demands;
             self.server.report_game_servers(shared.1.clone());
         }
-        if now >= self.reports_at {
+        // Another event must not move this deadline: it is all that wakes an idle standalone
+        // server, which then checks its saved rooms for damage and expiry.
+        if is_woken && now >= self.reports_at {
             self.reports_at = now + REPORT_INTERVAL;
             self.check_wall_clock();
             self.publish();

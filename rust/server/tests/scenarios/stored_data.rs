@@ -1,5 +1,7 @@
 //! The commands that show, correct and delete saved data.
 
+use std::{fs, thread, time::Duration};
+
 use serde_json::{Value as Json, json};
 use synced_protocol::{
     id::{NodeId, PlayerId},
@@ -13,7 +15,7 @@ use crate::{
     support::{
         folder,
         joining::{in_room, join},
-        serve, stop,
+        log, serve, stop,
     },
 };
 
@@ -98,5 +100,21 @@ fn the_data_of_an_identity_is_corrected_exported_and_deleted_in_all_rooms() {
     let server = serve(&folder, &["--world-dir", "world"]);
     assert_eq!(export(), json!([["CCCCCC", null]]));
     assert!(run("state --room BBBBBB").contains("bob"));
+    stop(server);
+}
+
+#[test]
+fn an_idle_server_closes_a_saved_room_that_has_expired() {
+    let folder = folder("expiry");
+    let settings = "world_dir = 'world'\nrooms = { unload_after_ms = 100, expire_after = '3s' }";
+    fs::write(folder.join("server.toml"), settings).unwrap();
+    let server = serve(&folder, &["--config", "server.toml"]);
+    ask(&folder, &["rooms", "create", "--persistent"]);
+    // The log is read first, because a request could wake the server.
+    let is_closed = |_| {
+        thread::sleep(Duration::from_millis(100));
+        log(&folder).contains("has had no visit") && ask(&folder, &["rooms"]).0.contains("no rooms")
+    };
+    assert!((0..600).any(is_closed), "{}", log(&folder));
     stop(server);
 }
