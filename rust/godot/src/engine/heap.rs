@@ -3,6 +3,9 @@
 //!
 //! One byte behind each block names the account that pays for it. A block therefore stays charged
 //! to its session when it moves to another thread or buffer, until it is freed.
+//!
+//! The optimizer assumes that a block ends at its requested size. A caller that inlined the tag's
+//! access would have undefined behavior, so no method of the allocator is ever inlined.
 
 #![allow(unsafe_code)]
 
@@ -153,51 +156,59 @@ unsafe fn tagged(size: usize, align: usize, allocate: impl FnOnce(Layout) -> *mu
     if !block.is_null() {
         let payer = MemoryAccount::of_this_thread();
         payer.charge(size);
+        block.expose_provenance();
         // SAFETY: the block has `size + 1` bytes.
         unsafe { block.add(size).write(payer.0) };
     }
     block
 }
 
-/// Returns the account of a block, and the layout that includes the tag.
+/// Returns the account of a block, and the pointer and the layout that include the tag. The
+/// caller's pointer is valid only for the requested size.
 ///
 /// # Safety
 /// The block must be alive, and must come from [`tagged`] with this size and alignment.
-const unsafe fn read_tag(block: *mut u8, layout: Layout) -> (MemoryAccount, Layout) {
+unsafe fn read_tag(block: *mut u8, layout: Layout) -> (MemoryAccount, *mut u8, Layout) {
+    let block = ptr::with_exposed_provenance_mut::<u8>(block.addr());
+
     // SAFETY: `tagged` has validated this layout and written this byte.
     unsafe {
         let whole = Layout::from_size_align_unchecked(layout.size() + 1, layout.align());
-        (MemoryAccount(block.add(layout.size()).read()), whole)
+        (MemoryAccount(block.add(layout.size()).read()), block, whole)
     }
 }
 
 // SAFETY: every call is forwarded to the system allocator, with the same alignment and one more
 // byte, which the caller never touches. The counters do not allocate and have no destructors.
 unsafe impl GlobalAlloc for Counting {
+    #[inline(never)]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the size is not zero.
         unsafe { tagged(layout.size(), layout.align(), |it| System.alloc(it)) }
     }
 
+    #[inline(never)]
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
         // SAFETY: the caller passes a block of this allocator, with its layout.
         unsafe {
-            let (payer, whole) = read_tag(pointer, layout);
+            let (payer, pointer, whole) = read_tag(pointer, layout);
             payer.refund(layout.size());
             System.dealloc(pointer, whole);
         }
     }
 
+    #[inline(never)]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the size is not zero.
         unsafe { tagged(layout.size(), layout.align(), |it| System.alloc_zeroed(it)) }
     }
 
+    #[inline(never)]
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, new_size: usize) -> *mut u8 {
         // SAFETY: the caller passes a block of this allocator, with its layout. `tagged` validates
         // the new size.
         unsafe {
-            let (payer, whole) = read_tag(pointer, layout);
+            let (payer, pointer, whole) = read_tag(pointer, layout);
             tagged(new_size, layout.align(), |new| {
                 let block = System.realloc(pointer, whole, new.size());
                 if !block.is_null() {
