@@ -14,7 +14,7 @@ use crate::{WRITES, options, start_workload};
 fn a_new_cluster_continues_from_the_backup_of_another() -> Outcome {
     let folder = folder::fresh("cluster-backup")?;
     let file = folder.join("backup").display().to_string();
-    let options = options().servers(3).set("resume_grace_ms", 0);
+    let options = options().servers(3);
     let mut cluster = SyncedCluster::start(&folder.join("first"), &options)?;
     let workload = start_workload(&cluster)?;
     workload.wait_for_more(WRITES)?;
