@@ -247,6 +247,16 @@ func _forget(avatar: Body) -> void:
 	if avatar == _own:
 		_own = null
 		_request_spawn()
+	else:
+		_show_successor.call_deferred(player_id)
+
+
+# A player's new avatar can arrive before the old one is despawned, and is hidden until then.
+func _show_successor(player_id: int) -> void:
+	for child in get_children():
+		var avatar := child as Body
+		if _is_alive(avatar) and avatar.player_id == player_id and get_avatar(player_id) == null:
+			_on_player_changed(avatar)
 
 
 static func _is_alive(avatar: Variant) -> bool:

@@ -127,6 +127,26 @@ fn a_player_without_an_avatar_does_not_adopt_a_given_one() -> Outcome {
 }
 
 #[test]
+fn a_second_avatar_is_shown_once_the_first_is_gone() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-second-avatar")?;
+    let [mut victim, mut stranger] = meet(&session)?;
+    victim.run(&format!(
+        "{AVATARS}.set_process(false)\n{AVATARS}.despawn_all()"
+    ))?;
+    stranger.until(&format!("{AVATARS}.get_child_count() == 1"))?;
+    stranger.run(&format!("{AVATARS}.get_avatar().synced.give_ownership(1)"))?;
+    victim.until(&format!("{AVATARS}.get_avatar(2) == null"))?;
+    victim.run(&format!("{AVATARS}.spawn({AVATARS}.body_scene)"))?;
+    stranger.until(&format!("{AVATARS}.get_child_count() == 2"))?;
+    stranger.run(FRAMES)?;
+    victim.run(&format!("{AVATARS}.set_process(true)"))?;
+    stranger.until(&format!(
+        "{AVATARS}.get_child_count() == 1 and {AVATARS}.get_child(0).visible"
+    ))?;
+    session.end([stranger, victim])
+}
+
+#[test]
 fn an_avatar_without_its_parts_is_hidden_and_prints_no_error() -> Outcome {
     let session = GameSession::begin_dedicated("hostile-headless-avatar")?;
     let [mut victim, mut stranger] = meet(&session)?;
