@@ -248,7 +248,7 @@ func _forget(avatar: Body) -> void:
 		_own = null
 		_request_spawn()
 	else:
-		_show_successor.call_deferred(player_id)
+		_show_successor.bind(player_id).call_deferred()
 
 
 # A player's new avatar can arrive before the old one is despawned, and is hidden until then.
