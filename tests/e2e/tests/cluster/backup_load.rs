@@ -1,29 +1,36 @@
 //! Measures how much the backup of a large service delays its players.
 
 use std::{
-    fs, thread,
+    fs,
+    path::{Path, PathBuf},
+    thread,
     time::{Duration, Instant},
 };
 
+use synced_api::Client;
 use synced_harness::{
     Failure, Outcome,
     bot::{
         Bot,
         spawn::{NUMBER, spawn_number},
     },
-    cluster::SyncedCluster,
+    cluster::{ClusterOptions, SyncedCluster},
     distribution::Distribution,
     folder, print_uncaptured,
 };
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::{GroupId, NodeId, PlayerId},
     mutation::{Access, Mutation},
     room::{RoomOptions, RoomRequest},
     value::Value,
 };
+use synced_server_core::backup::ServiceBackup;
 use synced_testbed::builders::{set, steps};
+use synced_transport::cluster::{Credentials, OPERATOR_FILES};
+use tokio::{runtime::Builder, task::JoinSet};
+use ureq::http::Request;
 
-use crate::{GAME, WRITE_INTERVAL, options};
+use crate::{CLUSTER_COMMAND_TIME, GAME, WRITE_INTERVAL, options};
 
 const ROOMS: usize = 10_000;
 const NODES_PER_ROOM: usize = 10;
@@ -37,10 +44,8 @@ fn a_backup_of_ten_thousand_rooms_at_most_doubles_the_p99_of_players() -> Outcom
     let folder = folder::fresh("cluster-backup-load")?;
     let options = options()
         .set("cluster_tick_us", 5_000)
-        .set("rooms_unload_after_ms", 1_000)
-        .set("rooms_count_per_creator_max", 2 * ROOMS);
-    let mut cluster = SyncedCluster::start(&folder, &options)?;
-    save_rooms(&mut cluster)?;
+        .set("rooms_unload_after_ms", 1_000);
+    let cluster = restore(&folder, &options, &seed(&folder, &options)?)?;
     let mut players = (0..PLAYERS)
         .map(|_| build_room(cluster.url()))
         .collect::<Outcome<Vec<_>>>()?;
@@ -68,19 +73,6 @@ fn a_backup_of_ten_thousand_rooms_at_most_doubles_the_p99_of_players() -> Outcom
     }
     drop(players);
     cluster.end()?;
-
-    let began = Instant::now();
-    let mut restored = SyncedCluster::restore(&folder.join("restored"), &options, &file)?;
-    print_uncaptured(&format!(
-        "restore of {} bytes: {:.1?}",
-        fs::metadata(&file).unwrap().len(),
-        began.elapsed()
-    ))?;
-    (1..=5).try_for_each(|server| restored.run(server))?;
-    restored.leader()?;
-    build_room(restored.url())?.0.leave()?;
-    print_uncaptured(&format!("until the first write: {:.1?}", began.elapsed()))?;
-    restored.end()?;
     judge(&quiet, &busy)
 }
 
@@ -107,16 +99,61 @@ fn p99(latencies: &[f64]) -> f64 {
         .quantile(0.99)
 }
 
-fn save_rooms(cluster: &mut SyncedCluster) -> Outcome {
-    let url = cluster.url();
-    let build = || (0..ROOMS / BUILDERS).try_for_each(|_| build_room(url)?.0.leave().map(drop));
-    thread::scope(|scope| {
-        let builders = [(); BUILDERS].map(|()| scope.spawn(build));
-        builders.into_iter().try_for_each(|it| it.join().unwrap())
+/// Returns a backup whose rooms all have the same world. Players would need a quarter of an hour to
+/// build them on five servers.
+fn seed(folder: &Path, options: &ClusterOptions) -> Outcome<PathBuf> {
+    let cluster = SyncedCluster::start(&folder.join("seed"), &options.clone().servers(1))?;
+    build_room(cluster.url())?.0.leave()?;
+    let address = cluster.status()?.servers.remove(0).member.peer.address;
+    let credentials = Credentials::load(cluster.directory(), OPERATOR_FILES).unwrap();
+    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
+    let client = Client::new(credentials, CLUSTER_COMMAND_TIME);
+    let mut calls = JoinSet::new();
+    for first in 1..=BUILDERS {
+        let (client, address) = (client.clone(), address.clone());
+        let create = async move {
+            for _ in (first..ROOMS).step_by(BUILDERS) {
+                let request = Request::post("/v1/rooms").body(r#"{"persistent": true}"#.into());
+                client
+                    .call(&address, request.unwrap(), CLUSTER_COMMAND_TIME)
+                    .await
+                    .unwrap();
+            }
+        };
+        calls.spawn_on(create, runtime.handle());
+    }
+    runtime.block_on(calls.join_all());
+    let file = folder.join("seed.backup");
+    cluster.run_command(&["backup", file.to_str().unwrap()])?;
+    let mut backup = ServiceBackup::decode(fs::read(&file).unwrap().into()).unwrap();
+    backup.groups.sort_by_key(|it| it.group);
+    let mut rooms = backup
+        .groups
+        .iter_mut()
+        .filter(|it| it.group >= GroupId::FIRST_ROOM);
+    let built = rooms.next().unwrap();
+    rooms.for_each(|room| room.snapshot = built.snapshot.clone());
+    fs::write(&file, backup.encode()).unwrap();
+    Ok(file)
+}
+
+fn restore(folder: &Path, options: &ClusterOptions, file: &Path) -> Outcome<SyncedCluster> {
+    let (began, bytes) = (Instant::now(), fs::metadata(file).unwrap().len());
+    let mut cluster = SyncedCluster::restore(folder, options, file)?;
+    print_uncaptured(&format!(
+        "restore of {bytes} bytes: {:.1?}",
+        began.elapsed()
+    ))?;
+    (1..=5).try_for_each(|server| cluster.run(server))?;
+    cluster.until("each server has all rooms on disk", |status| {
+        status.leader?;
+        (1..=5).try_for_each(|server| {
+            let rooms = status.stats_of(server)?.rooms;
+            (rooms.loaded == 0 && rooms.stored == ROOMS).then_some(())
+        })
     })?;
-    cluster.until("all rooms are unloaded", |status| {
-        (1..=5).try_for_each(|server| (status.stats_of(server)?.rooms.loaded == 0).then_some(()))
-    })
+    print_uncaptured(&format!("until the cluster runs: {:.1?}", began.elapsed()))?;
+    Ok(cluster)
 }
 
 /// Returns the only player of a new persistent room, and one of its nodes.
