@@ -25,7 +25,10 @@ fn a_player_keeps_its_identity_and_its_room_after_a_restore() -> Outcome {
     ))?;
     let file = folder.join("service.backup");
     old.run_command(&["backup", file.to_str().unwrap()])?;
-    ann.run("SyncedSession.leave()\nawait SyncedSession.session_left\nplayer.get_node(\"Vault\").free()")?;
+    ann.run(
+        "SyncedSession.leave()\nawait SyncedSession.session_left\n\
+         player.get_node(\"Vault\").free()",
+    )?;
 
     let mut new = SyncedCluster::restore(&folder.join("new"), &options, &file)?;
     let (addresses, _) = new.url().split_once('#').unwrap_or_default();
