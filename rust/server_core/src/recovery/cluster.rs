@@ -82,17 +82,21 @@ impl NewReplicas {
         };
         let mut voters = self.stored.clone();
         voters.rotate_left(room.id.0 as usize % self.stored.len().max(1));
-        voters.sort_by_key(|voter| {
-            room.target
-                .iter()
-                .position(|it| *it == voter.server())
-                .unwrap_or(usize::MAX)
-        });
-        voters.truncate(if room.is_pinned {
+        let count = if room.is_pinned {
             room.target.len()
         } else {
             settings.replicas.max(1).into()
-        });
+        };
+        // The servers of a smaller cluster would lead all rooms, which would then move one by one.
+        if room.target.len() >= count.min(voters.len()) {
+            voters.sort_by_key(|voter| {
+                room.target
+                    .iter()
+                    .position(|it| *it == voter.server())
+                    .unwrap_or(usize::MAX)
+            });
+        }
+        voters.truncate(count);
         Members {
             voters,
             ..Members::default()
