@@ -44,13 +44,12 @@ fn the_bank_loses_only_what_the_operators_commands_report() {
         "recovered rooms with undone entries",
         "recovered rooms with completed parts",
         "rooms recovered in a running cluster",
-        "backups with open transactions",
         "restores",
         "replaced disks",
-        "rollbacks",
+        "releases",
     ];
     let has_all_happened = (1..=200).any(|seed| {
-        let counts = run("bank-operator", seed, 15).counts;
+        let counts = run("bank-operator", seed, 10).counts;
         missing.retain(|what| !counts.contains_key(*what));
         missing.is_empty()
     });

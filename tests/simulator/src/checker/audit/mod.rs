@@ -4,6 +4,7 @@
 //! The legs of an order add up to zero, and an entry may change a room's holdings only by the leg
 //! of a committed order, once. The sum over all rooms and all unresolved legs is thus constant.
 
+mod history;
 mod recovery;
 mod room_log;
 
@@ -21,8 +22,8 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-pub use self::recovery::Recovered;
-use self::{recovery::History, room_log::RoomLog};
+pub use self::history::Recovered;
+use self::{history::History, room_log::RoomLog};
 use super::violation::{Invariant, Violation, ensure};
 use crate::{
     bank::{Journey, Leg, OrderId, Receipt, customer::order_of, nodes::Holdings},

@@ -4,7 +4,7 @@
 //! the transactions that the report lists. Each of these steps passes the usual checks. Every order
 //! must then be whole, and each recovered world must equal its reference.
 
-use std::{collections::BTreeMap, mem};
+use std::mem;
 
 use synced_protocol::{
     hlc::HlcTimestamp,
@@ -17,48 +17,18 @@ use synced_protocol::{
     store::{EntryKind, RaftEntry},
     time::Micros,
 };
-use synced_server_core::recovery::{PartialTransaction, RoomReport};
+use synced_server_core::recovery::PartialTransaction;
 use synced_world::{SHARED_COMMITS_MAX, World};
 
-use super::{Audit, room_log::RoomLog};
+use super::{
+    Audit,
+    history::{History, Recovered},
+    room_log::RoomLog,
+};
 use crate::{
     bank::{customer::order_of, nodes::number},
     checker::violation::{Invariant, Violation, ensure},
 };
-
-/// The committed entries of a room since its log began.
-#[derive(Debug, Default, Clone)]
-pub(super) struct History {
-    start: World,
-    entries: BTreeMap<LogIndex, RaftEntry>,
-}
-
-impl History {
-    pub(super) fn push(&mut self, entry: &RaftEntry) {
-        self.entries.insert(entry.index, entry.clone());
-    }
-
-    fn changes(&self) -> impl DoubleEndedIterator<Item = (&RaftEntry, LogEntry)> {
-        let normal = self
-            .entries
-            .values()
-            .filter(|it| it.kind == EntryKind::Normal);
-        normal.filter_map(|raft| Some((raft, replica::decode(&raft.data).ok()?)))
-    }
-}
-
-/// What a command says about one room, and what it could have known.
-#[derive(Debug)]
-pub struct Recovered<'a> {
-    /// The room.
-    pub code: RoomCode,
-    /// The command's report.
-    pub report: &'a RoomReport,
-    /// The entries on the disk that the report names, committed or not.
-    pub entries: Vec<RaftEntry>,
-    /// The last committed entry that the command must have found.
-    pub available: LogIndex,
-}
 
 impl Audit {
     /// Returns the last committed change of a room for which `accepts` holds.
@@ -122,24 +92,14 @@ impl Audit {
             .get_or_insert_default()
             .entry(*code)
             .or_default();
-        let differs = |entry: &&RaftEntry| {
-            history
-                .entries
-                .get(&entry.index)
-                .is_some_and(|known| known != *entry)
-        };
-        let first_other = entries.iter().find(differs).map(|entry| entry.index);
+        let first_other = history.first_difference(entries);
         let end = first_other.into_iter().fold(report.kept.next(), Ord::min);
         ensure!(
             (!report.is_complete || confirmed < end) && (report.undone > 0 || *available < end),
             NothingLost,
             "{confirmed} was confirmed and {available} was available, but the result is {report:?}"
         );
-        history.entries.split_off(&end);
-        let mut world = history.start.clone();
-        for (raft, entry) in history.changes() {
-            let _ = world.apply(raft.index, &entry, &mut Vec::new());
-        }
+        let world = history.truncate(end);
         for (leg, run_at) in self.orders.values_mut().flat_map(|order| &mut order.legs) {
             run_at.take_if(|at| leg.room == *code && *at >= end);
         }
@@ -252,13 +212,9 @@ impl Audit {
             "room {room} does not continue with the reported state"
         );
         log.restart(world.clone());
-        self.histories.get_or_insert_default().insert(
-            room,
-            History {
-                start: world,
-                entries: BTreeMap::new(),
-            },
-        );
+        self.histories
+            .get_or_insert_default()
+            .insert(room, History::starting_with(world));
         Ok(())
     }
 }

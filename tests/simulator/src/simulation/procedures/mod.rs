@@ -94,11 +94,13 @@ impl Procedures {
                     self.backup = Some((backup, audit));
                     (procedure == Procedure::Restore).then_some(Phase::Halted)
                 }
-                Some(_) => {
+                Some(result) => {
+                    let reason = result
+                        .map_or_else(|error| format!("{error:?}"), |_| "a dead room".to_owned());
                     stage
                         .env()
                         .report
-                        .count("repeated attempts to read the service");
+                        .count(format!("repeated reads after {reason}"));
                     Some(collecting(&mut stage))
                 }
             },
