@@ -21,6 +21,10 @@ pub(crate) struct Backup {
     /// Write no authority file, because you have stored it elsewhere
     #[arg(long, conflicts_with = "authority")]
     pub(crate) without_authority: bool,
+    /// Save the last copy of each room that lacks a majority, instead of failing. That copy may
+    /// lack confirmed changes, and its parts of transactions between rooms
+    #[arg(long, conflicts_with_all = ["room", "verify"])]
+    pub(crate) accept_loss: bool,
     /// Write nothing, and check that FILE can be restored. This needs no server
     #[arg(long)]
     pub(crate) verify: bool,

@@ -206,8 +206,7 @@ pub(crate) struct RecoveryFlags {
     /// Print what would be kept and lost, and change nothing
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Go on even if a transaction between rooms stays partial, or if a room's only copies are on
-    /// other machines
+    /// Go on even if a transaction between rooms stays partial, or if a whole room is lost
     #[arg(long)]
     pub(crate) accept_loss: bool,
 }

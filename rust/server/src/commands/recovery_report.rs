@@ -62,8 +62,11 @@ fn table(rooms: &[RoomReport]) -> Table {
             RoomReport { undone: 0, .. } => "later changes, if any".to_owned(),
             _ => format!("later changes, of which {} were undone", room.undone),
         };
-        if !room.is_complete && !room.aborted.is_empty() {
-            lost = format!("{lost}; {} open transactions", room.aborted.len());
+        if !room.aborted.is_empty() {
+            lost = format!(
+                "{lost}; {} open transactions were aborted",
+                room.aborted.len()
+            );
         }
         let state = match room {
             _ if room.digest == room.digest_before => "equal",
@@ -87,7 +90,7 @@ fn table(rooms: &[RoomReport]) -> Table {
 fn summary(rooms: &[RoomReport]) -> String {
     let uncertain = rooms.iter().filter(|room| !room.is_complete).count();
     let losses = if uncertain == 0 {
-        "No confirmed change is lost.".to_owned()
+        "No confirmed change is lost in these rooms.".to_owned()
     } else {
         format!(
             "{uncertain} of {} rooms lose whatever was confirmed after their index and time.",
@@ -104,8 +107,13 @@ fn partial_lines(partial: &[PartialTransaction]) -> String {
     let line = |it: &PartialTransaction| {
         let [kept, lost] = [&it.kept_in, &it.lost_in].map(|rooms| names(rooms.iter().copied()));
         format!(
-            "partial: the transaction of {} is kept in {kept}, but lost in {lost}\n",
-            time(it.id.started.physical())
+            "partial: the transaction of {} is kept in {kept}, but lost in {}\n",
+            time(it.id.started.physical()),
+            if lost.is_empty() {
+                "an unlisted room"
+            } else {
+                &lost
+            }
         )
     };
     let more = (partial.len() >= SHARED_COMMITS_MAX).then(|| {

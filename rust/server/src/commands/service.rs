@@ -20,14 +20,17 @@ use crate::exit::{Exit, Failure};
 /// The pause between two rounds of requests, which leaves the servers time for their players.
 const PAUSE: Duration = Duration::from_millis(10);
 /// A server that has not responded is skipped for this long, because each attempt takes a timeout.
-const SILENT_TIME: Duration = Duration::from_secs(3);
+/// The time doubles with each failure, up to the maximum.
+const SILENT_TIME: Duration = Duration::from_millis(500);
+const SILENT_TIME_MAX: Duration = Duration::from_secs(16);
 const ATTEMPTS: usize = 3;
 
 /// Connections to each server of a service.
 pub(super) struct ServiceClient<'a> {
     client: &'a AdminClient,
     addresses: BTreeMap<ServerId, String>,
-    silent_until: BTreeMap<ServerId, Instant>,
+    /// The last failure of each silent server, and the time for which it is skipped.
+    silent: BTreeMap<ServerId, (Instant, Duration)>,
 }
 
 impl<'a> ServiceClient<'a> {
@@ -43,7 +46,7 @@ impl<'a> ServiceClient<'a> {
         let mut service = Self {
             client,
             addresses: known.collect(),
-            silent_until: BTreeMap::new(),
+            silent: BTreeMap::new(),
         };
         for member in service.ask_any(&ListMembers {})? {
             if let Some(address) = member.peer_address {
@@ -96,19 +99,21 @@ impl Servers for ServiceClient<'_> {
         // The cut would pass while a silent server delays the others.
         let is_urgent = matches!(request, Request::Service(_) | Request::HoldCut(_));
         if self
-            .silent_until
+            .silent
             .get(&server)
-            .is_some_and(|until| is_urgent || Instant::now() < *until)
+            .is_some_and(|(at, pause)| is_urgent || at.elapsed() < *pause)
         {
             return None;
         }
-        self.silent_until.remove(&server);
+        let pause = self
+            .silent
+            .remove(&server)
+            .map_or(SILENT_TIME, |(_, it)| SILENT_TIME_MAX.min(2 * it));
         let response = self
             .client
             .exchange_at(self.addresses.get(&server)?, request);
         if response.is_none() {
-            let pause = SILENT_TIME * (1 + self.silent_until.len() as u32);
-            self.silent_until.insert(server, Instant::now() + pause);
+            self.silent.insert(server, (Instant::now(), pause));
         }
         response
     }

@@ -1,7 +1,13 @@
 //! This server's part in the [recovery of a dead room](crate::recovery::RoomRecovery).
 
 use synced_consensus::RecreatedLog;
-use synced_protocol::{hlc::HlcTimestamp, id::GroupId, message::LogEntry, replica, store::Members};
+use synced_protocol::{
+    hlc::HlcTimestamp,
+    id::GroupId,
+    message::{Commit, LogEntry},
+    replica,
+    store::Members,
+};
 use synced_world::World;
 
 use crate::{
@@ -23,15 +29,15 @@ pub(super) fn salvage(
 ) -> Option<(World, HlcTimestamp)> {
     let room = rooms.trusted(group)?;
     let (mut world, mut stamp) = (room.world().clone(), room.stamp());
-    for (index, data) in io
+    let mut backup = room.backup_parts().clone();
+    for (log_index, data) in io
         .cluster
         .consensus()
         .entries_after(group, world.log_index())
     {
         if let Ok(entry) = replica::decode::<LogEntry>(data) {
-            // A rejected entry is a part of the history too.
-            let _ = world.apply(index, &entry, &mut Vec::new());
             stamp = entry.hlc;
+            backup.replay(Commit { log_index, entry }, &mut world);
         }
     }
     Some((world, stamp))
@@ -52,7 +58,7 @@ pub(super) fn recover(
         addresses: address.into_iter().cloned().collect(),
         ..Members::default()
     };
-    let mut log = RecreatedLog::after(request.last, members);
+    let mut log = RecreatedLog::after(request.after, members);
     if io
         .directory
         .state()
@@ -69,7 +75,7 @@ pub(super) fn recover(
     let status = status.ok_or_else(|| RequestError::temporary("the room is being loaded"))?;
     if status.last < log.index {
         let is_same = (status.last_term, status.last) == request.last
-            && !rooms.leads(group, io.now, io.cluster);
+            && !rooms.serves(group, io.now, io.cluster);
         let (mut world, latest) = salvage(group, rooms, io)
             .filter(|_| is_same)
             .ok_or(CHANGED)?;

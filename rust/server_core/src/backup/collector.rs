@@ -198,7 +198,8 @@ impl Collector {
                         continue;
                     }
                 }
-                Verdict::Wait => {}
+                Verdict::Wait if copies.contains(&&CopyReport::Waiting) => {}
+                Verdict::Wait => pending.dead_since = None,
                 Verdict::NoMajority(_)
                     if now < *pending.dead_since.get_or_insert(now) + DEAD_AFTER =>
                 {

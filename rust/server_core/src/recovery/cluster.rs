@@ -1,6 +1,9 @@
 //! Builds the stores of new replicas from what is left of all rooms.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use synced_consensus::RecreatedLog;
 use synced_protocol::{
@@ -16,7 +19,7 @@ use synced_world::World;
 use super::{
     history::{END, LOST_IDS, Replayed, continue_at},
     report::{PartialTransaction, RecoveryError, RoomReport},
-    settlement::Settlement,
+    settlement::{Settlement, is_unlisted},
 };
 use crate::{
     backup::ServiceBackup,
@@ -110,6 +113,7 @@ pub struct Recovery {
     directory: DirectoryState,
     groups: BTreeMap<GroupId, StoredGroup>,
     rooms: Vec<RoomReport>,
+    unlisted_rooms: usize,
     partial: Vec<PartialTransaction>,
 }
 
@@ -155,19 +159,28 @@ impl Recovery {
                 sources.insert(room.id, source);
             }
         }
-        if let Some(whole) = undo_partial(sources.clone(), settlement.clone()) {
-            (sources, settlement) = whole;
+        for (id, split) in settlement.partial(&directory) {
+            let is_recent = |room| sources[room].recent_parts.contains_key(&id);
+            if split.kept_in.iter().all(is_recent)
+                && let Some(undone) = undo(id, sources.clone(), settlement.clone(), &directory)
+            {
+                (sources, settlement) = undone;
+            }
         }
         let stamp = sources
             .values()
             .map(|it| it.stamp)
             .max()
             .unwrap_or_default();
-        let partial = settlement.partial().into_iter();
+        let partial = settlement.partial(&directory).into_iter();
         let mut recovery = Self {
             directory: directory.clone(),
             groups: BTreeMap::new(),
             rooms: Vec::new(),
+            unlisted_rooms: copies
+                .keys()
+                .filter(|id| is_unlisted(**id, &directory))
+                .count(),
             partial: partial
                 .map(|(id, split)| split.report(id, &directory))
                 .collect(),
@@ -229,6 +242,12 @@ impl Recovery {
     #[must_use]
     pub fn rooms(&self) -> &[RoomReport] {
         &self.rooms
+    }
+
+    /// The number of rooms that are lost despite their logs, because the directory has lost them.
+    #[must_use]
+    pub const fn unlisted_rooms(&self) -> usize {
+        self.unlisted_rooms
     }
 
     /// The transactions that could be neither completed nor undone.
@@ -308,7 +327,7 @@ impl<'a> Source<'a> {
                 it.replica == voter && it.is_intact && log.last() <= self.log.last()
             })
         };
-        self.end == END && members.has_majority(vouches)
+        self.end == END && self.log.last().1 >= room.status.index && members.has_majority(vouches)
     }
 }
 
@@ -331,15 +350,20 @@ fn copies_by_group<'a>(remains: &[Remains<'a>]) -> BTreeMap<GroupId, Copies<'a>>
     copies
 }
 
-/// Shortens the logs until no room has run a transaction that another has lost. An undone entry can
-/// be the intent of a later transaction, so this repeats. Returns `None` if a part is too old.
-fn undo_partial(
-    mut sources: Sources<'_>,
+/// Shortens the logs until no room has run a partial transaction. An undone entry can be the intent
+/// of a later transaction, which is then undone too. Returns `None` if a part is too old.
+fn undo<'a>(
+    first: TransactionId,
+    mut sources: Sources<'a>,
     mut settlement: Settlement,
-) -> Option<(Sources<'_>, Settlement)> {
+    directory: &DirectoryState,
+) -> Option<(Sources<'a>, Settlement)> {
+    let mut others: BTreeSet<_> = settlement.partial(directory).into_keys().collect();
+    others.remove(&first);
     loop {
         let mut ends = BTreeMap::new();
-        for (id, split) in settlement.partial() {
+        let partial = settlement.partial(directory).into_iter();
+        for (id, split) in partial.filter(|(id, _)| !others.contains(id)) {
             for room in split.kept_in {
                 let end = ends.entry(room).or_insert(END);
                 *end = sources.get_mut(&room)?.recent_parts.remove(&id)?.min(*end);
@@ -351,6 +375,7 @@ fn undo_partial(
         for (room, end) in ends {
             let source = sources.get_mut(&room)?;
             source.end = end;
+            source.recent_parts.retain(|_, index| *index < end);
             settlement.set(room, &Replayed::of(source.log, end).ok()?.world);
         }
     }

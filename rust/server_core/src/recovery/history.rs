@@ -53,20 +53,7 @@ impl Replayed {
             {
                 parts.push((id, commit.log_index, stamp));
             }
-            // A rejected entry is a part of the history too.
-            let _ = world.apply(commit.log_index, &commit.entry, &mut Vec::new());
-            let Change::Restore {
-                number,
-                part,
-                is_last,
-            } = commit.entry.change
-            else {
-                backup.abandon();
-                continue;
-            };
-            if let Some(Ok(restored)) = backup.on_committed(number, part, is_last, &world) {
-                world = restored;
-            }
+            backup.replay(commit, &mut world);
         }
         Ok(Self {
             world,

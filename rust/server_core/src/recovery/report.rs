@@ -47,7 +47,7 @@ pub struct PartialTransaction {
     pub id: TransactionId,
     /// The rooms that have run their parts.
     pub kept_in: Vec<RoomName>,
-    /// The rooms that have lost their parts.
+    /// The rooms that have lost their parts, except those that the directory has lost too.
     pub lost_in: Vec<RoomName>,
 }
 

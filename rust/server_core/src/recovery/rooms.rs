@@ -53,7 +53,7 @@ impl RoomRecovery {
         {
             settlement.set(log.group, &read_snapshot(&log.snapshot.parts)?);
         }
-        let mut partial = settlement.partial();
+        let mut partial = settlement.partial(&directory);
         partial.retain(|_, split| dead.iter().any(|room| split.lost_in.contains(&room.group)));
         for &DeadRoom {
             group,
@@ -74,9 +74,13 @@ impl RoomRecovery {
             let lost = partial
                 .iter()
                 .filter(|(id, split)| id.home == group && split.lost_in.contains(&group));
+            let reported = directory
+                .room(group)
+                .map(|it| (it.status.term, it.status.index));
             let mut request = RecoverRoom {
                 group,
                 last: log.last(),
+                after: log.last().max(reported.unwrap_or_default()),
                 digest: 0,
                 committed: committed.map(|intent| intent.id).collect(),
                 lost: lost
@@ -117,7 +121,7 @@ pub(crate) fn revive(
     let outcomes = request.committed.iter().map(|id| (*id, commit.clone()));
     continue_at(
         world,
-        LogIndex(request.last.1.0 + INDEX_GAP),
+        LogIndex(request.after.1.0 + INDEX_GAP),
         stamp,
         outcomes,
     )

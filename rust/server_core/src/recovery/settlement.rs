@@ -51,16 +51,16 @@ impl Settlement {
     }
 
     /// Returns the transactions that one room has run and another has lost.
-    pub(super) fn partial(&self) -> BTreeMap<TransactionId, Split> {
+    pub(super) fn partial(&self, directory: &DirectoryState) -> BTreeMap<TransactionId, Split> {
         let mut partial = BTreeMap::<_, Split>::new();
         for (&room, intents) in &self.0 {
             // Closing a home by force gives up its transactions, which the operator has accepted.
             for (partner, id) in intents.shared_commits() {
-                let lacks = self
-                    .0
-                    .get(&partner)
-                    .is_some_and(|it| it.lacks(partner, room, id));
-                if lacks && self.0.contains_key(&id.home) {
+                let lacks = self.0.get(&partner).map_or_else(
+                    || is_unlisted(partner, directory),
+                    |it| it.lacks(partner, room, id),
+                );
+                if lacks && !directory.was_removed(id.home) {
                     let split = partial.entry(id).or_default();
                     split.kept_in.insert(room);
                     split.lost_in.insert(partner);
@@ -115,4 +115,9 @@ impl Settlement {
         let rooms = intent.participants().into_iter().chain([intent.id.home]);
         rooms.map(|room| self.0.get(&room))
     }
+}
+
+/// Whether the directory has lost the entry that created a room.
+pub(super) fn is_unlisted(room: GroupId, directory: &DirectoryState) -> bool {
+    directory.room(room).is_none() && !directory.was_removed(room)
 }

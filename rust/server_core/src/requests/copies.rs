@@ -125,6 +125,8 @@ pub struct RecoverRoom {
     pub group: GroupId,
     /// The end of the copy's log. The server refuses if it has changed.
     pub last: (Term, LogIndex),
+    /// The latest position that the room is known to have reached. The new log follows it.
+    pub after: (Term, LogIndex),
     /// The digest that the recovered world must have.
     pub digest: u64,
     /// The open transactions of the copy that other rooms have run.

@@ -1069,6 +1069,10 @@ impl Room {
         matches!(self.restore_progress(now), RestoreProgress::Appended { .. })
     }
 
+    pub(crate) const fn backup_parts(&self) -> &BackupParts {
+        &self.backup
+    }
+
     pub(crate) fn restore_progress(&self, now: Micros) -> RestoreProgress {
         self.backup.progress(now)
     }

@@ -42,13 +42,15 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
     }
     let mut servers = ServiceClient::connect(target.client())?;
     let collected = servers.collect()?;
-    if !collected.dead.is_empty() {
+    let dead = names(collected.dead.iter().map(|room| room.name));
+    if !dead.is_empty() && options.accept_loss {
+        eprintln!("warning: these rooms lack a majority, so their copies may be outdated: {dead}");
+    } else if !dead.is_empty() {
         return Err(Failure::new(
             Exit::Unanswered,
             format_args!(
-                "no backup was written, because these rooms lack a majority: {}; restart their \
-             servers, or run `synced rooms recover`",
-                names(collected.dead.iter().map(|room| room.name))
+                "no backup was written, because these rooms lack a majority: {dead}; restart their \
+                 servers, run `synced rooms recover`, or pass --accept-loss"
             ),
         ));
     }

@@ -1,7 +1,10 @@
 //! Collects the parts of a backup that an operator restores through the log.
 
 use bytes::Bytes;
-use synced_protocol::time::Micros;
+use synced_protocol::{
+    message::{Change, Commit},
+    time::Micros,
+};
 use synced_world::World;
 
 use super::restore::{self, RestoreError};
@@ -20,7 +23,7 @@ pub(crate) enum RestoreProgress {
     Done { parts: u32 },
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct BackupParts {
     /// The committed parts. They are not in snapshots, so no snapshot is taken while there are any.
     committed: Vec<Bytes>,
@@ -52,6 +55,23 @@ impl BackupParts {
     pub(crate) fn abandon(&mut self) {
         if self.is_incomplete() {
             *self = Self::default();
+        }
+    }
+
+    /// Applies any entry to a world outside its room, with the effect that it has in the room.
+    pub(crate) fn replay(&mut self, Commit { log_index, entry }: Commit, world: &mut World) {
+        // A rejected entry is a part of the history too.
+        let _ = world.apply(log_index, &entry, &mut Vec::new());
+        let Change::Restore {
+            number,
+            part,
+            is_last,
+        } = entry.change
+        else {
+            return self.abandon();
+        };
+        if let Some(Ok(restored)) = self.on_committed(number, part, is_last, world) {
+            *world = restored;
         }
     }
 

@@ -52,15 +52,16 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
             .map(report::server_line)
             .collect::<String>(),
     )?;
+    output::print(&report::directory_line(recovered.unlisted_rooms()))?;
     if !present(recovered.rooms(), recovered.partial(), &options.flags)? {
         return Ok(());
     }
     let lacks_room = recovered.rooms().iter().any(|room| room.source.is_none());
-    if lacks_room && !survey.remote().is_empty() && !options.flags.accept_loss {
+    if (lacks_room || recovered.unlisted_rooms() > 0) && !options.flags.accept_loss {
         return Err(Failure::new(
             Exit::Declined,
-            "nothing was changed, because the missing rooms may be on the other machines; copy \
-             their folders here, or pass --accept-loss",
+            "nothing was changed, because whole rooms would be lost; copy the folders of the \
+             other servers here, or pass --accept-loss",
         ));
     }
     let swap = FolderExchange::new(&survey);

@@ -31,6 +31,14 @@ pub(super) fn server_line((server, found): &(ServerId, FolderState)) -> String {
     format!("{server} {words}\n")
 }
 
+pub(super) fn directory_line(unlisted_rooms: usize) -> String {
+    let lost = match unlisted_rooms {
+        0 => String::new(),
+        count => format!(" It lacks {count} rooms that have logs, which are lost."),
+    };
+    format!("The directory continues from its longest log, without any later room or ban.{lost}\n")
+}
+
 pub(super) fn next_steps(folder: &ClusterFolder, survey: &Survey, swap: &FolderExchange) -> String {
     let elsewhere = match &survey.remote()[..] {
         [] => String::new(),
