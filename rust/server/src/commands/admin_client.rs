@@ -94,12 +94,12 @@ impl AdminClient {
                 break;
             }
             match self.call(&server.address, call)? {
-                Err(ClientError::Status {
-                    status: StatusCode::SERVICE_UNAVAILABLE,
-                    message,
-                }) => {
-                    problem = Some(message);
-                }
+                Err(
+                    error @ ClientError::Status {
+                        status: StatusCode::SERVICE_UNAVAILABLE,
+                        ..
+                    },
+                ) => problem = Some(error.to_string()),
                 // What a server has said explains more than another's silence.
                 Err(error) if !self.is_standalone && exit_of(&error) == Exit::Unanswered => {
                     problem.get_or_insert(error.to_string());
