@@ -95,6 +95,7 @@ requests! {
 
 const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, set, \
     current_rooms, find_identity, erase_identity, respawn, despawn, \
+    service, secret, hold_cut, copies, copy_parts, release_cut, recover_room, \
     backup, restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, \
     maintenance, announce, cancel_maintenance, drain, add or remove";
 
