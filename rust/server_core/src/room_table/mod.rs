@@ -56,6 +56,10 @@ use crate::{
 const BACKLOG_INTERVAL: Micros = Micros::from_millis(50);
 /// The number of rooms that one such round opens.
 const BACKLOG_ROOMS: usize = 8;
+/// With this many rooms under repair, the backlog opens only one room per [`BUSY_INTERVAL`]. A slow
+/// server would otherwise load rooms faster than it repairs them, until none keeps a leader.
+const REPAIRS_MAX: usize = 128;
+const BUSY_INTERVAL: Micros = Micros::from_millis(500);
 /// The interval at which damaged rooms are reported to the directory.
 const DAMAGE_REPORT_INTERVAL: Micros = Micros::from_millis(500);
 
@@ -401,8 +405,13 @@ impl Rooms {
             }
         }
         if !self.backlog.0.is_empty() && self.backlog.1 <= io.now {
-            self.backlog.1 = io.now + BACKLOG_INTERVAL;
-            for _ in 0..BACKLOG_ROOMS {
+            let (count, interval) = if self.is_busy_repairing(io) {
+                (1, BUSY_INTERVAL)
+            } else {
+                (BACKLOG_ROOMS, BACKLOG_INTERVAL)
+            };
+            self.backlog.1 = io.now + interval;
+            for _ in 0..count {
                 // Another server may have finished the repair since.
                 if let Some(id) = self.backlog.0.pop_first()
                     && let Some(record) = io.directory.state().room(id)
@@ -418,6 +427,15 @@ impl Rooms {
                 .0
                 .retain(|id| report_damage(*id, self.failed.contains(id), io));
         }
+    }
+
+    /// Rooms without a majority do not count, because their repair may never end.
+    fn is_busy_repairing(&self, io: &ServerIo<'_>) -> bool {
+        let state = io.directory.state();
+        let records = self.loaded.keys().filter_map(|id| state.room(*id));
+        let copies = records.map(|record| Copies::of(record, io.cluster));
+        let repairs = copies.filter(|it| it.needs_repair() && it.has_majority());
+        repairs.take(REPAIRS_MAX).count() == REPAIRS_MAX
     }
 
     /// Finishes the work of one room that has had events. Returns `false` if no room has.
