@@ -271,7 +271,7 @@ fn each_record_matches_golden_bytes() {
             hlc: HlcTimestamp(6),
             change: Change::BetweenRooms(Box::new(record)),
         };
-        assert_replica(&entry, &["02 06 08", &golden.concat()].concat());
+        assert_replica(&entry, &["03 06 08", &golden.concat()].concat());
     }
 }
 
@@ -311,7 +311,7 @@ fn each_stored_intent_matches_golden_bytes() {
         ),
         (
             StoredIntent::Finished(id, Rejection::TooMany),
-            &["02", ID, "0b"],
+            &["03", ID, "0b"],
         ),
         (
             StoredIntent::Committed(id, vec![GroupId(9)]),
@@ -329,7 +329,7 @@ fn each_stored_intent_matches_golden_bytes() {
     for (item, golden) in items {
         assert_replica(
             &ReplicaPart::Intents(vec![item]),
-            &["02 04 01", &golden.concat()].concat(),
+            &["03 04 01", &golden.concat()].concat(),
         );
     }
 }
@@ -371,6 +371,6 @@ fn each_message_between_rooms_matches_golden_bytes() {
             reply_to: ServerId(5),
             body,
         };
-        assert_replica(&message, &["02", ID, "04 05", golden].concat());
+        assert_replica(&message, &["03", ID, "04 05", golden].concat());
     }
 }
