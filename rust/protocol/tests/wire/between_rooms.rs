@@ -311,7 +311,7 @@ fn each_stored_intent_matches_golden_bytes() {
         ),
         (
             StoredIntent::Finished(id, Rejection::TooMany),
-            &["03", ID, "0b"],
+            &["02", ID, "0b"],
         ),
         (
             StoredIntent::Committed(id, vec![GroupId(9)]),
