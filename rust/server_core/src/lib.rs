@@ -58,7 +58,7 @@ mod stats_report;
 mod stored_data;
 mod timers;
 
-pub use admin::backup::room_backup;
+pub use admin::backup::{game_versions, room_backup};
 pub use backup_file::BackupFile;
 pub use cluster::{ClusterConfig, ClusterStats};
 pub use cluster_health::{ClusterHealth, StopRefusal, can_stop};

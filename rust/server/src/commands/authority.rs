@@ -87,6 +87,11 @@ impl Authority {
         Ok(authority)
     }
 
+    /// Whether a file is the intact authority of any service.
+    pub(super) fn is_at(path: &Path) -> bool {
+        Self::read_file(path).is_ok()
+    }
+
     fn read_file(path: &Path) -> Result<Self, Failure> {
         let text = fs::read_to_string(path).map_err(|error| {
             unusable(

@@ -223,6 +223,12 @@ fn ensure_room(
 ) -> Result<(), Failure> {
     let code = code.to_string();
     if let Some(room) = all_rooms(client)?.iter().find(|room| room.code == code) {
+        if options.password.is_some() {
+            return Err(Failure::configuration(format_args!(
+                "--password: room {code} exists and keeps its password; close it first, or omit \
+                 the flag"
+            )));
+        }
         if room.game == file.game {
             return Ok(());
         }

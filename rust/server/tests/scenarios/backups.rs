@@ -167,6 +167,8 @@ fn a_backup_is_private_and_is_verified_without_a_server() {
     );
     done(&folder, "backup saved --verify --without-authority");
     fails(&folder, "backup saved --verify", "--authority");
+    fails(&folder, "backup keys", "holds the keys");
+    fails(&folder, "backup saved --room default", "holds the backup");
     assert_ne!(ask(&folder, &["backup", "saved"]).1, Some(0));
     assert!(files(&folder) == before);
 }

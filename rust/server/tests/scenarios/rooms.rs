@@ -64,6 +64,8 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     let (text, exit) = ask(&folder, &["rooms", "restore", "den.backup"]);
     assert!(text.contains("--password") && exit == Some(3), "{text}");
     done(&folder, "rooms restore den.backup --password new");
+    let again = ["rooms", "restore", "den.backup", "--password", "other"];
+    assert!(ask(&folder, &again).0.contains("keeps its password"));
     stop(server);
     let rules = json!({"protocol": PROTOCOL_VERSION, "opened": [], "scenes": {}});
     fs::write(folder.join("rules.json"), rules.to_string()).unwrap();

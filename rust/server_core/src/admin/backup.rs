@@ -167,7 +167,8 @@ pub fn room_backup(
     game: &str,
     code: Option<RoomCode>,
 ) -> Option<requests::Backup> {
-    let id = service.rooms().iter().find(|it| it.name.0 == code)?.group;
+    let mut saved = service.rooms().iter().filter(|it| it.source.is_some());
+    let id = saved.find(|it| it.name.0 == code)?.group;
     let (snapshot, room) = (
         service.snapshot(id)?,
         describe(service.directory().room(id)?),
@@ -182,4 +183,15 @@ pub fn room_backup(
             .collect(),
         room,
     })
+}
+
+/// Returns the distinct games and versions of a service's rooms, except for the default room.
+#[must_use]
+pub fn game_versions(service: &Recovery) -> Vec<(String, String)> {
+    let rooms = service.rooms().iter();
+    let rooms = rooms.filter_map(|it| describe(service.directory().room(it.group)?));
+    let mut versions: Vec<_> = rooms.map(|it| (it.game, it.game_version)).collect();
+    versions.sort_unstable();
+    versions.dedup();
+    versions
 }

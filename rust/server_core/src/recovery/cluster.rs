@@ -221,10 +221,10 @@ impl Recovery {
         Ok(recovery)
     }
 
-    /// Restores a backup.
+    /// Restores a backup. A room that had no copy to save starts empty, and has no `source`.
     ///
     /// # Errors
-    /// Fails unless the directory and each of its rooms are in the backup and match their digests.
+    /// Fails unless the directory and each saved room match their digests.
     pub fn of_backup(backup: &ServiceBackup, new: &NewReplicas) -> Result<Self, RecoveryError> {
         let remains = Remains {
             replica: ReplicaId::new(ServerId(1), 0),
@@ -232,7 +232,8 @@ impl Recovery {
             groups: &backup.groups,
         };
         let recovery = Self::of(&[remains], new)?;
-        match recovery.rooms.iter().find(|room| room.source.is_none()) {
+        let mut empty = recovery.rooms.iter().filter(|room| room.source.is_none());
+        match empty.find(|room| backup.groups.iter().any(|it| it.group == room.group)) {
             Some(room) => Err(RecoveryError::Damaged(room.name)),
             None => Ok(recovery),
         }

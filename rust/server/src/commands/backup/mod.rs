@@ -36,6 +36,7 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
     if options.verify {
         return verify(options);
     }
+    check_replaceable(options)?;
     let (target, path) = (Target::find(&options.target_dir)?, &options.file);
     if let Some(room) = options.room {
         return back_up_room(&target, room, path);
@@ -65,6 +66,23 @@ pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
         return Ok(());
     }
     save_authority(servers.ask_any(&GetSecret {})?, &target, &service, options)
+}
+
+/// A mistyped name must not cost the keys, or the backup of all rooms.
+fn check_replaceable(options: &Backup) -> Result<(), Failure> {
+    let path = &options.file;
+    let is_whole = || Saved::read(path).is_ok_and(|saved| saved.service().is_some());
+    let content = if Authority::is_at(path) {
+        "the keys of a service"
+    } else if options.room.is_some() && is_whole() {
+        "the backup of a whole service"
+    } else {
+        return Ok(());
+    };
+    Err(Failure::storage(format_args!(
+        "{} holds {content}; choose another name",
+        path.display()
+    )))
 }
 
 fn save_authority(

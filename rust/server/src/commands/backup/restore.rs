@@ -3,7 +3,10 @@
 use std::path::Path;
 
 use synced_protocol::id::ServerId;
-use synced_server_core::recovery::NewReplicas;
+use synced_server_core::{
+    game_versions,
+    recovery::{NewReplicas, Recovery},
+};
 use synced_transport::clock;
 
 use super::saved::Saved;
@@ -29,7 +32,16 @@ const CONFIGURATION: &str = "A backup holds no configuration: set your mods, sce
 pub(crate) fn restore(options: Restore) -> Result<(), Failure> {
     let saved = Saved::read(&options.file)?;
     let authority = match saved.service().filter(|_| !options.without_authority) {
-        None => Authority::random()?,
+        None => {
+            if saved.service().is_some() {
+                eprintln!(
+                    "warning: without the authority, the listed bans match nobody, and rooms with \
+                     a password admit nobody; ban again, and recreate those rooms with `synced \
+                     rooms close` and `synced rooms restore --password`"
+                );
+            }
+            Authority::random()?
+        }
         Some(service) => {
             let path = Authority::path(options.authority.as_deref(), &options.file, service);
             let authority = Authority::read(&path, service)?;
@@ -61,12 +73,9 @@ fn standalone(
     folder: &Path,
     data_dir: &Path,
 ) -> Result<String, Failure> {
-    let (game, groups) = (
-        saved.game(),
-        saved
-            .restore(&NewReplicas::standalone())?
-            .held_by(ServerId(1)),
-    );
+    let (game, restored) = (saved.game(), saved.restore(&NewReplicas::standalone())?);
+    warn_of_other_versions(&restored, &game.name, &game.version);
+    let groups = restored.held_by(ServerId(1));
     if has_entries(folder) {
         return Err(Failure::storage(format_args!(
             "{} is not empty; choose another folder with --world-dir",
@@ -106,8 +115,7 @@ fn cluster(
             "--id: the authority has the cluster's id; omit the flag",
         ));
     }
-    new.game_version
-        .get_or_insert_with(|| Text(game.version.clone()));
+    let version = new.game_version.get_or_insert(Text(game.version)).0.clone();
     let file = init::cluster_file(&new)?;
     // Old servers that still run have the same authority, and must count as earlier replicas. A
     // server that loses its disk takes the present second.
@@ -116,8 +124,20 @@ fn cluster(
         &file.servers.0,
         incarnation,
     )))?;
+    warn_of_other_versions(&restored, &game.name, &version);
     let folder = init::create(path, file, authority, incarnation, |server| {
         restored.held_by(server)
     })?;
     init::instructions(&folder)
+}
+
+fn warn_of_other_versions(restored: &Recovery, game: &str, served: &str) {
+    for (name, version) in game_versions(restored) {
+        if name == game && version != served {
+            eprintln!(
+                "warning: some rooms have version {version:?}; configure it before you start, or \
+                 players take them to {served:?}, which drops the properties that it lacks"
+            );
+        }
+    }
 }

@@ -88,7 +88,15 @@ impl<'a> Saved<'a> {
 
     /// Decodes and checks every room, and finishes the open transactions. Nothing is written.
     pub(crate) fn restore(&self, new: &NewReplicas) -> Result<Recovery, Failure> {
-        Recovery::of_backup(&self.backup, new).map_err(|error| unusable(self.path, &error))
+        let restored =
+            Recovery::of_backup(&self.backup, new).map_err(|error| unusable(self.path, &error))?;
+        for room in restored.rooms().iter().filter(|it| it.source.is_none()) {
+            eprintln!(
+                "warning: room {} had no copy to save, so a restore leaves it empty",
+                room.name
+            );
+        }
+        Ok(restored)
     }
 
     /// Returns the file's only room, or the `wanted` room of a service.
