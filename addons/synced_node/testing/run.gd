@@ -5,8 +5,8 @@ extends SceneTree
 ##   godot --headless --script res://addons/synced_node/testing/run.gd -- [OPTION...] TEST...
 ##
 ## Options: --players=2, --timeout=60 (seconds), --fps=N, and the network conditions of each client:
-## --round-trip=MSEC, --jitter=MSEC, --loss=PERCENT, --bandwidth=KBPS, --outage=MSEC,
-## --outage-interval=MSEC. See docs/testing.md.
+## --round-trip=MSEC, --jitter=MSEC, --stall=MSEC, --loss=PERCENT, --bandwidth=KBPS,
+## --outage=MSEC, --outage-interval=MSEC. See docs/testing.md.
 ##
 ## A TEST is a script that extends player_test.gd. Players use the same executable as this script,
 ## unless the GODOT environment variable names another.
@@ -20,6 +20,7 @@ const INTEGER_OPTIONS := ["players", "timeout", "fps"]
 const NETWORK_OPTIONS := {
 	"round-trip": "round_trip_msec",
 	"jitter": "jitter_msec",
+	"stall": "stall_msec",
 	"loss": "loss_percent",
 	"bandwidth": "bandwidth_kbps",
 	"outage": "outage_msec",

@@ -10,6 +10,7 @@ const Style := preload("style.gd")
 const FIELDS := {
 	"round_trip_msec": ["Added Round Trip", "ms", 2000.0, 0.0],
 	"jitter_msec": ["Jitter", "ms", 1000.0, 0.0],
+	"stall_msec": ["Wi-Fi Stalls", "ms", 300.0, 0.0],
 	"loss_percent": ["Packet Loss", "%", 100.0, 0.0],
 	"bandwidth_kbps": ["Bandwidth (0: Unlimited)", "kbit/s", 1_000_000.0, 0.0],
 	"outage_msec": ["Repeating Outage", "ms", 3_600_000.0, 0.0],
@@ -21,6 +22,7 @@ const PRESETS := {
 	"Busy Wi-Fi": {"round_trip_msec": 80.0, "jitter_msec": 20.0, "loss_percent": 2.0},
 	"Another Continent": {"round_trip_msec": 200.0, "jitter_msec": 5.0, "loss_percent": 0.5},
 	"Poor Mobile Network": {"round_trip_msec": 150.0, "jitter_msec": 50.0, "loss_percent": 5.0, "bandwidth_kbps": 1000.0},
+	"Wi-Fi Bursts": {"round_trip_msec": 6.0, "stall_msec": 40.0},
 	"Dropouts": {"round_trip_msec": 80.0, "jitter_msec": 20.0, "loss_percent": 2.0, "outage_msec": 1500.0},
 }
 ## Long enough for the game to notice that the connection is lost.

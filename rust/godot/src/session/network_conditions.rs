@@ -17,9 +17,10 @@ pub(crate) const OUTAGE_MSEC_MAX: f64 = 3_600_000.0;
 const HINT_RANGE: i64 = 1;
 
 /// The name, default and maximum of each condition, as an option and as a project setting.
-const CONDITIONS: [(&str, f64, f64); 6] = [
+const CONDITIONS: [(&str, f64, f64); 7] = [
     ("round_trip_msec", 0.0, 2_000.0),
     ("jitter_msec", 0.0, 1_000.0),
+    ("stall_msec", 0.0, 300.0),
     ("loss_percent", 0.0, 100.0),
     ("bandwidth_kbps", 0.0, 1_000_000.0),
     ("outage_msec", 0.0, OUTAGE_MSEC_MAX),
@@ -129,10 +130,11 @@ impl Values {
     }
 
     fn conditions(self) -> NetworkConditions {
-        let [round_trip, jitter, loss, bandwidth, outage, interval] = self.0;
+        let [round_trip, jitter, stall, loss, bandwidth, outage, interval] = self.0;
         NetworkConditions {
             round_trip: micros(round_trip),
             jitter: micros(jitter),
+            stall: micros(stall),
             loss: loss / 100.0,
             loss_burst_packets: 0,
             bits_per_second: (bandwidth * 1e3).ceil() as u64,
@@ -180,7 +182,7 @@ fn micros(msec: f64) -> Micros {
 mod tests {
     use super::*;
 
-    const BAD: Values = Values([80.0, 5.0, 2.0, 500.0, 1_000.0, 9_000.0]);
+    const BAD: Values = Values([80.0, 5.0, 40.0, 2.0, 500.0, 1_000.0, 9_000.0]);
 
     #[test]
     fn release_builds_ignore_project_settings_but_not_scripts() {
@@ -197,6 +199,7 @@ mod tests {
         let expected = NetworkConditions {
             round_trip: Micros(80_000),
             jitter: Micros(5_000),
+            stall: Micros(40_000),
             loss: 0.02,
             loss_burst_packets: 0,
             bits_per_second: 500_000,

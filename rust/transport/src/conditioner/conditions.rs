@@ -10,6 +10,9 @@ pub struct NetworkConditions {
     /// The maximum extra delay of a packet in each direction. The delay is uniformly distributed,
     /// so packets can be reordered.
     pub jitter: Micros,
+    /// The longest stall, as on Wi-Fi. Once in every 300 ms, each direction holds its packets for
+    /// between half and all of this time, and then releases them in order. Zero disables stalls.
+    pub stall: Micros,
     /// The probability that a packet is lost, from 0 to 1, in each direction.
     pub loss: f64,
     /// The mean number of consecutive packets that are lost together (Gilbert, 1960). It does not
@@ -31,6 +34,16 @@ impl NetworkConditions {
     pub fn losing(loss: f64) -> Self {
         Self {
             loss,
+            ..Self::default()
+        }
+    }
+
+    /// A Wi-Fi link to a nearby server, which delivers its packets in bursts.
+    #[must_use]
+    pub fn wifi() -> Self {
+        Self {
+            round_trip: Micros::from_millis(6),
+            stall: Micros::from_millis(40),
             ..Self::default()
         }
     }

@@ -11,11 +11,16 @@ use crate::limits::{CONDITIONER_BACKLOG_MAX, CONDITIONER_QUEUE_BYTES_MAX};
 const HEADER_BYTES: usize = 28;
 /// The increment of SplitMix64 (Steele, Lea and Flood, 2014).
 const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
+/// Each period of this length has one stall, at a random time.
+const STALL_PERIOD: Micros = Micros::from_millis(300);
 
 /// The packets in flight in one direction. `H` is the socket's metadata for a packet.
 #[derive(Debug)]
 pub struct Link<H> {
+    seed: u64,
     random_state: u64,
+    /// The start of the first period with a stall.
+    stalls_from: Option<Micros>,
     /// Ordered by arrival time, then by send order.
     packets: BTreeMap<(Micros, u64), (H, Vec<u8>)>,
     packet_count: u64,
@@ -30,7 +35,9 @@ impl<H> Link<H> {
     #[must_use]
     pub const fn new(seed: u64) -> Self {
         Self {
+            seed,
             random_state: mix(seed),
+            stalls_from: None,
             packets: BTreeMap::new(),
             packet_count: 0,
             queued_bytes: 0,
@@ -59,6 +66,7 @@ impl<H> Link<H> {
         };
         let jitter = (conditions.jitter.0 as f64 * jitter_roll) as u64;
         let arrives_at = sent_at + Micros(conditions.round_trip.0 / 2) + Micros(jitter);
+        let arrives_at = self.after_stall(arrives_at, conditions.stall);
         self.packet_count += 1;
         self.queued_bytes += bytes;
         self.packets
@@ -109,6 +117,25 @@ impl<H> Link<H> {
         }
         self.busy_until = self.busy_until.max(now) + Micros(duration);
         Some(self.busy_until)
+    }
+
+    /// Returns the end of the stall that includes `at`, or else `at`. The stalls do not depend on
+    /// the number of packets, so two protocols meet the same ones.
+    fn after_stall(&mut self, at: Micros, longest: Micros) -> Micros {
+        if longest == Micros::ZERO {
+            return at;
+        }
+        let elapsed = at.since(*self.stalls_from.get_or_insert(at)).0;
+        let (period, phase) = (elapsed / STALL_PERIOD.0, elapsed % STALL_PERIOD.0);
+        let roll = mix(mix(self.seed).wrapping_sub((period + 1).wrapping_mul(GOLDEN_GAMMA)));
+        let longest = longest.min(STALL_PERIOD).0;
+        let length = longest - roll % (longest / 2 + 1);
+        let start = mix(roll) % (STALL_PERIOD.0 - length + 1);
+        if (start..start + length).contains(&phase) {
+            at + Micros(start + length - phase)
+        } else {
+            at
+        }
     }
 
     /// A uniformly distributed number in `0.0..1.0`.
@@ -166,6 +193,19 @@ mod tests {
         }
         assert!(counts.iter().all(|count| (900..1_100).contains(count)));
         assert!(!arrivals.is_sorted());
+    }
+
+    #[test]
+    fn wifi_holds_packets_a_few_times_per_second_and_releases_them_in_order() {
+        let wifi = |seed| play(seed, NetworkConditions::wifi(), 3_000);
+        let arrivals = wifi(1);
+        assert!(arrivals.len() == 3_000 && arrivals.is_sorted());
+        let together = arrivals.chunk_by(|a, b| a.0 + a.1 == b.0 + b.1);
+        let bursts: Vec<_> = together.map(<[_]>::len).filter(|it| *it > 1).collect();
+        assert_eq!(bursts.len(), 10);
+        assert!(bursts.iter().all(|it| (20..=41).contains(it)), "{bursts:?}");
+        assert_eq!(arrivals, wifi(1));
+        assert_ne!(arrivals, wifi(2));
     }
 
     #[test]

@@ -151,7 +151,7 @@ func _test():
 	await open('res://empty.tscn')
 	check('fps', Engine.max_fps == 72)
 	check('conditions', SyncedSession.get_network_conditions() == {round_trip_msec = 300.0, \
- jitter_msec = 1.0,
+ jitter_msec = 1.0, stall_msec = 3.0,
 		loss_percent = 0.5, bandwidth_kbps = 9000.0, outage_msec = 2.0, outage_interval_msec = 50000.0})
 	if player == 2:
 		await until('latency', func(): return SyncedSession.get_round_trip_msec() >= 300.0, 30.0)
@@ -173,6 +173,7 @@ fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
     let arguments = [
         "--fps=72",
         "--jitter=1",
+        "--stall=3",
         "--loss=0.5",
         "--bandwidth=9000",
         "--outage=2",

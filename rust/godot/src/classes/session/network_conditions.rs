@@ -16,7 +16,9 @@ impl SyncedSession {
     /// ```
     /// Keys, with their defaults: `round_trip_msec` (`0`, at most `2000`): the added round-trip
     /// time, half in each direction; `jitter_msec` (`0`, at most `1000`): the largest random extra
-    /// delay of a packet in each direction, which can reorder packets; `loss_percent` (`0`): the
+    /// delay of a packet in each direction, which can reorder packets; `stall_msec` (`0`, at most
+    /// `300`): about three times per second, each direction holds its packets for up to this long
+    /// and then releases them in order, as Wi-Fi does; `loss_percent` (`0`): the
     /// packet loss in each direction; `bandwidth_kbps` (`0` for unlimited): kilobits per second in
     /// each direction; `outage_msec` (`0`): the length of a repeating outage;
     /// `outage_interval_msec` (`10000`): how long the network works before each of these outages.
