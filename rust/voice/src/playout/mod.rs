@@ -6,10 +6,7 @@ mod stretch;
 mod target;
 
 use opus::{Channels, Decoder, packet};
-use synced_protocol::{
-    time::Micros,
-    voice::{FRAME_DURATION, Frame},
-};
+use synced_protocol::{time::Micros, voice::Frame};
 
 use self::{
     limiter::Limiter,
@@ -20,13 +17,9 @@ use self::{
 use crate::{
     error::VoiceError,
     loudness,
-    units::{BLOCK_SAMPLES, FRAME_SAMPLES, SAMPLE_RATE, duration_us},
+    units::{FRAME_SAMPLES, SAMPLE_RATE},
 };
 
-const MAX_MIN_DELAY: Micros = Micros::from_secs(1);
-const _: () = assert!(MAX_MIN_DELAY.0 < queue::MAX_FRAMES as u64 * FRAME_DURATION.0);
-/// Frames are aimed this far after the minimum delay, so that drift is corrected before it counts.
-const MIN_DELAY_MARGIN_US: i64 = 4_000;
 /// Frames that are later than this are skipped. Less is caught up by playing faster.
 const MAX_LATENESS_US: i64 = 120_000;
 /// A talk spurt ends after this many concealed frames in a row.
@@ -41,7 +34,6 @@ pub struct Playout {
     stretcher: Stretcher,
     limiter: Limiter,
     decoder: Decoder,
-    min_delay: Micros,
     /// `None` during a pause.
     spurt: Option<Spurt>,
     /// The decoded sound, of which `position` samples have been pulled.
@@ -60,14 +52,6 @@ struct Spurt {
     concealed: i64,
     /// How many of those were concealed while no frame waited, and may be either late or lost.
     undecided: i64,
-}
-
-/// The moment at which more sound is needed.
-#[derive(Clone, Copy)]
-struct Turn {
-    now: Micros,
-    /// When that sound leaves the caller's queue.
-    plays_at: Micros,
 }
 
 /// What the decoder makes the next sound from.
@@ -91,7 +75,6 @@ impl Playout {
             stretcher: Stretcher::new(),
             limiter: Limiter::new(),
             decoder: Decoder::new(SAMPLE_RATE, Channels::Mono)?,
-            min_delay: Micros::ZERO,
             spurt: None,
             sound: Vec::with_capacity(FRAME_SAMPLES + stretch::MAX_PERIOD),
             position: 0,
@@ -100,11 +83,6 @@ impl Playout {
             was_idle: true,
             resumed_at: None,
         })
-    }
-
-    /// Plays no frame earlier than this after its capture. At most 1 s is applied.
-    pub fn set_min_delay(&mut self, delay: Micros) {
-        self.min_delay = delay.min(MAX_MIN_DELAY);
     }
 
     /// Accepts a frame. It is ignored unless it contains one mono Opus frame of 20 ms.
@@ -127,8 +105,7 @@ impl Playout {
         let mut filled = 0;
         while filled < output.len() {
             if self.position == self.sound.len() {
-                let plays_at = now.shifted(duration_us(queued.saturating_add(filled)));
-                self.refill(Turn { now, plays_at });
+                self.refill(now);
             }
             let sound = &self.sound[self.position..];
             if sound.is_empty() {
@@ -168,14 +145,14 @@ impl Playout {
     }
 
     /// Replaces the sound with the next, or with nothing during a pause.
-    fn refill(&mut self, turn: Turn) {
+    fn refill(&mut self, now: Micros) {
         self.sound.clear();
         self.position = 0;
-        self.skip_stale_frames(turn);
-        let Some(spurt) = self.spurt.or_else(|| self.begin_spurt(turn)) else {
+        self.skip_stale_frames(now);
+        let Some(spurt) = self.spurt.or_else(|| self.begin_spurt(now)) else {
             return;
         };
-        self.spurt = self.continue_spurt(spurt, turn);
+        self.spurt = self.continue_spurt(spurt, now);
         if self.spurt.is_none() {
             for (i, sample) in self.sound.iter_mut().rev().take(FADE_SAMPLES).enumerate() {
                 *sample *= i as f32 / FADE_SAMPLES as f32;
@@ -185,21 +162,21 @@ impl Playout {
         self.level = loudness::to_level(loudness::dbfs(&self.sound));
     }
 
-    fn skip_stale_frames(&mut self, turn: Turn) {
+    fn skip_stale_frames(&mut self, now: Micros) {
         while self
             .queue
             .get(1)
-            .is_some_and(|next| self.lateness_us(next, turn) > MAX_LATENESS_US)
+            .is_some_and(|next| self.lateness_us(next, now) > MAX_LATENESS_US)
         {
             self.queue.pop();
         }
     }
 
     /// Begins a talk spurt if its first frame is due, which sets the delay anew.
-    fn begin_spurt(&mut self, turn: Turn) -> Option<Spurt> {
+    fn begin_spurt(&mut self, now: Micros) -> Option<Spurt> {
         // A caller that fills its empty queue would use up the first frame before the second
         // arrives.
-        if self.resumed_at == Some(turn.now) || self.lateness_us(self.queue.get(0)?, turn) < 0 {
+        if self.resumed_at == Some(now) || self.lateness_us(self.queue.get(0)?, now) < 0 {
             return None;
         }
         self.queue.give_up(i64::MAX);
@@ -210,10 +187,10 @@ impl Playout {
     }
 
     /// Decodes the next frame, or else restores or conceals it. Returns `None` as the spurt ends.
-    fn continue_spurt(&mut self, spurt: Spurt, turn: Turn) -> Option<Spurt> {
+    fn continue_spurt(&mut self, spurt: Spurt, now: Micros) -> Option<Spurt> {
         let concealed = spurt.concealed + 1;
         let (Some(&first), Some(missing)) = (self.queue.get(0), self.queue.missing()) else {
-            self.decode(Source::Concealment, FRAME_SAMPLES);
+            self.decode(Source::Concealment);
             let undecided = spurt.undecided + 1;
             return (concealed < MAX_CONCEALED).then_some(Spurt {
                 concealed,
@@ -227,20 +204,15 @@ impl Playout {
         self.queue.give_up(spurt.undecided);
         let missing = missing - spurt.undecided;
         if missing > 0 {
-            let is_restorable =
-                missing == 1 && turn.plays_at + FRAME_DURATION >= self.earliest(&first);
-            let source = if is_restorable {
+            let source = if missing == 1 {
                 Source::CopyIn(&first.payload)
             } else {
                 Source::Concealment
             };
-            self.decode(source, FRAME_SAMPLES);
+            self.decode(source);
             self.queue.give_up(1);
-        } else if turn.plays_at < self.earliest(&first) {
-            self.decode(Source::Concealment, BLOCK_SAMPLES);
-            self.stretcher.record_shift(duration_us(BLOCK_SAMPLES));
         } else {
-            self.play(&first, turn);
+            self.play(&first, now);
             return (!first.is_last).then(Spurt::default);
         }
         (concealed < MAX_CONCEALED).then_some(Spurt {
@@ -249,23 +221,23 @@ impl Playout {
         })
     }
 
-    fn play(&mut self, entry: &Entry, turn: Turn) {
+    fn play(&mut self, entry: &Entry, now: Micros) {
         self.queue.pop();
-        self.decode(Source::Frame(&entry.payload), FRAME_SAMPLES);
-        self.delay = turn.now - entry.time;
+        self.decode(Source::Frame(&entry.payload));
+        self.delay = now - entry.time;
         // While the target lags behind a slower network, catching up would only empty the queue.
-        let waited_us = turn.now.offset_from(entry.received_at).max(0);
-        let surplus_us = self.lateness_us(entry, turn).min(waited_us);
+        let waited_us = now.offset_from(entry.received_at).max(0);
+        let surplus_us = self.lateness_us(entry, now).min(waited_us);
         self.stretcher.adjust(&mut self.sound, surplus_us);
     }
 
-    fn decode(&mut self, source: Source<'_>, samples: usize) {
+    fn decode(&mut self, source: Source<'_>) {
         let is_previous = matches!(source, Source::CopyIn(_));
         let payload = match source {
             Source::Frame(payload) | Source::CopyIn(payload) => payload,
             Source::Concealment => &[],
         };
-        self.sound.resize(samples, 0.0);
+        self.sound.resize(FRAME_SAMPLES, 0.0);
         if self
             .decoder
             .decode_float(payload, &mut self.sound, is_previous)
@@ -275,15 +247,9 @@ impl Playout {
         }
     }
 
-    fn earliest(&self, entry: &Entry) -> Micros {
-        entry.time + self.min_delay
-    }
-
     /// How long ago a frame should have been played. It is negative before then.
-    fn lateness_us(&self, entry: &Entry, turn: Turn) -> i64 {
-        let after_earliest_us = turn.plays_at.offset_from(self.earliest(entry));
-        let after_due_us = turn.now.offset_from(self.target.due(entry.time));
-        after_due_us.min(after_earliest_us.saturating_sub(MIN_DELAY_MARGIN_US))
+    fn lateness_us(&self, entry: &Entry, now: Micros) -> i64 {
+        now.offset_from(self.target.due(entry.time))
     }
 }
 

@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 
 /// The most frames that wait: 1.28 s. A further frame replaces the oldest.
-pub(super) const MAX_FRAMES: usize = 64;
+const MAX_FRAMES: usize = 64;
 /// Capture times further in the past are clamped.
 const MAX_AGE: Micros = Micros::from_secs(60);
 /// A frame with an old sequence number comes from a restarted sender if it was captured this much

@@ -43,7 +43,7 @@ impl Stretcher {
     }
 
     /// Accounts for sound that was inserted or, if negative, removed.
-    pub(super) fn record_shift(&mut self, shift_us: i64) {
+    fn record_shift(&mut self, shift_us: i64) {
         self.surpluses_us = self
             .surpluses_us
             .map(|surplus| surplus.saturating_add(shift_us));

@@ -81,25 +81,23 @@ fn duplicates_and_a_wrapping_sequence_change_nothing() {
 
 #[test]
 fn reordered_frames_are_played_in_order() {
-    let heard = |jitter_ms| {
-        let mut listener = Listener::new(transmit(&monologue(2), 0.0, jitter_ms, 1));
-        listener.playout.set_min_delay(Micros::from_millis(150));
-        listener.listen(2400)
-    };
-    assert!(heard(60) == heard(0));
+    let sent = monologue(2);
+    let mut overtaking = sent.clone();
+    for (at, _) in overtaking.iter_mut().skip(11).step_by(2) {
+        *at = *at - Micros::from_millis(30);
+    }
+    assert!(hear(&overtaking, 2400) == hear(&sent, 2400));
 }
 
 #[test]
 fn a_lost_frame_is_restored_from_the_next_at_the_default_bitrate() {
-    let heard = |sent: &[(Micros, Frame)]| {
-        let mut listener = Listener::new(transmit(sent, 0.0, 0, 0));
-        listener.playout.set_min_delay(Micros::from_millis(120));
-        listener.listen(2200)
-    };
-    let mut sent = monologue(2);
+    let heard = |sent: &[(Micros, Frame)]| hear(sent, 4200).split_off(2000 * SAMPLES_PER_MS);
+    let mut sent = monologue(4);
+    // The first loss makes the playout wait for the copies.
+    sent.remove(3);
     let whole = heard(&sent);
     // These frames begin syllables, which concealment cannot guess.
-    sent.retain(|(_, frame)| frame.sequence % 10 != 3);
+    sent.retain(|(_, frame)| frame.sequence < 100 || frame.sequence % 10 != 3);
     let error: Vec<f32> = heard(&sent)
         .iter()
         .zip(&whole)
@@ -217,23 +215,20 @@ fn half_an_hour_without_pauses_does_not_change_the_delay() {
 }
 
 #[test]
-fn no_frame_is_played_before_the_minimum_delay() {
-    let mut listener = Listener::new(transmit(&monologue(6), 0.05, 30, 1));
-    listener.block_ns -= 4000;
-    for min_delay in [150, 240, 130].map(Micros::from_millis) {
-        listener.playout.set_min_delay(min_delay);
-        let before = listener.playout.delay();
-        for _ in 0..900 {
-            listener.listen(2);
-            let delay = listener.playout.delay();
-            // A frame begins anywhere in a block.
-            assert!(
-                delay == before || delay + Micros::from_millis(2) >= min_delay,
-                "{delay:?}"
-            );
+fn the_mouth_opens_and_closes_with_the_sound() {
+    let mut listener = Listener::new(transmit(&monologue(1), 0.0, 0, 0));
+    let mut loud_blocks = 0;
+    for _ in 0..700 {
+        let block = listener.listen(2);
+        let level = listener.playout.level();
+        if dbfs(&block) > -30.0 {
+            loud_blocks += 1;
+            assert!(level > 0.0, "{:?}", listener.now);
+        } else if loud_blocks == 0 && !listener.playout.is_speaking() {
+            assert_eq!(level, 0.0);
         }
-        assert!(listener.playout.delay() < min_delay + Micros::from_millis(20));
     }
+    assert!(loud_blocks > 100 && listener.playout.level() == 0.0);
 }
 
 #[test]

@@ -27,7 +27,7 @@ const LAST_CHANNEL: i64 = CHANNELS as i64 - 1;
 ///
 /// Speech is played by an [AudioStreamPlayer3D], [AudioStreamPlayer2D] or [AudioStreamPlayer]
 /// child, whose stream is replaced. Without such a child, the node creates an
-/// [AudioStreamPlayer3D]. Speech is never played ahead of the player's head and hands, and
+/// [AudioStreamPlayer3D]. Speech has its own delay, independent of the player's hands, and
 /// continues while the tree is paused.
 ///
 /// The microphone is opened when this player first has a voice in a session with a network, and

@@ -5,7 +5,7 @@ use godot::{
     prelude::*,
 };
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::NodeId,
     time::Micros,
     voice::{Scope, Source, VoiceSettings},
 };
@@ -103,7 +103,7 @@ impl VoicePass {
             Some((voice, node)) => self.speak(session, &voice, node, elapsed),
             None => self.capture.skip(),
         }
-        self.receive(session, elapsed);
+        self.receive(elapsed);
         self.play(session, voices);
         if let Some(worker) = self.worker.as_ref().filter(|_| me.is_some()) {
             worker.wake();
@@ -224,15 +224,11 @@ impl VoicePass {
         Input::singleton().is_action_pressed(action)
     }
 
-    fn receive(&mut self, session: &SessionHandle, elapsed: Micros) {
+    fn receive(&mut self, elapsed: Micros) {
         let Some(worker) = &mut self.worker else {
             return;
         };
-        let min_delay = session.with(|state| {
-            let unmeasured = playout_delay(state, PlayerId::SERVER);
-            state.clock.delay_max().max(unmeasured)
-        });
-        worker.set_pace(self.pace.lead(elapsed), min_delay);
+        worker.set_lead(self.pace.lead(elapsed));
         while let Some(event) = worker.next_event() {
             match event {
                 Event::Opened(stream) => {
@@ -252,7 +248,6 @@ impl VoicePass {
     fn play(&mut self, session: &SessionHandle, voices: &Shared<Voices>) {
         for Speaker { stream, output } in &mut self.speakers {
             let speaker = stream.speaker();
-            stream.set_min_delay(session.with(|state| playout_delay(state, speaker)));
             let voice = voices.borrow().of(speaker).map(|(voice, _)| voice);
             let placement = match &voice {
                 Some(voice) => Some(placement(voice, stream.is_radio())),
@@ -282,11 +277,6 @@ fn online_session(state: &SessionState) -> Option<u64> {
     let connection = &state.connection;
     (connection.is_joined() && connection.threads().is_some() && !game_server::has_started())
         .then(|| connection.session_number())
-}
-
-/// How far in the past a player's head and hands are shown.
-fn playout_delay(state: &SessionState, player: PlayerId) -> Micros {
-    state.clock.now() - state.clock.shown_at(player)
 }
 
 /// In a 2D scene, the voice is where its parent is.

@@ -20,21 +20,14 @@ const CAPACITY: Micros = Micros::from_millis(500);
 /// The length of the buffer that [`StreamWriter::fill`] needs.
 pub(super) const BLOCK_SAMPLES: usize = samples(LEAD_MAX);
 
-/// Local times in microseconds, which the main thread writes.
-#[derive(Debug)]
-struct Timing {
-    /// See [`Timeline`].
-    origin: AtomicU64,
-    min_delay: AtomicU64,
-}
-
 /// The voice thread's end.
 #[derive(Debug)]
 pub(super) struct StreamWriter {
     is_radio: bool,
     samples: Producer<Vector2>,
     statuses: Producer<(Micros, VoiceStatus)>,
-    timing: Arc<Timing>,
+    /// The origin of the [`Timeline`] in microseconds, which the main thread writes.
+    origin: Arc<AtomicU64>,
     written: usize,
 }
 
@@ -47,7 +40,7 @@ pub(super) struct StreamReader {
     /// The status of each block, and when the block is due.
     statuses: Consumer<(Micros, VoiceStatus)>,
     status: VoiceStatus,
-    timing: Arc<Timing>,
+    origin: Arc<AtomicU64>,
     timeline: Timeline,
 }
 
@@ -56,19 +49,15 @@ pub(super) fn open(
     speaker: PlayerId,
     is_radio: bool,
     origin: Micros,
-    min_delay: Micros,
 ) -> (StreamWriter, StreamReader) {
     let (samples_in, samples_out) = RingBuffer::new(samples(CAPACITY));
     let (statuses_in, statuses_out) = RingBuffer::new((2 * CAPACITY.0 / TICK.0) as usize);
-    let timing = Arc::new(Timing {
-        origin: origin.0.into(),
-        min_delay: min_delay.0.into(),
-    });
+    let shared_origin = Arc::new(AtomicU64::new(origin.0));
     let writer = StreamWriter {
         is_radio,
         samples: samples_in,
         statuses: statuses_in,
-        timing: Arc::clone(&timing),
+        origin: Arc::clone(&shared_origin),
         written: 0,
     };
     let reader = StreamReader {
@@ -77,7 +66,7 @@ pub(super) fn open(
         samples: samples_out,
         statuses: statuses_out,
         status: VoiceStatus::default(),
-        timing,
+        origin: shared_origin,
         timeline: Timeline::new(origin),
     };
     (writer, reader)
@@ -96,7 +85,7 @@ impl StreamWriter {
         lead: Micros,
         block: &mut [f32; BLOCK_SAMPLES],
     ) {
-        let due = Micros(self.timing.origin.load(Relaxed)) + duration(self.written);
+        let due = Micros(self.origin.load(Relaxed)) + duration(self.written);
         let count = samples((now + lead).since(due).min(LEAD_MAX)).min(self.samples.slots());
         let Some(chunk) = self
             .samples
@@ -107,7 +96,6 @@ impl StreamWriter {
             return;
         };
         let block = &mut block[..count];
-        playout.set_min_delay(Micros(self.timing.min_delay.load(Relaxed)));
         playout.pull(block, now, samples(due.since(now)));
         self.written += chunk.fill_from_iter(block.iter().copied().map(Vector2::splat));
         let status = VoiceStatus {
@@ -132,11 +120,6 @@ impl StreamReader {
         self.samples.is_abandoned()
     }
 
-    /// Sets the time after its capture before which no sample is played.
-    pub(super) fn set_min_delay(&self, delay: Micros) {
-        self.timing.min_delay.store(delay.0, Relaxed);
-    }
-
     /// The status of the samples that are being played.
     pub(super) fn status(&mut self, now: Micros) -> VoiceStatus {
         while let Ok(&(due, status)) = self.statuses.peek()
@@ -151,7 +134,7 @@ impl StreamReader {
     /// Replaces `buffer` with the samples for a generator that still holds `queued` ones.
     pub(super) fn read(&mut self, now: Micros, queued: usize, buffer: &mut PackedVector2Array) {
         let transfer = self.timeline.advance(now, queued, self.samples.slots());
-        self.timing.origin.store(self.timeline.origin().0, Relaxed);
+        self.origin.store(self.timeline.origin().0, Relaxed);
         if let Ok(dropped) = self.samples.read_chunk(transfer.dropped) {
             dropped.commit_all();
         }

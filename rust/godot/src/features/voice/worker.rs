@@ -76,8 +76,6 @@ pub(super) enum Event {
 #[derive(Debug, Default)]
 struct Gauges {
     lead_us: AtomicU64,
-    /// Applies to a new stream, until the main thread has set that of its speaker.
-    min_delay_us: AtomicU64,
     encoded_at_us: AtomicU64,
     level_bits: AtomicU32,
     is_speaking: AtomicBool,
@@ -161,10 +159,9 @@ impl Worker {
         self.send(samples, command);
     }
 
-    /// Sets how far ahead speech is decoded, and the delay of speakers who begin.
-    pub(super) fn set_pace(&self, lead: Micros, min_delay: Micros) {
+    /// Sets how far ahead speech is decoded.
+    pub(super) fn set_lead(&self, lead: Micros) {
         self.gauges.lead_us.store(lead.0, Relaxed);
-        self.gauges.min_delay_us.store(min_delay.0, Relaxed);
     }
 
     /// The status of this player's speech.
@@ -321,8 +318,7 @@ impl VoiceThread {
         decoder.heard_at = now;
         if is_outdated && !self.events.is_full() {
             let origin = now + Micros(self.gauges.lead_us.load(Relaxed));
-            let min_delay = Micros(self.gauges.min_delay_us.load(Relaxed));
-            let (writer, reader) = stream::open(heard.speaker, is_radio, origin, min_delay);
+            let (writer, reader) = stream::open(heard.speaker, is_radio, origin);
             (decoder.stream, decoder.opened_at) = (Some(writer), now);
             _ = self.events.push(Event::Opened(reader));
         }
