@@ -89,12 +89,9 @@ pub const PUSH_BATCH_PLAYERS_MIN: usize = 9;
 pub const PUSH_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
 /// How far a datagram's send time may be ahead of session time.
 pub const CLOCK_OFFSET_MAX: Micros = Micros::from_millis(500);
-/// The extra distance that a hand may move between two samples, on top of the speed limit, in
+/// The extra distance that a hand may move in any span of time, on top of the speed limit, in
 /// meters. It allows for noise and quantization.
 pub const MOVE_SLACK_M: f32 = 0.1;
-/// Speed is checked only between samples that are at most this far apart. No client interpolates
-/// over a longer gap.
-pub const MOVE_JUDGED_MAX: Micros = Micros::from_secs(1);
 /// The maximum size of the input batches that are stored for late joiners, in bytes.
 pub const POSES_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The time window over which lost datagrams are counted.
@@ -206,9 +203,9 @@ pub const RELAY_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
 /// A batch is sent early when it holds this many bytes: about half of what the transport accepts at
 /// once.
 pub const RELAY_BATCH_BYTES_MAX: usize = 8 * 1024;
-/// The default limit for the data that one player receives, in bytes per second. Small rooms stay
-/// far below it, and congestion control protects slower links.
-pub const PLAYER_BANDWIDTH: u32 = 2_000_000;
+/// The default limit for the data that one player receives, in bytes per second. A headset on home
+/// Wi-Fi carries these 8 Mbit/s like one video stream. Congestion control protects slower links.
+pub const PLAYER_BANDWIDTH: u32 = 1_000_000;
 /// The time over which a budget averages the rates of frames and of live data.
 pub const BUDGET_AVERAGE_TIME: Micros = Micros::from_millis(250);
 /// How long live data can save up its budget. A sender that waits longer loses the excess.

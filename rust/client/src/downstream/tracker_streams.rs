@@ -62,7 +62,10 @@ impl TrackerStreams {
         let newest_before = dedup.newest();
         let mut times = BatchTimes::default();
         decode_batch(batch.bytes, batch.sent_at, |frame| {
-            times.add(frame.sampled_at);
+            // A jump is repeated without the samples that follow it.
+            if !frame.is_jump || newest_before < Some(frame.sampled_at) {
+                times.add(frame.sampled_at);
+            }
             emit_if_new(node, frame, dedup, counters, emit);
         })?;
         let connects = newest_before

@@ -6,6 +6,7 @@
 //! proposal. The oldest data is written first, so nothing starves under the rate limit.
 
 mod demand;
+mod last_jump;
 mod latest_value;
 mod node_names;
 mod noise;
@@ -26,7 +27,7 @@ use synced_protocol::{
     push::{Ack, ValueCheck},
     rate_limit::{RateLimit, TokenBucket},
     sketch::Epsilon,
-    time::Micros,
+    time::{Micros, Now},
     value::Value,
 };
 use synced_world::World;
@@ -53,6 +54,8 @@ use crate::{
 /// Datagrams are allocated in chunks of this size; a chunk is freed when all of its datagrams are
 /// sent.
 const CHUNK_BYTES: usize = 32 * 1024;
+/// The samples of a frame are sent at once if it ends at most this long before the interval does.
+const FRAME_EARLY_MAX: Micros = Micros::from_millis(4);
 
 /// The live lane from this client to its server.
 #[derive(Debug)]
@@ -72,6 +75,8 @@ pub(crate) struct Upstream {
     sequence: u32,
     /// The time at which to read the trackers next.
     tick_at: Micros,
+    /// The last time at which the end of a frame has caused that.
+    frame_sent_at: Micros,
 }
 
 impl Upstream {
@@ -97,6 +102,7 @@ impl Upstream {
             rate_limit: None,
             sequence: 0,
             tick_at: Micros::ZERO,
+            frame_sent_at: Micros::ZERO,
         }
     }
 
@@ -131,10 +137,18 @@ impl Upstream {
         self.values.superseded(key, at);
     }
 
-    /// Records the end of the game's frame. Its values wait only if they can share a packet with
-    /// the next samples.
-    pub(crate) fn end_frame(&mut self, now: Micros) {
-        if self.trackers.is_empty() || self.tick_at > now + self.config.push.local_delta_max_age {
+    /// Records the end of the game's frame. Samples that are taken once per frame leave now. The
+    /// frame's values wait only for a proposal, which relaying them would delay on the server, or
+    /// if they can share a packet with the next samples.
+    pub(crate) fn end_frame(&mut self, now: Micros, has_proposal: bool) {
+        if now.since(self.frame_sent_at) + FRAME_EARLY_MAX >= self.pace(now)
+            && self.trackers.iter().any(TrackerSender::has_sample_of_frame)
+        {
+            (self.tick_at, self.frame_sent_at) = (now, now);
+        }
+        let is_tick_near =
+            !self.trackers.is_empty() && self.tick_at <= now + self.config.push.local_delta_max_age;
+        if !has_proposal && !is_tick_near {
             self.values.end_frame();
         }
     }
@@ -239,9 +253,12 @@ impl Upstream {
     }
 
     /// Records the finest level at which any player needs this player's trackers.
-    pub(crate) fn set_demand(&mut self, now: Micros, level: Level) {
-        self.demand = TrackerDemand::new(now, level);
-        self.tick_at = self.tick_at.min(now + self.pace(now));
+    pub(crate) fn set_demand(&mut self, now: Micros, level: Level, phase: Micros, uplink: Micros) {
+        let before = self.pace(now);
+        self.demand = TrackerDemand::new(now, level, phase, uplink);
+        if self.pace(now) < before {
+            self.tick_at = self.tick_at.min(now + self.pace(now));
+        }
     }
 
     /// The interval between datagrams with samples.
@@ -289,7 +306,7 @@ impl Upstream {
         let tick = !self.trackers.is_empty() && now >= self.tick_at;
         if tick {
             self.read_trackers(now, clock, meter);
-            self.advance_tick(now);
+            self.tick_at = self.next_tick(now, clock);
         }
         if tick || self.flush_at().is_some_and(|at| at <= now) {
             self.flush(now, clock, meter, &mut send);
@@ -331,15 +348,23 @@ impl Upstream {
         self.trackers.retain(|tracker| !tracker.is_done());
     }
 
-    /// Keeps ticks regular when the driver wakes late, unless it missed a whole tick.
-    fn advance_tick(&mut self, now: Micros) {
+    fn next_tick(&self, now: Micros, clock: &ClockSync) -> Micros {
         let pace = self.pace(now);
-        let next = self.tick_at + pace;
-        self.tick_at = if now >= self.tick_at && next > now {
-            next
-        } else {
-            now + pace
+        // The next frame brings the next samples. Ticks in between would double the packets, which
+        // only the short interval of the exact level is worth.
+        if self.tick_at == self.frame_sent_at && pace > FRAME_EARLY_MAX {
+            return now + pace + pace;
+        }
+        let times = Now {
+            local: now,
+            session: clock.session_time(now),
         };
+        match self.demand.aligned_wait(times, self.config.send_interval) {
+            Some(wait) => now + wait,
+            // Ticks stay regular when the driver wakes late, unless it has missed a whole tick.
+            None if self.tick_at + pace > now => self.tick_at + pace,
+            None => now + pace,
+        }
     }
 
     fn flush(

@@ -4,7 +4,7 @@ use std::slice::SliceIndex;
 
 use synced_protocol::input::InputFrame;
 
-use super::{noise::ErrorBounds, thinning::mark_between};
+use super::{last_jump::LastJump, noise::ErrorBounds, thinning::mark_between};
 use crate::limits::{REDUNDANCY_MAX, TRACKER_BACKLOG_MAX};
 
 /// The maximum number of buffered batches. Each datagram adds a new batch and repeats the oldest
@@ -25,6 +25,7 @@ pub(super) struct ResendBuffer {
     /// Batches that are still repeated, the oldest first; `frames` begins with their samples.
     sent: [SentBatch; BATCHES_MAX],
     count: usize,
+    last_jump: LastJump,
     /// The samples for the next datagram.
     selected: Vec<InputFrame>,
     kept: Vec<bool>,
@@ -57,6 +58,7 @@ impl Default for ResendBuffer {
             anchor: None,
             sent: [SentBatch::default(); BATCHES_MAX],
             count: 0,
+            last_jump: LastJump::default(),
             selected: Vec::with_capacity(2 * TRACKER_BACKLOG_MAX),
             kept: Vec::with_capacity(2 * TRACKER_BACKLOG_MAX),
         }
@@ -75,6 +77,7 @@ impl ResendBuffer {
 
     /// Adds new samples. Returns the number of unsent samples that had to be dropped.
     pub(super) fn push(&mut self, new: &[InputFrame]) -> usize {
+        new.iter().for_each(|frame| self.last_jump.observe(frame));
         self.frames.extend_from_slice(new);
         let from = self.sent_count();
         let too_many = (self.frames.len() - from).saturating_sub(TRACKER_BACKLOG_MAX);
@@ -110,6 +113,7 @@ impl ResendBuffer {
         } else {
             self.selected.extend_from_slice(&self.frames[start..end]);
         }
+        self.last_jump.add_to(&mut self.selected);
         let repeated = self.selected.len() - (end - repeated);
         (&self.selected, repeated)
     }

@@ -13,6 +13,9 @@ use super::{
 };
 use crate::{clock::ClockSync, limits::TRACKER_BACKLOG_MAX, stats::SessionMeter};
 
+/// A source whose samples are further apart is taken to follow the game's frames.
+const FRAME_MIN: Micros = Micros::from_millis(5);
+
 /// The source of a tracker's samples.
 #[derive(Debug)]
 pub(super) struct SampleSource {
@@ -24,6 +27,10 @@ pub(super) struct SampleSource {
     read: Vec<InputFrame>,
     kept: Vec<bool>,
     newest: Micros,
+    /// Whether a dropped sample was a jump, or may have been one.
+    is_next_jump: bool,
+    /// The time between the two newest samples.
+    step: Micros,
 }
 
 impl SampleSource {
@@ -36,6 +43,8 @@ impl SampleSource {
             read: Vec::with_capacity(TRACKER_BACKLOG_MAX),
             kept: Vec::with_capacity(TRACKER_BACKLOG_MAX),
             newest: Micros::ZERO,
+            step: Micros::ZERO,
+            is_next_jump: false,
         }
     }
 
@@ -57,6 +66,11 @@ impl SampleSource {
         self.source = source;
         self.precision = precision;
         self.noise = NoiseEstimator::default();
+    }
+
+    /// Whether a sample waits, and the next one will not come before the game's next frame.
+    pub(super) fn has_sample_of_frame(&self) -> bool {
+        self.step > FRAME_MIN && !self.source.is_empty()
     }
 
     /// Whether the capture thread has ended and all its samples were read.
@@ -90,11 +104,15 @@ impl SampleSource {
     pub(super) fn clear(&mut self) {
         while self.source.pop().is_ok() {}
         self.read.clear();
+        self.is_next_jump = self.newest > Micros::ZERO;
     }
 
     fn convert(&mut self, mut frame: InputFrame, now: Micros, clock: &ClockSync) {
         frame.sampled_at = clock.session_time(frame.sampled_at.min(now));
+        self.is_next_jump |= frame.is_jump;
         if frame.sampled_at > self.newest && is_finite(&frame) {
+            frame.is_jump = std::mem::take(&mut self.is_next_jump);
+            self.step = frame.sampled_at.since(self.newest);
             self.newest = frame.sampled_at;
             self.noise.learn(&frame);
             self.read.push(frame);

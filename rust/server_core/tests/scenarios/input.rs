@@ -12,8 +12,7 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::{
-    BlockRejections, InputLimits, Limits, RateLimit, ServerConfig,
-    config::{MOVE_JUDGED_MAX, MOVE_SLACK_M},
+    BlockRejections, InputLimits, Limits, RateLimit, ServerConfig, config::MOVE_SLACK_M,
 };
 
 const MILLISECOND: Micros = Micros::from_millis(1);
@@ -193,16 +192,67 @@ fn input_resumes_after_a_rejected_jump_once_the_implied_speed_is_plausible() {
 }
 
 #[test]
-fn after_a_second_without_samples_a_hand_may_be_anywhere() {
+fn the_speed_limit_also_applies_across_a_pause() {
     let mut test = HandTest::new();
-    let here = test.at(0.0);
-    assert!(test.send_frames(&[here]));
-    test.session.advance(MOVE_JUDGED_MAX);
-    let too_soon = test.at(200.0);
-    assert!(!test.send_frames(&[too_soon]));
+    assert!(test.send_frames(&[test.at(0.0)]));
+    test.session.advance(Micros::from_secs(2));
+    assert!(!test.send_frames(&[test.at(101.0)]));
+    assert!(test.send_frames(&[test.at(99.0)]));
+}
+
+#[test]
+fn dense_timestamps_do_not_multiply_the_slack() {
+    for per_batch in [1, 20] {
+        let mut test = HandTest::new();
+        let frames = (0..20_u8).map(|step| {
+            test.session.advance(Micros(10));
+            test.at(0.09 * f32::from(step))
+        });
+        let frames: Vec<_> = frames.collect();
+        let relayed = frames.chunks(per_batch).filter(|it| test.send_frames(it));
+        assert_eq!(relayed.count(), 2 / per_batch);
+    }
+}
+
+#[test]
+fn a_backdated_sample_neither_leaps_nor_prepares_a_leap() {
+    let mut test = HandTest::new();
+    let long_ago = test.at(20.0);
+    test.session.advance(Micros::from_secs(1));
+    let just_before = test.at(20.0);
     test.session.advance(MILLISECOND);
-    let there = test.at(200.0);
-    assert!(test.send_frames(&[there]));
+    assert!(test.send_frames(&[test.at(0.0)]));
+    test.session.advance(MILLISECOND);
+    assert!(!test.send_frames(&[just_before]));
+    for is_jump in [false, true] {
+        assert!(!test.send_frames(&[
+            InputFrame {
+                is_jump,
+                ..long_ago
+            },
+            test.at(20.0)
+        ]));
+    }
+    assert_eq!(test.rejections().speed, 3);
+}
+
+#[test]
+fn a_repeated_jump_is_relayed_with_the_samples_around_it_at_any_age() {
+    let mut test = HandTest::new();
+    let before = test.at(0.0);
+    assert!(test.send_frames(&[before]));
+    test.session.advance(MILLISECOND);
+    let jump = InputFrame {
+        is_jump: true,
+        ..test.at(900.0)
+    };
+    for _ in 0..2 {
+        test.session.advance(MILLISECOND);
+        assert!(test.send_frames(&[before, jump, test.at(900.0)]));
+    }
+    test.session.advance(InputLimits::DEFAULT.age_max);
+    assert!(test.send_frames(&[jump, test.at(900.0)]));
+    assert!(!test.send_frames(&[jump]));
 }
 
 #[test]

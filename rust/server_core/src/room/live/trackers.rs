@@ -114,7 +114,7 @@ impl Trackers {
     ) -> Result<(), DecodeError> {
         let mut newest = None;
         decode_batch(&pose.batch, pose.sent_at, |frame| {
-            newest = Some(SamplePoint::of(&frame));
+            newest = Some(SamplePoint::trusted(newest, &frame));
         })?;
         let tracker = self
             .trackers

@@ -13,7 +13,7 @@ use synced_protocol::{
 use synced_world::World;
 
 use crate::{
-    config::{InputLimits, MOVE_JUDGED_MAX, MOVE_SLACK_M},
+    config::{InputLimits, MOVE_SLACK_M},
     stats::BlockRejections,
 };
 
@@ -61,14 +61,50 @@ impl fmt::Display for InputViolation {
 pub(crate) struct SamplePoint {
     pub(crate) at: Micros,
     position: Vec3,
+    /// What is left of [`MOVE_SLACK_M`]. Only movement below the speed limit restores it.
+    slack_m: f32,
+    /// The time of the last known jump.
+    jumped_at: Micros,
 }
 
 impl SamplePoint {
-    pub(crate) const fn of(frame: &InputFrame) -> Self {
+    /// The point of a sample that needs no check. `before` is that of the previous sample.
+    pub(crate) fn trusted(before: Option<Self>, frame: &InputFrame) -> Self {
+        let jumped_at = frame.is_jump.then_some(frame.sampled_at);
         Self {
             at: frame.sampled_at,
             position: frame.position,
+            slack_m: MOVE_SLACK_M,
+            jumped_at: jumped_at
+                .or(before.map(|it| it.jumped_at))
+                .unwrap_or_default(),
         }
+    }
+
+    /// The point of a sample that must be a jump, or within reach of the previous sample.
+    fn checked(
+        before: Option<Self>,
+        frame: &InputFrame,
+        limits: &InputLimits,
+    ) -> Result<Self, InputViolation> {
+        let mut point = Self::trusted(before, frame);
+        if let Some(before) = before.filter(|_| !frame.is_jump) {
+            point.slack_m = (before.slack_m - before.excess_m(frame, limits)).min(MOVE_SLACK_M);
+        }
+        (point.slack_m >= 0.0)
+            .then_some(point)
+            .ok_or(InputViolation::Speed)
+    }
+
+    /// Whether the hand can have come here from an earlier sample.
+    fn can_follow(&self, earlier: &InputFrame, limits: &InputLimits) -> bool {
+        earlier.sampled_at < self.jumped_at || self.excess_m(earlier, limits) <= MOVE_SLACK_M
+    }
+
+    /// How much farther away an earlier or later sample is than the speed limit allows.
+    fn excess_m(&self, frame: &InputFrame, limits: &InputLimits) -> f32 {
+        let seconds = Micros(self.at.0.abs_diff(frame.sampled_at.0)).as_secs_f64() as f32;
+        self.position.distance(frame.position) - limits.speed_mps_max as f32 * seconds
     }
 }
 
@@ -77,7 +113,7 @@ impl SamplePoint {
 pub(crate) struct CheckedBatch {
     /// How many samples are newer than the newest known one.
     pub(crate) new_samples: usize,
-    /// The last sample, against which the next batch is checked.
+    /// The newest sample, against which the next batch is checked.
     pub(crate) newest: SamplePoint,
 }
 
@@ -91,20 +127,9 @@ pub(crate) fn check_batch(
     previous: Option<SamplePoint>,
     frames: &mut Vec<InputFrame>,
 ) -> Result<Result<CheckedBatch, InputViolation>, DecodeError> {
-    let mut check = BatchCheck {
-        limits,
-        oldest,
-        previous,
-        last: None,
-        new_samples: 0,
-        violation: None,
-    };
     frames.clear();
-    decode_batch(batch, sent_at, |frame| {
-        check.add(&frame);
-        frames.push(frame);
-    })?;
-    Ok(check.finish())
+    decode_batch(batch, sent_at, |frame| frames.push(frame))?;
+    Ok(check_frames(limits, frames, oldest, previous))
 }
 
 /// Checks that a live property accepts a value.
@@ -136,66 +161,49 @@ pub(crate) fn check_joints(
     Ok(within_area(limits, positions))
 }
 
-struct BatchCheck<'a> {
-    limits: &'a InputLimits,
+/// Checks samples that are sorted by time. A batch without samples is invalid.
+fn check_frames(
+    limits: &InputLimits,
+    frames: &[InputFrame],
     oldest: Micros,
     previous: Option<SamplePoint>,
-    last: Option<SamplePoint>,
-    new_samples: usize,
-    violation: Option<InputViolation>,
+) -> Result<CheckedBatch, InputViolation> {
+    frames
+        .iter()
+        .try_for_each(|frame| check_frame(limits, frame))?;
+    let first = match frames {
+        // Senders repeat their last jump for longer than other samples.
+        [jump, first, ..] if jump.is_jump => first,
+        [first, ..] => first,
+        [] => return Err(InputViolation::Samples),
+    };
+    if first.sampled_at < oldest {
+        return Err(InputViolation::Age);
+    }
+    let is_old = |frame: &InputFrame| previous.is_some_and(|it| frame.sampled_at <= it.at);
+    let (old, new) = frames.split_at(frames.partition_point(is_old));
+    if previous.is_some_and(|it| !old.iter().all(|frame| it.can_follow(frame, limits))) {
+        return Err(InputViolation::Speed);
+    }
+    let step = |before, frame| SamplePoint::checked(before, frame, limits).map(Some);
+    old.iter().try_fold(None, step)?;
+    // New samples continue from the accepted one, whatever the batch claims about the past.
+    let newest = new.iter().try_fold(previous, step)?;
+    Ok(CheckedBatch {
+        new_samples: new.len(),
+        newest: newest.ok_or(InputViolation::Samples)?,
+    })
 }
 
-impl BatchCheck<'_> {
-    fn add(&mut self, frame: &InputFrame) {
-        let point = SamplePoint::of(frame);
-        let violation = self.violation_of(frame, point);
-        self.violation = self.violation.or(violation);
-        self.new_samples +=
-            usize::from(self.previous.is_none_or(|previous| previous.at < point.at));
-        self.last = Some(point);
-    }
-
-    fn violation_of(&self, frame: &InputFrame, point: SamplePoint) -> Option<InputViolation> {
-        let limits = self.limits;
-        let is_faster = |velocity: Vec3, limit: u32| velocity.length_squared() > square(limit);
-        if within_area(limits, iter::once(point.position)).is_err() {
-            Some(InputViolation::Area)
-        } else if is_faster(frame.angular_velocity, limits.angular_speed_radps_max) {
-            Some(InputViolation::AngularSpeed)
-        } else if is_faster(frame.linear_velocity, limits.speed_mps_max)
-            || self.is_too_far(frame, point)
-        {
-            Some(InputViolation::Speed)
-        } else {
-            (point.at < self.oldest).then_some(InputViolation::Age)
-        }
-    }
-
-    /// Whether a sample that is not marked as a jump is too far from the previous one.
-    fn is_too_far(&self, frame: &InputFrame, point: SamplePoint) -> bool {
-        let last = self.last.or(self.previous);
-        let Some(last) = last.filter(|last| !frame.is_jump && last.at <= point.at) else {
-            return false;
-        };
-        let span = point.at.since(last.at);
-        if span > MOVE_JUDGED_MAX {
-            return false;
-        }
-        let seconds = span.as_secs_f64() as f32;
-        let reach = self.limits.speed_mps_max as f32 * seconds + MOVE_SLACK_M;
-        last.position.distance_squared(point.position) > reach * reach
-    }
-
-    /// Returns the result of the check. A batch without samples is invalid.
-    fn finish(self) -> Result<CheckedBatch, InputViolation> {
-        match (self.violation, self.last) {
-            (Some(violation), _) => Err(violation),
-            (None, None) => Err(InputViolation::Samples),
-            (None, Some(newest)) => Ok(CheckedBatch {
-                new_samples: self.new_samples,
-                newest,
-            }),
-        }
+fn check_frame(limits: &InputLimits, frame: &InputFrame) -> Result<(), InputViolation> {
+    let is_faster = |velocity: Vec3, limit: u32| velocity.length_squared() > square(limit);
+    within_area(limits, iter::once(frame.position))?;
+    if is_faster(frame.angular_velocity, limits.angular_speed_radps_max) {
+        Err(InputViolation::AngularSpeed)
+    } else if is_faster(frame.linear_velocity, limits.speed_mps_max) {
+        Err(InputViolation::Speed)
+    } else {
+        Ok(())
     }
 }
 
