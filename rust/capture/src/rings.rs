@@ -5,10 +5,9 @@ use std::sync::{
     atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
 };
 
-use glam::Vec3;
 use rtrb::{Consumer, Producer, RingBuffer};
 use serde_json::{Value, json};
-use synced_client::TrackerFeed;
+use synced_client::{TrackerFeed, playout::Curve};
 use synced_protocol::input::{HandJoints, InputFrame, Pose, Precision};
 
 /// The capacity of the ring buffer to the network thread: a quarter of a second at 1 kHz.
@@ -42,7 +41,9 @@ struct RingCounters {
 pub struct SampleWriter {
     network: RingProducers,
     main: RingProducers,
-    last: Pose,
+    last: Option<InputFrame>,
+    /// Whether the network thread has missed a jump, because its ring buffer was full.
+    is_jump_unsent: bool,
     is_next_jump: Arc<AtomicBool>,
     counters: Arc<RingCounters>,
 }
@@ -88,7 +89,8 @@ pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
             aim,
             joints,
         },
-        last: Pose::default(),
+        last: None,
+        is_jump_unsent: false,
         is_next_jump: is_next_jump.clone(),
         counters: counters.clone(),
     };
@@ -111,23 +113,22 @@ pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
 
 impl SampleWriter {
     /// Writes a sample. If a reader's ring buffer is full, that reader misses the sample.
+    ///
+    /// A step that no hand can make is marked as a jump, or the server would refuse it.
     pub fn sample(&mut self, mut frame: InputFrame) {
-        if self.is_next_jump.swap(false, Relaxed) {
-            // A velocity computed across the jump would make receivers overshoot.
-            frame.linear_velocity = Vec3::ZERO;
-            frame.angular_velocity = Vec3::ZERO;
-            frame.is_jump = true;
-        }
+        let last = self.last.replace(frame);
+        frame.is_jump |= self.is_next_jump.swap(false, Relaxed)
+            || last.is_some_and(|last| Curve::between(&last, &frame).is_jump());
         let counters = &*self.counters;
         counters.samples.fetch_add(1, Relaxed);
-        let pose = Pose {
-            position: frame.position,
-            orientation: frame.orientation,
-        };
-        if std::mem::replace(&mut self.last, pose) == pose {
+        let pose = |it: InputFrame| (it.position, it.orientation);
+        if pose(last.unwrap_or_default()) == pose(frame) {
             counters.repeats.fetch_add(1, Relaxed);
         }
-        if !self.network.samples.is_abandoned() && self.network.samples.push(frame).is_err() {
+        let is_jump = std::mem::take(&mut self.is_jump_unsent) || frame.is_jump;
+        let network = &mut self.network.samples;
+        if !network.is_abandoned() && network.push(InputFrame { is_jump, ..frame }).is_err() {
+            self.is_jump_unsent = is_jump;
             counters.network_overflows.fetch_add(1, Relaxed);
         }
         if self.main.samples.push(frame).is_err() {
@@ -204,6 +205,8 @@ impl SampleReader {
 
 #[cfg(test)]
 mod tests {
+    use glam::Vec3;
+
     use super::*;
 
     #[test]

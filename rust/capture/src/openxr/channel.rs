@@ -1,6 +1,7 @@
 //! Converts one controller's located poses to samples.
 
 use glam::Vec3;
+use synced_client::playout::VelocityEstimator;
 use synced_protocol::{
     input::{Controls, HandJoints, InputFrame, JOINTS, Joint, Pose},
     time::Micros,
@@ -10,7 +11,6 @@ use super::{
     convert::Located,
     space_mapping::{SpaceMapping, angle_between},
     spaces::ChannelHandles,
-    velocity::VelocityEstimator,
 };
 use crate::rings::SampleWriter;
 
@@ -60,9 +60,8 @@ impl ControllerChannel {
     }
 
     /// Marks the next sample as a jump, because the reference space has moved.
-    pub(super) fn jump(&mut self) {
+    pub(super) const fn jump(&mut self) {
         self.is_next_jump = true;
-        self.motion.forget();
     }
 
     /// Writes a sample, unless the controller is not tracked.
@@ -78,16 +77,16 @@ impl ControllerChannel {
             return;
         };
         self.is_tracked = true;
-        let (linear_velocity, angular_velocity) = self.velocities(now, pose, found);
-        self.writer.sample(mapping.sample(&InputFrame {
+        let mut frame = InputFrame {
             sampled_at: now,
             position: pose.position,
             orientation: pose.orientation,
-            linear_velocity,
-            angular_velocity,
             controls: self.controls,
             is_jump: std::mem::take(&mut self.is_next_jump),
-        }));
+            ..InputFrame::default()
+        };
+        (frame.linear_velocity, frame.angular_velocity) = self.velocities(frame, found);
+        self.writer.sample(mapping.sample(&frame));
         if let Some(aim) = aim.pose {
             self.aim(mapping.relative(relative_to(pose, aim)));
         }
@@ -113,15 +112,16 @@ impl ControllerChannel {
     }
 
     /// The runtime's velocities if available, otherwise estimates from the poses.
-    fn velocities(&mut self, now: Micros, pose: Pose, found: &Located) -> (Vec3, Vec3) {
-        if let (Some(linear), Some(angular)) = (found.linear_velocity, found.angular_velocity) {
-            return (linear, angular);
-        }
-        let (linear, angular) = self.motion.velocities(now, pose);
-        (
-            found.linear_velocity.unwrap_or(linear),
-            found.angular_velocity.unwrap_or(angular),
-        )
+    fn velocities(&mut self, frame: InputFrame, found: &Located) -> (Vec3, Vec3) {
+        let reported = found.linear_velocity.zip(found.angular_velocity);
+        // The estimator must learn of every jump, because the runtime can stop reporting.
+        reported.filter(|_| !frame.is_jump).unwrap_or_else(|| {
+            let estimate = self.motion.complete(frame);
+            (
+                found.linear_velocity.unwrap_or(estimate.linear_velocity),
+                found.angular_velocity.unwrap_or(estimate.angular_velocity),
+            )
+        })
     }
 
     fn aim(&mut self, aim: Pose) {

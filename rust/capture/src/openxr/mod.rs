@@ -14,7 +14,6 @@ mod sampler_thread;
 mod session;
 mod space_mapping;
 mod spaces;
-mod velocity;
 
 pub use functions::{Enabled, Runtime, TIME_EXTENSION};
 pub use layer::NAME as LAYER_NAME;

@@ -8,7 +8,7 @@
 //!
 //! The game shows a session time slightly in the past, so that the samples on both sides of it have
 //! usually arrived. All streams of a player have the same delay, so that a hand and the object it
-//! holds stay together.
+//! holds stay together. For display, trackers are predicted from there toward the present.
 //!
 //! Once its buffers have grown, this module only allocates for values that own heap memory.
 
@@ -25,27 +25,26 @@ mod trajectory;
 mod value_buffer;
 
 mod value_stream;
+mod velocity_estimator;
 mod velocity_fit;
 
 use synced_protocol::curve::{self, rotation};
 
 pub use curve::{
-    Curve, EXTRAPOLATION_FULL, EXTRAPOLATION_MAX, HERMITE_SPAN_MAX, JUMP_M_MIN, SPEED_M_S_MAX,
+    Curve, EXTRAPOLATION_MAX, HERMITE_SPAN_MAX, JUMP_M_MIN, PREDICTION_MAX, SPEED_M_S_MAX,
     extrapolate, hermite,
 };
-pub use delay::{
-    ARRIVALS_MAX, ARRIVALS_MIN, CHECK_INTERVAL, FALL_DELAY, LATE_TIME_ONE_IN, MARGIN, PlayoutDelay,
-    RISE_MIN, STALL_ONE_IN, WINDOW,
-};
+pub(crate) use delay::PlayoutDelay;
 pub(crate) use rotation::{angle_between, rotation_vector_between};
 
-pub use delay_slew::{DelaySlew, SLEW_PERCENT_MAX};
+pub use delay_slew::DelaySlew;
 pub use interpolate::{distance, interpolate, is_spatial};
 pub use meaning::{EulerOrder, Meaning};
-pub use pose_smoother::{PoseSmoother, SMOOTHED_M_MAX, SMOOTHING};
+pub use pose_smoother::{PoseSmoother, SMOOTHING, predicted_time};
 pub use stream_budget::StreamBudget;
 pub use trajectory::{HISTORY, TRAJECTORY_SAMPLES_MAX, Trajectory};
 pub use value_buffer::{INTERPOLATION_SPAN_MAX, ValueBuffer};
 
 pub use value_stream::ValueStream;
+pub use velocity_estimator::VelocityEstimator;
 pub use velocity_fit::{FittedVelocity, fit_velocity};

@@ -20,6 +20,7 @@ pub(crate) mod rigid_body;
 pub(crate) mod room;
 pub(crate) mod rpc;
 pub(crate) mod spawnable_scene;
+pub(crate) mod tick_stamp;
 pub(crate) mod transfer;
 pub(crate) mod transplant;
 pub(crate) mod typed;

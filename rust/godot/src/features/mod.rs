@@ -3,6 +3,7 @@
 pub(crate) mod debugger;
 pub(crate) mod grab;
 pub(crate) mod inherited;
+pub(crate) mod jumps;
 pub(crate) mod lan;
 pub(crate) mod physics;
 pub(crate) mod tracking;
@@ -18,6 +19,7 @@ use crate::{state::Shared, tracker::DeviceEvents};
 pub(crate) struct Features {
     pub grabs: Shared<Grabs>,
     pub carried: Shared<grab::CarriedHolds>,
+    pub jumps: Shared<jumps::Jumps>,
     pub lan: Shared<LanDiscovery>,
     pub xr_tools: Shared<XrTools>,
     pub device_events: Shared<DeviceEvents>,

@@ -2,9 +2,11 @@
 
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::{id::NodeId, input::InputFrame};
+use synced_transport::clock;
 
-use super::xr_tools::XrTools;
+use super::{jumps::Jumps, xr_tools::XrTools};
 use crate::{
+    engine::hierarchy::self_and_ancestors,
     receive::playout,
     scene::report,
     state::{NodeHandle, SceneNode, SessionHandle, SessionState, Shared},
@@ -24,6 +26,7 @@ pub(crate) struct TrackingPass {
     unaccepted: Option<NodeHandle>,
     recorded: Vec<(NodeHandle, FinishedRecording)>,
     events: Vec<DeviceEvent>,
+    ancestors: Vec<NodeId>,
 }
 
 impl TrackingPass {
@@ -34,12 +37,27 @@ impl TrackingPass {
         session: &SessionHandle,
         tools: &Shared<XrTools>,
         devices: &Shared<DeviceEvents>,
+        jumps: &Shared<Jumps>,
     ) {
         emit_capture_events(session);
         session.with(|state| {
             self.switch(state, &tools.borrow());
             devices.with(|devices| self.take_device_events(state, devices));
+            jumps.with(|jumps| {
+                if let Some(origin) = tools.with(XrTools::take_teleported) {
+                    jumps.declare(origin);
+                }
+                jumps.collect(state, tools.borrow().hands().any_hand());
+                self.mark_jumps(state, jumps);
+            });
             self.capture(state);
+            let is_streaming = state
+                .scene
+                .trackers()
+                .any(|(.., it)| it.mode() == CaptureMode::Streamed);
+            if let Some(channel) = state.connection.channel().filter(|_| is_streaming) {
+                channel.sampled();
+            }
         });
         for (id, fault) in self.faults.drain(..) {
             report::error_at(session, id, &format!("{fault}. The tracker is disabled."));
@@ -104,7 +122,37 @@ impl TrackingPass {
         devices.take(&mut self.events);
     }
 
+    /// Marks the trackers that have jumped, and the nodes that replicate the rig's transform.
+    fn mark_jumps(&mut self, state: &mut SessionState, jumps: &Jumps) {
+        if jumps.is_empty() {
+            return;
+        }
+        state.scene.for_each_tracker(|node| {
+            let is_own = node.is_alive() && node.tracker().is_some_and(|it| it.is_capturing());
+            let Some((tracker, _, root)) = node.tracked().filter(|_| is_own) else {
+                return;
+            };
+            if jumps.carries(root) {
+                tracker.teleported();
+            } else if jumps.is_recentered() {
+                tracker.recentered();
+            }
+            if jumps.has_rig_jumped() {
+                let above = self_and_ancestors(root).skip(1);
+                self.ancestors
+                    .extend(above.filter_map(|it| state.directory.id_of(it.instance_id())));
+            }
+        });
+        for id in self.ancestors.drain(..) {
+            // A physics body, such as a vehicle, detects its own teleports.
+            if let Some(node) = state.scene.get_mut(id).filter(|it| it.body().is_none()) {
+                node.jumped_with(state.connection.me());
+            }
+        }
+    }
+
     fn capture(&mut self, state: &mut SessionState) {
+        let time = state.clock.frame_time(clock::now());
         let (now, offset_us) = (state.clock.now(), state.clock.offset_us());
         state.scene.for_each_tracker(|node| {
             let is_alive = node.is_alive();
@@ -114,7 +162,7 @@ impl TrackingPass {
             if let Some(recorded) = tracker.take_recorded() {
                 self.recorded.push((handle.clone(), recorded));
             }
-            if let Some(frame) = tracker.capture_frame(root, &self.events)
+            if let Some(frame) = tracker.capture_frame(root, &self.events, time)
                 && let Ok(root) = root.clone().try_cast::<Node3D>()
             {
                 self.moved.push((root, frame));

@@ -19,11 +19,12 @@ use crate::{
         directory::NodeDirectory,
         property::PropertyWrite,
         raw::EngineValue,
+        tick_stamp::FrameTime,
         variant::{self, Unsupported},
     },
     scene::{confirm, owner_only, report},
     state::{
-        FrameTime, LiveChange, LiveProperty, Myself, NodeBinding, OptimisticChange, PropertyKey,
+        LiveChange, LiveProperty, Myself, NodeBinding, OptimisticChange, PropertyKey,
         PropertyState, Proposal, SceneNode, SessionHandle, SessionState, SharedBody,
         SyncedProperty, WatchList, WatchedProperty,
     },

@@ -1,6 +1,7 @@
 //! `SyncedNode.teleport()`: makes other players apply a node's new live values without
 //! interpolation.
 
+use godot::obj::InstanceId;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Mutation,
@@ -13,19 +14,18 @@ use crate::{
 };
 
 /// Marks a node's changes in this frame as a teleport. Reports an error once if this player may not
-/// move the node.
-pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) {
-    let (id, root) = (node.class().id(), node.class().get_root());
-    if let Some(mut root) = root {
-        root.reset_physics_interpolation();
-    }
-    let Some(id) = id else { return };
-    if session
-        .with(|state| !mark(state, id) && state.reported.node_error(id, NodeError::RefusedTeleport))
-    {
+/// move the node. Returns the root that was teleported.
+pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) -> Option<InstanceId> {
+    let (id, mut root) = (node.class().id(), node.class().get_root()?);
+    root.reset_physics_interpolation();
+    let Some(id) = id.filter(|id| !session.with(|state| mark(state, *id))) else {
+        return Some(root.instance_id_unchecked());
+    };
+    if session.with(|state| state.reported.node_error(id, NodeError::RefusedTeleport)) {
         let message = "teleport: this player does not own the node. Call request_ownership() first";
         report::error_at(session, id, message);
     }
+    None
 }
 
 /// Returns `false` if this player may not move the node.

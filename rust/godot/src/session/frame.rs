@@ -159,12 +159,17 @@ impl LateFrame {
     }
 
     fn run_features(&mut self, session: &SessionHandle, features: &Features) {
-        self.tracking
-            .run(session, &features.xr_tools, &features.device_events);
+        self.tracking.run(
+            session,
+            &features.xr_tools,
+            &features.device_events,
+            &features.jumps,
+        );
         room_change::run(session, features);
         lan::run(session, &features.lan);
-        self.grabs.run(session, &features.grabs);
-        self.xr_tools.run(session, &features.xr_tools);
+        self.grabs.run(session, &features.grabs, &features.jumps);
+        self.xr_tools
+            .run(session, &features.xr_tools, &features.jumps);
         self.inherited
             .run(session, &features.grabs, &features.xr_tools);
     }

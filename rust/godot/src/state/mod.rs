@@ -48,4 +48,3 @@ pub(crate) use shared::Shared;
 pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use values::proposals::{OperationLabel, OptimisticChange, PartLabel, Proposal};
 pub(crate) use values::synced_property::{PropertyKey, PropertyState, SyncedProperty};
-pub(crate) use values::tick_stamp::FrameTime;

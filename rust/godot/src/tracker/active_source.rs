@@ -10,14 +10,15 @@ use synced_capture::{
 };
 use synced_client::TrackerFeed;
 use synced_protocol::input::InputFrame;
-use synced_transport::clock;
 
 use super::{
     device::{DeviceEvent, DeviceHand, Side, Viewer},
+    follower_jump::FollowerJump,
     openxr::{self, OpenXrSubscription},
-    root_motion,
+    root_motion::{self, NodeMotion},
     xr_tracker::{RootPose, XrTrackerReader},
 };
+use crate::engine::tick_stamp::FrameTime;
 
 /// The current source of this player's samples, and the thread that samples it.
 #[derive(Debug, Default)]
@@ -29,7 +30,8 @@ pub(super) enum ActiveSource {
     /// movement.
     EachFrame {
         tracker: XrTrackerReader,
-        may_follow_root: bool,
+        /// `None` if the root's own movement must not be sampled.
+        motion: Option<Box<NodeMotion>>,
         writer: SampleWriter,
     },
     /// The main thread samples the node that represents the controller for this player, once per
@@ -37,6 +39,8 @@ pub(super) enum ActiveSource {
     Seen {
         tracker: XrTrackerReader,
         node: Gd<Node3D>,
+        motion: Box<NodeMotion>,
+        jump: FollowerJump,
         writer: SampleWriter,
     },
     /// The main thread takes one sample per input event.
@@ -68,6 +72,8 @@ impl ActiveSource {
             (TrackerSource::Auto, Some(node)) => Self::Seen {
                 tracker: XrTrackerReader::new(target, root),
                 node: node.clone(),
+                motion: Box::default(),
+                jump: FollowerJump::default(),
                 writer,
             },
             (TrackerSource::Auto | TrackerSource::Xr, _) => {
@@ -116,25 +122,28 @@ impl ActiveSource {
     }
 
     /// Takes this frame's samples, unless the source has its own thread. Returns the pose for the
-    /// root.
+    /// root, and whether Godot's tracker has jumped. `is_jump` declares a jump in this frame.
     pub(super) fn frame(
         &mut self,
         root: &Gd<Node>,
         events: &[DeviceEvent],
-        latest: &InputFrame,
-    ) -> RootPose {
-        match self {
+        time: FrameTime,
+        is_jump: bool,
+    ) -> (RootPose, bool) {
+        let mut from_xr = None;
+        let pose = match self {
             Self::Off => RootPose::Unchanged,
             Self::EachFrame {
                 tracker,
-                may_follow_root,
+                motion,
                 writer,
             } => {
-                let from_xr = tracker.sample(clock::now());
-                let moving = root.clone().try_cast::<Node3D>().ok();
-                let moving = moving.filter(|_| *may_follow_root);
-                let from_root =
-                    || moving.map(|root| root_motion::sample(&root, latest, clock::now()));
+                let was_tracked = tracker.is_tracked();
+                from_xr = tracker.sample(time.now);
+                let from_root = || {
+                    let pose = root_motion::own_pose(&root.clone().try_cast().ok()?);
+                    motion.as_mut()?.sample(pose, time, is_jump || was_tracked)
+                };
                 if let Some(sample) = from_xr.or_else(from_root) {
                     writer.sample(sample);
                 }
@@ -143,22 +152,30 @@ impl ActiveSource {
             Self::Seen {
                 tracker,
                 node,
+                motion,
+                jump,
                 writer,
             } => {
-                let controls = tracker.sample(clock::now()).map(|sample| sample.controls);
-                let sample = root_motion::sample_as_seen(root, node, latest, clock::now());
-                let Some(sample) = sample else {
-                    return RootPose::Unchanged;
-                };
-                writer.sample(InputFrame {
-                    controls: controls.unwrap_or_default(),
-                    ..sample
-                });
-                tracker.root_pose(Some(sample).filter(|_| *root != node.clone().upcast()))
+                from_xr = tracker.sample(time.now);
+                let InputFrame {
+                    controls,
+                    is_jump: is_regained,
+                    ..
+                } = from_xr.unwrap_or_default();
+                // XR Tools detaches the nodes that it moves in physics ticks.
+                let is_jump = jump.follow(is_jump || is_regained, node.is_set_as_top_level());
+                let sample = motion.sample(root_motion::seen_pose(root, node), time, is_jump);
+                if let Some(sample) = sample {
+                    writer.sample(InputFrame { controls, ..sample });
+                }
+                tracker.root_pose(sample.filter(|_| *root != node.clone().upcast()))
             }
             Self::EachEvent(hand, writer) => {
+                if is_jump {
+                    hand.jump();
+                }
                 if let Ok(root) = root.clone().try_cast::<Node3D>() {
-                    hand.frame(events, Viewer::of(&root), clock::now(), |sample| {
+                    hand.frame(events, Viewer::of(&root), time.now, |sample| {
                         writer.sample(sample);
                     });
                 }
@@ -169,13 +186,14 @@ impl ActiveSource {
                 RootPose::Newest
             }
             Self::OpenXr(tracker, subscription) => {
-                let from_xr = tracker.sample(clock::now());
+                from_xr = tracker.sample(time.now);
                 if let Some(sample) = &from_xr {
                     subscription.set_controls(sample.controls);
                 }
                 tracker.root_pose(from_xr)
             }
-        }
+        };
+        (pose, from_xr.is_some_and(|sample| sample.is_jump))
     }
 
     /// The number of samples that this controller's dedicated thread has skipped.
@@ -211,7 +229,7 @@ fn follow(tracker: XrTrackerReader, may_follow_root: bool) -> StartedCapture {
     let (writer, network, reader) = sample_rings();
     let source = ActiveSource::EachFrame {
         tracker,
-        may_follow_root,
+        motion: may_follow_root.then(Box::default),
         writer,
     };
     StartedCapture {

@@ -16,6 +16,7 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use super::{active_source::ActiveSource, device::DeviceEvent, xr_tracker::RootPose};
+use crate::engine::tick_stamp::FrameTime;
 
 /// The time span of the recent samples. Longer than the velocity window of any throw.
 const RECENT: Micros = Micros::from_secs(1);
@@ -38,6 +39,10 @@ pub(crate) struct Tracker {
     recording: Option<Recording>,
     /// Whether the samples are sent to the session.
     is_streaming: bool,
+    /// Whether a jump has been declared since the last captured frame.
+    is_next_jump: bool,
+    /// Whether this player's controller jumped in the last captured frame.
+    has_jumped: bool,
 }
 
 /// The purpose for which this player's samples are captured.
@@ -63,6 +68,8 @@ impl Tracker {
             latest: InputFrame::default(),
             recording: None,
             is_streaming: false,
+            is_next_jump: false,
+            has_jumped: false,
         }
     }
 
@@ -141,8 +148,18 @@ impl Tracker {
     }
 
     /// Marks this player's next sample as a jump.
-    pub(crate) fn teleported(&self) {
-        self.reader.iter().for_each(SampleReader::mark_jump);
+    pub(crate) const fn teleported(&mut self) {
+        self.is_next_jump = true;
+    }
+
+    /// Handles a change of the XR space. The OpenXR thread marks the exact sample by itself.
+    pub(crate) const fn recentered(&mut self) {
+        self.is_next_jump |= !matches!(self.active, ActiveSource::OpenXr(..));
+    }
+
+    /// Whether this player's controller jumped in the last captured frame.
+    pub(crate) const fn has_jumped(&self) -> bool {
+        self.has_jumped
     }
 
     /// Stops capturing.
@@ -158,8 +175,14 @@ impl Tracker {
         &mut self,
         root: &Gd<Node>,
         events: &[DeviceEvent],
+        time: FrameTime,
     ) -> Option<InputFrame> {
-        let shown = self.active.frame(root, events, &self.latest);
+        let is_jump = std::mem::take(&mut self.is_next_jump);
+        if is_jump {
+            self.reader.iter().for_each(SampleReader::mark_jump);
+        }
+        let (shown, is_regained) = self.active.frame(root, events, time, is_jump);
+        self.has_jumped = is_jump || is_regained;
         self.read_samples();
         match shown {
             RootPose::Unchanged => None,
@@ -304,6 +327,7 @@ impl Tracker {
             return;
         };
         for sample in reader.drain() {
+            self.has_jumped |= sample.is_jump;
             self.history.insert(sample);
             self.latest = sample;
             if let Some(recording) = &mut self.recording {

@@ -4,6 +4,7 @@
 mod active_source;
 mod controller;
 mod device;
+mod follower_jump;
 pub(crate) mod openxr;
 mod root_motion;
 mod tracker_settings;
@@ -11,6 +12,7 @@ mod xr_tracker;
 
 pub(crate) use controller::{CaptureMode, Tracker};
 pub(crate) use device::{DeviceEvent, DeviceEvents};
+pub(crate) use follower_jump::FollowerJump;
 pub(crate) use synced_capture::{
     FinishedRecording, Recording, SamplingRate, TrackerSource, TrackerTarget,
 };

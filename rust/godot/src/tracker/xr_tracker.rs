@@ -38,6 +38,8 @@ pub(super) struct XrTrackerReader {
     moves_by_itself: bool,
     /// `None` for the head, because Godot prints a warning if its inputs are read.
     inputs: Option<Inputs>,
+    /// The index of the pose that was tracked in the last frame.
+    tracked: Option<usize>,
 }
 
 /// The names of a hand's buttons and axes.
@@ -67,6 +69,7 @@ impl XrTrackerReader {
             poses,
             moves_by_itself: moving.is_some() || is_camera,
             inputs: (target != TrackerTarget::Head).then(Inputs::new),
+            tracked: None,
         }
     }
 
@@ -76,17 +79,26 @@ impl XrTrackerReader {
         sample.map_or(RootPose::Unchanged, RootPose::At)
     }
 
+    /// Whether the last call of [`Self::sample`] returned a sample.
+    pub(super) const fn is_tracked(&self) -> bool {
+        self.tracked.is_some()
+    }
+
     /// The controller's state as Godot last received it from the XR runtime, relative to the root's
-    /// parent. `None` while it is not tracked.
-    pub(super) fn sample(&self, now: Micros) -> Option<InputFrame> {
+    /// parent. `None` while it is not tracked. Regained tracking is a jump.
+    pub(super) fn sample(&mut self, now: Micros) -> Option<InputFrame> {
+        let tracked_before = self.tracked.take();
         if openxr::is_lost() {
             return None;
         }
         let server = XrServer::singleton();
         let tracker = server.get_tracker(&self.tracker)?;
         let tracker = tracker.try_cast::<XrPositionalTracker>().ok()?;
-        let mut poses = self.poses.iter().filter_map(|name| tracker.get_pose(name));
-        let pose = poses.find(|pose| pose.get_has_tracking_data())?;
+        let (index, pose) = self.poses.iter().enumerate().find_map(|(index, name)| {
+            let pose = tracker.get_pose(name)?;
+            pose.get_has_tracking_data().then_some((index, pose))
+        })?;
+        self.tracked = Some(index);
         let Pose {
             position,
             orientation,
@@ -105,7 +117,7 @@ impl XrTrackerReader {
                 .inputs
                 .as_ref()
                 .map_or_else(Controls::default, |it| it.read(&tracker)),
-            is_jump: false,
+            is_jump: self.tracked != tracked_before,
         })
     }
 }

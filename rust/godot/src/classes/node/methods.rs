@@ -180,10 +180,13 @@ impl SyncedNode {
     /// ```
     /// It applies to live properties, physics bodies and trackers, and calls
     /// [method Node.reset_physics_interpolation] on the root. This player must own the node or have
-    /// requested it, unless the root is an unfrozen physics body that nobody owns.
+    /// requested it, unless the root is an unfrozen physics body that nobody owns. This player's
+    /// trackers below the root jump with it, and so does what they hold.
     #[func(gd_self)]
     fn teleport(this: Gd<Self>) {
-        teleport::teleport(&context::session(), &handles::node(&this));
+        if let Some(root) = teleport::teleport(&context::session(), &handles::node(&this)) {
+            context::features().jumps.with(|jumps| jumps.declare(root));
+        }
     }
 
     /// Removes the node and its descendants for every player. Scene nodes and other players' nodes

@@ -11,7 +11,10 @@ use super::{
     hold::{Hold, HoldState},
     ownership_status::OwnershipStatus,
 };
-use crate::state::{NodeHandle, SessionState};
+use crate::{
+    features::jumps::Jumps,
+    state::{NodeHandle, SessionState},
+};
 
 /// Every `SyncedGrab` in the scene, and which of them are held.
 #[derive(Debug, Default)]
@@ -126,6 +129,28 @@ impl Grabs {
         self.holds
             .iter_mut()
             .find(|hold| hold.is_alive() && hold.hand().is_same(hand))
+    }
+
+    /// Makes the held nodes jump with their hands.
+    pub(super) fn follow_jumps(&mut self, state: &mut SessionState, jumps: &Jumps) {
+        for hold in self.holds.iter_mut().filter(|hold| hold.is_alive()) {
+            let hand = hold
+                .hand()
+                .class()
+                .id()
+                .and_then(|id| state.scene.get(id)?.tracker());
+            if hand.is_some_and(|it| it.has_jumped()) || hold.is_moved_by(jumps) {
+                hold.forget_motion();
+                if let Some(node) = hold
+                    .synced()
+                    .class()
+                    .id()
+                    .and_then(|id| state.scene.get_mut(id))
+                {
+                    node.jumped_with(state.connection.me());
+                }
+            }
+        }
     }
 
     /// Appends each held node and the global transform at which it follows its hand.

@@ -9,6 +9,7 @@ use synced_protocol::time::Micros;
 use super::{handle::GrabHandle, motion_history::MotionHistory};
 use crate::{
     engine::{math, rigid_body::RigidBody},
+    features::jumps::Jumps,
     state::NodeHandle,
 };
 
@@ -139,9 +140,21 @@ impl Hold {
         self.offset = to.offset;
         self.trigger = to.trigger;
         self.awaits_grip = false;
-        self.hand_history = MotionHistory::default();
-        self.parent_history = MotionHistory::default();
+        self.forget_motion();
         true
+    }
+
+    /// Whether one of this frame's jumps has moved the hand.
+    pub(super) fn is_moved_by(&self, jumps: &Jumps) -> bool {
+        jumps.carries(&self.hand_root.clone().upcast())
+            || jumps.is_recentered()
+            || (jumps.was_recentered() && self.hand_root.is_class("XRNode3D"))
+    }
+
+    /// Excludes the motion so far from a throw.
+    pub(super) fn forget_motion(&mut self) {
+        self.hand_history.clear();
+        self.parent_history.clear();
     }
 
     /// Records the hand's motion. Returns the root and its new global transform.

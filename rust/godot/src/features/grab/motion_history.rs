@@ -10,7 +10,7 @@ use crate::engine::math;
 
 /// The number of frames kept. Covers the velocity window of a throw at 240 fps.
 const FRAMES: usize = 64;
-/// Faster motion is treated as a teleport, and adds no velocity to a throw.
+/// Faster motion is treated as an undeclared teleport, and adds no velocity to a throw.
 const PLAUSIBLE_METERS_PER_SEC: f32 = 20.0;
 
 /// The most recent global transforms of one node.
@@ -20,6 +20,10 @@ pub(crate) struct MotionHistory {
 }
 
 impl MotionHistory {
+    pub(crate) fn clear(&mut self) {
+        self.frames.clear();
+    }
+
     pub(crate) fn record(&mut self, at: Micros, transform: &Transform3D) {
         if self.frames.back().is_some_and(|last| last.sampled_at >= at) {
             return;

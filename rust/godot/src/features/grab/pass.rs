@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     engine::physics_interpolation,
+    features::jumps::Jumps,
     send::propose,
     state::{SessionHandle, Shared},
 };
@@ -25,12 +26,18 @@ pub(crate) struct GrabPass {
 
 impl GrabPass {
     /// Runs auto-grab, processes the session's responses, and moves held nodes to their hands.
-    pub(crate) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
+    pub(crate) fn run(
+        &mut self,
+        session: &SessionHandle,
+        grabs: &Shared<Grabs>,
+        jumps: &Shared<Jumps>,
+    ) {
         self.auto_grab.run(session, grabs);
         session.with(|state| grabs.with(|grabs| grabs.check_holds(state, &mut self.updates)));
         for update in self.updates.drain(..) {
             apply(session, update);
         }
+        session.with(|state| grabs.with(|grabs| grabs.follow_jumps(state, &jumps.borrow())));
         grabs.with(|grabs| grabs.follow_hands(clock::now(), &mut self.moved));
         for (mut root, transform) in self.moved.drain(..) {
             if root.is_instance_valid() {

@@ -18,10 +18,11 @@ pub(super) enum XrClass {
     Pickup,
     /// A node that represents the player's hand or view.
     Seen,
+    PlayerBody,
 }
 
 /// The XR Tools classes, each with the signals and methods that are required. The first match wins.
-const CLASSES: [(&str, XrClass, &[&str], &[&str]); 6] = [
+const CLASSES: [(&str, XrClass, &[&str], &[&str]); 7] = [
     (
         "XRToolsPickable",
         XrClass::Pickable,
@@ -39,6 +40,12 @@ const CLASSES: [(&str, XrClass, &[&str], &[&str]); 6] = [
         XrClass::Pickup,
         &["has_picked_up"],
         &["drop_object"],
+    ),
+    (
+        "XRToolsPlayerBody",
+        XrClass::PlayerBody,
+        &["player_teleported"],
+        &[],
     ),
     (DRIVEN, XrClass::Driven, &[], &[]),
     ("XRToolsHand", XrClass::Seen, &[], &[]),

@@ -32,8 +32,12 @@ impl VisibleHands {
 
     /// Whether there is a hand to show to other players.
     pub(crate) fn has_hand(&self) -> bool {
+        self.any_hand().is_some()
+    }
+
+    pub(crate) fn any_hand(&self) -> Option<&Gd<Node3D>> {
         let hands = [TrackerTarget::LeftHand, TrackerTarget::RightHand];
-        hands.into_iter().any(|hand| self.get(hand).is_some())
+        hands.into_iter().find_map(|hand| self.get(hand))
     }
 
     pub(super) fn add(&mut self, node: &Gd<Node3D>) {

@@ -4,6 +4,7 @@
 //! pickables as changed. Once per frame, after the game's scripts, [`XrToolsPass`] compares each
 //! marked pickable's holder with its ownership in the session.
 
+mod carrier;
 mod claim;
 mod classes;
 mod handles;

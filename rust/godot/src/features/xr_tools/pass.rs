@@ -2,9 +2,12 @@
 
 use godot::prelude::*;
 
-use super::{pickable::Pickable, pickables, registry::XrTools};
+use super::{carrier, pickable::Pickable, pickables, registry::XrTools};
 use crate::{
-    features::grab::{OwnershipStatus, can_be_taken},
+    features::{
+        grab::{OwnershipStatus, can_be_taken},
+        jumps::Jumps,
+    },
     scene::report,
     send::spawn,
     state::{SessionHandle, Shared},
@@ -17,6 +20,7 @@ pub(crate) const HANDS: &str = "res://addons/synced_node/xr_tools/hands.tscn";
 #[derive(Debug, Default)]
 pub(crate) struct XrToolsPass {
     marked: Vec<InstanceId>,
+    jumped: Vec<Gd<Node>>,
     /// Pickables that another player has taken or released.
     locked: Vec<(InstanceId, bool)>,
     /// The scene generation and the number of pickables when the locks were last updated.
@@ -24,13 +28,26 @@ pub(crate) struct XrToolsPass {
 }
 
 impl XrToolsPass {
-    pub(crate) fn run(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
+    pub(crate) fn run(
+        &mut self,
+        session: &SessionHandle,
+        tools: &Shared<XrTools>,
+        jumps: &Shared<Jumps>,
+    ) {
         tools.with(|tools| tools.swap_marked(&mut self.marked));
         for id in self.marked.drain(..) {
             let follow = |pickable: &mut Pickable| pickables::follow(session, tools, pickable);
             if update(tools, id, follow) == Some(true) {
                 tools.with(|tools| tools.mark(id));
             }
+        }
+        tools.with(|tools| {
+            self.jumped
+                .extend(tools.carriers().filter_map(|it| it.follow(&jumps.borrow())));
+        });
+        for holder in self.jumped.drain(..) {
+            carrier::forget_motion(&holder);
+            pickables::jumped(session, tools, &holder);
         }
         self.lock_taken(session, tools);
         spawn_hands(session, tools);

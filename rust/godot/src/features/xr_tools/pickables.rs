@@ -121,6 +121,14 @@ pub(super) fn dropped(session: &SessionHandle, tools: &Shared<XrTools>, pickable
     let_go(session, tools, pickable);
 }
 
+/// Makes the pickable of a hand or a snap zone jump with it.
+pub(super) fn jumped(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<Node>) {
+    if let Ok(pickable) = script::get(holder, "picked_up_object").try_to() {
+        let me = session.with(|state| state.connection.me());
+        with_node(session, tools, &pickable, |node| node.jumped_with(me));
+    }
+}
+
 /// Freezes the body again if another player holds it.
 fn let_go(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
     let me = session.with(|state| state.connection.me());

@@ -5,6 +5,7 @@ use std::collections::{HashMap, HashSet};
 use godot::{classes::Node3D, prelude::*};
 
 use super::{
+    carrier::Carrier,
     handles::{SnapZoneHandle, XrToolsHandle},
     hands::VisibleHands,
     pickable::Pickable,
@@ -19,8 +20,11 @@ pub(crate) struct XrTools {
     hands: VisibleHands,
     pickables: HashMap<InstanceId, Pickable>,
     snap_zones: Vec<SnapZone>,
-    /// The hands and snap zones whose signals are connected.
-    holders: HashSet<InstanceId>,
+    /// The hands, snap zones and player bodies whose signals are connected.
+    connected: HashSet<InstanceId>,
+    carriers: Vec<Carrier>,
+    /// The `XROrigin3D` that XR Tools has teleported in this frame.
+    teleported: Option<InstanceId>,
     /// Pickables that the next pass must check.
     marked: Vec<InstanceId>,
     /// Whether this player was in a session when the last pass ran.
@@ -65,7 +69,7 @@ impl XrTools {
         self.pickables.retain(|_, pickable| pickable.is_alive());
         self.snap_zones
             .retain(|zone| zone.synced.is_instance_valid());
-        self.holders.retain(|holder| holder.lookup_validity());
+        self.connected.retain(|node| node.lookup_validity());
     }
 
     pub(crate) fn entered(&mut self, node: XrToolsHandle) {
@@ -125,9 +129,28 @@ impl XrTools {
         self.snap_zones.push(SnapZone { zone, synced });
     }
 
-    /// Returns `false` if the hand or snap zone was already added.
-    pub(super) fn add_holder(&mut self, holder: InstanceId) -> bool {
-        self.holders.insert(holder)
+    /// Returns `false` if the node's signals were already connected.
+    pub(super) fn add_connected(&mut self, node: InstanceId) -> bool {
+        self.connected.insert(node)
+    }
+
+    pub(super) fn add_carrier(&mut self, carrier: Carrier) {
+        self.carriers.push(carrier);
+    }
+
+    /// The carriers that have not been freed.
+    pub(super) fn carriers(&mut self) -> impl Iterator<Item = &mut Carrier> {
+        self.carriers.retain(Carrier::is_alive);
+        self.carriers.iter_mut()
+    }
+
+    pub(super) const fn set_teleported(&mut self, origin: InstanceId) {
+        self.teleported = Some(origin);
+    }
+
+    /// The `XROrigin3D` that XR Tools has teleported since the last call.
+    pub(crate) const fn take_teleported(&mut self) -> Option<InstanceId> {
+        self.teleported.take()
     }
 
     /// Exchanges the marked pickables for an empty list, whose memory is reused.

@@ -6,6 +6,7 @@ use godot::{
 };
 
 use super::{
+    carrier::Carrier,
     classes::{DRIVEN, XrClass, ancestor, is_worn, is_xr_class},
     handles::XrToolsClass,
     pickable::Pickable,
@@ -79,6 +80,7 @@ pub(crate) fn share(
     };
     match class {
         XrClass::Seen => tools.with(|tools| tools.add_hand(&spatial)),
+        XrClass::PlayerBody => share_player_body(tools, node),
         XrClass::Pickup => share_holder(session, tools, node),
         XrClass::Pickable if !is_worn(node) => share_pickable(session, tools, owner, spatial),
         XrClass::SnapZone if !is_worn(node) => share_snap_zone(session, tools, owner, spatial),
@@ -88,6 +90,19 @@ pub(crate) fn share(
         XrClass::Driven if !is_worn(node) => _ = synced_driven(session, owner, node),
         XrClass::Pickable | XrClass::Driven => {}
     }
+}
+
+fn share_player_body(tools: &Shared<XrTools>, body: &Gd<Node>) {
+    if !tools.with(|tools| tools.add_connected(body.instance_id())) {
+        return;
+    }
+    let (tools, teleported) = (tools.clone(), body.clone());
+    let callable = Callable::from_fn("player_teleported", move |_: &[&Variant]| {
+        if let Ok(origin) = script::get(&teleported, "origin_node").try_to::<Gd<Node>>() {
+            tools.with(|tools| tools.set_teleported(origin.instance_id()));
+        }
+    });
+    body.clone().connect("player_teleported", &callable);
 }
 
 fn share_pickable(
@@ -209,8 +224,11 @@ fn add_to(parent: &Gd<Node>, child: &Gd<Node>) {
 /// Connects the signals of a hand or a snap zone, which may enter the tree more than once.
 fn share_holder(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<Node>) {
     let id = holder.instance_id();
-    if !tools.with(|tools| tools.add_holder(id)) {
+    if !tools.with(|tools| tools.add_connected(id)) {
         return;
+    }
+    if is_worn(holder) {
+        tools.with(|tools| tools.add_carrier(Carrier::new(holder.clone())));
     }
     let by = holder.clone();
     connect(

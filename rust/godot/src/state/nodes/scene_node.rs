@@ -337,7 +337,17 @@ impl SceneNode {
             binding.teleported_in = Some(Engine::singleton().get_process_frames());
         }
         self.body.iter_mut().for_each(SharedBody::teleported);
-        self.tracker.iter().for_each(Tracker::teleported);
+        self.tracker.iter_mut().for_each(Tracker::teleported);
+    }
+
+    /// Marks a node that has jumped along with this player, if this player streams it. It is marked
+    /// only once per frame, because the marks repeat.
+    pub(crate) fn jumped_with(&mut self, me: PlayerId) {
+        let frame = Engine::singleton().get_process_frames();
+        if self.is_streamed_by(me) && !self.binding().is_some_and(|it| it.was_teleported_in(frame))
+        {
+            self.teleported();
+        }
     }
 
     /// The player who moves the node's body.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use synced_client::{event::ClockEstimate, physics::SmoothTickClock, playout::DelaySlew};
 use synced_protocol::{id::PlayerId, time::Micros};
 
-use super::tick_stamp::FrameTime;
+use crate::engine::tick_stamp::FrameTime;
 
 /// A player's first playout delay is adopted at once if it exceeds the initial one by this much.
 const FIRST_SLEW_MAX: Micros = Micros::from_millis(60);

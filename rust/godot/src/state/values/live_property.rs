@@ -3,8 +3,11 @@
 use synced_protocol::{id::LogIndex, time::Micros};
 use synced_transport::clock;
 
-use super::tick_stamp::{FrameTime, TickStamp};
-use crate::engine::{raw::EngineValue, variant};
+use crate::engine::{
+    raw::EngineValue,
+    tick_stamp::{FrameTime, TickStamp},
+    variant,
+};
 
 /// The physics server writes a body's transform back, rounded, a tick or two after it was set.
 /// After each such change, the property is watched for this many more frames.

@@ -5,5 +5,4 @@ pub(super) mod live_property;
 pub(super) mod live_streams;
 pub(super) mod proposals;
 pub(super) mod synced_property;
-pub(super) mod tick_stamp;
 pub(super) mod write_order;

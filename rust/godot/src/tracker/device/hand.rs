@@ -1,16 +1,10 @@
 //! Generates samples for a hand that is moved by an input device.
 
-use std::collections::VecDeque;
-
-use synced_client::playout::fit_velocity;
+use synced_client::playout::VelocityEstimator;
 use synced_protocol::{input::InputFrame, time::Micros};
 
 use super::{Device, DeviceEvent, Side, Viewer, gamepad::Gamepad, mouse::Mouse};
 
-/// The window over which velocity is fitted, because a device moves in discrete steps.
-const VELOCITY_WINDOW: Micros = Micros::from_millis(30);
-/// Enough to cover the velocity window for a device that reports at 1 kHz.
-const SAMPLES_MAX: usize = 64;
 /// Longer frames are clamped to this duration.
 const FRAME_MAX: Micros = Micros::from_millis(250);
 
@@ -18,7 +12,10 @@ const FRAME_MAX: Micros = Micros::from_millis(250);
 #[derive(Debug)]
 pub(crate) struct DeviceHand {
     device: AnyDevice,
-    recent: VecDeque<InputFrame>,
+    velocities: VelocityEstimator,
+    newest_at: Option<Micros>,
+    /// The viewer of the newest sample. `None` if the next sample is a jump.
+    viewer: Option<Viewer>,
 }
 
 #[derive(Debug, Clone)]
@@ -44,8 +41,15 @@ impl DeviceHand {
     fn new(device: AnyDevice) -> Self {
         Self {
             device,
-            recent: VecDeque::with_capacity(SAMPLES_MAX),
+            velocities: VelocityEstimator::default(),
+            newest_at: None,
+            viewer: None,
         }
+    }
+
+    /// Makes the next sample a jump.
+    pub(crate) const fn jump(&mut self) {
+        self.viewer = None;
     }
 
     /// Generates the samples for a frame that ends at `now`: one per event for this hand, or a
@@ -57,13 +61,15 @@ impl DeviceHand {
         now: Micros,
         mut each: impl FnMut(InputFrame),
     ) {
-        let begun = self.newest_at().unwrap_or(now).max(now - FRAME_MAX);
+        let begun = self.newest_at.unwrap_or(now).max(now - FRAME_MAX);
         let all = self.count(events);
+        let before = self.viewer.unwrap_or(viewer);
         let mut taken = 0;
         for event in events {
             if self.device.get().take(*event) {
                 taken += 1;
                 let at = begun + Micros((now - begun).0 * taken / all);
+                let viewer = before.toward(viewer, taken as f32 / all as f32);
                 self.sample(viewer, at).into_iter().for_each(&mut each);
             }
         }
@@ -72,26 +78,20 @@ impl DeviceHand {
 
     /// Samples the hand, unless a sample with that timestamp already exists.
     fn sample(&mut self, viewer: Viewer, at: Micros) -> Option<InputFrame> {
-        if self.newest_at().is_some_and(|newest| newest >= at) {
+        if self.newest_at.is_some_and(|newest| newest >= at) {
             return None;
         }
         let (position, orientation) = self.device.get().pose();
-        let mut frame = InputFrame {
+        self.newest_at = Some(at);
+        let frame = InputFrame {
             sampled_at: at,
             position: viewer.position + viewer.orientation * position,
             orientation: (viewer.orientation * orientation).normalize(),
             controls: self.device.get().controls(),
-            is_jump: self.recent.is_empty(),
+            is_jump: self.viewer.replace(viewer).is_none(),
             ..InputFrame::default()
         };
-        if self.recent.len() == SAMPLES_MAX {
-            self.recent.pop_front();
-        }
-        self.recent.push_back(frame);
-        let velocity = fit_velocity(&self.recent, VELOCITY_WINDOW).unwrap_or_default();
-        frame.linear_velocity = velocity.linear;
-        frame.angular_velocity = velocity.angular;
-        Some(frame)
+        Some(self.velocities.complete(frame))
     }
 
     /// The number of events that apply to this hand.
@@ -99,10 +99,6 @@ impl DeviceHand {
         let mut device = self.device.clone();
         let concerned = events.iter().filter(|event| device.get().take(**event));
         concerned.count() as u64
-    }
-
-    fn newest_at(&self) -> Option<Micros> {
-        self.recent.back().map(|newest| newest.sampled_at)
     }
 }
 
@@ -158,12 +154,19 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_samples_are_dropped() {
+    fn a_walking_viewer_adds_its_velocity_and_a_jumping_one_does_not() {
         let mut hand = DeviceHand::mouse(Side::Right);
-        for number in 0..SAMPLES_MAX as u64 + 9 {
-            frame(&mut hand, &[MOVED], 1_000 + number);
+        for number in 0..9 {
+            if number == 8 {
+                hand.jump();
+            }
+            let position = Vec3::Z * 0.016 * number as f32;
+            let now = Micros::from_millis(1_000 + 16 * number);
+            hand.frame(&[MOVED; 16], Viewer { position, ..VIEWER }, now, |sample| {
+                let error = sample.linear_velocity.z - f32::from(number < 8);
+                assert!(number < 2 || error.abs() < 0.01, "{sample:?}");
+            });
         }
-        assert_eq!(hand.recent.len(), SAMPLES_MAX);
     }
 
     #[test]

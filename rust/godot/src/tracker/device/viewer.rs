@@ -17,6 +17,14 @@ pub(crate) struct Viewer {
 }
 
 impl Viewer {
+    /// The pose at a `share` of the way to `other`, from 0 to 1.
+    pub(super) fn toward(self, other: Self, share: f32) -> Self {
+        Self {
+            position: self.position.lerp(other.position, share),
+            orientation: self.orientation.slerp(other.orientation, share),
+        }
+    }
+
     /// Uses the camera of the root's viewport, or a person standing at the origin if there is none.
     pub(crate) fn of(root: &Gd<Node3D>) -> Self {
         let viewport = root.get_viewport();

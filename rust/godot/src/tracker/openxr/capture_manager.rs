@@ -54,6 +54,8 @@ pub(super) struct CaptureManager {
     /// Whether the game is exiting.
     is_closed: bool,
     session: Option<SampledSession>,
+    /// Whether the runtime has recentered since the last frame.
+    is_recentered: bool,
     last_id: u64,
     events: Vec<CaptureEvent>,
 }
@@ -83,7 +85,12 @@ impl CaptureManager {
         }
     }
 
+    pub(super) fn take_recentered(&mut self) -> bool {
+        std::mem::take(&mut self.is_recentered)
+    }
+
     pub(super) fn recentered(&mut self) {
+        self.is_recentered = true;
         if let Some(session) = &mut self.session {
             session.recentered();
         }

@@ -79,6 +79,11 @@ pub(crate) fn take_events() -> Vec<CaptureEvent> {
     })
 }
 
+/// Whether the runtime has recentered since the last call.
+pub(crate) fn take_recentered() -> bool {
+    capture_manager::with(capture_manager::CaptureManager::take_recentered)
+}
+
 /// Stops all sampling permanently, and joins the threads.
 pub(crate) fn close() {
     capture_manager::with(capture_manager::CaptureManager::close);

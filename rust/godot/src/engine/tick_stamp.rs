@@ -1,4 +1,4 @@
-//! Chooses a live value's timestamp: the time of the frame, or of the last physics tick.
+//! Chooses the timestamp of a live value or a pose: that of the frame, or of the last physics tick.
 //!
 //! A property that changes in physics ticks advances in equal steps at unequal frame times. With
 //! frame timestamps, other players would see its speed vary.

@@ -1,0 +1,50 @@
+//! The hands and snap zones that carry pickables through this player's jumps.
+
+use godot::{
+    classes::{Node, XrNode3D},
+    prelude::*,
+};
+
+use super::script;
+use crate::{engine::hierarchy::self_and_ancestors, features::jumps::Jumps, tracker::FollowerJump};
+
+/// A pickup function or a snap zone below the `XROrigin3D`.
+#[derive(Debug)]
+pub(super) struct Carrier {
+    node: Gd<Node>,
+    is_tracked: bool,
+    jump: FollowerJump,
+}
+
+impl Carrier {
+    pub(super) fn new(node: Gd<Node>) -> Self {
+        Self {
+            node,
+            is_tracked: true,
+            jump: FollowerJump::default(),
+        }
+    }
+
+    pub(super) fn is_alive(&self) -> bool {
+        self.node.is_instance_valid()
+    }
+
+    /// Returns the node if it may have jumped in this frame. Must be called once per frame.
+    pub(super) fn follow(&mut self, jumps: &Jumps) -> Option<Gd<Node>> {
+        let controller =
+            self_and_ancestors(&self.node).find_map(|it| it.try_cast::<XrNode3D>().ok());
+        let is_tracked = controller.is_none_or(|it| it.get_has_tracking_data());
+        let is_regained = !std::mem::replace(&mut self.is_tracked, is_tracked) && is_tracked;
+        let is_jump = is_regained || jumps.is_recentered() || jumps.carries(&self.node);
+        self.jump.follow(is_jump, true).then(|| self.node.clone())
+    }
+}
+
+/// Excludes a carrier's motion so far from a throw. XR Tools averages the global steps of the last
+/// frames, including jumps, and has no public way to reset them.
+pub(super) fn forget_motion(carrier: &Gd<Node>) {
+    let averager = script::get(carrier, "_velocity_averager").try_to::<Gd<RefCounted>>();
+    if let Some(averager) = averager.ok().filter(|it| it.has_method("clear")) {
+        script::call(&averager, "clear", &[]);
+    }
+}
