@@ -26,11 +26,13 @@
 //! | [`physics`] | compares physics replication with `MultiplayerSynchronizer` |
 //! | [`voice`] | a sound server that feeds Godot's microphone and records its output |
 //! | [`apply`] | measures the main-thread time for applying changes |
+//! | [`accuracy`] | the distance of a displayed thing from where it is now |
 //! | [`distribution`] | medians and quantiles |
 //! | [`quotes`] | the figures that the documentation quotes from the benchmark report |
 //! | [`capture`] | captures the packets of a port |
 //! | [`meter`], [`stalls`], [`clock`] | CPU time, load, stalls and the monotonic clock |
 
+pub mod accuracy;
 pub mod apply;
 pub mod attack;
 pub mod bot;
@@ -49,6 +51,7 @@ pub mod game_session;
 pub mod godot;
 pub mod godot_log;
 pub mod hands;
+pub mod jumps;
 pub mod lan;
 pub mod linearizability;
 pub mod meter;

@@ -31,6 +31,7 @@ mod host_role;
 mod hostile;
 mod hosting;
 mod joining;
+mod jumps;
 mod leaving;
 mod live;
 mod local_network;

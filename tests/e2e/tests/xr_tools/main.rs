@@ -6,6 +6,7 @@
 //! its folder, and run `scripts/test` or pass `--include-ignored`.
 
 mod hands;
+mod jumps;
 mod pickables;
 mod room;
 mod scenes;

@@ -7,6 +7,7 @@ const METERS_PER_SEC := 3.0
 
 ## The name and owner of each object whose pickup was denied.
 var denied: Array = []
+var body: Node3D
 
 @onready var right_hand := Controller.plug_in(self, &"right_hand", Vector3(0.0, 1.4, 0.8))
 @onready var left_hand := Controller.plug_in(self, &"left_hand", Vector3(-0.4, 1.4, 0.8))
@@ -25,6 +26,13 @@ func add_lever(lever_name: String, place: Vector3) -> void:
 	lever.name = lever_name
 	lever.position = place
 	add_child(lever)
+
+
+## Adds a body that turns and teleports the player, but neither walks nor falls.
+func add_body() -> void:
+	body = (load("res://addons/godot-xr-tools/player/player_body.tscn") as PackedScene).instantiate()
+	body.set(&"enabled", false)
+	$XROrigin3D.add_child(body)
 
 
 func pickable(path: NodePath) -> RigidBody3D:
