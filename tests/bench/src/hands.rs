@@ -4,90 +4,133 @@ use std::time::Duration;
 
 use synced_harness::{
     Outcome,
-    hands::{Bandwidth, Errors, HandsComparison, Measurement, Tuning, round},
+    hands::{Bandwidth, Errors, HandsComparison, HandsSetup, Measurement},
 };
 use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
 
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, ratio, table},
+    samples::{RunSettings, Sample, find, ratio, table},
     section::{Chapter, Section},
     target::FigureTarget,
 };
 
 pub(crate) const SECTION: Section = Section {
     name: "hands",
-    seconds: 130,
+    seconds: 150,
     measure,
     chapter,
 };
 
 const SUBJECTS: [&str; 2] = ["SyncedNode", "MultiplayerSynchronizer"];
-/// The loss in percent and the jitter in milliseconds. The playout delay rises faster than it
-/// falls, so the networks get worse from one to the next.
-const NETWORKS: [(u16, u64); 3] = [(0, 0), LOSSY, (5, 20)];
-const LOSSY: (u16, u64) = (5, 0);
-/// The time that players get to adapt to a network.
-const SETTLING: Duration = Duration::from_secs(4);
-/// How much longer than the measurements the hands move.
-const MARGIN: Duration = Duration::from_secs(60);
+/// For each time from sender to receiver in milliseconds: the limits of [`ERRORS`] without loss in
+/// millimeters, and their limit relative to `MultiplayerSynchronizer`.
+const TRANSITS: [(u64, [f64; 2], f64); 3] = [
+    (0, [5.0, 20.0], 0.5),
+    (20, [6.0, 30.0], 0.5),
+    (50, [30.0, 120.0], 1.0),
+];
+const ERRORS: [&str; 2] = ["error mean", "error p99"];
+const LOSS_PERCENTS: [u64; 2] = [0, 5];
+const OVERSHOOT_MM_MAX: f64 = 15.0;
+/// The limit on loopback.
+const UNPREDICTED_AGE_MS_MAX: f64 = 20.0;
+const UNPREDICTED_AGE: &str = "unpredicted age p50";
+const STUTTER: &str = "stutter p99";
 
 const ABOUT: &str = "\
-Two hands circle, throw and drum at up to 2 m/s, and another Godot displays them at 60 fps. Both \
-systems run at the same time. Every difference favors `MultiplayerSynchronizer`: its packets cross \
-one bad link instead of two, and its errors are computed at the *delay* that makes them smallest. \
-Without loss, its error depends on how the two players' frames happen to be aligned. *bandwidth* \
-counts whole packets in both directions. The *thrifty* settings are a batch interval of 33 ms, a \
-redundancy of 3, coarse precision and a playout delay of at least 110 ms.";
+Two players stand 2 m apart, and one displays the other's hands at 90 fps, with default settings. \
+The hands move like recorded controllers: at 0.73 m/s on average, and at over 3 m/s at most. Both \
+systems run at the same time, and their packets cross two equal links, which together take \
+*transit*. The loss applies to each link. With *Wi-Fi*, each link takes 3 ms, and holds its \
+packets for 20 to 40 ms about three times per second. *prediction off* is on loopback.
+
+*error* is the distance between the displayed hand and the real hand at the same moment. \
+*overshoot* is the distance from the hand's true path, and *age* is how long ago the hand passed \
+the nearest point of that path. *unpredicted age* is that of the measured pose from which the \
+prediction starts. *stutter* is how much a frame's movement differs from the true one. \
+*bandwidth* counts whole packets in both directions of the busier link.";
+
+#[derive(Debug, Clone, Copy)]
+enum Case {
+    Wired { transit_ms: u64, loss_percent: u64 },
+    WiFi,
+    Unpredicted,
+}
+
+impl Case {
+    const fn wired(transit_ms: u64, loss_percent: u64) -> Self {
+        Self::Wired {
+            transit_ms,
+            loss_percent,
+        }
+    }
+
+    /// The conditions of each link. Two links take one round trip from sender to receiver.
+    fn link(self) -> NetworkConditions {
+        match self {
+            Self::Wired {
+                transit_ms,
+                loss_percent,
+            } => NetworkConditions::losing(loss_percent as f64 / 100.0)
+                .with_round_trip(Micros::from_millis(transit_ms)),
+            Self::WiFi => NetworkConditions::wifi(),
+            Self::Unpredicted => NetworkConditions::default(),
+        }
+    }
+
+    fn settings(self) -> RunSettings {
+        match self {
+            Self::Wired {
+                transit_ms,
+                loss_percent,
+            } => RunSettings::new([("transit_ms", transit_ms), ("loss_percent", loss_percent)]),
+            Self::WiFi => RunSettings::new([("links", "Wi-Fi")]),
+            Self::Unpredicted => RunSettings::new([("prediction", "off")]),
+        }
+    }
+}
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
-    let repetitions = bench.by_length(3, 1, 1);
-    let networks = bench.by_length(&NETWORKS[..], &NETWORKS[..], &[LOSSY]);
-    let span = (SETTLING + round() * repetitions) * networks.len() as u32 + MARGIN;
-    for tuning in [Tuning::DEFAULT, Tuning::THRIFTY] {
-        let name = format!("report-hands-{}", tuning.name);
-        let mut comparison =
-            HandsComparison::begin(&name, &tuning, span.as_secs_f64(), bench.seed())?;
-        for &(loss, jitter) in networks {
-            let network = NetworkConditions::losing(f64::from(loss) / 100.0)
-                .with_jitter(Micros::from_millis(jitter));
-            for repetition in 1..=repetitions {
-                let settling = if repetition == 1 {
-                    SETTLING
-                } else {
-                    Duration::ZERO
-                };
-                bench.once(&settings(&tuning, (loss, jitter)), repetition, || {
-                    Ok(values(&comparison.measure(network, settling, 1)?))
-                })?;
-            }
+    let motion = bench.hand_motion();
+    let clip = motion.clip()?;
+    let repetitions = bench.by_length(if motion.is_recorded() { 1 } else { 3 }, 1, 1);
+    let seconds = (clip.period() / 2.0).min(bench.by_length(300.0, 12.0, 2.0));
+    let wired = TRANSITS
+        .into_iter()
+        .flat_map(|(ms, ..)| LOSS_PERCENTS.map(|loss| Case::wired(ms, loss)));
+    let cases = wired.chain([Case::WiFi, Case::Unpredicted]);
+    // Each case has new players, because congestion control takes a rising latency for a queue.
+    for case in cases.take(bench.by_length(usize::MAX, usize::MAX, 1)) {
+        let total = seconds * f64::from(repetitions);
+        let setup = HandsSetup::playing(&clip, total, case.link(), bench.seed());
+        let mut comparison = HandsComparison::begin("report-hands", setup)?;
+        if matches!(case, Case::Unpredicted) {
+            let (receiver, _) = comparison.receiver();
+            receiver.run("SyncedSession.prediction_max_msec = 0")?;
+        }
+        for repetition in 1..=repetitions {
+            bench.once(&case.settings(), repetition, || {
+                Ok(values(
+                    &comparison.measure(Duration::from_secs_f64(seconds))?,
+                ))
+            })?;
         }
         comparison.end()?;
     }
     Ok(())
 }
 
-fn settings(tuning: &Tuning, (loss, jitter): (u16, u64)) -> RunSettings {
-    RunSettings::new([
-        ("tuning", tuning.name.to_owned()),
-        ("loss_percent", loss.to_string()),
-        ("jitter_ms", jitter.to_string()),
-    ])
-}
-
 fn values(it: &Measurement) -> Vec<Sample> {
-    let of = |subject, errors: Errors, delay, bandwidth: Bandwidth| {
-        Sample::list(
-            subject,
-            &[
-                ("error mean", "mm", errors.mean_mm),
-                ("error p99", "mm", errors.p99_mm),
-                ("angle p99", "degrees", errors.p99_deg),
-                ("delay", "ms", delay),
-                ("bandwidth", "kB/s", bandwidth.bytes_per_second / 1e3),
-            ],
-        )
+    let of = |subject, errors: Errors, unpredicted_ms, bandwidth: Bandwidth| {
+        let more = [
+            (UNPREDICTED_AGE, "ms", unpredicted_ms),
+            ("angle p99", "degrees", errors.p99_deg),
+            (STUTTER, "mm", errors.stutter_mm),
+            ("bandwidth", "kB/s", bandwidth.bytes_per_second / 1e3),
+        ];
+        Sample::list(subject, &[errors.accuracy.figures(), more].concat())
     };
     [
         of(
@@ -99,7 +142,7 @@ fn values(it: &Measurement) -> Vec<Sample> {
         of(
             SUBJECTS[1],
             it.built_in.errors,
-            it.built_in.lag_msec,
+            f64::NAN,
             it.built_in_bandwidth(),
         ),
     ]
@@ -107,17 +150,42 @@ fn values(it: &Measurement) -> Vec<Sample> {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let settings = settings(&Tuning::THRIFTY, LOSSY);
-    let targets = [("error p99", 0.1), ("bandwidth", 1.0)].map(|(figure, at_most)| FigureTarget {
-        what: format!("hands ({settings}): {figure} relative to {}", SUBJECTS[1]),
-        measured: Some(ratio(samples, SUBJECTS, &settings, figure)).filter(|it| it.count() > 0),
+    let absolute = |case: Case, figure: &str, unit, at_most| FigureTarget {
+        what: format!("hands ({}): {figure}", case.settings()),
+        measured: find(samples, SUBJECTS[0], &case.settings(), figure),
+        unit,
+        at_most,
+    };
+    let relative = |case: Case, figure: &str, at_most| FigureTarget {
+        what: format!(
+            "hands ({}): {figure} relative to {}",
+            case.settings(),
+            SUBJECTS[1]
+        ),
+        measured: Some(ratio(samples, SUBJECTS, &case.settings(), figure))
+            .filter(|it| it.count() > 0),
         unit: "times",
         at_most,
-    });
+    };
+    let mut targets = vec![absolute(
+        Case::Unpredicted,
+        "age p50",
+        "ms",
+        UNPREDICTED_AGE_MS_MAX,
+    )];
+    for (transit_ms, limits_mm, share) in TRANSITS {
+        let cases = LOSS_PERCENTS.map(|loss| Case::wired(transit_ms, loss));
+        for (figure, limit_mm) in ERRORS.into_iter().zip(limits_mm) {
+            targets.push(absolute(cases[0], figure, "mm", limit_mm));
+            targets.extend(cases.map(|case| relative(case, figure, share)));
+        }
+        targets.push(absolute(cases[0], "overshoot p99", "mm", OVERSHOOT_MM_MAX));
+    }
+    targets.push(relative(Case::WiFi, STUTTER, 0.5));
     Ok(Chapter {
         title: "Hands",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: targets.into(),
+        targets,
         ..Chapter::default()
     })
 }

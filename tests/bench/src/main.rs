@@ -14,6 +14,7 @@
 //! | [`vr_crowd`], [`voice`], [`apply`] | crowds in VR; speech; the main thread's time |
 //! | [`synchronizer`], [`hands`], [`physics`], [`rpc`] | comparisons with Godot's own classes |
 //! | [`headless`], [`etcd`] | comparisons with renet and with etcd |
+//! | [`hand_motion`] | the workload of [`hands`] and [`vr_crowd`] |
 //! | [`moving_objects`] | the workload of [`synchronizer`] and [`headless`] |
 //! | [`soak`] | shows the results of `scripts/soak` |
 //! | [`consistency`] | compares live values with confirmed writes, on a page of its own |
@@ -26,6 +27,7 @@ mod crowd;
 mod etcd;
 mod failover;
 mod godots;
+mod hand_motion;
 mod hands;
 mod headless;
 mod instructions;
@@ -102,10 +104,10 @@ enum Command {
     /// Fails if a transaction gets no outcome, or if the coins in the rooms differ from the sum of
     /// the committed transactions.
     Transactions(TransactionsOptions),
-    /// Measure crowds of VR players, each with a head and two hands that are sampled at 1 kHz.
+    /// Measure crowds of VR players, each with a head and two hands.
     ///
-    /// Prints bandwidth, CPU time and the error of the shown poses, with their targets. Fails if a
-    /// player cannot join or is disconnected, but not if a target is missed.
+    /// Prints bandwidth, CPU time and the age and error of the shown poses, with their targets.
+    /// Fails if a player cannot join or is disconnected, but not if a target is missed.
     VrCrowd(VrCrowdOptions),
     /// Measure the cost of returning to a room that has changed, and how many differences a round
     /// misses.

@@ -50,8 +50,3 @@ pub(crate) fn position(object: u32, at_usec: f64) -> DVec2 {
     let angle = TAU * (at_usec / PERIOD_USEC).fract() + STEP_RAD * f64::from(object);
     RADIUS_M * DVec2::from_angle(angle)
 }
-
-/// How many microseconds before the Unix time `at_usec` an object last passed the position `shown`.
-pub(crate) fn age_usec(object: u32, shown: DVec2, at_usec: f64) -> f64 {
-    shown.angle_to(position(object, at_usec)).rem_euclid(TAU) / TAU * PERIOD_USEC
-}

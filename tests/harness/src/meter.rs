@@ -139,6 +139,16 @@ fn unix_time() -> Duration {
     SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default()
 }
 
+/// Returns the time for which the machine's cores have been idle, as a mean over them.
+#[must_use]
+pub fn idle_time() -> Option<Duration> {
+    let stat = fs::read_to_string("/proc/stat").ok()?;
+    let cores = stat.lines().skip(1).filter(|it| it.starts_with("cpu"));
+    let uptime = fs::read_to_string("/proc/uptime").ok()?;
+    let seconds: f64 = uptime.split_whitespace().nth(1)?.parse().ok()?;
+    Duration::try_from_secs_f64(seconds / cores.count() as f64).ok()
+}
+
 /// Returns the one-minute load average, or `None` if it is unavailable.
 #[must_use]
 pub fn load_average() -> Option<f64> {

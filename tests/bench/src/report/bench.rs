@@ -12,6 +12,7 @@ use synced_harness::{
 };
 
 use super::samples::{RunSettings, Sample};
+use crate::hand_motion::HandMotion;
 
 /// How thorough a run is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,6 +45,7 @@ pub(crate) struct Bench<'a> {
     time_max: Duration,
     /// The folder with the results of the soak test.
     soak: Option<PathBuf>,
+    motion: HandMotion,
     /// The samples measured so far.
     samples: Vec<Sample>,
     /// Remarks for the section's chapter.
@@ -58,6 +60,7 @@ impl<'a> Bench<'a> {
         length: RunLength,
         seed: u64,
         soak: Option<PathBuf>,
+        motion: HandMotion,
         progress: &'a mut dyn FnMut(&str),
     ) -> Self {
         Self {
@@ -67,6 +70,7 @@ impl<'a> Bench<'a> {
             began: Instant::now(),
             time_max,
             soak,
+            motion,
             samples: Vec::new(),
             remarks: Vec::new(),
             progress,
@@ -213,6 +217,14 @@ impl<'a> Bench<'a> {
         self.soak.as_deref()
     }
 
+    /// Returns the motion of hands, and says in the chapter if it is not the synthetic one.
+    pub(crate) fn hand_motion(&mut self) -> HandMotion {
+        if self.motion.is_recorded() {
+            self.remark("In this run, the hands played recordings of real controllers.".to_owned());
+        }
+        self.motion.clone()
+    }
+
     /// Adds Markdown text to the section's chapter.
     pub(crate) fn remark(&mut self, text: String) {
         self.remarks.push(text);
@@ -242,6 +254,7 @@ mod tests {
             RunLength::Quick,
             1,
             None,
+            HandMotion::default(),
             &mut progress,
         );
         let settings = |work| RunSettings::new([("players", work)]);

@@ -12,7 +12,7 @@ use super::{
     bench::RunLength,
     run::{BenchRun, REPORT, Suite},
 };
-use crate::sections::SOAK;
+use crate::{hand_motion::HandMotion, sections::SOAK};
 
 #[derive(Debug, Args)]
 pub(crate) struct ReportOptions {
@@ -31,6 +31,8 @@ pub(crate) struct ReportOptions {
     /// Add the results of scripts/soak in this folder to the report.
     #[arg(long, value_name = "FOLDER")]
     soak: Option<PathBuf>,
+    #[command(flatten)]
+    motion: HandMotion,
     /// The seed of the simulated networks.
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -64,6 +66,7 @@ pub(crate) fn run(options: ReportOptions) -> Outcome {
             _ => RunLength::Full,
         },
         seed: options.seed,
+        motion: options.motion,
         only: options.only,
         soak: options
             .soak

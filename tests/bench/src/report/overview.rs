@@ -244,9 +244,9 @@ impl Medians<'_> {
         let lossy = "objects=20;clients=4;loss_percent=5";
         let objects = [
             objects("Traffic per update, 100 objects", "B", TYPICAL, BYTES),
-            objects("Latency p50, 100 objects", "ms", TYPICAL, "latency p50"),
             objects("Latency p50, 500 objects", "ms", many, "latency p50"),
             objects("Position error p99 at 5% loss", "mm", lossy, "error p99"),
+            objects("Age p50 at 5% loss", "ms", lossy, "age p50"),
             objects(
                 "CPU of the host, 100 objects",
                 "% of a core",
@@ -261,24 +261,13 @@ impl Medians<'_> {
             ),
         ];
         let hands = |title, unit, figure| {
-            let of = |subject, tuning| {
-                let settings = format!("tuning={tuning};loss_percent=5;jitter_ms=0");
-                self.get("hands", subject, &settings, figure)
-            };
-            lower(
-                title,
-                unit,
-                &[
-                    (US, Ours, of(US, "defaults")),
-                    ("SyncedNode, thrifty", Ours, of(US, "thrifty")),
-                    (BUILT_IN, Peer, of(BUILT_IN, "defaults")),
-                ],
-            )
+            let settings = "transit_ms=20;loss_percent=5";
+            pair("hands", [US, BUILT_IN], title, unit, settings, figure)
         };
         let hands = [
-            hands("Position error p99", "mm", "error p99"),
+            hands("Distance from the real hand, p99", "mm", "error p99"),
+            hands("Age p50", "ms", "age p50"),
             hands("Bandwidth", "kB/s", "bandwidth"),
-            hands("Display delay", "ms", "delay"),
         ];
         let renet = |title, unit, figure| {
             let settings = "objects=20;clients=100;loss_percent=0";
@@ -325,7 +314,7 @@ impl Medians<'_> {
                 objects,
             ),
             group(
-                "Godot's MultiplayerSynchronizer: two hands at 5% packet loss",
+                "Godot's MultiplayerSynchronizer: two hands over 20 ms, at 5% packet loss",
                 hands,
             ),
             group("renet: 20 objects, 100 clients, no engine", renet),

@@ -25,7 +25,7 @@ use super::{
     samples::{Sample, csv},
     section::{Chapter, Section},
 };
-use crate::sections;
+use crate::{hand_motion::HandMotion, sections};
 
 /// All results of a run. The report is generated from these alone.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -50,6 +50,7 @@ pub(crate) struct Suite {
     pub(crate) only: Vec<String>,
     /// The folder with the results of `scripts/soak`, to be shown in the report.
     pub(crate) soak: Option<PathBuf>,
+    pub(crate) motion: HandMotion,
 }
 
 /// The file name of the report.
@@ -93,7 +94,14 @@ impl Suite {
                 "{name}: about {} s in a full run",
                 section.seconds
             ));
-            let mut bench = Bench::new((name, time_max), self.length, self.seed, soak, progress);
+            let mut bench = Bench::new(
+                (name, time_max),
+                self.length,
+                self.seed,
+                soak,
+                self.motion.clone(),
+                progress,
+            );
             if let Err(failure) = measure(section, &mut bench) {
                 bench.remark(format!(
                     "**A measurement failed:** {}",

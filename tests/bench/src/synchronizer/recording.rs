@@ -1,16 +1,19 @@
 //! The frames that a client has shown, and the latencies, gaps and errors computed from them.
 
 use glam::DVec2;
-use synced_harness::{Failure, Outcome, distribution::Distribution};
+use synced_harness::{
+    Failure, Outcome,
+    accuracy::{Accuracy, Deviation},
+    distribution::Distribution,
+};
 
 use crate::{moving_objects, report::samples::Sample};
 
 /// The number of values in a row from `peers_recorder.gd` that precede the objects' values.
 const NUMBERS_BEFORE: usize = 2;
 const NUMBERS_PER_OBJECT: usize = 2;
-/// The step and the number of candidate lags in the search for the best fit.
-const LAG_STEP_USEC: f64 = 1_000.0;
-const LAGS: u32 = 300;
+/// The middle of the ages that occur on loopback.
+const EXPECTED_AGE_MS: f64 = 80.0;
 
 /// One client's frames, in order.
 #[derive(Debug, Clone, PartialEq)]
@@ -72,12 +75,12 @@ impl FrameRecording {
         let figures = [
             ("latency p50", "ms", latencies.median()),
             ("latency p99", "ms", latencies.quantile(0.99)),
-            ("position age p50", "ms", self.position_ages_ms().median()),
             ("gap p99", "ms", self.gaps_ms().quantile(0.99)),
-            ("error p99", "mm", self.error_p99_mm()),
         ];
-        let values = figures.map(|(figure, unit, value)| Sample::new(subject, figure, unit, value));
-        values.into()
+        Sample::list(
+            subject,
+            &[&figures[..], &self.accuracy().figures()].concat(),
+        )
     }
 
     /// The times from each move of the timestamped object to the end of the first frame that shows
@@ -88,15 +91,17 @@ impl FrameRecording {
         updates.map(|pair| (pair[1].at_usec - pair[1].stamp_usec) / 1e3)
     }
 
-    /// How long before the end of each frame an object really was at the position that it shows.
-    fn position_ages_ms(&self) -> Distribution {
-        let ages = self.frames.iter().flat_map(|frame| {
+    /// Compares the shown positions with the true ones at the end of each frame.
+    fn accuracy(&self) -> Accuracy {
+        let deviations = self.frames.iter().flat_map(|frame| {
             let shown = self.objects.iter().zip(&frame.positions);
             shown.map(|(object, position)| {
-                moving_objects::age_usec(*object, *position, frame.at_usec) / 1e3
+                Deviation::of(position.extend(0.0), EXPECTED_AGE_MS, |age_ms| {
+                    moving_objects::position(*object, frame.at_usec - age_ms * 1e3).extend(0.0)
+                })
             })
         });
-        ages.collect()
+        deviations.collect()
     }
 
     /// The intervals between frames in which an object's position changed.
@@ -111,23 +116,6 @@ impl FrameRecording {
                 .collect::<Vec<_>>()
         });
         gaps.collect()
-    }
-
-    /// The p99 distance between an object's shown position and its true position, after
-    /// compensating for the constant lag that fits best.
-    fn error_p99_mm(&self) -> f64 {
-        let with_lag = |step: u32| {
-            let lag_usec = LAG_STEP_USEC * f64::from(step);
-            let errors = self.frames.iter().flat_map(|frame| {
-                let shown = self.objects.iter().zip(&frame.positions);
-                shown.map(move |(object, position)| {
-                    1e3 * position
-                        .distance(moving_objects::position(*object, frame.at_usec - lag_usec))
-                })
-            });
-            errors.collect::<Distribution>().quantile(0.99)
-        };
-        (0..LAGS).map(with_lag).fold(f64::NAN, f64::min)
     }
 }
 
@@ -156,15 +144,16 @@ mod tests {
     }
 
     #[test]
-    fn a_constant_lag_counts_as_latency_but_not_as_error() {
+    fn a_constant_lag_counts_as_latency_and_as_error() {
         let recording = recording(&[]);
         assert!(
             recording
                 .latencies_ms()
                 .all(|latency| (latency - 30.0).abs() < 0.01)
         );
-        assert!((recording.position_ages_ms().median() - 30.0).abs() < 0.01);
-        assert!(recording.error_p99_mm() < 0.01);
+        let accuracy = recording.accuracy();
+        assert!((accuracy.age_ms - 30.0).abs() < 0.01 && accuracy.overshoot_mm < 0.1);
+        assert!((accuracy.mean_mm - 47.1).abs() < 0.1, "30 ms at 1.57 m/s");
         assert!((recording.gaps_ms().quantile(1.0) - 20.0).abs() < 0.01);
     }
 
@@ -172,7 +161,7 @@ mod tests {
     fn missing_updates_count_as_gaps_and_as_error() {
         let recording = recording(&[50, 51, 120, 121, 122, 160, 161]);
         assert!((recording.gaps_ms().quantile(1.0) - 80.0).abs() < 0.01);
-        assert!(recording.error_p99_mm() > 10.0);
+        assert!(recording.accuracy().p99_mm > 100.0);
         assert!((recording.updates_hz() - 192.0 / 3.98).abs() < 1e-6);
     }
 }

@@ -31,6 +31,7 @@ const BYTES_TARGET: f64 = 12.0;
 const TYPICAL: MovingObjects = MovingObjects::new(100, 4);
 /// The latency with [`MANY`] objects, as a multiple of `MultiplayerSynchronizer`'s.
 const LATENCY_TARGET: f64 = 1.3;
+const OVERSHOOT_MM_MAX: f64 = 15.0;
 const MANY: MovingObjects = MovingObjects::new(500, 4);
 const WORKS: [MovingObjects; 6] = [
     TYPICAL,
@@ -48,11 +49,13 @@ One player hosts and moves objects 60 times per second, and the other players ob
 SyncedNode and `MultiplayerSynchronizer` over ENet run alternately in the same Godot processes, \
 with default settings. ENet's packets are unencrypted, and SyncedNode's use TLS 1.3. *IP bytes per \
 update* counts whole packets in both directions, per object update that a client received. \
-*latency* is the time from a change to the end of the first frame that shows it. *position age* \
+*latency* is the time from a change to the end of the first frame that shows it. *age* \
 is how long ago an object really was where a frame shows it. With interpolation it is half a \
 frame less than the latency, because a frame shows part of the next change. *gap* is the time \
 between two frames in which an object moves. *error* is the distance between an object's \
-displayed position and its true position a constant delay earlier. CPU is in percent of one core, \
+displayed position and its true position at the same moment, at 1.6 m/s. *overshoot* is its \
+distance from the true path. Unlike trackers, these properties are not predicted. \
+CPU is in percent of one core, \
 and the host counts as the server.
 
 The second table shows the ratio of SyncedNode's figures to `MultiplayerSynchronizer`'s. Ratios in \
@@ -100,22 +103,36 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         unit: "B",
         at_most: BYTES_TARGET,
     };
-    let lateness = ["latency p50", "position age p50"].map(|figure| {
+    let overshoot = FigureTarget {
+        what: format!("{} in Godot: overshoot p99", lossy(5).settings()),
+        measured: find(samples, OURS.name(), &lossy(5).settings(), "overshoot p99"),
+        unit: "mm",
+        at_most: OVERSHOOT_MM_MAX,
+    };
+    let limits = [
+        (MANY, "latency p50", LATENCY_TARGET),
+        (MANY, "age p50", LATENCY_TARGET),
+        (TYPICAL, "error mean", 1.0),
+        (TYPICAL, "error p99", 1.0),
+        (lossy(5), "error mean", 1.0),
+        (lossy(5), "error p99", 1.0),
+    ];
+    let lateness = limits.map(|(work, figure, at_most)| {
         let measured = ratio(
             samples,
             [OURS.name(), THEIRS.name()],
-            &MANY.settings(),
+            &work.settings(),
             figure,
         );
         FigureTarget {
             what: format!(
                 "{} in Godot: {figure} relative to {}",
-                MANY.settings(),
+                work.settings(),
                 THEIRS.name()
             ),
             measured: (measured.count() > 0).then_some(measured),
             unit: "times",
-            at_most: LATENCY_TARGET,
+            at_most,
         }
     });
     let ratios = ratios(samples, OURS.name(), THEIRS.name());
@@ -123,6 +140,6 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         title: "Compared with MultiplayerSynchronizer",
         text: format!("{ABOUT}\n\n{}\n{ratios}", table(samples)),
         charts: chart.into_iter().collect(),
-        targets: [target].into_iter().chain(lateness).collect(),
+        targets: [target, overshoot].into_iter().chain(lateness).collect(),
     })
 }

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use synced_harness::traffic::IP_UDP_HEADER_BYTES;
 use synced_protocol::{limits::MAX_UDP_PAYLOAD_BYTES, time::Micros};
 
-use super::errors::PoseErrors;
+use super::errors::ShownFrame;
 
 /// The IP, UDP and QUIC headers of a packet to a client, and the header of each item in it.
 const PACKET_BYTES: u64 = 47;
@@ -24,7 +24,7 @@ pub(super) enum Phase {
 pub(super) struct Board {
     phase: Mutex<Phase>,
     records: Mutex<Vec<PlayerRecord>>,
-    errors: Mutex<PoseErrors>,
+    frames: Mutex<Vec<ShownFrame>>,
 }
 
 impl Board {
@@ -47,8 +47,8 @@ impl Board {
         lock(&self.records)
     }
 
-    pub(super) fn errors(&self) -> MutexGuard<'_, PoseErrors> {
-        lock(&self.errors)
+    pub(super) fn frames(&self) -> MutexGuard<'_, Vec<ShownFrame>> {
+        lock(&self.frames)
     }
 }
 

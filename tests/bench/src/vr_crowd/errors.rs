@@ -1,14 +1,19 @@
-//! The differences between shown and true poses, by distance.
+//! The ages and errors of the shown hands, by distance. They are computed after the measurement,
+//! so that they cost it no CPU time.
 
+use std::sync::Arc;
+
+use glam::Vec3;
+use synced_harness::{
+    accuracy::{Accuracy, Deviation},
+    distribution::Distribution,
+};
 use synced_protocol::time::Micros;
 
-use crate::report::samples::{LatencyHistogram, Sample};
+use super::people::{HEAD, Person};
+use crate::report::samples::Sample;
 
-/// The size of a headset's pixel per meter of distance, in meters.
-const PIXEL_M: f64 = 0.7e-3;
-/// Anything nearer counts as this far, because its pixel is smaller than the sensor's noise.
-const PIXEL_DISTANCE_M_MIN: f64 = 1.0;
-/// The upper bound of each band of distances, in meters, and its name.
+/// The upper bound of each band of distances between heads, in meters, and its name.
 const BANDS: [(f64, &str); 5] = [
     (2.0, "up to 2 m"),
     (5.0, "2 to 5 m"),
@@ -16,88 +21,101 @@ const BANDS: [(f64, &str); 5] = [
     (20.0, "10 to 20 m"),
     (f64::INFINITY, "beyond 20 m"),
 ];
+const NEAREST: usize = 4;
 
-/// The error of one tracker in one frame.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct PoseError {
-    /// The distance from the viewer's head.
-    pub(super) distance_m: f64,
-    pub(super) position_m: f64,
-    pub(super) angle_rad: f64,
-    /// How far in the past the shown pose is.
-    pub(super) delay: Micros,
+/// What one viewer has shown in one frame.
+pub(super) struct ShownFrame {
+    pub(super) people: Arc<[Person]>,
+    pub(super) viewer: usize,
+    /// The session time.
+    pub(super) at: Micros,
+    pub(super) poses: Vec<ShownPose>,
+    /// The number of trackers without a pose.
+    pub(super) missing: usize,
 }
 
-/// The errors of all viewers.
-#[derive(Default)]
-pub(super) struct PoseErrors {
-    all: Band,
-    bands: [Band; BANDS.len()],
-    nearest_hands: Band,
-    /// How often a tracker had no pose to show.
-    missing: u64,
+pub(super) struct ShownPose {
+    pub(super) person: usize,
+    pub(super) tracker: usize,
+    pub(super) position: Vec3,
+    pub(super) age: Micros,
+    pub(super) unpredicted_age: Micros,
 }
 
-/// Histograms in thousandths of their units, as latencies are in thousandths of a millisecond.
-#[derive(Default)]
-struct Band {
-    mm: LatencyHistogram,
-    pixels: LatencyHistogram,
-    degrees: LatencyHistogram,
-    delay: LatencyHistogram,
+struct HandError {
+    band: usize,
+    is_among_nearest: bool,
+    deviation: Deviation,
+    unpredicted_age_ms: f64,
 }
 
-impl PoseErrors {
-    /// Records an error, or `None` for a tracker without a pose.
-    pub(super) fn record(&mut self, error: Option<PoseError>, is_nearest_hand: bool) {
-        let Some(error) = error else {
-            self.missing += 1;
-            return;
-        };
-        self.all.record(error);
-        self.bands[BANDS.partition_point(|(end, _)| *end < error.distance_m)].record(error);
-        if is_nearest_hand {
-            self.nearest_hands.record(error);
-        }
+/// Returns the figures of all hands, of those of the nearest players, and of each band.
+pub(super) fn samples(subject: &str, frames: &[ShownFrame]) -> Vec<Sample> {
+    let missing: usize = frames.iter().map(|it| it.missing).sum();
+    let shown: usize = frames.iter().map(|it| it.poses.len()).sum();
+    let percent = 100.0 * missing as f64 / (shown + missing) as f64;
+    let mut samples = vec![Sample::new(subject, "not shown", "%", percent)];
+    let errors: Vec<_> = frames.iter().flat_map(ShownFrame::errors).collect();
+    samples.extend(summary(subject, errors.iter()));
+    let nearest = errors.iter().filter(|it| it.is_among_nearest);
+    samples.extend(summary(&format!("{subject}: four nearest"), nearest));
+    for (band, (_, name)) in BANDS.iter().enumerate() {
+        let within = errors.iter().filter(|it| it.band == band);
+        samples.extend(summary(&format!("{subject}: {name}"), within));
     }
+    samples
+}
 
-    pub(super) fn samples(&self, subject: &str) -> Vec<Sample> {
-        let percent = 100.0 * self.missing as f64 / (self.all.mm.count() + self.missing) as f64;
-        let mut samples = vec![Sample::new(subject, "not shown", "%", percent)];
-        samples.extend(self.all.samples(subject));
-        samples.extend(
-            self.nearest_hands
-                .samples(&format!("{subject}: nearest hands")),
-        );
-        for (band, (_, name)) in self.bands.iter().zip(BANDS) {
-            samples.extend(band.samples(&format!("{subject}: {name}")));
-        }
-        samples
+impl ShownFrame {
+    /// Heads are left out, because their slow motion would dilute the errors.
+    fn errors(&self) -> impl Iterator<Item = HandError> {
+        let head = |person: &Person| person.at(HEAD, self.at).position;
+        let eye = head(&self.people[self.viewer]);
+        let distances: Vec<_> = self
+            .people
+            .iter()
+            .map(|it| head(it).distance(eye))
+            .collect();
+        // The viewer itself comes first.
+        let last = NEAREST.min(distances.len() - 1);
+        let nearest_m = *distances
+            .clone()
+            .select_nth_unstable_by(last, f64::total_cmp)
+            .1;
+        let hands = self.poses.iter().filter(|it| it.tracker != HEAD);
+        hands.map(move |pose| {
+            let truth = |age_ms: f64| {
+                let at = self.at.shifted((age_ms * -1e3) as i64);
+                self.people[pose.person].at(pose.tracker, at).position
+            };
+            let (distance_m, age_ms) = (distances[pose.person], pose.age.as_secs_f64() * 1e3);
+            HandError {
+                band: BANDS.partition_point(|(end, _)| *end < distance_m),
+                is_among_nearest: distance_m <= nearest_m,
+                // The age of a single pose is more exact from its timestamp than from the path.
+                deviation: Deviation {
+                    age_ms,
+                    ..Deviation::of(pose.position.as_dvec3(), age_ms, truth)
+                },
+                unpredicted_age_ms: pose.unpredicted_age.as_secs_f64() * 1e3,
+            }
+        })
     }
 }
 
-impl Band {
-    fn record(&mut self, error: PoseError) {
-        let thousandths = |value: f64| Micros((value * 1e3) as u64);
-        let pixel_m = PIXEL_M * error.distance_m.max(PIXEL_DISTANCE_M_MIN);
-        self.mm.record(thousandths(error.position_m * 1e3));
-        self.pixels.record(thousandths(error.position_m / pixel_m));
-        self.degrees
-            .record(thousandths(error.angle_rad.to_degrees()));
-        self.delay.record(error.delay);
+fn summary<'a>(subject: &str, errors: impl Iterator<Item = &'a HandError> + Clone) -> Vec<Sample> {
+    let accuracy: Accuracy = errors.clone().map(|it| it.deviation).collect();
+    let ages: Distribution = errors.clone().map(|it| it.deviation.age_ms).collect();
+    let unpredicted: Distribution = errors.map(|it| it.unpredicted_age_ms).collect();
+    if ages.count() == 0 {
+        return Vec::new();
     }
-
-    fn samples(&self, subject: &str) -> Vec<Sample> {
-        if self.mm.count() == 0 {
-            return Vec::new();
-        }
-        let figures = [
-            ("error p50", "mm", self.mm.quantile_ms(0.5)),
-            ("error p99", "mm", self.mm.quantile_ms(0.99)),
-            ("visible p99", "pixels", self.pixels.quantile_ms(0.99)),
-            ("angle p99", "degrees", self.degrees.quantile_ms(0.99)),
-            ("delay p50", "ms", self.delay.quantile_ms(0.5)),
-        ];
-        Sample::list(subject, &figures)
-    }
+    let more = [
+        ("age p99", "ms", ages.quantile(0.99)),
+        ("age max", "ms", ages.quantile(1.0)),
+        ("unpredicted age p50", "ms", unpredicted.median()),
+        ("unpredicted age p99", "ms", unpredicted.quantile(0.99)),
+        ("unpredicted age max", "ms", unpredicted.quantile(1.0)),
+    ];
+    Sample::list(subject, &[&accuracy.figures()[..], &more].concat())
 }

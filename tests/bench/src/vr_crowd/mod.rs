@@ -1,7 +1,7 @@
 //! `synced-bench vr-crowd`: measures rooms of VR players, each with a head and two hands.
 //!
 //! Every player sends its motion through a real session. A few viewers also show the others as the
-//! addon does, and compare each pose with the true motion. The rest only count bytes.
+//! addon does, and each pose is compared with the present one. The rest only count bytes.
 
 mod board;
 mod errors;
@@ -15,7 +15,7 @@ mod section;
 mod stage;
 mod voice;
 
-use std::sync::Arc;
+use std::{mem, sync::Arc};
 
 use synced_client::SessionConfig;
 use synced_harness::{Failure, Outcome, distribution::Distribution};
@@ -23,6 +23,7 @@ use synced_protocol::{
     room::{RoomOptions, RoomRequest},
     time::Micros,
 };
+use synced_testbed::motion::Clip;
 use synced_transport::{NetworkConditioner, NetworkConditions};
 
 use self::{
@@ -46,9 +47,6 @@ pub(crate) use self::{
 
 /// The number of players with a screen, in all rooms together.
 const VIEWERS: usize = 4;
-/// Beyond this many players, trackers are sampled at 250 Hz instead of 1 kHz. The samples would
-/// otherwise take the server's core, and senders omit most of them anyway.
-const FULL_RATE_PLAYERS_MAX: usize = 100;
 /// The time in which rates, levels of detail and playout delays settle.
 const WARM_UP: Micros = Micros::from_secs(4);
 const POLL: Micros = Micros::from_millis(2);
@@ -73,8 +71,11 @@ const COMPARED: [[&str; 3]; 3] = [
 /// # Errors
 /// Fails if a server exits, or if a player cannot join or is disconnected.
 pub(crate) fn measure(setup: &Setup, options: &VrCrowdOptions) -> Outcome<Vec<Sample>> {
+    let hands = options.motion.clip()?;
     let play = |scenario: Scenario| {
-        let played = scenario.reduced(options.percent).play(setup, options);
+        let played = scenario
+            .reduced(options.percent)
+            .play(setup, options, &hands);
         played.map_err(|error| Failure::new(format_args!("{}: {error}", scenario.name)))
     };
     let mut samples = Vec::new();
@@ -103,7 +104,7 @@ fn ratios(world: &[Sample], seen: &[Sample]) -> [Sample; 3] {
 }
 
 impl Scenario {
-    fn play(self, setup: &Setup, options: &VrCrowdOptions) -> Outcome<Vec<Sample>> {
+    fn play(self, setup: &Setup, options: &VrCrowdOptions, hands: &Clip) -> Outcome<Vec<Sample>> {
         let Self {
             name,
             servers,
@@ -128,7 +129,7 @@ impl Scenario {
             Box::new(RealStage::start(setup, size, link.clone())?)
         };
         let board = Arc::<Board>::default();
-        self.gather(setup, &mut *stage, &board)?;
+        self.gather(setup, &mut *stage, &board, hands)?;
         board.begin(Phase::WarmUp);
         stage.run(WARM_UP);
         if let Some(link) = link {
@@ -140,20 +141,23 @@ impl Scenario {
         }
         board.begin(Phase::Measure);
         let measured = stage.measure(Micros::from_secs(options.seconds.into()), name)?;
+        let frames = mem::take(&mut *board.frames());
         await_players(&mut *stage, &board, 0)?;
+        let records = board.records().clone();
+        drop(stage);
         let counted = if self.has_slow_link {
             0..1
         } else {
             builders..measured.received.len()
         };
-        let records = &board.records()[counted.clone()];
+        let records = &records[counted.clone()];
         let samples = [
             vec![Sample::new(name, "players", "", players as f64)],
             measured.samples,
             self.received(&measured.received[counted]),
             self.joins(records),
             self.confirmations(records),
-            board.errors().samples(name),
+            errors::samples(name, &frames),
         ];
         Ok(samples.concat())
     }
@@ -199,20 +203,21 @@ impl Scenario {
         Sample::list(self.name, &figures)
     }
 
-    fn gather(self, setup: &Setup, stage: &mut dyn Stage, board: &Arc<Board>) -> Outcome {
-        // An odd step spreads the viewers over the threads and over the places in a room.
+    fn gather(
+        self,
+        setup: &Setup,
+        stage: &mut dyn Stage,
+        board: &Arc<Board>,
+        hands: &Clip,
+    ) -> Outcome {
+        // An odd step spreads the viewers over the places in a room.
         let viewer_step = (self.rooms * self.players / VIEWERS) | 1;
-        let sample_interval =
-            Micros::from_millis(if self.rooms * self.players > FULL_RATE_PLAYERS_MAX {
-                4
-            } else {
-                1
-            });
         for room in 0..self.rooms {
             let people: Arc<[_]> = Person::crowd(
                 self.players,
                 self.area_m2.sqrt(),
                 stage.session_time(),
+                hands,
                 room as u64,
             )
             .into();
@@ -250,7 +255,7 @@ impl Scenario {
                 if let Some(step) = self.talker_step {
                     player = player.with_voice(person.is_multiple_of(step));
                 }
-                stage.add(player.sampling_every(sample_interval))?;
+                stage.add(player)?;
                 await_players(stage, board, self.joining_max - 1)?;
             }
         }

@@ -2,6 +2,8 @@
 
 use clap::{Args, ValueEnum, value_parser};
 
+use crate::hand_motion::HandMotion;
+
 #[derive(Debug, Args)]
 pub(crate) struct VrCrowdOptions {
     /// The scenarios to run, each with new servers
@@ -22,13 +24,15 @@ pub(crate) struct VrCrowdOptions {
     pub(super) percent: u32,
     /// The duration of each measurement
     #[arg(long, value_name = "NUMBER", default_value_t = 6)]
-    #[arg(value_parser = value_parser!(u32).range(1..=3_600))]
+    #[arg(value_parser = value_parser!(u32).range(1..=300))]
     pub(super) seconds: u32,
+    #[command(flatten)]
+    pub(super) motion: HandMotion,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub(super) enum VrScenario {
-    /// 8 players in 5 x 5 m
+    /// 8 players in 10 x 10 m
     Room,
     /// 25 such rooms on one server
     Rooms,
@@ -36,7 +40,7 @@ pub(super) enum VrScenario {
     Hall,
     /// 200 players in 30 x 30 m, with a budget of 56 kB/s each
     Crowd,
-    /// The same crowd, in which 20 players talk without a pause
+    /// The same crowd, in which ten players talk without a pause
     TalkingCrowd,
     /// 500 players at that density and budget on five servers, always in virtual time
     Cluster,

@@ -6,13 +6,13 @@ use glam::{DQuat, DVec3};
 use synced_protocol::time::Micros;
 use synced_testbed::{
     Purpose, Random,
-    motion::{HEAD_HOME, HandState, LEFT_HOME, Motion, RIGHT_HOME},
+    motion::{Clip, HEAD_HOME, HandState, LEFT_HOME, Motion, RIGHT_HOME},
 };
 
 /// The trackers of a person: the head, then both hands.
 pub(super) const TRACKERS: usize = 3;
 pub(super) const HEAD: usize = 0;
-/// The time after which a tracker's motion repeats, in seconds.
+/// The time after which a head's motion repeats, in seconds.
 const LOOP_S: f64 = 60.0;
 /// One in this many people walks in a circle through the others.
 const WALKER_ONE_IN: usize = 5;
@@ -39,7 +39,13 @@ pub(super) struct Person {
 
 impl Person {
     /// Spreads `count` people evenly over a square. Each `seed` gives different people.
-    pub(super) fn crowd(count: usize, side_m: f64, epoch: Micros, seed: u64) -> Vec<Self> {
+    pub(super) fn crowd(
+        count: usize,
+        side_m: f64,
+        epoch: Micros,
+        hands: &Clip,
+        seed: u64,
+    ) -> Vec<Self> {
         let mut random = Random::new(seed, Purpose::Players);
         let columns = (count as f64).sqrt().ceil() as usize;
         let person = |index: usize| {
@@ -54,6 +60,10 @@ impl Person {
                 let share = (cell as f64 + 0.3 + 0.4 * random.unit()) / columns as f64;
                 ((share - 0.5) * side_m).clamp(-reach_m, reach_m)
             });
+            let [left, right] = [LEFT_HOME, RIGHT_HOME].map(|home| {
+                let from = random.unit() * hands.period();
+                Motion::playing(hands.clone(), home, from, hands.period())
+            });
             Self {
                 epoch,
                 center: DVec3::new(x, 0.0, z),
@@ -63,8 +73,8 @@ impl Person {
                 trackers: [
                     Motion::rest(HEAD_HOME, 3.0 * random.unit(), random.next_u64())
                         .then(Motion::sway(HEAD_HOME, LOOP_S)),
-                    Motion::conversation(LEFT_HOME, LOOP_S, random.next_u64()),
-                    Motion::conversation(RIGHT_HOME, LOOP_S, random.next_u64()),
+                    left,
+                    right,
                 ],
             }
         };
@@ -73,22 +83,22 @@ impl Person {
 
     /// Returns the position of the head before the motion begins.
     pub(super) fn home(&self) -> DVec3 {
-        self.true_at(HEAD, self.epoch).position
+        self.at(HEAD, self.epoch).position
     }
 
     /// Returns the exact state of a tracker, in global space.
-    pub(super) fn true_at(&self, tracker: usize, at: Micros) -> HandState {
+    pub(super) fn at(&self, tracker: usize, at: Micros) -> HandState {
         let (motion, seconds) = (&self.trackers[tracker], at.since(self.epoch).as_secs_f64());
         carried(&self.body(seconds), &motion.at(seconds % motion.length()))
     }
 
-    /// Returns the states of all trackers with their sensor noise, in global space.
-    pub(super) fn sensed_at(&self, at: Micros) -> [HandState; TRACKERS] {
+    /// Returns the states of all trackers, in global space.
+    pub(super) fn all_at(&self, at: Micros) -> [HandState; TRACKERS] {
         let seconds = at.since(self.epoch).as_secs_f64();
         let body = self.body(seconds);
         self.trackers
             .each_ref()
-            .map(|motion| carried(&body, &motion.sensed_at(seconds % motion.length())))
+            .map(|motion| carried(&body, &motion.at(seconds % motion.length())))
     }
 
     fn body(&self, seconds: f64) -> HandState {
@@ -130,10 +140,11 @@ mod tests {
 
     #[test]
     fn velocities_match_the_positions_of_people_who_stand_and_walk() {
-        for person in Person::crowd(WALKER_ONE_IN, 5.0, Micros::ZERO, 1) {
+        let still = Clip::of_takes(vec![vec![(DVec3::ZERO, DQuat::IDENTITY); 2]]).unwrap();
+        for person in Person::crowd(WALKER_ONE_IN, 5.0, Micros::ZERO, &still, 1) {
             for (step, tracker) in (1..400).zip((0..TRACKERS).cycle()) {
                 let [before, now, after] =
-                    [0, 10, 20].map(|us| person.true_at(tracker, Micros(step * 170_003 + us)));
+                    [0, 10, 20].map(|us| person.at(tracker, Micros(step * 170_003 + us)));
                 let velocity = (after.position - before.position) / 20e-6;
                 assert!(
                     velocity.distance(now.linear_velocity) < 0.01,

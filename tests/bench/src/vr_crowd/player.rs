@@ -1,4 +1,7 @@
 //! A VR player: a real session, and a game that runs on the session's thread to save wake-ups.
+//!
+//! A player without a screen generates load as cheaply as a session can. It decodes nobody's
+//! motion, and takes only the sample that thinning would keep: the newest one of each batch.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -12,7 +15,7 @@ use synced_client::{
 use synced_harness::bot::spawn::spawn_own;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, mix},
-    input::{Controls, InputFrame},
+    input::InputFrame,
     link::{Event, Logic, Output},
     live::Datagram,
     message::JoinKey,
@@ -29,6 +32,7 @@ use super::{
     voice::Voice,
 };
 
+const SAMPLE_INTERVAL: Micros = Micros::from_millis(1);
 const VIEWER_FRAME: Micros = Micros(11_111);
 /// A player without a screen only has to notice the next phase, and to report its position.
 const COUNTER_FRAME: Micros = Micros::from_millis(100);
@@ -67,7 +71,6 @@ pub(super) struct VrPlayer {
     feeds: Vec<Producer<InputFrame>>,
     /// The session time of the next sample.
     sample_at: Micros,
-    sample_interval: Micros,
     frame_at: Micros,
     started_at: Option<Micros>,
     wire: WireEstimate,
@@ -101,7 +104,6 @@ impl VrPlayer {
             last_seq: ClientSeq(0),
             feeds: Vec::new(),
             sample_at: Micros::ZERO,
-            sample_interval: Micros::from_millis(1),
             frame_at: Micros::ZERO,
             started_at: None,
             wire: WireEstimate::default(),
@@ -109,11 +111,8 @@ impl VrPlayer {
         }
     }
 
-    pub(super) fn sampling_every(self, sample_interval: Micros) -> Self {
-        Self {
-            sample_interval,
-            ..self
-        }
+    pub(super) const fn has_screen(&self) -> bool {
+        self.screen.is_some()
     }
 
     /// Lets the player listen, and talk if `talks`.
@@ -143,26 +142,23 @@ impl VrPlayer {
     }
 
     /// Takes the samples that a capture thread would have taken by now. They are a function of
-    /// session time, so that the error of the clocks counts as delay and not as a wrong pose.
+    /// session time, so that a viewer can compute them too.
     fn capture(&mut self, now: Micros, session_now: Micros) {
-        self.sample_at = self
-            .sample_at
-            .max(session_now - Micros(self.sample_interval.0 * TRACKER_BACKLOG_MAX as u64));
+        let backlog = if self.has_screen() {
+            TRACKER_BACKLOG_MAX as u64
+        } else {
+            0
+        };
+        let missed = session_now.since(self.sample_at).0 / SAMPLE_INTERVAL.0;
+        self.sample_at =
+            self.sample_at + Micros(missed.saturating_sub(backlog) * SAMPLE_INTERVAL.0);
         while !self.feeds.is_empty() && self.sample_at <= session_now {
-            let states = self.people[self.person].sensed_at(self.sample_at);
+            let states = self.people[self.person].all_at(self.sample_at);
             for (feed, state) in self.feeds.iter_mut().zip(states) {
                 // A full ring loses samples, as that of a capture thread does.
-                let _ = feed.push(InputFrame {
-                    sampled_at: now - session_now.since(self.sample_at),
-                    position: state.position.as_vec3(),
-                    orientation: state.orientation.as_quat(),
-                    linear_velocity: state.linear_velocity.as_vec3(),
-                    angular_velocity: state.angular_velocity.as_vec3(),
-                    controls: Controls::default(),
-                    is_jump: false,
-                });
+                let _ = feed.push(state.frame(now - session_now.since(self.sample_at)));
             }
-            self.sample_at = self.sample_at + self.sample_interval;
+            self.sample_at = self.sample_at + SAMPLE_INTERVAL;
         }
     }
 
@@ -202,7 +198,7 @@ impl VrPlayer {
                 self.sample_at = session_now;
             }
             let position = self.people[self.person]
-                .true_at(tracker, session_now)
+                .at(tracker, session_now)
                 .position
                 .as_vec3()
                 .into();
@@ -213,16 +209,13 @@ impl VrPlayer {
                     .command(now, SessionCommand::Observe(Observers::new([position])));
             }
         }
+        let screen = self.screen.as_mut();
+        let frame = screen.and_then(|it| it.show(&self.people, self.person, session_now));
         if self.phase != Phase::Measure {
             return;
         }
-        if let Some(screen) = &mut self.screen {
-            screen.show(
-                &self.people,
-                self.person,
-                session_now,
-                &mut self.board.errors(),
-            );
+        if let Some(frame) = frame {
+            self.board.frames().push(frame);
         }
         if matches!(self.role, Role::Prober) && now >= self.probe_at {
             self.probe_at = now + PROBE_INTERVAL;
@@ -304,16 +297,17 @@ impl Logic for VrPlayer {
         }
         let session_now = self.session.session_time(now).unwrap_or_default();
         self.capture(now, session_now);
-        if now >= self.frame_at {
+        // A viewer first takes all datagrams that have arrived, as a network thread would.
+        if now >= self.frame_at && matches!(event, Event::Woken) {
             self.run_frame(now, session_now);
         }
-        if let Some(voice) = &mut self.voice {
+        if let Some(voice) = self.voice.as_mut().filter(|it| it.deadline().is_some()) {
             voice.speak(now, self.people[self.person].home().as_vec3().into());
         }
         self.session.handle(now, event);
         while let Some(event) = self.session.poll_event() {
             if let Some(screen) = &mut self.screen {
-                screen.apply(&event, session_now, self.phase == Phase::Measure);
+                screen.apply(&event, session_now);
             }
             self.apply(now, &event);
         }
@@ -325,8 +319,10 @@ impl Logic for VrPlayer {
 
     fn poll_deadline(&self) -> Option<Micros> {
         let speech_at = self.voice.as_ref().and_then(Voice::deadline);
-        let own = speech_at.map_or(self.frame_at, |at| at.min(self.frame_at));
-        Some(self.session.poll_deadline()?.min(own))
+        // The session of a moving player wakes often enough for the frames without a screen.
+        let frame_at = (self.has_screen() || self.feeds.is_empty()).then_some(self.frame_at);
+        let own = [speech_at, frame_at].into_iter().flatten();
+        Some(own.fold(self.session.poll_deadline()?, Micros::min))
     }
 
     fn is_finished(&self) -> bool {

@@ -30,7 +30,7 @@ const ROOM: Scenario = Scenario {
     name: "room",
     rooms: 1,
     players: 8,
-    area_m2: 5.0 * 5.0,
+    area_m2: 10.0 * 10.0,
     servers: 1,
     player_bandwidth: None,
     joining_max: 16,
@@ -59,7 +59,7 @@ const HALL: Scenario = Scenario {
 };
 const TALKING_CROWD: Scenario = Scenario {
     name: "talking crowd",
-    talker_step: Some(10),
+    talker_step: Some(20),
     ..CROWD
 };
 const CLUSTER: Scenario = Scenario {
@@ -86,7 +86,7 @@ pub(super) const SEEN_NODES: Scenario = Scenario {
 const SLOW_LINK: Scenario = Scenario {
     name: "slow link",
     players: 40,
-    area_m2: 5.0 * ROOM.area_m2,
+    area_m2: 125.0,
     has_slow_link: true,
     ..ROOM
 };

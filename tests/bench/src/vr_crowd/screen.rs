@@ -1,10 +1,10 @@
-//! Shows the other players' trackers as the addon does, and compares them with the true motion.
+//! Shows the other players' trackers as the addon does.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use synced_client::{
     event::SessionEvent,
-    playout::{DelaySlew, PoseSmoother, Trajectory},
+    playout::{DelaySlew, PREDICTION_MAX, PoseSmoother, Trajectory, predicted_time},
 };
 use synced_protocol::{
     id::{NodeId, PlayerId},
@@ -12,12 +12,16 @@ use synced_protocol::{
 };
 
 use super::{
-    errors::{PoseError, PoseErrors},
-    people::{HEAD, Person, TRACKERS},
+    errors::{ShownFrame, ShownPose},
+    people::{Person, TRACKERS},
 };
 
 /// The playout delay of a player whose stream has not been measured yet.
 const INITIAL_DELAY: Micros = Micros::from_millis(50);
+/// A player's first playout delay is adopted at once if it exceeds the initial one by this much.
+const FIRST_SLEW_MAX: Micros = Micros::from_millis(60);
+/// Every frame is shown, but so few are kept that they have about this many people per frame.
+const KEPT_PEOPLE: usize = 32;
 /// The name of a tracker's node is this, followed by its number in the room.
 const NAME: &str = "Tracker";
 
@@ -30,12 +34,14 @@ pub(super) struct Screen {
     numbers: BTreeMap<NodeId, usize>,
     trackers: Vec<ShownTracker>,
     delays: BTreeMap<PlayerId, DelaySlew>,
+    frame_count: usize,
 }
 
 #[derive(Clone, Default)]
 struct ShownTracker {
     owner: Option<PlayerId>,
     trajectory: Trajectory,
+    newest: Micros,
     smoother: PoseSmoother,
 }
 
@@ -45,12 +51,12 @@ impl Screen {
             numbers: BTreeMap::new(),
             trackers: vec![ShownTracker::default(); people * TRACKERS],
             delays: BTreeMap::new(),
+            frame_count: 0,
         }
     }
 
-    /// Applies an event at session time `now`. Before the measurement, a delay takes effect at
-    /// once, which shortens the warm-up.
-    pub(super) fn apply(&mut self, event: &SessionEvent, now: Micros, is_measuring: bool) {
+    /// Applies an event at session time `now`.
+    pub(super) fn apply(&mut self, event: &SessionEvent, now: Micros) {
         match event {
             SessionEvent::Spawned(spawned) => {
                 let spawn = &spawned.spawn;
@@ -61,60 +67,59 @@ impl Screen {
             }
             SessionEvent::Input { node, frame } => {
                 if let Some(number) = self.numbers.get(node) {
-                    self.trackers[*number].trajectory.insert(*frame);
+                    let tracker = &mut self.trackers[*number];
+                    tracker.trajectory.insert(*frame);
+                    tracker.newest = tracker.newest.max(frame.sampled_at);
                 }
             }
             SessionEvent::PlayoutDelay { player, delay } => {
-                let slew = self
-                    .delays
-                    .entry(*player)
-                    .or_insert(DelaySlew::new(INITIAL_DELAY));
-                if is_measuring {
-                    slew.aim(now, *delay);
-                } else {
-                    slew.jump(*delay);
-                }
+                let is_distant = *delay >= INITIAL_DELAY + FIRST_SLEW_MAX;
+                let first = DelaySlew::new(if is_distant { *delay } else { INITIAL_DELAY });
+                self.delays.entry(*player).or_insert(first).aim(now, *delay);
             }
             _ => {}
         }
     }
 
-    /// Shows one frame to `people[viewer]` at session time `now`.
+    /// Shows one frame to `people[viewer]` at session time `now`, and returns it if it is kept.
     pub(super) fn show(
         &mut self,
-        people: &[Person],
+        people: &Arc<[Person]>,
         viewer: usize,
         now: Micros,
-        errors: &mut PoseErrors,
-    ) {
-        let eye = people[viewer].true_at(HEAD, now).position;
-        let others = (0..people.len()).filter(|person| *person != viewer);
-        let distances = others.clone().map(|person| {
-            (
-                people[person].true_at(HEAD, now).position.distance(eye),
-                person,
-            )
-        });
-        let nearest = distances
-            .min_by(|a, b| a.0.total_cmp(&b.0))
-            .map(|(_, person)| person);
-        for (person, tracker) in others.flat_map(|person| (0..TRACKERS).map(move |it| (person, it)))
-        {
-            let shown = &mut self.trackers[person * TRACKERS + tracker];
+    ) -> Option<ShownFrame> {
+        self.frame_count += 1;
+        let is_kept = self
+            .frame_count
+            .is_multiple_of(people.len().div_ceil(KEPT_PEOPLE));
+        let mut frame = ShownFrame {
+            people: people.clone(),
+            viewer,
+            at: now,
+            poses: Vec::new(),
+            missing: 0,
+        };
+        let trackers = self.trackers.iter_mut().enumerate();
+        for (number, shown) in trackers.filter(|(number, _)| number / TRACKERS != viewer) {
             let slew = shown.owner.and_then(|owner| self.delays.get(&owner));
-            let at = slew.map_or(now - INITIAL_DELAY, |slew| slew.shown_at(now));
-            let error = shown.smoother.show(&shown.trajectory, at).map(|pose| {
-                let truth = people[person].true_at(tracker, at);
-                PoseError {
-                    distance_m: truth.position.distance(eye),
-                    position_m: truth.position.distance(pose.position.as_dvec3()),
-                    angle_rad: truth
-                        .orientation
-                        .angle_between(pose.orientation.as_dquat().normalize()),
-                    delay: now.since(at),
-                }
-            });
-            errors.record(error, nearest == Some(person) && tracker != HEAD);
+            let shown_at = slew.map_or(now - INITIAL_DELAY, |slew| slew.shown_at(now));
+            let predicted_at = predicted_time(shown_at, now, PREDICTION_MAX);
+            match shown
+                .smoother
+                .predict(&shown.trajectory, shown_at, predicted_at)
+            {
+                // A stream that has run dry grows older, whatever its playout delay is.
+                Some(pose) if is_kept => frame.poses.push(ShownPose {
+                    person: number / TRACKERS,
+                    tracker: number % TRACKERS,
+                    position: pose.position,
+                    age: now.since(predicted_at.min(shown.newest + PREDICTION_MAX)),
+                    unpredicted_age: now.since(shown_at.min(shown.newest)),
+                }),
+                Some(_) => {}
+                None => frame.missing += 1,
+            }
         }
+        is_kept.then_some(frame)
     }
 }

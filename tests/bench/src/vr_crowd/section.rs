@@ -21,18 +21,15 @@ pub(crate) const SECTION: Section = Section {
     chapter,
 };
 
-/// The names and units of the figures in the table.
-const FIGURES: [(&str, &str); 16] = [
+/// The names and units of the figures in the two tables.
+const COSTS: [(&str, &str); 13] = [
     ("players", ""),
     ("received mean", "IP kB/s"),
     ("received max", "IP kB/s"),
     ("server CPU", "cores"),
     ("players' CPU", "cores"),
+    ("machine busy", "%"),
     ("not shown", "%"),
-    ("error p50", "mm"),
-    ("error p99", "mm"),
-    ("visible p99", "pixels"),
-    ("delay p50", "ms"),
     ("join bytes", "kB"),
     ("join time", "ms"),
     ("received ratio", ""),
@@ -40,19 +37,42 @@ const FIGURES: [(&str, &str); 16] = [
     ("join time ratio", ""),
     ("confirmation p95", "ms"),
 ];
+const ERRORS: [(&str, &str); 9] = [
+    ("error mean", "mm"),
+    ("error p99", "mm"),
+    ("overshoot p99", "mm"),
+    ("age p50", "ms"),
+    ("age p99", "ms"),
+    ("age max", "ms"),
+    ("unpredicted age p50", "ms"),
+    (UNPREDICTED_P99, "ms"),
+    ("unpredicted age max", "ms"),
+];
+const UNPREDICTED_P99: &str = "unpredicted age p99";
+/// On a busier machine, the ages include waits for a core.
+const BUSY_PERCENT_MAX: f64 = 80.0;
 
-pub(crate) const TARGETS: [Limit; 17] = [
+pub(crate) const TARGETS: [Limit; 26] = [
     Limit::new("room", "received max", "IP kB/s", 80.0),
-    Limit::new("room", "visible p99", "pixels", 1.0),
+    Limit::new("room", UNPREDICTED_P99, "ms", 20.0),
+    Limit::new("room", "error mean", "mm", 5.0),
+    Limit::new("room", "error p99", "mm", 20.0),
+    Limit::new("room", "overshoot p99", "mm", 15.0),
     Limit::new("room", "not shown", "%", 0.0),
+    Limit::new("rooms", "received max", "IP kB/s", 80.0),
+    Limit::new("rooms", UNPREDICTED_P99, "ms", 25.0),
     Limit::new("rooms", "server CPU", "cores", 1.0),
-    Limit::new("rooms", "visible p99", "pixels", 1.0),
+    Limit::new("rooms", "machine busy", "%", BUSY_PERCENT_MAX),
     Limit::new("crowd", "received max", "IP kB/s", 56.0),
-    Limit::new("crowd", "server CPU", "cores", 0.7),
     Limit::new("crowd", "not shown", "%", 0.0),
-    Limit::new("crowd: nearest hands", "error p99", "mm", 2.0),
     Limit::new("talking crowd", "received max", "IP kB/s", 76.0),
-    Limit::new("talking crowd: nearest hands", "error p99", "mm", 2.0),
+    Limit::new("talking crowd: four nearest", UNPREDICTED_P99, "ms", 25.0),
+    Limit::new("talking crowd: up to 2 m", UNPREDICTED_P99, "ms", 80.0),
+    Limit::new("talking crowd: 2 to 5 m", UNPREDICTED_P99, "ms", 80.0),
+    Limit::new("talking crowd", "unpredicted age max", "ms", 500.0),
+    Limit::new("talking crowd", "not shown", "%", 0.0),
+    Limit::new("talking crowd", "server CPU", "cores", 0.5),
+    Limit::new("talking crowd", "machine busy", "%", BUSY_PERCENT_MAX),
     Limit::new("cluster", "received max", "IP kB/s", 56.0),
     Limit::new("cluster", "not shown", "%", 0.0),
     Limit::new("world / seen nodes", "received ratio", "", 1.5),
@@ -62,19 +82,21 @@ pub(crate) const TARGETS: [Limit; 17] = [
 ];
 
 const ABOUT: &str = "\
-Each player sends a head and two hands, sampled at 1 kHz, or at 250 Hz with more than 100 players. \
-The motion is synthetic: hands mostly \
-gesture or rest with sensor noise, and sometimes throw or circle at 2 m/s. One player in five \
-walks. About four players show the others at 90 fps as the addon does, and compare each pose with \
-the true motion at the time that is shown. A pixel is 0.7 mm per meter of distance, and at least \
-0.7 mm. The other players only count bytes.
+Each player sends a head and two hands. The hands move as in the chapter on hands, and one player \
+in five walks. About four players show the others at 90 fps as the addon does. *error* is the \
+distance between a shown hand and the real hand at the same moment, and *overshoot* is its \
+distance from the true path. *age* is how far the shown pose is behind the present, and \
+*unpredicted age* is the same before prediction. The other players only count what they receive. \
+*machine busy* is the share of all cores that was in use: near 100%, the ages include waits for a \
+core.
 
-*room* has 8 players in 5 x 5 m, and *rooms* has 25 such rooms. *crowd* has 200 players in 30 x 30 \
-m, with a `player_bandwidth` of 56 kB/s, and *hall* is half of it. An overloaded server lowers \
+*room* has 8 players in 10 x 10 m, and *rooms* has 25 such rooms. *crowd* has 200 players in \
+30 x 30 m, \
+with a `player_bandwidth` of 56 kB/s, and *hall* is half of it. An overloaded server lowers \
 that budget. These run on one server process, which shares this machine with all players. \
 *cluster* has 500 players at the same density and budget on five servers. It runs in virtual time \
 with a round trip of 20 ms, so its packet headers are estimated, without QUIC's acknowledgments. \
-In *talking crowd*, 20 players of the crowd talk at 16 kbit/s.
+In *talking crowd*, ten players of the crowd talk at 16 kbit/s, in addition to that budget.
 
 In *world*, 20 players stand in a world of 10,000 changing nodes that have a visibility radius. \
 *seen nodes* is the same without the nodes that nobody sees. In *slow link*, one of 40 players has \
@@ -87,19 +109,21 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         virtual_time: false,
         percent,
         seconds,
+        motion: bench.hand_motion(),
     };
     bench.once(&RunSettings::new([("percent", percent)]), 1, || {
         Ok(select(
             super::measure(&Setup::default(), &options)?,
-            &FIGURES,
+            &[&COSTS[..], &ERRORS].concat(),
         ))
     })
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
+    let [costs, errors] = [&COSTS[..], &ERRORS].map(|it| table(&select(samples.into(), it)));
     Ok(Chapter {
         title: "VR crowds",
-        text: format!("{ABOUT}\n\n{}", table(samples)),
+        text: format!("{ABOUT}\n\n{costs}\n{errors}"),
         targets: FigureTarget::list("VR", samples, &TARGETS),
         ..Chapter::default()
     })

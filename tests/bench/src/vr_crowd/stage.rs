@@ -7,7 +7,7 @@ use synced_harness::{
     Failure, Outcome,
     bot::file_limit::raise_file_limit,
     cluster::SyncedCluster,
-    meter::CpuTime,
+    meter::{CpuTime, idle_time},
     traffic::{Traffic, TrafficRates},
 };
 use synced_protocol::{id::ReplicaId, time::Micros};
@@ -25,12 +25,11 @@ use crate::{
     usage::ClusterUsage,
 };
 
-/// The network threads of all players. Fewer threads wake up less often.
-const CLIENT_THREADS: usize = 2;
 /// The name of a [`ClientThread`]. The other threads of this process are not the players' cost.
 const CLIENT_THREAD_NAME: &str = "synced-clients";
 /// One-way delays in virtual time. Jitter would hide which datagrams share a packet.
-const PLAYER_DELAY: Micros = Micros::from_millis(10);
+const LOOPBACK_DELAY: Micros = Micros(100);
+const CLUSTER_DELAY: Micros = Micros::from_millis(10);
 const PEER_DELAY: Micros = Micros(500);
 const TIMEOUTS: Timeouts = Timeouts {
     idle: Micros::from_secs(5),
@@ -65,7 +64,9 @@ pub(super) struct Measured {
 
 pub(super) struct RealStage {
     players: Vec<DriverHandle<VrPlayer>>,
-    threads: Vec<ClientThread>,
+    /// The viewers have their own thread, so that they never queue behind the other players.
+    viewers: ClientThread,
+    others: ClientThread,
     cluster: SyncedCluster,
     first_link: Option<NetworkConditioner>,
 }
@@ -82,11 +83,11 @@ impl RealStage {
         if let Some(rate) = size.player_bandwidth {
             cluster = cluster.set("player_bandwidth", rate);
         }
-        let threads: Result<_, _> = (0..CLIENT_THREADS).map(|_| ClientThread::start()).collect();
         Ok(Self {
             players: Vec::new(),
             first_link,
-            threads: threads.map_err(Failure::new)?,
+            viewers: ClientThread::start().map_err(Failure::new)?,
+            others: ClientThread::start().map_err(Failure::new)?,
             cluster: SyncedCluster::start_temporary(&cluster)?,
         })
     }
@@ -105,7 +106,11 @@ impl Stage for RealStage {
     }
 
     fn add(&mut self, player: VrPlayer) -> Outcome {
-        let thread = &self.threads[self.players.len() % CLIENT_THREADS];
+        let thread = if player.has_screen() {
+            &self.viewers
+        } else {
+            &self.others
+        };
         let endpoint = ClientEndpoint::new(ClientEndpointConfig {
             conditioner: self.first_link.take(),
             ..ClientEndpointConfig::new(self.cluster.address()?)
@@ -123,7 +128,10 @@ impl Stage for RealStage {
         let players_cpu = || CpuTime::of_threads_named(process::id(), CLIENT_THREAD_NAME);
         let usage = ClusterUsage::of_all(&mut self.cluster)?;
         let (traffic, cpu, began_at) = (self.traffic(), players_cpu()?, clock::now());
+        let idle_seconds = || idle_time().map_or(f64::NAN, |it| it.as_secs_f64());
+        let idle_before = idle_seconds();
         self.run(span);
+        let idle = idle_seconds() - idle_before;
         let seconds = clock::now().since(began_at).as_secs_f64();
         let pairs = self.traffic().into_iter().zip(traffic);
         let rates: Vec<_> = pairs
@@ -136,6 +144,7 @@ impl Stage for RealStage {
         let figures = [
             ("players' CPU", "cores", players_cores),
             ("server CPU", "cores", server_cores),
+            ("machine busy", "%", 100.0 * (1.0 - idle / seconds)),
             (
                 "sent mean",
                 "IP kB/s",
@@ -167,7 +176,11 @@ impl VirtualStage {
             },
             TIMEOUTS,
         );
-        event_loop.client_conditions_mut().delay = PLAYER_DELAY;
+        event_loop.client_conditions_mut().delay = if size.servers > 1 {
+            CLUSTER_DELAY
+        } else {
+            LOOPBACK_DELAY
+        };
         let mut config = ServerConfig::new(setup.game());
         config.players_max = config.players_max.max(size.players as u32);
         if let Some(rate) = size.player_bandwidth {

@@ -31,12 +31,16 @@ fn transactions_between_rooms_add_up_although_a_leader_is_killed() {
 }
 
 #[test]
-fn a_small_vr_room_shows_every_tracker_near_its_true_pose() {
+fn a_small_vr_room_shows_every_tracker_near_its_present_pose() {
     let flags = "--only=room --virtual-time --percent=1 --seconds=1";
     let printed = measure("vr-crowd", flags);
     let value = |figure| printed.value("room", figure);
     assert_eq!(value("not shown"), 0.0);
-    assert!((0.01..2.0).contains(&value("visible p99")), "{printed:?}");
+    assert!((0.1..5.0).contains(&value("error mean")), "{printed:?}");
+    assert!(
+        (4.0..20.0).contains(&value("unpredicted age max")),
+        "{printed:?}"
+    );
     assert!((1.0..80.0).contains(&value("received max")), "{printed:?}");
 }
 

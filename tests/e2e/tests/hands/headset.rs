@@ -9,9 +9,7 @@ use synced_harness::{
     folder,
     game_session::game_server,
     godot::Godot,
-    hands::{
-        Errors, GroundTruth, PAUSE_MSEC_MAX, errors_at, longest_pause_msec, recorded_frames, round,
-    },
+    hands::{Errors, GroundTruth, PAUSE_MSEC_MAX, longest_pause_msec, recorded_frames},
     monado::{MonadoRuntime, start_onlooker},
     player::Player,
     relay::Relay,
@@ -20,12 +18,14 @@ use synced_harness::{
 use synced_transport::NetworkConditions;
 
 const SECONDS: f64 = 600.0;
+/// Long enough for every motion of the programme.
+const SPAN: Duration = Duration::from_secs(8);
 const SETTLING: Duration = Duration::from_secs(5);
 /// The packet loss in each direction, per mille.
 const LOSS: f64 = 0.05;
-/// The runtime receives poses at 1 kHz and is sampled at 1 kHz, so a pose is up to 2 ms old, or 4
-/// mm at top speed. Any further error comes from the network and the machine.
-const MEAN_MM_MAX: f64 = 4.0;
+/// The distance from the present hand. The runtime receives poses at 1 kHz and is sampled at 1 kHz,
+/// which costs up to 4 mm at top speed. Predicting the tight circles costs as much again.
+const MEAN_MM_MAX: f64 = 8.0;
 const FRAMES_MIN: usize = 100;
 
 #[test]
@@ -50,7 +50,7 @@ fn a_headsets_hands_are_displayed_accurately_despite_packet_loss() -> Outcome {
     ann.until("world.are_taken()")?;
     thread::sleep(SETTLING);
     ben.run("act(\"FrameRecorder\").start()")?;
-    thread::sleep(round());
+    thread::sleep(SPAN);
     let frames = recorded_frames(&mut ben)?;
     ben.quit()?;
     ann.quit()?;
@@ -66,9 +66,9 @@ fn a_headsets_hands_are_displayed_accurately_despite_packet_loss() -> Outcome {
         return Err(Failure::inconclusive(reason));
     }
     assert!(frames.len() >= FRAMES_MIN, "{} frames", frames.len());
-    let errors: Errors = errors_at(&frames, &truths, |_, shown| shown.at_usec);
+    let errors = Errors::of(&frames, &truths);
     println!("{errors:?} in {} frames", frames.len());
-    assert!(errors.mean_mm <= MEAN_MM_MAX, "{errors:?}");
+    assert!(errors.accuracy.mean_mm <= MEAN_MM_MAX, "{errors:?}");
     Ok(())
 }
 

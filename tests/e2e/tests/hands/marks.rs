@@ -9,7 +9,7 @@ use std::{
 use glam::DVec3;
 use synced_harness::{
     Failure, Outcome,
-    hands::{GroundTruth, HANDS, HandsComparison, Tuning},
+    hands::{GroundTruth, HANDS, HandsComparison, HandsSetup},
     player::Player,
 };
 use synced_transport::NetworkConditions;
@@ -44,7 +44,8 @@ struct Mark {
 
 #[test]
 fn releases_and_hits_are_seen_exactly_despite_packet_loss() -> Outcome {
-    let mut comparison = HandsComparison::begin("hands-marks", &Tuning::DEFAULT, SECONDS, 7)?;
+    let mut comparison =
+        HandsComparison::begin("hands-marks", HandsSetup::within_reach(SECONDS, 7))?;
     comparison.set_network(NetworkConditions::losing(LOSS));
     thread::sleep(SETTLING);
     let truths = comparison.receiver().1.clone();

@@ -5,7 +5,7 @@ use std::{thread, time::Duration};
 use synced_harness::{
     Outcome,
     capture::PacketCapture,
-    hands::{HandsComparison, Tuning},
+    hands::{HandsComparison, HandsSetup},
 };
 
 /// The protocol's maximum UDP payload.
@@ -18,7 +18,7 @@ const PACKETS_PER_SECOND_MIN: usize = 200;
 #[test]
 fn no_packet_of_a_session_of_two_hands_is_too_large_or_fragmented() -> Outcome {
     let capture = PacketCapture::begin()?;
-    let comparison = HandsComparison::begin("hands-packets", &Tuning::DEFAULT, SECONDS, 1)?;
+    let comparison = HandsComparison::begin("hands-packets", HandsSetup::within_reach(SECONDS, 1))?;
     thread::sleep(SPAN);
     let port = comparison.server().address().port();
     comparison.end()?;

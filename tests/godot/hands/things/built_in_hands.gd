@@ -40,6 +40,9 @@ func leave() -> void:
 func begin(folder: String) -> float:
 	for hand in SyncedHands.HANDS:
 		_read(hand, folder.path_join(hand.to_lower() + ".trace"))
+	# ENet would otherwise drop packets of its own accord whenever the round-trip time varies.
+	for peer: ENetPacketPeer in multiplayer.multiplayer_peer.host.get_peers():
+		peer.throttle_configure(5000, ENetPacketPeer.PACKET_THROTTLE_SCALE, 0)
 	_begun_usec = _now_usec()
 	return _begun_usec
 

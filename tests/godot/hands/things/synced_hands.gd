@@ -6,15 +6,19 @@ const HANDS: PackedStringArray = ["Left", "Right"]
 
 ## The folder of the traces. Set it before the scene is opened.
 static var folder := ""
-## As [member SyncedNode.tracker_precision].
-static var precision := 1
 
 
 func _enter_tree() -> void:
 	for hand in HANDS:
-		var node := synced(hand)
-		node.trace_file = folder.path_join(hand.to_lower() + ".trace")
-		node.tracker_precision = precision
+		synced(hand).trace_file = folder.path_join(hand.to_lower() + ".trace")
+
+
+## Gives this player a camera at eye level, this many meters in front of the hands' owner.
+func stand(ahead: float) -> void:
+	var camera := Camera3D.new()
+	camera.position = Vector3(0.0, 1.7, -ahead)
+	add_child(camera)
+	camera.make_current()
 
 
 func root_of(hand: String) -> Node3D:

@@ -10,15 +10,17 @@ use std::{
 };
 
 use glam::DVec3;
-use synced_testbed::motion::{LEFT_HOME, Motion, RIGHT_HOME, write_trace};
+use synced_testbed::motion::{Clip, LEFT_HOME, Motion, RIGHT_HOME, write_trace};
 use synced_transport::NetworkConditions;
 
 use super::{
-    BuiltInResult, GroundTruth, HANDS, HandsFrame, Measurement, SyncedResult, Tuning, best_errors,
-    errors_at, longest_pause_msec,
+    BuiltInResult, Errors, GroundTruth, HANDS, HandsFrame, Measurement, SyncedResult,
+    longest_pause_msec,
 };
 use crate::{
-    Failure, Outcome, folder,
+    Failure, Outcome,
+    distribution::Distribution,
+    folder,
     game_session::game_server,
     godot::Godot,
     player::Player,
@@ -35,6 +37,55 @@ const TRACE_HZ: u32 = 1_000;
 const LOOKED_AT_USEC: u32 = 1_500_000;
 const LOOKED_AFTER: Duration = Duration::from_millis(3_500);
 
+/// The players render at 90 fps. The built-in sender is slightly faster, so that its frames pass
+/// through every alignment with the receiver's once per second.
+const BUILT_IN_SENDER_FPS: u32 = 91;
+/// How much longer than the measurements the hands move, in seconds.
+const MARGIN_SECONDS: f64 = 30.0;
+
+/// What a comparison plays, and over which network.
+#[derive(Debug, Clone)]
+pub struct HandsSetup {
+    /// The motions of the left and the right hand.
+    pub motions: [Motion; 2],
+    /// The distance between the two players' cameras, in meters.
+    pub distance_m: f64,
+    /// The conditions of each of the two links between sender and receiver.
+    pub network: NetworkConditions,
+    /// Selects the lost and the delayed packets.
+    pub seed: u64,
+}
+
+impl HandsSetup {
+    /// Players 2 m apart, for measurements of `seconds` in total. The two hands together play the
+    /// whole clip in half of its period.
+    #[must_use]
+    pub fn playing(clip: &Clip, seconds: f64, network: NetworkConditions, seed: u64) -> Self {
+        let play =
+            |(home, from)| Motion::playing(clip.clone(), home, from, seconds + MARGIN_SECONDS);
+        Self {
+            motions: [(LEFT_HOME, 0.0), (RIGHT_HOME, clip.period() / 2.0)].map(play),
+            distance_m: 2.0,
+            network,
+            seed,
+        }
+    }
+
+    /// Players who are near enough to receive every sample, on a perfect network. Both hands
+    /// circle, throw and drum for `seconds`, but at different times.
+    #[must_use]
+    pub fn within_reach(seconds: f64, seed: u64) -> Self {
+        let right =
+            Motion::rest(RIGHT_HOME, 0.73, 2).then(Motion::programme(RIGHT_HOME, seconds, 3));
+        Self {
+            motions: [Motion::programme(LEFT_HOME, seconds, 1), right],
+            distance_m: 0.5,
+            network: NetworkConditions::default(),
+            seed,
+        }
+    }
+}
+
 /// Two players who share hands by `SyncedNode`, two who share them by `MultiplayerSynchronizer`,
 /// and the networks between.
 #[derive(Debug)]
@@ -42,13 +93,14 @@ pub struct HandsComparison {
     server: SyncedServer,
     sender: RelayedPlayer,
     receiver: RelayedPlayer,
-    host: Player,
+    host: RelayedPlayer,
     guest: RelayedPlayer,
+    network: NetworkConditions,
     synced_truths: [GroundTruth; 2],
     built_in_truths: [GroundTruth; 2],
 }
 
-/// A player, and the relay between it and its server.
+/// A player, and the relay that emulates its link.
 #[derive(Debug)]
 struct RelayedPlayer {
     player: Player,
@@ -56,21 +108,24 @@ struct RelayedPlayer {
 }
 
 impl HandsComparison {
-    /// Starts all players without loss or delay, and moves the hands for at least `seconds`. Output
-    /// goes to the folder `name`. The seed selects the lost packets.
+    /// Starts all players, and lets them adapt to the network. Output goes to the folder `name`.
     ///
     /// # Errors
     /// Fails if a process does not start, or if the hands do not follow the motion.
-    pub fn begin(name: &str, tuning: &Tuning, seconds: f64, seed: u64) -> Outcome<Self> {
+    pub fn begin(name: &str, setup: HandsSetup) -> Outcome<Self> {
         let folder = folder::fresh(name)?;
-        let motions = motions(seconds);
+        let HandsSetup {
+            motions,
+            distance_m,
+            network,
+            seed,
+        } = setup;
         write_traces(&folder, &motions)?;
         let godot = Godot::find()?;
         let server =
             SyncedServer::start(&folder, &game_server().set("segmentation_offload", false))?;
         let [sender, receiver, host, guest] = players(&godot, &folder)?;
-        let start_relay =
-            |to: SocketAddr, seed: u64| Relay::start(to, NetworkConditions::default(), seed);
+        let start_relay = |to: SocketAddr, seed: u64| Relay::start(to, network, seed);
         let sender = RelayedPlayer {
             player: sender,
             relay: start_relay(server.address(), seed)?,
@@ -80,22 +135,26 @@ impl HandsComparison {
             relay: start_relay(server.address(), seed + 1)?,
         };
         let port = free_udp_port()?;
-        let guest = RelayedPlayer {
-            player: guest,
+        let mut host = RelayedPlayer {
+            player: host,
             relay: start_relay((Ipv4Addr::LOCALHOST, port).into(), seed + 2)?,
         };
-        let [sender, receiver] =
-            [sender, receiver].map(|relayed| open_synced(relayed, &server, &folder, tuning));
-        let (mut sender, receiver) = (sender?, receiver?);
+        let mut guest = RelayedPlayer {
+            player: guest,
+            relay: start_relay(host.relay.address(), seed + 3)?,
+        };
+        let mut sender = open_synced(sender, &server, &folder, 0.0)?;
+        let receiver = open_synced(receiver, &server, &folder, distance_m)?;
         let requested_at = Instant::now();
         sender.player.run("world.take()")?;
         sender.player.until("world.are_taken()")?;
         let requested = [requested_at, Instant::now()];
-        let (host, guest, began) = open_built_in(host, guest, port, &folder)?;
+        let began = open_built_in(&mut host.player, &mut guest, port, &folder)?;
         thread::sleep(LOOKED_AFTER);
         Ok(Self {
             synced_truths: synced_truths(&mut sender.player, &motions, requested)?,
             built_in_truths: motions.map(|motion| GroundTruth::new(motion, began)),
+            network,
             server,
             sender,
             receiver,
@@ -104,29 +163,23 @@ impl HandsComparison {
         })
     }
 
-    /// Waits for `settling`, then measures both systems over a network for whole rounds of the
-    /// motion.
+    /// Measures both systems for `span`.
     ///
     /// # Errors
     /// Fails if a player does not answer.
-    pub fn measure(
-        &mut self,
-        network: NetworkConditions,
-        settling: Duration,
-        rounds: u32,
-    ) -> Outcome<Measurement> {
-        for relay in self.relays() {
-            relay.set_network(network);
-        }
-        thread::sleep(settling);
+    pub fn measure(&mut self, span: Duration) -> Outcome<Measurement> {
         let before = self.relays().map(Relay::traffic);
         let began = Instant::now();
         for player in self.recording_players() {
             player.run("act(\"FrameRecorder\").start()")?;
         }
-        thread::sleep(round().mul_f64(rounds.into()));
+        thread::sleep(span);
         let after = self.relays().map(Relay::traffic);
         let seconds = began.elapsed().as_secs_f64();
+        // Reading the frames stalls a player, which the others must not record.
+        for player in self.recording_players() {
+            player.run("act(\"FrameRecorder\").stop()")?;
+        }
         let mut frames = Vec::new();
         for player in self.recording_players() {
             frames.push(recorded_frames(player)?);
@@ -135,26 +188,25 @@ impl HandsComparison {
             return Err(Failure::new("a player did not record frames"));
         };
         let traffic: [Traffic; 3] = std::array::from_fn(|index| after[index].since(before[index]));
-        let errors = |frames| errors_at(frames, &self.synced_truths, |_, shown| shown.at_usec);
-        let (built_in_errors, lag_msec) = best_errors(of_guest, &self.built_in_truths);
         let pauses = frames.iter().map(|frames| longest_pause_msec(frames));
         Ok(Measurement {
-            network,
+            network: self.network,
             seconds,
             pause_msec: pauses.fold(0.0, f64::max),
             synced: SyncedResult {
-                errors: errors(of_receiver),
-                delay_msec: mean_msec(of_receiver, |frame| {
+                errors: Errors::of(of_receiver, &self.synced_truths),
+                delay_msec: median_msec(of_receiver, |frame| {
                     frame.unix_usec - frame.hands[0].at_usec
                 }),
-                clock_off_msec: mean_msec(of_sender, |frame| frame.session_usec - frame.unix_usec),
+                clock_off_msec: median_msec(of_sender, |frame| {
+                    frame.session_usec - frame.unix_usec
+                }),
                 frames: of_receiver.len(),
                 sender: traffic[0],
                 receiver: traffic[1],
             },
             built_in: BuiltInResult {
-                errors: built_in_errors,
-                lag_msec,
+                errors: Errors::of(of_guest, &self.built_in_truths),
                 frames: of_guest.len(),
                 traffic: traffic[2],
             },
@@ -182,7 +234,8 @@ impl HandsComparison {
     }
 
     /// Changes the network conditions of all relays.
-    pub fn set_network(&self, network: NetworkConditions) {
+    pub fn set_network(&mut self, network: NetworkConditions) {
+        self.network = network;
         for relay in self.relays() {
             relay.set_network(network);
         }
@@ -195,7 +248,7 @@ impl HandsComparison {
     pub fn end(mut self) -> Outcome {
         self.set_network(NetworkConditions::default());
         self.guest.player.run("world.leave()")?;
-        self.host.run("world.leave()")?;
+        self.host.player.run("world.leave()")?;
         let Self {
             server,
             sender,
@@ -204,34 +257,19 @@ impl HandsComparison {
             guest,
             ..
         } = self;
-        for player in [sender.player, receiver.player, guest.player, host] {
+        for player in [sender.player, receiver.player, guest.player, host.player] {
             player.quit()?;
         }
         server.stop()
     }
 
-    fn relays(&self) -> [&Relay; 3] {
-        [&self.sender, &self.receiver, &self.guest].map(|relayed| &relayed.relay)
+    fn relays(&self) -> [&Relay; 4] {
+        [&self.sender, &self.receiver, &self.host, &self.guest].map(|relayed| &relayed.relay)
     }
 
     fn recording_players(&mut self) -> [&mut Player; 3] {
         [&mut self.sender, &mut self.receiver, &mut self.guest].map(|relayed| &mut relayed.player)
     }
-}
-
-/// The length of one round of the motion.
-#[must_use]
-pub fn round() -> Duration {
-    let long = |seconds| Motion::programme(LEFT_HOME, seconds, 1).length();
-    let one = long(0.0);
-    Duration::from_secs_f64(long(one + 1e-3) - one)
-}
-
-/// Both hands do every motion, but at different times.
-fn motions(seconds: f64) -> [Motion; 2] {
-    let left = Motion::programme(LEFT_HOME, seconds, 1);
-    let right = Motion::rest(RIGHT_HOME, 0.73, 2);
-    [left, right.then(Motion::programme(RIGHT_HOME, seconds, 3))]
 }
 
 fn write_traces(folder: &Path, motions: &[Motion; 2]) -> Outcome {
@@ -262,48 +300,38 @@ fn open_synced(
     mut relayed: RelayedPlayer,
     server: &SyncedServer,
     folder: &Path,
-    tuning: &Tuning,
+    ahead_m: f64,
 ) -> Outcome<RelayedPlayer> {
     let player = &mut relayed.player;
-    let Tuning {
-        batch_interval_msec,
-        redundancy,
-        precision,
-        playout_delay_min_msec,
-        ..
-    } = tuning;
-    player.run(&format!(
-        "SyncedSession.batch_interval_msec = {batch_interval_msec}; \
-         SyncedSession.tracker_redundancy = {redundancy}; SyncedSession.playout_delay_min_msec = \
-         {playout_delay_min_msec}; SyncedHands.folder = {folder:?}; \
-         SyncedHands.precision = {precision}"
-    ))?;
+    player.run(&format!("SyncedHands.folder = {folder:?}"))?;
     player.run("open(\"synced_hands\"); FrameRecorder.begin(player, world)")?;
+    player.run(&format!("world.stand({ahead_m:?})"))?;
     let url = server.url_by(relayed.relay.address());
     player.run(&format!("SyncedSession.connect_to_server({url:?})"))?;
     player.until("SyncedSession.is_joined()")?;
     Ok(relayed)
 }
 
-/// Also returns the time at which the host's hands began to move.
+/// Returns the time at which the host's hands began to move.
 fn open_built_in(
-    mut host: Player,
-    mut guest: RelayedPlayer,
+    host: &mut Player,
+    guest: &mut RelayedPlayer,
     port: u16,
     folder: &Path,
-) -> Outcome<(Player, RelayedPlayer, f64)> {
+) -> Outcome<f64> {
     let open = "open(\"built_in_hands\"); FrameRecorder.begin(player, world)";
-    for player in [&mut host, &mut guest.player] {
+    for player in [&mut *host, &mut guest.player] {
         player.run(open)?;
     }
-    host.run(&format!("world.host({port})"))?;
+    host.run(&format!(
+        "Engine.max_fps = {BUILT_IN_SENDER_FPS}; world.host({port})"
+    ))?;
     let relay = guest.relay.address().port();
     guest.player.run(&format!("world.join({relay})"))?;
-    for player in [&mut host, &mut guest.player] {
+    for player in [&mut *host, &mut guest.player] {
         player.until("world.is_connected_to_peer()")?;
     }
-    let began = host.get(&format!("world.begin({folder:?})"))?;
-    Ok((host, guest, began))
+    host.get(&format!("world.begin({folder:?})"))
 }
 
 /// On a busy machine a sample may be this old when the player is asked for it.
@@ -362,22 +390,6 @@ pub fn recorded_frames(player: &mut Player) -> Outcome<Vec<HandsFrame>> {
     rows.iter().map(|row| HandsFrame::from_row(row)).collect()
 }
 
-fn mean_msec(frames: &[HandsFrame], usec: impl Fn(&HandsFrame) -> f64) -> f64 {
-    frames.iter().map(usec).sum::<f64>() / frames.len().max(1) as f64 / 1e3
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_motion_programme_repeats_after_each_round() {
-        let (round, motion) = (round().as_secs_f64(), Motion::programme(LEFT_HOME, 60.0, 1));
-        assert!((4.0..12.0).contains(&round), "{round} s");
-        for step in 0..500 {
-            let seconds = 0.6 + round * f64::from(step) / 500.0;
-            let [now, later] = [0.0, round].map(|more| motion.at(seconds + more).position);
-            assert!(now.distance(later) < 1e-6, "at {seconds}");
-        }
-    }
+fn median_msec(frames: &[HandsFrame], usec: impl Fn(&HandsFrame) -> f64) -> f64 {
+    Distribution::from_iter(frames.iter().map(usec)).median() / 1e3
 }

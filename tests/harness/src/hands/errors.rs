@@ -1,164 +1,96 @@
-//! Position and rotation errors of the displayed hands, relative to the ground truth.
+//! The errors of the displayed hands, relative to the real hands at the same moment.
 
-use glam::DQuat;
+use super::{GroundTruth, HandsFrame};
+use crate::{
+    accuracy::{Accuracy, Deviation},
+    distribution::Distribution,
+};
 
-use super::{GroundTruth, HandsFrame, ShownHand};
+/// The middle of the ages that the emulated networks cause.
+const EXPECTED_AGE_MS: f64 = 50.0;
 
-/// The lags that are tried to find the best one, in milliseconds.
-const LAGS_MSEC: std::ops::Range<u32> = 0..200;
-
-/// The position and rotation errors over both hands and all frames.
-#[derive(Debug, Clone, Copy, PartialEq, Default)]
+/// The errors over both hands and all frames.
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Errors {
-    /// The mean position error, in millimeters.
-    pub mean_mm: f64,
-    /// The 99th percentile of the position error, in millimeters.
-    pub p99_mm: f64,
-    /// The mean rotation error, in degrees.
-    pub mean_deg: f64,
+    /// The errors of the positions.
+    pub accuracy: Accuracy,
     /// The 99th percentile of the rotation error, in degrees.
     pub p99_deg: f64,
+    /// The 99th percentile of the difference between a frame's displayed movement and the true one
+    /// at the median age, in millimeters. A hand that freezes or leaps has a high value.
+    pub stutter_mm: f64,
 }
 
-/// Computes the errors against the ground truth at the time that `at` returns for each hand and
-/// frame, as Unix time in microseconds.
-#[must_use]
-pub fn errors_at(
-    frames: &[HandsFrame],
-    truths: &[GroundTruth; 2],
-    at: impl Fn(&HandsFrame, &ShownHand) -> f64,
-) -> Errors {
-    let (mut distances, mut angles) = (Vec::new(), Vec::new());
-    for frame in frames {
-        for (shown, truth) in frame.hands.iter().zip(truths) {
-            let truth = truth.at(at(frame, shown));
-            distances.push(truth.position.distance(shown.position) * 1e3);
-            angles.push(angle(truth.orientation, shown.orientation).to_degrees());
+impl Errors {
+    /// Compares consecutive frames with the ground truth.
+    #[must_use]
+    pub fn of(frames: &[HandsFrame], truths: &[GroundTruth; 2]) -> Self {
+        let truth = |frame: &HandsFrame, hand: usize, age_ms: f64| {
+            truths[hand].at(frame.unix_usec - age_ms * 1e3)
+        };
+        let shown = || frames.iter().flat_map(|frame| [(frame, 0), (frame, 1)]);
+        let deviations = shown().map(|(frame, hand)| {
+            let path = |age_ms| truth(frame, hand, age_ms).position;
+            Deviation::of(frame.hands[hand].position, EXPECTED_AGE_MS, path)
+        });
+        let accuracy: Accuracy = deviations.collect();
+        let angles = shown().map(|(frame, hand)| {
+            let real = truth(frame, hand, 0.0).orientation;
+            real.angle_between(frame.hands[hand].orientation)
+                .to_degrees()
+        });
+        let offset = |frame: &HandsFrame, hand: usize| {
+            frame.hands[hand].position - truth(frame, hand, accuracy.age_ms).position
+        };
+        let stutters = frames.windows(2).flat_map(|pair| {
+            [0, 1].map(|hand| offset(&pair[0], hand).distance(offset(&pair[1], hand)) * 1e3)
+        });
+        Self {
+            accuracy,
+            p99_deg: Distribution::from_iter(angles).quantile(0.99),
+            stutter_mm: Distribution::from_iter(stutters).quantile(0.99),
         }
     }
-    let [(mean_mm, p99_mm), (mean_deg, p99_deg)] = [distances, angles].map(mean_and_p99);
-    Errors {
-        mean_mm,
-        p99_mm,
-        mean_deg,
-        p99_deg,
-    }
-}
-
-/// Computes each error metric with the constant lag that minimizes it. Also returns the lag that
-/// minimizes the 99th percentile of the position error, in milliseconds.
-#[must_use]
-pub fn best_errors(frames: &[HandsFrame], truths: &[GroundTruth; 2]) -> (Errors, f64) {
-    let tried = LAGS_MSEC.map(|lag| {
-        let lag_usec = f64::from(lag) * 1e3;
-        (
-            errors_at(frames, truths, |frame, _| frame.unix_usec - lag_usec),
-            f64::from(lag),
-        )
-    });
-    let tried: Vec<_> = tried.collect();
-    let least = |number: fn(&Errors) -> f64| {
-        let all = tried.iter().map(|(errors, _)| number(errors));
-        all.min_by(f64::total_cmp).unwrap_or_default()
-    };
-    let errors = Errors {
-        mean_mm: least(|errors| errors.mean_mm),
-        p99_mm: least(|errors| errors.p99_mm),
-        mean_deg: least(|errors| errors.mean_deg),
-        p99_deg: least(|errors| errors.p99_deg),
-    };
-    let best = tried
-        .iter()
-        .min_by(|a, b| a.0.p99_mm.total_cmp(&b.0.p99_mm));
-    (errors, best.map_or(0.0, |(_, lag)| *lag))
-}
-
-/// Uses the arc sine, which is exact for small angles too.
-fn angle(a: DQuat, b: DQuat) -> f64 {
-    let turn = a.inverse() * b;
-    2.0 * turn.xyz().length().min(1.0).asin()
-}
-
-fn mean_and_p99(mut numbers: Vec<f64>) -> (f64, f64) {
-    if numbers.is_empty() {
-        return (f64::INFINITY, f64::INFINITY);
-    }
-    numbers.sort_by(f64::total_cmp);
-    let mean = numbers.iter().sum::<f64>() / numbers.len() as f64;
-    let index = (numbers.len() * 99).div_ceil(100) - 1;
-    (mean, numbers[index])
 }
 
 #[cfg(test)]
 mod tests {
-    use glam::DVec3;
-
-    use super::*;
     use synced_testbed::motion::{LEFT_HOME, Motion, RIGHT_HOME};
 
-    const BEGUN: f64 = 1.7e15;
+    use super::*;
+    use crate::hands::ShownHand;
 
-    fn truths() -> [GroundTruth; 2] {
-        [LEFT_HOME, RIGHT_HOME].map(|home| GroundTruth::new(Motion::circles(home, 3.0), BEGUN))
-    }
-
-    /// Returns frames that show the ground truth of `lag_usec` earlier and report that time.
-    fn frames(lag_usec: f64) -> Vec<HandsFrame> {
-        let truths = truths();
-        let times = (0..200).map(|frame| BEGUN + f64::from(frame) * 16_667.0);
-        let frame = |unix_usec: f64| HandsFrame {
-            unix_usec,
-            session_usec: unix_usec,
-            hands: [0, 1].map(|hand| {
-                let at_usec = unix_usec - lag_usec;
-                let truth = truths[hand].at(at_usec);
+    /// The errors of hands at 2 m/s and 10 rad/s, with the given lag in each frame of 10 ms.
+    fn errors(lag_ms: impl Fn(u32) -> u32) -> [f64; 5] {
+        let truths =
+            [LEFT_HOME, RIGHT_HOME].map(|home| GroundTruth::new(Motion::circles(home, 3.0), 0.0));
+        let frame = |index: u32| HandsFrame {
+            unix_usec: f64::from(index) * 1e4,
+            session_usec: 0.0,
+            hands: truths.each_ref().map(|truth| {
+                let at_usec = f64::from(index * 10 - lag_ms(index)) * 1e3;
+                let truth = truth.at(at_usec);
                 ShownHand {
                     at_usec,
-                    position: truth.position + DVec3::Y * 1e-3,
-                    orientation: truth.orientation * DQuat::from_rotation_x(0.01),
+                    position: truth.position,
+                    orientation: truth.orientation,
                 }
             }),
         };
-        times.map(frame).collect()
-    }
-
-    fn is_near(a: f64, b: f64) -> bool {
-        (a - b).abs() < 1e-3
-    }
-
-    #[test]
-    fn position_and_rotation_errors_are_measured() {
-        let errors = errors_at(&frames(50_000.0), &truths(), |_, shown| shown.at_usec);
-        assert!(
-            is_near(errors.mean_mm, 1.0) && is_near(errors.p99_mm, 1.0),
-            "{errors:?}"
-        );
-        let degrees = 0.01_f64.to_degrees();
-        assert!(
-            is_near(errors.mean_deg, degrees) && is_near(errors.p99_deg, degrees),
-            "{errors:?}"
-        );
+        let it = Errors::of(&(100..300).map(frame).collect::<Vec<_>>(), &truths);
+        let Accuracy {
+            p99_mm,
+            overshoot_mm,
+            age_ms,
+            ..
+        } = it.accuracy;
+        [p99_mm, overshoot_mm, age_ms, it.p99_deg, it.stutter_mm].map(f64::round)
     }
 
     #[test]
-    fn the_best_lag_equals_the_constant_delay() {
-        let (errors, lag) = best_errors(&frames(70_000.0), &truths());
-        assert!(
-            is_near(lag, 70.0) && is_near(errors.p99_mm, 1.0),
-            "{errors:?} {lag}"
-        );
-        let unfitted = errors_at(&frames(70_000.0), &truths(), |frame, _| frame.unix_usec);
-        assert!(unfitted.p99_mm > 100.0, "{unfitted:?}");
-    }
-
-    #[test]
-    fn the_p99_of_100_values_is_the_second_largest() {
-        let (mean, p99) = mean_and_p99((1..=100).map(f64::from).collect());
-        assert!(is_near(mean, 50.5) && is_near(p99, 99.0));
-        assert!(is_near(mean_and_p99(vec![7.0]).1, 7.0));
-        assert!(
-            mean_and_p99(Vec::new()).1.is_infinite(),
-            "an empty recording must not count as accurate"
-        );
+    fn a_constant_lag_is_an_error_and_a_frozen_frame_is_also_stutter() {
+        assert_eq!(errors(|_| 20), [40.0, 0.0, 20.0, 11.0, 0.0]);
+        let freezing = errors(|frame| if frame % 10 == 5 { 30 } else { 20 });
+        assert_eq!(freezing, [60.0, 0.0, 20.0, 17.0, 20.0]);
     }
 }

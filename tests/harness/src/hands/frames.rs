@@ -10,7 +10,7 @@ use super::HANDS;
 const NUMBERS_BEFORE: usize = 2;
 const NUMBERS_PER_HAND: usize = 8;
 
-/// At 60 fps, a longer pause between frames is caused by machine load, not by the game.
+/// A longer pause between frames is caused by machine load, not by the game.
 pub const PAUSE_MSEC_MAX: f64 = 60.0;
 
 /// One frame. Times are Unix time in microseconds.
@@ -27,7 +27,7 @@ pub struct HandsFrame {
 /// A hand in one frame.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ShownHand {
-    /// The session time that the pose represents, or 0 if unknown.
+    /// The session time of the pose before prediction, or 0 if unknown.
     pub at_usec: f64,
     /// The position in meters.
     pub position: DVec3,

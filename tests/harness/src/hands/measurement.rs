@@ -1,23 +1,22 @@
 //! The result of one measurement under one network condition.
 
-use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
 
 use super::{Errors, PAUSE_MSEC_MAX};
 use crate::relay::Traffic;
 
 /// The minimum acceptable frame rate. Players should render, and the built-in sender should send,
-/// at 60 Hz.
-const FRAMES_HZ_MIN: f64 = 58.0;
+/// at 90 Hz.
+const FRAMES_HZ_MIN: f64 = 87.0;
 /// On loopback, a clock estimate is off by this much only if machine load delays one direction.
-/// Such an offset shifts the fastest motion by 1 mm, which exceeds the measured error.
-const CLOCK_OFF_MSEC_MAX: f64 = 0.2;
+/// Such an offset shifts the fastest motion by 3 mm.
+const CLOCK_OFF_MSEC_MAX: f64 = 1.0;
 
 /// The results of both replication methods, measured simultaneously under the same network
 /// conditions.
 #[derive(Debug, Clone, Copy)]
 pub struct Measurement {
-    /// The network conditions.
+    /// The conditions of each of the two links.
     pub network: NetworkConditions,
     /// The duration in seconds.
     pub seconds: f64,
@@ -32,11 +31,11 @@ pub struct Measurement {
 /// The result of `SyncedNode`.
 #[derive(Debug, Clone, Copy)]
 pub struct SyncedResult {
-    /// The errors at the session time that each frame represents.
+    /// The errors of the displayed hands.
     pub errors: Errors,
-    /// The mean age of the displayed pose, in milliseconds.
+    /// The median age of the pose before prediction, in milliseconds.
     pub delay_msec: f64,
-    /// The mean error of the sender's session time estimate, in milliseconds. It contributes to
+    /// The median error of the sender's session time estimate, in milliseconds. It contributes to
     /// `errors`.
     pub clock_off_msec: f64,
     /// The number of frames measured.
@@ -50,13 +49,11 @@ pub struct SyncedResult {
 /// The result of `MultiplayerSynchronizer`.
 #[derive(Debug, Clone, Copy)]
 pub struct BuiltInResult {
-    /// The errors, each computed with the lag that minimizes it.
+    /// The errors of the displayed hands.
     pub errors: Errors,
-    /// The lag that minimizes the 99th percentile of the position error, in milliseconds.
-    pub lag_msec: f64,
     /// The number of frames measured.
     pub frames: usize,
-    /// The traffic between the two players.
+    /// The traffic on the sender's link.
     pub traffic: Traffic,
 }
 
@@ -71,13 +68,13 @@ pub struct Bandwidth {
 
 impl Measurement {
     /// Whether the machine was too busy: a player paused too long, the built-in sender missed its
-    /// frame rate, or the sender's clock is off without any jitter.
+    /// frame rate, or the sender's clock is off.
     #[must_use]
     pub fn is_disturbed(&self) -> bool {
         let frames_hz = self.built_in.frames as f64 / self.seconds;
         let is_skewed = self.synced.clock_off_msec.abs() > CLOCK_OFF_MSEC_MAX;
         self.pause_msec > PAUSE_MSEC_MAX
-            || (is_skewed && self.network.jitter == Micros::ZERO)
+            || is_skewed
             || frames_hz < FRAMES_HZ_MIN
             || self.built_in_bandwidth().packets_per_second < FRAMES_HZ_MIN
     }

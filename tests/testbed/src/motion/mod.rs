@@ -3,6 +3,7 @@
 //! A motion models a hand on an arm that swings about an elbow (`Rig`). The angle is a piecewise
 //! polynomial (`Swing`), so velocities are exact derivatives instead of finite differences.
 //! A [`Curve`] is an endless motion from a formula, for the tests of the codec and the playout.
+//! A [`Clip`] is a loop of recorded or similarly lively motion, for the benchmarks.
 //!
 //! ```
 //! use synced_testbed::motion::{Motion, RIGHT_HOME};
@@ -11,6 +12,7 @@
 //! assert!(throw.at(release).linear_velocity.length() > 1.5);
 //! ```
 
+mod clip;
 mod curve;
 mod hand_state;
 mod noise;
@@ -19,19 +21,19 @@ mod trace;
 
 use glam::{DQuat, DVec3, EulerRot};
 
-use crate::{Purpose, Random};
 use hand_state::Rig;
 use noise::Noise;
 use swing::Swing;
 
+pub use clip::{Clip, ClipPose};
 pub use curve::{Curve, START, THROW_RELEASE};
 pub use hand_state::HandState;
 pub use noise::{NOISE_ANGLE_RAD, NOISE_POSITION_M, add_noise};
 pub use trace::write_trace;
 
-/// The largest speed of any motion, in m/s.
+/// The largest speed of any motion of an arm, in m/s.
 pub const SPEED_MAX: f64 = 2.0;
-/// The largest angular speed of any motion, in rad/s.
+/// The largest angular speed of any motion of an arm, in rad/s.
 pub const TURN_RATE_MAX: f64 = 10.0;
 /// The start and end position of the right hand's motions, in meters.
 pub const RIGHT_HOME: DVec3 = DVec3::new(0.25, 1.2, -0.4);
@@ -48,9 +50,9 @@ const THROW_RATE: f64 = 6.0;
 /// Not a whole number of milliseconds, so that hits fall at varying offsets between samples.
 const DRUM_PAUSE_SEC: f64 = 0.0837;
 const DRUM_ARM_M: f64 = 0.25;
-const FOREARM_M: f64 = 0.3;
 
-/// A hand's movement from zero seconds to its end. It begins and ends at rest in its home position.
+/// A hand's movement from zero seconds to its end. Unless it plays a clip, it begins and ends at
+/// rest in its home position.
 #[derive(Debug, Clone)]
 pub struct Motion {
     /// Consecutive parts. Never empty.
@@ -60,9 +62,15 @@ pub struct Motion {
 #[derive(Debug, Clone)]
 struct MotionPart {
     begins_at: f64,
-    rig: Rig,
-    swing: Swing,
+    seconds: f64,
+    source: Source,
     noise: Option<Noise>,
+}
+
+#[derive(Debug, Clone)]
+enum Source {
+    Arm(Box<Rig>, Swing),
+    Clip { clip: Clip, home: DVec3, from: f64 },
 }
 
 impl Motion {
@@ -157,31 +165,10 @@ impl Motion {
         whole
     }
 
-    /// A hand of a person who talks, for at least `seconds`: it mostly gestures or rests, and
-    /// sometimes throws or circles. `seed` determines the sequence.
+    /// Plays `seconds` of a clip around `home`, beginning `from` seconds into it.
     #[must_use]
-    pub fn conversation(home: DVec3, seconds: f64, seed: u64) -> Self {
-        let mut random = Random::new(seed, Purpose::Players);
-        let mut whole = Self::gesture(home, &mut random);
-        while whole.length() < seconds {
-            whole = whole.then(match random.below(100) {
-                0..55 => Self::gesture(home, &mut random),
-                55..88 => Self::rest(home, 0.5 + 2.0 * random.unit(), random.next_u64()),
-                88..97 => Self::throw(home),
-                _ => Self::circles(home, 0.5),
-            });
-        }
-        whole
-    }
-
-    /// A few strokes of the forearm in a random direction, at up to about 1 m/s.
-    fn gesture(home: DVec3, random: &mut Random) -> Self {
-        let (sine, cosine) = (random.unit() * std::f64::consts::TAU).sin_cos();
-        let axis = DVec3::new(cosine, sine, random.unit() - 0.5).normalize();
-        let rig = Rig::new(home, DVec3::NEG_Z * FOREARM_M, axis).gripping(held());
-        let stroke =
-            |swing: Swing, _| swing.ease_to(random.unit() - 0.5, 0.4 + 0.5 * random.unit());
-        Self::of(rig, (0..3).fold(Swing::new(), stroke).ease_to(0.0, 0.6))
+    pub fn playing(clip: Clip, home: DVec3, from: f64, seconds: f64) -> Self {
+        Self::lasting(seconds, Source::Clip { clip, home, from })
     }
 
     /// This motion, followed by another.
@@ -201,16 +188,22 @@ impl Motion {
     pub fn length(&self) -> f64 {
         self.parts
             .last()
-            .map_or(0.0, |last| last.begins_at + last.swing.length())
+            .map_or(0.0, |last| last.begins_at + last.seconds)
     }
 
-    /// Returns the exact state at `seconds`. Before the start and after the end, the hand rests at
+    /// Returns the exact state at `seconds`. Before the start and after the end, an arm rests at
     /// its home position.
     #[must_use]
     pub fn at(&self, seconds: f64) -> HandState {
         let part = self.part(seconds);
-        let (angle, rate) = part.swing.at(seconds - part.begins_at);
-        part.rig.at(angle, rate)
+        let elapsed = seconds - part.begins_at;
+        match &part.source {
+            Source::Arm(rig, swing) => {
+                let (angle, rate) = swing.at(elapsed);
+                rig.at(angle, rate)
+            }
+            Source::Clip { clip, home, from } => clip.at(*home, from + elapsed),
+        }
     }
 
     /// Returns the state at `seconds`, including the motion's sensor noise, if any.
@@ -235,11 +228,15 @@ impl Motion {
     }
 
     fn of(rig: Rig, swing: Swing) -> Self {
+        Self::lasting(swing.length(), Source::Arm(Box::new(rig), swing))
+    }
+
+    fn lasting(seconds: f64, source: Source) -> Self {
         Self {
             parts: vec![MotionPart {
                 begins_at: 0.0,
-                rig,
-                swing,
+                seconds,
+                source,
                 noise: None,
             }],
         }
@@ -251,11 +248,9 @@ impl Motion {
     }
 
     fn marks(&self, of: impl Fn(&Swing) -> &[f64]) -> Vec<f64> {
-        let of_part = |part: &MotionPart| {
-            of(&part.swing)
-                .iter()
-                .map(|at| part.begins_at + at)
-                .collect::<Vec<_>>()
+        let of_part = |part: &MotionPart| match &part.source {
+            Source::Arm(_, swing) => of(swing).iter().map(|at| part.begins_at + at).collect(),
+            Source::Clip { .. } => Vec::new(),
         };
         self.parts.iter().flat_map(of_part).collect()
     }
