@@ -4,6 +4,7 @@
 //! log, and keep secrets. A [radius](Visibility::radius_cm) depends on the [`Observers`] that a
 //! client reports, and only saves bandwidth.
 
+use glam::{Quat, Vec3};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -139,15 +140,59 @@ pub enum Location {
     At([f32; 3]),
     /// The node is held by this other node, and is in range whenever that node is.
     With(NodeId),
+    /// Like [`With`](Self::With), and the node is displayed at a fixed pose in this tracked hand.
+    /// A node needs no radius for this.
+    InHand(NodeId, Grip),
+}
+
+/// The pose of a held node relative to its hand. Every value is valid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grip {
+    /// The position, in steps of 0.1 mm.
+    pub position: [i16; 3],
+    /// The rotation's axis, scaled by its angle in steps of 0.0001 radians.
+    pub rotation: [i16; 3],
+}
+
+impl Grip {
+    const STEP: f32 = 1e-4;
+
+    /// Rounds a pose. Each coordinate is clamped to 3.27 m.
+    #[must_use]
+    pub fn new(position: Vec3, orientation: Quat) -> Self {
+        let steps = |vector: Vec3| (vector / Self::STEP).round().to_array().map(|it| it as i16);
+        let shortest = orientation * orientation.w.signum();
+        Self {
+            position: steps(position),
+            rotation: steps(shortest.to_scaled_axis()),
+        }
+    }
+
+    /// Returns the position in meters, and the orientation.
+    #[must_use]
+    pub fn pose(self) -> (Vec3, Quat) {
+        let vector = |steps: [i16; 3]| Vec3::from(steps.map(f32::from)) * Self::STEP;
+        let orientation = Quat::from_scaled_axis(vector(self.rotation));
+        (vector(self.position), orientation)
+    }
 }
 
 impl Location {
+    /// The node that holds this one.
+    #[must_use]
+    pub const fn holder(self) -> Option<NodeId> {
+        match self {
+            Self::At(_) => None,
+            Self::With(holder) | Self::InHand(holder, _) => Some(holder),
+        }
+    }
+
     /// Whether all coordinates are within [`MAX_COORDINATE_M`].
     #[must_use]
     pub fn is_valid(&self) -> bool {
         match self {
             Self::At(position) => is_valid(position),
-            Self::With(_) => true,
+            Self::With(_) | Self::InHand(..) => true,
         }
     }
 }

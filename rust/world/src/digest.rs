@@ -59,6 +59,13 @@ pub(crate) fn hash_header<'a>(
     match header.location {
         Some(Location::At(position)) => hasher.numbers(position.map(|it| it.to_bits().into())),
         Some(Location::With(node)) => hasher.number(node.0),
+        Some(Location::InHand(node, grip)) => {
+            let [position, rotation] = [grip.position, grip.rotation]
+                .map(|steps| steps.map(|it| u64::from(it.cast_unsigned())));
+            hasher.number(node.0);
+            hasher.numbers(position);
+            hasher.numbers(rotation);
+        }
         None => {}
     }
     for (path, lane) in properties {

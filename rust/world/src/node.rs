@@ -69,7 +69,7 @@ pub(crate) struct VersionedValue {
 
 /// An upper bound on the size of a node's ids, tags, counts and lengths in a snapshot. Most of
 /// these fields take up to 9 bytes.
-const NODE_OVERHEAD_BYTES: usize = 97;
+const NODE_OVERHEAD_BYTES: usize = 113;
 /// The corresponding upper bound for a visibility that is not the default, with its role.
 const VISIBILITY_BYTES: usize = 56;
 /// The corresponding upper bound for a listed player.

@@ -105,7 +105,7 @@ impl CachedUnit {
 pub(super) fn place_of(node: &Node) -> Option<([f32; 3], f32)> {
     match node.location()? {
         Location::At(position) => Some((position, node.visibility().radius()?)),
-        Location::With(_) => None,
+        Location::With(_) | Location::InHand(..) => None,
     }
 }
 

@@ -11,7 +11,7 @@ use synced_protocol::{
     simulation::Simulator,
     update::{Cause, Update, ViewChange},
     value::Value,
-    view::{Audience, Location, Observers, Team, Visibility, VisibilityChange},
+    view::{Audience, Grip, Location, Observers, Team, Visibility, VisibilityChange},
 };
 
 use crate::{
@@ -257,6 +257,21 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
                 nodes: vec![(NODE, Location::With(NodeId(2)))],
             },
             "0c 01 03 01 02",
+        ),
+        (
+            Mutation::Locate {
+                nodes: vec![(
+                    NODE,
+                    Location::InHand(
+                        NodeId(2),
+                        Grip {
+                            position: [1, -1, 64],
+                            rotation: [0, 2, 0],
+                        },
+                    ),
+                )],
+            },
+            "0c 01 03 02 02 02 01 80 01 00 04 00",
         ),
     ] {
         assert_frame(&propose(step), &[PROPOSE, golden].concat());

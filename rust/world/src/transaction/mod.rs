@@ -429,7 +429,7 @@ pub(crate) fn change_owner(
         effects.push(Effect::OwnerChanged { node, from, to });
         // The node stays where its holder was, until its new authority reports a location. The
         // location of a private holder is a secret.
-        if let Some(Location::With(holder)) = tree.get(node)?.location() {
+        if let Some(holder) = tree.get(node)?.location().and_then(Location::holder) {
             let place = tree
                 .lineage(holder)
                 .filter_map(Node::location)

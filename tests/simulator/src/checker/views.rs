@@ -194,7 +194,7 @@ fn should_be_in_range(world: &World, witness: &Witness, node: &Node) -> Option<b
     match node.location() {
         _ if owns_part || world.host() == player => Some(true),
         None => Some(true),
-        Some(Location::With(_)) => None,
+        Some(Location::With(_) | Location::InHand(..)) => None,
         Some(Location::At(position)) => {
             let distance = witness
                 .observers()

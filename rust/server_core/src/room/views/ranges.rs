@@ -183,7 +183,7 @@ impl Units {
         for &unit in &self.unplaced {
             let holder = match world.node(unit).and_then(Node::location) {
                 // The range of a hidden holder would tell where it is.
-                Some(Location::With(holder))
+                Some(Location::With(holder) | Location::InHand(holder, _))
                     if exposures.get(holder).sight(player) != Sight::Hidden =>
                 {
                     exposures.get(holder).unit
