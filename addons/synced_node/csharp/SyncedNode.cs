@@ -193,6 +193,7 @@ public static class SyncedSession
     public static string GameVersion { get => Native.Get("game_version").As<string>(); set => Native.Set("game_version", value); }
     public static double PlayoutDelayMinMsec { get => Native.Get("playout_delay_min_msec").As<double>(); set => Native.Set("playout_delay_min_msec", value); }
     public static double PlayoutDelayMaxMsec { get => Native.Get("playout_delay_max_msec").As<double>(); set => Native.Set("playout_delay_max_msec", value); }
+    public static double PredictionMaxMsec { get => Native.Get("prediction_max_msec").As<double>(); set => Native.Set("prediction_max_msec", value); }
     public static double BatchIntervalMsec { get => Native.Get("batch_interval_msec").As<double>(); set => Native.Set("batch_interval_msec", value); }
     public static long LocalDeltaMaxCount { get => Native.Get("local_delta_max_count").As<long>(); set => Native.Set("local_delta_max_count", value); }
     public static double LocalDeltaMaxAgeMsec { get => Native.Get("local_delta_max_age_msec").As<double>(); set => Native.Set("local_delta_max_age_msec", value); }

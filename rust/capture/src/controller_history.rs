@@ -16,6 +16,7 @@ use super::joints::JointsBuffer;
 pub struct ControllerHistory {
     trajectory: Trajectory,
     smoother: PoseSmoother,
+    predictor: PoseSmoother,
     joints: JointsBuffer,
     /// The aim pose, relative to the grip pose.
     aim: Option<Pose>,
@@ -43,6 +44,7 @@ impl ControllerHistory {
     pub fn clear(&mut self) {
         self.trajectory.clear();
         self.smoother.clear();
+        self.predictor.clear();
         self.joints.clear();
         self.aim = None;
         self.jumps_until = Micros::ZERO;
@@ -51,6 +53,12 @@ impl ControllerHistory {
     /// The pose to show at a time, which must not decrease.
     pub fn show(&mut self, at: Micros) -> Option<InputFrame> {
         self.smoother.show(&self.trajectory, at)
+    }
+
+    /// The pose to display for `predicted_at`. The playout time `shown_at` must not decrease.
+    pub fn predict(&mut self, shown_at: Micros, predicted_at: Micros) -> Option<InputFrame> {
+        self.predictor
+            .predict(&self.trajectory, shown_at, predicted_at)
     }
 
     /// Whether the controller jumped between the previous call and `until`.

@@ -4,7 +4,10 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use openxr_sys::{self as xr, Handle};
 use serde_json::json;
-use synced_protocol::input::{Controls, Pose};
+use synced_protocol::{
+    input::{Controls, Pose},
+    time::Micros,
+};
 
 use super::{
     channel::ControllerChannel,
@@ -127,6 +130,14 @@ impl SampledSession {
                 .unwrap_or_else(|| "the capture thread has exited".to_owned())),
             _ => Ok(()),
         }
+    }
+
+    /// Returns the time from now until an `XrTime` in nanoseconds. Returns `None` if that has
+    /// passed, or if the runtime fails.
+    pub fn time_until(&self, time: i64) -> Option<Micros> {
+        let now = self.functions.time_of(monotonic_clock::now()).ok()?;
+        let nanos = u64::try_from(time.checked_sub(now.as_nanos())?).ok()?;
+        Some(Micros(nanos / 1_000))
     }
 
     /// Returns whether the action map has this pose.

@@ -58,7 +58,7 @@ impl INode for SyncedDriver {
         match &mut self.passes {
             Passes::Early(frame) => {
                 let budget = SyncedSession::singleton().bind().apply_budget();
-                frame.run(&session, budget);
+                frame.run(&session, &context::features(), budget);
             }
             Passes::Late(frame) => frame.run(&session, &context::features()),
         }
@@ -69,7 +69,8 @@ impl INode for SyncedDriver {
         let is_paused = self.base().get_tree().is_paused();
         match &mut self.passes {
             Passes::Early(frame) => {
-                frame.run_physics(&session, if is_paused { 0.0 } else { delta })
+                let delta = if is_paused { 0.0 } else { delta };
+                frame.run_physics(&session, &context::features(), delta);
             }
             Passes::Late(frame) => frame.run_physics(&session),
         }
@@ -81,7 +82,7 @@ impl SyncedDriver {
     /// call.
     fn before_scripts(&mut self) {
         if let Passes::Early(frame) = &mut self.passes {
-            frame.after_physics(&context::session());
+            frame.after_physics(&context::session(), &context::features());
         }
     }
 

@@ -147,6 +147,22 @@ pub(crate) fn set_global(node: &Gd<Node>, parent: &Gd<Node>, set_local: impl FnO
     }
 }
 
+/// Passes the changed transforms of a node and its descendants to the physics server now, so that
+/// queries find them there. The engine would wait for the end of the tick. May run scripts.
+pub(crate) fn flush(node: &mut Gd<Node3D>) {
+    if !node.is_instance_valid() || !node.is_inside_tree() {
+        return;
+    }
+    node.force_update_transform();
+    let mut index = 0;
+    while node.is_instance_valid() && index < node.get_child_count() {
+        if let Some(Ok(mut child)) = node.get_child(index).map(Gd::try_cast::<Node3D>) {
+            flush(&mut child);
+        }
+        index += 1;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

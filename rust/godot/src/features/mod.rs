@@ -2,6 +2,7 @@
 
 pub(crate) mod debugger;
 pub(crate) mod grab;
+pub(crate) mod held;
 pub(crate) mod inherited;
 pub(crate) mod jumps;
 pub(crate) mod lan;
@@ -20,6 +21,8 @@ pub(crate) struct Features {
     pub grabs: Shared<Grabs>,
     pub carried: Shared<grab::CarriedHolds>,
     pub jumps: Shared<jumps::Jumps>,
+    /// Only the frame's passes may borrow this, because its methods can run scripts.
+    pub held: Shared<held::HeldDisplay>,
     pub lan: Shared<LanDiscovery>,
     pub xr_tools: Shared<XrTools>,
     pub device_events: Shared<DeviceEvents>,

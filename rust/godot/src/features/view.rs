@@ -180,6 +180,10 @@ fn tracking(state: &SessionState, grabs: &Grabs, id: NodeId) -> Tracking {
     if !is_responsible {
         return Tracking::Idle;
     }
+    // The grip detection reports when the node leaves the hand.
+    if ownership.is_owned_by(me) && matches!(known.location(), Some(Location::InHand(..))) {
+        return Tracking::Watched;
+    }
     let hand = is_mine.then(|| grabs.hand_holding(node.handle())).flatten();
     let hand = hand.filter(|hand| state.replicated.contains(*hand));
     let wanted = hand

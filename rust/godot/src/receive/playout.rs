@@ -1,5 +1,5 @@
 //! Plays out other players' streams: platforms in each physics tick, everything else once per
-//! frame.
+//! frame. Trackers are at their predicted poses, except during physics ticks.
 
 use godot::{
     classes::{Engine, Node3D},
@@ -16,11 +16,13 @@ use synced_protocol::{
 
 use crate::{
     engine::{
-        math, physics_interpolation, property::PropertyWrite, raw, rigid_body::RigidBody, variant,
+        math, physics_interpolation, pose, property::PropertyWrite, raw, rigid_body::RigidBody,
+        variant,
     },
     state::{
         NodeHandle, NodeOwnership, SceneNode, SceneNodes, SessionHandle, SessionState, SharedBody,
     },
+    tracker::{Tracker, openxr},
 };
 
 /// The playout pass and its reusable buffers.
@@ -33,6 +35,8 @@ pub(crate) struct PlayoutPass {
     bodies: Vec<(RigidBody, BodyState)>,
     poses: Vec<(Gd<Node3D>, InputFrame)>,
     jumped: Vec<NodeHandle>,
+    /// Whether a physics tick has moved the trackers to their measured poses.
+    is_measured: bool,
 }
 
 impl PlayoutPass {
@@ -57,6 +61,38 @@ impl PlayoutPass {
         emit_jumps(&mut self.jumped);
     }
 
+    /// Moves the predicted trackers to their measured poses, so that a prediction hits nothing.
+    pub(crate) fn before_physics(&mut self, session: &SessionHandle) {
+        if !std::mem::replace(&mut self.is_measured, true) {
+            self.collect_poses(session, |it| it.predicted().map(|_| *it.latest()));
+            for (mut root, frame) in self.poses.drain(..) {
+                move_node(&mut root, &frame);
+                pose::flush(&mut root);
+            }
+        }
+    }
+
+    /// Moves the trackers back. Scripts that await `process_frame` run before [`Self::run`], and
+    /// would otherwise see them alternate between both poses.
+    pub(crate) fn after_physics(&mut self, session: &SessionHandle) {
+        if std::mem::take(&mut self.is_measured) {
+            self.collect_poses(session, |it| it.predicted().copied());
+            move_nodes(&mut self.poses);
+        }
+    }
+
+    fn collect_poses(&mut self, session: &SessionHandle, pose: fn(&Tracker) -> Option<InputFrame>) {
+        session.with(|state| {
+            let me = state.connection.me();
+            let poses = state.scene.trackers().filter_map(|(_, node, tracker)| {
+                let is_remote = node.binding().is_some() && !node.is_held_by(me);
+                let pose = pose(tracker).filter(|_| is_remote && node.is_alive())?;
+                Some((node.root().clone().try_cast::<Node3D>().ok()?, pose))
+            });
+            self.poses.extend(poses);
+        });
+    }
+
     /// Moves other players' platforms once per physics tick, so that bodies ride on them smoothly.
     pub(crate) fn run_physics(&mut self, session: &SessionHandle) {
         // Events are applied after a frame's ticks, so a tick sees older data.
@@ -76,13 +112,23 @@ impl PlayoutPass {
 
     fn sample(&mut self, state: &mut SessionState) {
         let me = state.connection.me();
+        let tracker = state.scene.trackers().next();
+        let display_delay = tracker.and_then(|_| openxr::time_until_display());
+        state
+            .clock
+            .set_display_delay(display_delay.unwrap_or_default());
+        // A game server displays nothing, and its scripts judge hits.
+        if state.roster.is_game_server(me) {
+            state.clock.set_prediction_max(Micros::ZERO);
+        }
         state.scene.for_each_tracker(|node| {
             // Without a session, a tracker is captured even if nobody owns it.
             let is_captured = node.tracker().is_some_and(|it| it.is_capturing());
             if !node.is_held_by(me) && !is_captured {
                 let sender = node.ownership().map(NodeOwnership::sender);
                 let shown_at = state.clock.shown_at(sender.unwrap_or_default());
-                self.sample_tracker(node, shown_at);
+                let predicted_at = state.clock.predicted_at(sender.unwrap_or_default());
+                self.sample_tracker(node, shown_at, predicted_at);
             }
         });
         for stream in state.streams.iter_mut().filter(|it| !it.moves_platform()) {
@@ -107,11 +153,11 @@ impl PlayoutPass {
         }
     }
 
-    fn sample_tracker(&mut self, node: &mut SceneNode, shown_at: Micros) {
+    fn sample_tracker(&mut self, node: &mut SceneNode, shown_at: Micros, predicted_at: Micros) {
         let Some((tracker, handle, root)) = node.tracked() else {
             return;
         };
-        let Some(frame) = tracker.remote_at(shown_at) else {
+        let Some(frame) = tracker.remote_at(shown_at, predicted_at) else {
             return;
         };
         if root.is_instance_valid()
@@ -134,14 +180,18 @@ fn is_simulated(scene: &SceneNodes, node: NodeId) -> bool {
 /// Moves each node to the pose of its controller. The node's scale is unchanged.
 pub(crate) fn move_nodes(poses: &mut Vec<(Gd<Node3D>, InputFrame)>) {
     for (mut node, frame) in poses.drain(..) {
-        if node.is_instance_valid() {
-            node.set_quaternion(math::quaternion(frame.orientation));
-        }
-        // A script's notification handler may have freed the node.
-        if node.is_instance_valid() {
-            node.set_position(math::vector3(frame.position));
-            physics_interpolation::skip(&node);
-        }
+        move_node(&mut node, &frame);
+    }
+}
+
+fn move_node(node: &mut Gd<Node3D>, frame: &InputFrame) {
+    if node.is_instance_valid() {
+        node.set_quaternion(math::quaternion(frame.orientation));
+    }
+    // A script's notification handler may have freed the node.
+    if node.is_instance_valid() {
+        node.set_position(math::vector3(frame.position));
+        physics_interpolation::skip(node);
     }
 }
 

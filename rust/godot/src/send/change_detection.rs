@@ -46,6 +46,7 @@ pub(crate) struct ChangeDetector {
     /// The current round-robin slot, less than [`TURNS`].
     turn: u8,
     found: Findings,
+    streamed: Vec<NodeId>,
 }
 
 /// The results of a comparison. The first four lists are drained after each node.
@@ -118,6 +119,7 @@ impl ChangeDetector {
     /// Proposes changed confirmed properties, streams live properties, and confirms live properties
     /// that have come to rest.
     pub(crate) fn run(&mut self, session: &SessionHandle) {
+        self.streamed.clear();
         let Some(mut list) = session.with(|state| state.take_watch_list()) else {
             return;
         };
@@ -144,6 +146,11 @@ impl ChangeDetector {
             report_refused(session, self.found.refused[index]);
         }
         self.found.refused.clear();
+    }
+
+    /// The nodes for which the last run has streamed a value.
+    pub(crate) fn streamed(&self) -> &[NodeId] {
+        &self.streamed
     }
 
     /// Compares the values that were read. Nodes with no values read are skipped. In most games
@@ -189,6 +196,9 @@ impl ChangeDetector {
                     comparison.compare(property, watched, value, &mut self.found);
                 }
                 watched.is_read |= is_turn && watched.has_turns;
+            }
+            if !self.found.streamed.is_empty() {
+                self.streamed.push(id);
             }
             self.found.send(state, id);
         }

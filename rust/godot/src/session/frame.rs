@@ -10,6 +10,7 @@ use crate::{
     features::{
         Features,
         grab::GrabPass,
+        held::{GripDetector, HeldDisplay},
         inherited::InheritedPass,
         lan,
         physics::{BodyList, PhysicsPass},
@@ -49,6 +50,7 @@ pub(crate) struct LateFrame {
     xr_tools: XrToolsPass,
     inherited: InheritedPass,
     changes: ChangeDetector,
+    grips: GripDetector,
     positions: PositionPass,
     bodies: BodyList,
     retries: RetryPass,
@@ -59,7 +61,8 @@ pub(crate) struct LateFrame {
 
 impl EarlyFrame {
     /// Applies received events and updates the scene.
-    pub(crate) fn run(&mut self, session: &SessionHandle, budget: Micros) {
+    pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features, budget: Micros) {
+        features.held.with(HeldDisplay::restore);
         server_log::print_new();
         self.heartbeats.run(
             clock::now(),
@@ -74,6 +77,7 @@ impl EarlyFrame {
         });
         saved_world::report_finished(session);
         if session.with(|state| state.connection.is_idle()) {
+            features.held.with(HeldDisplay::clear);
             session.with(SessionState::begin_frame);
             return;
         }
@@ -84,21 +88,27 @@ impl EarlyFrame {
         session.as_shared_code(|| messages::run(session, Some(budget)));
         session.with(SessionState::begin_frame);
         self.playout.run(session);
+        session.with(|state| features.held.with(|held| held.update(state)));
+        features.held.with(|held| held.show(session));
         session.with(|state| state.frame_stats.early_done(meter.cost(updates)));
     }
 
     /// Runs in each physics tick. A frame can have any number of ticks, including none. `delta` is
     /// zero while physics is paused.
-    pub(crate) fn run_physics(&mut self, session: &SessionHandle, delta: f64) {
+    pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features, delta: f64) {
         let meter = CostMeter::start();
+        features.held.with(HeldDisplay::before_physics);
+        self.playout.before_physics(session);
         self.playout.run_physics(session);
         self.physics.run(session, delta);
         session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }
 
     /// Runs after the physics ticks of a frame, before any script of the frame.
-    pub(crate) fn after_physics(&mut self, session: &SessionHandle) {
+    pub(crate) fn after_physics(&mut self, session: &SessionHandle, features: &Features) {
         self.physics.after_step(session);
+        self.playout.after_physics(session);
+        features.held.with(|held| held.show(session));
     }
 }
 
@@ -121,6 +131,7 @@ impl LateFrame {
             return;
         };
         let meter = CostMeter::start();
+        features.held.with(HeldDisplay::restore);
         self.frames += 1;
         if self.frames.is_multiple_of(DECLARE_FRAMES) {
             session.with(SessionState::declare_ended);
@@ -137,7 +148,9 @@ impl LateFrame {
         binding::run(session, time);
         self.run_features(session, features);
         self.changes.run(session);
+        session.with(|state| self.grips.run(state, self.changes.streamed()));
         self.view.run(session, &features.grabs);
+        features.held.with(|held| held.show(session));
         self.run_voice(session, features);
         session.with(|state| {
             self.positions.run(state, clock::now());

@@ -35,6 +35,8 @@ pub(crate) struct Tracker {
     history: ControllerHistory,
     /// The most recently shown sample, local or remote.
     latest: InputFrame,
+    /// Another player's predicted pose in this frame, if it differs from `latest`.
+    predicted: Option<InputFrame>,
     /// Records this player's samples to a file.
     recording: Option<Recording>,
     /// Whether the samples are sent to the session.
@@ -66,6 +68,7 @@ impl Tracker {
             reader: None,
             history: ControllerHistory::default(),
             latest: InputFrame::default(),
+            predicted: None,
             recording: None,
             is_streaming: false,
             is_next_jump: false,
@@ -137,6 +140,7 @@ impl Tracker {
         if !self.is_capturing() {
             self.history.clear();
         }
+        self.predicted = None;
         self.is_streaming = is_streaming;
         let started = ActiveSource::start(self.target, &self.source, root, seen)?;
         self.active = started.source;
@@ -222,6 +226,7 @@ impl Tracker {
 
     /// Discards another player's samples, after the node's owner or parent has changed.
     pub(crate) fn forget_remote(&mut self) {
+        self.predicted = None;
         if !self.is_capturing() {
             self.history.clear();
         }
@@ -248,10 +253,22 @@ impl Tracker {
         }
     }
 
-    /// The pose of another player's controller at a playout time, which must not decrease.
-    pub(crate) fn remote_at(&mut self, shown_at: Micros) -> Option<InputFrame> {
+    /// Advances another player's controller to a playout time, which must not decrease. Returns the
+    /// pose to display for `predicted_at`.
+    pub(crate) fn remote_at(
+        &mut self,
+        shown_at: Micros,
+        predicted_at: Micros,
+    ) -> Option<InputFrame> {
+        let predicted = self.history.predict(shown_at, predicted_at);
         self.latest = self.history.show(shown_at)?;
-        Some(self.latest)
+        self.predicted = predicted.filter(|predicted| *predicted != self.latest);
+        predicted
+    }
+
+    /// The pose that is displayed in place of the [latest](Self::latest) sample, if any.
+    pub(crate) const fn predicted(&self) -> Option<&InputFrame> {
+        self.predicted.as_ref()
     }
 
     /// Whether the controller jumped between the previous call and the session time `shown_at`.

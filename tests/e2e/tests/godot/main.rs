@@ -46,6 +46,7 @@ mod network_conditions;
 mod ordering;
 mod own_ways;
 mod peer_conformance;
+mod prediction;
 mod recording;
 mod rejections;
 mod release_guide;

@@ -44,7 +44,12 @@ const VELOCITY_M_S: f64 = 1e-2;
 #[test]
 fn all_players_can_read_samples_and_see_each_at_its_timestamp() -> Outcome {
     let session = GameSession::begin("trajectory")?;
-    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
+    let (mut ann, mut ben) = (
+        session.join("ann", "things")?,
+        session.open("ben", "things")?,
+    );
+    ben.run("SyncedSession.prediction_max_msec = 0")?;
+    session.connect(&mut ben)?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
     record(&mut [&mut ann, &mut ben], 3_000)?;
     let [own, theirs] = [samples(&mut ann)?, samples(&mut ben)?];

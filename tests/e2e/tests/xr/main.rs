@@ -4,6 +4,7 @@
 //! The tests fail on a machine that cannot run the runtime, so `scripts/test` skips them there.
 
 mod capture;
+mod display;
 mod endings;
 mod feeding;
 mod fixture;

@@ -6,6 +6,23 @@ use crate::room::Room;
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
+fn a_held_ball_stays_in_the_predicted_hand() -> Outcome {
+    let room = Room::open("predicted")?;
+    let (mut ann, mut ben) = (room.join("ann")?, room.play_alone("ben")?);
+    ben.run("SyncedSession.playout_delay_min_msec = 60")?;
+    room.connect(&mut ben)?;
+    ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0, 1.5, 0.8))")?;
+    ann.run("await seconds(0.3)")?;
+    let grip = "world.hand_of(1).to_local(world.pickable(\"Ball\").global_position)";
+    let held: String = ann.get(&format!("var_to_str({grip})"))?;
+    ann.run("world.move_to(Vector3(0, 500, 0.8))")?;
+    ben.until("world.hand_of(1).global_position.y > 2.5")?;
+    ben.until(&format!("{grip}.distance_to({held}) < 0.006"))?;
+    room.close(vec![ann, ben])
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn a_ball_that_one_player_throws_is_caught_in_flight_by_another() -> Outcome {
     let room = Room::open("throw")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);

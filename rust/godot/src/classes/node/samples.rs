@@ -1,6 +1,6 @@
 //! `SyncedNode`: reading the samples of its controller.
 
-use godot::prelude::*;
+use godot::{classes::Engine, prelude::*};
 use synced_protocol::{input::InputFrame, time::Micros};
 
 use super::SyncedNode;
@@ -27,6 +27,9 @@ impl SyncedNode {
     /// player's playout delay. Nodes that no other player streams are shown at the current time.
     /// The value never decreases from one frame to the next. Without a session, returns the time of
     /// this frame.
+    ///
+    /// The time excludes prediction. Outside physics ticks, the root of another player's tracker is
+    /// ahead of it by up to [member SyncedSession.prediction_max_msec].
     #[func]
     fn get_shown_time_usec(&self) -> i64 {
         self.read_node(|state, node| Some(state.shown_at(node)))
@@ -89,12 +92,17 @@ impl SyncedNode {
     #[func]
     fn get_hand_joints(&self) -> Array<Transform3D> {
         let joints = self.read_tracker(|state, node, tracker| {
-            tracker.joints_at(state.shown_at(node), state.clock.offset_us())
+            let joints = tracker.joints_at(state.shown_at(node), state.clock.offset_us())?;
+            let pose = |frame: &InputFrame| math::transform(frame.position, frame.orientation);
+            let prediction = match tracker.predicted() {
+                Some(predicted) if !Engine::singleton().is_in_physics_frame() => {
+                    pose(predicted) * pose(tracker.latest()).affine_inverse()
+                }
+                _ => Transform3D::IDENTITY,
+            };
+            Some(joints.map(|it| prediction * math::transform(it.position, it.orientation)))
         });
-        let joints = joints.into_iter().flatten();
-        joints
-            .map(|joint| math::transform(joint.position, joint.orientation))
-            .collect()
+        joints.into_iter().flatten().collect()
     }
 
     fn read_node<R>(&self, read: impl FnOnce(&SessionState, &SceneNode) -> Option<R>) -> Option<R> {

@@ -69,6 +69,14 @@ pub(crate) struct SyncedSession {
     #[init(val = 200.0)]
     playout_delay_max_msec: f64,
 
+    /// How far other players' trackers, and the objects in their hands, are predicted for display,
+    /// in milliseconds from `0` to `30`; `30` by default. `0` disables prediction. Physics ticks
+    /// and [method SyncedNode.get_trajectory] always use measured poses. Takes effect at the next
+    /// [method connect_to_server] or [method host].
+    #[var]
+    #[init(val = 30.0)]
+    prediction_max_msec: f64,
+
     /// How long controller samples are batched into one datagram, in milliseconds, from `1` to
     /// `50`. The default of `4` sends at most 250 datagrams per second. A longer interval saves
     /// bandwidth but adds latency. Takes effect at the next [method connect_to_server] or [method

@@ -80,6 +80,7 @@ impl SyncedSession {
                         .then(|| Remains::of(state, Despawned::Return));
                     state.connection.begin(link);
                     state.clock.begin(streams.initial_delay());
+                    state.clock.set_prediction_max(streams.prediction_max);
                     (remains, state.connection.is_hosting())
                 });
                 if is_quick && is_hosting {
@@ -117,6 +118,7 @@ impl SyncedSession {
         let properties = StreamProperties {
             playout_delay_min_msec: self.playout_delay_min_msec,
             playout_delay_max_msec: self.playout_delay_max_msec,
+            prediction_max_msec: self.prediction_max_msec,
             batch_interval_msec: self.batch_interval_msec,
             local_delta_max_count: self.local_delta_max_count,
             local_delta_max_age_msec: self.local_delta_max_age_msec,

@@ -124,6 +124,8 @@ pub(crate) struct ReplicatedNodes {
     children: BTreeSet<(NodeId, NodeId)>,
     /// `(spawner, root)` pairs of spawned scenes.
     spawned: BTreeSet<(SpawnerId, NodeId)>,
+    /// The nodes whose location is in a hand.
+    in_hands: BTreeSet<NodeId>,
     log_index: LogIndex,
     memory_bytes: usize,
 }
@@ -198,7 +200,9 @@ impl ReplicatedNodes {
         self.spawned
             .extend(node.scene().map(|(spawner, _)| (spawner, id)));
         self.memory_bytes += node.memory_bytes();
+        let location = node.location();
         self.nodes.insert(id, node);
+        self.set_location(id, location);
     }
 
     pub(crate) fn remove(&mut self, id: NodeId) {
@@ -206,6 +210,7 @@ impl ReplicatedNodes {
             return;
         };
         self.memory_bytes -= node.memory_bytes();
+        self.in_hands.remove(&id);
         self.children.remove(&(node.spawn().parent.anchor, id));
         if let Some((spawner, _)) = node.scene() {
             self.spawned.remove(&(spawner, id));
@@ -241,7 +246,17 @@ impl ReplicatedNodes {
     pub(crate) fn set_location(&mut self, id: NodeId, location: Option<Location>) {
         if let Some(node) = self.nodes.get_mut(&id) {
             node.spawned.location = location;
+            if matches!(location, Some(Location::InHand(..))) {
+                self.in_hands.insert(id);
+            } else {
+                self.in_hands.remove(&id);
+            }
         }
+    }
+
+    /// The nodes whose location is in a hand.
+    pub(crate) fn in_hands(&self) -> impl Iterator<Item = NodeId> {
+        self.in_hands.iter().copied()
     }
 
     pub(crate) fn children(&self, id: NodeId) -> impl Iterator<Item = NodeId> {

@@ -3,7 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use synced_client::{event::ClockEstimate, physics::SmoothTickClock, playout::DelaySlew};
+use synced_client::{
+    event::ClockEstimate,
+    physics::SmoothTickClock,
+    playout::{DelaySlew, predicted_time},
+};
 use synced_protocol::{id::PlayerId, time::Micros};
 
 use crate::engine::tick_stamp::FrameTime;
@@ -17,6 +21,8 @@ const STEP_BACK_MAX: Micros = Micros::from_millis(250);
 /// If the clock offset changes by more than this, as at the start of a session, physics tick times
 /// follow immediately.
 const OFFSET_STEP_MIN: Micros = Micros::from_millis(50);
+/// No headset takes longer to display a frame, whatever its runtime reports.
+const DISPLAY_DELAY_MAX: Micros = Micros::from_millis(100);
 
 /// Session time and each player's playout time. Advances once per frame.
 #[derive(Debug, Default)]
@@ -25,6 +31,9 @@ pub(crate) struct SessionClock {
     now: Micros,
     /// The playout delay of players whose stream has not been measured yet.
     initial_delay: Micros,
+    prediction_max: Micros,
+    /// The time from this frame's start until its display, or zero if that is unknown.
+    display_delay: Micros,
     players: BTreeMap<PlayerId, PlayoutClock>,
     ticks: SmoothTickClock,
     /// The number of the last physics tick.
@@ -58,6 +67,29 @@ impl SessionClock {
         self.initial_delay = initial_delay;
         self.players.clear();
         self.recorded = None;
+    }
+
+    /// Sets how far trackers may be predicted beyond their playout time.
+    pub(crate) const fn set_prediction_max(&mut self, limit: Micros) {
+        self.prediction_max = limit;
+    }
+
+    /// Sets the time from this frame's start until its display.
+    pub(crate) fn set_display_delay(&mut self, delay: Micros) {
+        self.display_delay = delay.min(DISPLAY_DELAY_MAX);
+    }
+
+    pub(crate) const fn display_delay(&self) -> Micros {
+        self.display_delay
+    }
+
+    /// The session time for which a player's trackers are displayed in this frame.
+    pub(crate) fn predicted_at(&self, player: PlayerId) -> Micros {
+        let shown_at = self.shown_at(player);
+        match self.recorded {
+            Some(_) => shown_at,
+            None => predicted_time(shown_at, self.now + self.display_delay, self.prediction_max),
+        }
     }
 
     /// Follows a recording, from the session time `at` and without any measured playout delay.
@@ -254,6 +286,21 @@ mod tests {
         assert_eq!((clock.now(), clock.shown_at(ANN)), (START, shown));
         clock.begin_frame(START - Micros::from_secs(10));
         assert_eq!(clock.shown_at(ANN), shown - Micros::from_secs(10));
+    }
+
+    #[test]
+    fn prediction_ends_at_the_display_or_at_its_limit_and_is_off_in_recordings() {
+        let mut clock = SessionClock::default();
+        clock.begin(Micros::from_millis(10));
+        clock.set_prediction_max(Micros::from_millis(25));
+        clock.begin_frame(START);
+        for (display, ahead) in [(0, 0), (5, 5), (1 << 40, 15)] {
+            clock.set_display_delay(Micros::from_millis(display));
+            assert_eq!(clock.predicted_at(ANN), START + Micros::from_millis(ahead));
+        }
+        assert_eq!(clock.display_delay(), DISPLAY_DELAY_MAX);
+        clock.jump_to_recorded(START);
+        assert_eq!(clock.predicted_at(ANN), clock.shown_at(ANN));
     }
 
     #[test]

@@ -48,7 +48,7 @@ pub(crate) enum OptimisticChange {
     InRoom(Box<PartLabel>),
     /// Changes who sees the node. With [`NodeId::ROOT`], changes a player.
     Visibility(NodeId),
-    /// Reports the locations of nodes with a radius.
+    /// Reports the locations of nodes with a radius, or in a hand.
     Locate,
 }
 

@@ -21,7 +21,7 @@ use synced_capture::{
     SampleWriter, TrackerTarget,
     openxr::{Enabled, HandPose, PlaySpace, Runtime, SampledSession},
 };
-use synced_protocol::input::Controls;
+use synced_protocol::{input::Controls, time::Micros};
 
 use crate::engine::math;
 
@@ -45,7 +45,7 @@ pub(crate) enum CaptureEvent {
 #[derive(Default)]
 pub(super) struct CaptureManager {
     api: Option<Gd<OpenXrApiExtension>>,
-    /// Whether a tracker has asked for sampling. Nothing is created in the runtime until then.
+    /// Whether a tracker needs the session. Nothing is created in the runtime until then.
     is_wanted: bool,
     /// Whether sampling has failed for this OpenXR session. Reset when the next session is created.
     is_latched: bool,
@@ -130,6 +130,12 @@ impl CaptureManager {
 
     pub(super) fn take_events(&mut self) -> Vec<CaptureEvent> {
         std::mem::take(&mut self.events)
+    }
+
+    pub(super) fn time_until_display(&mut self) -> Option<Micros> {
+        self.is_wanted = true;
+        let session = self.session.as_ref()?;
+        session.time_until(self.api.as_mut()?.get_predicted_display_time())
     }
 
     /// Whether a controller's pose can be sampled now.

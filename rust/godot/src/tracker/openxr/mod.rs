@@ -11,7 +11,7 @@ mod layer_setup;
 mod wrapper;
 
 use synced_capture::{SampleWriter, TrackerTarget, openxr::HandPose};
-use synced_protocol::input::Controls;
+use synced_protocol::{input::Controls, time::Micros};
 
 pub(crate) use capture_manager::CaptureEvent;
 pub(crate) use headset::is_unattended;
@@ -64,6 +64,11 @@ impl Drop for OpenXrSubscription {
 /// Whether a controller's pose can be sampled now.
 pub(crate) fn can_sample(target: TrackerTarget, pose: HandPose) -> bool {
     capture_manager::with(|manager| manager.can_sample(target, pose))
+}
+
+/// The time from now until the headset displays this frame, as the runtime predicts it.
+pub(crate) fn time_until_display() -> Option<Micros> {
+    capture_manager::with(capture_manager::CaptureManager::time_until_display)
 }
 
 /// Whether the runtime was lost without Godot noticing. Godot's trackers freeze in that case.

@@ -1,0 +1,12 @@
+//! Keeps held objects in their hands on other players' screens.
+//!
+//! A hand and an object travel in separate streams, with different detail, and only the hand is
+//! predicted. The holder therefore reports the grip, and the others display the object there.
+
+mod detection;
+mod display;
+mod geometry;
+mod overlay;
+
+pub(crate) use detection::GripDetector;
+pub(crate) use display::HeldDisplay;
