@@ -16,8 +16,22 @@ const LAYOUT: Array[Array] = [
 	["Playout Delay", 120, HORIZONTAL_ALIGNMENT_RIGHT, "How far in the past this game shows the player's motion."],
 	["Jitter", 90, HORIZONTAL_ALIGNMENT_RIGHT, "How much later than usual the player's slowest live data arrives here."],
 ]
+## The keys of a player's age, in the order of their columns.
+const AGE_KEYS: Array[String] = ["age", "interval", "uplink", "server", "downlink", "buffer", "display", "prediction"]
+const AGE_LAYOUT: Array[Array] = [
+	["Player", -1, HORIZONTAL_ALIGNMENT_LEFT, ""],
+	["Age", 90, HORIZONTAL_ALIGNMENT_RIGHT, "How much older than the present the player's displayed trackers are. It is the sum of the other columns."],
+	["Interval", 90, HORIZONTAL_ALIGNMENT_RIGHT, "The wait for the next update. It is highlighted while a shortage of bandwidth lowers the rate."],
+	["Uplink", 90, HORIZONTAL_ALIGNMENT_RIGHT, "From the player to the server."],
+	["Server", 90, HORIZONTAL_ALIGNMENT_RIGHT, "The wait in the server."],
+	["Downlink", 100, HORIZONTAL_ALIGNMENT_RIGHT, "From the server to this game."],
+	["Jitter Buffer", 110, HORIZONTAL_ALIGNMENT_RIGHT, "The rest of the playout delay, which covers late packets."],
+	["Display", 100, HORIZONTAL_ALIGNMENT_RIGHT, "From the frame until the headset shows it. Only OpenXR reports this."],
+	["Prediction", 110, HORIZONTAL_ALIGNMENT_RIGHT, "The time that prediction makes up for, at most SyncedSession.prediction_max_msec."],
+]
 
 var _table := Table.new(LAYOUT)
+var _ages := Table.new(AGE_LAYOUT)
 var _note := Style.note()
 var _names: Dictionary[int, String]
 var _sample := {}
@@ -29,6 +43,7 @@ func _init(names: Dictionary[int, String] = {}) -> void:
 	name = "Players"
 	_names = names
 	add_child(_table)
+	add_child(_ages)
 	add_child(_note)
 
 
@@ -57,6 +72,10 @@ func refresh() -> void:
 	var rows := _table.resize(players.size(), "No players yet.")
 	for index in rows.size():
 		_fill(rows[index], players[index])
+	var moving := players.filter(func(player: Array) -> bool: return not player[5].is_empty())
+	rows = _ages.resize(moving.size(), "No other player sends live data.")
+	for index in rows.size():
+		_fill_age(rows[index], moving[index][0], moving[index][5])
 	_note.visible = players.size() > 1
 	_note.text = "The highest loss that any other player reports to the server is %s." % Style.percent(_sample.get("loss_others", NAN))
 
@@ -70,7 +89,7 @@ func _is_lossy(player: Array) -> bool:
 	return player[2] - _sample["loss_down"] >= Style.LOSS_HIGH or (is_only_other and _sample["loss_others"] >= Style.LOSS_HIGH)
 
 
-## [param player] is [code][id, name, loss, playout delay, jitter][/code].
+## [param player] is [code][id, name, loss, playout delay, jitter, age][/code].
 func _fill(row: TreeItem, player: Array) -> void:
 	var id: int = player[0]
 	var report: Dictionary = _reports.get(id, {})
@@ -89,3 +108,10 @@ func _fill(row: TreeItem, player: Array) -> void:
 		_table.set_warning(row, column, losses[column] >= Style.LOSS_HIGH)
 	row.set_text(Column.DELAY, Style.msec(player[3]))
 	row.set_text(Column.JITTER, Style.msec(player[4]))
+
+
+func _fill_age(row: TreeItem, id: int, age: Dictionary) -> void:
+	_ages.set_player(row, 0, id, _names, "")
+	for index in AGE_KEYS.size():
+		row.set_text(1 + index, Style.msec(age[AGE_KEYS[index]]))
+	_ages.set_warning(row, 1 + AGE_KEYS.find("interval"), age["is_reduced"])

@@ -21,7 +21,7 @@ static func icon(name: StringName) -> Texture2D:
 
 
 static func msec(value: float) -> String:
-	return UNKNOWN if is_nan(value) else ("%.1f ms" if value < 9.95 else "%.0f ms") % value
+	return UNKNOWN if is_nan(value) else ("%.1f ms" if absf(value) < 9.95 else "%.0f ms") % value
 
 
 static func percent(value: float) -> String:

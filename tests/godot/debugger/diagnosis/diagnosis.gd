@@ -46,11 +46,21 @@ func _diagnose() -> void:
 
 	var lossy := await _row(ann, "Players", [BEN])
 	await _until("Ben's loss in Ann's tab", func() -> bool: return lossy.get_text(3).to_float() > 2.0 and lossy.get_text(2).to_float() >= 80.0)
+	var ages: Tree = _find(ann.get_node(^"Players"), "Tree")[1]
+	await _until("Ben's age and its parts", func() -> bool: return ages.get_root().get_children().any(_is_age_of_ben))
 	var preset: OptionButton = _find(ben.get_node(^"Conditions"), "OptionButton")[0]
 	await _until("the game's conditions", func() -> bool: return preset.text == "Custom")
 	preset.item_selected.emit(3)
 	await _until("the preset's round trip", func() -> bool: return preset.text == "Another Continent" and lossy.get_text(2).to_float() >= 170.0)
 	_finish("the faults were found", 0)
+
+
+## Ben's uplink takes 40 ms, and the rounded parts add up to the age.
+func _is_age_of_ben(row: TreeItem) -> bool:
+	var sum := 0.0
+	for column in range(2, row.get_tree().columns):
+		sum += row.get_text(column).to_float()
+	return BEN in row.get_text(0) and row.get_text(3).to_float() > 25.0 and absf(sum - row.get_text(1).to_float()) < 4.0
 
 
 ## Returns the game's tab.

@@ -1,7 +1,7 @@
 //! Converts the collected data to the Variants that the scripts of the debugger read.
 
 use godot::prelude::*;
-use synced_client::inspection::{EntryKind, Inspection, TimelineEntry};
+use synced_client::inspection::{EntryKind, Inspection, PlayerLink, TimelineEntry};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     live::Loss,
@@ -72,7 +72,7 @@ pub(super) fn sample(
     }
 }
 
-/// Returns `[id, name, loss, playout delay, jitter]` for this player and the worst connected
+/// Returns `[id, name, loss, playout delay, jitter, age]` for this player and the worst connected
 /// others.
 fn players(state: &SessionState, inspection: &Inspection) -> VarArray {
     let link = |entry: &PlayerEntry| {
@@ -92,9 +92,44 @@ fn players(state: &SessionState, inspection: &Inspection) -> VarArray {
         let loss = link.and_then(|it| it.loss).map_or(f64::NAN, percent);
         let delay = link.and_then(|it| it.delay).map_or(f64::NAN, msec);
         let jitter = link.map_or(f64::NAN, |it| msec(it.jitter));
-        varray![entry.player.0, &text(&entry.name), loss, delay, jitter].to_variant()
+        let age = link.and_then(|it| age(state, &it)).unwrap_or_default();
+        varray![
+            entry.player.0,
+            &text(&entry.name),
+            loss,
+            delay,
+            jitter,
+            &age
+        ]
+        .to_variant()
     };
     entries.into_iter().take(PLAYERS_MAX).map(row).collect()
+}
+
+/// Returns the age of a player's displayed trackers and its parts, in milliseconds.
+fn age(state: &SessionState, link: &PlayerLink) -> Option<VarDictionary> {
+    let (clock, waits) = (&state.clock, link.waits?);
+    let shown_at = clock.shown_at(link.player);
+    let (delay, display) = (msec(clock.now() - shown_at), msec(clock.display_delay()));
+    let mut trackers = state.scene.trackers();
+    let prediction = if trackers.any(|(id, ..)| state.replicated.is_owned_by(id, link.player)) {
+        msec(clock.predicted_at(link.player) - shown_at)
+    } else {
+        0.0
+    };
+    let transit =
+        msec(waits.interval) + msec(waits.uplink) + msec(waits.server) + msec(waits.downlink);
+    Some(vdict! {
+        "age" => delay + display - prediction,
+        "interval" => msec(waits.interval),
+        "uplink" => msec(waits.uplink),
+        "server" => msec(waits.server),
+        "downlink" => msec(waits.downlink),
+        "buffer" => delay - transit,
+        "display" => display,
+        "prediction" => 0.0 - prediction,
+        "is_reduced" => waits.is_reduced,
+    })
 }
 
 /// Returns `[id, path, owner, authority]`, followed by the bytes of each flow if there are any.
