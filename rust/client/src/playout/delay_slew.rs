@@ -2,11 +2,15 @@
 
 use synced_protocol::time::Micros;
 
-/// How much faster or slower than real time playout may run, in percent.
-pub const SLEW_PERCENT_MAX: u64 = 5;
+/// Above each distance from the target, the delay changes by one part in this many of the elapsed
+/// time. A small change is imperceptible, and a large one ends within a second.
+const RATES: [(Micros, u64); 3] = [
+    (Micros::from_millis(60), 2),
+    (Micros::from_millis(5), 4),
+    (Micros::ZERO, 20),
+];
 
-/// Changes the playout delay imperceptibly, by at most [`SLEW_PERCENT_MAX`] percent of the elapsed
-/// time. Playout therefore never runs backwards.
+/// Changes the playout delay gradually, so that playout never jumps, stops or runs backwards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DelaySlew {
     /// The start of the slew, on the clock that is passed to [`Self::shown_at`].
@@ -44,11 +48,15 @@ impl DelaySlew {
     /// The playout delay at a time.
     #[must_use]
     pub fn delay_at(&self, now: Micros) -> Micros {
-        let max = Micros(now.since(self.from).0 / (100 / SLEW_PERCENT_MAX));
+        let (mut elapsed, mut left) = (now.since(self.from).0, self.target.0.abs_diff(self.delay.0));
+        for (floor, one_in) in RATES {
+            let step = left.saturating_sub(floor.0).min(elapsed / one_in);
+            (elapsed, left) = (elapsed - step * one_in, left - step);
+        }
         if self.target > self.delay {
-            self.delay + self.target.since(self.delay).min(max)
+            self.target - Micros(left)
         } else {
-            self.delay - self.delay.since(self.target).min(max)
+            self.target + Micros(left)
         }
     }
 
@@ -84,19 +92,20 @@ mod tests {
                 let before = slew.shown_at(now);
                 now = now + Micros(step);
                 let way = slew.shown_at(now).offset_from(before);
-                let max = (step / 20 + 1).cast_signed();
+                let max = (step / 2 + 2).cast_signed();
                 prop_assert!((way - step.cast_signed()).abs() <= max, "{way} in {step}");
             }
         }
     }
 
     #[test]
-    fn a_100_ms_increase_takes_two_seconds() {
+    fn a_large_change_begins_quickly_and_ends_gently() {
         let mut slew = DelaySlew::new(Micros::from_millis(20));
         slew.aim(START, Micros::from_millis(120));
         let after = |ms| slew.delay_at(START + Micros::from_millis(ms));
-        assert_eq!(after(1_000), Micros::from_millis(70));
-        assert_eq!(after(2_000), Micros::from_millis(120));
+        assert_eq!(after(80), Micros::from_millis(60));
+assert_eq!(after(300), Micros::from_millis(115));
+        assert_eq!(after(400), Micros::from_millis(120));
         assert_eq!(after(9_000), Micros::from_millis(120));
         assert_eq!(slew.shown_at(START), START - Micros::from_millis(20));
     }

@@ -2,7 +2,7 @@
 
 use glam::Vec3;
 use proptest::prelude::*;
-use synced_client::playout::{PoseSmoother, SMOOTHED_M_MAX, SMOOTHING, Trajectory};
+use synced_client::playout::{PREDICTION_MAX, PoseSmoother, SMOOTHING, SPEED_M_S_MAX, Trajectory, predicted_time};
 use synced_protocol::{id::mix, input::InputFrame, time::Micros};
 use synced_testbed::motion::{Curve, START};
 
@@ -160,17 +160,52 @@ fn a_jump_is_shown_at_once_even_if_its_sample_is_late() {
 }
 
 #[test]
-fn an_error_above_the_smoothing_limit_is_corrected_at_once() {
-    for (metres, at_once) in [(SMOOTHED_M_MAX - 0.1, false), (SMOOTHED_M_MAX + 0.1, true)] {
-        let mut stall = StalledHand::new();
-        // Move slowly enough that this does not count as a jump.
-        for ms in 139..=400 {
-            stall.trajectory.insert(elsewhere(ms, metres, false));
+fn forged_velocities_and_times_move_a_hand_no_faster_than_the_limit() {
+    let mut stall = StalledHand::new();
+    let mut before = stall.show(140).position;
+    for ms in (150..2_000).step_by(10) {
+        stall.trajectory.insert(InputFrame {
+            linear_velocity: Vec3::X * (mix(ms) % 1_000) as f32,
+            ..elsewhere(ms - 60 + mix(ms + 1) % 120, (mix(ms + 2) % 20) as f32, false)
+        });
+        let shown = stall.smoother.predict(&stall.trajectory, at_ms(ms), at_ms(ms + 30));
+        let position = shown.unwrap().position;
+        assert!(position.distance(before) <= SPEED_M_S_MAX * 0.0101, "{ms}");
+        before = position;
+    }
+}
+
+#[test]
+fn prediction_removes_most_of_the_distance_from_the_present_pose() {
+    let errors = |limit| {
+        let (mut trajectory, mut smoother) = (Trajectory::new(), PoseSmoother::new());
+        let (mut way, mut angle) = (0.0, 0.0);
+        for ms in (100..1_000).step_by(10) {
+            trajectory.insert(Curve::Orbit.at(at_ms(ms - 15)));
+            let (shown_at, truth) = (at_ms(ms - 25), Curve::Orbit.at(at_ms(ms)));
+            let predicted_at = predicted_time(shown_at, at_ms(ms), limit);
+            let shown = smoother.predict(&trajectory, shown_at, predicted_at).unwrap();
+            way += shown.position.distance(truth.position);
+            angle += angle_between(shown.orientation, truth.orientation);
         }
-        let shown = stall.show(141);
-        let truth = elsewhere(141, metres, false);
-        let way = shown.position.distance(truth.position);
-        assert_eq!(way < 1e-6, at_once, "{way} of {metres}");
+        (way, angle)
+    };
+    let (late, predicted) = (errors(Micros::ZERO), errors(PREDICTION_MAX));
+    assert!(predicted.0 < late.0 / 5.0 && predicted.1 < late.1 / 5.0, "{predicted:?}, {late:?}");
+    assert_eq!(predicted_time(at_ms(0), at_ms(90), Micros::from_secs(1)), at_ms(30));
+}
+
+#[test]
+fn prediction_does_not_cross_a_jump() {
+    let mut stall = StalledHand::new();
+    stall.smoother.clear();
+    for ms in 101..=300 {
+        stall.trajectory.insert(elsewhere(ms, if ms < 200 { 0.0 } else { 3.0 }, ms == 200));
+    }
+    for ms in 150..250 {
+        let shown = stall.smoother.predict(&stall.trajectory, at_ms(ms), at_ms(ms + 30));
+        let truth = elsewhere(ms + 30, if ms < 200 { 0.0 } else { 3.0 }, false);
+        assert!(shown.unwrap().position.distance(truth.position) < 0.03, "{ms}");
     }
 }
 
