@@ -153,6 +153,12 @@ impl SessionChannel {
         self.push(SessionCommand::AttachTracker { node, feed });
     }
 
+    /// Lets the next [`Self::flush`] send the samples of this frame. Call it if a tracker is sampled
+    /// once per frame, so that its samples do not wait for a timer.
+    pub const fn sampled(&mut self) {
+        self.unflushed = true;
+    }
+
     /// Stops sending samples for a node.
     pub fn detach_tracker(&mut self, node: NodeId) {
         self.push(SessionCommand::DetachTracker { node });

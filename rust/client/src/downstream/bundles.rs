@@ -9,7 +9,7 @@ use synced_protocol::{
 use synced_world::{Node, World};
 
 use super::{DatagramSummary, Downstream, TRACKER_PAUSE, remote};
-use crate::{event::SessionEvent, stats::Counters};
+use crate::{event::SessionEvent, inspection::Waits, stats::Counters};
 
 impl Downstream {
     /// Emits events for the new data in a bundle that arrived at session time `at`.
@@ -26,8 +26,8 @@ impl Downstream {
     ) -> Result<(), DecodeError> {
         let mut measured = None;
         bundle.read(|item| {
-            let (group, record) = match item {
-                BundleItem::Record(group, record) => (group, record),
+            let (group, record, waited) = match item {
+                BundleItem::Record(group, record, waited) => (group, record, waited),
                 BundleItem::Notice(player, level) => {
                     if let Some(remote) = self.remotes.get_mut(&player) {
                         remote.notice(at, level);
@@ -76,7 +76,16 @@ impl Downstream {
                 remote.reduced(level, at.since(time));
                 let delay = summary
                     .lateness
-                    .and_then(|lateness| remote.arrived(at, lateness));
+                    .and_then(|lateness| {
+ let lost = remote.measure(Waits {
+  interval: summary.interval,
+  uplink: bundle.sent_at.since(time) - waited,
+  server: waited,
+  downlink: at.since(bundle.sent_at),
+  is_reduced: level >= Level::HALF_RATE,
+ });
+ remote.arrived(at, lateness - lost)
+});
                 if let Some(delay) = delay.or_else(|| remote.changed_delay(at)) {
                     emit(SessionEvent::PlayoutDelay { player, delay });
                 }

@@ -35,7 +35,7 @@ use self::{
 use crate::{
     config::PlayoutConfig,
     event::SessionEvent,
-    inspection::PlayerLink,
+    inspection::{PlayerLink, Waits},
     limits::{BATCH_INTERVAL_MAX, REMOTE_PLAYERS_MAX},
     playout::{INTERPOLATION_SPAN_MAX, is_spatial},
     server_discovery::Interruption,
@@ -69,6 +69,8 @@ pub(crate) struct Downstream {
 pub(crate) struct ReceivedDatagram<'a> {
     pub(crate) player: PlayerId,
     pub(crate) live: LiveDatagram<'a>,
+    /// The session time at which the datagram has reached the sender's server.
+    pub(crate) relayed_at: Micros,
     /// The arrival time, in session time.
     pub(crate) at: Micros,
 }
@@ -101,6 +103,8 @@ struct DatagramSummary {
     /// The time from a moving stream's previous timestamp to the arrival of this datagram. If
     /// several streams move, this is the maximum.
     lateness: Option<Micros>,
+    /// The time by which such a stream has advanced.
+    interval: Micros,
 }
 
 impl Downstream {
@@ -122,7 +126,7 @@ impl Downstream {
         counters: &mut Counters,
         mut emit: impl FnMut(SessionEvent),
     ) -> Result<(), DecodeError> {
-        let ReceivedDatagram { player, live, at } = received;
+        let ReceivedDatagram { player, live, relayed_at, at } = received;
         if world.player(player).is_none() {
             counters.live_foreign += 1;
             return Ok(());
@@ -160,7 +164,16 @@ impl Downstream {
         }
         let delay = summary
             .lateness
-            .and_then(|lateness| remote.arrived(at, lateness));
+            .and_then(|lateness| {
+ // These datagrams repeat lost samples, which a short wait is worth.
+ remote.measure(Waits {
+  interval: summary.interval,
+  uplink: relayed_at.since(live.sent_at),
+  downlink: at.since(relayed_at),
+  ..Waits::default()
+ });
+ remote.arrived(at, lateness)
+});
         if let Some(delay) = delay {
             emit(SessionEvent::PlayoutDelay { player, delay });
         }
@@ -357,7 +370,7 @@ impl Downstream {
             player: *player,
             loss: remote.loss(now),
             delay: remote.delay(),
-            jitter: remote.jitter(),
+            jitter: remote.jitter(), waits: remote.waits(),
         };
         self.remotes.iter_mut().map(link).collect()
     }
@@ -504,6 +517,7 @@ impl DatagramSummary {
         };
         if newest > before && newest.since(before) <= span {
             self.lateness = self.lateness.max(Some(at.since(before)));
+self.interval = self.interval.max(newest.since(before));
         }
     }
 }

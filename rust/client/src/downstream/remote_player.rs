@@ -3,12 +3,14 @@
 use synced_protocol::{input::Level, live::Loss, time::Micros};
 
 use super::{loss_meter::LossMeter, sequence_window::SequenceWindow};
-use crate::{config::PlayoutConfig, playout::PlayoutDelay, stats::Counters};
+use crate::{config::PlayoutConfig, inspection::Waits, playout::PlayoutDelay, stats::Counters};
 
 /// How long the notice of a coarser level holds. Servers repeat it until the level changes.
 const NOTICE_LIFETIME: Micros = Micros::from_millis(800);
 /// The longest network delay that is assumed on the basis of one bundle.
 const GUESS_MAX: Micros = Micros::from_millis(100);
+/// The number of updates over which waits are averaged.
+const AVERAGED_UPDATES: u64 = 8;
 
 /// Statistics of the datagrams received from one player.
 #[derive(Debug)]
@@ -26,8 +28,7 @@ pub(super) struct RemotePlayer {
     notice: (Level, Micros),
     /// Replaces the network's delay until that has been measured.
     guess: Micros,
-    reported: Option<Micros>,
-}
+    delay_min: Micros, reported: Option<Micros>, waits: Option<Waits>, }
 
 impl RemotePlayer {
     pub(super) fn new(config: PlayoutConfig) -> Self {
@@ -35,11 +36,10 @@ impl RemotePlayer {
             window: None,
             is_first: true,
             loss: LossMeter::default(),
-            delay: PlayoutDelay::new(config),
+            delay: PlayoutDelay::new(config.delay_max),
             level: Level::EXACT,
             notice: (Level::EXACT, Micros::ZERO),
-            guess: config.delay_min,
-            reported: None,
+            guess: Micros::ZERO, delay_min: config.delay_min, reported: None, waits: None,
         }
     }
 
@@ -78,10 +78,35 @@ impl RemotePlayer {
     /// Records that the player's trackers arrive at a reduced level, `transit` after they were
     /// sampled. The datagrams that the server omits meanwhile do not count as lost.
     pub(super) fn reduced(&mut self, level: Level, transit: Micros) {
+        if let Some(waits) = self.waits.as_mut().filter(|_| level != self.level) {
+            waits.interval = level.interval();
+        }
         (self.level, self.window, self.is_first) = (level, None, false);
         if self.reported.is_none() {
-            self.guess = self.guess.max(transit.min(GUESS_MAX));
+            self.guess = self.guess.max(transit.min(GUESS_MAX) + Level::FINEST_REDUCED.interval());
         }
+    }
+
+    /// Records the waits of an update. Returns the part of its interval that lost updates have
+    /// caused. Extrapolation bridges such a gap with less error than a longer delay would cause.
+    pub(super) fn measure(&mut self, new: Waits) -> Micros {
+        let mean = self.waits.get_or_insert(new);
+        let excess = new.interval.since(mean.interval);
+        let is_gap = excess.0 > mean.interval.0 / 2;
+        for (mean, new) in [
+            (&mut mean.interval, new.interval),
+            (&mut mean.uplink, new.uplink),
+            (&mut mean.server, new.server),
+            (&mut mean.downlink, new.downlink),
+        ] {
+            mean.0 = mean.0 - mean.0 / AVERAGED_UPDATES + new.0 / AVERAGED_UPDATES;
+        }
+        mean.is_reduced = new.is_reduced;
+        if is_gap { excess } else { Micros::ZERO }
+    }
+
+    pub(super) const fn waits(&self) -> Option<Waits> {
+        self.waits
     }
 
     /// Records that a coarser level is about to follow.
@@ -99,7 +124,8 @@ impl RemotePlayer {
         };
         let is_known = level != Level::EXACT || self.reported.is_some();
         let delay = self.delay.delay().or(is_known.then_some(self.guess))? + level.delay();
-        (self.reported.replace(delay) != Some(delay)).then_some(delay)
+        let delay = delay.max(self.delay_min);
+(self.reported.replace(delay) != Some(delay)).then_some(delay)
     }
 
     /// Like [`Self::arrived`], for live values, which have datagrams of their own.

@@ -106,8 +106,7 @@ impl DownstreamTest {
         let mut events = Vec::new();
         let received = ReceivedDatagram {
             player,
-            live,
-            at: self.now,
+            live, relayed_at: self.now, at: self.now,
         };
         let emit = |event| events.push(event);
         self.downstream

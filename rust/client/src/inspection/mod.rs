@@ -59,8 +59,25 @@ pub struct PlayerLink {
     pub loss: Option<Loss>,
     /// The playout delay, once it is measured.
     pub delay: Option<Micros>,
-    /// The 99th percentile of the lateness minus its median.
+    /// The range within which the lateness usually varies.
     pub jitter: Micros,
+    /// The waits of the player's trackers, once they move.
+    pub waits: Option<Waits>,
+}
+
+/// The mean waits of a tracker's samples. The rest of the playout delay is the jitter buffer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Waits {
+    /// The time between two updates.
+    pub interval: Micros,
+    /// From the sender to the server.
+    pub uplink: Micros,
+    /// In the server, for a bundle or for the budget.
+    pub server: Micros,
+    /// From the server to this player.
+    pub downlink: Micros,
+    /// Whether a shortage has lowered the rate.
+    pub is_reduced: bool,
 }
 
 /// Turns a growing histogram into the means of consecutive intervals.

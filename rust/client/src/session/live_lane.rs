@@ -257,8 +257,7 @@ impl Session {
                 let emit = |event| _ = emit_live_event(events, &mut unread, event);
                 let received = ReceivedDatagram {
                     player,
-                    live,
-                    at: received_at,
+                    live, relayed_at: hlc.physical(), at: received_at,
                 };
                 let counters = &mut self.meter.counters;
                 let result = self.downstream.receive(received, world, counters, emit);
@@ -279,8 +278,9 @@ impl Session {
             Datagram::Demand(demand) => {
                 for entry in demand.entries() {
                     let (player, level) = entry?;
-                    if self.player() == Some(player) {
-                        self.upstream.set_demand(self.now, level);
+                    if let Some(clock) = self.clock.as_ref().filter(|_| self.player() == Some(player)) {
+ let phase = Micros::from_millis(demand.phase_ms.into());
+ self.upstream.set_demand(self.now, level, phase, clock.uplink(self.now));
                     }
                 }
                 Ok(())

@@ -1,11 +1,11 @@
 //! Sends less of the trackers while no receiver needs their full detail.
 
-use synced_protocol::{input::Level, live::DEMAND_LIFETIME, time::Micros};
+use synced_protocol::{input::Level, live::DEMAND_LIFETIME, time::{Micros, Now}};
 
 use super::noise::ErrorBounds;
 
 /// A longer interval would delay a receiver who comes closer, and lose more with each datagram.
-const INTERVAL_MAX: Micros = Micros::from_millis(40);
+const INTERVAL_MAX: Micros = Level::HALF_RATE.interval();
 /// The share of a level's error that the sender may use. The rest is left to the server.
 const ERROR_SHARE: f32 = 0.2;
 
@@ -14,13 +14,14 @@ const ERROR_SHARE: f32 = 0.2;
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct TrackerDemand {
     level: Level,
+    /// The offset of the times at which to send, in session time.
+    phase_us: i64,
     until: Micros,
 }
 
 impl TrackerDemand {
-    pub(super) fn new(now: Micros, level: Level) -> Self {
-        Self {
-            level,
+    /// The datagrams are to reach the server at `phase`, after travelling for `uplink`.
+    pub(super) fn new(now: Micros, level: Level, phase: Micros, uplink: Micros) -> Self { Self { level, phase_us: phase.offset_from(uplink),
             until: now + DEMAND_LIFETIME,
         }
     }
@@ -36,6 +37,16 @@ impl TrackerDemand {
     /// Returns the interval between datagrams, which is at least the configured one.
     pub(super) fn interval(self, now: Micros, configured: Micros) -> Micros {
         self.level(now).interval().min(INTERVAL_MAX).max(configured)
+    }
+
+    /// Returns the wait until the next datagram that arrives together with those of the other
+    /// players, or `None` if the configured interval applies.
+    pub(super) fn aligned_wait(self, now: Now, configured: Micros) -> Option<Micros> {
+        let interval = self.interval(now.local, configured);
+        // A correction of the clock must not cause two datagrams in a row.
+        let least = Micros(interval.0 / 4);
+        let past = (now.session + least).shifted(-self.phase_us).0 % interval.0;
+        (interval > configured).then(|| least + Micros(interval.0 - past))
     }
 }
 

@@ -92,6 +92,10 @@ impl TrackerSender {
         self.node
     }
 
+    pub(super) fn has_sample_of_frame(&self) -> bool {
+        self.samples.has_sample_of_frame()
+    }
+
     /// Switches to another source.
     pub(super) fn replace(&mut self, feed: TrackerFeed) {
         self.samples.replace(feed.samples, feed.precision);

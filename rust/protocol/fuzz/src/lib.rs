@@ -97,7 +97,7 @@ pub fn datagram(bytes: &[u8]) {
         Ok(Datagram::Demand(demand)) => assert!(demand.entries().count() <= bytes.len()),
         Ok(Datagram::TrackerBundle(bundle)) => {
             let _ = bundle.read(|item| {
-                if let BundleItem::Record(_, record) = item {
+                if let BundleItem::Record(_, record, _) = item {
                     record.frames.iter().for_each(assert_sound);
                 }
                 Ok(())

@@ -14,13 +14,13 @@ use crate::{
 
 /// The maximum time for which a trajectory is extrapolated beyond its last sample.
 pub const EXTRAPOLATION_MAX: Micros = Micros::from_millis(50);
-/// The time for which a trajectory is extrapolated at full speed. After that it decelerates
-/// uniformly.
-pub const EXTRAPOLATION_FULL: Micros = Micros::from_millis(20);
+/// The maximum time by which a tracker is displayed ahead of its playout time. Real hands then
+/// overshoot their path by less than 15 mm in 99 % of the frames.
+pub const PREDICTION_MAX: Micros = Micros::from_millis(30);
 /// Samples further apart than this are interpolated linearly, because their velocities do not
 /// describe the motion in between. This spans the interval of the coarsest
 /// [`Level`](crate::input::Level).
-pub const HERMITE_SPAN_MAX: Micros = Micros::from_millis(360);
+pub const HERMITE_SPAN_MAX: Micros = Micros::from_millis(440);
 /// Faster movement, in meters per second, is treated as a jump.
 pub const SPEED_M_S_MAX: f32 = 50.0;
 /// A shorter distance, in meters, is never treated as a jump.
@@ -188,7 +188,8 @@ fn or_even(known: [Vec3; 2], even: Vec3) -> [Vec3; 2] {
     }
 }
 
-/// Extrapolates from the last sample, decelerating to a stop at [`EXTRAPOLATION_MAX`].
+/// Extrapolates from the last sample. The velocities are damped with the square of the time, and
+/// reach zero at [`EXTRAPOLATION_MAX`].
 ///
 /// The result's `sampled_at` is the time up to which the sample was extrapolated.
 #[must_use]
@@ -197,10 +198,9 @@ pub fn extrapolate(last: &InputFrame, time: Micros) -> InputFrame {
         return *last;
     }
     let span = time.since(last.sampled_at).min(EXTRAPOLATION_MAX);
-    let slowing = EXTRAPOLATION_MAX.since(EXTRAPOLATION_FULL).as_secs_f64() as f32;
-    let slow = span.since(EXTRAPOLATION_FULL).as_secs_f64() as f32;
-    let seconds = span.as_secs_f64() as f32 - slow * slow / (2.0 * slowing);
-    let speed = 1.0 - slow / slowing;
+    let damping = (span.0 as f32 / EXTRAPOLATION_MAX.0 as f32).powi(2);
+    let seconds = span.as_secs_f64() as f32 * (1.0 - damping / 3.0);
+    let speed = 1.0 - damping;
     let turned = rotation::exp(last.angular_velocity * seconds);
     InputFrame {
         sampled_at: last.sampled_at + span,
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn extrapolation_slows_down_evenly_to_a_stop() {
+    fn extrapolation_slows_down_to_a_stop() {
         let last = InputFrame {
             sampled_at: START,
             linear_velocity: Vec3::X * 2.0,
@@ -397,12 +397,11 @@ mod tests {
         };
         let at = |us: u64| extrapolate(&last, START + Micros(us));
         assert_eq!(at(0), last);
-        assert!((at(20_000).position.x - 0.04).abs() < 1e-6);
-        assert_eq!(at(20_000).linear_velocity, last.linear_velocity);
-        assert!((at(35_000).linear_velocity.x - 1.0).abs() < 1e-5);
-        assert!((at(50_000).position.x - 0.07).abs() < 1e-6);
+        assert!((at(15_000).position.x - 0.0291).abs() < 1e-6);
+        assert!((at(25_000).linear_velocity.x - 1.5).abs() < 1e-5);
+        assert!((at(50_000).position.x - 0.2 / 3.0).abs() < 1e-6);
         assert_eq!(at(50_000).linear_velocity, Vec3::ZERO);
-        assert!((angle(Quat::IDENTITY, at(50_000).orientation) - 0.35).abs() < 1e-5);
+        assert!((angle(Quat::IDENTITY, at(50_000).orientation) - 1.0 / 3.0).abs() < 1e-5);
         assert_eq!(at(9_000_000), at(50_000));
     }
 }

@@ -1,21 +1,31 @@
-//! Levels of detail for the trackers of distant players.
+//! Levels of detail for the trackers of other players.
 
 use crate::{curve::HERMITE_SPAN_MAX, error::DecodeError, time::Micros};
 
 /// The error that a headset cannot show, in meters per meter of distance: about one pixel.
 pub const PIXEL_ERROR_PER_M: f32 = 0.7e-3;
-/// The time between two [tracker bundles](crate::live::TrackerBundle) to one player.
-pub const BUNDLE_INTERVAL: Micros = Micros::from_millis(20);
 /// An orientation's error counts as the error of a point at this distance, in meters.
 const LEVER_M: f32 = 0.15;
-/// From the third level on, these are multiples of the longest interval between a sender's
-/// datagrams, so that the updates are regular.
-const INTERVALS_MS: [u64; Level::COUNT] = [0, 20, 20, 40, 80, 120, 160, 240, 320];
-
+/// The interval of each level in milliseconds, and how often its error is doubled. The longer
+/// intervals are multiples of the longest one between a sender's datagrams, so updates are regular.
+const LEVELS: [(u64, u8); Level::COUNT] = [
+    (0, 0),
+    (10, 1),
+    (10, 3),
+    (10, 5),
+    (20, 2),
+    (40, 4),
+    (60, 5),
+    (120, 6),
+    (240, 7),
+    (400, 8),
+];
 const _: () = assert!(Level::COARSEST.interval().0 < HERMITE_SPAN_MAX.0);
 
-/// A level of detail. Each level after [`Level::EXACT`] serves twice the distance of the previous
-/// one. Finer levels compare as smaller.
+/// A level of detail. Levels with more bytes compare as smaller.
+///
+/// The first reduced levels have the full rate, and a precision for each distance. The others have
+/// lower rates, which cost time, so only a shortage selects them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Level(u8);
 
@@ -24,17 +34,21 @@ impl Level {
     pub const EXACT: Self = Self(0);
     /// The finest level that a server encodes.
     pub const FINEST_REDUCED: Self = Self(1);
+    /// The first level below the full rate.
+    pub const HALF_RATE: Self = Self(4);
     /// The level with the fewest bytes.
-    pub const COARSEST: Self = Self(8);
+    pub const COARSEST: Self = Self(9);
     /// The number of levels.
     pub const COUNT: usize = Self::COARSEST.index() + 1;
 
-    /// Returns the coarsest reduced level whose error is invisible from a distance in meters, or
-    /// the finest reduced level if there is none.
+    /// Returns the coarsest level at the full rate whose error is invisible from a distance in
+    /// meters, or the finest reduced level if there is none.
     #[must_use]
     pub fn for_distance(distance_m: f32) -> Self {
-        let quarters = ((distance_m * 4.0) as u32).max(2);
-        Self(quarters.ilog2() as u8).min(Self::COARSEST)
+        let mut full_rate = (Self::FINEST_REDUCED.0..Self::HALF_RATE.0).map(Self);
+        full_rate
+            .rfind(|level| level.position_error_m() <= PIXEL_ERROR_PER_M * distance_m)
+            .unwrap_or(Self::FINEST_REDUCED)
     }
 
     /// Iterates over all levels, the finest first.
@@ -51,28 +65,31 @@ impl Level {
     /// The time between two updates. It is zero for the exact level, which is relayed at once.
     #[must_use]
     pub const fn interval(self) -> Micros {
-        Micros::from_millis(INTERVALS_MS[self.index()])
+        Micros::from_millis(LEVELS[self.index()].0)
     }
 
-    /// The playout delay that this level needs in addition to that of the exact level.
+    /// The playout delay that this level needs in addition to that of the full rate.
     #[must_use]
     pub const fn delay(self) -> Micros {
-        match self {
-            Self::EXACT => Micros::ZERO,
-            _ => Micros(self.interval().0 + BUNDLE_INTERVAL.0),
-        }
+        self.interval().since(Self::FINEST_REDUCED.interval())
     }
 
-    /// The maximum error of a shown position, in meters.
+    /// The maximum error of a position, in meters. Below the full rate, it holds only for the
+    /// samples, and not for the curve between them.
     #[must_use]
     pub fn position_error_m(self) -> f32 {
-        PIXEL_ERROR_PER_M * f32::from(1_u16 << self.0) / 4.0
+        PIXEL_ERROR_PER_M * f32::from(1_u16 << self.doublings()) / 4.0
     }
 
-    /// The maximum error of a shown orientation, in radians.
+    /// The maximum error of an orientation, in radians.
     #[must_use]
     pub fn orientation_error_rad(self) -> f32 {
         self.position_error_m() / LEVER_M
+    }
+
+    /// How often the error of the exact level is doubled.
+    pub(super) const fn doublings(self) -> u8 {
+        LEVELS[self.index()].1
     }
 
     pub(crate) const fn from_code(code: u8) -> Result<Self, DecodeError> {

@@ -38,7 +38,7 @@ pub use joints::{
     HandJoints, JOINT_ORIENTATION_ERROR_RAD_MAX, JOINT_POSITION_ERROR_M_MAX, JOINTS, Joint,
     MAX_JOINTS_BYTES, decode_joints, encode_joints,
 };
-pub use level::{BUNDLE_INTERVAL, Level, PIXEL_ERROR_PER_M};
+pub use level::{Level, PIXEL_ERROR_PER_M};
 pub use pose::Pose;
 pub use precision::Precision;
 pub use reduced::ReducedCodec;

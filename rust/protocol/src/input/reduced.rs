@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     bits::{BitReader, BitWriter, signed_width},
+    curve::PREDICTION_MAX,
     error::DecodeError,
     time::Micros,
 };
@@ -48,13 +49,13 @@ impl ReducedCodec {
     pub fn of(level: Level) -> Self {
         let level = level.max(Level::FINEST_REDUCED);
         let (position, angle) = (level.position_error_m(), level.orientation_error_rad());
-        let seconds = level.interval().as_secs_f64() as f32;
+        let seconds = level.interval().max(PREDICTION_MAX).as_secs_f64() as f32;
         Self {
             position_m: position / 2.0,
             linear_m_s: position / seconds,
             angular_rad_s: angle / seconds,
             orientations: QuaternionGrid {
-                steps: (2048 >> (level.index() - 1)) - 1,
+                steps: (2048 >> (level.doublings() - 1)) - 1,
             },
         }
     }

@@ -81,8 +81,8 @@ pub enum BundleItem<'a> {
     /// The player's trackers are about to change to this coarser level, which needs a longer
     /// playout delay.
     Notice(PlayerId, Level),
-    /// An update of one tracker.
-    Record(Group, Record<'a>),
+    /// An update of one tracker, and how long it has waited in the server, up to 255 ms.
+    Record(Group, Record<'a>, Micros),
 }
 
 /// A datagram with reduced trackers.
@@ -122,10 +122,11 @@ impl TrackerBundle<'_> {
                 level,
                 time,
             };
+            let waited = Micros::from_millis(reader.u8()?.into());
             for _ in 0..count {
                 each(BundleItem::Record(
                     group,
-                    take_record(group, reader, &mut frames)?,
+                    take_record(group, reader, &mut frames)?, waited,
                 ))?;
             }
         }
@@ -191,15 +192,15 @@ impl BundleWriter {
 
     /// Adds an [encoded](Record::encode) record, or a [notice](BundleItem::Notice) of the group's
     /// level if `record` is empty. Returns `false` and changes nothing if the bundle would exceed
-    /// `bytes_max`.
-    pub fn add(&mut self, group: Group, record: &[u8], bytes_max: usize) -> bool {
+    /// `bytes_max`. `waited` is the time that the record has spent in the server.
+    pub fn add(&mut self, group: Group, record: &[u8], waited: Micros, bytes_max: usize) -> bool {
         let before = self.out.len();
         let open = self.group.filter(|(last, at)| {
             *last == group && !record.is_empty() && self.out[*at] >> COUNT_SHIFT < GROUP_RECORDS_MAX
         });
         let count_at = match open {
             Some((_, at)) => at,
-            None => self.put_header(group, !record.is_empty()),
+            None => self.put_header(group, (!record.is_empty()).then_some(waited)),
         };
         if self.out.len() + record.len() > bytes_max {
             self.out.truncate(before);
@@ -217,16 +218,17 @@ impl BundleWriter {
         (self.out.len() > Self::HEADER_BYTES).then_some(&self.out)
     }
 
-    /// Returns the position of the count.
-    fn put_header(&mut self, group: Group, has_records: bool) -> usize {
+    /// Returns the position of the count. A notice has no `waited`.
+    fn put_header(&mut self, group: Group, waited: Option<Micros>) -> usize {
         put_varint_u32(&mut self.out, group.player.0);
         let count_at = self.out.len();
         self.out.push(group.level.index() as u8);
-        if has_records {
+        if let Some(waited) = waited {
             let age_ms =
                 (self.sent_at.0 / 1_000).cast_signed() - (group.time.0 / 1_000).cast_signed();
             let age_ms = age_ms.clamp(i32::MIN.into(), i32::MAX.into()) as i32;
             put_varint_u32(&mut self.out, zigzag(age_ms));
+self.out.push(u8::try_from((waited.0 + 500) / 1_000).unwrap_or(u8::MAX));
         }
         count_at
     }

@@ -16,13 +16,18 @@ const ENTRY_BYTES_MAX: usize = 5 + 1;
 /// The finest level at which the trackers of each listed player are needed. A server reports the
 /// needs of its own players to the other servers, and the needs of all players to the sender.
 #[derive(Debug, Clone, Copy)]
-pub struct Demand<'a>(pub(super) &'a [u8]);
+pub struct Demand<'a> {
+    /// The senders of a room time their datagrams to arrive this many milliseconds after each
+    /// multiple of their interval, in session time. The server can then bundle them without a wait.
+    pub phase_ms: u8,
+    pub(super) body: &'a [u8],
+}
 
 impl<'a> Demand<'a> {
     /// Replaces `out` with a datagram that holds as many of the next `needs` as fit.
-    pub fn write(needs: &mut impl Iterator<Item = (PlayerId, Level)>, out: &mut Vec<u8>) {
+    pub fn write(phase_ms: u8, needs: &mut impl Iterator<Item = (PlayerId, Level)>, out: &mut Vec<u8>) {
         out.clear();
-        out.push(KIND_DEMAND);
+        out.extend([KIND_DEMAND, phase_ms]);
         while out.len() + ENTRY_BYTES_MAX <= MAX_UP_DATAGRAM_BYTES
             && let Some((player, level)) = needs.next()
         {
@@ -33,7 +38,7 @@ impl<'a> Demand<'a> {
 
     /// Iterates over the senders and their levels, up to the first error.
     pub fn entries(&self) -> impl Iterator<Item = Result<(PlayerId, Level), DecodeError>> + 'a {
-        entries(self.0, |reader| {
+        entries(self.body, |reader| {
             Ok((take_player(reader)?, Level::from_code(reader.u8()?)?))
         })
     }

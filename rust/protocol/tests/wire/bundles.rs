@@ -12,6 +12,8 @@ use synced_protocol::{
 
 use crate::golden::hex;
 
+const WAITED: Micros = Micros::from_millis(1);
+
 #[test]
 fn positions() {
     let golden = hex("05 07 40 03 8001 09");
@@ -41,9 +43,9 @@ fn demand() {
         (PlayerId(130), Level::COARSEST),
     ];
     let mut bytes = Vec::new();
-    Demand::write(&mut needs.into_iter(), &mut bytes);
-    assert_eq!(bytes, hex("07 02 00 8201 08"));
-    bytes.extend([3, 9, 4, 0]);
+    Demand::write(5, &mut needs.into_iter(), &mut bytes);
+    assert_eq!(bytes, hex("07 05 02 00 8201 09"));
+    bytes.extend([3, 10, 4, 0]);
     let Ok(Datagram::Demand(demand)) = Datagram::decode(&bytes) else {
         panic!("not a demand")
     };
@@ -59,15 +61,14 @@ fn bundle(group: Group, record: &Record<'_>, sent_at: Micros) -> Vec<u8> {
     let (mut writer, mut encoded) = (BundleWriter::default(), Vec::new());
     record.encode(group, &mut encoded);
     writer.begin(sent_at);
-    assert!(!writer.add(group, &encoded, BundleWriter::HEADER_BYTES + encoded.len()));
-    assert!(writer.add(group, &encoded, 1_000) && writer.add(group, &encoded, 1_000));
+    assert!(!writer.add(group, &encoded, WAITED, BundleWriter::HEADER_BYTES + encoded.len()));
+    assert!(writer.add(group, &encoded, WAITED, 1_000) && writer.add(group, &encoded, WAITED, 1_000));
     assert!(writer.add(
         Group {
             player: PlayerId(3),
             ..group
         },
-        &[],
-        1_000
+        &[], WAITED, 1_000
     ));
     writer.bytes().unwrap().to_vec()
 }
@@ -93,10 +94,10 @@ fn a_bundle_with_two_records_and_a_notice() {
     // The bits of a sample: the width and value of the age, the width and steps of the position,
     // the largest component, three ratios of 0 as digits of base 31, and 9 zero bits.
     let golden = hex("06 7c15000000000000
-        02 28 04            # player 2, two records of level 8, 2 ms old
+        02 29 04 01         # player 2, two records of level 9, 2 ms old, 1 ms in the server
         00 09 5104bfe80000  # own node 9 with one sample
         00 09 5104bfe80000
-        03 08               # a notice for player 3");
+        03 09               # a notice for player 3");
     assert_eq!(bundle(group, &record, Micros(5_500)), golden);
 }
 
@@ -137,7 +138,7 @@ fn records_keep_the_error_of_their_level_and_everything_else_exactly() {
         };
         let mut samples = 0;
         let read = bundle.read(|item| {
-            let BundleItem::Record(found, decoded) = item else {
+            let BundleItem::Record(found, decoded, WAITED) = item else {
                 return Ok(());
             };
             assert_eq!(

@@ -61,6 +61,8 @@ struct Seen {
     /// The largest error in meters, and in pixels.
     error_m: f32,
     pixels: f32,
+    /// The longest playout delay.
+    delay: Micros,
     samples: usize,
     presses: usize,
     jumps: usize,
@@ -201,14 +203,15 @@ impl Scene {
                 .trajectory
                 .sample_at(now - delay)
                 .map_or(f32::INFINITY, |it| it.position.distance(truth));
-            mover.seen.error_m = mover.seen.error_m.max(error);
+            mover.seen.delay = mover.seen.delay.max(delay);
+mover.seen.error_m = mover.seen.error_m.max(error);
             mover.seen.pixels = mover.seen.pixels.max(error / (mover.x * PIXEL_ERROR_PER_M));
         }
     }
 }
 
 #[test]
-fn detail_falls_with_distance_within_a_pixel_and_senders_on_other_servers_send_less() {
+fn distance_costs_no_time_and_less_than_a_pixel_and_senders_on_other_servers_send_less() {
     let mut scene = Scene::new(3, 2_000_000, &[0.6, 1.5, 5.0, 20.0]);
     scene.play(4_500, 0.0);
     let (seen, _) = scene.play(2_000, 0.0);
@@ -217,14 +220,14 @@ fn detail_falls_with_distance_within_a_pixel_and_senders_on_other_servers_send_l
         "{seen:#?}"
     );
     assert!(
-        seen.is_sorted_by(|near, far| near.samples > far.samples),
+        seen.iter().all(|it| it.delay < Micros::from_millis(20)),
         "{seen:#?}"
     );
     let rates: Vec<_> = seen
         .iter()
         .map(|it| it.sent.div_ceil(2).next_multiple_of(5))
         .collect();
-    assert_eq!(rates, [250, 50, 25, 25]);
+    assert_eq!(rates, [250, 100, 100, 100]);
 }
 
 #[test]
@@ -258,18 +261,17 @@ fn a_short_budget_costs_the_nearest_least_and_starves_nobody() {
         .map(|index| 0.7 + 0.5 * f32::from(index))
         .collect();
     let mut scene = Scene::new(1, 8_000, &places);
-    // The playout delay of the coarsest level takes this long to build up.
-    scene.play(7_500, 0.0);
+    scene.play(4_000, 0.0);
     let (seen, bytes) = scene.play(2_000, 0.0);
     assert!((4_000..8_000).contains(&bytes), "{bytes}");
-    assert!(seen[0].error_m < 0.002, "{seen:#?}");
+    assert!(seen[0].error_m < 0.01 && seen[0].delay < Micros::from_millis(100), "{seen:#?}");
     assert!(
         seen[11].pixels > 1.0 && seen[11].samples * 2 < seen[0].samples,
         "{seen:#?}"
     );
     assert!(
         seen.iter()
-            .all(|it| it.error_m < 0.05 && it.presses.abs_diff(4) <= 1),
+            .all(|it| it.error_m < 0.2 && it.presses.abs_diff(4) <= 1),
         "{seen:#?}"
     );
 }
@@ -284,8 +286,37 @@ fn the_nearest_keeps_its_detail_in_a_crowd_that_exceeds_the_budget_at_any_level(
     scene.play(2_000, 0.0);
     let (seen, bytes) = scene.play(2_000, 0.0);
     assert!(bytes < 8_000, "{bytes}");
-    assert!(seen[0].error_m < 0.002, "{:?}", seen[0]);
+    assert!(seen[0].error_m < 0.01 && seen[0].delay < Micros::from_millis(100), "{:?}", seen[0]);
     assert!(seen.iter().all(|it| it.samples > 0), "{seen:#?}");
+}
+
+#[test]
+fn seven_senders_share_each_bundle_without_a_wait() {
+    let delays = [&[3.0][..], &[3.0; 7]].map(|places| {
+        let mut scene = Scene::new(1, 1_000_000, places);
+        scene.play(4_000, 0.0);
+        let before = scene.net.received(scene.viewer).bundles;
+        let (seen, _) = scene.play(1_000, 0.0);
+        assert_eq!(scene.net.received(scene.viewer).bundles - before, 100);
+        seen.iter().map(|it| it.delay).max().unwrap()
+    });
+    assert!(delays[1] <= delays[0] + Micros::from_millis(1), "{delays:?}");
+}
+
+#[test]
+fn a_distant_player_keeps_a_high_rate_for_a_while_after_exchanging_an_object() {
+    let places: Vec<_> = (2..30_u8).map(f32::from).collect();
+    let mut scene = Scene::new(1, 14_000, &places);
+    let delay = |scene: &mut Scene, after_ms| {
+        scene.play(after_ms, 0.0);
+        scene.play(200, 0.0).0[27].delay.0 / 1_000
+    };
+    let node = scene.net.spawn(scene.viewer, 1);
+    assert!(delay(&mut scene, 3_000) > 100);
+    let to = scene.movers[27].node.spawner().unwrap();
+    scene.net.propose(scene.viewer, Mutation::TransferOwnership { node, to });
+    assert!(delay(&mut scene, 3_000) < 50);
+    assert!(delay(&mut scene, 9_000) > 100);
 }
 
 #[test]

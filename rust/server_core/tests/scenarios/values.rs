@@ -144,7 +144,7 @@ fn changes_wait_for_their_maximum_age_or_count() {
 }
 
 #[test]
-fn a_far_player_gets_fewer_and_coarser_values_and_the_sender_learns_what_is_needed() {
+fn a_far_player_gets_coarser_values_at_the_full_rate() {
     let mut scene = Scene::new();
     let [ann, bob, cid] = scene.ids;
     let mut report = Vec::new();
@@ -173,14 +173,14 @@ fn a_far_player_gets_fewer_and_coarser_values_and_the_sender_learns_what_is_need
     };
     assert!(near.len() == 18 && error(&near) < 1e-4, "{near:?}");
     assert!(
-        (4..=5).contains(&far.len()) && (1e-3..4e-3).contains(&error(&far)),
+        far.len() == 18 && (1e-3..4e-3).contains(&error(&far)),
         "{far:?}"
     );
     assert_eq!(scene.requested_interval_ms(), Some(0));
 
     scene.session.send(bob, &observe(25.0));
     play(&mut scene);
-    assert_eq!(scene.requested_interval_ms(), Some(30));
+    assert_eq!(scene.requested_interval_ms(), Some(0));
 }
 
 #[test]
@@ -204,6 +204,7 @@ fn a_small_budget_is_kept_and_every_last_value_arrives() {
         .sum();
     let budget = BYTES_PER_SECOND as usize;
     assert!((budget / 3..budget).contains(&bytes), "{bytes}");
+    assert!(scene.requested_interval_ms() > Some(0));
     let during = scene.take(bob);
     scene.wait(20);
     let after = scene.take(bob);

@@ -1,6 +1,6 @@
 //! Trackers: their owner samples them at 1 kHz, and other players play them back.
 
-use synced_client::playout::{EXTRAPOLATION_FULL, EXTRAPOLATION_MAX, SMOOTHING};
+use synced_client::playout::{EXTRAPOLATION_MAX, SMOOTHING};
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
@@ -77,7 +77,7 @@ fn a_hand_trace_is_played_back_and_seen_by_others() -> Outcome {
 /// While samples are late, the playout follows the tangent, and smoothing prolongs that error.
 fn shown_reach(amplitude: f64, rate: f64) -> f64 {
     const QUANTIZATION_M: f64 = 0.002;
-    let extrapolated = (EXTRAPOLATION_FULL + EXTRAPOLATION_MAX).as_secs_f64() / 2.0;
+    let extrapolated = EXTRAPOLATION_MAX.as_secs_f64() * 2.0 / 3.0;
     amplitude * (rate * (extrapolated + SMOOTHING.as_secs_f64())).hypot(1.0) + QUANTIZATION_M
 }
 

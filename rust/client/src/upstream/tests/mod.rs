@@ -68,7 +68,7 @@ impl UpstreamTest {
     }
 
     fn end_frame(&mut self) {
-        self.upstream.end_frame(self.now);
+        self.upstream.end_frame(self.now, false);
     }
 
     /// Polls at each deadline until `end`.

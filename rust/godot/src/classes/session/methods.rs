@@ -100,7 +100,7 @@ impl SyncedSession {
     /// `address` is `"0.0.0.0"` by default in that case. To be reachable from the internet, see
     /// [SyncedPortMapping].
     ///
-    /// The option `player_bandwidth` (`2000000`) is the most that one player receives, in bytes per
+    /// The option `player_bandwidth` (`1000000`) is the most that one player receives, in bytes per
     /// second. Live data loses detail to stay within it.
     ///
     /// The option `epsilon` (`1e-9`) is the accepted probability that one comparison of a player's

@@ -46,7 +46,7 @@ use super::{
     views::Views,
 };
 use crate::{
-    gateway::{Gateway, attempts::Requester, ledger::Holding},
+    gateway::{attempts::Requester, ledger::Holding},
     stats::{BlockRejections, ServerStats},
 };
 
@@ -341,7 +341,7 @@ impl LiveLane {
     }
 
     /// The time of the next [`Self::flush_trackers`].
-    pub(super) const fn trackers_deadline(&self) -> Option<Micros> {
+    pub(super) fn trackers_deadline(&self) -> Option<Micros> {
         self.fanout.deadline()
     }
 
@@ -419,7 +419,7 @@ impl LiveLane {
         entry: &LogEntry,
         effects: &[Effect],
         world: &World,
-        gateway: &mut Gateway,
+        io: &mut RoomIo<'_>,
     ) {
         let stamp = entry.hlc.physical();
         let is_final = matches!(entry.change, Change::FinalValues { .. });
@@ -430,10 +430,12 @@ impl LiveLane {
                     self.trackers.remove(node);
                     self.positions.remove(node);
                     self.push.remove_node(node);
-                    self.fanout.remove_node(node);
-                    gateway.forget_node(node);
+                    self.fanout.on_despawned(node); io.gateway.forget_node(node);
                 }
-                Effect::OwnerChanged { node, .. } => {
+                Effect::SimulatorChanged { node, to } => self.fanout.on_handled(io.now, node, to.player),
+ Effect::OwnerChanged { node, from, to } => {
+ self.fanout.on_handled(io.now, node, from);
+ self.fanout.on_handled(io.now, node, to);
                     self.trackers.remove(node);
                     self.fanout.remove_node(node);
                 }

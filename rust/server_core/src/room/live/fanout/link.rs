@@ -2,8 +2,8 @@
 
 use synced_protocol::{input::Level, time::Micros};
 
-/// Clients lengthen their playout delay by one part in this many of the elapsed time.
-const SLEW_ONE_IN: u64 = 20;
+/// Clients lengthen their playout delay by about one part in this many of the elapsed time.
+const SLEW_ONE_IN: u64 = 5;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Link {

@@ -2,15 +2,17 @@
 //!
 //! ```text
 //! datagram -> Sender -+- exact level: relayed at once ------------------------> receiver
-//!                     +- Track, encoded once per level -> Queue -> bundle ----> receiver
+//!                     +- Track, encoded once per level -> Queue -> Schedule --> receiver
 //! observers, positions, budget -> plan -> the Link of each sender and receiver -> demand
 //! ```
 //!
 //! All trackers of a player have the same level, because they share a playout delay.
 
 mod link;
+mod partners;
 mod plan;
 mod queue;
+mod schedule;
 mod sender;
 mod track;
 
@@ -20,8 +22,8 @@ use bytes::{Bytes, BytesMut};
 use synced_protocol::{
     error::DecodeError,
     id::{NodeId, PlayerId},
-    input::{BUNDLE_INTERVAL, InputFrame, Level},
-    limits::{MAX_DATAGRAM_BYTES, PACKET_OVERHEAD_BYTES},
+    input::{InputFrame, Level},
+    
     link::ConnectionId,
     live::{BlockKind, BundleWriter, DEMAND_LIFETIME, Demand, NodeRef},
     time::{Micros, Now},
@@ -30,24 +32,24 @@ use synced_world::World;
 
 use self::{
     link::Link,
-    plan::Candidate,
-    queue::Queue,
+    partners::Partners, plan::Candidate, queue::Queue, schedule::{PacketBudget, Schedule},
     sender::{Encoder, PAUSE, Sender, share},
 };
 use super::{positions::NodePositions, relay::RelayWriter};
 use crate::{
     config::DETAIL_PLAN_INTERVAL,
     gateway::{Gateway, budget::LiveClass, event::ConnectionState, outbound::datagrams::Relayed},
-    room::{io::RoomIo, views::Views},
+    room::{io::RoomIo, views::Views}, timers::earliest,
 };
 
 /// A plan uses this share of the budget. The rest absorbs bursts, and changes until the next plan.
 const PLANNED_SHARE: f32 = 0.88;
 /// Beyond this share, levels are lowered without waiting for the receiver's playout delay.
 const URGENT_SHARE: f32 = 0.98;
-/// Receivers are served in turns within each interval, so that other events wait less.
-const TURNS_MAX: usize = 4;
-const RECEIVERS_PER_TURN_MIN: usize = 16;
+/// The interval at which plans, demands and paused senders are checked.
+const TICK: Micros = Micros::from_millis(20);
+/// A smaller allowance is not worth the headers of a packet.
+const BUNDLE_BYTES_MIN: usize = 80;
 /// A sender is idle after this time without a datagram. All its records have been repeated then.
 const IDLE: Micros = Micros::from_millis(1_500);
 /// How often a paused tracker is sent after entering a view. A datagram may be lost, or overtake
@@ -64,7 +66,9 @@ pub(super) struct Fanout {
     joined_changes: Option<u64>,
     /// `None` while all senders are idle.
     tick_at: Option<Micros>,
-    turn: usize,
+    /// No bundle is due before this time.
+    send_at: Option<Micros>,
+    partners: Partners,
     report_at: Micros,
     encoder: Encoder,
     candidates: Vec<Candidate>,
@@ -78,7 +82,7 @@ struct Receiver {
     connection: ConnectionId,
     player: PlayerId,
     queue: Queue,
-    served_at: Micros,
+    schedule: Schedule,
     planned_at: Micros,
     plan_at: Micros,
     /// Whether the budget has lowered any level.
@@ -148,7 +152,7 @@ impl Fanout {
         let Some(sender) = self.senders.get_mut(&player) else {
             return;
         };
-        self.tick_at.get_or_insert(now + BUNDLE_INTERVAL);
+        self.tick_at.get_or_insert(now + TICK);
         sender.count(now, sent_at, datagram.len());
         let mut is_relayed = false;
         for (link, receiver) in sender.links_mut().iter_mut().zip(&mut self.receivers) {
@@ -173,7 +177,19 @@ impl Fanout {
         if is_relayed {
             io.gateway.end_relay(now, datagram.len());
         }
-        queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+        let send_at = queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+        self.send_at = earliest([self.send_at, send_at]);
+        self.send_due(surroundings, io);
+    }
+
+    /// Records that a player has taken or released a node, as its owner or its simulator.
+    pub(super) fn on_handled(&mut self, now: Micros, node: NodeId, player: PlayerId) {
+        self.partners.on_handled(now, node, player);
+    }
+
+    pub(super) fn on_despawned(&mut self, node: NodeId) {
+        self.partners.remove_node(node);
+        self.remove_node(node);
     }
 
     /// Records what the players of another server need.
@@ -222,6 +238,7 @@ impl Fanout {
 
     /// Drops the players and nodes that are not in the world.
     pub(super) fn retain_existing(&mut self, world: &World) {
+self.partners.retain_existing(world);
         self.senders
             .retain(|player, _| world.player(*player).is_some());
         self.nodes.retain(|node, player| {
@@ -265,7 +282,7 @@ impl Fanout {
                     connection,
                     player,
                     queue: Queue::default(),
-                    served_at: now,
+                    schedule: Schedule::default(),
                     planned_at: now,
                     plan_at: now,
                     is_short: false,
@@ -279,7 +296,7 @@ impl Fanout {
                 self.plan(now, index, surroundings, gateway);
                 // Spread the later plans of players who arrive together.
                 self.receivers[index].plan_at =
-                    now + Micros(BUNDLE_INTERVAL.0 * index as u64 % DETAIL_PLAN_INTERVAL.0);
+                    now + Micros(TICK.0 * index as u64 % DETAIL_PLAN_INTERVAL.0);
             }
         }
     }
@@ -287,33 +304,31 @@ impl Fanout {
 
 // Output.
 impl Fanout {
-    pub(super) const fn deadline(&self) -> Option<Micros> {
-        self.tick_at
+    pub(super) fn deadline(&self) -> Option<Micros> {
+        earliest([self.tick_at, self.send_at])
     }
 
-    /// Sends the bundles and demands of the next turn, if it is due.
+    /// Sends the bundles and demands that are due.
     pub(super) fn tick(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
         let now = io.now;
-        let Some(due_at) = self.tick_at.filter(|at| *at <= now) else {
+        if self.deadline().is_none_or(|at| now < at) {
             return;
-        };
+        }
         self.update_receivers(now, surroundings, io.gateway);
-        let turns = (self.receivers.len() / RECEIVERS_PER_TURN_MIN).clamp(1, TURNS_MAX);
-        self.turn = (self.turn + 1) % turns;
-        let step = Micros(BUNDLE_INTERVAL.0 / turns as u64);
-        self.tick_at = Some(if due_at + step > now {
-            due_at + step
-        } else {
-            now + step
-        });
-        for index in (self.turn..self.receivers.len()).step_by(turns) {
+        if self.tick_at.is_some_and(|at| at <= now) {
+            self.maintain(surroundings, io);
+        }
+        self.send_due(surroundings, io);
+    }
+
+    /// Renews plans and demands, and repeats the last records of paused senders.
+    fn maintain(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
+        let now = io.now;
+        for index in 0..self.receivers.len() {
             if self.receivers[index].plan_at <= now {
                 self.plan(now, index, surroundings, io.gateway);
             }
-            self.serve(index, surroundings, io);
-        }
-        if self.turn != 0 {
-            return;
+            self.send_demand(index, io);
         }
         let mut is_active = self
             .receivers
@@ -326,11 +341,12 @@ impl Fanout {
         {
             is_active = true;
             if now.since(sender.heard_at()) >= PAUSE {
-                queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+ let send_at = queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+ self.send_at = earliest([self.send_at, send_at]);
             }
         }
         self.report_demand(io);
-        self.tick_at = self.tick_at.filter(|_| is_active);
+        self.tick_at = is_active.then_some(now + TICK);
     }
 
     /// Chooses the levels of one receiver.
@@ -348,7 +364,8 @@ impl Fanout {
             gateway.observers(id),
             gateway.unsubscribed(id),
         );
-        self.candidates.clear();
+        let partners = self.partners.of(now, receiver.player);
+self.candidates.clear();
         for (&player, sender) in &mut self.senders {
             let (mut is_shown, mut wanted, mut distance_m) = (false, 0_u8, None::<f32>);
             for track in sender
@@ -374,19 +391,17 @@ impl Fanout {
                 let rates = sender.rates().map(|rate| rate * part);
                 self.candidates.push(Candidate {
                     player,
-                    distance_m,
-                    rates,
+                    distance_m, is_partner: partners.contains(&Some(player)), is_active, rates,
                     current: sender.link(index).level(),
                     level: Level::EXACT,
                 });
             }
         }
         let rate = gateway.live_rate(now, id, LiveClass::Trackers) as f32;
-        let headers = (PACKET_OVERHEAD_BYTES + BundleWriter::HEADER_BYTES) as f32
-            / BUNDLE_INTERVAL.as_secs_f64() as f32;
-        let budget = (rate - headers).max(rate / 2.0);
+        let packets = PacketBudget::new(rate, gateway.player_count());
+        let budget = (rate - packets.header_rate()).max(rate / 2.0);
         let planned = plan::with_reserve(&self.candidates, budget * PLANNED_SHARE);
-        receiver.is_short = plan::choose(&mut self.candidates, planned);
+        receiver.is_short = plan::choose(&mut self.candidates, planned, packets.finest());
 
         let pending: f32 = self
             .candidates
@@ -397,17 +412,18 @@ impl Fanout {
             now.since(receiver.planned_at),
             pending > planned + budget * (URGENT_SHARE - PLANNED_SHARE),
         );
-        for candidate in &self.candidates {
+        for candidate in &mut self.candidates {
             let Some(sender) = self.senders.get_mut(&candidate.player) else {
                 continue;
             };
             let level = sender.links_mut()[index].aim(
                 candidate.level,
-                candidate.nearest_m(),
+                candidate.rank_m(),
                 elapsed,
                 is_urgent,
             );
-            sender.use_level(now, level);
+            candidate.current = Some(level);
+sender.use_level(now, level);
             sender.use_level(now, candidate.level.min(level));
             if candidate.level > level {
                 receiver.queue.notify(candidate.player, candidate.level);
@@ -426,34 +442,48 @@ impl Fanout {
             *repeats -= 1;
             *repeats > 0
         });
+        let active = self.candidates.iter().filter(|it| it.is_active);
+        receiver.schedule.plan(active.filter_map(|it| Some(it.current?.min(it.level))), packets);
+        if !receiver.queue.is_empty() {
+            receiver.schedule.defer(now);
+            self.send_at = earliest([self.send_at, receiver.schedule.send_at()]);
+        }
         (receiver.planned_at, receiver.plan_at) = (now, now + DETAIL_PLAN_INTERVAL);
     }
 
-    /// Sends one receiver its bundles, and the demand for its own trackers.
-    fn serve(&mut self, index: usize, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
-        let (now, receiver, gateway) = (io.now, &mut self.receivers[index], &mut *io.gateway);
-        let (id, class) = (receiver.connection, LiveClass::Trackers);
-        if let Some(sender) = self.senders.get(&receiver.player) {
-            let (level, (told, told_at)) = (sender.demand(now), receiver.demand);
-            // A return to the exact level is not repeated, because the last demand expires.
-            if level != told
-                || (level != Level::EXACT && now.since(told_at).0 >= DEMAND_LIFETIME.0 / 4)
-            {
-                receiver.demand = (level, now);
-                Demand::write(&mut iter::once((receiver.player, level)), &mut self.demand);
-                gateway.send_live(now, id, class, share(&mut self.chunk, &self.demand));
+    /// Tells a player at which level its own trackers are needed, if that is news.
+    fn send_demand(&mut self, index: usize, io: &mut RoomIo<'_>) {
+        let (now, receiver) = (io.now, &mut self.receivers[index]);
+        let Some(sender) = self.senders.get(&receiver.player) else {
+            return;
+        };
+        let (level, (told, told_at)) = (sender.demand(now), receiver.demand);
+        // A return to the exact level is not repeated, because the last demand expires.
+        if level != told || (level != Level::EXACT && now.since(told_at).0 >= DEMAND_LIFETIME.0 / 4) {
+            receiver.demand = (level, now);
+            Demand::write(phase_ms(io), &mut iter::once((receiver.player, level)), &mut self.demand);
+            let demand = share(&mut self.chunk, &self.demand);
+            io.gateway.send_live(now, receiver.connection, LiveClass::Trackers, demand);
+        }
+    }
+
+    fn send_due(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
+        if self.send_at.take_if(|at| *at <= io.now).is_none() {
+            return;
+        }
+        for index in 0..self.receivers.len() {
+            if self.receivers[index].schedule.take_due(io.now) {
+                self.send_bundles(index, surroundings, io);
             }
         }
-        // A packet costs about the same CPU time whatever its size, so a low budget fills fewer.
-        let can_wait = receiver.is_short
-            && now.since(receiver.served_at).0 < 3 * BUNDLE_INTERVAL.0 / 2
-            && receiver.queue.bytes() < MAX_DATAGRAM_BYTES / 2;
-        let is_affordable = || {
-            gateway.live_allowance(now, id, class)
-                >= receiver.queue.bytes().min(MAX_DATAGRAM_BYTES / 2)
-        };
-        if !receiver.queue.is_empty() && !can_wait && is_affordable() {
-            receiver.served_at = now;
+        self.send_at = self.receivers.iter().filter_map(|it| it.schedule.send_at()).min();
+    }
+
+    fn send_bundles(&mut self, index: usize, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
+        let (now, receiver, gateway) = (io.now, &mut self.receivers[index], &mut *io.gateway);
+        let (id, class) = (receiver.connection, LiveClass::Trackers);
+        let allowance = gateway.live_allowance(now, id, class);
+        if allowance >= BUNDLE_BYTES_MIN {
             let (view, unsubscribed) = (surroundings.views.of(id), gateway.unsubscribed(id));
             receiver.queue.retain(|node| {
                 view.shows(node) && unsubscribed.is_none_or(|it| !it.contains(node))
@@ -462,12 +492,12 @@ impl Fanout {
                 local: now,
                 session: io.cluster.session_time(now),
             };
-            let allowance = gateway.live_allowance(now, id, class);
-            receiver
-                .queue
-                .flush(times, allowance, &mut self.bundle, |bundle| {
-                    gateway.send_live(now, id, class, share(&mut self.chunk, bundle))
-                });
+            receiver.queue.flush(times, allowance, &mut self.bundle, |bundle| {
+                gateway.send_live(now, id, class, share(&mut self.chunk, bundle))
+            });
+        }
+        if !receiver.queue.is_empty() {
+            receiver.schedule.defer(now);
         }
     }
 
@@ -484,33 +514,41 @@ impl Fanout {
             .filter_map(|(player, sender)| Some((*player, sender.local_demand(now)?)))
             .peekable();
         while needs.peek().is_some() {
-            Demand::write(&mut needs, &mut self.demand);
+            Demand::write(phase_ms(io), &mut needs, &mut self.demand);
             io.cluster.relay_copy(&self.demand);
         }
     }
 }
 
-/// Encodes the levels of a sender that are due, and queues each for its receivers.
+/// Spreads the datagrams of different rooms over the longest interval of a sender.
+fn phase_ms(io: &RoomIo<'_>) -> u8 {
+    (u64::from(io.cluster.id().0) * 7 % (Level::HALF_RATE.interval().0 / 1_000)) as u8
+}
+
+/// Encodes the levels of a sender that are due, and queues each for its receivers. Returns when the
+/// first of their bundles is due.
 fn queue_records(
     now: Micros,
     sender: &mut Sender,
     encoder: &mut Encoder,
     receivers: &mut [Receiver],
-) {
+) -> Option<Micros> {
     sender.encode(now, encoder);
     let mut updates = [&[][..]; Level::COUNT];
     Level::all().for_each(|level| updates[level.index()] = encoder.updates(level));
     if updates.iter().all(|updates| updates.is_empty()) {
-        return;
+        return None;
     }
+    let mut send_at = None;
     for (link, receiver) in sender.links_mut().iter_mut().zip(receivers) {
         if let Some(level) = link.level()
             && !updates[level.index()].is_empty()
         {
-            receiver
-                .queue
-                .push(updates[level.index()], link.distance_m());
+            receiver.queue.push(updates[level.index()], link.distance_m());
+            receiver.schedule.on_update(now, level);
+            send_at = earliest([send_at, receiver.schedule.send_at()]);
             link.on_updated();
         }
     }
+    send_at
 }

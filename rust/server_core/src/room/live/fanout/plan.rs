@@ -1,22 +1,60 @@
-//! Chooses the level of each sender for one receiver, by distance and within the budget.
+//! Chooses the level of each sender for one receiver: the precision by distance, and the rate by
+//! the budget.
 
-use synced_protocol::{id::PlayerId, input::Level};
+use synced_protocol::{id::PlayerId, input::Level, time::Micros};
 
 /// The nearest sender is exact within this distance, in meters. One such sender costs as much as a
-/// dozen at the next level, which shows no difference to the eye.
+/// handful at the next level, which shows no difference to the eye.
 const EXACT_DISTANCE_M: f32 = 1.0;
 /// A sender that is exact counts as this much nearer, so that the choice is stable.
 const EXACT_HYSTERESIS: f32 = 0.75;
 /// How much nearer a tracker may be than the reported positions suggest, in meters.
 const DISTANCE_ERROR_M: f32 = 0.4;
 const DISTANCE_MIN_M: f32 = 0.5;
-/// The range of the pressure as powers of two, and the steps of the search within it.
-const PRESSURES: (f32, f32) = (-8.0, 9.0);
-const SEARCH_STEPS: usize = 9;
-/// No reduced sender gets more than an equal share of the budget among this many.
+/// The number of nearest senders whose rate falls last, in addition to the receiver's partners.
+const NEAR_PLACES: usize = 4;
+/// A sender at a high rate counts as this much nearer, so that the near places are stable.
+const NEAR_HYSTERESIS: f32 = 0.9;
+/// The distance within which players talk and gesture to each other, in meters.
+const SOCIAL_DISTANCE_M: f32 = 5.2;
+/// From this distance, a player can walk up faster than the longest playout delay falls.
+const APPROACH_DISTANCE_M: f32 = 7.0;
+/// A rate rises only while this share of the budget stays free, so that it does not fall again at
+/// once.
+const RISE_RESERVE: f32 = 0.01;
+/// In a shortage, no sender gets more than an equal share of the budget among this many.
 const SHARES_MAX: usize = 4;
 /// The share of the budget that near senders keep, however many distant ones there are.
 const NEAR_SHARE: f32 = 0.3;
+
+/// The senders that a stage serves. Each circle includes the earlier ones.
+#[derive(Debug, Clone, Copy)]
+enum Circle {
+    Near,
+    Social,
+    Approaching,
+    All,
+}
+
+/// The order in which the budget is spent, with intervals in milliseconds. Each stage begins with
+/// the nearest sender.
+const STAGES: [(Circle, u64); 15] = [
+    (Circle::Near, 60),
+    (Circle::Near, 20),
+    (Circle::Social, 120),
+    (Circle::Social, 60),
+    (Circle::Near, 10),
+    (Circle::Approaching, 120),
+    (Circle::Social, 40),
+    (Circle::All, 240),
+    (Circle::All, 120),
+    (Circle::Social, 20),
+    (Circle::All, 60),
+    (Circle::All, 40),
+    (Circle::Social, 10),
+    (Circle::All, 20),
+    (Circle::All, 10),
+];
 
 /// A sender that a receiver sees.
 #[derive(Debug, Clone, Copy)]
@@ -24,6 +62,10 @@ pub(super) struct Candidate {
     pub(super) player: PlayerId,
     /// `None` if the receiver has no observers, or the sender no positions.
     pub(super) distance_m: Option<f32>,
+    /// Whether the sender has just exchanged an object with the receiver.
+    pub(super) is_partner: bool,
+    /// Whether the sender's trackers are streaming.
+    pub(super) is_active: bool,
     /// The bytes per second of each level.
     pub(super) rates: [f32; Level::COUNT],
     pub(super) current: Option<Level>,
@@ -33,7 +75,7 @@ pub(super) struct Candidate {
 
 impl Candidate {
     /// The distance to assume, in meters.
-    pub(super) fn nearest_m(&self) -> f32 {
+    fn nearest_m(&self) -> f32 {
         self.distance_m
             .map_or(0.0, |distance| distance - DISTANCE_ERROR_M)
             .max(DISTANCE_MIN_M)
@@ -47,11 +89,20 @@ impl Candidate {
         self.current == Some(Level::EXACT)
     }
 
-    /// Pressure multiplies the visible error in proportion to the distance, so the nearest senders
-    /// lose their detail last.
-    fn level_under(&self, pressure: f32) -> Level {
-        let distance = self.nearest_m();
-        Level::for_distance(distance * (1.0 + pressure * distance)).max(self.level)
+    /// The distance by which the sender's rate and its place in the queue are chosen, in meters.
+    pub(super) fn rank_m(&self) -> f32 {
+        if self.is_partner {
+            0.0
+        } else if self.current.is_some_and(|level| level <= Level::HALF_RATE) {
+            self.nearest_m() * NEAR_HYSTERESIS
+        } else {
+            self.nearest_m()
+        }
+    }
+
+    /// Returns `level`, or a cheaper one if the difference is invisible at the sender's distance.
+    fn sufficient(&self, level: Level) -> Level {
+        level.max(Level::for_distance(self.nearest_m()))
     }
 }
 
@@ -62,40 +113,60 @@ pub(super) fn with_reserve(candidates: &[Candidate], budget: f32) -> f32 {
     budget.max(least + NEAR_SHARE * budget)
 }
 
-/// Sets the level of each candidate for a budget in bytes per second. Returns whether the budget
-/// has lowered any level.
-pub(super) fn choose(candidates: &mut [Candidate], budget: f32) -> bool {
-    let share = budget / candidates.len().min(SHARES_MAX) as f32;
+/// Sorts the candidates, and sets their levels for a budget in bytes per second. No reduced level is
+/// finer than `finest`. Returns whether the budget has lowered any level.
+pub(super) fn choose(candidates: &mut [Candidate], budget: f32, finest: Level) -> bool {
+    candidates.sort_unstable_by_key(|it| (it.rank_m().to_bits(), it.player));
+    let (mut spare, mut wanted) = (budget, 0.0);
     for candidate in &mut *candidates {
-        candidate.level = Level::all()
-            .skip(1)
-            .find(|level| candidate.rate(*level) <= share)
-            .unwrap_or(Level::COARSEST);
+        candidate.level = Level::COARSEST;
+        spare -= candidate.rate(Level::COARSEST);
+        wanted += candidate.rate(candidate.sufficient(finest));
     }
-    let total = |pressure| -> f32 {
-        candidates
-            .iter()
-            .map(|it| it.rate(it.level_under(pressure)))
-            .sum()
+    let share = if wanted > budget {
+        budget / candidates.len().min(SHARES_MAX) as f32
+    } else {
+        budget
     };
-    let spare = budget - total(0.0);
-    let mut pressure = 0.0;
-    if spare < 0.0 {
-        let (mut low, mut high) = PRESSURES;
-        for _ in 0..SEARCH_STEPS {
-            let middle = low.midpoint(high);
-            *(if total(middle.exp2()) > budget {
-                &mut low
+    let mut is_short = false;
+    for (circle, interval_ms) in STAGES {
+        let level = Level::all().find(|it| it.interval() == Micros::from_millis(interval_ms));
+        let size = circle.size(candidates);
+        for candidate in &mut candidates[..size] {
+            let level = candidate.sufficient(level.unwrap_or_default().max(finest));
+            if level >= candidate.level {
+                continue;
+            }
+            let left = spare - (candidate.rate(level) - candidate.rate(candidate.level));
+            let is_rise = candidate.current.is_some_and(|current| level < current);
+            if candidate.rate(level) > share || (is_rise && left < budget * RISE_RESERVE) {
+                is_short = true;
+            } else if left < 0.0 {
+                return true;
             } else {
-                &mut high
-            }) = middle;
+                (candidate.level, spare) = (level, left);
+            }
         }
-        pressure = high.exp2();
     }
-    for candidate in &mut *candidates {
-        candidate.level = candidate.level_under(pressure);
+    is_short || !make_exact(candidates, spare)
+}
+
+impl Circle {
+    /// Returns how many of the sorted candidates are in the circle.
+    fn size(self, candidates: &[Candidate]) -> usize {
+        let radius_m = match self {
+            Self::Near => 0.0,
+            Self::Social => SOCIAL_DISTANCE_M,
+            Self::Approaching => APPROACH_DISTANCE_M,
+            Self::All => return candidates.len(),
+        };
+        let mut places = 0;
+        let within = candidates.iter().take_while(|it| {
+            places += usize::from(it.is_active && !it.is_partner);
+            places <= NEAR_PLACES || it.rank_m() <= radius_m
+        });
+        within.count()
     }
-    spare < 0.0 || !make_exact(candidates, spare)
 }
 
 /// Spends the spare bytes on the nearest sender, and then on those whose distance is unknown.
@@ -127,4 +198,60 @@ fn make_exact(candidates: &mut [Candidate], mut spare: f32) -> bool {
         }
     }
     suffices
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A sender whose updates have `bytes` bytes at every level.
+    fn sender(player: u32, distance_m: f32, bytes: f32) -> Candidate {
+        let mut rates = [1e6; Level::COUNT];
+        for level in Level::all().skip(1) {
+            rates[level.index()] = bytes / level.interval().as_secs_f64() as f32;
+        }
+        Candidate {
+            player: PlayerId(player),
+            distance_m: Some(distance_m),
+            is_partner: false,
+            is_active: true,
+            rates,
+            current: None,
+            level: Level::EXACT,
+        }
+    }
+
+    fn row() -> Vec<Candidate> {
+        (1..=40).map(|it| sender(it, 1.0 + it as f32, 50.0)).collect()
+    }
+
+    /// Returns the intervals in milliseconds, in the order of the players.
+    fn intervals(mut candidates: Vec<Candidate>, budget: f32) -> Vec<u64> {
+        choose(&mut candidates, budget, Level::FINEST_REDUCED);
+        assert!(candidates.iter().map(|it| it.rate(it.level)).sum::<f32>() <= budget + 1.0);
+        candidates.sort_by_key(|it| it.player);
+        candidates.iter().map(|it| it.level.interval().0 / 1_000).collect()
+    }
+
+    #[test]
+    fn the_rate_falls_only_with_the_budget_and_for_the_farthest_first() {
+        let mut before = intervals(row(), 201_000.0);
+        assert_eq!(before, [10; 40]);
+        for budget in (6..200).rev() {
+            let now = intervals(row(), 1_000.0 * budget as f32);
+            assert!(now.is_sorted(), "{now:?}");
+            assert!(now.iter().zip(&before).all(|(now, before)| now >= before));
+            before = now;
+        }
+        assert_eq!((before[0], before[39]), (60, 400));
+    }
+
+    #[test]
+    fn a_sender_who_claims_to_be_nearest_takes_one_place_whatever_it_sends() {
+        assert_eq!(intervals(row(), 30_000.0)[..4], [10; 4]);
+        for bytes in [50.0, 140.0, 1_000.0] {
+            let with_liar = [row(), vec![sender(99, 0.0, bytes)]].concat();
+            assert_eq!(intervals(with_liar, 30_000.0)[..3], [10; 3]);
+        }
+    }
 }

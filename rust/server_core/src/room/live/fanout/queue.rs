@@ -5,18 +5,18 @@ use std::cmp::Reverse;
 use bytes::Bytes;
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    input::{BUNDLE_INTERVAL, Level},
+    input::Level,
     limits::MAX_DATAGRAM_BYTES,
     live::{BundleWriter, Group},
     time::{Micros, Now},
 };
 
 /// A record that has waited this long is replaced by the next one of its tracker.
-const STALE: Micros = Micros(2 * BUNDLE_INTERVAL.0);
+const STALE: Micros = Micros::from_millis(40);
 /// The same for a record with a button change or a jump.
 const STALE_EVENT: Micros = Micros::from_secs(1);
-/// The usual size of a group's header.
-const HEADER_BYTES: usize = 4;
+/// The usual share of a record in the header of its group.
+const HEADER_BYTES: usize = 2;
 /// Few records are smaller than this.
 const RECORD_BYTES_MIN: usize = 12;
 /// The finer levels were planned within the budget, so they overtake the coarsest one.
@@ -28,6 +28,7 @@ pub(super) struct QueuedRecord {
     pub(super) group: Group,
     node: NodeId,
     record: Bytes,
+    queued_at: Micros,
     stale_at: Micros,
     /// The local time since which the receiver has lacked news of the tracker.
     since: Micros,
@@ -40,7 +41,8 @@ impl QueuedRecord {
             group,
             node,
             record,
-            stale_at: now + STALE,
+            queued_at: now,
+ stale_at: now + STALE,
             since: now,
             distance_m: 1.0,
         }
@@ -62,7 +64,7 @@ impl QueuedRecord {
         } else {
             1.0
         };
-        ((now.since(self.since) + BUNDLE_INTERVAL).0 as f32 * weight / self.distance_m) as u64
+        ((now.since(self.since) + Level::HALF_RATE.interval()).0 as f32 * weight / self.distance_m) as u64
     }
 }
 
@@ -129,7 +131,7 @@ impl Queue {
             let bytes_max = allowance.min(MAX_DATAGRAM_BYTES);
             writer.begin(now.session);
             while updates
-                .next_if(|update| writer.add(update.group, &update.record, bytes_max))
+                .next_if(|update| writer.add(update.group, &update.record, now.local.since(update.queued_at), bytes_max))
                 .is_some()
             {}
             let notice = |(player, level)| Group {
@@ -138,7 +140,7 @@ impl Queue {
                 time: now.session,
             };
             while notices
-                .next_if(|it| writer.add(notice(*it), &[], bytes_max))
+                .next_if(|it| writer.add(notice(*it), &[], Micros::ZERO, bytes_max))
                 .is_some()
             {}
             let Some(bundle) = writer.bytes() else { break };

@@ -20,11 +20,13 @@ use crate::config::{DETAIL_PLAN_INTERVAL, REDUCED_TRACKERS_MAX};
 const CHUNK_BYTES: usize = 32 * 1024;
 /// The assumed size of a record until one has been measured, and the size of a group's header.
 const RECORD_BYTES: f32 = 18.0;
-const GROUP_BYTES: f32 = 3.5;
+const GROUP_BYTES: f32 = 4.5;
 /// The weight of a new measurement in a moving average.
 const SMOOTHING: f32 = 0.2;
 /// A datagram that is at most this early still ends a level's interval.
-const EARLY_MAX: Micros = Micros::from_millis(15);
+const EARLY_MAX: Micros = Micros::from_millis(5);
+/// The shortest mean interval at the full rate. It passes each frame of a game at 120 fps.
+const FULL_RATE_SPACING: Micros = Micros::from_millis(8);
 /// A stream counts as paused after this time without a datagram.
 pub(super) const PAUSE: Micros = Micros::from_millis(100);
 
@@ -51,6 +53,8 @@ struct LevelState {
     needed_until: Micros,
     /// The send time from which the next records are due. `None` while the level is unused.
     due_at: Option<Micros>,
+    /// The send time of the last records.
+    encoded_at: Micros,
     /// The average size of one interval's records.
     bytes: Option<f32>,
 }
@@ -186,13 +190,22 @@ impl Sender {
                 continue;
             }
             let interval = level.interval();
-            let wait = match state.due_at {
-                Some(due_at) if sent_at < due_at => continue,
-                Some(_) => interval - Micros(interval.0 / 8 + 1_000).min(EARLY_MAX),
-                // A new receiver starts the levels of all senders at once.
-                None => Micros(mix(self.player.0.into()) % interval.0),
+            let spacing = if level < Level::HALF_RATE { FULL_RATE_SPACING } else { interval };
+            let (next, span) = match state.due_at {
+                Some(due_at) if sent_at + EARLY_MAX < due_at => continue,
+                Some(due_at) => (
+                    due_at.max(sent_at - EARLY_MAX) + spacing,
+                    sent_at.since(state.encoded_at).max(spacing),
+                ),
+                // A new receiver starts the levels of all senders at once. Steps of a whole
+                // interval between datagrams keep each level in phase with them.
+                None => {
+                    let step = Level::HALF_RATE.interval().min(spacing).0;
+                    let steps = 1 + mix(self.player.0.into()) % (spacing.0 / step);
+                    (sent_at + Micros(steps * step), interval)
+                }
             };
-            state.due_at = Some(sent_at + wait);
+            (state.due_at, state.encoded_at) = (Some(next), sent_at);
             let (group, mut size) = (
                 Group {
                     player: self.player,
@@ -212,6 +225,8 @@ impl Sender {
                     });
                 }
             }
+            // A sender that was asked for a lower rate does not show what this level costs.
+            let size = size * (interval.0 as f32 / span.0 as f32).max(1.0);
             let average = state.bytes.get_or_insert(size);
             let before = *average;
             *average += (size - before) * SMOOTHING;

@@ -12,12 +12,17 @@ use synced_protocol::{
 };
 
 /// The maximum number of samples, which covers the longest interval at 1 kHz.
-const HISTORY_MAX: usize = 384;
+const HISTORY_MAX: usize = 512;
 /// The number of button changes and jumps that a record repeats at most.
 const EVENTS_MAX: usize = 4;
 const NEW_FRAMES_MAX: usize = MAX_RECORD_FRAMES - EVENTS_MAX;
 /// The number of further records that carry an event, or the last sample of a stream.
 const REPEATS: u8 = 2;
+/// Events are repeated as if the interval were at least this long, because losses come in bursts.
+const EVENT_INTERVAL_MIN: Micros = Micros::from_millis(40);
+/// A curve may err by this many meters per second of its level's delay. The delay itself puts a
+/// lively hand twice as far from where it is, so bytes are better spent on a higher rate.
+const ERROR_M_PER_S: f32 = 0.35;
 /// The share of a level's error that the server may use. The rest is left to the sender.
 const ERROR_SHARE: f32 = 0.7;
 /// The number of samples against which a curve is checked. Hands are too slow to need more.
@@ -180,7 +185,7 @@ impl Track {
             .partition_point(|frame| frame.sampled_at <= sent_until)..];
 
         // Fingers move much less than hands, and their joints are much larger.
-        let slow_interval = Micros(interval.0 * (level.index() as u64).saturating_sub(2).max(1));
+        let slow_interval = Micros(interval.0 * (level.index() as u64).saturating_sub(3).max(1));
         let aim = self.aim.map(|(_, aim)| aim).filter(|aim| {
             let wait = if cursor.aim == Some(*aim) {
                 Micros(interval.0 * AIM_REFRESH_INTERVALS)
@@ -205,7 +210,7 @@ impl Track {
             REPEATS
         };
 
-        let repeated = sent_until - Micros(level.delay().0 * u64::from(REPEATS))..=sent_until;
+        let repeated = sent_until - Micros(interval.max(EVENT_INTERVAL_MIN).0 * u64::from(REPEATS))..=sent_until;
         reducer.frames.clear();
         reducer.frames.extend(
             self.events
@@ -325,7 +330,9 @@ fn worst(
             controls.stick[1],
         )
     };
-    let mut worst = (None, level.position_error_m() * ERROR_SHARE);
+    let error_max = level.position_error_m() * ERROR_SHARE
+        + level.delay().as_secs_f64() as f32 * ERROR_M_PER_S;
+    let mut worst = (None, error_max);
     for (index, frame) in between
         .iter()
         .enumerate()

@@ -1,4 +1,4 @@
-//! Chooses the rate and the precision of a value from its distance and the receiver's budget.
+//! Chooses the precision of a value from its distance, and its rate from the receiver's budget.
 
 use synced_protocol::{push::Detail, time::Micros};
 
@@ -6,8 +6,8 @@ use synced_protocol::{push::Detail, time::Micros};
 const LEVEL_DISTANCES: [f32; 3] = [4.0, 8.0, 32.0];
 /// The longest interval. Receivers interpolate over at most 100 ms, and a frame may be added.
 pub(super) const INTERVAL_MAX: Micros = Micros::from_millis(60);
-/// The distance in meters from which each interval is used. Interpolating an acceleration of 5 g
-/// over these intervals errs by about 0.7 mm per meter. Nearer values are never delayed.
+/// The distance in meters from which each interval is used under pressure. Without pressure, no
+/// value is delayed.
 const INTERVALS: [(f32, Micros); 2] = [(24.0, INTERVAL_MAX), (12.0, Micros::from_millis(30))];
 
 /// Values that wait this long for bandwidth raise the pressure.
@@ -30,8 +30,8 @@ pub(super) struct Pressure {
 /// What a live value describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Subject {
-    /// Bodies are thinned only for want of bandwidth, because they collide with what the receiver
-    /// simulates.
+    /// Bodies lose precision only for want of bandwidth, because they collide with what the
+    /// receiver simulates.
     Body,
     Other,
 }
@@ -54,7 +54,7 @@ impl Pressure {
     pub(super) fn detail(&self, distance: Option<f32>, subject: Subject) -> Detail {
         let distance = distance.filter(|_| subject != Subject::Body || self.steps > 0);
         let distance = distance.unwrap_or(0.0).max(1.0) * f32::from(1_u8 << self.steps);
-        let interval = INTERVALS.into_iter().find(|(from, _)| distance >= *from);
+        let interval = INTERVALS.into_iter().find(|(from, _)| self.steps > 0 && distance >= *from);
         Detail {
             level: LEVEL_DISTANCES.partition_point(|from| distance >= *from) as u8,
             interval: interval.map_or(Micros::ZERO, |(_, interval)| interval),
