@@ -157,7 +157,8 @@ impl ClockSync {
 
     /// Returns the shortest recent time from here to the server, as session time measures it.
     pub(crate) fn uplink(&self, now: Micros) -> Micros {
-        self.best(now).map_or(Micros::ZERO, |best| Micros(best.round_trip().0 / 2))
+        self.best(now)
+            .map_or(Micros::ZERO, |best| Micros(best.round_trip().0 / 2))
     }
 
     /// Returns the estimate if it has changed significantly since it was last reported.

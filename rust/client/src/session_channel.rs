@@ -153,8 +153,8 @@ impl SessionChannel {
         self.push(SessionCommand::AttachTracker { node, feed });
     }
 
-    /// Lets the next [`Self::flush`] send the samples of this frame. Call it if a tracker is sampled
-    /// once per frame, so that its samples do not wait for a timer.
+    /// Lets the next [`Self::flush`] send the samples of this frame. Call it if a tracker is
+    /// sampled once per frame, so that its samples do not wait for a timer.
     pub const fn sampled(&mut self) {
         self.unflushed = true;
     }

@@ -154,7 +154,12 @@ impl Spectator {
         let Ok(Datagram::Down { player, live, .. }) = Datagram::decode(datagram) else {
             return;
         };
-        let received = ReceivedDatagram { player, live, relayed_at: at, at };
+        let received = ReceivedDatagram {
+            player,
+            live,
+            relayed_at: at,
+            at,
+        };
         let emit = |event| {
             if self.events.takes_snapshot_live() {
                 self.events.push_back(event);

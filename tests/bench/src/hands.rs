@@ -104,12 +104,11 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     // Each case has new players, because congestion control takes a rising latency for a queue.
     for case in cases.take(bench.by_length(usize::MAX, usize::MAX, 1)) {
         let total = seconds * f64::from(repetitions);
-        let setup = HandsSetup::playing(&clip, total, case.link(), bench.seed());
+        let setup = HandsSetup {
+            predicts: !matches!(case, Case::Unpredicted),
+            ..HandsSetup::playing(&clip, total, case.link(), bench.seed())
+        };
         let mut comparison = HandsComparison::begin("report-hands", setup)?;
-        if matches!(case, Case::Unpredicted) {
-            let (receiver, _) = comparison.receiver();
-            receiver.run("SyncedSession.prediction_max_msec = 0")?;
-        }
         for repetition in 1..=repetitions {
             bench.once(&case.settings(), repetition, || {
                 Ok(values(

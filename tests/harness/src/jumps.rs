@@ -4,6 +4,11 @@ use crate::{Outcome, player::Player};
 
 /// Covers the quantization of poses, in meters.
 const TOLERANCE_M: f64 = 0.01;
+const RECORDER: &str = "extends Node
+var nodes := []
+var seen := []
+func _process(_delta):
+	for node in nodes: seen.append(node.global_position)";
 
 /// Runs the statements `jump`, and asserts that the watcher shows each node only at its old and its
 /// new position. `nodes` is an expression for an array of nodes at rest, for both players.
@@ -33,10 +38,7 @@ pub fn assert_jump_is_instant(
     jumper.run("Engine.max_fps = 25")?;
     let before = settle(jumper, watcher)?;
     watcher.run(&format!(
-        r#"var recorder := scripted(Node.new(), """extends Node
-var nodes := []
-var seen := []
-func _process(_delta): for node in nodes: seen.append(node.global_position)""")
+        r#"var recorder := scripted(Node.new(), {RECORDER:?})
 recorder.name = "JumpRecorder"
 recorder.nodes = {nodes}
 player.add_child(recorder)"#

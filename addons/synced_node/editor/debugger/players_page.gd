@@ -73,7 +73,7 @@ func refresh() -> void:
 	for index in rows.size():
 		_fill(rows[index], players[index])
 	var moving := players.filter(func(player: Array) -> bool: return not player[5].is_empty())
-	rows = _ages.resize(moving.size(), "No other player sends live data.")
+	rows = _ages.resize(moving.size(), "No other player has a moving tracker.")
 	for index in rows.size():
 		_fill_age(rows[index], moving[index][0], moving[index][5])
 	_note.visible = players.size() > 1

@@ -74,18 +74,16 @@ impl Downstream {
                 );
                 let remote = remote(&mut self.remotes, player, self.config);
                 remote.reduced(level, at.since(time));
-                let delay = summary
-                    .lateness
-                    .and_then(|lateness| {
- let lost = remote.measure(Waits {
-  interval: summary.interval,
-  uplink: bundle.sent_at.since(time) - waited,
-  server: waited,
-  downlink: at.since(bundle.sent_at),
-  is_reduced: level >= Level::HALF_RATE,
- });
- remote.arrived(at, lateness - lost)
-});
+                let delay = summary.lateness.and_then(|lateness| {
+                    let lost = remote.measure(Waits {
+                        interval: summary.interval,
+                        uplink: bundle.sent_at.since(time) - waited,
+                        server: waited,
+                        downlink: at.since(bundle.sent_at),
+                        is_reduced: level >= Level::HALF_RATE,
+                    });
+                    remote.arrived(at, lateness - lost)
+                });
                 if let Some(delay) = delay.or_else(|| remote.changed_delay(at)) {
                     emit(SessionEvent::PlayoutDelay { player, delay });
                 }

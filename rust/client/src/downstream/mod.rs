@@ -126,7 +126,12 @@ impl Downstream {
         counters: &mut Counters,
         mut emit: impl FnMut(SessionEvent),
     ) -> Result<(), DecodeError> {
-        let ReceivedDatagram { player, live, relayed_at, at } = received;
+        let ReceivedDatagram {
+            player,
+            live,
+            relayed_at,
+            at,
+        } = received;
         if world.player(player).is_none() {
             counters.live_foreign += 1;
             return Ok(());
@@ -162,18 +167,16 @@ impl Downstream {
         if after_gap && summary.connected == Some(true) {
             remote.heal(counters);
         }
-        let delay = summary
-            .lateness
-            .and_then(|lateness| {
- // These datagrams repeat lost samples, which a short wait is worth.
- remote.measure(Waits {
-  interval: summary.interval,
-  uplink: relayed_at.since(live.sent_at),
-  downlink: at.since(relayed_at),
-  ..Waits::default()
- });
- remote.arrived(at, lateness)
-});
+        let delay = summary.lateness.and_then(|lateness| {
+            // These datagrams repeat lost samples, which a short wait is worth.
+            remote.measure(Waits {
+                interval: summary.interval,
+                uplink: relayed_at.since(live.sent_at),
+                downlink: at.since(relayed_at),
+                ..Waits::default()
+            });
+            remote.arrived(at, lateness)
+        });
         if let Some(delay) = delay {
             emit(SessionEvent::PlayoutDelay { player, delay });
         }
@@ -370,7 +373,8 @@ impl Downstream {
             player: *player,
             loss: remote.loss(now),
             delay: remote.delay(),
-            jitter: remote.jitter(), waits: remote.waits(),
+            jitter: remote.jitter(),
+            waits: remote.waits(),
         };
         self.remotes.iter_mut().map(link).collect()
     }
@@ -517,7 +521,7 @@ impl DatagramSummary {
         };
         if newest > before && newest.since(before) <= span {
             self.lateness = self.lateness.max(Some(at.since(before)));
-self.interval = self.interval.max(newest.since(before));
+            self.interval = self.interval.max(newest.since(before));
         }
     }
 }

@@ -28,7 +28,10 @@ pub(super) struct RemotePlayer {
     notice: (Level, Micros),
     /// Replaces the network's delay until that has been measured.
     guess: Micros,
-    delay_min: Micros, reported: Option<Micros>, waits: Option<Waits>, }
+    delay_min: Micros,
+    reported: Option<Micros>,
+    waits: Option<Waits>,
+}
 
 impl RemotePlayer {
     pub(super) fn new(config: PlayoutConfig) -> Self {
@@ -39,7 +42,10 @@ impl RemotePlayer {
             delay: PlayoutDelay::new(config.delay_max),
             level: Level::EXACT,
             notice: (Level::EXACT, Micros::ZERO),
-            guess: Micros::ZERO, delay_min: config.delay_min, reported: None, waits: None,
+            guess: Micros::ZERO,
+            delay_min: config.delay_min,
+            reported: None,
+            waits: None,
         }
     }
 
@@ -83,7 +89,9 @@ impl RemotePlayer {
         }
         (self.level, self.window, self.is_first) = (level, None, false);
         if self.reported.is_none() {
-            self.guess = self.guess.max(transit.min(GUESS_MAX) + Level::FINEST_REDUCED.interval());
+            self.guess = self
+                .guess
+                .max(transit.min(GUESS_MAX) + Level::FINEST_REDUCED.interval());
         }
     }
 
@@ -125,7 +133,7 @@ impl RemotePlayer {
         let is_known = level != Level::EXACT || self.reported.is_some();
         let delay = self.delay.delay().or(is_known.then_some(self.guess))? + level.delay();
         let delay = delay.max(self.delay_min);
-(self.reported.replace(delay) != Some(delay)).then_some(delay)
+        (self.reported.replace(delay) != Some(delay)).then_some(delay)
     }
 
     /// Like [`Self::arrived`], for live values, which have datagrams of their own.

@@ -11,7 +11,6 @@ use synced_protocol::{
 use synced_testbed::builders::{property, scene_instance, values_datagram};
 
 use super::*;
-use crate::playout::MARGIN;
 
 const ANN: PlayerId = PlayerId(1);
 const BOB: PlayerId = PlayerId(2);
@@ -106,7 +105,9 @@ impl DownstreamTest {
         let mut events = Vec::new();
         let received = ReceivedDatagram {
             player,
-            live, relayed_at: self.now, at: self.now,
+            live,
+            relayed_at: self.now,
+            at: self.now,
         };
         let emit = |event| events.push(event);
         self.downstream
@@ -297,7 +298,10 @@ fn the_playout_delay_depends_only_on_spatial_values() {
     let index = Value::Vector3([0.0; 3]);
     let events = delays(frame, &index);
     assert_eq!(events.len(), 1, "{events:?}");
-    assert!((frame..=frame + MARGIN).contains(&events[0]), "{events:?}");
+    assert!(
+        (frame..=frame + Micros(1_000)).contains(&events[0]),
+        "{events:?}"
+    );
     assert!(delays(frame, &Value::Float(0.5)).is_empty());
     assert_eq!(delays(INTERPOLATION_SPAN_MAX, &index).len(), 1);
     let now_and_then = INTERPOLATION_SPAN_MAX + Micros(1);

@@ -42,7 +42,8 @@ struct Period {
 }
 
 impl PlayoutDelay {
-    /// Creates an estimator that recommends at most `max`, and nothing before its first period ends.
+    /// Creates an estimator that recommends at most `max`, and nothing before its first period
+    /// ends.
     pub(crate) fn new(max: Micros) -> Self {
         Self {
             max,
@@ -75,7 +76,10 @@ impl PlayoutDelay {
             self.count = PERIODS.min(self.count + 1);
             self.recommend();
         }
-        let first = Period { least: lateness, most: lateness };
+        let first = Period {
+            least: lateness,
+            most: lateness,
+        };
         let (period, _, arrivals) = self.open.get_or_insert((first, now + PERIOD, 0));
         (period.least, period.most) = (period.least.min(lateness), period.most.max(lateness));
         *arrivals += 1;
@@ -87,9 +91,11 @@ impl PlayoutDelay {
         let path = self.greatest(3, 1, |it| it.least);
         let recent = self.greatest(RECENT_PERIODS, 0, |it| it.most);
         self.jitter = jitter.min(recent - path);
-let needed = (path + self.jitter + MARGIN).min(self.max);
+        // The more the lateness varies, the less certain its estimate is.
+        let reserve = Micros(self.jitter.0 / 8);
+        let needed = (path + self.jitter + reserve + MARGIN).min(self.max);
         let is_kept = |delay: &Micros| {
-            needed.since(*delay) < CHANGE_MIN && delay.since(needed) < CHANGE_MIN + Micros(self.jitter.0 / 8)
+            needed.since(*delay) < CHANGE_MIN && delay.since(needed) < CHANGE_MIN + reserve
         };
         self.delay = self.delay.filter(is_kept).or(Some(needed));
     }
@@ -97,7 +103,9 @@ let needed = (path + self.jitter + MARGIN).min(self.max);
     /// Returns the greatest value of the `latest` periods, apart from up to `ignored` greater ones.
     fn greatest(&self, latest: usize, ignored: usize, of: fn(Period) -> Micros) -> Micros {
         let values = &mut self.periods.map(of)[..latest.min(self.count)];
-        *values.select_nth_unstable(values.len().saturating_sub(1 + ignored)).1
+        *values
+            .select_nth_unstable(values.len().saturating_sub(1 + ignored))
+            .1
     }
 }
 
@@ -175,7 +183,10 @@ mod tests {
             let mut stream = Stream::settled();
             assert!(stream.run(span, transit, jitter) > ms(140));
             let after = stream.run(2_000 + transit + jitter, 20, 0);
-            assert!(after <= NORMAL + ms(1), "{after:?} after {transit} + {jitter} ms");
+            assert!(
+                after <= NORMAL + ms(1),
+                "{after:?} after {transit} + {jitter} ms"
+            );
         }
     }
 
@@ -189,7 +200,7 @@ mod tests {
             if burst < 10 {
                 stream.empty = Micros::ZERO;
             } else {
-                assert!((ms(58)..ms(73)).contains(&delay), "{delay:?}");
+                assert!((ms(58)..ms(78)).contains(&delay), "{delay:?}");
             }
         }
         // This is 0.5 % of the time.
@@ -199,7 +210,7 @@ mod tests {
     #[test]
     fn the_delay_follows_jitter_within_a_second_up_to_its_limit() {
         let mut stream = Stream::settled();
-        assert!((ms(52)..ms(68)).contains(&stream.run(1_000, 20, 30)));
+        assert!((ms(52)..ms(72)).contains(&stream.run(1_000, 20, 30)));
         assert_eq!(stream.run(3_000, 700, 900), ms(200));
     }
 }

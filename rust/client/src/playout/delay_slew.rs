@@ -6,7 +6,7 @@ use synced_protocol::time::Micros;
 /// time. A small change is imperceptible, and a large one ends within a second.
 const RATES: [(Micros, u64); 3] = [
     (Micros::from_millis(60), 2),
-    (Micros::from_millis(5), 4),
+    (Micros::from_millis(10), 4),
     (Micros::ZERO, 20),
 ];
 
@@ -48,7 +48,8 @@ impl DelaySlew {
     /// The playout delay at a time.
     #[must_use]
     pub fn delay_at(&self, now: Micros) -> Micros {
-        let (mut elapsed, mut left) = (now.since(self.from).0, self.target.0.abs_diff(self.delay.0));
+        let (mut elapsed, mut left) =
+            (now.since(self.from).0, self.target.0.abs_diff(self.delay.0));
         for (floor, one_in) in RATES {
             let step = left.saturating_sub(floor.0).min(elapsed / one_in);
             (elapsed, left) = (elapsed - step * one_in, left - step);
@@ -104,8 +105,8 @@ mod tests {
         slew.aim(START, Micros::from_millis(120));
         let after = |ms| slew.delay_at(START + Micros::from_millis(ms));
         assert_eq!(after(80), Micros::from_millis(60));
-assert_eq!(after(300), Micros::from_millis(115));
-        assert_eq!(after(400), Micros::from_millis(120));
+        assert_eq!(after(280), Micros::from_millis(110));
+        assert_eq!(after(480), Micros::from_millis(120));
         assert_eq!(after(9_000), Micros::from_millis(120));
         assert_eq!(slew.shown_at(START), START - Micros::from_millis(20));
     }

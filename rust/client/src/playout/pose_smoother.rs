@@ -71,7 +71,11 @@ impl PoseSmoother {
         shown_at: Micros,
         predicted_at: Micros,
     ) -> Option<InputFrame> {
-        let InputFrame { mut position, mut orientation, .. } = ahead(trajectory, shown_at, predicted_at)?;
+        let InputFrame {
+            mut position,
+            mut orientation,
+            ..
+        } = ahead(trajectory, shown_at, predicted_at)?;
         let is_continued = |last: &LastShown| {
             let mut passed = trajectory.range(last.shown_at.min(last.newest) + Micros(1), shown_at);
             !passed.any(|frame| frame.is_jump)
@@ -83,7 +87,9 @@ impl PoseSmoother {
             let size = (offset.length() / SMALL_ERROR_M).min(1.0);
             let left = (-seconds / (SMOOTHING.as_secs_f64() as f32 * size.midpoint(1.0))).exp();
             let turn = rotation::rotation_vector_between(known.orientation, last.orientation);
-            position = last.position.move_towards(position + offset * left, SPEED_M_S_MAX * seconds);
+            position = last
+                .position
+                .move_towards(position + offset * left, SPEED_M_S_MAX * seconds);
             orientation = (rotation::exp(turn * left) * orientation).normalize();
         }
         self.last = Some(LastShown {
@@ -93,13 +99,19 @@ impl PoseSmoother {
             orientation,
             newest: trajectory.newest()?.sampled_at,
         });
-        Some(InputFrame { position, orientation, ..trajectory.sample_at(shown_at)? })
+        Some(InputFrame {
+            position,
+            orientation,
+            ..trajectory.sample_at(shown_at)?
+        })
     }
 }
 
 /// Returns the state at `predicted_at`, as if the trajectory ended before its next jump.
 fn ahead(trajectory: &Trajectory, shown_at: Micros, predicted_at: Micros) -> Option<InputFrame> {
-    let jump = trajectory.range(shown_at + Micros(1), predicted_at).find(|frame| frame.is_jump);
+    let jump = trajectory
+        .range(shown_at + Micros(1), predicted_at)
+        .find(|frame| frame.is_jump);
     match jump.and_then(|jump| trajectory.range(Micros::ZERO, jump.sampled_at).nth_back(1)) {
         Some(before) => Some(extrapolate(before, predicted_at)),
         None => trajectory.sample_at(predicted_at),

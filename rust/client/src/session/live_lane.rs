@@ -257,7 +257,9 @@ impl Session {
                 let emit = |event| _ = emit_live_event(events, &mut unread, event);
                 let received = ReceivedDatagram {
                     player,
-                    live, relayed_at: hlc.physical(), at: received_at,
+                    live,
+                    relayed_at: hlc.physical(),
+                    at: received_at,
                 };
                 let counters = &mut self.meter.counters;
                 let result = self.downstream.receive(received, world, counters, emit);
@@ -278,9 +280,14 @@ impl Session {
             Datagram::Demand(demand) => {
                 for entry in demand.entries() {
                     let (player, level) = entry?;
-                    if let Some(clock) = self.clock.as_ref().filter(|_| self.player() == Some(player)) {
- let phase = Micros::from_millis(demand.phase_ms.into());
- self.upstream.set_demand(self.now, level, phase, clock.uplink(self.now));
+                    if let Some(clock) = self
+                        .clock
+                        .as_ref()
+                        .filter(|_| self.player() == Some(player))
+                    {
+                        let phase = Micros::from_millis(demand.phase_ms.into());
+                        self.upstream
+                            .set_demand(self.now, level, phase, clock.uplink(self.now));
                     }
                 }
                 Ok(())

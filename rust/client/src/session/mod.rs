@@ -276,8 +276,10 @@ impl Session {
             SessionCommand::AttachTracker { node, feed } => self.attach(node, feed),
             SessionCommand::DetachTracker { node } => self.upstream.detach(node),
             SessionCommand::Interest { node, wanted } => self.interests.set(node, wanted),
-            SessionCommand::EndFrame => self.upstream.end_frame(self.now, self.proposals.has_unsent()),
-SessionCommand::Send(message) => self.queue_message(message),
+            SessionCommand::EndFrame => self
+                .upstream
+                .end_frame(self.now, self.proposals.has_unsent()),
+            SessionCommand::Send(message) => self.queue_message(message),
             SessionCommand::AttachVoice(feed) => self.voice.attach(feed),
             SessionCommand::SetVoice(settings) => self.voice.set_settings(*settings),
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),

@@ -1,6 +1,10 @@
 //! Sends less of the trackers while no receiver needs their full detail.
 
-use synced_protocol::{input::Level, live::DEMAND_LIFETIME, time::{Micros, Now}};
+use synced_protocol::{
+    input::Level,
+    live::DEMAND_LIFETIME,
+    time::{Micros, Now},
+};
 
 use super::noise::ErrorBounds;
 
@@ -21,7 +25,10 @@ pub(super) struct TrackerDemand {
 
 impl TrackerDemand {
     /// The datagrams are to reach the server at `phase`, after travelling for `uplink`.
-    pub(super) fn new(now: Micros, level: Level, phase: Micros, uplink: Micros) -> Self { Self { level, phase_us: phase.offset_from(uplink),
+    pub(super) fn new(now: Micros, level: Level, phase: Micros, uplink: Micros) -> Self {
+        Self {
+            level,
+            phase_us: phase.offset_from(uplink),
             until: now + DEMAND_LIFETIME,
         }
     }

@@ -2,7 +2,9 @@
 
 use glam::Vec3;
 use proptest::prelude::*;
-use synced_client::playout::{PREDICTION_MAX, PoseSmoother, SMOOTHING, SPEED_M_S_MAX, Trajectory, predicted_time};
+use synced_client::playout::{
+    PREDICTION_MAX, PoseSmoother, SMOOTHING, SPEED_M_S_MAX, Trajectory, predicted_time,
+};
 use synced_protocol::{id::mix, input::InputFrame, time::Micros};
 use synced_testbed::motion::{Curve, START};
 
@@ -166,9 +168,15 @@ fn forged_velocities_and_times_move_a_hand_no_faster_than_the_limit() {
     for ms in (150..2_000).step_by(10) {
         stall.trajectory.insert(InputFrame {
             linear_velocity: Vec3::X * (mix(ms) % 1_000) as f32,
-            ..elsewhere(ms - 60 + mix(ms + 1) % 120, (mix(ms + 2) % 20) as f32, false)
+            ..elsewhere(
+                ms - 60 + mix(ms + 1) % 120,
+                (mix(ms + 2) % 20) as f32,
+                false,
+            )
         });
-        let shown = stall.smoother.predict(&stall.trajectory, at_ms(ms), at_ms(ms + 30));
+        let shown = stall
+            .smoother
+            .predict(&stall.trajectory, at_ms(ms), at_ms(ms + 30));
         let position = shown.unwrap().position;
         assert!(position.distance(before) <= SPEED_M_S_MAX * 0.0101, "{ms}");
         before = position;
@@ -184,15 +192,23 @@ fn prediction_removes_most_of_the_distance_from_the_present_pose() {
             trajectory.insert(Curve::Orbit.at(at_ms(ms - 15)));
             let (shown_at, truth) = (at_ms(ms - 25), Curve::Orbit.at(at_ms(ms)));
             let predicted_at = predicted_time(shown_at, at_ms(ms), limit);
-            let shown = smoother.predict(&trajectory, shown_at, predicted_at).unwrap();
+            let shown = smoother
+                .predict(&trajectory, shown_at, predicted_at)
+                .unwrap();
             way += shown.position.distance(truth.position);
             angle += angle_between(shown.orientation, truth.orientation);
         }
         (way, angle)
     };
     let (late, predicted) = (errors(Micros::ZERO), errors(PREDICTION_MAX));
-    assert!(predicted.0 < late.0 / 5.0 && predicted.1 < late.1 / 5.0, "{predicted:?}, {late:?}");
-    assert_eq!(predicted_time(at_ms(0), at_ms(90), Micros::from_secs(1)), at_ms(30));
+    assert!(
+        predicted.0 < late.0 / 5.0 && predicted.1 < late.1 / 5.0,
+        "{predicted:?}, {late:?}"
+    );
+    assert_eq!(
+        predicted_time(at_ms(0), at_ms(90), Micros::from_secs(1)),
+        at_ms(30)
+    );
 }
 
 #[test]
@@ -200,12 +216,19 @@ fn prediction_does_not_cross_a_jump() {
     let mut stall = StalledHand::new();
     stall.smoother.clear();
     for ms in 101..=300 {
-        stall.trajectory.insert(elsewhere(ms, if ms < 200 { 0.0 } else { 3.0 }, ms == 200));
+        stall
+            .trajectory
+            .insert(elsewhere(ms, if ms < 200 { 0.0 } else { 3.0 }, ms == 200));
     }
     for ms in 150..250 {
-        let shown = stall.smoother.predict(&stall.trajectory, at_ms(ms), at_ms(ms + 30));
+        let shown = stall
+            .smoother
+            .predict(&stall.trajectory, at_ms(ms), at_ms(ms + 30));
         let truth = elsewhere(ms + 30, if ms < 200 { 0.0 } else { 3.0 }, false);
-        assert!(shown.unwrap().position.distance(truth.position) < 0.03, "{ms}");
+        assert!(
+            shown.unwrap().position.distance(truth.position) < 0.03,
+            "{ms}"
+        );
     }
 }
 

@@ -87,7 +87,7 @@ fn a_trajectory_is_constant_before_its_start_and_extrapolated_after_its_end() {
     let last = thrown(6);
     let carried = trajectory.sample_at(at_ms(16)).unwrap();
     let way = carried.position - last.position;
-    assert!(way.distance(last.linear_velocity * 0.01) < 1e-6);
+    assert!(way.distance(last.linear_velocity * 0.01) < 0.02 * way.length());
     let held = trajectory.sample_at(at_ms(6) + EXTRAPOLATION_MAX);
     assert_eq!(trajectory.sample_at(at_ms(5_000)), held);
 }

@@ -11,7 +11,7 @@ use synced_transport::clock;
 use super::{
     network::{self, StartFault},
     options::Options,
-    settings::StreamSettings,
+    settings::initial_delay,
 };
 use crate::{
     engine::room,
@@ -187,16 +187,14 @@ fn join(state: &mut SessionState) -> Result<(), StartFault> {
         return Ok(());
     };
     route.config.observers = state.view.begin_session();
-    let (live, playout) = (route.config.live, route.config.playout);
+    let playout = route.config.playout;
     state.connection.set_fault(fault::INVALID_OPTION);
     let threads = network::connect(route, state.connection.seen_before())?;
     state.connection.begin(threads.into());
     if let Some(change) = state.room_requests.change() {
         change.accepted().for_each(|id| state.consent.accept(id));
     }
-    state
-        .clock
-        .begin(StreamSettings { live, playout }.initial_delay());
+    state.clock.begin(initial_delay(playout));
     // Such a handler may also have changed the scene, whose scripts may ask for a session again.
     state.scene_reopened();
     state.room_requests.advance_change(ChangeStage::Joining);

@@ -142,11 +142,9 @@ impl StreamProperties {
     }
 }
 
-impl StreamSettings {
-    /// The playout delay of a player whose stream has not been measured yet.
-    pub(crate) fn initial_delay(&self) -> Micros {
-        PLAYOUT_DELAY_INITIAL.clamp(self.playout.delay_min, self.playout.delay_max)
-    }
+/// The playout delay of a player whose stream has not been measured yet.
+pub(crate) fn initial_delay(playout: PlayoutConfig) -> Micros {
+    PLAYOUT_DELAY_INITIAL.clamp(playout.delay_min, playout.delay_max)
 }
 
 /// Validates the `standby_connections` property.
@@ -194,7 +192,7 @@ mod tests {
         let streams = GIVEN.check().unwrap();
         assert_eq!(streams.live, LiveConfig::default());
         assert_eq!(streams.playout, PlayoutConfig::default());
-        assert_eq!(streams.initial_delay(), PLAYOUT_DELAY_INITIAL);
+        assert_eq!(initial_delay(streams.playout), PLAYOUT_DELAY_INITIAL);
     }
 
     #[test]
@@ -209,7 +207,7 @@ mod tests {
             };
             let streams = given.check().unwrap();
             assert_eq!(streams.live, streams.live.within_limits());
-            assert_eq!(streams.initial_delay(), Micros((least * 1e3) as u64));
+            assert_eq!(initial_delay(streams.playout), Micros((least * 1e3) as u64));
         }
     }
 

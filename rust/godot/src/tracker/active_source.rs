@@ -6,7 +6,7 @@ use godot::{
 };
 use synced_capture::{
     CaptureThread, SampleReader, SampleWriter, Synthetic, TracePlayback, TrackerSource,
-    TrackerTarget, openxr::HandPose, sample_rings,
+    TrackerTarget, sample_rings,
 };
 use synced_client::TrackerFeed;
 use synced_protocol::input::InputFrame;
@@ -14,7 +14,7 @@ use synced_protocol::input::InputFrame;
 use super::{
     device::{DeviceEvent, DeviceHand, Side, Viewer},
     follower_jump::FollowerJump,
-    openxr::{self, OpenXrSubscription},
+    openxr::OpenXrSubscription,
     root_motion::{self, NodeMotion},
     xr_tracker::{RootPose, XrTrackerReader},
 };
@@ -116,7 +116,7 @@ impl ActiveSource {
     pub(super) fn is_outdated(&self) -> bool {
         match self {
             Self::OpenXr(_, subscription) => !subscription.is_alive(),
-            Self::EachFrame { tracker, .. } => available_pose(tracker).is_some(),
+            Self::EachFrame { tracker, .. } => tracker.available_pose().is_some(),
             Self::Off | Self::Seen { .. } | Self::EachEvent(..) | Self::Thread(_) => false,
         }
     }
@@ -216,9 +216,9 @@ impl ActiveSource {
 /// Follows an XR tracker: at 1 kHz while the OpenXR session can be sampled, otherwise once per
 /// frame.
 fn follow(tracker: XrTrackerReader, may_follow_root: bool) -> StartedCapture {
-    if let Some(pose) = available_pose(&tracker) {
+    if let Some(pose) = tracker.available_pose() {
         let (writer, network, reader) = sample_rings();
-        if let Some(subscription) = OpenXrSubscription::new(tracker.target, pose, writer) {
+        if let Some(subscription) = OpenXrSubscription::new(tracker.target(), pose, writer) {
             return StartedCapture {
                 source: ActiveSource::OpenXr(tracker, subscription),
                 network,
@@ -237,12 +237,6 @@ fn follow(tracker: XrTrackerReader, may_follow_root: bool) -> StartedCapture {
         network,
         reader,
     }
-}
-
-/// The first of the root's candidate poses that can be sampled from the OpenXR session.
-fn available_pose(tracker: &XrTrackerReader) -> Option<HandPose> {
-    let mut poses = tracker.hand_poses.iter().copied();
-    poses.find(|pose| openxr::can_sample(tracker.target, *pose))
 }
 
 const fn side(target: TrackerTarget) -> Side {

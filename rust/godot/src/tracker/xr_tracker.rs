@@ -28,12 +28,12 @@ pub(super) enum RootPose {
 /// Reads a controller's tracker from Godot's `XRServer`.
 #[derive(Debug)]
 pub(super) struct XrTrackerReader {
-    pub target: TrackerTarget,
+    target: TrackerTarget,
     tracker: StringName,
     /// The poses that the root can follow, in order of preference.
     poses: Vec<StringName>,
     /// The subset of `poses` that can be sampled at 1 kHz.
-    pub hand_poses: Vec<HandPose>,
+    hand_poses: Vec<HandPose>,
     /// Whether the root follows its tracker by itself, as an `XRNode3D` does.
     moves_by_itself: bool,
     /// `None` for the head, because Godot prints a warning if its inputs are read.
@@ -71,6 +71,16 @@ impl XrTrackerReader {
             inputs: (target != TrackerTarget::Head).then(Inputs::new),
             tracked: None,
         }
+    }
+
+    pub(super) const fn target(&self) -> TrackerTarget {
+        self.target
+    }
+
+    /// The first of the root's candidate poses that can be sampled from the OpenXR session.
+    pub(super) fn available_pose(&self) -> Option<HandPose> {
+        let mut poses = self.hand_poses.iter().copied();
+        poses.find(|pose| openxr::can_sample(self.target, *pose))
     }
 
     /// The pose for the root, given Godot's tracker `sample`, which is predicted for display time.

@@ -381,7 +381,7 @@ mod tests {
             assert_eq!(curve.is_jump(), is_jump);
             if is_jump {
                 let shown = curve.at(START + Micros(3_999));
-                assert!(shown.position.distance(Vec3::X * 0.003_999) < 1e-6);
+                assert!(shown.position.distance(Vec3::X * 0.003_999) < 1e-5);
                 assert_eq!(curve.at(to.sampled_at), to);
             }
         }

@@ -126,7 +126,8 @@ impl TrackerBundle<'_> {
             for _ in 0..count {
                 each(BundleItem::Record(
                     group,
-                    take_record(group, reader, &mut frames)?, waited,
+                    take_record(group, reader, &mut frames)?,
+                    waited,
                 ))?;
             }
         }
@@ -228,7 +229,8 @@ impl BundleWriter {
                 (self.sent_at.0 / 1_000).cast_signed() - (group.time.0 / 1_000).cast_signed();
             let age_ms = age_ms.clamp(i32::MIN.into(), i32::MAX.into()) as i32;
             put_varint_u32(&mut self.out, zigzag(age_ms));
-self.out.push(u8::try_from((waited.0 + 500) / 1_000).unwrap_or(u8::MAX));
+            self.out
+                .push(u8::try_from((waited.0 + 500) / 1_000).unwrap_or(u8::MAX));
         }
         count_at
     }

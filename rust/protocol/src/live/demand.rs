@@ -25,7 +25,11 @@ pub struct Demand<'a> {
 
 impl<'a> Demand<'a> {
     /// Replaces `out` with a datagram that holds as many of the next `needs` as fit.
-    pub fn write(phase_ms: u8, needs: &mut impl Iterator<Item = (PlayerId, Level)>, out: &mut Vec<u8>) {
+    pub fn write(
+        phase_ms: u8,
+        needs: &mut impl Iterator<Item = (PlayerId, Level)>,
+        out: &mut Vec<u8>,
+    ) {
         out.clear();
         out.extend([KIND_DEMAND, phase_ms]);
         while out.len() + ENTRY_BYTES_MAX <= MAX_UP_DATAGRAM_BYTES

@@ -133,7 +133,12 @@ impl<'a> Datagram<'a> {
                     body: reader.rest(),
                 }));
             }
-            KIND_DEMAND => return Ok(Self::Demand(Demand { phase_ms: reader.u8()?, body: reader.rest() })),
+            KIND_DEMAND => {
+                return Ok(Self::Demand(Demand {
+                    phase_ms: reader.u8()?,
+                    body: reader.rest(),
+                }));
+            }
             KIND_MESSAGES => Self::Messages(Packets::take(bytes, &mut reader)?),
             KIND_FORWARDED => {
                 let sender = PlayerId(reader.varint_u32("player")?);

@@ -61,14 +61,23 @@ fn bundle(group: Group, record: &Record<'_>, sent_at: Micros) -> Vec<u8> {
     let (mut writer, mut encoded) = (BundleWriter::default(), Vec::new());
     record.encode(group, &mut encoded);
     writer.begin(sent_at);
-    assert!(!writer.add(group, &encoded, WAITED, BundleWriter::HEADER_BYTES + encoded.len()));
-    assert!(writer.add(group, &encoded, WAITED, 1_000) && writer.add(group, &encoded, WAITED, 1_000));
+    assert!(!writer.add(
+        group,
+        &encoded,
+        WAITED,
+        BundleWriter::HEADER_BYTES + encoded.len()
+    ));
+    assert!(
+        writer.add(group, &encoded, WAITED, 1_000) && writer.add(group, &encoded, WAITED, 1_000)
+    );
     assert!(writer.add(
         Group {
             player: PlayerId(3),
             ..group
         },
-        &[], WAITED, 1_000
+        &[],
+        WAITED,
+        1_000
     ));
     writer.bytes().unwrap().to_vec()
 }

@@ -271,7 +271,7 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
                     ),
                 )],
             },
-            "0c 01 03 02 02 02 01 80 01 00 04 00",
+            "0c 01 03 02 02 02 01 80 00 04 00",
         ),
     ] {
         assert_frame(&propose(step), &[PROPOSE, golden].concat());

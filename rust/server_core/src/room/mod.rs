@@ -1258,7 +1258,8 @@ impl Room {
     /// Sends the players the results of the commit that was applied last.
     fn publish(&mut self, commit: Commit, edits: CommitEdits, io: &mut RoomIo<'_>) {
         self.live
-            .on_commit(&commit.entry, &self.effects, &self.world, io); let mut update = self.world.results(commit.entry, &self.effects);
+            .on_commit(&commit.entry, &self.effects, &self.world, io);
+        let mut update = self.world.results(commit.entry, &self.effects);
         let edited_bytes = edits.shorten(&mut update);
         let results = self.views.select(update, &self.effects, &self.world, io);
         let published = self

@@ -204,7 +204,7 @@ impl Scene {
                 .sample_at(now - delay)
                 .map_or(f32::INFINITY, |it| it.position.distance(truth));
             mover.seen.delay = mover.seen.delay.max(delay);
-mover.seen.error_m = mover.seen.error_m.max(error);
+            mover.seen.error_m = mover.seen.error_m.max(error);
             mover.seen.pixels = mover.seen.pixels.max(error / (mover.x * PIXEL_ERROR_PER_M));
         }
     }
@@ -264,7 +264,10 @@ fn a_short_budget_costs_the_nearest_least_and_starves_nobody() {
     scene.play(4_000, 0.0);
     let (seen, bytes) = scene.play(2_000, 0.0);
     assert!((4_000..8_000).contains(&bytes), "{bytes}");
-    assert!(seen[0].error_m < 0.01 && seen[0].delay < Micros::from_millis(100), "{seen:#?}");
+    assert!(
+        seen[0].error_m < 0.01 && seen[0].delay < Micros::from_millis(100),
+        "{seen:#?}"
+    );
     assert!(
         seen[11].pixels > 1.0 && seen[11].samples * 2 < seen[0].samples,
         "{seen:#?}"
@@ -286,13 +289,17 @@ fn the_nearest_keeps_its_detail_in_a_crowd_that_exceeds_the_budget_at_any_level(
     scene.play(2_000, 0.0);
     let (seen, bytes) = scene.play(2_000, 0.0);
     assert!(bytes < 8_000, "{bytes}");
-    assert!(seen[0].error_m < 0.01 && seen[0].delay < Micros::from_millis(100), "{:?}", seen[0]);
+    assert!(
+        seen[0].error_m < 0.01 && seen[0].delay < Micros::from_millis(100),
+        "{:?}",
+        seen[0]
+    );
     assert!(seen.iter().all(|it| it.samples > 0), "{seen:#?}");
 }
 
 #[test]
 fn seven_senders_share_each_bundle_without_a_wait() {
-    let delays = [&[3.0][..], &[3.0; 7]].map(|places| {
+    let delays = [&[3.0][..], &[3.0, 4.0, 5.0, 6.0, 7.0, 8.0, 9.0]].map(|places| {
         let mut scene = Scene::new(1, 1_000_000, places);
         scene.play(4_000, 0.0);
         let before = scene.net.received(scene.viewer).bundles;
@@ -300,7 +307,10 @@ fn seven_senders_share_each_bundle_without_a_wait() {
         assert_eq!(scene.net.received(scene.viewer).bundles - before, 100);
         seen.iter().map(|it| it.delay).max().unwrap()
     });
-    assert!(delays[1] <= delays[0] + Micros::from_millis(1), "{delays:?}");
+    assert!(
+        delays[1] <= delays[0] + Micros::from_millis(1),
+        "{delays:?}"
+    );
 }
 
 #[test]
@@ -314,7 +324,9 @@ fn a_distant_player_keeps_a_high_rate_for_a_while_after_exchanging_an_object() {
     let node = scene.net.spawn(scene.viewer, 1);
     assert!(delay(&mut scene, 3_000) > 100);
     let to = scene.movers[27].node.spawner().unwrap();
-    scene.net.propose(scene.viewer, Mutation::TransferOwnership { node, to });
+    scene
+        .net
+        .propose(scene.viewer, Mutation::TransferOwnership { node, to });
     assert!(delay(&mut scene, 3_000) < 50);
     assert!(delay(&mut scene, 9_000) > 100);
 }

@@ -184,6 +184,18 @@ fn a_far_player_gets_coarser_values_at_the_full_rate() {
 }
 
 #[test]
+fn a_sender_learns_that_all_receivers_can_afford_only_a_lower_rate() {
+    let mut config = config();
+    config.limits.player_bandwidth = 8_000;
+    let mut scene = Scene::with(config);
+    let nodes: Vec<_> = (2..80)
+        .map(|counter| scene.session.spawn(scene.ids[0], counter))
+        .collect();
+    (1..=300).for_each(|number| scene.stream_to(&nodes, FRAME, &Value::Int(number)));
+    assert_eq!(scene.requested_interval_ms(), Some(60));
+}
+
+#[test]
 fn a_small_budget_is_kept_and_every_last_value_arrives() {
     const BYTES_PER_SECOND: u32 = 16_000;
     let mut config = config();
@@ -204,7 +216,7 @@ fn a_small_budget_is_kept_and_every_last_value_arrives() {
         .sum();
     let budget = BYTES_PER_SECOND as usize;
     assert!((budget / 3..budget).contains(&bytes), "{bytes}");
-    assert!(scene.requested_interval_ms() > Some(0));
+
     let during = scene.take(bob);
     scene.wait(20);
     let after = scene.take(bob);

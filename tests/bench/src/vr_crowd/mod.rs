@@ -45,8 +45,6 @@ pub(crate) use self::{
     section::{SECTION, TARGETS},
 };
 
-/// The number of players with a screen, in all rooms together.
-const VIEWERS: usize = 4;
 /// The time in which rates, levels of detail and playout delays settle.
 const WARM_UP: Micros = Micros::from_secs(4);
 const POLL: Micros = Micros::from_millis(2);
@@ -129,7 +127,7 @@ impl Scenario {
             Box::new(RealStage::start(setup, size, link.clone())?)
         };
         let board = Arc::<Board>::default();
-        self.gather(setup, &mut *stage, &board, hands)?;
+        self.gather(setup, &mut *stage, &board, hands, options.viewers.into())?;
         board.begin(Phase::WarmUp);
         stage.run(WARM_UP);
         if let Some(link) = link {
@@ -209,9 +207,10 @@ impl Scenario {
         stage: &mut dyn Stage,
         board: &Arc<Board>,
         hands: &Clip,
+        viewers: usize,
     ) -> Outcome {
         // An odd step spreads the viewers over the places in a room.
-        let viewer_step = (self.rooms * self.players / VIEWERS) | 1;
+        let viewer_step = (self.rooms * self.players / viewers) | 1;
         for room in 0..self.rooms {
             let people: Arc<[_]> = Person::crowd(
                 self.players,

@@ -4,6 +4,8 @@ use clap::{Args, ValueEnum, value_parser};
 
 use crate::hand_motion::HandMotion;
 
+pub(super) const VIEWERS: u16 = 4;
+
 #[derive(Debug, Args)]
 pub(crate) struct VrCrowdOptions {
     /// The scenarios to run, each with new servers
@@ -26,6 +28,10 @@ pub(crate) struct VrCrowdOptions {
     #[arg(long, value_name = "NUMBER", default_value_t = 6)]
     #[arg(value_parser = value_parser!(u32).range(1..=300))]
     pub(super) seconds: u32,
+    /// About this many players sample at 1 kHz and show the others. The rest only generate load
+    #[arg(long, value_name = "NUMBER", default_value_t = VIEWERS)]
+    #[arg(value_parser = value_parser!(u16).range(1..))]
+    pub(super) viewers: u16,
     #[command(flatten)]
     pub(super) motion: HandMotion,
 }

@@ -74,6 +74,7 @@ pub(super) struct VrPlayer {
     frame_at: Micros,
     started_at: Option<Micros>,
     wire: WireEstimate,
+    sent_bytes: u64,
     record: PlayerRecord,
 }
 
@@ -107,6 +108,7 @@ impl VrPlayer {
             frame_at: Micros::ZERO,
             started_at: None,
             wire: WireEstimate::default(),
+            sent_bytes: 0,
             record: PlayerRecord::default(),
         }
     }
@@ -124,6 +126,11 @@ impl VrPlayer {
     /// An estimate of the received bytes, with headers.
     pub(super) const fn received_bytes(&self) -> u64 {
         self.wire.bytes()
+    }
+
+    /// The payload of the sent datagrams.
+    pub(super) const fn sent_bytes(&self) -> u64 {
+        self.sent_bytes
     }
 
     fn propose(&mut self, now: Micros, steps: Vec<Mutation>) {
@@ -314,7 +321,11 @@ impl Logic for VrPlayer {
     }
 
     fn poll_output(&mut self) -> Option<Output> {
-        self.session.poll_output()
+        let output = self.session.poll_output()?;
+        if let Output::Datagram { bytes, .. } = &output {
+            self.sent_bytes += bytes.len() as u64;
+        }
+        Some(output)
     }
 
     fn poll_deadline(&self) -> Option<Micros> {

@@ -3,7 +3,7 @@
 use clap::ValueEnum as _;
 use synced_harness::Outcome;
 
-use super::options::{VrCrowdOptions, VrScenario};
+use super::options::{VIEWERS, VrCrowdOptions, VrScenario};
 use crate::{
     report::{
         bench::Bench,
@@ -65,11 +65,11 @@ pub(crate) const TARGETS: [Limit; 26] = [
     Limit::new("rooms", "machine busy", "%", BUSY_PERCENT_MAX),
     Limit::new("crowd", "received max", "IP kB/s", 56.0),
     Limit::new("crowd", "not shown", "%", 0.0),
-    Limit::new("talking crowd", "received max", "IP kB/s", 76.0),
-    Limit::new("talking crowd: four nearest", UNPREDICTED_P99, "ms", 25.0),
-    Limit::new("talking crowd: up to 2 m", UNPREDICTED_P99, "ms", 80.0),
-    Limit::new("talking crowd: 2 to 5 m", UNPREDICTED_P99, "ms", 80.0),
-    Limit::new("talking crowd", "unpredicted age max", "ms", 500.0),
+    Limit::new("talking crowd", "received max", "IP kB/s", 69.0),
+    Limit::new("talking crowd: four nearest", "age p99", "ms", 25.0),
+    Limit::new("talking crowd: up to 2 m", "age p99", "ms", 80.0),
+    Limit::new("talking crowd: 2 to 5 m", "age p99", "ms", 80.0),
+    Limit::new("talking crowd", "age max", "ms", 500.0),
     Limit::new("talking crowd", "not shown", "%", 0.0),
     Limit::new("talking crowd", "server CPU", "cores", 0.5),
     Limit::new("talking crowd", "machine busy", "%", BUSY_PERCENT_MAX),
@@ -96,7 +96,7 @@ with a `player_bandwidth` of 56 kB/s, and *hall* is half of it. An overloaded se
 that budget. These run on one server process, which shares this machine with all players. \
 *cluster* has 500 players at the same density and budget on five servers. It runs in virtual time \
 with a round trip of 20 ms, so its packet headers are estimated, without QUIC's acknowledgments. \
-In *talking crowd*, ten players of the crowd talk at 16 kbit/s, in addition to that budget.
+In *talking crowd*, ten players of the crowd talk at 16 kbit/s, and the budget is 13 kB/s larger.
 
 In *world*, 20 players stand in a world of 10,000 changing nodes that have a visibility radius. \
 *seen nodes* is the same without the nodes that nobody sees. In *slow link*, one of 40 players has \
@@ -109,6 +109,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         virtual_time: false,
         percent,
         seconds,
+        viewers: VIEWERS,
         motion: bench.hand_motion(),
     };
     bench.once(&RunSettings::new([("percent", percent)]), 1, || {

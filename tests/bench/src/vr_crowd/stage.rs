@@ -221,15 +221,23 @@ impl Stage for VirtualStage {
         self.0.run(span);
     }
 
-    fn measure(&mut self, span: Micros, _: &str) -> Outcome<Measured> {
+    fn measure(&mut self, span: Micros, subject: &str) -> Outcome<Measured> {
         let before: Vec<_> = self.0.clients().map(VrPlayer::received_bytes).collect();
+        let sent = |stage: &Self| stage.0.clients().map(VrPlayer::sent_bytes).sum::<u64>();
+        let sent_before = sent(self);
         self.run(span);
+        let sent_kb = (sent(self) - sent_before) as f64 / 1e3 / before.len() as f64;
         let pairs = self.0.clients().zip(before);
         let received = pairs
             .map(|(player, before)| (player.received_bytes() - before) as f64 / span.as_secs_f64());
         Ok(Measured {
             received: received.collect(),
-            samples: Vec::new(),
+            samples: vec![Sample::new(
+                subject,
+                "sent payload",
+                "kB/s",
+                sent_kb / span.as_secs_f64(),
+            )],
         })
     }
 }

@@ -45,6 +45,22 @@ fn a_small_vr_room_shows_every_tracker_near_its_present_pose() {
 }
 
 #[test]
+fn players_who_only_generate_load_send_as_much_as_those_who_sample_at_1_khz() {
+    let [cheap, full] = ["--viewers=1", "--viewers=8"].map(|viewers| {
+        let mut bench = synced_bench(&folder("vr-load"));
+        bench.args([
+            "vr-crowd",
+            "--only=room",
+            "--virtual-time",
+            "--seconds=1",
+            viewers,
+        ]);
+        Printout::of(&mut bench).value("room", "sent payload")
+    });
+    assert!((cheap / full - 1.0).abs() < 0.05, "{cheap} for {full} kB/s");
+}
+
+#[test]
 fn a_return_costs_the_difference_and_misses_as_often_as_epsilon_says() {
     let printed = measure("anti-entropy", "--nodes=6000 --keys=1");
     assert_eq!(printed.value("10 changed of 6000", "round trips"), 2.0);

@@ -52,6 +52,27 @@ fn a_grabbed_body_or_node_is_in_the_predicted_hand_until_it_is_released() -> Out
 }
 
 #[test]
+fn a_node_blends_into_the_hand_and_out_of_it() -> Outcome {
+    let session = GameSession::begin("prediction-blend")?;
+    let mut ann = join_with_hand(&session)?;
+    let mut ben = watch(&session, "ben", "pass")?;
+    let last_step = |list| format!("HandWatcher.last_step(act(\"HandWatcher\").{list})");
+    let mut steps = Vec::new();
+    // A stall of the machine can skip a blend. Without one, each step is about 75 mm.
+    while !steps.last().is_some_and(|step| *step < 0.015) {
+        assert!(steps.len() < 10, "the node snaps by {steps:?} m");
+        watch_object(&mut ben, "Lantern")?;
+        grab(&mut ann, "Lantern")?;
+        until_usual(&mut ben, "slips", 0.0, 0.002)?;
+        let into: f64 = ben.get(&last_step("slips"))?;
+        ann.run("grab(\"Lantern\").release()")?;
+        until_usual(&mut ben, "displacements", 0.0, 1e-6)?;
+        steps.push(into.max(ben.get(&last_step("displacements"))?));
+    }
+    session.end([ann, ben])
+}
+
+#[test]
 fn a_node_that_a_script_moves_with_a_hand_is_in_it_until_the_script_stops() -> Outcome {
     let session = GameSession::begin("prediction-script")?;
     let mut ann = join_with_hand(&session)?;
@@ -110,10 +131,14 @@ fn grab(player: &mut Player, object: &str) -> Outcome {
     ))
 }
 
-fn until_in_hand(player: &mut Player, object: &str) -> Outcome {
+fn watch_object(player: &mut Player, object: &str) -> Outcome {
     player.run(&format!(
         "act(\"HandWatcher\").watch(thing({object:?}), {GRIP})"
-    ))?;
+    ))
+}
+
+fn until_in_hand(player: &mut Player, object: &str) -> Outcome {
+    watch_object(player, object)?;
     until_usual(player, "slips", 0.0, 0.002)
 }
 

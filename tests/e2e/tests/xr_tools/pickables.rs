@@ -15,9 +15,10 @@ fn a_held_ball_stays_in_the_predicted_hand() -> Outcome {
     ann.run("await seconds(0.3)")?;
     let grip = "world.hand_of(1).to_local(world.pickable(\"Ball\").global_position)";
     let held: String = ann.get(&format!("var_to_str({grip})"))?;
-    ann.run("world.move_to(Vector3(0, 500, 0.8))")?;
+    ann.run("world.raise_until_released()")?;
     ben.until("world.hand_of(1).global_position.y > 2.5")?;
     ben.until(&format!("{grip}.distance_to({held}) < 0.006"))?;
+    ann.run("await world.release_grip(); await seconds(0.3)")?;
     room.close(vec![ann, ben])
 }
 

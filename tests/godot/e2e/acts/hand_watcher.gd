@@ -33,7 +33,7 @@ static func begin(player: Node, hand: Node3D) -> void:
 	area.add_child(shape)
 	hand.add_child(area)
 	player.add_child(watcher)
-	hand.tree_exiting.connect(watcher.free)
+	hand.tree_exiting.connect(watcher._stop)
 
 
 ## The median of the last values, which a stall of the machine does not change. NaN at first.
@@ -41,6 +41,11 @@ static func usual(values: Array[float]) -> float:
 	var last := values.slice(-31)
 	last.sort()
 	return last[15] if last.size() == 31 else NAN
+
+
+## The last step of a distance that has fallen to zero.
+static func last_step(values: Array[float]) -> float:
+	return values.filter(func(value: float) -> bool: return value > 0.002).back()
 
 
 func watch(object: Node3D, grip: Transform3D) -> void:
@@ -52,7 +57,12 @@ func watch(object: Node3D, grip: Transform3D) -> void:
 
 
 func _ready() -> void:
-	get_tree().process_frame.connect(func() -> void: _add_lead(awaited_leads))
+	get_tree().process_frame.connect(_add_lead.bind(awaited_leads))
+
+
+func _stop() -> void:
+	process_mode = PROCESS_MODE_DISABLED
+	Engine.get_main_loop().process_frame.disconnect(_add_lead)
 
 
 func _process(_delta: float) -> void:

@@ -76,6 +76,12 @@ func take(path: NodePath) -> void:
 	await press_grip()
 
 
+## Raises the hand steadily for as long as it holds the ball.
+func raise_until_released() -> void:
+	while holds("Ball"):
+		await move_to(right_hand.place() + Vector3.UP * 0.05)
+
+
 func press_grip() -> void:
 	right_hand.press_grip()
 	await get_tree().create_timer(0.1).timeout

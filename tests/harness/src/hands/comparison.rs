@@ -50,6 +50,8 @@ pub struct HandsSetup {
     pub motions: [Motion; 2],
     /// The distance between the two players' cameras, in meters.
     pub distance_m: f64,
+    /// Whether the receiver predicts, as it does by default.
+    pub predicts: bool,
     /// The conditions of each of the two links between sender and receiver.
     pub network: NetworkConditions,
     /// Selects the lost and the delayed packets.
@@ -66,6 +68,7 @@ impl HandsSetup {
         Self {
             motions: [(LEFT_HOME, 0.0), (RIGHT_HOME, clip.period() / 2.0)].map(play),
             distance_m: 2.0,
+            predicts: true,
             network,
             seed,
         }
@@ -80,6 +83,7 @@ impl HandsSetup {
         Self {
             motions: [Motion::programme(LEFT_HOME, seconds, 1), right],
             distance_m: 0.5,
+            predicts: true,
             network: NetworkConditions::default(),
             seed,
         }
@@ -117,6 +121,7 @@ impl HandsComparison {
         let HandsSetup {
             motions,
             distance_m,
+            predicts,
             network,
             seed,
         } = setup;
@@ -124,7 +129,10 @@ impl HandsComparison {
         let godot = Godot::find()?;
         let server =
             SyncedServer::start(&folder, &game_server().set("segmentation_offload", false))?;
-        let [sender, receiver, host, guest] = players(&godot, &folder)?;
+        let [sender, mut receiver, host, guest] = players(&godot, &folder)?;
+        if !predicts {
+            receiver.run("SyncedSession.prediction_max_msec = 0")?;
+        }
         let start_relay = |to: SocketAddr, seed: u64| Relay::start(to, network, seed);
         let sender = RelayedPlayer {
             player: sender,

@@ -6,8 +6,8 @@ use crate::{
     distribution::Distribution,
 };
 
-/// The middle of the ages that the emulated networks cause.
-const EXPECTED_AGE_MS: f64 = 50.0;
+/// For hands without a timestamp: the middle of the ages that the emulated networks cause.
+const EXPECTED_AGE_MS: f64 = 90.0;
 
 /// The errors over both hands and all frames.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -31,7 +31,11 @@ impl Errors {
         let shown = || frames.iter().flat_map(|frame| [(frame, 0), (frame, 1)]);
         let deviations = shown().map(|(frame, hand)| {
             let path = |age_ms| truth(frame, hand, age_ms).position;
-            Deviation::of(frame.hands[hand].position, EXPECTED_AGE_MS, path)
+            let expected_age_ms = match frame.hands[hand].at_usec {
+                0.0 => EXPECTED_AGE_MS,
+                at_usec => (frame.unix_usec - at_usec) / 1e3,
+            };
+            Deviation::of(frame.hands[hand].position, expected_age_ms, path)
         });
         let accuracy: Accuracy = deviations.collect();
         let angles = shown().map(|(frame, hand)| {

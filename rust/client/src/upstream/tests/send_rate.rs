@@ -44,7 +44,8 @@ fn datagrams_are_timed_to_reach_the_server_at_its_phase() {
     for uplink in [0, 3_300, 41_000].map(Micros) {
         let mut test = UpstreamTest::new(LiveConfig::default());
         let mut hands = [test.tracker(HAND)];
-        test.upstream.set_demand(START, Level::FINEST_REDUCED, Micros(7_000), uplink);
+        test.upstream
+            .set_demand(START, Level::FINEST_REDUCED, Micros(7_000), uplink);
         feed(&mut test, &mut hands, Micros::from_millis(1), 500);
         assert!((49..=51).contains(&test.sent.len()));
         for (at, _) in &test.sent[1..] {
@@ -55,16 +56,28 @@ fn datagrams_are_timed_to_reach_the_server_at_its_phase() {
 
 #[test]
 fn a_sample_that_is_taken_once_per_frame_leaves_at_the_end_of_that_frame() {
-    for (level, fps) in [(Level::EXACT, 90), (Level::FINEST_REDUCED, 72), (Level::FINEST_REDUCED, 120)] {
+    for (level, fps) in [
+        (Level::EXACT, 90),
+        (Level::FINEST_REDUCED, 72),
+        (Level::FINEST_REDUCED, 120),
+    ] {
         let mut test = UpstreamTest::new(LiveConfig::default());
         let mut hand = test.tracker(HAND);
-        test.upstream.set_demand(START, level, Micros::ZERO, Micros::ZERO);
+        test.upstream
+            .set_demand(START, level, Micros::ZERO, Micros::ZERO);
         for frame in 0..50 {
             let sampled_at = test.now;
-            hand.push(InputFrame { sampled_at, ..InputFrame::default() }).unwrap();
+            hand.push(InputFrame {
+                sampled_at,
+                ..InputFrame::default()
+            })
+            .unwrap();
             test.end_frame();
             test.run_for(Micros(1_000_000 / fps));
-            assert_eq!((test.sent.len(), test.sent[frame].0), (frame + 1, sampled_at));
+            assert_eq!(
+                (test.sent.len(), test.sent[frame].0),
+                (frame + 1, sampled_at)
+            );
         }
     }
 }

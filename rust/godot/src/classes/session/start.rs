@@ -21,7 +21,7 @@ use crate::{
         network::{self, StartFault},
         options::Options,
         room_cache,
-        settings::{StreamProperties, StreamSettings, standby_connections},
+        settings::{StreamProperties, StreamSettings, initial_delay, standby_connections},
     },
     state::{Despawned, NetworkThreads, Route, SessionLink},
 };
@@ -79,7 +79,7 @@ impl SyncedSession {
                         .is_implicit()
                         .then(|| Remains::of(state, Despawned::Return));
                     state.connection.begin(link);
-                    state.clock.begin(streams.initial_delay());
+                    state.clock.begin(initial_delay(streams.playout));
                     state.clock.set_prediction_max(streams.prediction_max);
                     (remains, state.connection.is_hosting())
                 });

@@ -13,8 +13,8 @@ use synced_transport::clock;
 
 use super::geometry::{self, difference};
 use crate::{
-    engine::math,
-    state::{FrameTime, OptimisticChange, Proposal, SessionState},
+    engine::{math, tick_stamp::FrameTime},
+    state::{OptimisticChange, Proposal, SessionState},
     tracker::CaptureMode,
 };
 

@@ -430,12 +430,15 @@ impl LiveLane {
                     self.trackers.remove(node);
                     self.positions.remove(node);
                     self.push.remove_node(node);
-                    self.fanout.on_despawned(node); io.gateway.forget_node(node);
+                    self.fanout.on_despawned(node);
+                    io.gateway.forget_node(node);
                 }
-                Effect::SimulatorChanged { node, to } => self.fanout.on_handled(io.now, node, to.player),
- Effect::OwnerChanged { node, from, to } => {
- self.fanout.on_handled(io.now, node, from);
- self.fanout.on_handled(io.now, node, to);
+                Effect::SimulatorChanged { node, to } => {
+                    self.fanout.on_handled(io.now, node, to.player)
+                }
+                Effect::OwnerChanged { node, from, to } => {
+                    self.fanout.on_handled(io.now, node, from);
+                    self.fanout.on_handled(io.now, node, to);
                     self.trackers.remove(node);
                     self.fanout.remove_node(node);
                 }

@@ -4,6 +4,9 @@ use synced_protocol::{input::Level, time::Micros};
 
 /// Clients lengthen their playout delay by about one part in this many of the elapsed time.
 const SLEW_ONE_IN: u64 = 5;
+/// A rate takes about this long to rise, in seconds: the sender reports its position, the server
+/// plans, and the receiver shortens its playout delay.
+const LOOKAHEAD_S: f32 = 1.2;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Link {
@@ -13,6 +16,8 @@ pub(super) struct Link {
     /// The additional playout delay that the receiver has had time to build up.
     prepared: Micros,
     distance_m: f32,
+    /// The moving average of the distance over [`LOOKAHEAD_S`].
+    mean_distance_m: Option<f32>,
     /// Whether a datagram was omitted since the last one that was relayed.
     has_gap: bool,
 }
@@ -43,6 +48,15 @@ impl Link {
 
     pub(super) const fn close(&mut self) {
         self.level = None;
+    }
+
+    /// Records the distance, `elapsed` after the last call. Returns how many meters nearer the
+    /// sender will be before a higher rate takes effect. A moving average lags by just that much.
+    pub(super) fn approach_m(&mut self, distance_m: f32, elapsed: Micros) -> f32 {
+        let mean = self.mean_distance_m.get_or_insert(distance_m);
+        let seconds = elapsed.as_secs_f64() as f32;
+        *mean += (distance_m - *mean) * seconds / (seconds + LOOKAHEAD_S);
+        (*mean - distance_m).clamp(0.0, distance_m / 3.0)
     }
 
     /// Moves toward a level, and returns the current one. A coarser level waits until the receiver

@@ -23,7 +23,6 @@ use synced_protocol::{
     error::DecodeError,
     id::{NodeId, PlayerId},
     input::{InputFrame, Level},
-    
     link::ConnectionId,
     live::{BlockKind, BundleWriter, DEMAND_LIFETIME, Demand, NodeRef},
     time::{Micros, Now},
@@ -32,18 +31,22 @@ use synced_world::World;
 
 use self::{
     link::Link,
-    partners::Partners, plan::Candidate, queue::Queue, schedule::{PacketBudget, Schedule},
+    partners::Partners,
+    plan::Candidate,
+    queue::Queue,
+    schedule::{PacketBudget, Schedule},
     sender::{Encoder, PAUSE, Sender, share},
 };
 use super::{positions::NodePositions, relay::RelayWriter};
 use crate::{
     config::DETAIL_PLAN_INTERVAL,
     gateway::{Gateway, budget::LiveClass, event::ConnectionState, outbound::datagrams::Relayed},
-    room::{io::RoomIo, views::Views}, timers::earliest,
+    room::{io::RoomIo, views::Views},
+    timers::earliest,
 };
 
 /// A plan uses this share of the budget. The rest absorbs bursts, and changes until the next plan.
-const PLANNED_SHARE: f32 = 0.88;
+const PLANNED_SHARE: f32 = 0.91;
 /// Beyond this share, levels are lowered without waiting for the receiver's playout delay.
 const URGENT_SHARE: f32 = 0.98;
 /// The interval at which plans, demands and paused senders are checked.
@@ -170,6 +173,10 @@ impl Fanout {
                     });
             link.set_gap(relayed != Relayed::Sent);
             is_relayed |= relayed == Relayed::Sent;
+            if relayed == Relayed::Sent && !receiver.queue.is_empty() {
+                receiver.schedule.send_by(now);
+                self.send_at = Some(now);
+            }
             if relayed == Relayed::OverBudget {
                 receiver.plan_at = now;
             }
@@ -238,7 +245,7 @@ impl Fanout {
 
     /// Drops the players and nodes that are not in the world.
     pub(super) fn retain_existing(&mut self, world: &World) {
-self.partners.retain_existing(world);
+        self.partners.retain_existing(world);
         self.senders
             .retain(|player, _| world.player(*player).is_some());
         self.nodes.retain(|node, player| {
@@ -341,8 +348,8 @@ impl Fanout {
         {
             is_active = true;
             if now.since(sender.heard_at()) >= PAUSE {
- let send_at = queue_records(now, sender, &mut self.encoder, &mut self.receivers);
- self.send_at = earliest([self.send_at, send_at]);
+                let send_at = queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+                self.send_at = earliest([self.send_at, send_at]);
             }
         }
         self.report_demand(io);
@@ -364,8 +371,9 @@ impl Fanout {
             gateway.observers(id),
             gateway.unsubscribed(id),
         );
+        let elapsed = now.since(receiver.planned_at);
         let partners = self.partners.of(now, receiver.player);
-self.candidates.clear();
+        self.candidates.clear();
         for (&player, sender) in &mut self.senders {
             let (mut is_shown, mut wanted, mut distance_m) = (false, 0_u8, None::<f32>);
             for track in sender
@@ -391,7 +399,12 @@ self.candidates.clear();
                 let rates = sender.rates().map(|rate| rate * part);
                 self.candidates.push(Candidate {
                     player,
-                    distance_m, is_partner: partners.contains(&Some(player)), is_active, rates,
+                    distance_m,
+                    approach_m: distance_m
+                        .map_or(0.0, |it| sender.links_mut()[index].approach_m(it, elapsed)),
+                    is_partner: partners.contains(&Some(player)),
+                    is_active,
+                    rates,
                     current: sender.link(index).level(),
                     level: Level::EXACT,
                 });
@@ -408,10 +421,7 @@ self.candidates.clear();
             .iter()
             .map(|it| it.rate(it.current.unwrap_or(it.level).min(it.level)))
             .sum();
-        let (elapsed, is_urgent) = (
-            now.since(receiver.planned_at),
-            pending > planned + budget * (URGENT_SHARE - PLANNED_SHARE),
-        );
+        let is_urgent = pending > planned + budget * (URGENT_SHARE - PLANNED_SHARE);
         for candidate in &mut self.candidates {
             let Some(sender) = self.senders.get_mut(&candidate.player) else {
                 continue;
@@ -423,7 +433,7 @@ self.candidates.clear();
                 is_urgent,
             );
             candidate.current = Some(level);
-sender.use_level(now, level);
+            sender.use_level(now, level);
             sender.use_level(now, candidate.level.min(level));
             if candidate.level > level {
                 receiver.queue.notify(candidate.player, candidate.level);
@@ -443,7 +453,10 @@ sender.use_level(now, level);
             *repeats > 0
         });
         let active = self.candidates.iter().filter(|it| it.is_active);
-        receiver.schedule.plan(active.filter_map(|it| Some(it.current?.min(it.level))), packets);
+        receiver.schedule.plan(
+            active.filter_map(|it| Some(it.current?.min(it.level))),
+            packets,
+        );
         if !receiver.queue.is_empty() {
             receiver.schedule.defer(now);
             self.send_at = earliest([self.send_at, receiver.schedule.send_at()]);
@@ -459,11 +472,17 @@ sender.use_level(now, level);
         };
         let (level, (told, told_at)) = (sender.demand(now), receiver.demand);
         // A return to the exact level is not repeated, because the last demand expires.
-        if level != told || (level != Level::EXACT && now.since(told_at).0 >= DEMAND_LIFETIME.0 / 4) {
+        if level != told || (level != Level::EXACT && now.since(told_at).0 >= DEMAND_LIFETIME.0 / 4)
+        {
             receiver.demand = (level, now);
-            Demand::write(phase_ms(io), &mut iter::once((receiver.player, level)), &mut self.demand);
+            Demand::write(
+                phase_ms(io),
+                &mut iter::once((receiver.player, level)),
+                &mut self.demand,
+            );
             let demand = share(&mut self.chunk, &self.demand);
-            io.gateway.send_live(now, receiver.connection, LiveClass::Trackers, demand);
+            io.gateway
+                .send_live(now, receiver.connection, LiveClass::Trackers, demand);
         }
     }
 
@@ -476,7 +495,11 @@ sender.use_level(now, level);
                 self.send_bundles(index, surroundings, io);
             }
         }
-        self.send_at = self.receivers.iter().filter_map(|it| it.schedule.send_at()).min();
+        self.send_at = self
+            .receivers
+            .iter()
+            .filter_map(|it| it.schedule.send_at())
+            .min();
     }
 
     fn send_bundles(&mut self, index: usize, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
@@ -492,9 +515,11 @@ sender.use_level(now, level);
                 local: now,
                 session: io.cluster.session_time(now),
             };
-            receiver.queue.flush(times, allowance, &mut self.bundle, |bundle| {
-                gateway.send_live(now, id, class, share(&mut self.chunk, bundle))
-            });
+            receiver
+                .queue
+                .flush(times, allowance, &mut self.bundle, |bundle| {
+                    gateway.send_live(now, id, class, share(&mut self.chunk, bundle))
+                });
         }
         if !receiver.queue.is_empty() {
             receiver.schedule.defer(now);
@@ -544,7 +569,9 @@ fn queue_records(
         if let Some(level) = link.level()
             && !updates[level.index()].is_empty()
         {
-            receiver.queue.push(updates[level.index()], link.distance_m());
+            receiver
+                .queue
+                .push(updates[level.index()], link.distance_m());
             receiver.schedule.on_update(now, level);
             send_at = earliest([send_at, receiver.schedule.send_at()]);
             link.on_updated();

@@ -27,10 +27,15 @@ impl Partners {
         if player == PlayerId::SERVER {
             return;
         }
-        let Some(former) = self.handlers.insert(node, player).filter(|it| *it != player) else {
+        let Some(former) = self
+            .handlers
+            .insert(node, player)
+            .filter(|it| *it != player)
+        else {
             return;
         };
-        self.partners.retain(|_, partners| partners.iter().any(|(_, until)| now < *until));
+        self.partners
+            .retain(|_, partners| partners.iter().any(|(_, until)| now < *until));
         for (one, other) in [(former, player), (player, former)] {
             let slots = self.partners.entry(one).or_default().iter_mut();
             if let Some(slot) = slots.min_by_key(|(known, until)| (*known != other, *until)) {

@@ -42,7 +42,7 @@ impl QueuedRecord {
             node,
             record,
             queued_at: now,
- stale_at: now + STALE,
+            stale_at: now + STALE,
             since: now,
             distance_m: 1.0,
         }
@@ -64,7 +64,8 @@ impl QueuedRecord {
         } else {
             1.0
         };
-        ((now.since(self.since) + Level::HALF_RATE.interval()).0 as f32 * weight / self.distance_m) as u64
+        ((now.since(self.since) + Level::HALF_RATE.interval()).0 as f32 * weight / self.distance_m)
+            as u64
     }
 }
 
@@ -131,7 +132,14 @@ impl Queue {
             let bytes_max = allowance.min(MAX_DATAGRAM_BYTES);
             writer.begin(now.session);
             while updates
-                .next_if(|update| writer.add(update.group, &update.record, now.local.since(update.queued_at), bytes_max))
+                .next_if(|update| {
+                    writer.add(
+                        update.group,
+                        &update.record,
+                        now.local.since(update.queued_at),
+                        bytes_max,
+                    )
+                })
                 .is_some()
             {}
             let notice = |(player, level)| Group {

@@ -1,8 +1,9 @@
 //! Decides when one receiver's records leave.
 //!
-//! A packet costs airtime and CPU time whatever its size, so a receiver has a budget of packets too.
-//! Within it, each update leaves at once. Beyond it, a bundle leaves as soon as it has an update of
-//! each of the fastest senders. Those time their datagrams to arrive together, so the wait is short.
+//! A packet costs airtime and CPU time whatever its size, so a receiver has a budget of packets
+//! too. Within it, each update leaves at once. Beyond it, a bundle leaves as soon as it has an
+//! update of each of the fastest senders. Those time their datagrams to arrive together, so the
+//! wait is short.
 
 use synced_protocol::{
     input::Level, limits::PACKET_OVERHEAD_BYTES, live::BundleWriter, time::Micros,
@@ -58,14 +59,19 @@ impl Schedule {
     /// Adapts to the levels of the senders that are streaming.
     pub(super) fn plan(&mut self, levels: impl Iterator<Item = Level>, budget: PacketBudget) {
         (self.interval, self.awaited) = (Level::HALF_RATE.interval(), 0);
-        let mut used = 0.0;
+        let (mut used, mut has_exact) = (0.0, false);
         for level in levels {
             let interval = level.interval();
+            has_exact |= level == Level::EXACT;
             used += budget.0.0 as f32 / interval.max(GAP_MIN).0 as f32;
             if level != Level::EXACT && interval < self.interval {
                 (self.interval, self.awaited) = (interval, 0);
             }
             self.awaited += usize::from(interval == self.interval);
+        }
+        // The datagrams of an exact sender are so frequent that bundles can share their packets.
+        if has_exact {
+            self.awaited = usize::MAX;
         }
         // An update that has missed its bundle must leave before the next ones arrive. It would
         // otherwise take the place of one of them in every later bundle.
@@ -83,7 +89,11 @@ impl Schedule {
             return self.defer(now);
         }
         self.arrived += 1;
-        self.send_by(if self.arrived < self.awaited { now + self.wait_max } else { now });
+        self.send_by(if self.arrived < self.awaited {
+            now + self.wait_max
+        } else {
+            now
+        });
     }
 
     /// Schedules what can share the next bundle of the fastest senders.
@@ -100,7 +110,8 @@ impl Schedule {
         is_due
     }
 
-    fn send_by(&mut self, at: Micros) {
+    /// Schedules a bundle for this time at the latest.
+    pub(super) fn send_by(&mut self, at: Micros) {
         self.send_at = Some(self.send_at.map_or(at, |earlier| earlier.min(at)));
     }
 }

@@ -190,7 +190,11 @@ impl Sender {
                 continue;
             }
             let interval = level.interval();
-            let spacing = if level < Level::HALF_RATE { FULL_RATE_SPACING } else { interval };
+            let spacing = if level < Level::HALF_RATE {
+                FULL_RATE_SPACING
+            } else {
+                interval
+            };
             let (next, span) = match state.due_at {
                 Some(due_at) if sent_at + EARLY_MAX < due_at => continue,
                 Some(due_at) => (

@@ -210,7 +210,8 @@ impl Track {
             REPEATS
         };
 
-        let repeated = sent_until - Micros(interval.max(EVENT_INTERVAL_MIN).0 * u64::from(REPEATS))..=sent_until;
+        let repeated = sent_until - Micros(interval.max(EVENT_INTERVAL_MIN).0 * u64::from(REPEATS))
+            ..=sent_until;
         reducer.frames.clear();
         reducer.frames.extend(
             self.events
@@ -330,8 +331,8 @@ fn worst(
             controls.stick[1],
         )
     };
-    let error_max = level.position_error_m() * ERROR_SHARE
-        + level.delay().as_secs_f64() as f32 * ERROR_M_PER_S;
+    let error_max =
+        level.position_error_m() * ERROR_SHARE + level.delay().as_secs_f64() as f32 * ERROR_M_PER_S;
     let mut worst = (None, error_max);
     for (index, frame) in between
         .iter()

@@ -54,7 +54,9 @@ impl Pressure {
     pub(super) fn detail(&self, distance: Option<f32>, subject: Subject) -> Detail {
         let distance = distance.filter(|_| subject != Subject::Body || self.steps > 0);
         let distance = distance.unwrap_or(0.0).max(1.0) * f32::from(1_u8 << self.steps);
-        let interval = INTERVALS.into_iter().find(|(from, _)| self.steps > 0 && distance >= *from);
+        let interval = INTERVALS
+            .into_iter()
+            .find(|(from, _)| self.steps > 0 && distance >= *from);
         Detail {
             level: LEVEL_DISTANCES.partition_point(|from| distance >= *from) as u8,
             interval: interval.map_or(Micros::ZERO, |(_, interval)| interval),
