@@ -28,7 +28,7 @@ const LEAD: Micros = Micros::from_millis(300);
 const BATCH_ROOMS: usize = 16;
 /// A room is dead if it has lacked a majority for this long. All transactions that it could still
 /// have voted on have then passed their deadline.
-const DEAD_AFTER: Micros = Micros::from_secs(4);
+pub(crate) const DEAD_AFTER: Micros = Micros::from_secs(4);
 /// The time after which a room that has a majority, but no readable state, fails the backup.
 const ROOM_TIME_MAX: Micros = Micros::from_secs(30);
 

@@ -17,6 +17,7 @@ mod collector;
 mod file;
 mod servers;
 
+pub(crate) use self::collector::DEAD_AFTER;
 pub use self::{
     collector::{CollectError, Collected, Collector, DeadRoom},
     file::{InvalidBackup, ServiceBackup, key_id},

@@ -404,7 +404,7 @@ fn recover_room(
             Outcome::Aborted(_) => report.aborted.push(*id),
         }
     }
-    continue_at(&mut world, log.index, stamp, outcomes)?;
+    continue_at(&mut world, log.index, stamp, stamp.physical(), outcomes)?;
     if !world.intents().is_idle() {
         let forget = Record::Forget(world.intents().committed().map(|(id, _)| id).collect());
         // This record runs no steps, and cannot fail.

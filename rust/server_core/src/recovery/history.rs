@@ -7,6 +7,7 @@ use synced_protocol::{
     intent::{Outcome, Record, StoredIntent, TransactionId},
     message::Change,
     store::StoredGroup,
+    time::Micros,
 };
 use synced_world::World;
 
@@ -88,17 +89,19 @@ impl Replayed {
 }
 
 /// Moves a world to the start of a new log, and resolves open transactions there. Each takes one
-/// index, so the versions that they assign have never been seen.
+/// index, so the versions that they assign have never been seen. Every transaction that the room
+/// has lost began up to `lost_until`, and none of that age can still reach it.
 pub(super) fn continue_at(
     world: &mut World,
     start: LogIndex,
     stamp: HlcTimestamp,
+    lost_until: Micros,
     outcomes: impl IntoIterator<Item = (TransactionId, Outcome)>,
 ) -> Result<(), RecoveryError> {
     world.skip_to(start);
     world.skip_player_ids(LOST_IDS);
     // The next recovery must not report the same losses again.
-    world.restore_intent(StoredIntent::SharedSince(stamp.physical()));
+    world.restore_intent(StoredIntent::SharedSince(lost_until));
     for (id, outcome) in outcomes {
         let (index, record) = (world.log_index().next(), Record::Resolve { id, outcome });
         world

@@ -17,7 +17,7 @@ use super::{
     settlement::Settlement,
 };
 use crate::{
-    backup::{DeadRoom, ServiceBackup},
+    backup::{DEAD_AFTER, DeadRoom, ServiceBackup},
     directory::stored::read_directory,
     requests::RecoverRoom,
     room::log::restore::read_snapshot,
@@ -123,6 +123,8 @@ pub(crate) fn revive(
         world,
         LogIndex(request.after.1.0 + INDEX_GAP),
         stamp,
+        // A younger transaction may be waiting for the room, which can then run it and lose it.
+        stamp.physical() - DEAD_AFTER,
         outcomes,
     )
 }
