@@ -24,7 +24,6 @@ impl Downstream {
         counters: &mut Counters,
         mut emit: impl FnMut(SessionEvent),
     ) -> Result<(), DecodeError> {
-        let mut measured = None;
         bundle.read(|item| {
             let (group, record, waited) = match item {
                 BundleItem::Record(group, record, waited) => (group, record, waited),
@@ -63,8 +62,8 @@ impl Downstream {
                 self.trackers
                     .receive_joints(node, stamp, packed, &mut emit)?;
             }
-            // The records of a group are equally late, and those of paused trackers have no level.
-            if level != Level::EXACT && newest > before && measured.replace(group) != Some(group) {
+            // The records of paused trackers have no level.
+            if level != Level::EXACT && newest > before {
                 let mut summary = DatagramSummary::default();
                 summary.observe_motion(
                     before,

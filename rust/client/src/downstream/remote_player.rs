@@ -9,8 +9,8 @@ use crate::{config::PlayoutConfig, inspection::Waits, playout::PlayoutDelay, sta
 const NOTICE_LIFETIME: Micros = Micros::from_millis(800);
 /// The longest network delay that is assumed on the basis of one bundle.
 const GUESS_MAX: Micros = Micros::from_millis(100);
-/// The number of updates over which waits are averaged.
-const AVERAGED_UPDATES: u64 = 8;
+/// The number of records over which waits are averaged.
+const AVERAGED_RECORDS: u64 = 24;
 
 /// Statistics of the datagrams received from one player.
 #[derive(Debug)]
@@ -100,14 +100,16 @@ impl RemotePlayer {
     pub(super) fn measure(&mut self, new: Waits) -> Micros {
         let mean = self.waits.get_or_insert(new);
         let excess = new.interval.since(mean.interval);
-        let is_gap = excess.0 > mean.interval.0 / 2;
+        // A level that does not divide the sender's frames has uneven intervals without any loss.
+        let is_gap =
+            excess.0 > mean.interval.0 / 2 && new.interval.0 > self.level.interval().0 * 7 / 4;
         for (mean, new) in [
             (&mut mean.interval, new.interval),
             (&mut mean.uplink, new.uplink),
             (&mut mean.server, new.server),
             (&mut mean.downlink, new.downlink),
         ] {
-            mean.0 = mean.0 - mean.0 / AVERAGED_UPDATES + new.0 / AVERAGED_UPDATES;
+            mean.0 = mean.0 - mean.0 / AVERAGED_RECORDS + new.0 / AVERAGED_RECORDS;
         }
         mean.is_reduced = new.is_reduced;
         if is_gap { excess } else { Micros::ZERO }

@@ -5,7 +5,7 @@ use godot::{
     classes::{Node, Node3D, XrOrigin3D, XrServer},
     prelude::*,
 };
-use synced_protocol::{curve::rotation::angle_between, input::Pose};
+use synced_protocol::{curve::rotation::angle_between, input::Pose, time::Micros};
 
 use crate::{
     engine::{hierarchy::self_and_ancestors, math},
@@ -15,10 +15,13 @@ use crate::{
 
 /// The smallest steps of an `XROrigin3D` that are a teleport or a snap turn, in meters and radians.
 const ORIGIN_STEPS_MIN: [f32; 2] = [0.25, 9.0_f32.to_radians()];
-/// Such a step is also this many times larger than the recent ones, unlike that of a vehicle.
+/// Such a step is also this many times faster than the recent ones, unlike that of a vehicle or of
+/// a long frame.
 const STEP_GROWTH_MIN: f32 = 3.0;
-/// The recent step shrinks by this factor per frame, which bridges frames without a physics tick.
+/// The recent speed shrinks by this factor per frame, which bridges frames without a physics tick.
 const STEP_DECAY: f32 = 0.75;
+/// A smaller relative change of the world scale is a step of an animation.
+const SCALE_STEP_MIN: f64 = 0.1;
 
 /// The jumps of the present frame.
 #[derive(Debug, Default)]
@@ -50,14 +53,17 @@ impl Jumps {
         let server = has_trackers.then(XrServer::singleton);
         let space = server.map(|it| (it.get_reference_frame(), it.get_world_scale()));
         let spaces = std::mem::replace(&mut self.space, space).zip(space);
-        let has_changed = spaces.is_some_and(|(before, after)| before != after);
+        let has_changed = spaces.is_some_and(|(before, after)| {
+            before.0 != after.0 || (after.1 / before.1 - 1.0).abs() > SCALE_STEP_MIN
+        });
         self.was_recentered = self.is_recentered;
         self.is_recentered = openxr::take_recentered() || has_changed;
 
         let part = seen
             .map(|it| it.clone().upcast())
             .or_else(|| part_of_rig(state));
-        self.has_rig_jumped = self.follow_origin(part.as_ref().and_then(origin_of))
+        self.has_rig_jumped = self
+            .follow_origin(state.clock.now(), part.as_ref().and_then(origin_of))
             || part.is_some_and(|part| self.is_teleported(&part));
     }
 
@@ -92,7 +98,7 @@ impl Jumps {
     }
 
     /// Returns whether the origin has jumped. Neither Godot nor XR Tools signals a snap turn.
-    fn follow_origin(&mut self, origin: Option<Gd<XrOrigin3D>>) -> bool {
+    fn follow_origin(&mut self, now: Micros, origin: Option<Gd<XrOrigin3D>>) -> bool {
         let known = self.origin.take();
         let Some(origin) = origin else { return false };
         let (id, pose) = (
@@ -103,7 +109,7 @@ impl Jumps {
         let (_, motion) = self
             .origin
             .insert(known.unwrap_or((id, OriginMotion::at(pose))));
-        motion.jumps_to(pose)
+        motion.jumps_to(now, pose)
     }
 }
 
@@ -125,19 +131,23 @@ fn origin_of(node: &Gd<Node>) -> Option<Gd<XrOrigin3D>> {
 #[derive(Debug)]
 struct OriginMotion {
     pose: Pose,
-    /// In meters and radians.
-    recent_steps: [f32; 2],
+    at: Micros,
+    /// In meters and radians per second.
+    recent_speeds: [f32; 2],
 }
 
 impl OriginMotion {
     const fn at(pose: Pose) -> Self {
         Self {
             pose,
-            recent_steps: [0.0; 2],
+            at: Micros::ZERO,
+            recent_speeds: [0.0; 2],
         }
     }
 
-    fn jumps_to(&mut self, pose: Pose) -> bool {
+    fn jumps_to(&mut self, now: Micros, pose: Pose) -> bool {
+        let elapsed = now.since(std::mem::replace(&mut self.at, now));
+        let seconds = elapsed.max(Micros::from_millis(1)).as_secs_f64() as f32;
         let before = std::mem::replace(&mut self.pose, pose);
         let steps = [
             before.position.distance(pose.position),
@@ -145,15 +155,15 @@ impl OriginMotion {
         ];
         let mut is_jump = false;
         for ((recent, step), min) in self
-            .recent_steps
+            .recent_speeds
             .iter_mut()
             .zip(steps)
             .zip(ORIGIN_STEPS_MIN)
         {
-            let limit = min.max(STEP_GROWTH_MIN * *recent);
+            let limit = min.max(STEP_GROWTH_MIN * *recent * seconds);
             is_jump |= step > limit;
             // The limit keeps a far jump from hiding the next one.
-            *recent = step.min(limit).max(STEP_DECAY * *recent);
+            *recent = (step.min(limit) / seconds).max(STEP_DECAY * *recent);
         }
         is_jump
     }
@@ -170,12 +180,27 @@ mod tests {
         let mut motion = OriginMotion::at(Pose::default());
         let frames = (0..40).filter(|frame| {
             let (meters, degrees) = path(*frame);
-            motion.jumps_to(Pose {
-                position: Vec3::X * f32::from(meters),
-                orientation: Quat::from_rotation_y(f32::from(degrees).to_radians()),
-            })
+            motion.jumps_to(
+                Micros::from_millis(10 * u64::from(*frame)),
+                Pose {
+                    position: Vec3::X * f32::from(meters),
+                    orientation: Quat::from_rotation_y(f32::from(degrees).to_radians()),
+                },
+            )
         });
         frames.collect()
+    }
+
+    #[test]
+    fn a_long_frame_during_a_smooth_turn_is_no_jump() {
+        let mut motion = OriginMotion::at(Pose::default());
+        for ms in [0, 11, 22, 33, 150, 161] {
+            let pose = Pose {
+                orientation: Quat::from_rotation_y(0.003 * ms as f32),
+                ..Pose::default()
+            };
+            assert!(!motion.jumps_to(Micros::from_millis(ms), pose));
+        }
     }
 
     #[test]

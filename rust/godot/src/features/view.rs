@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::grab::Grabs;
+use super::{grab::Grabs, held::is_holdable};
 use crate::{
     engine::viewpoint,
     scene::{declaration, report, view},
@@ -181,7 +181,10 @@ fn tracking(state: &SessionState, grabs: &Grabs, id: NodeId) -> Tracking {
         return Tracking::Idle;
     }
     // The grip detection reports when the node leaves the hand.
-    if ownership.is_owned_by(me) && matches!(known.location(), Some(Location::InHand(..))) {
+    if ownership.is_owned_by(me)
+        && matches!(known.location(), Some(Location::InHand(..)))
+        && is_holdable(state, id)
+    {
         return Tracking::Watched;
     }
     let hand = is_mine.then(|| grabs.hand_holding(node.handle())).flatten();

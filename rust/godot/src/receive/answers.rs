@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Limit, Rejection},
     value::Value,
+    view::Location,
 };
 
 use super::{
@@ -287,6 +288,14 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         OptimisticChange::Visibility(node) => {
             session.with(|state| audience::reconcile(state, node))
         }
+        // Other players still show the node in the hand, so the detection must report it again.
+        OptimisticChange::LeaveHand(node, hand, grip) => session.with(|state| {
+            if state.replicated.is_owned_by(node, state.connection.me()) {
+                state
+                    .replicated
+                    .set_location(node, Some(Location::InHand(hand, grip)));
+            }
+        }),
         OptimisticChange::Locate
         | OptimisticChange::Call(_)
         | OptimisticChange::AuthorityCall(..)

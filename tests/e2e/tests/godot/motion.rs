@@ -255,7 +255,9 @@ fn session_time_and_platforms_advance_by_even_steps_in_physics_ticks() -> Outcom
     let session = GameSession::begin("motion-ticks")?;
     let [mut ann, mut ben] = stage(
         &session,
-        r#"world.add("Lift", AnimatableBody3D.new(), ["position"])
+        // The delay must cover the stalls of a busy machine, which are uneven steps too.
+        r#"SyncedSession.playout_delay_min_msec = 200
+world.add("Lift", AnimatableBody3D.new(), ["position"])
 world.add("Raft", AnimatableBody2D.new(), ["position"])"#,
     )?;
     ann.run(
@@ -276,7 +278,7 @@ world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0
     )?;
     ben.until("world.seen.Time.size() > 300")?;
     for (name, values) in seen(&mut ben)? {
-        // The playout delay adapts during the first second.
+        // The clocks settle during the first second.
         let values = values[60..].to_vec();
         let changes = values.windows(3);
         let changes = changes.map(|it| (it[2] - 2.0 * it[1] + it[0]).abs());

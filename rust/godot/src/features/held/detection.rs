@@ -88,17 +88,20 @@ impl GripDetector {
             };
             let reported = state.replicated.get(*id).and_then(|node| node.location());
             let changed = candidate.follow(geometry::global(&root), &self.hands, reported, frame);
-            nodes.extend(changed.map(|location| (*id, location)));
+            nodes.extend(changed.map(|location| (*id, reported, location)));
             frame.now.since(candidate.streamed_at) < GRIP_INTERVAL
         });
-        if !nodes.is_empty() && state.connection.is_joined() {
-            for &(id, location) in &nodes {
-                state.replicated.set_location(id, Some(location));
-            }
-            state.propose(Proposal::new(
-                Mutation::Locate { nodes },
-                OptimisticChange::Locate,
-            ));
+        if !state.connection.is_joined() {
+            return;
+        }
+        for (id, before, location) in nodes {
+            let change = match before {
+                Some(Location::InHand(hand, grip)) => OptimisticChange::LeaveHand(id, hand, grip),
+                _ => OptimisticChange::Locate,
+            };
+            state.replicated.set_location(id, Some(location));
+            let nodes = vec![(id, location)];
+            state.propose(Proposal::new(Mutation::Locate { nodes }, change));
         }
     }
 

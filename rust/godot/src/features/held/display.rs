@@ -71,11 +71,13 @@ impl HeldDisplay {
             let displaced = session.with(|state| {
                 let root = followed(state, id)?;
                 let global = root.get_global_transform();
-                let shown = displace(global, object.pose(state, math::pose(global)))?;
+                let shown = displace(global, object.pose(state, math::pose(global)));
                 Some((root, shown, is_simulated(state, id)))
             });
             if let Some((root, shown, is_simulated)) = displaced {
-                self.overlays.extend(Overlay::show(root.clone(), shown));
+                self.overlays
+                    .extend(shown.and_then(|shown| Overlay::show(root.clone(), shown)));
+                // Also without a displacement, because the last frame may have had one.
                 if !is_simulated {
                     physics_interpolation::skip(&root);
                 }

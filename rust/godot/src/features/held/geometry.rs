@@ -1,7 +1,10 @@
 //! The poses of hands and of the objects in them.
 
 use godot::{classes::Node3D, prelude::*};
-use synced_protocol::{id::NodeId, view::Grip};
+use synced_protocol::{
+    id::NodeId,
+    view::{Grip, Location},
+};
 
 use crate::{engine::math, state::SessionState};
 
@@ -25,7 +28,24 @@ pub(super) fn root(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
 pub(super) fn object(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
     let node = state.scene.get(id)?;
     let is_movable = node.tracker().is_none() && node.config().streams_any(&POSITIONS);
-    is_movable.then(|| root(state, id))?
+    (is_movable && !is_carried(state, id)).then(|| root(state, id))?
+}
+
+/// Whether the node can be in a hand, so that the grip detection is in charge of it.
+pub(crate) fn is_holdable(state: &SessionState, id: NodeId) -> bool {
+    object(state, id).is_some()
+}
+
+/// Whether a node follows a hand through an ancestor already, like the slide of a gun.
+fn is_carried(state: &SessionState, id: NodeId) -> bool {
+    state.replicated.ancestry(id).skip(1).any(|above| {
+        let tracker = state
+            .scene
+            .get(above.spawn().node)
+            .and_then(|it| it.tracker());
+        matches!(above.location(), Some(Location::InHand(..)))
+            || tracker.is_some_and(|it| it.is_hand())
+    })
 }
 
 /// The global transform of a node in the tree, without its scale.

@@ -10,3 +10,4 @@ mod overlay;
 
 pub(crate) use detection::GripDetector;
 pub(crate) use display::HeldDisplay;
+pub(crate) use geometry::is_holdable;

@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Mutation, Transaction},
     simulation::SimulationClaim,
+    view::Grip,
 };
 
 use super::synced_property::PropertyKey;
@@ -50,6 +51,8 @@ pub(crate) enum OptimisticChange {
     Visibility(NodeId),
     /// Reports the locations of nodes with a radius, or in a hand.
     Locate,
+    /// Reports that a node has left this hand and grip.
+    LeaveHand(NodeId, NodeId, Grip),
 }
 
 /// What a script has asked of another room, for messages.
@@ -83,6 +86,7 @@ impl OptimisticChange {
                 | Self::EndScene(_)
                 | Self::EffectEnd(_)
                 | Self::Locate
+                | Self::LeaveHand(..)
         );
         is_automatic && !is_reset
     }
@@ -107,7 +111,7 @@ impl OptimisticChange {
             | Self::Step(node) => *node,
             Self::InRoom(_) => NodeId::ROOT,
             // No node has this id, so none counts as pending while locations are reported.
-            Self::Locate => NodeId(u64::MAX),
+            Self::Locate | Self::LeaveHand(..) => NodeId(u64::MAX),
         }
     }
 }

@@ -20,6 +20,8 @@ const NEW_FRAMES_MAX: usize = MAX_RECORD_FRAMES - EVENTS_MAX;
 const REPEATS: u8 = 2;
 /// Events are repeated as if the interval were at least this long, because losses come in bursts.
 const EVENT_INTERVAL_MIN: Micros = Micros::from_millis(40);
+/// A jump is repeated for at least this long. A receiver that misses it shows the hand in flight.
+const JUMP_REPEAT_TIME: Micros = Micros::from_millis(500);
 /// A curve may err by this many meters per second of its level's delay. The delay itself puts a
 /// lively hand twice as far from where it is, so bytes are better spent on a higher rate.
 const ERROR_M_PER_S: f32 = 0.35;
@@ -210,14 +212,19 @@ impl Track {
             REPEATS
         };
 
-        let repeated = sent_until - Micros(interval.max(EVENT_INTERVAL_MIN).0 * u64::from(REPEATS))
-            ..=sent_until;
+        let span = Micros(interval.max(EVENT_INTERVAL_MIN).0 * u64::from(REPEATS));
+        let is_repeated = |event: &&InputFrame| {
+            let span = if event.is_jump {
+                span.max(JUMP_REPEAT_TIME)
+            } else {
+                span
+            };
+            (sent_until - span..=sent_until).contains(&event.sampled_at)
+        };
         reducer.frames.clear();
-        reducer.frames.extend(
-            self.events
-                .iter()
-                .filter(|event| repeated.contains(&event.sampled_at)),
-        );
+        reducer
+            .frames
+            .extend(self.events.iter().filter(is_repeated));
         reducer.select(level, cursor.anchor, new);
         cursor.anchor = reducer
             .kept
