@@ -1,5 +1,7 @@
 //! Reads samples from a capture thread, and converts and thins them for sending.
 
+use std::ops::Range;
+
 use rtrb::Consumer;
 use synced_protocol::{
     input::{InputFrame, Level, Precision},
@@ -15,6 +17,9 @@ use crate::{clock::ClockSync, limits::TRACKER_BACKLOG_MAX, stats::SessionMeter};
 
 /// A source whose samples are further apart is taken to follow the game's frames.
 const FRAME_MIN: Micros = Micros::from_millis(5);
+/// A sample this far ahead of `now` was taken while the reading thread was suspended. One that is
+/// less ahead may have a physics tick's time, and one that is further ahead has a wrong time.
+const TAKEN_MEANWHILE: Range<Micros> = Micros::from_millis(20)..Micros::from_secs(5);
 
 /// The source of a tracker's samples.
 #[derive(Debug)]
@@ -90,7 +95,17 @@ impl SampleSource {
         let settled = self.read.len().saturating_sub(1);
         self.read.drain(..settled);
         let from = self.read.len();
-        while let Ok(frame) = self.source.pop() {
+        // Clamping the time of later samples would drop them, or make the hand seem to jump.
+        let mut later = TAKEN_MEANWHILE;
+        while self
+            .source
+            .peek()
+            .is_ok_and(|it| !later.contains(&it.sampled_at.since(now)))
+            && let Ok(frame) = self.source.pop()
+        {
+            if frame.sampled_at >= now {
+                later.start = Micros(1);
+            }
             self.convert(frame, now, clock);
         }
         meter.counters.samples_captured += (self.read.len() - from) as u64;

@@ -79,6 +79,18 @@ fn a_future_sample_is_clamped_to_now_and_blocks_nothing() {
 }
 
 #[test]
+fn samples_that_are_taken_while_the_reader_is_suspended_are_not_lost() {
+    let mut test = UpstreamTest::new(all_samples());
+    let mut hand = test.tracker(HAND);
+    for ms in [10, 11, 12, 90, 91] {
+        hand.push(sample(test.now + Micros::from_millis(ms)))
+            .unwrap();
+    }
+    test.run_for(Micros::from_millis(200));
+    assert_eq!(received_without(&test, 0, 0, HAND).len(), 5);
+}
+
+#[test]
 fn a_detached_tracker_sends_its_last_samples_with_full_redundancy() {
     let mut test = UpstreamTest::new(all_samples());
     let mut hands = [test.tracker(HAND)];
