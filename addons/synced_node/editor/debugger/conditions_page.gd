@@ -10,7 +10,7 @@ const Style := preload("style.gd")
 const FIELDS := {
 	"round_trip_msec": ["Added Round Trip", "ms", 2000.0, 0.0],
 	"jitter_msec": ["Jitter", "ms", 1000.0, 0.0],
-	"stall_msec": ["Wi-Fi Stalls", "ms", 300.0, 0.0],
+	"stall_msec": ["Wi-Fi Bursts", "ms", 300.0, 0.0],
 	"loss_percent": ["Packet Loss", "%", 100.0, 0.0],
 	"bandwidth_kbps": ["Bandwidth (0: Unlimited)", "kbit/s", 1_000_000.0, 0.0],
 	"outage_msec": ["Repeating Outage", "ms", 3_600_000.0, 0.0],

@@ -25,7 +25,7 @@ const AGE_LAYOUT: Array[Array] = [
 	["Uplink", 90, HORIZONTAL_ALIGNMENT_RIGHT, "From the player to the server."],
 	["Server", 90, HORIZONTAL_ALIGNMENT_RIGHT, "The wait in the server."],
 	["Downlink", 100, HORIZONTAL_ALIGNMENT_RIGHT, "From the server to this game."],
-	["Jitter Buffer", 110, HORIZONTAL_ALIGNMENT_RIGHT, "The rest of the playout delay, which covers late packets."],
+	["Jitter Buffer", 110, HORIZONTAL_ALIGNMENT_RIGHT, "The rest of the playout delay, which covers late packets. It is highlighted while updates arrive too late."],
 	["Display", 100, HORIZONTAL_ALIGNMENT_RIGHT, "From the frame until the headset shows it. Only OpenXR reports this."],
 	["Prediction", 110, HORIZONTAL_ALIGNMENT_RIGHT, "The time that prediction makes up for, at most SyncedSession.prediction_max_msec."],
 ]
@@ -115,3 +115,4 @@ func _fill_age(row: TreeItem, id: int, age: Dictionary) -> void:
 	for index in AGE_KEYS.size():
 		row.set_text(1 + index, Style.msec(age[AGE_KEYS[index]]))
 	_ages.set_warning(row, 1 + AGE_KEYS.find("interval"), age["is_reduced"])
+	_ages.set_warning(row, 1 + AGE_KEYS.find("buffer"), age["is_late"])

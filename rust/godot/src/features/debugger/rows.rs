@@ -90,7 +90,9 @@ fn players(state: &SessionState, inspection: &Inspection) -> VarArray {
         let link = link(entry);
         let percent = |loss: Loss| 100.0 * f64::from(loss.ratio());
         let loss = link.and_then(|it| it.loss).map_or(f64::NAN, percent);
-        let delay = link.and_then(|it| it.delay).map_or(f64::NAN, msec);
+        let delay = link.and_then(|it| it.delay).map_or(f64::NAN, |_| {
+            msec(state.clock.now() - state.clock.shown_at(entry.player))
+        });
         let jitter = link.map_or(f64::NAN, |it| msec(it.jitter));
         let age = link.and_then(|it| age(state, &it)).unwrap_or_default();
         varray![
@@ -106,6 +108,9 @@ fn players(state: &SessionState, inspection: &Inspection) -> VarArray {
     entries.into_iter().take(PLAYERS_MAX).map(row).collect()
 }
 
+/// Extrapolation hides updates that are less late than this, in milliseconds.
+const LATE_MSEC_MIN: f64 = 20.0;
+
 /// Returns the age of a player's displayed trackers and its parts, in milliseconds.
 fn age(state: &SessionState, link: &PlayerLink) -> Option<VarDictionary> {
     let (clock, waits) = (&state.clock, link.waits?);
@@ -120,12 +125,14 @@ fn age(state: &SessionState, link: &PlayerLink) -> Option<VarDictionary> {
     let transit =
         msec(waits.interval) + msec(waits.uplink) + msec(waits.server) + msec(waits.downlink);
     Some(vdict! {
-        "age" => delay + display - prediction,
+        // A playout time that no update has reached does not make the hands any newer.
+        "age" => delay.max(transit) + display - prediction,
         "interval" => msec(waits.interval),
         "uplink" => msec(waits.uplink),
         "server" => msec(waits.server),
         "downlink" => msec(waits.downlink),
-        "buffer" => delay - transit,
+        "buffer" => (delay - transit).max(0.0),
+        "is_late" => transit > delay + LATE_MSEC_MIN,
         "display" => display,
         "prediction" => 0.0 - prediction,
         "is_reduced" => waits.is_reduced,
