@@ -318,6 +318,7 @@ impl Room {
 
         self.voice.flush(io);
         self.live.flush_trackers(&self.views, io);
+        self.voice.flush_to(self.live.take_served(), io);
         self.log.continue_snapshot(io);
         if let Some(repaired) = self.agreement.tick(&self.world, io) {
             self.send_players_to(None, io);
@@ -426,6 +427,7 @@ impl Room {
         {
             io.gateway.close(id, CloseCode::Malformed);
         }
+        self.voice.flush_to(self.live.take_served(), io);
     }
 
     pub(crate) fn on_values(
@@ -779,8 +781,11 @@ impl Room {
             }
             RoomMessage::LiveValues(values) => self.live.store_replicated(values, io),
             RoomMessage::Relayed { player, hlc, live } => {
-                self.live
-                    .on_relayed(player, hlc, &live, &self.world, &self.views, io)
+                let result = self
+                    .live
+                    .on_relayed(player, hlc, &live, &self.world, &self.views, io);
+                self.voice.flush_to(self.live.take_served(), io);
+                result
             }
         };
         if let Err(error) = result {

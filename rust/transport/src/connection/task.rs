@@ -10,7 +10,7 @@ use std::{
 use bytes::Bytes;
 use quinn::{ConnectionError, RecvStream, SendStream, Side};
 use synced_protocol::{limits::MAX_DATAGRAM_BYTES, link::CloseCode};
-use tokio::{sync::mpsc, time};
+use tokio::{sync::mpsc, task::JoinSet, time};
 
 use super::{
     event::{BidiStream, ConnectionEnd, ConnectionEvent, ConnectionKey, EstablishedConnection},
@@ -46,7 +46,7 @@ pub(super) struct ConnectionTask<I, C> {
     context: Arc<TaskContext<I, C>>,
 }
 
-impl<I: Copy, C> ConnectionTask<I, C> {
+impl<I: Copy + Send + Sync + 'static, C: Send + 'static> ConnectionTask<I, C> {
     pub(super) fn new(
         key: ConnectionKey<I>,
         handle: Arc<ConnectionHandle>,
@@ -94,9 +94,13 @@ impl<I: Copy, C> ConnectionTask<I, C> {
             },
         };
         let (bulk_send, bulk_receive) = bulk.unzip();
+        // In this task, each datagram would cause a poll of all streams too.
+        let mut datagrams = JoinSet::new();
+        let reader = Self::new(self.key, self.handle.clone(), self.context.clone());
+        datagrams.spawn(async move { reader.read_datagrams().await });
         tokio::select! {
             biased;
-            end = self.read_datagrams() => end,
+            Some(Ok(end)) = datagrams.join_next() => end,
             end = self.read_streams(receive, bulk_receive) => end,
             end = self.write_streams(send, bulk_send) => end,
             end = self.report_bandwidth() => end,

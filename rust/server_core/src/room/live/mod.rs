@@ -356,6 +356,11 @@ impl LiveLane {
         );
     }
 
+    /// Returns the connections that were sent reduced trackers since the last call.
+    pub(super) fn take_served(&mut self) -> impl Iterator<Item = ConnectionId> {
+        self.fanout.take_served()
+    }
+
     /// Stores the positions that a player of any server has reported.
     pub(super) fn on_positions(
         &mut self,

@@ -38,6 +38,7 @@ pub(super) struct Listener {
     settings: VoiceSettings,
     slots: Vec<Slot>,
     pending: Vec<Bytes>,
+    pending_since: Option<Micros>,
 }
 
 impl Listener {
@@ -47,6 +48,7 @@ impl Listener {
             settings: VoiceSettings::default(),
             slots: Vec::new(),
             pending: Vec::new(),
+            pending_since: None,
         }
     }
 
@@ -110,6 +112,7 @@ impl Listener {
             return;
         }
         self.pending.push(datagram.clone());
+        self.pending_since.get_or_insert(now);
     }
 
     /// Returns the slot that a speaker gets when none is free. Loudness is only a claim, so a site
@@ -140,7 +143,13 @@ impl Listener {
         quietest(&|slot| !has_share && held(slot.site) > share).or_else(|| quietest(&is_drowned))
     }
 
+    /// The local time at which the oldest queued frame arrived.
+    pub(super) const fn pending_since(&self) -> Option<Micros> {
+        self.pending_since
+    }
+
     pub(super) fn take_pending(&mut self) -> impl ExactSizeIterator<Item = Bytes> {
+        self.pending_since = None;
         self.pending.drain(..)
     }
 }

@@ -26,9 +26,10 @@ use self::{
     speaker::Speaker,
 };
 use super::{io::RoomIo, views::Views};
+use crate::timers::earliest;
 
-/// With more listeners, frames are collected for one [`FRAME_DURATION`], so that those for one
-/// listener share a packet.
+/// With more listeners, a frame waits at most one [`FRAME_DURATION`] to share a packet with the
+/// listener's next trackers or with other frames.
 const UNBATCHED_LISTENERS_MAX: usize = 24;
 /// The bytes per second that a speaker takes at the default bitrate.
 const SPEAKER_RATE: f32 = 5_000.0;
@@ -153,10 +154,7 @@ impl VoiceRelay {
             let affordable = (io.gateway.voice_rate(id) / SPEAKER_RATE) as usize;
             listener.offer(now, candidate, affordable.max(1), &datagram);
         }
-        if self.listeners.len() <= UNBATCHED_LISTENERS_MAX {
-            self.flush_at = Some(now);
-        }
-        self.flush_at.get_or_insert(now + FRAME_DURATION);
+        self.flush_at = earliest([self.flush_at, Some(now + self.wait_max())]);
         self.flush(io);
         true
     }
@@ -167,10 +165,38 @@ impl VoiceRelay {
 
     /// Sends the collected frames if they are due.
     pub(super) fn flush(&mut self, io: &mut RoomIo<'_>) {
-        if self.flush_at.take_if(|at| *at <= io.now).is_some() {
-            for (&id, listener) in &mut self.listeners {
+        if self.flush_at.take_if(|at| *at <= io.now).is_none() {
+            return;
+        }
+        let wait_max = self.wait_max();
+        for (&id, listener) in &mut self.listeners {
+            match listener.pending_since().map(|since| since + wait_max) {
+                Some(due_at) if due_at <= io.now => {
+                    io.gateway.send_voice(io.now, id, listener.take_pending())
+                }
+                due_at => self.flush_at = earliest([self.flush_at, due_at]),
+            }
+        }
+    }
+
+    /// Sends the collected frames of the connections for which a packet is about to leave anyway.
+    pub(super) fn flush_to(
+        &mut self,
+        ids: impl Iterator<Item = ConnectionId>,
+        io: &mut RoomIo<'_>,
+    ) {
+        for id in ids.filter(|_| self.flush_at.is_some()) {
+            if let Some(listener) = self.listeners.get_mut(&id) {
                 io.gateway.send_voice(io.now, id, listener.take_pending());
             }
+        }
+    }
+
+    fn wait_max(&self) -> Micros {
+        if self.listeners.len() <= UNBATCHED_LISTENERS_MAX {
+            Micros::ZERO
+        } else {
+            FRAME_DURATION
         }
     }
 }

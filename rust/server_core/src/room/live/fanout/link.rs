@@ -56,7 +56,7 @@ impl Link {
         let mean = self.mean_distance_m.get_or_insert(distance_m);
         let seconds = elapsed.as_secs_f64() as f32;
         *mean += (distance_m - *mean) * seconds / (seconds + LOOKAHEAD_S);
-        (*mean - distance_m).clamp(0.0, distance_m / 3.0)
+        (*mean - distance_m).clamp(0.0, distance_m / 2.0)
     }
 
     /// Moves toward a level, and returns the current one. A coarser level waits until the receiver

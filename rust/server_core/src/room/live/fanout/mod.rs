@@ -14,9 +14,11 @@ mod plan;
 mod queue;
 mod schedule;
 mod sender;
+mod survey;
 mod track;
+mod update;
 
-use std::{collections::BTreeMap, iter, slice};
+use std::{collections::BTreeMap, iter};
 
 use bytes::{Bytes, BytesMut};
 use synced_protocol::{
@@ -35,7 +37,8 @@ use self::{
     plan::Candidate,
     queue::Queue,
     schedule::{PacketBudget, Schedule},
-    sender::{Encoder, PAUSE, Sender, share},
+    sender::{Encoder, PAUSE, Sender},
+    survey::Survey,
 };
 use super::{positions::NodePositions, relay::RelayWriter};
 use crate::{
@@ -58,6 +61,8 @@ const IDLE: Micros = Micros::from_millis(1_500);
 /// How often a paused tracker is sent after entering a view. A datagram may be lost, or overtake
 /// the node.
 const ENTRY_REPEATS: u8 = 3;
+/// Datagrams share buffers of this size.
+const CHUNK_BYTES: usize = 32 * 1024;
 
 #[derive(Debug, Default)]
 pub(super) struct Fanout {
@@ -74,7 +79,11 @@ pub(super) struct Fanout {
     partners: Partners,
     report_at: Micros,
     encoder: Encoder,
+    survey: Survey,
     candidates: Vec<Candidate>,
+    /// The connections that have just been sent a bundle, and the bundles for one of them.
+    served: Vec<ConnectionId>,
+    bundles: Vec<Bytes>,
     bundle: BundleWriter,
     demand: Vec<u8>,
     chunk: BytesMut,
@@ -300,6 +309,8 @@ impl Fanout {
                     sender.links_mut().push(Link::default());
                 }
                 let index = self.receivers.len() - 1;
+                self.survey
+                    .renew(self.senders.values(), surroundings.positions);
                 self.plan(now, index, surroundings, gateway);
                 // Spread the later plans of players who arrive together.
                 self.receivers[index].plan_at =
@@ -313,6 +324,11 @@ impl Fanout {
 impl Fanout {
     pub(super) fn deadline(&self) -> Option<Micros> {
         earliest([self.tick_at, self.send_at])
+    }
+
+    /// Returns the connections that were sent a bundle since the last call.
+    pub(super) fn take_served(&mut self) -> impl Iterator<Item = ConnectionId> {
+        self.served.drain(..)
     }
 
     /// Sends the bundles and demands that are due.
@@ -331,6 +347,10 @@ impl Fanout {
     /// Renews plans and demands, and repeats the last records of paused senders.
     fn maintain(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
         let now = io.now;
+        if self.receivers.iter().any(|it| it.plan_at <= now) {
+            self.survey
+                .renew(self.senders.values(), surroundings.positions);
+        }
         for index in 0..self.receivers.len() {
             if self.receivers[index].plan_at <= now {
                 self.plan(now, index, surroundings, io.gateway);
@@ -356,7 +376,7 @@ impl Fanout {
         self.tick_at = is_active.then_some(now + TICK);
     }
 
-    /// Chooses the levels of one receiver.
+    /// Chooses the levels of one receiver. The survey must be current.
     fn plan(
         &mut self,
         now: Micros,
@@ -374,20 +394,18 @@ impl Fanout {
         let elapsed = now.since(receiver.planned_at);
         let partners = self.partners.of(now, receiver.player);
         self.candidates.clear();
-        for (&player, sender) in &mut self.senders {
+        for ((&player, sender), (rates, trackers)) in
+            self.senders.iter_mut().zip(self.survey.senders())
+        {
             let (mut is_shown, mut wanted, mut distance_m) = (false, 0_u8, None::<f32>);
-            for track in sender
-                .tracks()
+            for &(node, position) in trackers
                 .iter()
-                .filter(|track| player != receiver.player && view.shows(track.node()))
+                .filter(|(node, _)| player != receiver.player && view.shows(*node))
             {
                 is_shown = true;
-                if unsubscribed.is_none_or(|it| !it.contains(track.node())) {
+                if unsubscribed.is_none_or(|it| !it.contains(node)) {
                     wanted += 1;
-                    let distance = surroundings
-                        .positions
-                        .get(track.node())
-                        .and_then(|position| observers.distance_to(position));
+                    let distance = position.and_then(|position| observers.distance_to(position));
                     distance_m = distance_m.into_iter().chain(distance).reduce(f32::min);
                 }
             }
@@ -395,8 +413,8 @@ impl Fanout {
                 sender.links_mut()[index].close();
             } else if wanted > 0 {
                 let is_active = now.since(sender.heard_at()) < IDLE;
-                let part = f32::from(wanted * u8::from(is_active)) / sender.tracks().len() as f32;
-                let rates = sender.rates().map(|rate| rate * part);
+                let part = f32::from(wanted * u8::from(is_active)) / trackers.len() as f32;
+                let rates = rates.map(|rate| rate * part);
                 self.candidates.push(Candidate {
                     player,
                     distance_m,
@@ -444,10 +462,10 @@ impl Fanout {
                 .nodes
                 .get(node)
                 .and_then(|player| self.senders.get(player));
-            if let Some(record) =
+            if let Some(update) =
                 sender.and_then(|it| it.encode_paused(now, *node, &mut self.encoder))
             {
-                receiver.queue.push(slice::from_ref(&record), 1.0);
+                receiver.queue.push(&update, 1.0);
             }
             *repeats -= 1;
             *repeats > 0
@@ -508,18 +526,21 @@ impl Fanout {
         let allowance = gateway.live_allowance(now, id, class);
         if allowance >= BUNDLE_BYTES_MIN {
             let (view, unsubscribed) = (surroundings.views.of(id), gateway.unsubscribed(id));
-            receiver.queue.retain(|node| {
-                view.shows(node) && unsubscribed.is_none_or(|it| !it.contains(node))
-            });
+            let is_shown =
+                |node| view.shows(node) && unsubscribed.is_none_or(|it| !it.contains(node));
             let times = Now {
                 local: now,
                 session: io.cluster.session_time(now),
             };
             receiver
                 .queue
-                .flush(times, allowance, &mut self.bundle, |bundle| {
-                    gateway.send_live(now, id, class, share(&mut self.chunk, bundle))
+                .flush(times, allowance, is_shown, &mut self.bundle, |bundle| {
+                    self.bundles.push(share(&mut self.chunk, bundle))
                 });
+            self.served.extend(self.bundles.first().map(|_| id));
+            for bundle in self.bundles.drain(..) {
+                gateway.send_live(now, id, class, bundle);
+            }
         }
         if !receiver.queue.is_empty() {
             receiver.schedule.defer(now);
@@ -558,24 +579,29 @@ fn queue_records(
     encoder: &mut Encoder,
     receivers: &mut [Receiver],
 ) -> Option<Micros> {
-    sender.encode(now, encoder);
-    let mut updates = [&[][..]; Level::COUNT];
-    Level::all().for_each(|level| updates[level.index()] = encoder.updates(level));
-    if updates.iter().all(|updates| updates.is_empty()) {
+    let updates = sender.encode(now, encoder);
+    if updates.iter().all(Option::is_none) {
         return None;
     }
     let mut send_at = None;
     for (link, receiver) in sender.links_mut().iter_mut().zip(receivers) {
         if let Some(level) = link.level()
-            && !updates[level.index()].is_empty()
+            && let Some(update) = &updates[level.index()]
         {
-            receiver
-                .queue
-                .push(updates[level.index()], link.distance_m());
+            receiver.queue.push(update, link.distance_m());
             receiver.schedule.on_update(now, level);
             send_at = earliest([send_at, receiver.schedule.send_at()]);
             link.on_updated();
         }
     }
     send_at
+}
+
+/// Copies bytes into a shared buffer, to save allocations.
+fn share(chunk: &mut BytesMut, bytes: &[u8]) -> Bytes {
+    if chunk.capacity() < bytes.len() {
+        chunk.reserve(CHUNK_BYTES);
+    }
+    chunk.extend_from_slice(bytes);
+    chunk.split().freeze()
 }

@@ -1,6 +1,7 @@
 //! One player's trackers, encoded once for each level that a receiver uses.
 
-use bytes::{Bytes, BytesMut};
+use std::sync::Arc;
+
 use synced_protocol::{
     id::{NodeId, PlayerId, mix},
     input::{InputFrame, Level},
@@ -11,13 +12,11 @@ use synced_protocol::{
 
 use super::{
     link::Link,
-    queue::QueuedRecord,
     track::{Reducer, Track, whole_millisecond},
+    update::{Update, UpdatePool},
 };
 use crate::config::{DETAIL_PLAN_INTERVAL, REDUCED_TRACKERS_MAX};
 
-/// Records and bundles share buffers of this size.
-const CHUNK_BYTES: usize = 32 * 1024;
 /// The assumed size of a record until one has been measured, and the size of a group's header.
 const RECORD_BYTES: f32 = 18.0;
 const GROUP_BYTES: f32 = 4.5;
@@ -63,31 +62,7 @@ struct LevelState {
 #[derive(Debug, Default)]
 pub(super) struct Encoder {
     reducer: Reducer,
-    chunk: BytesMut,
-    /// The records of one sender, ordered by level.
-    updates: Vec<QueuedRecord>,
-}
-
-impl Encoder {
-    /// Returns the records that were encoded last for a level.
-    pub(super) fn updates(&self, level: Level) -> &[QueuedRecord] {
-        let start = self
-            .updates
-            .partition_point(|update| update.group.level < level);
-        &self.updates[start
-            ..self
-                .updates
-                .partition_point(|update| update.group.level <= level)]
-    }
-}
-
-/// Copies bytes into a shared buffer, to save allocations.
-pub(super) fn share(chunk: &mut BytesMut, bytes: &[u8]) -> Bytes {
-    if chunk.capacity() < bytes.len() {
-        chunk.reserve(CHUNK_BYTES);
-    }
-    chunk.extend_from_slice(bytes);
-    chunk.split().freeze()
+    pool: UpdatePool,
 }
 
 impl Sender {
@@ -174,8 +149,12 @@ impl Sender {
 
     /// Encodes the levels that are due. Following the sender's datagrams instead of a timer adds
     /// no delay, and spreads the senders over time.
-    pub(super) fn encode(&mut self, now: Micros, encoder: &mut Encoder) {
-        encoder.updates.clear();
+    pub(super) fn encode(
+        &mut self,
+        now: Micros,
+        encoder: &mut Encoder,
+    ) -> [Option<Arc<Update>>; Level::COUNT] {
+        let mut updates = [const { None }; Level::COUNT];
         let sent_at = self.sent_at + now.since(self.heard_at);
         let time = self
             .tracks
@@ -210,25 +189,20 @@ impl Sender {
                 }
             };
             (state.due_at, state.encoded_at) = (Some(next), sent_at);
-            let (group, mut size) = (
-                Group {
-                    player: self.player,
-                    level,
-                    time,
-                },
-                GROUP_BYTES,
-            );
-            for track in &mut self.tracks {
-                if let Some((record, has_event)) = track.encode(group, &mut encoder.reducer) {
-                    size += record.len() as f32;
-                    let record = share(&mut encoder.chunk, record);
-                    encoder.updates.push(if has_event {
-                        QueuedRecord::with_event(now, group, track.node(), record)
-                    } else {
-                        QueuedRecord::new(now, group, track.node(), record)
-                    });
+            let group = Group {
+                player: self.player,
+                level,
+                time,
+            };
+            let update = encoder.pool.create(now, group, |update| {
+                for track in &mut self.tracks {
+                    if let Some((record, has_event)) = track.encode(group, &mut encoder.reducer) {
+                        update.add(track.node(), record, has_event);
+                    }
                 }
-            }
+            });
+            let size = GROUP_BYTES + update.size() as f32;
+            updates[level.index()] = Some(update).filter(|it| it.size() > 0);
             // A sender that was asked for a lower rate does not show what this level costs.
             let size = size * (interval.0 as f32 / span.0 as f32).max(1.0);
             let average = state.bytes.get_or_insert(size);
@@ -250,6 +224,7 @@ impl Sender {
         for track in &mut self.tracks {
             track.trim(|level| self.levels[level.index()].used_until > now);
         }
+        updates
     }
 
     /// Encodes the newest state of a tracker whose stream has paused.
@@ -258,7 +233,7 @@ impl Sender {
         now: Micros,
         node: NodeId,
         encoder: &mut Encoder,
-    ) -> Option<QueuedRecord> {
+    ) -> Option<Arc<Update>> {
         let track = self
             .tracks
             .iter()
@@ -268,11 +243,12 @@ impl Sender {
             level: Level::EXACT,
             time: track.time(),
         };
-        let record = share(
-            &mut encoder.chunk,
-            track.encode_whole(group, &mut encoder.reducer)?,
-        );
-        Some(QueuedRecord::new(now, group, node, record))
+        let record = track.encode_whole(group, &mut encoder.reducer)?;
+        Some(
+            encoder
+                .pool
+                .create(now, group, |update| update.add(node, record, false)),
+        )
     }
 
     /// Returns the bytes per second of each level.

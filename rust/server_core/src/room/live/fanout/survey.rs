@@ -1,0 +1,41 @@
+//! What the plans of all receivers need to know about the senders, collected once for them.
+
+use std::ops::Range;
+
+use synced_protocol::{id::NodeId, input::Level};
+
+use super::{super::positions::NodePositions, sender::Sender};
+
+/// A tracked node and its reported position.
+type PlacedTracker = (NodeId, Option<[f32; 3]>);
+
+#[derive(Debug, Default)]
+pub(super) struct Survey {
+    senders: Vec<([f32; Level::COUNT], Range<usize>)>,
+    trackers: Vec<PlacedTracker>,
+}
+
+impl Survey {
+    pub(super) fn renew<'a>(
+        &mut self,
+        senders: impl Iterator<Item = &'a Sender>,
+        positions: &NodePositions,
+    ) {
+        self.senders.clear();
+        self.trackers.clear();
+        for sender in senders {
+            let (start, tracks) = (self.trackers.len(), sender.tracks().iter());
+            self.trackers
+                .extend(tracks.map(|it| (it.node(), positions.get(it.node()))));
+            self.senders
+                .push((sender.rates(), start..self.trackers.len()));
+        }
+    }
+
+    /// Iterates over each sender's [rates](Sender::rates) and trackers.
+    pub(super) fn senders(&self) -> impl Iterator<Item = (&[f32; Level::COUNT], &[PlacedTracker])> {
+        self.senders
+            .iter()
+            .map(|(rates, range)| (rates, &self.trackers[range.clone()]))
+    }
+}
