@@ -1,6 +1,6 @@
 //! The client's QUIC endpoint.
 
-use std::sync::Arc;
+use std::{net::IpAddr, sync::Arc};
 
 use synced_protocol::link::Logic;
 
@@ -41,6 +41,15 @@ impl ClientEndpoint {
     #[must_use]
     pub fn stats(&self) -> Arc<TransportStats> {
         self.stats.clone()
+    }
+
+    /// Returns the settings with which this client would connect to a server, for a load generator
+    /// that drives QUIC itself.
+    ///
+    /// # Errors
+    /// Returns [`TransportError::System`] if the system's root certificates cannot be used.
+    pub fn quic_config(&self, server: IpAddr) -> Result<quinn::ClientConfig, TransportError> {
+        self.connector.quic_config(server)
     }
 
     /// Drives `logic` until it finishes or `stop` is signalled, then returns the logic. Must be

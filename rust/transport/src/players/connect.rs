@@ -4,7 +4,7 @@
 use std::{
     fmt,
     future::pending,
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
@@ -69,6 +69,17 @@ impl Connector {
             config,
             attempt_count: AtomicUsize::new(0),
         })
+    }
+
+    pub(crate) fn quic_config(
+        &self,
+        server: IpAddr,
+    ) -> Result<quinn::ClientConfig, TransportError> {
+        let verifier = self
+            .policy
+            .verifier(server)
+            .map_err(|error| TransportError::system("the TLS configuration", error))?;
+        quic_config::client_config(verifier, self.config.segmentation_offload)
     }
 
     /// Connects within the configured timeout, or returns the reason for the failure.

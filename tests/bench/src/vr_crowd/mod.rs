@@ -1,10 +1,12 @@
 //! `synced-bench vr-crowd`: measures rooms of VR players, each with a head and two hands.
 //!
-//! Every player sends its motion through a real session. A few viewers also show the others as the
-//! addon does, and each pose is compared with the present one. The rest only count bytes.
+//! Every player has a real session and connection. A few viewers show the others as the addon does,
+//! and each pose is compared with the present one. The rest only generate load and count bytes.
 
 mod board;
 mod errors;
+mod generator;
+mod motion_sender;
 mod options;
 mod people;
 mod player;
@@ -46,7 +48,7 @@ pub(crate) use self::{
 };
 
 /// The time in which rates, levels of detail and playout delays settle.
-const WARM_UP: Micros = Micros::from_secs(4);
+const WARM_UP: Micros = Micros::from_secs(6);
 const POLL: Micros = Micros::from_millis(2);
 /// The timeout for each player's join.
 const JOIN_TIME_MAX: Micros = Micros::from_secs(60);

@@ -3,7 +3,10 @@
 use std::f64::consts::TAU;
 
 use glam::{DQuat, DVec3};
-use synced_protocol::time::Micros;
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    time::Micros,
+};
 use synced_testbed::{
     Purpose, Random,
     motion::{Clip, HEAD_HOME, HandState, LEFT_HOME, Motion, RIGHT_HOME},
@@ -119,6 +122,10 @@ impl Person {
         }
         body
     }
+}
+
+pub(super) const fn node_of(player: PlayerId, tracker: usize) -> NodeId {
+    NodeId::spawned(player, tracker as u32 + 1)
 }
 
 /// Converts a tracker's state from the space of a moving body to global space.

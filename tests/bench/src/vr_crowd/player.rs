@@ -1,7 +1,6 @@
 //! A VR player: a real session, and a game that runs on the session's thread to save wake-ups.
 //!
-//! A player without a screen generates load as cheaply as a session can. It decodes nobody's
-//! motion, and takes only the sample that thinning would keep: the newest one of each batch.
+//! A player without a screen decodes nobody's motion, and sends its own past the session.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -9,14 +8,14 @@ use rtrb::{Producer, RingBuffer};
 use synced_client::{
     Session, SessionConfig, TrackerFeed,
     command::SessionCommand,
-    event::{CommitEnd, SessionEvent},
+    event::{ClockEstimate, CommitEnd, SessionEvent},
     limits::TRACKER_BACKLOG_MAX,
 };
 use synced_harness::bot::spawn::spawn_own;
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId, mix},
+    id::{ClientSeq, PlayerId, mix},
     input::InputFrame,
-    link::{Event, Logic, Output},
+    link::{ConnectionId, Event, Logic, Output},
     live::Datagram,
     message::JoinKey,
     mutation::{Mutation, Receivers, Transaction},
@@ -26,7 +25,8 @@ use synced_protocol::{
 
 use super::{
     board::{Board, Join, Phase, PlayerRecord, WireEstimate},
-    people::{HEAD, Person, TRACKERS},
+    motion_sender::MotionSender,
+    people::{HEAD, Person, TRACKERS, node_of},
     scenery::Scenery,
     screen::{Screen, node_name},
     voice::Voice,
@@ -36,6 +36,8 @@ const SAMPLE_INTERVAL: Micros = Micros::from_millis(1);
 const VIEWER_FRAME: Micros = Micros(11_111);
 /// A player without a screen only has to notice the next phase, and to report its position.
 const COUNTER_FRAME: Micros = Micros::from_millis(100);
+/// The players of a room begin to move one after another, as they would after joining.
+const START_STEP: Micros = Micros::from_millis(4);
 
 const BUILDER_FRAME: Micros = Micros::from_millis(20);
 const PROBE_INTERVAL: Micros = Micros::from_millis(100);
@@ -69,6 +71,13 @@ pub(super) struct VrPlayer {
     id: Option<PlayerId>,
     last_seq: ClientSeq,
     feeds: Vec<Producer<InputFrame>>,
+    motion: Option<MotionSender>,
+    /// The datagram of `motion` that waits, and the connection that the session uses.
+    motion_output: Option<Output>,
+    connection: Option<ConnectionId>,
+    clock: ClockEstimate,
+    /// The session's deadline. Most events do not reach the session, which stays out of the cache.
+    session_due_at: Option<Micros>,
     /// The session time of the next sample.
     sample_at: Micros,
     frame_at: Micros,
@@ -89,8 +98,14 @@ impl VrPlayer {
         config.observers = Observers::new([people[person].home().as_vec3().into()]);
         let number = board.add_player();
         let seed = mix(number as u64 + 1);
+        let session = Session::new(config, JoinKey(u128::from(seed).to_le_bytes()), seed);
         Self {
-            session: Session::new(config, JoinKey(u128::from(seed).to_le_bytes()), seed),
+            session_due_at: session.poll_deadline(),
+            session,
+            motion: None,
+            motion_output: None,
+            connection: None,
+            clock: ClockEstimate::default(),
             number,
             board: board.clone(),
             phase: Phase::Gather,
@@ -151,11 +166,7 @@ impl VrPlayer {
     /// Takes the samples that a capture thread would have taken by now. They are a function of
     /// session time, so that a viewer can compute them too.
     fn capture(&mut self, now: Micros, session_now: Micros) {
-        let backlog = if self.has_screen() {
-            TRACKER_BACKLOG_MAX as u64
-        } else {
-            0
-        };
+        let backlog = TRACKER_BACKLOG_MAX as u64;
         let missed = session_now.since(self.sample_at).0 / SAMPLE_INTERVAL.0;
         self.sample_at =
             self.sample_at + Micros(missed.saturating_sub(backlog) * SAMPLE_INTERVAL.0);
@@ -190,9 +201,13 @@ impl VrPlayer {
     }
 
     fn play(&mut self, now: Micros, session_now: Micros, id: PlayerId) {
+        if !self.has_screen() && self.motion.is_none() {
+            let first_at = session_now + Micros(START_STEP.0 * self.person as u64);
+            self.motion = Some(MotionSender::new(id, first_at));
+        }
         for tracker in 0..TRACKERS {
             let node = node_of(id, tracker);
-            if self.feeds.len() == tracker {
+            if self.has_screen() && self.feeds.len() == tracker {
                 let (producer, samples) = RingBuffer::new(TRACKER_BACKLOG_MAX);
                 self.session.command(
                     now,
@@ -275,31 +290,61 @@ impl VrPlayer {
                     .failure
                     .get_or_insert_with(|| format!("player {}: {event:?}", self.number));
             }
+            SessionEvent::Clock(estimate) => return self.clock = *estimate,
             _ => return,
         }
         self.board.records()[self.number].clone_from(&self.record);
     }
 
-    /// Counts what has arrived, and returns whether the session needs it.
-    fn count(&mut self, now: Micros, event: &Event) -> bool {
+    /// Handles an event as far as possible without the session, and returns whether that needs it.
+    fn intercept(&mut self, now: Micros, event: &Event) -> bool {
         if let Event::Frame { bytes, .. } | Event::Datagram { bytes, .. } = event {
             self.wire.add(now, bytes.len());
         }
-        self.screen.is_some()
-            || !matches!(
-                event,
-                Event::Datagram { bytes, .. } if matches!(
-                    Datagram::decode(bytes),
-                    Ok(Datagram::Down { .. } | Datagram::TrackerBundle { .. } | Datagram::Voice(_))
-                )
-            )
+        let session_now = now.shifted(self.clock.offset_us);
+        match (event, &mut self.motion) {
+            (Event::Datagram { bytes, .. }, motion) if self.screen.is_none() => {
+                match (Datagram::decode(bytes), motion) {
+                    (Ok(Datagram::Demand(demand)), Some(motion)) => {
+                        motion.on_demand(session_now, &demand, Micros(self.clock.round_trip.0 / 2));
+                        false
+                    }
+                    (
+                        Ok(
+                            Datagram::Down { .. }
+                            | Datagram::TrackerBundle { .. }
+                            | Datagram::Voice(_),
+                        ),
+                        _,
+                    ) => false,
+                    _ => true,
+                }
+            }
+            (Event::Woken, Some(motion)) => {
+                let bytes = motion.poll(session_now, &self.people[self.person]);
+                self.motion_output = self
+                    .connection
+                    .zip(bytes)
+                    .map(|(connection, bytes)| Output::Datagram { connection, bytes });
+                let speech_at = self.voice.as_ref().and_then(Voice::deadline);
+                [self.session_due_at, speech_at, Some(self.frame_at)]
+                    .into_iter()
+                    .flatten()
+                    .any(|at| at <= now)
+            }
+            (Event::Frame { connection, .. }, _) => {
+                self.connection = Some(*connection);
+                true
+            }
+            _ => true,
+        }
     }
 }
 
 impl Logic for VrPlayer {
     fn handle(&mut self, now: Micros, event: Event) {
         self.started_at.get_or_insert(now);
-        if !self.count(now, &event) {
+        if !self.intercept(now, &event) {
             return;
         }
         let session_now = self.session.session_time(now).unwrap_or_default();
@@ -318,10 +363,14 @@ impl Logic for VrPlayer {
             }
             self.apply(now, &event);
         }
+        self.session_due_at = self.session.poll_deadline();
     }
 
     fn poll_output(&mut self) -> Option<Output> {
-        let output = self.session.poll_output()?;
+        let output = self
+            .motion_output
+            .take()
+            .or_else(|| self.session.poll_output())?;
         if let Output::Datagram { bytes, .. } = &output {
             self.sent_bytes += bytes.len() as u64;
         }
@@ -330,17 +379,16 @@ impl Logic for VrPlayer {
 
     fn poll_deadline(&self) -> Option<Micros> {
         let speech_at = self.voice.as_ref().and_then(Voice::deadline);
-        // The session of a moving player wakes often enough for the frames without a screen.
-        let frame_at = (self.has_screen() || self.feeds.is_empty()).then_some(self.frame_at);
-        let own = [speech_at, frame_at].into_iter().flatten();
-        Some(own.fold(self.session.poll_deadline()?, Micros::min))
+        // The motion is sent often enough for the frames without a screen.
+        let motion_at = self
+            .motion
+            .as_ref()
+            .map(|it| it.due_at().shifted(-self.clock.offset_us));
+        let due_at = self.session_due_at?.min(motion_at.unwrap_or(self.frame_at));
+        Some(speech_at.map_or(due_at, |at| at.min(due_at)))
     }
 
     fn is_finished(&self) -> bool {
         self.session.is_finished()
     }
-}
-
-const fn node_of(player: PlayerId, tracker: usize) -> NodeId {
-    NodeId::spawned(player, tracker as u32 + 1)
 }

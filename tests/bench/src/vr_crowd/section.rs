@@ -86,7 +86,8 @@ Each player sends a head and two hands. The hands move as in the chapter on hand
 in five walks. About four players show the others at 90 fps as the addon does. *error* is the \
 distance between a shown hand and the real hand at the same moment, and *overshoot* is its \
 distance from the true path. *age* is how far the shown pose is behind the present, and \
-*unpredicted age* is the same before prediction. The other players only count what they receive. \
+*unpredicted age* is the same before prediction. The other players run in a cheap generator \
+with real QUIC connections, and only count what they receive. \
 *machine busy* is the share of all cores that was in use: near 100%, the ages include waits for a \
 core.
 

@@ -18,7 +18,7 @@ use synced_transport::{
     clock,
 };
 
-use super::player::VrPlayer;
+use super::{generator::Generator, player::VrPlayer};
 use crate::{
     report::samples::Sample,
     setup::{Setup, admitting},
@@ -63,10 +63,11 @@ pub(super) struct Measured {
 }
 
 pub(super) struct RealStage {
-    players: Vec<DriverHandle<VrPlayer>>,
+    /// `None` for a player of the generator.
+    players: Vec<Option<DriverHandle<VrPlayer>>>,
     /// The viewers have their own thread, so that they never queue behind the other players.
     viewers: ClientThread,
-    others: ClientThread,
+    others: Generator<VrPlayer>,
     cluster: SyncedCluster,
     first_link: Option<NetworkConditioner>,
 }
@@ -83,20 +84,23 @@ impl RealStage {
         if let Some(rate) = size.player_bandwidth {
             cluster = cluster.set("player_bandwidth", rate);
         }
+        let cluster = SyncedCluster::start_temporary(&cluster)?;
         Ok(Self {
             players: Vec::new(),
             first_link,
             viewers: ClientThread::start().map_err(Failure::new)?,
-            others: ClientThread::start().map_err(Failure::new)?,
-            cluster: SyncedCluster::start_temporary(&cluster)?,
+            others: Generator::start(CLIENT_THREAD_NAME, cluster.address()?)?,
+            cluster,
         })
     }
 
-    fn traffic(&self) -> Vec<Traffic> {
-        self.players
-            .iter()
-            .map(|player| player.stats().counters().into())
-            .collect()
+    fn traffic(&mut self) -> Outcome<Vec<Traffic>> {
+        let mut others = self.others.traffic()?.into_iter();
+        let players = self.players.iter().filter_map(|player| match player {
+            Some(viewer) => Some(viewer.stats().counters().into()),
+            None => others.next(),
+        });
+        Ok(players.collect())
     }
 }
 
@@ -106,17 +110,17 @@ impl Stage for RealStage {
     }
 
     fn add(&mut self, player: VrPlayer) -> Outcome {
-        let thread = if player.has_screen() {
-            &self.viewers
-        } else {
-            &self.others
-        };
+        if !player.has_screen() {
+            self.players.push(None);
+            return self.others.add(player);
+        }
         let endpoint = ClientEndpoint::new(ClientEndpointConfig {
             conditioner: self.first_link.take(),
             ..ClientEndpointConfig::new(self.cluster.address()?)
         });
-        let handle = endpoint.and_then(|endpoint| endpoint.spawn_in(thread, player, Waker::new()));
-        self.players.push(handle.map_err(Failure::new)?);
+        let handle =
+            endpoint.and_then(|endpoint| endpoint.spawn_in(&self.viewers, player, Waker::new()));
+        self.players.push(Some(handle.map_err(Failure::new)?));
         Ok(())
     }
 
@@ -127,13 +131,13 @@ impl Stage for RealStage {
     fn measure(&mut self, span: Micros, subject: &str) -> Outcome<Measured> {
         let players_cpu = || CpuTime::of_threads_named(process::id(), CLIENT_THREAD_NAME);
         let usage = ClusterUsage::of_all(&mut self.cluster)?;
-        let (traffic, cpu, began_at) = (self.traffic(), players_cpu()?, clock::now());
+        let (traffic, cpu, began_at) = (self.traffic()?, players_cpu()?, clock::now());
         let idle_seconds = || idle_time().map_or(f64::NAN, |it| it.as_secs_f64());
         let idle_before = idle_seconds();
         self.run(span);
         let idle = idle_seconds() - idle_before;
         let seconds = clock::now().since(began_at).as_secs_f64();
-        let pairs = self.traffic().into_iter().zip(traffic);
+        let pairs = self.traffic()?.into_iter().zip(traffic);
         let rates: Vec<_> = pairs
             .map(|(now, before)| (now - before).rates(seconds))
             .collect();

@@ -1,0 +1,89 @@
+//! Encodes the motion of a player without a screen, without the buffers of a session.
+//!
+//! Each datagram has the samples that thinning usually keeps: the newest one, and the previous one
+//! as redundancy. The datagrams follow the server's demand, as those of a session do.
+
+use bytes::Bytes;
+use synced_protocol::{
+    id::PlayerId,
+    input::{InputFrame, Level, Precision},
+    live::{DEMAND_LIFETIME, Demand, LiveWriter},
+    time::Micros,
+};
+
+use super::people::{Person, TRACKERS, node_of};
+
+/// The default interval of a session at the exact level.
+const INTERVAL_MIN: Micros = Micros::from_millis(4);
+/// A crowd that began at the exact level would overload the machine until the first demands.
+const FIRST_DEMAND_WAIT: Micros = Micros::from_secs(2);
+
+/// All times are session times.
+pub(super) struct MotionSender {
+    player: PlayerId,
+    writer: LiveWriter,
+    sequence: u32,
+    previous: Option<[InputFrame; TRACKERS]>,
+    level: Level,
+    level_until: Micros,
+    phase_us: i64,
+    due_at: Micros,
+}
+
+impl MotionSender {
+    pub(super) fn new(player: PlayerId, first_at: Micros) -> Self {
+        Self {
+            player,
+            writer: LiveWriter::default(),
+            sequence: 0,
+            previous: None,
+            level: Level::HALF_RATE,
+            level_until: first_at + FIRST_DEMAND_WAIT,
+            phase_us: 0,
+            due_at: first_at,
+        }
+    }
+
+    pub(super) const fn due_at(&self) -> Micros {
+        self.due_at
+    }
+
+    pub(super) fn on_demand(&mut self, now: Micros, demand: &Demand<'_>, uplink: Micros) {
+        if let Some(Ok((_, level))) = demand.entries().next() {
+            (self.level, self.level_until) = (level, now + DEMAND_LIFETIME);
+            self.phase_us = Micros::from_millis(demand.phase_ms.into()).offset_from(uplink);
+        }
+    }
+
+    /// Returns the datagram that is due.
+    pub(super) fn poll(&mut self, now: Micros, person: &Person) -> Option<Bytes> {
+        if now < self.due_at {
+            return None;
+        }
+        let level = if now < self.level_until {
+            self.level
+        } else {
+            Level::EXACT
+        };
+        let interval = level
+            .interval()
+            .clamp(INTERVAL_MIN, Level::HALF_RATE.interval())
+            .0;
+        let earliest = now + Micros(interval / 4);
+        self.due_at = earliest + Micros(interval - earliest.shifted(-self.phase_us).0 % interval);
+
+        let frames = person.all_at(now).map(|state| state.frame(now));
+        let previous = self.previous.replace(frames)?;
+        self.writer.begin(self.sequence, now);
+        self.sequence += 1;
+        for (tracker, batch) in previous.into_iter().zip(frames).enumerate() {
+            // Six samples always fit.
+            let _ = self.writer.input(
+                node_of(self.player, tracker),
+                &<[_; 2]>::from(batch),
+                Precision::default(),
+            );
+        }
+        Some(Bytes::copy_from_slice(self.writer.bytes()))
+    }
+}
