@@ -1,6 +1,6 @@
 //! This server's part in the [recovery of a dead room](crate::recovery::RoomRecovery).
 
-use synced_consensus::RecreatedLog;
+use synced_consensus::{RaftRole, RecreatedLog};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::GroupId,
@@ -74,8 +74,10 @@ pub(super) fn recover(
     let status = io.cluster.consensus().status(group);
     let status = status.ok_or_else(|| RequestError::temporary("the room is being loaded"))?;
     if status.last < log.index {
-        let is_same = (status.last_term, status.last) == request.last
-            && !rooms.serves(group, io.now, io.cluster);
+        // A learner has no election timer, so it never notices that its leader is gone.
+        let has_leader =
+            status.role != RaftRole::Learner && rooms.serves(group, io.now, io.cluster);
+        let is_same = (status.last_term, status.last) == request.last && !has_leader;
         let (mut world, latest) = salvage(group, rooms, io)
             .filter(|_| is_same)
             .ok_or(CHANGED)?;

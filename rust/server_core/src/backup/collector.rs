@@ -257,6 +257,8 @@ fn judge<'a>(copies: &[&'a CopyReport]) -> Verdict<'a> {
             head.relation == CutRelation::Captured,
             head.last,
             head.relation == CutRelation::Before,
+            // Only a voter can tell whether a room that seems dead still has a leader.
+            head.members.voters.contains(&head.replica),
         )
     };
     let best = heads().max_by_key(rank);
