@@ -332,10 +332,7 @@ impl VrPlayer {
                     .flatten()
                     .any(|at| at <= now)
             }
-            (Event::Frame { connection, .. }, _) => {
-                self.connection = Some(*connection);
-                true
-            }
+
             _ => true,
         }
     }
@@ -371,7 +368,9 @@ impl Logic for VrPlayer {
             .motion_output
             .take()
             .or_else(|| self.session.poll_output())?;
-        if let Output::Datagram { bytes, .. } = &output {
+        if let Output::Datagram { connection, bytes } = &output {
+            // Standby connections carry no datagrams.
+            self.connection = Some(*connection);
             self.sent_bytes += bytes.len() as u64;
         }
         Some(output)
