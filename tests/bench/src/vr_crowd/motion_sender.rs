@@ -1,7 +1,7 @@
 //! Encodes the motion of a player without a screen, without the buffers of a session.
 //!
-//! Each datagram has the samples that thinning usually keeps: the newest one, and the previous one
-//! as redundancy. The datagrams follow the server's demand, as those of a session do.
+//! A batch has as many samples as thinning keeps on average: the newest one, and sometimes the
+//! previous one. The datagrams follow the server's demand, as those of a session do.
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -17,6 +17,9 @@ use super::people::{Person, TRACKERS, node_of};
 const INTERVAL_MIN: Micros = Micros::from_millis(4);
 /// A crowd that began at the exact level would overload the machine until the first demands.
 const FIRST_DEMAND_WAIT: Micros = Micros::from_secs(2);
+
+/// One in this many batches repeats a sample. A test compares the bytes with those of sessions.
+const REPEAT_ONE_IN: usize = 5;
 
 /// All times are session times.
 pub(super) struct MotionSender {
@@ -77,10 +80,11 @@ impl MotionSender {
         self.writer.begin(self.sequence, now);
         self.sequence += 1;
         for (tracker, batch) in previous.into_iter().zip(frames).enumerate() {
+            let is_single = !(self.sequence as usize + tracker).is_multiple_of(REPEAT_ONE_IN);
             // Six samples always fit.
             let _ = self.writer.input(
                 node_of(self.player, tracker),
-                &<[_; 2]>::from(batch),
+                &<[_; 2]>::from(batch)[usize::from(is_single)..],
                 Precision::default(),
             );
         }
