@@ -23,7 +23,8 @@ use crate::game::{game, server};
 const TREE: u32 = 20_000;
 const PLAYERS: usize = 10;
 const TRANSACTIONS_EACH: usize = 5;
-const WRITE_INTERVAL: Duration = Duration::from_millis(10);
+/// Frequent writes of the innocent players would cost more than all that is compared.
+const WRITE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Each transaction reparents the tree as often as possible and then fails, so no player gets an
 /// event.
