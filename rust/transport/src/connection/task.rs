@@ -3,14 +3,18 @@
 
 use std::{
     future::pending,
-    mem,
+    mem, panic,
     sync::{Arc, OnceLock},
 };
 
 use bytes::Bytes;
 use quinn::{ConnectionError, RecvStream, SendStream, Side};
 use synced_protocol::{limits::MAX_DATAGRAM_BYTES, link::CloseCode};
-use tokio::{sync::mpsc, task::JoinSet, time};
+use tokio::{
+    sync::mpsc,
+    task::{JoinError, JoinSet},
+    time,
+};
 
 use super::{
     event::{BidiStream, ConnectionEnd, ConnectionEvent, ConnectionKey, EstablishedConnection},
@@ -100,7 +104,13 @@ impl<I: Copy + Send + Sync + 'static, C: Send + 'static> ConnectionTask<I, C> {
         datagrams.spawn(async move { reader.read_datagrams().await });
         tokio::select! {
             biased;
-            Some(Ok(end)) = datagrams.join_next() => end,
+            Some(ended) = datagrams.join_next() => match ended.map_err(JoinError::try_into_panic) {
+                Ok(end) => end,
+                // The manager reports the failure of this task.
+                Err(Ok(payload)) => panic::resume_unwind(payload),
+                // Only the runtime's shutdown cancels the reader.
+                Err(Err(_)) => self.close(CloseCode::Done),
+            },
             end = self.read_streams(receive, bulk_receive) => end,
             end = self.write_streams(send, bulk_send) => end,
             end = self.report_bandwidth() => end,
