@@ -71,15 +71,16 @@ impl Connector {
         })
     }
 
+    /// Returns the configuration of one attempt, and its verifier. May block to read the system's
+    /// root certificates.
     pub(crate) fn quic_config(
         &self,
         server: IpAddr,
-    ) -> Result<quinn::ClientConfig, TransportError> {
-        let verifier = self
-            .policy
-            .verifier(server)
-            .map_err(|error| TransportError::system("the TLS configuration", error))?;
-        quic_config::client_config(verifier, self.config.segmentation_offload)
+    ) -> Result<(quinn::ClientConfig, Arc<TrustVerifier>), TransportError> {
+        let verifier = self.policy.verifier(server)?;
+        let config =
+            quic_config::client_config(verifier.clone(), self.config.segmentation_offload)?;
+        Ok((config, verifier))
     }
 
     /// Connects within the configured timeout, or returns the reason for the failure.
@@ -172,19 +173,17 @@ impl Connector {
 
     /// Connects over UDP, or through the open tunnel of `fallback`.
     async fn handshake(
-        &self,
+        self: &Arc<Self>,
         address: SocketAddr,
         host: &str,
         fallback: Option<(Dialer, Option<OpenTunnel>)>,
     ) -> Result<EstablishedConnection, ConnectFailure> {
         let impossible =
             |error: &dyn fmt::Display| ConnectFailure::Impossible(format!("{address}: {error}"));
-        let policy = self.policy.clone();
-        let verifier = spawn_blocking(move || policy.verifier(address.ip()))
+        let connector = self.clone();
+        let (config, verifier) = spawn_blocking(move || connector.quic_config(address.ip()))
             .await
             .map_err(|error| impossible(&error))?
-            .map_err(|error| impossible(&error))?;
-        let config = quic_config::client_config(verifier.clone(), self.config.segmentation_offload)
             .map_err(|error| impossible(&error))?;
         let (endpoint, socket) = self
             .endpoint_for(address, fallback)
