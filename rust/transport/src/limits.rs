@@ -81,6 +81,9 @@ pub const OUTPUTS_MAX: usize = 1024;
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The keep-alive interval of an idle client.
 pub const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
+/// How long a client with its own thread keeps its connections alive while its logic is busy, for
+/// example with a large world. After that, the logic is taken to hang.
+pub const CLIENT_BUSY_TIME_MAX: Duration = Duration::from_secs(30);
 /// How long a closing connection may take to deliver its queued data.
 pub const CLOSE_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long an endpoint waits for its close packets to be delivered.

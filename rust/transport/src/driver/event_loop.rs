@@ -47,6 +47,10 @@ impl<L: Logic + Send, P: ConnectionGroup<L>> Driver<L, P> {
         })
     }
 
+    pub(crate) const fn is_server(&self) -> bool {
+        self.players.is_server()
+    }
+
     /// Returns the counters of the player endpoint.
     pub(crate) fn stats(&self) -> Arc<TransportStats> {
         self.players.stats()

@@ -2,5 +2,6 @@
 
 pub(crate) mod event_loop;
 mod load;
+mod relief;
 pub(crate) mod signals;
 pub(crate) mod thread;

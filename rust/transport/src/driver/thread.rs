@@ -13,6 +13,7 @@ use tokio::{
 
 use super::{
     event_loop::Driver,
+    relief,
     signals::{StopSignal, Waker},
 };
 use crate::{
@@ -120,7 +121,14 @@ where
     let body = {
         let stop = stop.clone();
         move || {
-            let logic = runtime.block_on(driver.run(waker, stop));
+            // A stalled server must fall silent, so that another one takes over.
+            let is_server = driver.is_server();
+            let running = Box::pin(driver.run(waker, stop));
+            let logic = if is_server {
+                runtime.block_on(running)
+            } else {
+                relief::block_on(&runtime, limits::CLIENT_BUSY_TIME_MAX, running)
+            };
             // A game may unload this library after joining this thread, so the runtime's other
             // threads must end first.
             runtime.shutdown_timeout(limits::BLOCKING_TIMEOUT);
