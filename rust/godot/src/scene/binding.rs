@@ -19,7 +19,9 @@ use crate::{
         raw::EngineValue,
         variant,
     },
-    state::{NodeOwnership, PropertyKey, SessionHandle, SessionState, SyncedProperty},
+    state::{
+        NodeOwnership, OptimisticChange, PropertyKey, SessionHandle, SessionState, SyncedProperty,
+    },
 };
 
 /// The point at which a binding pass runs, relative to the received commits.
@@ -91,7 +93,10 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
         // Joints and scripts that become ready later must see the pose stored in the scene file.
         let is_opening = node.spawned_with().is_none()
             && self_and_ancestors(node.root()).any(|above| !above.is_node_ready());
-        return if is_opening {
+        // Binding would move the node back to where it was before its freed carrier took it.
+        let is_ahead =
+            state.waiting.is_unloaded(id) && state.proposals.has(&OptimisticChange::Reparent(id));
+        return if is_opening || is_ahead {
             BindingAction::Wait
         } else {
             BindingAction::Bind

@@ -305,7 +305,9 @@ fn keep_pooled<'a>(
             .filter(|root| root.is_instance_valid() && !root.is_inside_tree());
         let Some(mut root) = root else { continue };
         if let Some((cargo, parent)) = departure.cargo.as_ref().zip(top.parent.as_ref()) {
-            cargo.unload(parent);
+            if cargo.unload(parent) {
+                session.with(|state| state.waiting.mark_unloaded(departure.id));
+            }
         } else if !departure.id.is_derived() {
             let id = departure.id;
             let is_kept = id == top.id

@@ -6,6 +6,13 @@ use synced_harness::{
     player::Player,
 };
 
+/// The ways in which a script can remove the carrier `it`.
+const REMOVALS: [&str; 3] = [
+    "it.synced.despawn()",
+    "it.queue_free()",
+    "it.get_parent().remove_child(it); await seconds(0.1); it.free()",
+];
+
 /// Waits until the node with this label is a descendant of the deck, at the given global position.
 fn wait_on_deck(player: &mut Player, label: &str, position: &str) -> Outcome {
     player.until(&format!(
@@ -87,11 +94,7 @@ fn carried_nodes_stay_in_place_when_the_owner_of_their_carriers_leaves() -> Outc
 fn a_carried_node_stays_in_place_however_a_script_removes_its_carrier() -> Outcome {
     let session = GameSession::begin("carrier-removed")?;
     let mut both = session.join_all(["ann", "ben"], "cargo")?;
-    for (height, removal) in (1..).zip([
-        "it.synced.despawn()",
-        "it.queue_free()",
-        "it.get_parent().remove_child(it); await seconds(0.1); it.free()",
-    ]) {
+    for (height, removal) in (1..).zip(REMOVALS) {
         let [ann, ben] = &mut both;
         spawn_carrier(ann, "bag")?;
         load(ann, "key", "one(\"bag\").get_node(\"Holster\")", height)?;
@@ -107,5 +110,27 @@ fn a_carried_node_stays_in_place_however_a_script_removes_its_carrier() -> Outco
         assert_eq!(both[0].get::<Vec<u32>>("one(\"key\").rung")?, [height]);
     }
     wait_for_same_tree(&mut both)?;
+    session.end(both)
+}
+
+#[test]
+fn a_node_stays_in_place_if_its_carrier_is_removed_before_the_reparent_is_confirmed() -> Outcome {
+    let session = GameSession::begin("carrier-removed-early")?;
+    let mut both = session.join_all(["ann", "ben"], "cargo")?;
+    both[1].run("SyncedSession.set_network_conditions({round_trip_msec = 100})")?;
+    for (height, removal) in (1..).zip(REMOVALS) {
+        let [ann, ben] = &mut both;
+        spawn_carrier(ben, "bag")?;
+        ann.until("one(\"bag\") != null")?;
+        ben.run(&format!(
+            "var it := one(\"bag\"); one(\"key\").synced.request_ownership(); \
+             one(\"key\").global_position = Vector3.UP * {height}; hang(\"key\", it); {removal}"
+        ))?;
+        for player in &mut both {
+            player.until("one(\"bag\") == null and is_settled()")?;
+            wait_on_deck(player, "key", &format!("Vector3.UP * {height}"))?;
+        }
+        wait_for_same_tree(&mut both)?;
+    }
     session.end(both)
 }
