@@ -22,7 +22,9 @@ use super::units::{CachedUnit, CachedUnits, place_of, subtree};
 use crate::limits::CACHE_FILE_BYTES_MIN;
 
 const MAGIC: [u8; 4] = *b"SYNC";
-const FORMAT_VERSION: u16 = 1;
+const FORMAT_VERSION: u16 = 2;
+/// A file is hashed and written in blocks of this size, so that it is never in memory as a whole.
+const BLOCK_BYTES: usize = 16 * 1024;
 /// The number of tombstones in a frame. Each takes at most nine bytes.
 const TOMBSTONES_PER_FRAME: usize = MAX_FRAME_BYTES / 16;
 
@@ -91,22 +93,28 @@ impl RoomCopy {
         }
     }
 
-    /// Returns a file of at most `bytes_max` bytes. It has no players, private nodes or owner-only
-    /// values, and lacks the oldest units if they do not fit.
+    /// Passes a file of at most `bytes_max` bytes to `write`, in pieces. It has no players, private
+    /// nodes or owner-only values, and lacks the oldest units if they do not fit.
     ///
-    /// Returns `None` if the rest does not fit, or is too small to be worth a round trip.
+    /// Returns `None` if the rest does not fit, or is too small to be worth a round trip. The
+    /// pieces must then be discarded.
     #[must_use]
-    pub fn encode(&self, label: &CacheLabel, bytes_max: usize) -> Option<Vec<u8>> {
+    pub fn encode(
+        &self,
+        label: &CacheLabel,
+        bytes_max: usize,
+        write: impl FnMut(&[u8]),
+    ) -> Option<()> {
         let world = &self.world;
-        let bytes_max = bytes_max.saturating_sub(size_of::<Checksum>());
-        let mut file = [&MAGIC[..], &label.versions(), &label.owner()].concat();
+        let mut file = FileWriter::new(bytes_max, write);
+        file.append(&[&MAGIC[..], &label.versions(), &label.owner()].concat())?;
         for despawned in world
             .despawned()
             .collect::<Vec<_>>()
             .chunks(TOMBSTONES_PER_FRAME)
         {
             write_part(
-                &mut file,
+                &mut |bytes| file.append(bytes),
                 SnapshotPart {
                     despawned: despawned.to_vec(),
                     ..SnapshotPart::default()
@@ -114,7 +122,7 @@ impl RoomCopy {
             )?;
         }
         let (base, units) = self.split();
-        write_group(&mut file, base).filter(|()| file.len() <= bytes_max)?;
+        write_group(&mut |bytes| file.append(bytes), base)?;
         let in_range = units
             .into_iter()
             .map(|unit| subtree(world, unit).collect::<Vec<_>>());
@@ -126,15 +134,17 @@ impl RoomCopy {
             .chain(others.map(|unit| unit.public_nodes().collect()))
             .filter(|it| !it.is_empty())
         {
-            let start = file.len();
-            write_group(&mut file, nodes)?;
-            if file.len() > bytes_max {
-                file.truncate(start);
+            let mut unit = Vec::new();
+            let mut collect = |bytes: &[u8]| {
+                unit.extend_from_slice(bytes);
+                Some(())
+            };
+            write_group(&mut collect, nodes)?;
+            if file.append(&unit).is_none() {
                 break;
             }
         }
-        file.extend(checksum(0, &file));
-        (file.len() >= CACHE_FILE_BYTES_MIN).then_some(file)
+        file.finish()
     }
 
     /// Returns the nodes that are in range everywhere, and the public units with a position.
@@ -162,8 +172,55 @@ impl RoomCopy {
     }
 }
 
+/// Limits the size of a file, and appends its checksum.
+struct FileWriter<W> {
+    write: W,
+    unwritten: Vec<u8>,
+    sum: Checksum,
+    /// The size of the file so far, including the checksum.
+    bytes: usize,
+    bytes_max: usize,
+}
+
+impl<W: FnMut(&[u8])> FileWriter<W> {
+    fn new(bytes_max: usize, write: W) -> Self {
+        Self {
+            write,
+            unwritten: Vec::new(),
+            sum: Checksum::default(),
+            bytes: size_of::<Checksum>(),
+            bytes_max,
+        }
+    }
+
+    /// Returns `None`, and appends nothing, if the bytes do not fit.
+    fn append(&mut self, bytes: &[u8]) -> Option<()> {
+        self.bytes = Some(self.bytes + bytes.len()).filter(|it| *it <= self.bytes_max)?;
+        self.unwritten.extend_from_slice(bytes);
+        let whole = self.unwritten.len() / BLOCK_BYTES * BLOCK_BYTES;
+        if whole > 0 {
+            self.sum = extend_checksum(self.sum, &self.unwritten[..whole]);
+            (self.write)(self.unwritten.drain(..whole).as_slice());
+        }
+        Some(())
+    }
+
+    fn finish(mut self) -> Option<()> {
+        let sum = extend_checksum(self.sum, &self.unwritten);
+        self.unwritten.extend(sum);
+        (self.bytes >= CACHE_FILE_BYTES_MIN).then(|| (self.write)(&self.unwritten))
+    }
+}
+
+/// The checksum of each block is the key for the next one.
+fn extend_checksum(sum: Checksum, blocks: &[u8]) -> Checksum {
+    blocks
+        .chunks(BLOCK_BYTES)
+        .fold(sum, |sum, block| checksum(u64::from_le_bytes(sum), block))
+}
+
 /// Appends what every player may see of some nodes, whose parents come before their children.
-fn write_group(file: &mut Vec<u8>, nodes: Vec<&Node>) -> Option<()> {
+fn write_group(append: &mut impl FnMut(&[u8]) -> Option<()>, nodes: Vec<&Node>) -> Option<()> {
     let (mut part, mut part_bytes, mut private) = (SnapshotPart::default(), 0, BTreeSet::new());
     for node in nodes {
         if !node.visibility().is_public || private.contains(&node.parent().anchor) {
@@ -172,20 +229,19 @@ fn write_group(file: &mut Vec<u8>, nodes: Vec<&Node>) -> Option<()> {
         }
         let bytes = frame_weight(node.bytes(), node.memory_bytes());
         if part_bytes + bytes > MAX_FRAME_BYTES / 2 {
-            write_part(file, std::mem::take(&mut part))?;
+            write_part(append, std::mem::take(&mut part))?;
             part_bytes = 0;
         }
         part_bytes += bytes;
         part.nodes.push(node.entry_for(Sight::Partial));
     }
-    write_part(file, SnapshotPart { last: true, ..part })
+    write_part(append, SnapshotPart { last: true, ..part })
 }
 
-fn write_part(file: &mut Vec<u8>, part: SnapshotPart) -> Option<()> {
+fn write_part(append: &mut impl FnMut(&[u8]) -> Option<()>, part: SnapshotPart) -> Option<()> {
     let frame = encode(&ServerMessage::Snapshot(part)).ok()?;
-    file.extend((frame.len() as u32).to_le_bytes());
-    file.extend_from_slice(&frame);
-    Some(())
+    append(&(frame.len() as u32).to_le_bytes())?;
+    append(&frame)
 }
 
 /// The content of a file.
@@ -205,7 +261,7 @@ impl CachedRoom {
     pub fn decode(file: &[u8], label: &CacheLabel) -> Result<Self, CacheFault> {
         let (content, _) = file
             .split_last_chunk()
-            .filter(|(content, sum)| checksum(0, content) == **sum)
+            .filter(|(content, sum)| extend_checksum(Checksum::default(), content) == **sum)
             .ok_or(CacheFault::Damaged)?;
         let rest = content.strip_prefix(&MAGIC).ok_or(CacheFault::Damaged)?;
         let rest = rest

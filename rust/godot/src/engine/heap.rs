@@ -18,6 +18,9 @@ use std::{
 
 use synced_client::{MemoryGauge, limits::SESSION_MEMORY_MAX};
 
+/// A smaller session is not worth the time that trimming the heaps takes.
+const TRIMMED_BYTES_MIN: usize = 32 << 20;
+
 /// Wraps the system allocator.
 struct Counting;
 
@@ -84,6 +87,25 @@ impl MemoryAccount {
 
     pub(crate) fn has_room_for(self, bytes: usize) -> bool {
         self.peak_bytes() + bytes <= SESSION_MEMORY_MAX
+    }
+
+    /// Whether the session has freed all but a tenth of its peak, as it does when it ends.
+    pub(crate) fn is_drained(self) -> bool {
+        self.balance()
+            .is_some_and(|it| it.allocated.load(Relaxed) < it.allocated_peak.load(Relaxed) / 10)
+    }
+
+    /// Returns the pages that a large session has freed to the system. glibc would keep them in the
+    /// heap of that session's thread, which the next session may not get.
+    pub(crate) fn trim(self) {
+        if self.peak_bytes() >= TRIMMED_BYTES_MIN {
+            #[cfg(all(target_os = "linux", target_env = "gnu"))]
+            // SAFETY: `malloc_trim` takes no pointers, locks each heap, and changes only free
+            // memory.
+            unsafe {
+                libc::malloc_trim(0);
+            }
+        }
     }
 
     /// The two peaks are added, because an allocator may keep what one thread has freed from the

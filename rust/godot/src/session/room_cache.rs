@@ -155,11 +155,7 @@ impl RoomStore for RoomFiles {
         let ((path, label), folder, bytes_max) =
             (self.file(room), self.folder.clone(), self.bytes_max);
         write_later(path, move |path| {
-            let Some(bytes) = copy.encode(&label, bytes_max) else {
-                return remove(path);
-            };
-            fs::create_dir_all(&folder)?;
-            replace(path, &bytes)?;
+            replace(path, |write| copy.encode(&label, bytes_max, write))?;
             evict(&folder, bytes_max as u64)
         });
     }
@@ -186,6 +182,10 @@ fn write_later(path: PathBuf, change: impl FnOnce(&Path) -> io::Result<()> + Sen
                     own.display()
                 ));
             }
+            // A save that outlasts its session is the last owner of the world.
+            if memory.is_drained() {
+                memory.trim();
+            }
             let mut all = writes();
             if let Some(index) = all.pending.iter().position(|other| *other == own) {
                 all.pending.remove(index);
@@ -195,21 +195,35 @@ fn write_later(path: PathBuf, change: impl FnOnce(&Path) -> io::Result<()> + Sen
     all.last = thread.ok().inspect(|_| all.pending.push(path));
 }
 
-/// Replaces a file atomically. It is not synced, because the checksum reveals a lost write.
-fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+/// Replaces a file atomically with what `encode` writes, or removes it if that returns `None`. It
+/// is not synced, because the checksum reveals a lost write.
+fn replace(
+    path: &Path,
+    encode: impl FnOnce(&mut dyn FnMut(&[u8])) -> Option<()>,
+) -> io::Result<()> {
     let unique = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
     let draft = path.with_extension(format!("{unique:016x}.draft"));
+    // A room that is too small to be stored creates no file.
+    let mut file = None;
+    let encoded = encode(&mut |bytes| {
+        let open = file.take().unwrap_or_else(|| create_private(&draft));
+        file = Some(open.and_then(|mut open| open.write_all(bytes).map(|()| open)));
+    });
+    let closed = file.transpose().map(drop);
+    closed
+        .and_then(|()| match encoded {
+            Some(()) => allow_missing(fs::rename(&draft, path)),
+            None => remove(&draft).and_then(|()| remove(path)),
+        })
+        .inspect_err(|_| _ = fs::remove_file(&draft))
+}
+
+fn create_private(path: &Path) -> io::Result<File> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
     let mut options = File::options();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let written = options
-        .write(true)
-        .create_new(true)
-        .open(&draft)
-        .and_then(|mut file| file.write_all(bytes));
-    written
-        .and_then(|()| allow_missing(fs::rename(&draft, path)))
-        .inspect_err(|_| _ = fs::remove_file(&draft))
+    options.write(true).create_new(true).open(path)
 }
 
 /// Deletes the least recently used files until the rest fits, including drafts left by a crash.
@@ -267,7 +281,11 @@ mod tests {
         let shared = &folder.join("shared.room");
         let write = |byte: u8| {
             (0..50).all(|_| {
-                let read = replace(shared, &[byte; 50_000]).and_then(|()| fs::read(shared));
+                let replaced = replace(shared, |write| {
+                    write(&[byte; 50_000]);
+                    Some(())
+                });
+                let read = replaced.and_then(|()| fs::read(shared));
                 read.map_or(cfg!(windows), |bytes| bytes == [bytes[0]; 50_000])
             })
         };

@@ -55,10 +55,12 @@ impl RoomStore for Device {
     }
 
     fn save(&mut self, room: Option<RoomCode>, copy: RoomCopy) {
+        let mut file = Vec::new();
+        let encoded = copy.encode(&label(room), 1 << 20, |bytes| file.extend_from_slice(bytes));
         self.0
             .lock()
             .unwrap()
-            .extend(copy.encode(&label(room), 1 << 20).map(|file| (room, file)));
+            .extend(encoded.map(|()| (room, file)));
     }
 }
 

@@ -71,10 +71,11 @@ fn a_return_downloads_only_changes_and_unusable_files_are_discarded() -> Outcome
     for (index, is_sealed) in [(good.len() / 2, false), (4, true), (16, true)] {
         let mut bad = good[..good.len() - 8].to_vec();
         bad[index] ^= 1;
-        bad.extend(synced_protocol::cache::checksum(
-            0,
-            if is_sealed { &bad } else { &good[..bad.len()] },
-        ));
+        let sealed = if is_sealed { &bad } else { &good[..bad.len()] };
+        let sum = sealed.chunks(16 * 1024).fold([0; 8], |sum, block| {
+            synced_protocol::cache::checksum(u64::from_le_bytes(sum), block)
+        });
+        bad.extend(sum);
         ben.run("SyncedSession.clear_cache()")?;
         ben.until(&format!("DirAccess.get_files_at({folder:?}).is_empty()"))?;
         fs::write(path, &bad).map_err(Failure::of("the cache"))?;

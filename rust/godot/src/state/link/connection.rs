@@ -379,9 +379,11 @@ impl SessionConnection {
 
     /// Frees the worlds and the queues of earlier sessions whose threads have exited.
     pub(crate) fn release_retired(&mut self) {
-        self.retired
-            .extract_if(.., |threads| threads.is_finished())
-            .for_each(NetworkThreads::finish);
+        for threads in self.retired.extract_if(.., |threads| threads.is_finished()) {
+            let memory = threads.memory();
+            threads.finish();
+            memory.trim();
+        }
         self.retired_replays.retain(|thread| !thread.is_finished());
     }
 

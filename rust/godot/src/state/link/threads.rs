@@ -80,6 +80,10 @@ impl NetworkThreads {
         !self.memory.has_room_for(self.channel.buffer_bytes())
     }
 
+    pub(super) const fn memory(&self) -> MemoryAccount {
+        self.memory
+    }
+
     /// Whether the client thread has exited and all of its events have been read.
     pub(crate) fn is_cut_off(&self) -> bool {
         self.channel.is_abandoned() && !self.channel.has_events()
