@@ -65,3 +65,4 @@ pub use messages::{MessageQueue, OutgoingMessage, ReceivedMessage};
 pub use room_browser::RoomBrowser;
 pub use session::Session;
 pub use session_channel::{NetworkSession, SessionChannel, session_channel};
+pub use upstream::TrackerDemand;

@@ -97,7 +97,7 @@ fn server(out: &mut Encoder<'_>, stats: &ServerStats, state: State) -> fmt::Resu
     out.gauge(
         "synced_overloaded",
         "1 while the server lowers all budgets because of its load.",
-        u32::from(stats.budget.overload_limit.is_some()),
+        u32::from(stats.budget.is_overloaded),
     )
 }
 

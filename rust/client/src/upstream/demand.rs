@@ -8,15 +8,15 @@ use synced_protocol::{
 
 use super::noise::ErrorBounds;
 
-/// A longer interval would delay a receiver who comes closer, and lose more with each datagram.
-const INTERVAL_MAX: Micros = Level::HALF_RATE.interval();
+/// The longest interval that a server can demand. Only an overloaded one does.
+const INTERVAL_MAX: Micros = Micros::from_millis(40);
 /// The share of a level's error that the sender may use. The rest is left to the server.
 const ERROR_SHARE: f32 = 0.2;
 
 /// The finest level that any receiver needs. It expires, so a lost message never costs detail for
 /// long.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct TrackerDemand {
+pub struct TrackerDemand {
     level: Level,
     /// The offset of the times at which to send, in session time.
     phase_us: i64,
@@ -25,7 +25,8 @@ pub(super) struct TrackerDemand {
 
 impl TrackerDemand {
     /// The datagrams are to reach the server at `phase`, after travelling for `uplink`.
-    pub(super) fn new(now: Micros, level: Level, phase: Micros, uplink: Micros) -> Self {
+    #[must_use]
+    pub fn new(now: Micros, level: Level, phase: Micros, uplink: Micros) -> Self {
         Self {
             level,
             phase_us: phase.offset_from(uplink),
@@ -48,7 +49,8 @@ impl TrackerDemand {
 
     /// Returns the wait until the next datagram that arrives together with those of the other
     /// players, or `None` if the configured interval applies.
-    pub(super) fn aligned_wait(self, now: Now, configured: Micros) -> Option<Micros> {
+    #[must_use]
+    pub fn aligned_wait(self, now: Now, configured: Micros) -> Option<Micros> {
         let interval = self.interval(now.local, configured);
         // A correction of the clock must not cause two datagrams in a row.
         let least = Micros(interval.0 / 4);

@@ -32,9 +32,9 @@ use synced_protocol::{
 };
 use synced_world::World;
 
+pub use self::demand::TrackerDemand;
 pub(crate) use self::node_names::NodeNames;
 use self::{
-    demand::TrackerDemand,
     positions::PositionReports,
     redundancy::{Redundancy, end_to_end_loss},
     tracker_sender::{TrackerSender, TrackerStream, WriteContext},

@@ -1,9 +1,23 @@
-//! Lowers the budget of all players while the server cannot keep up.
+//! Sends less live data while the server cannot keep up.
+//!
+//! Most of a server's time is spent per packet, whatever its size. Trackers therefore get fewer
+//! packets first. Only then do the budgets fall, which makes distant players seconds old.
 
 use std::mem;
 
+use synced_protocol::time::Micros;
+
 use crate::config::{OVERLOAD_BANDWIDTH_MIN, OVERLOAD_PERCENT, OVERLOAD_REPORTS, RELIEF_PERCENT};
 
+/// The shortest intervals between a player's packets with trackers, each with the load in percent
+/// below which the previous one is affordable again.
+const STEPS: [(Micros, u8); 3] = [
+    (Micros::ZERO, 0),
+    (Micros::from_millis(20), 45),
+    (Micros::from_millis(40), 55),
+];
+/// The number of reports within which a step takes effect.
+const SETTLING_REPORTS: u8 = 10;
 /// The factor by which each report of overload lowers the ceiling.
 const DECREASE: f32 = 0.85;
 /// Each report of spare time raises the ceiling by this part per percent below [`RELIEF_PERCENT`].
@@ -11,12 +25,16 @@ const INCREASE_PER_PERCENT: f32 = 0.003;
 /// The ceiling is lifted at this multiple of what players receive.
 const LIFT_FACTOR: f32 = 4.0;
 
-/// A ceiling for every player's budget. Those who receive the most lose detail first.
+/// Limits for every player's packets and bytes. Those who receive the most lose detail first.
 #[derive(Debug, Default)]
 pub(super) struct Overload {
     busy_percent: u8,
-    /// The number of consecutive reports of overload.
+    /// The numbers of consecutive reports of overload, and of room for the previous step.
     reports: u8,
+    spare_reports: u8,
+    /// The index into [`STEPS`], and the reports until it has taken effect.
+    step: usize,
+    settling: u8,
     /// In bytes per second.
     ceiling: Option<f32>,
     /// The bytes of live data since the last report, and the sum of their receivers' rates.
@@ -34,14 +52,19 @@ impl Overload {
         // The ceiling starts from what is in use, because the setting may be far above that.
         let (bytes, rates) = mem::take(&mut self.sent);
         let typical = rates / bytes.max(1.0);
-        let was_limited = self.ceiling.is_some();
+        let was_active = self.is_active();
         self.busy_percent = busy_percent;
-        self.reports = if busy_percent >= OVERLOAD_PERCENT {
-            self.reports.saturating_add(1)
-        } else {
-            0
-        };
-        if self.reports >= OVERLOAD_REPORTS && bytes > 0.0 {
+        let count = |reports: u8, holds: bool| if holds { reports.saturating_add(1) } else { 0 };
+        self.settling = self.settling.saturating_sub(1);
+        self.reports = count(self.reports, busy_percent >= OVERLOAD_PERCENT);
+        let has_room = self.ceiling.is_none() && busy_percent < STEPS[self.step].1;
+        self.spare_reports = count(self.spare_reports, has_room);
+        let is_overloaded = self.reports >= OVERLOAD_REPORTS && self.settling == 0 && bytes > 0.0;
+        if self.spare_reports >= SETTLING_REPORTS {
+            (self.step, self.spare_reports) = (self.step - 1, 0);
+        } else if is_overloaded && self.step + 1 < STEPS.len() {
+            (self.step, self.settling) = (self.step + 1, SETTLING_REPORTS);
+        } else if is_overloaded {
             let lowered = DECREASE * self.ceiling.map_or(typical, |ceiling| ceiling.min(typical));
             self.ceiling = Some(lowered.max(OVERLOAD_BANDWIDTH_MIN as f32));
         } else if let Some(spare) = RELIEF_PERCENT.checked_sub(busy_percent) {
@@ -49,7 +72,7 @@ impl Overload {
             let raised = self.ceiling.map(|ceiling| ceiling * factor);
             self.ceiling = raised.filter(|ceiling| *ceiling < LIFT_FACTOR * typical);
         }
-        match (was_limited, self.ceiling.is_some()) {
+        match (was_active, self.is_active()) {
             (false, true) => tracing::warn!(
                 busy_percent,
                 "the server is overloaded, so live data loses detail; \
@@ -58,6 +81,15 @@ impl Overload {
             (true, false) => tracing::info!("the server is no longer overloaded"),
             _ => {}
         }
+    }
+
+    pub(super) const fn is_active(&self) -> bool {
+        self.step > 0
+    }
+
+    /// The shortest interval between the packets with reduced trackers, to and from one player.
+    pub(super) const fn packet_interval(&self) -> Micros {
+        STEPS[self.step].0
     }
 
     /// Returns the limit for each player's live data in bytes per second, if there is one.
@@ -87,6 +119,21 @@ mod tests {
     }
 
     #[test]
+    fn a_server_whose_cost_is_per_packet_sends_fewer_packets_and_keeps_the_budgets() {
+        let mut overload = Overload::default();
+        // The load at 100 packets per second and player, and the interval that results.
+        for (percent, interval_ms) in [(85, 0), (120, 20), (260, 40), (120, 20), (60, 0)] {
+            for _ in 0..50 {
+                let interval = overload.packet_interval().0.max(10_000);
+                overload.on_sent(1_000, 50_000.0);
+                overload.on_load((percent * 10_000 / interval).min(100) as u8);
+                assert_eq!(overload.ceiling(), None);
+            }
+            assert_eq!(overload.packet_interval(), Micros::from_millis(interval_ms));
+        }
+    }
+
+    #[test]
     fn overload_lowers_the_ceiling_until_the_server_keeps_up_and_relief_lifts_it() {
         let mut overload = Overload::default();
         assert_eq!(
@@ -94,7 +141,7 @@ mod tests {
             100_000,
             "a stall is no overload"
         );
-        for reports in [10, 100] {
+        for reports in [30, 100] {
             let rate = run(&mut overload, 50_000, reports);
             assert!((35_000..45_000).contains(&rate), "{rate}");
         }

@@ -147,6 +147,10 @@ impl PlayerPort {
         self.overload.ceiling()
     }
 
+    pub(super) const fn packet_interval(&self) -> Micros {
+        self.overload.packet_interval()
+    }
+
     /// Queues live data, and charges it to its receiver's budget and to the server's load.
     pub(super) fn send_live(
         &mut self,
@@ -201,6 +205,7 @@ impl PlayerPort {
             player_bandwidth,
             lowest: player_bandwidth.min(overload_limit.unwrap_or(u32::MAX)),
             busy_percent: self.overload.busy_percent(),
+            is_overloaded: self.overload.is_active(),
             overload_limit,
             ..BudgetStats::default()
         }

@@ -4,11 +4,12 @@
 //! previous one. The datagrams follow the server's demand, as those of a session do.
 
 use bytes::Bytes;
+use synced_client::TrackerDemand;
 use synced_protocol::{
     id::PlayerId,
     input::{InputFrame, Level, Precision},
-    live::{DEMAND_LIFETIME, Demand, LiveWriter},
-    time::Micros,
+    live::{Demand, LiveWriter},
+    time::{Micros, Now},
 };
 
 use super::people::{Person, TRACKERS, node_of};
@@ -16,7 +17,7 @@ use super::people::{Person, TRACKERS, node_of};
 /// The default interval of a session at the exact level.
 const INTERVAL_MIN: Micros = Micros::from_millis(4);
 /// A crowd that began at the exact level would overload the machine until the first demands.
-const FIRST_DEMAND_WAIT: Micros = Micros::from_secs(2);
+const FIRST_DEMAND_WAIT: Micros = Micros::from_secs(1);
 
 /// One in this many batches repeats a sample. A test compares the bytes with those of sessions.
 const REPEAT_ONE_IN: usize = 5;
@@ -27,9 +28,7 @@ pub(super) struct MotionSender {
     writer: LiveWriter,
     sequence: u32,
     previous: Option<[InputFrame; TRACKERS]>,
-    level: Level,
-    level_until: Micros,
-    phase_us: i64,
+    demand: TrackerDemand,
     due_at: Micros,
 }
 
@@ -40,9 +39,12 @@ impl MotionSender {
             writer: LiveWriter::default(),
             sequence: 0,
             previous: None,
-            level: Level::HALF_RATE,
-            level_until: first_at + FIRST_DEMAND_WAIT,
-            phase_us: 0,
+            demand: TrackerDemand::new(
+                first_at + FIRST_DEMAND_WAIT,
+                Level::HALF_RATE,
+                Micros::ZERO,
+                Micros::ZERO,
+            ),
             due_at: first_at,
         }
     }
@@ -53,8 +55,8 @@ impl MotionSender {
 
     pub(super) fn on_demand(&mut self, now: Micros, demand: &Demand<'_>, uplink: Micros) {
         if let Some(Ok((_, level))) = demand.entries().next() {
-            (self.level, self.level_until) = (level, now + DEMAND_LIFETIME);
-            self.phase_us = Micros::from_millis(demand.phase_ms.into()).offset_from(uplink);
+            let phase = Micros::from_millis(demand.phase_ms.into());
+            self.demand = TrackerDemand::new(now, level, phase, uplink);
         }
     }
 
@@ -63,18 +65,12 @@ impl MotionSender {
         if now < self.due_at {
             return None;
         }
-        let level = if now < self.level_until {
-            self.level
-        } else {
-            Level::EXACT
+        let times = Now {
+            local: now,
+            session: now,
         };
-        let interval = level
-            .interval()
-            .clamp(INTERVAL_MIN, Level::HALF_RATE.interval())
-            .0;
-        let earliest = now + Micros(interval / 4);
-        self.due_at = earliest + Micros(interval - earliest.shifted(-self.phase_us).0 % interval);
-
+        let wait = self.demand.aligned_wait(times, INTERVAL_MIN);
+        self.due_at = now + wait.unwrap_or(INTERVAL_MIN);
         let frames = person.all_at(now).map(|state| state.frame(now));
         let previous = self.previous.replace(frames)?;
         self.writer.begin(self.sequence, now);

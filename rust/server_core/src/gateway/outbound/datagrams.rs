@@ -202,6 +202,11 @@ impl Gateway<'_> {
             .map_or(0, |budget| budget.live_rate(now, class))
     }
 
+    /// Returns the shortest interval between a player's packets that the server's load allows.
+    pub(crate) const fn packet_interval(&self) -> Micros {
+        self.port.packet_interval()
+    }
+
     /// Returns the bytes of datagrams that a class may send now. Headers are already deducted.
     pub(crate) fn live_allowance(&self, now: Micros, id: ConnectionId, class: LiveClass) -> usize {
         self.budget(id)

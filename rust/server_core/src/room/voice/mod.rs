@@ -29,7 +29,7 @@ use super::{io::RoomIo, views::Views};
 use crate::timers::earliest;
 
 /// With more listeners, a frame waits at most one [`FRAME_DURATION`] to share a packet with the
-/// listener's next trackers or with other frames.
+/// listener's next trackers or with other frames. An overloaded server may double that.
 const UNBATCHED_LISTENERS_MAX: usize = 24;
 /// The bytes per second that a speaker takes at the default bitrate.
 const SPEAKER_RATE: f32 = 5_000.0;
@@ -154,7 +154,7 @@ impl VoiceRelay {
             let affordable = (io.gateway.voice_rate(id) / SPEAKER_RATE) as usize;
             listener.offer(now, candidate, affordable.max(1), &datagram);
         }
-        self.flush_at = earliest([self.flush_at, Some(now + self.wait_max())]);
+        self.flush_at = earliest([self.flush_at, Some(now + self.wait_max(io))]);
         self.flush(io);
         true
     }
@@ -168,7 +168,7 @@ impl VoiceRelay {
         if self.flush_at.take_if(|at| *at <= io.now).is_none() {
             return;
         }
-        let wait_max = self.wait_max();
+        let wait_max = self.wait_max(io);
         for (&id, listener) in &mut self.listeners {
             match listener.pending_since().map(|since| since + wait_max) {
                 Some(due_at) if due_at <= io.now => {
@@ -192,11 +192,11 @@ impl VoiceRelay {
         }
     }
 
-    fn wait_max(&self) -> Micros {
+    fn wait_max(&self, io: &RoomIo<'_>) -> Micros {
         if self.listeners.len() <= UNBATCHED_LISTENERS_MAX {
             Micros::ZERO
         } else {
-            FRAME_DURATION
+            FRAME_DURATION.max(io.gateway.packet_interval())
         }
     }
 }

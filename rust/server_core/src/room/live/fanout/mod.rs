@@ -36,7 +36,7 @@ use self::{
     partners::Partners,
     plan::Candidate,
     queue::Queue,
-    schedule::{PacketBudget, Schedule},
+    schedule::{PacketBudget, Schedule, finest_level},
     sender::{Encoder, PAUSE, Sender},
     survey::Survey,
 };
@@ -429,7 +429,7 @@ impl Fanout {
             }
         }
         let rate = gateway.live_rate(now, id, LiveClass::Trackers) as f32;
-        let packets = PacketBudget::new(rate, gateway.player_count());
+        let packets = PacketBudget::new(rate, gateway.player_count(), gateway.packet_interval());
         let budget = (rate - packets.header_rate()).max(rate / 2.0);
         let planned = plan::with_reserve(&self.candidates, budget * PLANNED_SHARE);
         receiver.is_short = plan::choose(&mut self.candidates, planned, packets.finest());
@@ -488,7 +488,13 @@ impl Fanout {
         let Some(sender) = self.senders.get(&receiver.player) else {
             return;
         };
-        let (level, (told, told_at)) = (sender.demand(now), receiver.demand);
+        let finest = finest_level(io.gateway.packet_interval());
+        let level = match sender.demand(now) {
+            Level::EXACT => Level::EXACT,
+            // A lower rate would delay a receiver who comes closer, and lose more with each packet.
+            needed => needed.min(Level::HALF_RATE).max(finest),
+        };
+        let (told, told_at) = receiver.demand;
         // A return to the exact level is not repeated, because the last demand expires.
         if level != told || (level != Level::EXACT && now.since(told_at).0 >= DEMAND_LIFETIME.0 / 4)
         {

@@ -3,6 +3,8 @@
 
 use synced_protocol::{id::PlayerId, input::Level, time::Micros};
 
+use super::schedule::finest_level;
+
 /// The nearest sender is exact within this distance, in meters. One such sender costs as much as a
 /// handful at the next level, which shows no difference to the eye.
 const EXACT_DISTANCE_M: f32 = 1.0;
@@ -45,8 +47,8 @@ const STAGES: [(Circle, u64); 15] = [
     (Circle::Social, 60),
     (Circle::AlmostNear, 20),
     (Circle::Near, 10),
-    (Circle::Social, 40),
     (Circle::All, 240),
+    (Circle::Social, 40),
     (Circle::All, 120),
     (Circle::Social, 20),
     (Circle::All, 60),
@@ -133,10 +135,10 @@ pub(super) fn choose(candidates: &mut [Candidate], budget: f32, finest: Level) -
     };
     let mut is_short = false;
     for (circle, interval_ms) in STAGES {
-        let level = Level::all().find(|it| it.interval() == Micros::from_millis(interval_ms));
+        let level = finest_level(Micros::from_millis(interval_ms)).max(finest);
         let size = circle.size(candidates);
         for candidate in &mut candidates[..size] {
-            let level = candidate.sufficient(level.unwrap_or_default().max(finest));
+            let level = candidate.sufficient(level);
             if level >= candidate.level {
                 continue;
             }

@@ -17,7 +17,7 @@ const HEADER_BYTES: usize = 6;
 /// Few updates are smaller than this.
 const UPDATE_BYTES_MIN: usize = 16;
 /// The finer levels were planned within the budget, so they overtake the coarsest one.
-const PLANNED_WEIGHT: f32 = 16.0;
+const PLANNED_WEIGHT: f32 = 64.0;
 /// The number of waiting updates of one sender, whose trackers may differ in each.
 const SENDER_UPDATES_MAX: usize = 128;
 
@@ -28,6 +28,7 @@ struct QueuedUpdate {
     player: PlayerId,
     /// The local time since which the receiver has lacked news of the sender.
     since: Micros,
+    level: Level,
     weight: f32,
     size: u32,
     /// The number of records that earlier bundles have taken.
@@ -35,10 +36,11 @@ struct QueuedUpdate {
 }
 
 impl QueuedUpdate {
-    /// The visible error grows with the wait and falls with the distance, so every update
-    /// eventually comes first.
+    /// The visible error grows with the time since the previous update and falls with the
+    /// distance. Near senders need not wait at all, and every update eventually comes first.
     fn priority(&self, now: Micros) -> u64 {
-        ((now.since(self.since) + Level::HALF_RATE.interval()).0 as f32 * self.weight) as u64
+        ((now.since(self.since) + self.level.max(Level::HALF_RATE).interval()).0 as f32
+            * self.weight) as u64
     }
 
     /// Passes the remaining records to `write` until it refuses one. Returns whether none is left.
@@ -79,6 +81,7 @@ impl Queue {
             update: update.clone(),
             player,
             since: update.encoded_at(),
+            level,
             // Beyond the range of the coarsest level, a greater distance would starve a tracker.
             weight: weight / distance_m.clamp(0.5, 64.0),
             size: (update.size() + HEADER_BYTES) as u32,

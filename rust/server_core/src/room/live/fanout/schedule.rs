@@ -11,8 +11,8 @@ use synced_protocol::{
 
 /// The shortest mean time between the bundles for one receiver.
 const GAP_MIN: Micros = Micros::from_millis(4);
-/// The same per receiver of the room, which limits a room to 10,000 bundles per second.
-const GAP_PER_RECEIVER: Micros = Micros(100);
+/// The same per receiver of the room, which limits a room to 5,000 bundles per second.
+const GAP_PER_RECEIVER: Micros = Micros(200);
 /// The size of the headers of a bundle, and the share of the bytes that they may take.
 const HEADER_BYTES: f32 = (PACKET_OVERHEAD_BYTES + BundleWriter::HEADER_BYTES) as f32;
 const HEADER_SHARE: f32 = 0.125;
@@ -22,11 +22,15 @@ const HEADER_SHARE: f32 = 0.125;
 pub(super) struct PacketBudget(Micros);
 
 impl PacketBudget {
-    /// `rate` is the receiver's budget in bytes per second.
-    pub(super) fn new(rate: f32, receivers: usize) -> Self {
+    /// `rate` is the receiver's budget in bytes per second, and `for_load` the gap that the
+    /// server's load demands.
+    pub(super) fn new(rate: f32, receivers: usize, for_load: Micros) -> Self {
         let for_bytes = (1e6 * HEADER_BYTES / (rate * HEADER_SHARE)) as u64;
         let gap = Micros(for_bytes.max(GAP_PER_RECEIVER.0 * receivers as u64));
-        Self(gap.clamp(GAP_MIN, Level::HALF_RATE.interval()))
+        Self(
+            gap.clamp(GAP_MIN, Level::HALF_RATE.interval())
+                .max(for_load),
+        )
     }
 
     /// The bytes per second that the headers take.
@@ -36,12 +40,15 @@ impl PacketBudget {
 
     /// The finest reduced level for whose updates the packets suffice.
     pub(super) fn finest(self) -> Level {
-        if self.0 <= Level::FINEST_REDUCED.interval() {
-            Level::FINEST_REDUCED
-        } else {
-            Level::HALF_RATE
-        }
+        finest_level(self.0)
     }
+}
+
+/// Returns the finest level whose updates are at least `interval` apart.
+pub(super) fn finest_level(interval: Micros) -> Level {
+    Level::all()
+        .find(|it| it.interval() >= interval)
+        .unwrap_or(Level::COARSEST)
 }
 
 #[derive(Debug, Default)]
@@ -58,7 +65,7 @@ pub(super) struct Schedule {
 impl Schedule {
     /// Adapts to the levels of the senders that are streaming.
     pub(super) fn plan(&mut self, levels: impl Iterator<Item = Level>, budget: PacketBudget) {
-        (self.interval, self.awaited) = (Level::HALF_RATE.interval(), 0);
+        (self.interval, self.awaited) = (Level::HALF_RATE.interval().max(budget.0), 0);
         let (mut used, mut has_exact) = (0.0, false);
         for level in levels {
             let interval = level.interval();
