@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::{LogIndex, PlayerId};
+use crate::{
+    id::{LogIndex, PlayerId},
+    time::Micros,
+};
 
 /// The simulation authority of an unowned physics body. When bodies of two players collide, the
 /// `Simulator` that compares greater takes over both, so the player who interacted most recently
@@ -27,12 +30,22 @@ impl Simulator {
     };
 }
 
+/// When a player touched a body. The touch conflicts with other players' touches that the player
+/// had not seen, and the leader logs it only if it is earlier than all of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct TouchTime {
+    /// The session time of the touch.
+    pub at: Micros,
+    /// The last log entry that the player had applied.
+    pub seen: LogIndex,
+}
+
 /// The grounds on which a player claims simulation authority. They determine whether the claim
 /// succeeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum SimulationClaim {
-    /// The player touches the bodies with a hand, a character or a held object. This claim always
-    /// succeeds.
+    /// The player moves the bodies from any distance, as a teleport does. This claim has no time,
+    /// so it loses every conflict with a [timed touch](Self::TimedTouch). Otherwise it succeeds.
     Touch {
         /// See [`Simulator::since`].
         since: LogIndex,
@@ -49,6 +62,20 @@ pub enum SimulationClaim {
         /// The expected current simulator, or [`PlayerId::SERVER`] for none.
         from: PlayerId,
     },
+    /// The player touches the bodies with a hand, a character or a held object. This claim succeeds
+    /// unless it loses a conflict.
+    TimedTouch {
+        /// See [`Simulator::since`].
+        since: LogIndex,
+        /// Decides conflicts.
+        time: TouchTime,
+    },
+    /// Another step of the transaction takes ownership of the bodies. This claim changes nothing,
+    /// but the transaction is refused if the claim loses a conflict.
+    Grab {
+        /// Decides conflicts.
+        time: TouchTime,
+    },
 }
 
 impl SimulationClaim {
@@ -61,11 +88,11 @@ impl SimulationClaim {
             player,
         };
         match self {
-            Self::Touch { since: begun } => since(begun),
+            Self::Touch { since: begun } | Self::TimedTouch { since: begun, .. } => since(begun),
             Self::Contact { since: begun } if current == Simulator::INTERRUPTED => since(begun),
             Self::Contact { since: begun } => since(begun).max(current),
             Self::Takeover { from } if from == current.player => Simulator { player, ..current },
-            Self::Takeover { .. } => current,
+            Self::Takeover { .. } | Self::Grab { .. } => current,
         }
     }
 }

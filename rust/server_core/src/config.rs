@@ -89,6 +89,8 @@ pub const PUSH_BATCH_PLAYERS_MIN: usize = 9;
 pub const PUSH_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
 /// How far a datagram's send time may be ahead of session time.
 pub const CLOCK_OFFSET_MAX: Micros = Micros::from_millis(500);
+/// The maximum age of a touch at any latency, and how long the leader remembers one.
+pub const TOUCH_AGE_MAX: Micros = Micros::from_secs(2);
 /// The extra distance that a hand may move in any span of time, on top of the speed limit, in
 /// meters. It allows for noise and quantization.
 pub const MOVE_SLACK_M: f32 = 0.1;

@@ -4,7 +4,10 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     mutation::{Mutation, Transaction},
+    simulation::SimulationClaim,
+    time::Micros,
 };
+use synced_transport::clock;
 
 use super::{spawn, written};
 use crate::{
@@ -61,13 +64,31 @@ pub(crate) fn propose(
 
 /// Requests ownership of a node. The request counts as granted while it is pending.
 pub(crate) fn request_ownership(session: &SessionHandle, node: &NodeHandle) -> i64 {
+    request(session, node, None)
+}
+
+/// Requests ownership of a node that a hand has just grabbed. The request is denied if another
+/// player's earlier touch has knocked the body away.
+pub(crate) fn request_grab(session: &SessionHandle, node: &NodeHandle) {
+    request(session, node, Some(clock::now()));
+}
+
+fn request(session: &SessionHandle, node: &NodeHandle, grabbed_at: Option<Micros>) -> i64 {
     let id = node.class().id();
     let sequence = propose(session, node, "request_ownership", |node, state| {
         let to = state.connection.me();
-        Proposal::new(
+        let mut proposal = Proposal::new(
             Mutation::TransferOwnership { node, to },
             OptimisticChange::Ownership(node),
-        )
+        );
+        let is_body = state.scene.get(node).is_some_and(|it| it.body().is_some());
+        if let Some(at) = grabbed_at.filter(|_| is_body) {
+            let time = state.touch_time(at);
+            let (nodes, claim) = (vec![node], SimulationClaim::Grab { time });
+            let steps = &mut proposal.transaction.steps;
+            steps.push(Mutation::Simulate { nodes, claim });
+        }
+        proposal
     });
     if let Some(id) = id {
         apply_authority(session, id);

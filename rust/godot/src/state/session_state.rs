@@ -17,7 +17,7 @@ use synced_protocol::{
     messaging::Service,
     mutation::Access,
     short_text::Role,
-    simulation::Simulator,
+    simulation::{Simulator, TouchTime},
     time::Micros,
 };
 use synced_transport::clock as process_clock;
@@ -543,6 +543,14 @@ impl SessionState {
             let ownership = node.ownership();
             ownership.is_some_and(|it| it.may_write(node.config().policy, self.myself()))
         })
+    }
+
+    /// The time of a touch or grab that this player makes at the local time `now`.
+    pub(crate) const fn touch_time(&self, now: Micros) -> TouchTime {
+        TouchTime {
+            at: self.clock.session_time(now),
+            seen: self.replicated.log_index(),
+        }
     }
 
     /// Sends a proposal. Returns `None` without a session.

@@ -8,7 +8,8 @@ use synced_protocol::{
         PropertySpec, Receivers, Reshape, Spawn, Transfer,
     },
     short_text::Role,
-    simulation::SimulationClaim,
+    simulation::{SimulationClaim, TouchTime},
+    time::Micros,
     value::Value,
 };
 
@@ -96,10 +97,14 @@ fn each_mutation_matches_golden_bytes() {
         );
     }
     let nodes = vec![node, NodeId(251)];
+    let (since, at, seen) = (LogIndex(7), Micros(9), LogIndex(8));
+    let time = TouchTime { at, seen };
     for (claim, bytes) in [
         (SimulationClaim::Touch { since: LogIndex(7) }, "00 07"),
         (SimulationClaim::Contact { since: LogIndex(7) }, "01 07"),
         (SimulationClaim::Takeover { from: PlayerId(3) }, "02 03"),
+        (SimulationClaim::TimedTouch { since, time }, "03 07 09 08"),
+        (SimulationClaim::Grab { time }, "04 09 08"),
     ] {
         let nodes = nodes.clone();
         assert_mutation(

@@ -18,6 +18,7 @@ mod publish;
 pub(crate) mod rules;
 mod start;
 pub(crate) mod tally;
+mod touch_check;
 mod transactions;
 mod views;
 mod voice;
@@ -679,11 +680,12 @@ impl Room {
         }
     }
 
-    fn on_proposal(&mut self, proposal: Proposal, io: &mut RoomIo<'_>) {
+    fn on_proposal(&mut self, mut proposal: Proposal, io: &mut RoomIo<'_>) {
         let player = proposal.player;
         if self.proposals.is_flooding(player) {
             return io.gateway.close(proposal.connection, CloseCode::Flooding);
         }
+        touch_check::apply(&mut proposal, &self.world, &self.live, io);
         let confirmed_token = self.players.confirm_token(player);
         match self.proposals.receive(proposal) {
             Some(forwarded) => self.ask_leader(LeaderRequest::Propose(forwarded), io),

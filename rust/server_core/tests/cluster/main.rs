@@ -43,6 +43,7 @@ mod restart;
 mod rooms;
 mod time;
 mod tokens;
+mod touches;
 mod tracker_detail;
 mod views;
 mod voice;

@@ -31,4 +31,5 @@ mod rules;
 mod saved_worlds;
 mod scene_rules;
 mod tokens;
+mod touches;
 mod values;

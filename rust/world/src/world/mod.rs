@@ -21,7 +21,7 @@ use synced_protocol::{
     simulation::Simulator,
     time::Micros,
     value::Value,
-    view::VisibilityChange,
+    view::{Sight, VisibilityChange},
 };
 
 use crate::{
@@ -220,6 +220,14 @@ impl World {
             proposer.simulates(node) || (proposer.owns(node) && proposer.may_write(node).is_ok())
         };
         self.proposer(player).is_some_and(may)
+    }
+
+    /// Whether the node is an unowned body that the player sees and may claim.
+    #[must_use]
+    pub fn may_simulate(&self, player: PlayerId, node: NodeId) -> bool {
+        let known = self.proposer(player).zip(self.node(node));
+        known.is_some_and(|(proposer, node)| proposer.may_simulate(node))
+            && self.sight(player, node) != Sight::Hidden
     }
 
     /// Whether the player may send this live value. Only the simulating player may stream the

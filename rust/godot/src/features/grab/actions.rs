@@ -88,7 +88,7 @@ fn begin_new(session: &SessionHandle, grabs: &Shared<Grabs>, hold: Hold) -> Resu
 fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, state: HoldState) {
     hold.set_state(state);
     if state == HoldState::Requested {
-        propose::request_ownership(session, hold.synced());
+        propose::request_grab(session, hold.synced());
     }
     hold.set_frozen(true);
     let (grab, hand) = (hold.grab().clone(), hold.hand().clone());

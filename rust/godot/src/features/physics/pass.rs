@@ -221,7 +221,13 @@ impl PhysicsPass {
         self.claims
             .sort_unstable_by_key(|(id, claim)| (*claim, *id));
         for alike in self.claims.chunk_by(|(_, one), (_, next)| one == next) {
-            let (_, claim) = alike[0];
+            let claim = match alike[0].1 {
+                SimulationClaim::Touch { since } => SimulationClaim::TimedTouch {
+                    since,
+                    time: state.touch_time(now),
+                },
+                claim => claim,
+            };
             let nodes = alike.iter().map(|(id, _)| *id);
             let changes = nodes
                 .clone()

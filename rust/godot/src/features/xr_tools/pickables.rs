@@ -49,7 +49,7 @@ pub(super) fn follow(
     let (claim, step) = pickable.advance(holder, status, can_be_taken);
     match step {
         Step::Wait => {}
-        Step::Request => _ = propose::request_ownership(session, pickable.synced()),
+        Step::Request => propose::request_grab(session, pickable.synced()),
         Step::Release => _ = propose::release_ownership(session, pickable.synced()),
         Step::Announce => announce(tools, pickable, by),
         Step::Deny(owner) => deny(tools, pickable, owner, by),

@@ -6,6 +6,7 @@ mod game_server;
 mod host_role;
 mod registry;
 mod seat;
+mod touches;
 mod waiting;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -29,6 +30,7 @@ use self::{
     host_role::HostRole,
     registry::{Client, PlayerRegistry},
     seat::GameServerSeat,
+    touches::RecentTouches,
     waiting::{Request, WaitList},
 };
 use super::{
@@ -52,6 +54,7 @@ pub(super) struct LeaderState {
     registry: PlayerRegistry,
     host_role: HostRole,
     seat: GameServerSeat,
+    touches: RecentTouches,
     sequences: BTreeMap<PlayerId, ProposalSequence>,
     /// Requests for players whose join was applied on another server, but not yet here.
     deferred: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
@@ -82,6 +85,7 @@ impl LeaderState {
             registry: PlayerRegistry::from_world(world, leaves_at),
             host_role: HostRole::new(world, now),
             seat: GameServerSeat::new(world, now),
+            touches: RecentTouches::default(),
             sequences,
             deferred: BTreeMap::new(),
             grace_timers,
@@ -432,11 +436,13 @@ impl LeaderState {
         let (now, rules) = (context.io.now, &mut *context.rules);
         let checked = rules.check_request(world, player, &transaction);
         match checked
+            .and_then(|()| self.touches.decide(now, world, player, &mut transaction))
             .and_then(|()| rules.admit(now, world, queued, player, seq.0, &mut transaction))
             .and_then(|()| reserve_growth(player, network, &transaction, context))
         {
             Ok(()) => {
                 self.mark_appended(player, seq);
+                self.touches.record(player, &transaction, context);
                 append(
                     Change::Transaction {
                         player,

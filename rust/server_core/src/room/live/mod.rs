@@ -26,7 +26,7 @@ use synced_protocol::{
     push::{Ack, ValueCheck, ValueName, ValuesDatagram},
     replica::LiveSnapshot,
     time::Micros,
-    value::Value,
+    value::{BodyState, Value},
 };
 use synced_world::{Effect, Node, World};
 
@@ -368,6 +368,20 @@ impl LiveLane {
         world: &World,
     ) -> Result<(), DecodeError> {
         self.positions.store(report, world)
+    }
+
+    /// Iterates over the last reported global positions, in meters.
+    pub(super) fn positions(&self) -> impl ExactSizeIterator<Item = (NodeId, [f32; 3])> {
+        self.positions.iter()
+    }
+
+    pub(super) fn position(&self, node: NodeId) -> Option<[f32; 3]> {
+        self.positions.get(node)
+    }
+
+    /// Returns the newest state of a moving body, with its session time.
+    pub(super) fn body_state(&self, node: NodeId) -> Option<(Micros, &BodyState)> {
+        self.values.body_state(node)
     }
 
     fn validate(

@@ -1,5 +1,6 @@
 //! The global positions of streamed nodes. Their senders report them, because servers have no
-//! geometry. A false position only changes the detail at which its own node is relayed.
+//! geometry. A false position changes the detail at which its node is relayed, and which touches
+//! count as within reach.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +14,10 @@ impl NodePositions {
     /// Returns the last reported position in meters. It may be about half a second old.
     pub(super) fn get(&self, node: NodeId) -> Option<[f32; 3]> {
         self.0.get(&node).copied()
+    }
+
+    pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = (NodeId, [f32; 3])> {
+        self.0.iter().map(|(node, position)| (*node, *position))
     }
 
     /// Stores the positions of the nodes that the reporting player may stream.

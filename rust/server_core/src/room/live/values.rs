@@ -7,7 +7,7 @@ use synced_protocol::{
     id::{NodeId, PropertyId},
     message::{LiveEntry, NetworkHash},
     time::Micros,
-    value::Value,
+    value::{BodyState, Value},
 };
 
 use crate::config::LIVE_VALUES_BYTES_MAX;
@@ -128,6 +128,15 @@ impl LiveValues {
         self.slots
             .get(&key)
             .is_some_and(|slot| slot.value.is_none() && slot.stamp >= stamp)
+    }
+
+    /// Returns the newest state of a moving body, with its session time.
+    pub(crate) fn body_state(&self, node: NodeId) -> Option<(Micros, &BodyState)> {
+        let mut slots = self.slots.range(keys_of(node));
+        slots.find_map(|(_, slot)| match &slot.value {
+            Some(Value::Body(state)) => Some((slot.stamp, state)),
+            _ => None,
+        })
     }
 
     /// Removes a despawned node.

@@ -142,6 +142,12 @@ impl RoomLog {
         self.in_flight.last_before(time)
     }
 
+    /// Returns the index that the next change gets, or a lower one if Raft has added own entries.
+    pub(super) fn next_index(&self) -> LogIndex {
+        let last = self.in_flight.last_before(Micros(u64::MAX));
+        LogIndex(last.unwrap_or(self.applied).0 + self.queue.len() as u64 + 1)
+    }
+
     /// Timestamps a change and appends it, or queues it until Raft accepts it.
     pub(super) fn append(&mut self, change: Change, world: &World, io: &mut RoomIo<'_>) {
         if !self.queue.is_empty() {

@@ -2,12 +2,13 @@
 
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{NodeId, PlayerId, PropertyId},
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
     input::{InputFrame, Precision},
-    live::{Fit, LiveWriter},
+    live::{Fit, LiveWriter, NodeRef, Positions},
     message::{Hello, JoinKey, SignedToken},
-    mutation::{Lane, Spawn},
+    mutation::{Lane, Mutation, Spawn},
     room::RoomRequest,
+    simulation::{SimulationClaim, TouchTime},
     time::Micros,
     value::Value,
 };
@@ -53,6 +54,30 @@ pub fn instance(player: PlayerId, counter: u32) -> Spawn {
         ],
         ..scene_instance(NodeId::spawned(player, counter), player)
     }
+}
+
+/// Returns the spawn of an unowned body with one property.
+pub fn free_body(node: NodeId) -> Mutation {
+    Mutation::Spawn(Spawn {
+        properties: vec![property("position", Lane::Body, Value::Vector3([0.0; 3]))],
+        ..scene_instance(node, PlayerId::SERVER)
+    })
+}
+
+pub fn timed_touch(nodes: &[NodeId], at: Micros, seen: LogIndex) -> Mutation {
+    let time = TouchTime { at, seen };
+    Mutation::Simulate {
+        nodes: nodes.to_vec(),
+        claim: SimulationClaim::TimedTouch { since: seen, time },
+    }
+}
+
+/// A datagram that reports a node on the x axis.
+pub fn position_report(player: PlayerId, node: NodeId, x: f32) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    Positions::begin(player, &mut bytes);
+    assert!(Positions::put(NodeRef::Id(node), [x, 0.0, 0.0], &mut bytes));
+    bytes
 }
 
 /// A datagram with one value for each property, all with the same timestamp.
