@@ -296,7 +296,7 @@ fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
 }
 
 #[test]
-fn a_held_cup_can_switch_hands_and_falls_when_the_holding_hand_is_removed() -> Outcome {
+fn a_held_cup_can_switch_hands_and_falls_when_its_last_hand_is_removed() -> Outcome {
     let session = GameSession::begin("grab-passed-over")?;
     let mut ann = session.join("ann", "cups")?;
     for _ in 0..2 {
@@ -308,9 +308,87 @@ fn a_held_cup_can_switch_hands_and_falls_when_the_holding_hand_is_removed() -> O
     assert!(ann.get::<bool>("grab(\"Cup\").get_holder() == hands()[1].synced")?);
     remove_the_shelf(&mut ann)?;
     ann.run("hands()[1].synced.despawn()")?;
+    ann.until("hands().size() == 1 and grab(\"Cup\").get_holder() == hand().synced")?;
+    ann.run("hand().synced.despawn()")?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"released\").size() == 1")?;
     assert!(!ann.get::<bool>("grab(\"Cup\").is_held()")?);
     ann.until("synced(\"Cup\").get_owner_id() == 0 and thing(\"Cup\").position.y < 0.5")?;
+    session.end([ann])
+}
+
+#[test]
+fn a_node_in_two_scripted_hands_follows_the_later_one_and_returns_to_the_other() -> Outcome {
+    let session = GameSession::begin("grab-two-scripted")?;
+    let mut both = session.join_all(["ann", "ben"], "tower")?;
+    both[0].run(
+        r#"for path in [^"Hand1", ^"Hand2"]: synced(path).request_ownership()
+thing("Ball").position = Vector3(-3, 1, 1)
+grab("Ball").grab(synced("Hand1"))"#,
+    )?;
+    let second = r#"grab("Ball").grab(synced("Hand2")); thing("Hand2").position.y +="#;
+    let let_go = r#"grab("Ball").release_hand(synced("Hand2"))"#;
+    for (step, height) in [
+        (format!("{second} 0.2"), 1.2),
+        (format!(r#"{let_go}; thing("Hand1").position.y += 1"#), 2.2),
+        // A hand that does not hold the ball cannot drop it.
+        (format!("{let_go}; {second} 2"), 4.2),
+        // The first hand is far away now.
+        (let_go.to_owned(), 2.2),
+        (format!("{second} 1"), 3.2),
+    ] {
+        both[0].run(&step)?;
+        for player in &mut both {
+            player.until(&format!(
+                r#"absf(thing("Ball").position.y - {height}) < 0.01"#
+            ))?;
+        }
+    }
+    both[0].run(r#"grab("Ball").release()"#)?;
+    assert!(both[0].get::<bool>(
+        r#"not grab("Ball").is_held() and journal.of_grab(grab("Ball"), "released").size() == 1"#
+    )?);
+    session.end(both)
+}
+
+#[test]
+fn auto_grab_keeps_a_node_in_whichever_hand_stays_closed() -> Outcome {
+    let session = GameSession::begin("grab-two-grips")?;
+    let mut ann = session.join("ann", "cups")?;
+    ann.run(
+        r#"grab("Lantern").auto_grab = true
+for side: String in ["left_hand", "right_hand"]:
+	var tracker := XRControllerTracker.new()
+	tracker.name = side
+	XRServer.add_tracker(tracker)
+	tracker.set_pose(&"default", Transform3D(Basis.IDENTITY, Vector3.UP * 0.1), Vector3.ZERO,
+			Vector3.ZERO, XRPose.XR_TRACKING_CONFIDENCE_HIGH)
+	add_synced(side, Thing.new(), {tracker = side})"#,
+    )?;
+    for side in ["left_hand", "right_hand"] {
+        ann.until("is_settled()")?;
+        ann.run(&format!("synced({side:?}).request_ownership()"))?;
+        ann.until(&format!("thing({side:?}).position.y > 0.05"))?;
+    }
+    let (left, right) = (r#"synced("left_hand")"#, r#"synced("right_hand")"#);
+    for (left_grip, right_grip, holder) in [
+        (1, 0, left),
+        (1, 1, right),
+        (1, 0, left),
+        (1, 1, right),
+        (0, 1, right),
+        (1, 0, left),
+        (1, 1, right),
+        (0, 0, "null"),
+    ] {
+        ann.run(&format!(
+            r#"XRServer.get_tracker("left_hand").set_input(&"grip", {left_grip}.0)
+XRServer.get_tracker("right_hand").set_input(&"grip", {right_grip}.0)
+for frame in 3: await player.get_tree().process_frame"#
+        ))?;
+        ann.until(&format!(r#"grab("Lantern").get_holder() == {holder}"#))?;
+    }
+    let releases: u32 = ann.get(r#"journal.of_grab(grab("Lantern"), "released").size()"#)?;
+    assert_eq!(releases, 1);
     session.end([ann])
 }
 

@@ -12,8 +12,8 @@ use crate::{
 #[godot_api(secondary)]
 impl SyncedGrab {
     /// Attaches the node to one of this player's hands, at its current offset from the hand. If
-    /// another hand is holding it, it changes hands. Returns `false` if the node was not grabbed.
-    /// If another player owns it, [signal grab_denied] is emitted.
+    /// another hand is holding it, both hold it, and it follows the new hand. Returns `false` if
+    /// the node was not grabbed. If another player owns it, [signal grab_denied] is emitted.
     #[func(gd_self)]
     fn grab(this: Gd<Self>, hand: Gd<SyncedNode>) -> bool {
         let begun = if hand.is_instance_valid() {
@@ -34,7 +34,19 @@ impl SyncedGrab {
         })
     }
 
-    /// Releases and throws the node. Does nothing if the node is not held.
+    /// Takes one hand off the node. The node stays in the other hand if that holds it too, and is
+    /// thrown otherwise. Does nothing if `hand` does not hold the node.
+    #[func(gd_self)]
+    fn release_hand(this: Gd<Self>, hand: Gd<SyncedNode>) {
+        grab::let_go(
+            &context::session(),
+            &context::features().grabs,
+            &handles::grab(&this),
+            hand.instance_id_unchecked(),
+        );
+    }
+
+    /// Releases the node from all hands, and throws it. Does nothing if the node is not held.
     #[func(gd_self)]
     fn release(this: Gd<Self>) {
         grab::end(
@@ -50,7 +62,8 @@ impl SyncedGrab {
         self.get_holder().is_some()
     }
 
-    /// Returns this player's hand that is holding the node, or `null`.
+    /// Returns this player's hand that is holding the node, or `null`. Of two hands, returns the
+    /// one that grabbed last.
     #[func]
     fn get_holder(&self) -> Option<Gd<SyncedNode>> {
         let id = self.to_gd().instance_id();

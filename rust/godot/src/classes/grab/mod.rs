@@ -95,9 +95,9 @@ impl SyncedGrab {
     #[signal]
     pub(crate) fn grab_denied(owner_id: i64);
 
-    /// Emitted when a hand releases the node. `linear_velocity` is the global velocity of the
-    /// center of mass in meters per second, and `angular_velocity` is in radians per second. If the
-    /// node is a body, both have already been applied to it.
+    /// Emitted when the last hand releases the node. `linear_velocity` is the global velocity of
+    /// the center of mass in meters per second, and `angular_velocity` is in radians per second. If
+    /// the node is a body, both have already been applied to it.
     #[signal]
     pub(crate) fn released(linear_velocity: Vector3, angular_velocity: Vector3);
 

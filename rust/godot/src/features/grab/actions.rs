@@ -6,7 +6,8 @@ use synced_protocol::input::InputFrame;
 use super::{
     grabs::Grabs,
     handle::GrabHandle,
-    hold::{Hold, HoldState, Trigger},
+    hold::{Hold, HoldState},
+    holding_hand::Trigger,
     ownership_status::{OwnershipStatus, is_transferable},
     throw::{self, Throw},
 };
@@ -54,10 +55,11 @@ pub(crate) fn begin(
     if session.with(is_foreign) {
         return Err("this player does not own the hand".to_owned());
     }
-    match grabs.with(|grabs| grabs.change_hand(&hold)) {
-        Some(true) => grab.emit("grabbed", &[hand.to_variant()]),
-        Some(false) => {}
-        None => return begin_new(session, grabs, hold),
+    if grabs.with(|grabs| grabs.hold_mut(grab).is_none()) {
+        return begin_new(session, grabs, hold);
+    }
+    if grabs.with(|grabs| grabs.hold_mut(grab).is_some_and(|held| held.join(hold))) {
+        grab.emit("grabbed", &[hand.to_variant()]);
     }
     Ok(true)
 }
@@ -96,6 +98,20 @@ fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, state: H
     grab.emit("grabbed", &[hand.to_variant()]);
     if state == HoldState::Confirmed && grab.is_instance_valid() {
         grab.emit("grab_confirmed", &[]);
+    }
+}
+
+/// Takes one hand off a node. The last hand throws it.
+pub(crate) fn let_go(
+    session: &SessionHandle,
+    grabs: &Shared<Grabs>,
+    grab: &GrabHandle,
+    hand: InstanceId,
+) {
+    let is_last =
+        |hold: &mut Hold| !hold.remove_hands(|it| it.node().instance_id_unchecked() == hand);
+    if grabs.with(|grabs| grabs.hold_mut(grab).is_some_and(is_last)) {
+        end(session, grabs, grab);
     }
 }
 

@@ -3,7 +3,7 @@
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::id::NodeId;
 
-use super::{actions, grabs::Grabs, handle::GrabHandle, hold::Trigger};
+use super::{actions, grabs::Grabs, handle::GrabHandle, holding_hand::Trigger};
 use crate::{
     scene::{report, view},
     state::{NodeHandle, SessionHandle, SessionState, Shared},
@@ -20,7 +20,7 @@ pub(super) struct AutoGrab {
     grips_before: Vec<(NodeId, f32)>,
     hands: Vec<GrippingHand>,
     grabbed: Vec<(GrabHandle, NodeHandle)>,
-    released: Vec<GrabHandle>,
+    released: Vec<(GrabHandle, InstanceId)>,
 }
 
 /// One of this player's hands.
@@ -39,18 +39,19 @@ impl AutoGrab {
             session.with(|state| self.read_grips(state));
             session.with(|state| grabs.with(|grabs| self.decide(state, grabs)));
         }
-        // Each call may run a script, which may free the remaining nodes.
-        let released = self
-            .released
-            .drain(..)
-            .filter(|grab| grab.is_instance_valid());
-        released.for_each(|grab| actions::end(session, grabs, &grab));
+        // Each call may run a script, which may free the remaining nodes. Grabs come first, so that
+        // a node that changes hands within a frame is not thrown.
         for (grab, hand) in self.grabbed.drain(..) {
             if grab.is_instance_valid()
                 && hand.is_instance_valid()
                 && let Err(fault) = actions::begin(session, grabs, &grab, &hand, Trigger::AutoGrab)
             {
                 report::error(&grab, &fault);
+            }
+        }
+        for (grab, hand) in self.released.drain(..) {
+            if grab.is_instance_valid() {
+                actions::let_go(session, grabs, &grab, hand);
             }
         }
     }
@@ -87,11 +88,12 @@ impl AutoGrab {
 
     fn decide(&mut self, state: &SessionState, grabs: &mut Grabs) {
         for hand in &self.hands {
-            match grabs.hold_of(&hand.node) {
-                Some(hold) => {
-                    let threshold = hold.grab().class().grip_threshold();
-                    if hold.follow_grip(hand.grip < RELEASE_SHARE * threshold) {
-                        self.released.push(hold.grab().clone());
+            match grabs.held_by(&hand.node) {
+                Some((grab, holding)) => {
+                    let threshold = grab.class().grip_threshold();
+                    if holding.follow_grip(hand.grip < RELEASE_SHARE * threshold) {
+                        self.released
+                            .push((grab, hand.node.instance_id_unchecked()));
                     }
                 }
                 None => {
@@ -112,10 +114,8 @@ impl GrippingHand {
             let reach = bound.reach_of_grip(self.grip_before, self.grip)?;
             let (root, _) = bound.parts().ok()?;
             let distance = root.get_global_position().distance_to(self.position);
-            (distance <= reach
-                && grabs.holder(grab.instance_id()).is_none()
-                && !view::is_hidden(state, &root.upcast()))
-            .then_some((grab, distance))
+            (distance <= reach && !view::is_hidden(state, &root.upcast()))
+                .then_some((grab, distance))
         });
         let nearest = in_reach.min_by(|(_, a), (_, b)| a.total_cmp(b));
         nearest.map(|(grab, _)| grab.clone())

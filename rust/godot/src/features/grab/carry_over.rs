@@ -8,7 +8,8 @@ use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
 
 use super::{
-    actions, grabs::Grabs, handle::GrabHandle, hold::Trigger, ownership_status::OwnershipStatus,
+    actions, grabs::Grabs, handle::GrabHandle, holding_hand::Trigger,
+    ownership_status::OwnershipStatus,
 };
 use crate::{
     engine::math,
@@ -94,8 +95,8 @@ impl CarriedHolds {
                     scene,
                     grab: roots[scene].get_path_to(hold.grab().node()),
                     hand: HandKey::of(state, hand, state.scene.get(hand)?)?,
-                    offset: hold.offset(),
-                    trigger: hold.trigger(),
+                    offset: hold.leading().offset(),
+                    trigger: hold.leading().trigger(),
                 })
             })
             .collect();

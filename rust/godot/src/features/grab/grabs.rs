@@ -9,6 +9,7 @@ use synced_protocol::{
 use super::{
     handle::GrabHandle,
     hold::{Hold, HoldState},
+    holding_hand::HoldingHand,
     ownership_status::OwnershipStatus,
 };
 use crate::{
@@ -37,7 +38,7 @@ pub(super) enum HoldUpdate {
     Lose(Box<Hold>, PlayerId),
     /// Like [`Lose`](Self::Lose), but the node has already been released.
     Deny(GrabHandle, PlayerId),
-    /// The hand or the held node is gone.
+    /// The last hand or the held node is gone.
     Drop(Box<Hold>),
 }
 
@@ -57,7 +58,7 @@ impl Grabs {
             .retain(|other| other.instance_id_unchecked() != grab);
     }
 
-    /// The hand that holds a node. The hand may have been freed.
+    /// The hand that a node follows. The hand may have been freed.
     pub(crate) fn holder(&self, grab: InstanceId) -> Option<&NodeHandle> {
         let mut holds = self.holds.iter();
         let hold = holds.find(|hold| hold.grab().instance_id_unchecked() == grab);
@@ -73,12 +74,8 @@ impl Grabs {
         hold?.hand().class().id()
     }
 
-    /// Moves a held node to the hand of `to`. Returns whether the hand changed, or `None` if the
-    /// node is not held.
-    pub(super) fn change_hand(&mut self, to: &Hold) -> Option<bool> {
-        let mut holds = self.holds.iter_mut();
-        let hold = holds.find(|hold| hold.grab().is_same(to.grab()))?;
-        Some(hold.change_hand(to))
+    pub(super) fn hold_mut(&mut self, grab: &GrabHandle) -> Option<&mut Hold> {
+        self.holds.iter_mut().find(|hold| hold.grab().is_same(grab))
     }
 
     /// Keeps a node in its hand until the hand's grip has closed and opened again.
@@ -124,31 +121,23 @@ impl Grabs {
         &self.holds
     }
 
-    /// The hold of a hand that holds something.
-    pub(super) fn hold_of(&mut self, hand: &NodeHandle) -> Option<&mut Hold> {
-        self.holds
-            .iter_mut()
-            .find(|hold| hold.is_alive() && hold.hand().is_same(hand))
+    /// The node that a hand holds, and the hand's part in that hold.
+    pub(super) fn held_by(&mut self, hand: &NodeHandle) -> Option<(GrabHandle, &mut HoldingHand)> {
+        let mut holds = self.holds.iter_mut().filter(|hold| hold.has_root());
+        holds.find_map(|hold| {
+            let grab = hold.grab().clone();
+            Some((grab, hold.hands_mut().find(|it| it.node().is_same(hand))?))
+        })
     }
 
     /// Makes the held nodes jump with their hands.
     pub(super) fn follow_jumps(&mut self, state: &mut SessionState, jumps: &Jumps) {
         for hold in self.holds.iter_mut().filter(|hold| hold.is_alive()) {
-            let hand = hold
-                .hand()
-                .class()
-                .id()
-                .and_then(|id| state.scene.get(id)?.tracker());
-            if hand.is_some_and(|it| it.has_jumped()) || hold.is_moved_by(jumps) {
-                hold.forget_motion();
-                if let Some(node) = hold
-                    .synced()
-                    .class()
-                    .id()
-                    .and_then(|id| state.scene.get_mut(id))
-                {
-                    node.jumped_with(state.connection.me());
-                }
+            if hold.follow_jumps(state, jumps)
+                && let Some(id) = hold.synced().class().id()
+                && let Some(node) = state.scene.get_mut(id)
+            {
+                node.jumped_with(state.connection.me());
             }
         }
     }
@@ -163,7 +152,7 @@ impl Grabs {
     pub(super) fn check_holds(&mut self, state: &SessionState, updates: &mut Vec<HoldUpdate>) {
         std::mem::swap(&mut self.checked, &mut self.holds);
         for mut hold in self.checked.drain(..) {
-            if !hold.is_alive() {
+            if !hold.has_root() || !hold.remove_hands(|_| false) {
                 updates.push(HoldUpdate::Drop(Box::new(hold)));
                 continue;
             }

@@ -10,15 +10,16 @@ mod carry_over;
 mod grabs;
 mod handle;
 mod hold;
+mod holding_hand;
 mod motion_history;
 mod ownership_status;
 mod pass;
 mod throw;
 
-pub(crate) use actions::{begin, end, entered, left};
+pub(crate) use actions::{begin, end, entered, left, let_go};
 pub(crate) use carry_over::CarriedHolds;
 pub(crate) use grabs::Grabs;
 pub(crate) use handle::{GrabClass, GrabHandle};
-pub(crate) use hold::Trigger;
+pub(crate) use holding_hand::Trigger;
 pub(crate) use ownership_status::{OwnershipStatus, can_be_taken, is_free};
 pub(crate) use pass::GrabPass;

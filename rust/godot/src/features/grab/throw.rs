@@ -22,10 +22,10 @@ pub(crate) struct Throw {
 /// Computes the throw for a hold that ends now. `samples` are the hand's most recent samples, in
 /// its parent's space. If there are none, the recent frames are used.
 pub(crate) fn of(hold: &Hold, samples: &[InputFrame], window: Micros, scale: f32) -> Throw {
-    let hand = hold.hand_transform().origin;
+    let hand = hold.leading().transform().origin;
     let motion = match fit_velocity(samples, window) {
         Some(own) => with_parent_motion(hold, own, window),
-        None => hold.hand_history().motion(window),
+        None => hold.leading().history().motion(window),
     };
     let lever = vec3(centre_of_mass(hold.root()) - hand);
     let linear = motion.linear + motion.angular.cross(lever);
@@ -37,9 +37,9 @@ pub(crate) fn of(hold: &Hold, samples: &[InputFrame], window: Micros, scale: f32
 
 /// Converts a hand's velocity to global coordinates, adding the motion of its parent.
 fn with_parent_motion(hold: &Hold, own: FittedVelocity, window: Micros) -> FittedVelocity {
-    let parent_motion = hold.parent_history().motion(window);
-    let parent = hold.parent_transform();
-    let lever = vec3(hold.hand_transform().origin - parent.origin);
+    let parent_motion = hold.leading().parent_history().motion(window);
+    let parent = hold.leading().parent_transform();
+    let lever = vec3(hold.leading().transform().origin - parent.origin);
     let rotation = unscaled(parent).basis;
     let linear = vec3(parent.basis * vector3(own.linear));
     FittedVelocity {

@@ -1,0 +1,152 @@
+//! One of the hands that hold a node.
+
+use godot::{classes::Node3D, prelude::*};
+use synced_protocol::time::Micros;
+
+use super::motion_history::MotionHistory;
+use crate::{
+    engine::math,
+    features::jumps::Jumps,
+    state::{NodeHandle, SessionState},
+};
+
+/// A hand has left a node if their distance has grown by this much since the grab, in meters.
+const SLACK: f32 = 0.15;
+
+/// What has started a hold.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Trigger {
+    Script,
+    /// Auto-grab also ends the hold, when the grip opens.
+    AutoGrab,
+}
+
+#[derive(Debug)]
+pub(super) struct HoldingHand {
+    node: NodeHandle,
+    root: Gd<Node3D>,
+    /// The held node's transform relative to the hand.
+    offset: Transform3D,
+    trigger: Trigger,
+    /// Whether the hold has come from another room, and its new hand has not reported a closed grip
+    /// yet. A new tracker starts with an open grip, which must not drop the node.
+    awaits_grip: bool,
+    history: MotionHistory,
+    parent_history: MotionHistory,
+}
+
+impl HoldingHand {
+    /// # Errors
+    /// Returns a message if the hand is misconfigured, or if it or `held` is outside the tree.
+    pub(super) fn new(
+        node: &NodeHandle,
+        held: &Gd<Node3D>,
+        trigger: Trigger,
+    ) -> Result<Self, String> {
+        let root = node.class().get_root();
+        let root = root.and_then(|root| root.try_cast::<Node3D>().ok());
+        let root = root.ok_or("the hand's root is not a Node3D")?;
+        if !held.is_inside_tree() || !root.is_inside_tree() {
+            return Err("the hand or the node is outside the tree".to_owned());
+        }
+        let transform = math::unscaled(root.get_global_transform());
+        Ok(Self {
+            node: node.clone(),
+            root,
+            offset: transform.affine_inverse() * held.get_global_transform(),
+            trigger,
+            awaits_grip: false,
+            history: MotionHistory::default(),
+            parent_history: MotionHistory::default(),
+        })
+    }
+
+    pub(super) const fn node(&self) -> &NodeHandle {
+        &self.node
+    }
+
+    pub(super) const fn offset(&self) -> Transform3D {
+        self.offset
+    }
+
+    pub(super) const fn trigger(&self) -> Trigger {
+        self.trigger
+    }
+
+    pub(super) const fn history(&self) -> &MotionHistory {
+        &self.history
+    }
+
+    pub(super) const fn parent_history(&self) -> &MotionHistory {
+        &self.parent_history
+    }
+
+    pub(super) const fn await_grip(&mut self) {
+        self.awaits_grip = true;
+    }
+
+    /// Takes the state of the hand's grip. Returns whether auto-grab must release the hand.
+    pub(super) const fn follow_grip(&mut self, is_open: bool) -> bool {
+        self.awaits_grip &= is_open;
+        matches!(self.trigger, Trigger::AutoGrab) && is_open && !self.awaits_grip
+    }
+
+    /// Keeps the node at the global transform to which another hand has moved it. If this hand has
+    /// left the node, it returns to its old offset instead of floating at a distance.
+    pub(super) fn take_back(&mut self, held: Transform3D) {
+        let offset = self.transform().affine_inverse() * held;
+        if offset.origin.length() <= self.offset.origin.length() + SLACK {
+            self.offset = offset;
+        }
+    }
+
+    /// Returns whether the hand has jumped in this frame. A throw then excludes the motion so far.
+    pub(super) fn follow_jumps(&mut self, state: &SessionState, jumps: &Jumps) -> bool {
+        let id = self.node.class().id();
+        let tracker = id.and_then(|id| state.scene.get(id)?.tracker());
+        let has_jumped = tracker.is_some_and(|it| it.has_jumped())
+            || jumps.carries(&self.root.clone().upcast())
+            || jumps.is_recentered()
+            || (jumps.was_recentered() && self.root.is_class("XRNode3D"));
+        if has_jumped {
+            self.history.clear();
+            self.parent_history.clear();
+        }
+        has_jumped
+    }
+
+    pub(super) fn is_alive(&self) -> bool {
+        self.node.is_instance_valid() && self.root.is_instance_valid() && self.root.is_inside_tree()
+    }
+
+    /// The hand's global transform, without its scale.
+    pub(super) fn transform(&self) -> Transform3D {
+        math::unscaled(self.root.get_global_transform())
+    }
+
+    /// The global transform of the space that the hand moves in.
+    pub(super) fn parent_transform(&self) -> Transform3D {
+        let parent = self.root.get_parent_node_3d();
+        parent.map_or(Transform3D::IDENTITY, |parent| {
+            parent.get_global_transform()
+        })
+    }
+
+    /// Adopts any scale that a script or an animation has applied to the held node, because a hand
+    /// only moves and rotates it.
+    pub(super) fn adopt_scale(&mut self, present: Vector3) {
+        let factor = present / self.offset.basis.get_scale();
+        // A scale of zero would lose the rotation.
+        let is_usable = factor.is_finite() && factor.x * factor.y * factor.z != 0.0;
+        if is_usable && factor.distance_to(Vector3::ONE) > 1e-4 {
+            self.offset.basis = self.offset.basis * Basis::from_scale(factor.abs());
+        }
+    }
+
+    /// Records the hand's pose, for computing a throw.
+    pub(super) fn record(&mut self, now: Micros) {
+        let (hand, parent) = (self.transform(), self.parent_transform());
+        self.history.record(now, &hand);
+        self.parent_history.record(now, &parent);
+    }
+}
