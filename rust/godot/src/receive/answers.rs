@@ -17,7 +17,7 @@ use super::{
 use crate::{
     scene::{audience, confirm, confirmed_write::show_confirmed, ending, host_check, report, view},
     state::{
-        NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
+        BodyRole, NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
         SessionState,
     },
 };
@@ -297,6 +297,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
             }
         }),
         OptimisticChange::Locate
+        | OptimisticChange::CatchUp
         | OptimisticChange::Call(_)
         | OptimisticChange::AuthorityCall(..)
         | OptimisticChange::Step(_)
@@ -339,6 +340,12 @@ fn ownership_denied(session: &SessionHandle, id: NodeId) {
         node.apply_authority(me);
         if let Some(binding) = node.binding_mut() {
             binding.mark_lost();
+        }
+        if node.body_role(me) != Some(BodyRole::Own)
+            && !node.is_streamed_by(me)
+            && let Some(channel) = state.connection.channel()
+        {
+            channel.forget_live(id);
         }
         Some(owner)
     });

@@ -43,6 +43,9 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
         return false;
     }
     node.teleported();
+    node.outdate_live(|_| true);
+    // The pose of a body that was flying until now is not read in every frame.
+    state.scene.recheck(id);
     state.write_order.teleported(id);
     if is_claimed {
         let since = state.replicated.log_index();

@@ -61,6 +61,7 @@ mod setters;
 mod shared_physics;
 mod single_player;
 mod spawn_poses;
+mod stale_bodies;
 mod testing;
 mod tokens;
 mod tracker;

@@ -24,6 +24,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "setters"),
     ("godot", "shared_physics"),
     ("godot", "spawn_poses"),
+    ("godot", "stale_bodies"),
     ("godot", "transactions"),
     ("godot", "tree_conflicts"),
     ("godot", "visibility"),

@@ -19,6 +19,11 @@ impl SimulatorActivity {
         self.active_at.insert(player, now);
     }
 
+    /// Ends every silence, because this game could not listen.
+    pub(crate) fn restart(&mut self, now: Micros) {
+        self.active_at.values_mut().for_each(|at| *at = now);
+    }
+
     /// Removes a player who has left.
     pub(crate) fn remove(&mut self, player: PlayerId) {
         self.active_at.remove(&player);

@@ -1,11 +1,15 @@
 //! A `SyncedNode` in the local scene tree.
 
+use glam::Vec3;
 use godot::{
     classes::{Engine, Node},
     prelude::*,
 };
 use synced_client::teleport::TeleportMark;
-use synced_protocol::id::{LogIndex, NodeId, PlayerId, PropertyId};
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
+    value::Value,
+};
 
 use super::{
     handles::NodeHandle,
@@ -340,6 +344,16 @@ impl SceneNode {
         self.tracker.iter_mut().for_each(Tracker::teleported);
     }
 
+    /// Has the matching live properties streamed when they are next read, even if they are
+    /// unchanged.
+    pub(crate) fn outdate_live(&mut self, wanted: impl Fn(&SyncedProperty) -> bool) {
+        let properties = self.binding.iter_mut().flat_map(|it| &mut it.properties);
+        let properties = properties.filter(|property| wanted(property));
+        for live in properties.filter_map(SyncedProperty::live_mut) {
+            live.outdate();
+        }
+    }
+
     /// Marks a node that has jumped along with this player, if this player streams it. It is marked
     /// only once per frame, because the marks repeat.
     pub(crate) fn jumped_with(&mut self, me: PlayerId) {
@@ -348,6 +362,16 @@ impl SceneNode {
         {
             self.teleported();
         }
+    }
+
+    /// The global position in meters at which a streamed value puts a body that is moving here.
+    pub(crate) fn streamed_position(&self, property: PropertyId, value: &Value) -> Option<Vec3> {
+        let body = self
+            .body
+            .as_ref()
+            .filter(|it| it.is_fast() && self.is_alive())?;
+        let is_global = self.config.position_is_global(property.0.into())?;
+        body.engine_body().position_at(value, is_global)
     }
 
     /// The player who moves the node's body.

@@ -19,6 +19,8 @@ const GUARDED_CHANGES: u8 = 60;
 pub(crate) struct LiveProperty {
     /// The value when the property was last read.
     seen: EngineValue,
+    /// Whether other players may have another value than `seen`.
+    is_outdated: bool,
     /// Whether the value stays constant unless it is written locally.
     is_at_rest: bool,
     /// The local time at which the owner last saw the value change.
@@ -87,6 +89,7 @@ impl LiveProperty {
     pub(in crate::state) fn new(seen: EngineValue, version: LogIndex) -> Self {
         Self {
             seen,
+            is_outdated: false,
             is_at_rest: true,
             changed_at: Micros::ZERO,
             settled: true,
@@ -166,7 +169,8 @@ impl LiveProperty {
         rest_time: Option<Micros>,
     ) -> LiveChange {
         self.is_at_rest = true;
-        let (now, has_changed) = (frame.now, self.seen != *value);
+        let now = frame.now;
+        let has_changed = std::mem::take(&mut self.is_outdated) || self.seen != *value;
         let stamp = self.stamp.observe(has_changed, frame);
         if has_changed {
             let seen = variant::detached(value, EngineValue::default).into_owned();
@@ -199,7 +203,7 @@ impl LiveProperty {
         now: Micros,
     ) -> Option<(StepStart<'_>, Option<StepStart<'_>>)> {
         let last = self.last_step.as_ref();
-        if self.seen != *value {
+        if self.is_outdated || self.seen != *value {
             return Some(((&self.seen, self.timing(now)), last.map(Step::start)));
         }
         let step = last.filter(|step| step.at == now)?;
@@ -276,7 +280,12 @@ impl LiveProperty {
         self.guarded_frames = 0;
     }
 
-    /// Streams the value again, even if it has not changed.
+    /// Makes the next value that is read count as a change.
+    pub(crate) const fn outdate(&mut self) {
+        self.is_outdated = true;
+    }
+
+    /// Forgets the last value, so that it is never restored and the next one is streamed.
     pub(crate) fn resend(&mut self) {
         self.is_at_rest = false;
         self.seen = EngineValue::default();
@@ -285,6 +294,7 @@ impl LiveProperty {
     /// Marks the property as resting at a confirmed value.
     pub(crate) fn rest_at(&mut self, value: EngineValue) {
         self.seen = value;
+        self.is_outdated = false;
         self.is_at_rest = true;
         self.settled = true;
         self.has_streamed = false;

@@ -33,6 +33,8 @@ pub(crate) enum OptimisticChange {
     Simulate(NodeId, SimulationClaim),
     /// Confirms the resting pose of a body.
     Rest(NodeId),
+    /// Changes nothing. Its answer shows that the commits from the time of a stall have arrived.
+    CatchUp,
     Reparent(NodeId),
     Despawn(NodeId),
     /// The game freed an ancestor of the node. The session may have reparented the node in the
@@ -83,6 +85,7 @@ impl OptimisticChange {
                 | Self::Reshape(_)
                 | Self::Simulate(..)
                 | Self::Rest(_)
+                | Self::CatchUp
                 | Self::EndScene(_)
                 | Self::EffectEnd(_)
                 | Self::Locate
@@ -111,7 +114,7 @@ impl OptimisticChange {
             | Self::Step(node) => *node,
             Self::InRoom(_) => NodeId::ROOT,
             // No node has this id, so none counts as pending while locations are reported.
-            Self::Locate | Self::LeaveHand(..) => NodeId(u64::MAX),
+            Self::CatchUp | Self::Locate | Self::LeaveHand(..) => NodeId(u64::MAX),
         }
     }
 }
