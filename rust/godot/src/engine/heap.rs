@@ -89,11 +89,6 @@ impl MemoryAccount {
         self.peak_bytes() + bytes <= SESSION_MEMORY_MAX
     }
 
-    /// Whether two sessions of this size would exceed the limit of one.
-    pub(crate) fn is_over_half(self) -> bool {
-        !self.has_room_for(SESSION_MEMORY_MAX / 2)
-    }
-
     /// Whether the session has freed all but a tenth of its peak, as it does when it ends.
     pub(crate) fn is_drained(self) -> bool {
         self.balance()

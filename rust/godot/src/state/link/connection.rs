@@ -378,12 +378,8 @@ impl SessionConnection {
     }
 
     /// Frees the worlds and the queues of earlier sessions whose threads have exited.
-    ///
-    /// Waits for the threads of a very large session. The next world does not fit beside it, and
-    /// freeing it later would hold the allocator's locks while that world is loading.
     pub(crate) fn release_retired(&mut self) {
-        let is_due = |it: &mut NetworkThreads| it.is_finished() || it.memory().is_over_half();
-        for threads in self.retired.extract_if(.., is_due) {
+        for threads in self.retired.extract_if(.., |it| it.is_finished()) {
             let memory = threads.memory();
             threads.finish();
             memory.trim();

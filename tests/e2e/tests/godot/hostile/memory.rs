@@ -147,6 +147,13 @@ fn a_world_of_100_000_nodes_fits_and_can_be_repaired_but_a_second_one_ends_the_s
     siege.assert_within_bound("all replaced")?;
     assert_eq!(fault, "out_of_memory");
 
+    // The bound is that of one session, which is freed in the frame after its thread has ended.
+    siege.victim.player.until(
+        "not Array(DirAccess.get_directories_at('/proc/self/task')).any(func(id): \
+         var name := FileAccess.open('/proc/self/task/%s/comm' % id, FileAccess.READ); \
+         return name != null and name.get_line() == 'synced-client')",
+    )?;
+    siege.victim.player.run("await seconds(0.1)")?;
     siege.server = siege.victim.connect()?;
     assert_eq!(siege.send_world(SMALL_NODES, small_node)?, "");
     siege.assert_within_bound("joined again")
