@@ -33,6 +33,8 @@ func _unhandled_input(event: InputEvent) -> void:
 		_use(_player.avatar.right_hand)
 	elif event.is_action_released(&"grab"):
 		_let_go(_player.avatar.right_hand)
+	elif event.is_action_pressed(&"draw") and _paddle() != null:
+		_paddle().throw(Vector3.ZERO)
 
 
 func _process(delta: float) -> void:
@@ -42,11 +44,19 @@ func _process(delta: float) -> void:
 	var eyes := _player.camera.global_transform
 	var hand := _player.avatar.right_hand
 	_player.avatars.animate_hands = Throwable.held_by(hand) == null
+	if _paddle() != null:
+		_paddle().guide(hand, _player.camera, delta)
+		pointed_at.emit("Serve (right button: drop)" if _paddle().can_serve() else "")
+		return
 	if not _player.avatars.animate_hands:
 		_raise(hand)
 	_player.world.whiteboard.use_pen(eyes, Input.is_action_pressed(&"draw"), _player.avatar.color)
 	_target = _player.cast_ray(eyes).get("collider")
 	pointed_at.emit(_target.hint if _target is Pressable else "Grab" if _target is Throwable and _target.grab.can_grab() else "")
+
+
+func _paddle() -> Paddle:
+	return Throwable.held_by(_player.avatar.right_hand) as Paddle
 
 
 func _look(radians: Vector2) -> void:
@@ -59,6 +69,8 @@ func _raise(hand: Node3D) -> void:
 
 
 func _use(hand: Node3D) -> void:
+	if _paddle() != null:
+		_paddle().serve()
 	if Throwable.held_by(hand) != null:
 		return
 	_raise(hand)
@@ -72,9 +84,9 @@ func _use(hand: Node3D) -> void:
 		_player.world.balls.put_into(hand)
 
 
-## Throws a ball at the crosshair, and tosses any other object.
+## Throws a ball at the crosshair, and tosses any other object. A paddle stays in the hand.
 func _let_go(hand: Node3D) -> void:
 	var held := Throwable.held_by(hand)
-	if held != null:
+	if held != null and held is not Paddle:
 		var speed := THROW_METERS_PER_SEC if held is Ball else THROW_METERS_PER_SEC / 4.0
 		held.throw(-_player.camera.global_basis.z * speed + Vector3.UP)

@@ -1,7 +1,7 @@
 class_name XrControls
 extends XRController3D
-## One controller of the parent [Player]. The grip grabs or takes a new ball, and the trigger presses
-## or draws. The left stick walks, and the right one turns.
+## One controller of the parent [Player]. The grip grabs or takes a new ball, and the trigger presses,
+## serves or draws. The left stick walks, and the right one turns.
 
 const WALK_METERS_PER_SEC := 1.8
 const TURN_RADIANS := PI / 6.0
@@ -56,7 +56,12 @@ func _point() -> void:
 
 
 func _on_button_pressed(button: String) -> void:
-	if button == "trigger_click" and is_instance_valid(_target) and _player.avatar != null:
+	if button != "trigger_click" or _player.avatar == null:
+		return
+	var paddle := Throwable.held_by(_hand()) as Paddle
+	if paddle != null:
+		paddle.serve()
+	elif is_instance_valid(_target):
 		trigger_haptic_pulse(&"haptic", 0.0, 0.4, 0.04, 0.0)
 		_target.pressed.emit(_hand())
 

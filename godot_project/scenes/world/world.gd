@@ -3,6 +3,7 @@ extends Node3D
 ## Everything that the players of a room share.
 
 @onready var card_table: CardTable = $CardTable
+@onready var table_tennis: TableTennis = $TableTennis
 @onready var tower: Tower = $Tower
 @onready var score_board: ScoreBoard = $ScoreBoard
 @onready var balls: BallSupply = $Balls/Supply

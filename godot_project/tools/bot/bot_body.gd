@@ -13,6 +13,8 @@ const FORWARD := Basis(Vector3.RIGHT, 1.7)
 
 ## The global point that the head turns to.
 var gaze := Vector3.UP
+## Whether a held paddle goes for the ball.
+var is_returning := false
 var hand: Node3D:
 	get:
 		return _player.avatar.right_hand
@@ -40,7 +42,11 @@ func _process(delta: float) -> void:
 	_player.camera.rotation.z = sin(_seconds * 1.3) * 0.06
 	var sway := Vector3(sin(_seconds * 1.7), sin(_seconds * 2.3), 0.0) * 0.015
 	var raised := FORWARD.rotated(Vector3.RIGHT, clampf((_goal.y - REST.y) * 2.5, 0.0, 1.4))
-	hand.transform = hand.transform.interpolate_with(Transform3D(raised * Basis(Vector3.DOWN, 0.9), _goal + sway), weight)
+	var paddle := Throwable.held_by(hand) as Paddle
+	if paddle != null and is_returning:
+		paddle.guide(hand, _player.camera, delta)
+	else:
+		hand.transform = hand.transform.interpolate_with(Transform3D(raised * Basis(Vector3.DOWN, 0.9), _goal + sway), weight)
 	_player.avatar.left_hand.transform = Transform3D(FORWARD * Basis(Vector3.UP, 0.5), REST * Vector3(-1.0, 1.0, 1.0) - sway)
 
 

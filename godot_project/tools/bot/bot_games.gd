@@ -8,6 +8,9 @@ const BALLS := 3
 ## The time between two players' throws.
 const TURN_SEC := 0.55
 const THROW_METERS_PER_SEC := 9.5
+## How long both players return the ball, and how long they then let it go.
+const RALLY_SEC := 3.5
+const PAUSE_SEC := 1.8
 
 var _bot: Bot
 var _body: BotBody
@@ -64,6 +67,29 @@ func play_cards() -> void:
 	await _bot.meet(Bot.Stage.HAS_PLAYED)
 	if seat != null:
 		await _press(seat.button)
+
+
+## The first two bots serve once each, and the others watch. Nothing waits for a hit.
+func play_table_tennis() -> void:
+	var table := _bot.world.table_tennis
+	var paddle := table.paddles[_bot.number - 1] if _bot.number <= table.paddles.size() else null
+	var place := Vector3(signf(paddle.position.x) * 2.4, 0.0, 0.0) if paddle else Vector3(0.6 * (_bot.number - 4), 0.0, -2.0)
+	await _body.walk_to(table.to_global(place), table.global_position + Vector3.UP)
+	if paddle != null:
+		paddle.put_into(_body.hand)
+		paddle.returned.connect(_bot.count.bind("returns"))
+	await _bot.meet(Bot.Stage.AT_TENNIS)
+	for server: Paddle in table.paddles:
+		_body.is_returning = true
+		await _bot.wait(0.5)
+		if server == paddle:
+			paddle.serve()
+		await _bot.wait(RALLY_SEC)
+		_body.is_returning = false
+		await _body.pose(Vector3(0.6, 0.9, 0.0), PAUSE_SEC)
+	_body.relax()
+	if paddle != null:
+		paddle.throw(Vector3.ZERO)
 
 
 func throw_at_tower() -> void:

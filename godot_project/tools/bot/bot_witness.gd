@@ -6,6 +6,7 @@ const AUDIBLE_LEVEL := 0.1
 
 var _bot: Bot
 var _winner := ""
+var _tennis_points: Array[int] = []
 ## Each mug's changes of owner as [from, to], in the order in which this player saw them.
 var _ownership: Dictionary[String, Array] = {}
 ## For each ball of a player who has left: its last position, and its path since then in meters.
@@ -22,6 +23,7 @@ func _ready() -> void:
 	SyncedSession.player_left.connect(_on_player_left)
 	SyncedSession.session_left.connect(set_process.bind(false))
 	SyncedSession.session_failed.connect(set_process.bind(false).unbind(2))
+	_bot.world.table_tennis.point_won.connect(func(side: int) -> void: _tennis_points.append(side))
 	for mug: Throwable in _bot.world.get_node(^"Mugs").get_children():
 		mug.synced.ownership_changed.connect(func(from: int, to: int) -> void: _ownership.get_or_add(str(mug.name), []).append([from, to]))
 
@@ -61,6 +63,8 @@ func report() -> Dictionary:
 	return {
 		room = SyncedSession.get_room_code(),
 		winner = _winner,
+		tennis_points = _tennis_points,
+		tennis_score = [_bot.world.table_tennis.score.x, _bot.world.table_tennis.score.y],
 		digest = str(SyncedSession.get_digest()),
 		strokes = _bot.world.whiteboard.strokes.size(),
 		fallen_crates = _bot.world.tower.fallen(),

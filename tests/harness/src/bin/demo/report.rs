@@ -17,6 +17,10 @@ pub(crate) struct Report {
     pub(crate) room: String,
     /// The name of the player who won the round of cards.
     pub(crate) winner: String,
+    /// The side that won each point of table tennis while the player was present.
+    pub(crate) tennis_points: Vec<usize>,
+    /// The points of both sides on the board.
+    pub(crate) tennis_score: [usize; 2],
     pub(crate) strokes: u32,
     /// The number of crates that have moved from their position in the tower.
     pub(crate) fallen_crates: u32,

@@ -142,8 +142,9 @@ impl<'a> DemoRun<'a> {
             self.folder.display()
         );
         println!(
-            "{players} players meet{}. They compete for mugs for {seconds} s, play cards, and \
-             throw balls at a tower. One leaves in mid-throw, and another one joins.",
+            "{players} players meet{}. They compete for mugs for {seconds} s, play cards and \
+             table tennis, and throw balls at a tower. One leaves in mid-throw, and another one \
+             joins.",
             self.server.remark()
         );
     }

@@ -35,6 +35,7 @@ pub(crate) fn checks(played: &DemoResult) -> Vec<PromiseCheck> {
     let always = [
         check_cards(played),
         check_secrecy(played),
+        check_table_tennis(played),
         check_tower(played),
         check_flight(played),
         check_score(played),
@@ -150,6 +151,28 @@ fn check_cards(played: &DemoResult) -> PromiseCheck {
         text: format!(
             "{winner} won a round of cards, and the dealer refused {refused} of {cheats} \
              attempts to cheat"
+        ),
+    }
+}
+
+/// Bots miss the ball on a busy machine, so no number of returns is required.
+fn check_table_tennis(played: &DemoResult) -> PromiseCheck {
+    let score = played.late.report.tennis_score;
+    let seen: Vec<_> = played
+        .players
+        .iter()
+        .map(|it| &it.report.tennis_points)
+        .collect();
+    let total =
+        |points: &[usize]| [0, 1].map(|side| points.iter().filter(|it| **it == side).count());
+    PromiseCheck {
+        holds: seen.iter().all(|it| *it == seen[0] && total(it) == score),
+        text: format!(
+            "table tennis stands at {} : {} after {} returns, and each player awarded the points \
+             to the same sides: {seen:?}",
+            score[0],
+            score[1],
+            played.count("returns")
         ),
     }
 }
