@@ -11,7 +11,7 @@ use synced_transport::NetworkConditions;
 
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, table},
+    samples::{RunSettings, Sample, find, table},
     section::{Chapter, Section},
     target::{FigureTarget, Limit},
 };
@@ -24,6 +24,8 @@ pub(crate) const SECTION: Section = Section {
 };
 
 const OURS: &str = Sharing::SyncedNode.name();
+const THEIRS: &str = Sharing::MultiplayerSynchronizer.name();
+const APART: &str = "apart p99";
 const TARGETS: [Limit; 7] = [
     Limit::new(OURS, "reaction", "ticks", 0.0),
     Limit::new(OURS, "largest jump", "mm", 100.0),
@@ -38,7 +40,10 @@ const ABOUT: &str = "\
 Four players push over towers of 200 crates, at a round trip of 60 ms and 5% packet loss. With \
 `MultiplayerSynchronizer`, the host simulates everything. *reaction* is the median time until a \
 crate reacts to a player's own touch, and *largest jump* is that of such a crate. *apart* is the \
-distance between two players' positions of a moving crate. The bandwidth is that of the busiest \
+distance between two players' positions of a moving crate, each at the time that it is meant to \
+show: `get_shown_time_usec()`, or the mean age of the host's updates with \
+`MultiplayerSynchronizer`, whose result is the target. *apart at once* compares the screens at the \
+same instant, and so includes these delays. The bandwidth is that of the busiest \
 link and direction, *in play* and while all crates are *in the air*, which is also when the *main \
 thread* is timed. Then a player who simulates falling crates hitches for 100 ms, and is finally \
 killed.";
@@ -61,7 +66,12 @@ fn values(it: &PhysicsMeasurement) -> Vec<Sample> {
         &[
             ("reaction", "ticks", it.answer_ticks.median()),
             ("largest jump", "mm", it.jumps_mm.quantile(1.0)),
-            ("apart p99", "mm", it.apart_mm.quantile(0.99)),
+            (APART, "mm", it.apart_mm.quantile(0.99)),
+            (
+                "apart at once p99",
+                "mm",
+                it.apart_at_once_mm.quantile(0.99),
+            ),
             (
                 "largest jump on the host",
                 "mm",
@@ -97,10 +107,15 @@ fn values(it: &PhysicsMeasurement) -> Vec<Sample> {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
+    let theirs = samples
+        .first()
+        .and_then(|it| find(samples, THEIRS, &it.settings, APART));
+    let apart = theirs.map(|it| Limit::new(OURS, APART, "mm", it.median().round()));
+    let limits: Vec<_> = TARGETS.into_iter().chain(apart).collect();
     Ok(Chapter {
         title: "Physics",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: FigureTarget::list("physics", samples, &TARGETS),
+        targets: FigureTarget::list("physics", samples, &limits),
         ..Chapter::default()
     })
 }

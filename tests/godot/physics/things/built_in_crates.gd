@@ -3,12 +3,26 @@ extends Crates
 ## Replicated by MultiplayerSynchronizer over ENet. The host simulates every body, and sends its
 ## position and rotation in each frame. Each player moves their own hand.
 
+## The weight of one tick in the mean age of the host's updates.
+const AGE_WEIGHT := 0.05
 
+## The Unix time of the host's last tick, in seconds.
+var host_time := Time.get_unix_time_from_system()
+
+var _age_sec := 0.0
 var _sharing_usec := 0.0
 
 
 func _ready() -> void:
 	get_tree().multiplayer_poll = false
+	add_child(_synchronizer([^".:host_time"]))
+
+
+func _physics_process(_delta: float) -> void:
+	var now := Time.get_unix_time_from_system()
+	if not crates[0].freeze:
+		host_time = now
+	_age_sec = lerpf(_age_sec, now - host_time, AGE_WEIGHT)
 
 
 ## Polls the multiplayer API as the scene tree would, and measures the time.
@@ -24,9 +38,17 @@ func sharing_usec() -> float:
 	return taken
 
 
+func delay_usec(_crate: RigidBody3D) -> float:
+	return _age_sec * 1e6
+
+
 func sharer() -> Node:
+	return _synchronizer([^".:position", ^".:rotation"])
+
+
+func _synchronizer(properties: Array[NodePath]) -> Node:
 	var config := SceneReplicationConfig.new()
-	for property: NodePath in [^".:position", ^".:rotation"]:
+	for property in properties:
 		config.add_property(property)
 	var node := MultiplayerSynchronizer.new()
 	node.name = "MultiplayerSynchronizer"

@@ -73,6 +73,11 @@ func sharing_usec() -> float:
 	return 0.0
 
 
+## Returns how far in the past a crate is meant to be shown, in microseconds.
+func delay_usec(_crate: RigidBody3D) -> float:
+	return 0.0
+
+
 func are_at_rest() -> bool:
 	return crates.all(func(crate: RigidBody3D) -> bool: return crate.sleeping or crate.freeze)
 

@@ -2,6 +2,9 @@ class_name SyncedCrates
 extends Crates
 ## Replicated by SyncedNode, with the transform as a live property.
 
+## This player's hand, which is shown in the present.
+var _hand: SyncedNode
+
 
 func sharer() -> Node:
 	var node := SyncedNode.new()
@@ -11,7 +14,8 @@ func sharer() -> Node:
 
 
 func take_hand(player: int) -> void:
-	_synced(hands[player]).request_ownership()
+	_hand = _synced(hands[player])
+	_hand.request_ownership()
 
 
 func throw(body: RigidBody3D, from: Vector3, velocity: Vector3) -> void:
@@ -19,6 +23,10 @@ func throw(body: RigidBody3D, from: Vector3, velocity: Vector3) -> void:
 	body.position = from
 	body.linear_velocity = velocity
 	_synced(body).release_ownership()
+
+
+func delay_usec(crate: RigidBody3D) -> float:
+	return _hand.get_shown_time_usec() - _synced(crate).get_shown_time_usec()
 
 
 func sharing_usec() -> float:

@@ -18,6 +18,7 @@ var _is_on := false
 var _times := PackedFloat64Array()
 var _positions := PackedVector3Array()
 var _velocities := PackedVector3Array()
+var _delays := PackedFloat32Array()
 ## For each touch: the tick, the crate, and whether it was by the hand (0) or by the ball (1).
 var _touches := PackedInt32Array()
 ## For each frame: its time, and the time spent on replication, in microseconds.
@@ -38,7 +39,7 @@ static func begin(player: Node, crates: Crates, number: int) -> void:
 
 
 func start() -> void:
-	for part: Variant in [_times, _positions, _velocities, _touches, _frames]:
+	for part: Variant in [_times, _positions, _velocities, _delays, _touches, _frames]:
 		part.clear()
 	_is_on = true
 
@@ -48,7 +49,7 @@ func stop(path: String) -> void:
 	var file := FileAccess.open(path, FileAccess.WRITE)
 	for count: int in [_crates.crates.size(), _times.size(), _touches.size(), _frames.size()]:
 		file.store_32(count)
-	for part: Variant in [_times, _positions, _velocities, _touches, _frames]:
+	for part: Variant in [_times, _positions, _velocities, _delays, _touches, _frames]:
 		file.store_buffer(part.to_byte_array())
 
 
@@ -58,6 +59,7 @@ func _physics_process(_delta: float) -> void:
 	for crate in _crates.crates:
 		_positions.append(crate.position)
 		_velocities.append(crate.linear_velocity)
+		_delays.append(_crates.delay_usec(crate))
 	var space := _crates.get_world_3d().direct_space_state
 	for index in _touching.size():
 		_queries[index].transform = _touching[index].transform

@@ -47,8 +47,11 @@ pub struct PhysicsMeasurement {
     pub jumps_mm: Distribution,
     /// The same jumps for a host, which are caused by the physics engine alone.
     pub host_jumps_mm: Distribution,
-    /// The distances between two players' positions of the same moving crate.
+    /// The distances between two players' positions of the same moving crate, each at the time that
+    /// it is meant to show.
     pub apart_mm: Distribution,
+    /// The same distances at one instant, which include the players' delays.
+    pub apart_at_once_mm: Distribution,
     /// The remaining disagreement once all crates are at rest.
     pub rest: Rest,
     /// The upstream and downstream bandwidth of the busiest link during play, in kbit/s.
@@ -152,7 +155,8 @@ pub fn measure(
             .collect(),
         jumps_mm: (hosts..all.len()).flat_map(jumps_of).collect(),
         host_jumps_mm: (0..hosts).flat_map(jumps_of).collect(),
-        apart_mm: distances_mm(&all, common_span_usec(&all)),
+        apart_mm: distances_mm(&all, common_span_usec(&all), Recording::position_meant_for),
+        apart_at_once_mm: distances_mm(&all, common_span_usec(&all), Recording::position_at),
         rest,
         play_kbits: busiest_kbits(&played),
         burst_kbits: busiest_kbits(&burst),
@@ -220,7 +224,7 @@ fn kill(session: &mut CratesSession) -> Outcome<AfterKill> {
     let span = killed_usec + TAKEN_OVER_USEC..common_span_usec(&survivors).end;
     Ok(AfterKill {
         stop_msec: stops.fold(0.0, f64::max),
-        apart_mm: distances_mm(&survivors, span),
+        apart_mm: distances_mm(&survivors, span, Recording::position_at),
     })
 }
 

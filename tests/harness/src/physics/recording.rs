@@ -40,6 +40,8 @@ pub struct BodyMotion {
     pub position: Vec3,
     /// The velocity in meters per second.
     pub velocity: Vec3,
+    /// How far in the past the body is meant to be shown, in microseconds.
+    pub delay_usec: f32,
 }
 
 /// A contact between a crate and the player's hand or ball.
@@ -73,11 +75,16 @@ impl Recording {
         let times = bytes.all(ticks, f64::from_le_bytes)?;
         let positions = bytes.points(ticks * bodies)?;
         let velocities = bytes.points(ticks * bodies)?;
+        let delays = bytes.all(ticks * bodies, f32::from_le_bytes)?;
         let touches = bytes.all(touches as usize, i32::from_le_bytes)?;
         let frames = bytes.all(frames as usize, f64::from_le_bytes)?;
-        let motions = positions.iter().zip(&velocities);
+        let motions = positions.iter().zip(&velocities).zip(delays);
         let motions: Vec<_> = motions
-            .map(|(&position, &velocity)| BodyMotion { position, velocity })
+            .map(|((&position, &velocity), delay_usec)| BodyMotion {
+                position,
+                velocity,
+                delay_usec,
+            })
             .collect();
         let ticks = times.iter().zip(motions.chunks(bodies.max(1)));
         let touch = |numbers: &[i32; NUMBERS_PER_TOUCH]| Touch {
@@ -103,6 +110,17 @@ impl Recording {
     #[must_use]
     pub fn bodies(&self) -> usize {
         self.ticks.first().map_or(0, |tick| tick.crates.len())
+    }
+
+    /// Returns a crate's position when it was first meant to show the time `at_usec`. Returns
+    /// `None` outside the recording.
+    #[must_use]
+    pub fn position_meant_for(&self, at_usec: f64, body: usize) -> Option<Vec3> {
+        let due_usec = |tick: &Tick| at_usec + f64::from(tick.crates[body].delay_usec);
+        let first = self.ticks.partition_point(|tick| tick.at_usec < at_usec);
+        let mut later = self.ticks[first..].iter();
+        let tick = later.find(|tick| tick.at_usec >= due_usec(tick))?;
+        self.position_at(due_usec(tick), body)
     }
 
     /// Interpolates a crate's position between two ticks. Returns `None` outside the recording.
@@ -150,6 +168,7 @@ pub(super) mod tests {
                 .map(|heights| BodyMotion {
                     position: Vec3::Y * heights[tick],
                     velocity: Vec3::Y * (heights[tick] - heights[tick.max(1) - 1]) * TICKS_HZ,
+                    delay_usec: 0.0,
                 })
                 .collect(),
         });
@@ -168,7 +187,7 @@ pub(super) mod tests {
         for time in [10.0_f64, 20.0] {
             file.extend(time.to_le_bytes());
         }
-        for number in 0..12 {
+        for number in 0..14 {
             file.extend((number as f32).to_le_bytes());
         }
         for number in [1_i32, 0, 1] {
@@ -184,6 +203,7 @@ pub(super) mod tests {
             found.ticks[1].crates[0].velocity,
             Vec3::new(9.0, 10.0, 11.0)
         );
+        assert_eq!(found.ticks[1].crates[0].delay_usec, 13.0);
         let touch = Touch {
             tick: 1,
             body: 0,
