@@ -13,6 +13,7 @@
 //! | [`anti_entropy`], [`push`] | returns to a changed room; ways of sending live values |
 //! | [`vr_crowd`], [`voice`], [`apply`] | crowds in VR; speech; the main thread's time |
 //! | [`synchronizer`], [`hands`], [`physics`], [`rpc`] | comparisons with Godot's own classes |
+//! | [`rally`] | table tennis and catch, beside an offline game and Godot's own classes |
 //! | [`headless`], [`etcd`] | comparisons with renet and with etcd |
 //! | [`hand_motion`] | the workload of [`hands`] and [`vr_crowd`] |
 //! | [`moving_objects`] | the workload of [`synchronizer`] and [`headless`] |
@@ -34,6 +35,7 @@ mod instructions;
 mod moving_objects;
 mod physics;
 mod push;
+mod rally;
 mod report;
 mod rooms;
 mod rpc;
@@ -56,6 +58,7 @@ use crate::{
     anti_entropy::AntiEntropyOptions,
     crowd::CrowdOptions,
     instructions::InstructionsOptions,
+    rally::RallyOptions,
     report::{
         command::ReportOptions,
         lines::{Format, Printout},
@@ -115,6 +118,11 @@ enum Command {
     /// Prints bytes, round trips and CPU time, with their targets. Fails if a player's world is
     /// wrong after its return, but not if a target is missed.
     AntiEntropy(AntiEntropyOptions),
+    /// Measure table tennis and catch between two bots in Godot, under one set of conditions.
+    ///
+    /// Needs the repository, the built extension and GODOT4_BIN. Does not fail if a target is
+    /// missed. The players' logs in target/runs list every point.
+    Rally(RallyOptions),
     /// Run all measurements and comparisons, and write a report with charts and raw data.
     ///
     /// Needs the repository. scripts/bench installs the tools and builds the programs for it.
@@ -163,6 +171,7 @@ fn run(options: Options) -> Outcome<ExitCode> {
         Command::AntiEntropy(it) => {
             print(anti_entropy::measure(setup, &it)?, &anti_entropy::TARGETS)
         }
+        Command::Rally(it) => print(rally::measure(&it)?, &rally::TARGETS),
         Command::Report(_) | Command::Consistency | Command::Instructions(_)
             if options.json || *setup != Setup::default() =>
         {

@@ -1,13 +1,13 @@
 //! The sections of the report, in the order in which they are measured and shown.
 
 use crate::{
-    anti_entropy, apply, crowd, etcd, failover, godots, hands, headless, physics, push,
+    anti_entropy, apply, crowd, etcd, failover, godots, hands, headless, physics, push, rally,
     report::section::Section, rooms, rpc, single, soak, synchronizer, transactions, voice,
     vr_crowd,
 };
 
 /// All sections.
-pub(crate) const ALL: [Section; 18] = [
+pub(crate) const ALL: [Section; 19] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
@@ -20,6 +20,7 @@ pub(crate) const ALL: [Section; 18] = [
     synchronizer::SECTION,
     hands::SECTION,
     physics::SECTION,
+    rally::SECTION,
     rpc::SECTION,
     headless::SECTION,
     apply::SECTION,

@@ -22,12 +22,13 @@ use synced_harness::{
 };
 use synced_transport::NetworkConditions;
 
-use self::{recording::FrameRecording, replication::Replication};
+use self::recording::FrameRecording;
 use crate::{
     moving_objects::MovingObjects,
     report::samples::{Sample, UPDATES},
 };
 
+pub(crate) use replication::Replication;
 pub(crate) use section::SECTION;
 
 /// The project that the players run.

@@ -15,8 +15,8 @@ pub(crate) enum Replication {
 
 /// The address at which clients reach the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct HostAddress {
-    pub(super) udp: SocketAddr,
+pub(crate) struct HostAddress {
+    pub(crate) udp: SocketAddr,
     /// The fragment of the invite URL, after the `#`. Empty for ENet.
     secret: String,
 }
@@ -38,7 +38,7 @@ impl Replication {
     }
 
     /// Makes a player host a session for `clients` clients, and take ownership of all objects.
-    pub(super) fn host(self, host: &mut Player, clients: u32) -> Outcome<HostAddress> {
+    pub(crate) fn host(self, host: &mut Player, clients: u32) -> Outcome<HostAddress> {
         if self == Self::MultiplayerSynchronizer {
             let port = free_udp_port()?;
             host.run(&format!("world.host({port}, {clients})"))?;
@@ -69,7 +69,7 @@ impl Replication {
     }
 
     /// Connects a client to the host through the address `by`.
-    pub(super) fn join(self, client: &mut Player, host: &HostAddress, by: SocketAddr) -> Outcome {
+    pub(crate) fn join(self, client: &mut Player, host: &HostAddress, by: SocketAddr) -> Outcome {
         client.run(&match self {
             Self::SyncedNode => format!(
                 "SyncedSession.connect_to_server(\"synced://{by}#{}\")",

@@ -58,7 +58,7 @@ impl Conditions {
     }
 
     /// Adds the engine's options to a Godot command that has no user arguments yet.
-    pub(crate) fn configure(self, godot: &mut Command) {
+    pub fn configure(self, godot: &mut Command) {
         if let Some(fps) = self.fps {
             godot.args(["--max-fps", &fps.to_string()]);
         }
@@ -74,7 +74,7 @@ impl Conditions {
 
     /// GDScript expressions that are true in a player to which [`configure`](Self::configure) was
     /// applied. A project without the overrides would otherwise pass under the wrong conditions.
-    pub(crate) fn checks(self) -> impl Iterator<Item = String> {
+    pub fn checks(self) -> impl Iterator<Item = String> {
         let space = "player.get_viewport().world_3d.direct_space_state";
         let checks = [
             self.fps.map(|fps| format!("Engine.max_fps == {fps}")),

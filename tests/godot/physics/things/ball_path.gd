@@ -1,0 +1,1 @@
+../../../../godot_project/scenes/table_tennis/ball_path.gd
