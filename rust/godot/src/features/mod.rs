@@ -6,6 +6,7 @@ pub(crate) mod held;
 pub(crate) mod inherited;
 pub(crate) mod jumps;
 pub(crate) mod lan;
+pub(crate) mod outcomes;
 pub(crate) mod physics;
 pub(crate) mod tracking;
 pub(crate) mod view;

@@ -298,6 +298,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         }),
         OptimisticChange::Locate
         | OptimisticChange::CatchUp
+        | OptimisticChange::Contacts
         | OptimisticChange::Call(_)
         | OptimisticChange::AuthorityCall(..)
         | OptimisticChange::Step(_)

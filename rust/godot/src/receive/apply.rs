@@ -6,7 +6,7 @@ use synced_protocol::{id::NodeId, mutation::Origin, time::Micros};
 use synced_transport::clock;
 
 use super::{
-    answers, between_rooms, host_role, lifecycle, messages, nodes, prefetch,
+    answers, between_rooms, contacts, host_role, lifecycle, messages, nodes, prefetch,
     reparent_limit::ReparentLimit, replay, rpc_call, script_free, view,
 };
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
         carried,
         confirm::{self, ConfirmedProperty, ReadBack},
     },
-    state::{PropertyKey, SessionHandle, SessionState},
+    state::{ContactReport, PropertyKey, SessionHandle, SessionState},
 };
 
 /// The number of cheap events between two clock readings.
@@ -241,6 +241,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::OwnerChanged { node, from, to } => {
             nodes::change_owner(session, node, from, to)
         }
+        SessionEvent::Called(called) if called.method == ContactReport::METHOD => {
+            contacts::run(session, &called)
+        }
         SessionEvent::Called(called) => rpc_call::run(session, &called),
         SessionEvent::CommitEnd(end) => {
             if let Some(seq) = end.own {
@@ -267,9 +270,15 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             vslice![starts_in.as_secs_f64(), duration.as_secs_f64(), message],
         ),
         SessionEvent::MaintenanceCancelled => session.emit("maintenance_cancelled", &[]),
-        SessionEvent::CommitsSkipped => lifecycle::changes_skipped(session),
+        SessionEvent::CommitsSkipped => {
+            session.with(|state| state.contacts.clear());
+            lifecycle::changes_skipped(session);
+        }
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
-        SessionEvent::PlaybackJumped(at) => replay::jumped(session, at),
+        SessionEvent::PlaybackJumped(at) => {
+            session.with(|state| state.contacts.clear());
+            replay::jumped(session, at);
+        }
         SessionEvent::Played(point) => replay::played(session, point),
         // Applied by `run` and `script_free`.
         SessionEvent::Despawned { .. }

@@ -3,6 +3,7 @@
 mod answers;
 pub(crate) mod apply;
 mod between_rooms;
+mod contacts;
 pub(crate) mod fault;
 mod host_role;
 pub(crate) mod lifecycle;
@@ -15,4 +16,5 @@ mod replay;
 pub(crate) mod room_lists;
 pub(crate) mod rpc_call;
 mod script_free;
+mod touch_notice;
 mod view;

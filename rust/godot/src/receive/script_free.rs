@@ -60,6 +60,7 @@ pub(super) fn apply(
         }
         SessionEvent::CommitEnd(end) => {
             state.replicated.set_log_index(end.log_index);
+            state.contacts.commit_ended(end.log_index);
 
             state.frame_stats.commit_applied(now - end.received_at);
             let runs_scripts = end.own.is_some() || state.roster.has_new_host();
@@ -80,6 +81,13 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
     };
     let sender = node.sender(|| state.roster.acting_host());
     let sender = sender.unwrap_or_default();
+    // The former simulator does not know of the touch yet.
+    if matches!(value, Value::Body(_))
+        && node.ownership().is_some_and(|it| it.announcer().is_some())
+    {
+        return;
+    }
+    let position = node.streamed_position(at.property, &value);
     let followed = node.followed_mut(me);
     let property = followed.and_then(|binding| binding.property_mut(at.property));
     let Some(property) = property.filter(|property| property.is_live()) else {
@@ -101,6 +109,9 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
     };
     if let Some(body) = node.body_mut().filter(|_| is_body) {
         body.received(sender, stamp, motion);
+        if let Some(position) = position {
+            body.set_caught_at(position);
+        }
         state.simulators.record_activity(sender, now);
     }
 }

@@ -81,9 +81,14 @@ fn request(session: &SessionHandle, node: &NodeHandle, grabbed_at: Option<Micros
             Mutation::TransferOwnership { node, to },
             OptimisticChange::Ownership(node),
         );
+        if let Some(known) = state.scene.get_mut(node).filter(|it| !it.is_held_by(to))
+            && let Some(body) = known.body_mut()
+        {
+            body.add_touch();
+        }
         let is_body = state.scene.get(node).is_some_and(|it| it.body().is_some());
         if let Some(at) = grabbed_at.filter(|_| is_body) {
-            let time = state.touch_time(at);
+            let time = state.touch_time(node, at);
             let (nodes, claim) = (vec![node], SimulationClaim::Grab { time });
             let steps = &mut proposal.transaction.steps;
             steps.push(Mutation::Simulate { nodes, claim });

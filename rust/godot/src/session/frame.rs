@@ -13,6 +13,7 @@ use crate::{
         held::{GripDetector, HeldDisplay},
         inherited::InheritedPass,
         lan,
+        outcomes::{self, OutcomePass},
         physics::{BodyList, PhysicsPass},
         tracking::TrackingPass,
         view::ViewPass,
@@ -40,6 +41,7 @@ pub(crate) struct EarlyFrame {
     reparents: ReparentLimit,
     playout: PlayoutPass,
     physics: PhysicsPass,
+    outcomes: OutcomePass,
 }
 
 /// The passes after the game's scripts.
@@ -101,6 +103,7 @@ impl EarlyFrame {
         self.playout.before_physics(session);
         self.playout.run_physics(session);
         self.physics.run(session, delta);
+        self.outcomes.run(session, delta);
         session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }
 
@@ -118,6 +121,7 @@ impl LateFrame {
         let meter = CostMeter::start();
         session.with(|state| {
             self.bodies.detect_pushes(state, clock::now());
+            outcomes::collect_touches(state);
             state.frame_stats.tick_done(meter.cost(0));
         });
     }

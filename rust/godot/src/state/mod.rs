@@ -9,12 +9,14 @@ mod bodies;
 mod diagnostics;
 mod link;
 mod nodes;
+mod outcomes;
 mod session_handle;
 mod session_state;
 mod shared;
 mod values;
 
 pub(crate) use bodies::shared_body::{BodyUpdate, Placement, SharedBody, Tick};
+pub(crate) use bodies::surroundings::Surroundings;
 pub(crate) use diagnostics::debug_log::LoggedRejection;
 pub(crate) use diagnostics::frame_stats::FrameCost;
 pub(crate) use diagnostics::reported::NodeError;
@@ -42,6 +44,8 @@ pub(crate) use nodes::transitions::{
     SpawnedInstance,
 };
 pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
+pub(crate) use outcomes::local::CONTACT_PAUSE;
+pub(crate) use outcomes::report::{Contact, ContactReport};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::{Despawned, SessionState};
 pub(crate) use shared::Shared;

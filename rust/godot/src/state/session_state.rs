@@ -13,7 +13,7 @@ use synced_client::{
     stats::ClientStats,
 };
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId, SpawnerId},
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, SpawnerId},
     messaging::Service,
     mutation::Access,
     short_text::Role,
@@ -48,6 +48,7 @@ use super::{
         waiting::WaitingNodes,
         watch_list::{WatchList, WatchListSlot},
     },
+    outcomes::records::ContactRecords,
     values::{
         clock::SessionClock,
         live_streams::LiveStreams,
@@ -85,6 +86,7 @@ pub(crate) struct SessionState {
     pub waiting: WaitingNodes,
     pub view: LocalView,
     pub simulators: SimulatorActivity,
+    pub contacts: ContactRecords,
     /// This player's pending proposals.
     pub proposals: PendingProposals,
     pub consent: OwnershipConsent,
@@ -134,7 +136,7 @@ impl SessionState {
         {
             match message.channel.service {
                 Service::Peer => self.peer().receive(message),
-                Service::Script | Service::Call => self.inbox.push(message),
+                Service::Script | Service::Call | Service::Touch => self.inbox.push(message),
             }
         }
     }
@@ -332,6 +334,7 @@ impl SessionState {
         self.end_streams(id);
         let left = self.scene.remove(id);
         self.directory.remove(id);
+        self.contacts.forget(id);
         self.view.release(id);
         self.waiting.stop_waiting(id);
         if let Some(channel) = self.connection.channel() {
@@ -382,6 +385,7 @@ impl SessionState {
         for id in nodes {
             self.replicated.remove(*id);
             self.consent.end(*id);
+            self.contacts.forget(*id);
             self.waiting.forget(*id);
             self.references.forget(*id);
             self.reported.forget(*id);
@@ -546,10 +550,17 @@ impl SessionState {
     }
 
     /// The time of a touch or grab that this player makes at the local time `now`.
-    pub(crate) const fn touch_time(&self, now: Micros) -> TouchTime {
+    pub(crate) fn touch_time(&self, body: NodeId, now: Micros) -> TouchTime {
+        // A touch that answers an announced one does not conflict with it.
+        let ownership = self.scene.get(body).and_then(SceneNode::ownership);
+        let is_answer = ownership.is_some_and(|it| it.announcer().is_some());
         TouchTime {
             at: self.clock.session_time(now),
-            seen: self.replicated.log_index(),
+            seen: if is_answer {
+                LogIndex(u64::MAX)
+            } else {
+                self.replicated.log_index()
+            },
         }
     }
 
@@ -639,6 +650,7 @@ impl SessionState {
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();
         self.inherited.clear();
+        self.contacts.clear();
         self.consent = OwnershipConsent::default();
         self.view.end_session();
         self.replicated = ReplicatedNodes::default();

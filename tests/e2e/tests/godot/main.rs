@@ -44,6 +44,7 @@ mod monitors;
 mod motion;
 mod network_conditions;
 mod ordering;
+mod outcomes;
 mod own_ways;
 mod peer_conformance;
 mod prediction;

@@ -19,6 +19,7 @@ func sides() -> Array:
 
 func share() -> void:
 	_synced.live_properties = ["transform"]
+	_synced.confirm_contacts = true
 	_synced.hit_confirmed.connect(_on_hit.unbind(1))
 	ball.add_child(_synced, true)
 	if game == Game.CATCH:

@@ -18,6 +18,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "live"),
     ("godot", "motion"),
     ("godot", "ordering"),
+    ("godot", "outcomes"),
     ("godot", "own_ways"),
     ("godot", "reloading"),
     ("godot", "scenes"),

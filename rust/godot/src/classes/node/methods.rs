@@ -22,6 +22,17 @@ impl SyncedNode {
         propose::request_ownership(&context::session(), &handles::node(&this))
     }
 
+    /// Returns the player of the last [signal touch_confirmed], or `0` if there was none. A player
+    /// who joins later learns it shortly afterwards. Requires [member confirm_contacts].
+    #[func]
+    fn get_last_toucher(&self) -> i64 {
+        let find =
+            |state: &mut SessionState| Some(state.contacts.get(self.id?)?.confirmed.last_toucher());
+        context::session()
+            .with(find)
+            .map_or(0, |player| player.0.into())
+    }
+
     /// Releases ownership, leaving the node unowned. Returns the proposal's sequence number.
     #[func(gd_self)]
     fn release_ownership(this: Gd<Self>) -> i64 {

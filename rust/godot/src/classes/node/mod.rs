@@ -65,6 +65,22 @@ pub(crate) struct SyncedNode {
     #[init(val = 250.0)]
     rest_time_msec: f64,
 
+    /// If `true`, a rigid body that flies toward a player is shown at that player's time: in the
+    /// present near this player, and as late as the hands of another player near those. Its
+    /// apparent speed changes in between. If `false`, the body always has its natural speed, and
+    /// flies past another player before their hit or catch is shown. Set it to the same value for
+    /// all players, before the node enters the tree.
+    #[export]
+    #[init(val = true)]
+    hide_latency: bool,
+
+    /// If `true`, a rigid body with a live position emits [signal touch_confirmed],
+    /// [signal hit_confirmed] and [signal area_entry_confirmed], once and in the same order for
+    /// every player. Each contact costs a confirmed call. Set it to the same value for all players,
+    /// before the node enters the tree.
+    #[export]
+    confirm_contacts: bool,
+
     /// If `true`, this player receives the controller samples and live properties that the node's
     /// owner streams. If `false`, they are not sent to this player, and the node is updated only
     /// when it comes to rest. Disable it for nodes that the player cannot see, to save bandwidth.
@@ -246,6 +262,22 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn tracker_jumped();
 
+    /// Emitted for every player when a player has struck, pushed or grabbed the body, or has taken
+    /// it with [method request_ownership]. Requires [member confirm_contacts].
+    #[signal]
+    pub(crate) fn touch_confirmed(player: i64);
+
+    /// Emitted for every player when the body has hit something. `collider` is `null` if this game
+    /// has no such node, and `last_toucher` is `0` before the first touch. Requires
+    /// [member confirm_contacts].
+    #[signal]
+    pub(crate) fn hit_confirmed(collider: Option<Gd<Node>>, last_toucher: i64);
+
+    /// Emitted for every player when the body has entered an [Area3D] or [Area2D] that monitors it.
+    /// The arguments are as in [signal hit_confirmed]. Requires [member confirm_contacts].
+    #[signal]
+    pub(crate) fn area_entry_confirmed(area: Option<Gd<Node>>, last_toucher: i64);
+
     /// Emitted when the session despawns the node, before its root is freed.
     #[signal]
     pub(crate) fn despawned();
@@ -399,6 +431,8 @@ impl SyncedNode {
             policy: self.policy(&properties),
             properties,
             rest_time: Micros((self.rest_time_msec.clamp(0.0, 60_000.0) * 1e3) as u64),
+            hides_latency: self.hide_latency,
+            confirms_contacts: self.confirm_contacts,
         }
     }
 

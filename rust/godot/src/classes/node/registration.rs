@@ -4,11 +4,14 @@ use godot::{
     classes::{Node, notify::NodeNotification},
     prelude::*,
 };
-use synced_protocol::id::NodeId;
+use synced_protocol::{
+    id::NodeId,
+    mutation::{Access, Lane},
+};
 
 use super::SyncedNode;
 use crate::{
-    classes::{change_type, context, handles},
+    classes::{change_type, context, driver, handles, session::SyncedSession},
     engine::{
         hierarchy::path_from_root,
         property::{PathFault, PropertyTarget},
@@ -107,6 +110,12 @@ impl SyncedNode {
         self.finish_authoring();
         if let Some(fault) = self.role_fault() {
             report::error(&self.to_gd(), &fault);
+        }
+        if let Some(fault) = contacts_fault(&config) {
+            report::error(&self.to_gd(), fault);
+        }
+        if config.confirms_contacts {
+            driver::add_to_tree(&mut SyncedSession::singleton());
         }
         let id = match &self.spawned {
             Some(spawned) => {
@@ -213,6 +222,7 @@ impl SyncedNode {
             )
         }));
         warnings.extend(self.role_fault());
+        warnings.extend(contacts_fault(&self.config()).map(str::to_owned));
         warnings.extend(self.visibility_warning());
         warnings.extend(
             self.visibility_faults(&root, &properties)
@@ -247,4 +257,24 @@ fn is_useful_without_properties(root: &Gd<Node>) -> bool {
     let calls = root.get_script().map(|script| script.get_rpc_config());
     count("SyncedNode") + count("SyncedSpawner") > 1
         || calls.is_some_and(|calls| calls.booleanize())
+}
+
+/// Returns an error message if `confirm_contacts` cannot work with the other settings.
+fn contacts_fault(config: &ReplicationConfig) -> Option<&'static str> {
+    if !config.confirms_contacts {
+        None
+    } else if config
+        .properties
+        .iter()
+        .all(|(_, lane)| *lane != Lane::Body)
+    {
+        Some(
+            "confirm_contacts needs a rigid body as the root, with its transform as a live \
+             property.",
+        )
+    } else if config.policy.call != Access::Anyone {
+        Some("confirm_contacts sends calls from every player. Set call_access to Anyone.")
+    } else {
+        None
+    }
 }

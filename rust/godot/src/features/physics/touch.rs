@@ -14,8 +14,11 @@ use synced_protocol::{
 
 use crate::state::{BodyRole, SessionState, SharedBody};
 
-/// The minimum interval between handovers when two players touch the same body.
-const RECLAIM_INTERVAL: Micros = Micros::from_millis(500);
+/// A player who keeps pressing against a body that it has lost takes it back only when the rival
+/// has not touched it for this long.
+const RIVALRY: Micros = Micros::from_millis(500);
+/// A contact after this pause is a new touch, which always claims the body.
+const PRESS_PAUSE: Micros = Micros::from_millis(100);
 /// After this long without a touch, a player's next touch starts a new series of touches, which
 /// takes precedence over older series.
 const SERIES_PAUSE: Micros = Micros::from_secs(2);
@@ -28,6 +31,14 @@ pub(super) struct TouchDetector {
     /// A cache of classified colliders.
     known: HashMap<InstanceId, Collider>,
     series: TouchSeries,
+    presses: HashMap<NodeId, Press>,
+}
+
+/// This player's lasting contact with a body that a rival has taken. Both times are local.
+#[derive(Debug, Clone, Copy)]
+struct Press {
+    touched_at: Micros,
+    rival_touched_at: Micros,
 }
 
 /// A body that has contacts and that this player does not simulate.
@@ -39,6 +50,8 @@ struct TouchedBody {
     simulator: Simulator,
     /// Whether contact with one of this player's bodies may claim this body too.
     joins: bool,
+    /// Whether a contact continues one from before the body was lost.
+    is_just_lost: bool,
 }
 
 /// A series of touches without a long pause.
@@ -89,7 +102,7 @@ impl TouchDetector {
         has_moved: bool,
         now: Micros,
     ) {
-        if !body.is_awake() || now.since(body.lost_at()) < RECLAIM_INTERVAL {
+        if !body.is_awake() {
             return;
         }
         let begin = self.colliders.len();
@@ -98,12 +111,14 @@ impl TouchDetector {
         if end > begin {
             // Do not claim a body that lags behind locally, because that would move it back for
             // everyone.
-            let joins = has_moved && body.is_up_to_date();
+            let lost_for = now.since(body.lost_at());
+            let joins = has_moved && body.is_up_to_date() && lost_for >= RIVALRY;
             self.touched.push(TouchedBody {
                 id,
                 end,
                 simulator,
                 joins,
+                is_just_lost: lost_for < PRESS_PAUSE && !body.is_hit(),
             });
         }
     }
@@ -115,6 +130,8 @@ impl TouchDetector {
         now: Micros,
         claims: &mut Vec<(NodeId, SimulationClaim)>,
     ) {
+        self.presses
+            .retain(|_, it| now.since(it.touched_at) < PRESS_PAUSE);
         let mut begin = 0;
         for body in &self.touched {
             let colliders = &self.colliders[begin..body.end];
@@ -127,8 +144,27 @@ impl TouchDetector {
                     Collider::Synced(id) => touch_by(id, body.simulator.player, state),
                 }
             });
-            let claim = match touches.max().unwrap_or(Touch::None) {
+            let mut has_rival = false;
+            let strongest = touches
+                .inspect(|it| has_rival |= *it == Touch::BySimulator)
+                .max();
+            let claim = match strongest.unwrap_or(Touch::None) {
                 Touch::ByMe => {
+                    let earlier = self.presses.remove(&body.id).map(|it| it.rival_touched_at);
+                    let rival_at = earlier
+                        .or(body.is_just_lost.then_some(now))
+                        .map(|at| if has_rival { now } else { at });
+                    if let Some(rival_touched_at) = rival_at.filter(|at| now.since(*at) < RIVALRY) {
+                        self.presses.insert(
+                            body.id,
+                            Press {
+                                touched_at: now,
+                                rival_touched_at,
+                            },
+                        );
+                        continue;
+                    }
+
                     let since = self.series.touch(now, state.replicated.log_index());
                     SimulationClaim::Touch { since }
                 }
@@ -168,6 +204,19 @@ fn touch_by(id: NodeId, simulator: PlayerId, state: &SessionState) -> Touch {
         Touch::ByBody(ownership.simulator())
     } else {
         Touch::None
+    }
+}
+
+/// The player whose hand, character or held node a collider is.
+pub(crate) fn player_of(collider: InstanceId, state: &SessionState) -> Option<PlayerId> {
+    let me = state.connection.me();
+    match classify(collider, state) {
+        Collider::Own => Some(me),
+        Collider::Other => None,
+        Collider::Synced(id) => match state.scene.get(id)?.ownership()? {
+            ownership if ownership.is_held_by(me) => Some(me),
+            ownership => Some(ownership.owner()).filter(|it| *it != PlayerId::SERVER),
+        },
     }
 }
 

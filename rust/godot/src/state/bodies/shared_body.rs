@@ -4,8 +4,8 @@ use glam::Vec3;
 use godot::{classes::Node, prelude::*};
 use synced_client::{
     physics::{
-        BodyCorrection, BodyMotion, BodyOffset, LocalPushes, PushContext, ReceivedMotion,
-        RestDetector, SendPriority, is_discontinuous, nearly_rests_alike,
+        BodyCorrection, BodyMotion, BodyOffset, FlightStep, LocalPushes, PushContext,
+        ReceivedMotion, RestDetector, SendPriority, is_discontinuous, nearly_rests_alike,
     },
     teleport::TeleportMark,
 };
@@ -13,11 +13,20 @@ use synced_protocol::{
     id::{LogIndex, PlayerId, PropertyId},
     mutation::Lane,
     time::Micros,
-    value::BodyState,
+    value::{BodyState, Value},
 };
 
-use super::push_watch::PushWatch;
-use crate::{engine::rigid_body::RigidBody, state::nodes::ownership::BodyRole};
+use super::{
+    flying::{self, FlightTick, Flying},
+    notices::Notices,
+    own_touches::OwnTouches,
+    push_watch::PushWatch,
+    surroundings::Surroundings,
+};
+use crate::{
+    engine::rigid_body::RigidBody,
+    state::nodes::{ownership::BodyRole, replication_config::ReplicationConfig},
+};
 
 /// A body that moves locally but not for other players is reset after this time.
 const UNCONFIRMED: Micros = Micros::from_millis(500);
@@ -67,6 +76,8 @@ pub(crate) struct SharedBody {
     rest: RestDetector,
     priority: SendPriority,
     resting: Resting,
+    /// Whether the local motion continues from before a stall of this game.
+    is_stale: bool,
     /// The local time at which another player took the body over.
     lost_at: Micros,
     pushes: LocalPushes,
@@ -82,6 +93,14 @@ pub(crate) struct SharedBody {
     glide: Option<BodyState>,
     /// Whether the last physics step began an impact.
     is_hit: bool,
+    flying: Flying,
+    /// Whether a state of the present sender has been applied.
+    follows_sender: bool,
+    /// `None` unless the body's contacts are confirmed.
+    touches: Option<Box<OwnTouches>>,
+    notices: Notices,
+    /// The local time of the last touch by which this player claimed the body.
+    touched_at: Option<Micros>,
 }
 
 /// Whether the body is at its confirmed pose.
@@ -138,6 +157,8 @@ pub(crate) struct Tick {
     pub puts_to_sleep: bool,
     /// The playout time of the player who moves the body, in session time.
     pub shown_at: Micros,
+    pub session_time: Micros,
+    pub me: PlayerId,
     /// The last log entry that was applied.
     pub log_index: LogIndex,
     /// Whether this player owns the body, or has requested it.
@@ -146,8 +167,11 @@ pub(crate) struct Tick {
 
 impl SharedBody {
     /// Returns `None` unless `root` is a body with a live transform.
-    pub(crate) fn new(root: &Gd<Node>, properties: &[(String, Lane)]) -> Option<Self> {
-        let property = properties.iter().position(|(_, lane)| *lane == Lane::Body);
+    pub(crate) fn new(root: &Gd<Node>, config: &ReplicationConfig) -> Option<Self> {
+        let property = config
+            .properties
+            .iter()
+            .position(|(_, lane)| *lane == Lane::Body);
         let body = RigidBody::of(root)?;
         body.report_contacts();
         Some(Self {
@@ -168,6 +192,7 @@ impl SharedBody {
             rest: RestDetector::default(),
             priority: SendPriority::default(),
             resting: Resting::No,
+            is_stale: false,
             lost_at: Micros::ZERO,
             pushes: LocalPushes::default(),
             watch: PushWatch::Off,
@@ -176,6 +201,11 @@ impl SharedBody {
             jump: None,
             glide: None,
             is_hit: false,
+            flying: Flying::default(),
+            follows_sender: false,
+            touches: config.confirms_contacts.then(Box::default),
+            notices: Notices::default(),
+            touched_at: None,
         })
     }
 
@@ -235,6 +265,124 @@ impl SharedBody {
         &mut self.priority
     }
 
+    /// How far a flying body is behind the present. It is zero for any other body.
+    pub(crate) fn lag(&self) -> Micros {
+        self.flying.lag().unwrap_or_default()
+    }
+
+    pub(crate) const fn touched_at(&self) -> Option<Micros> {
+        self.touched_at
+    }
+
+    pub(crate) const fn follows_sender(&self) -> bool {
+        self.follows_sender
+    }
+
+    pub(crate) fn add_touch(&mut self) {
+        if let Some(touches) = &mut self.touches {
+            touches.add();
+        }
+    }
+
+    /// Whether this player has pushed, grabbed or claimed the body since the last call.
+    pub(crate) fn take_touch(&mut self) -> bool {
+        let is_in_hand = self.is_taken && !self.is_seated;
+        self.touches.as_mut().is_some_and(|it| it.take(is_in_hand))
+    }
+
+    /// Records that this player's touch claims the body. Returns the state to send at once.
+    pub(crate) fn touched(&mut self, now: Micros) -> Option<BodyState> {
+        self.touched_at = Some(now);
+        self.announce(self.role);
+        self.add_touch();
+        Some(self.body.state_for_step()).filter(BodyState::is_plausible)
+    }
+
+    fn announce(&mut self, former: BodyRole) {
+        if self.flying.lag().is_some() {
+            self.notices.announce(former.sender());
+        }
+    }
+
+    /// Returns the former mover and the body's motion, if a notice of this player's touch is due.
+    pub(crate) fn take_notice(&mut self) -> Option<(PlayerId, Value)> {
+        let former = self
+            .notices
+            .take_outgoing()
+            .filter(|_| self.body.is_alive())?;
+        let state = self.body.state_for_step();
+        let motion = if self.body.is_frozen() {
+            Value::Vector3(state.position)
+        } else {
+            Value::Body(state)
+        };
+        Some((former, motion))
+    }
+
+    /// Whether a player can have touched the flying body at a global position.
+    pub(crate) fn may_be_touched_at(&self, player: PlayerId, position: Vec3, now: Micros) -> bool {
+        self.notices.trusts(player, now) && self.flying.passes(&self.body, position)
+    }
+
+    pub(crate) fn begin_announced(&mut self, now: Micros) {
+        self.notices.follow(now, self.body.state());
+    }
+
+    /// Returns whether the claim of an announced touch is overdue, and then undoes that touch. A
+    /// stream does so unless the body `is_own`.
+    pub(crate) fn revoke_overdue(
+        &mut self,
+        announcer: PlayerId,
+        is_own: bool,
+        now: Micros,
+    ) -> bool {
+        let Some(before) = self.notices.take_expired(announcer, now) else {
+            return false;
+        };
+        self.flying.end(&self.body);
+        if is_own {
+            self.unfreeze();
+            self.body.set_velocities(&before);
+            self.jump = Some(BodyOffset::between(&self.body.state(), &before));
+        }
+        true
+    }
+
+    pub(crate) const fn is_hit(&self) -> bool {
+        self.is_hit
+    }
+
+    /// The body's position if a script has just struck it.
+    pub(crate) fn struck_at(&self) -> Option<Vec3> {
+        self.pushes
+            .has_stroke()
+            .then(|| self.body.state().position.into())
+    }
+
+    /// Whether the body is in flight, or may begin one in this tick.
+    pub(crate) fn is_fast(&self) -> bool {
+        self.last_state.as_ref().is_some_and(flying::is_fast)
+            || self.pushes.has_stroke()
+            || matches!(self.received.oldest(), Some((_, BodyMotion::Simulated(it) | BodyMotion::Teleported(it))) if flying::is_fast(&it))
+    }
+
+    /// The position of a slow body that a flying one could set in motion.
+    pub(crate) fn as_obstacle(&self) -> Option<(Vec3, RigidBody)> {
+        let state = self
+            .last_state
+            .filter(|it| !flying::is_fast(it) && self.body.is_alive())?;
+        Some((state.position.into(), self.body.clone()))
+    }
+
+    /// Whether another player already holds the body, which is still flying here.
+    pub(crate) fn is_caught(&self) -> bool {
+        self.flying.lag().is_some() && matches!(self.received.oldest(), Some((_, BodyMotion::Held)))
+    }
+
+    pub(crate) const fn set_caught_at(&mut self, position: Vec3) {
+        self.flying.set_caught_at(position);
+    }
+
     pub(crate) const fn lost_at(&self) -> Micros {
         self.lost_at
     }
@@ -265,11 +413,39 @@ impl SharedBody {
         self.resting = Resting::Due(ATTEMPTS_MAX);
     }
 
+    /// Records that this game is behind the session. Returns whether that affects the body.
+    pub(crate) fn mark_stale(&mut self) -> bool {
+        let is_affected = self.is_awake() || self.is_frozen_here;
+        self.is_stale |= is_affected;
+        is_affected
+    }
+
+    /// Replaces stale motion, without smoothing, once a confirmed pose or a stream is available.
+    fn drop_stale_motion(&mut self, now: Micros) {
+        if !self.is_stale || self.role == BodyRole::Own {
+            return;
+        }
+        if matches!(self.resting, Resting::Due(_)) || self.has_slipped(now) {
+            // The ticks since the stall would count as a new push.
+            self.pushes = LocalPushes::default();
+            self.put_back();
+        } else if self.received.is_empty() {
+            return;
+        }
+        self.is_stale = false;
+        self.flying.end(&self.body);
+        self.correction.reset();
+    }
+
     /// Starts watching for pushes, before the game's scripts run in this tick.
     pub(crate) fn watch_pushes(&mut self) {
         let is_unowned = matches!(self.role, BodyRole::Free | BodyRole::Simulated(_));
         // A vehicle's wheels apply impulses in every tick, which would look like a script's push.
-        if is_unowned && self.is_simulated && !self.is_seated && !self.is_vehicle {
+        let can_be_pushed = self.is_simulated && !self.is_seated && !self.is_vehicle;
+        if let Some(touches) = &mut self.touches {
+            touches.watch(&self.body, can_be_pushed);
+        }
+        if is_unowned && can_be_pushed {
             self.watch.begin(&self.body);
         } else {
             self.watch = PushWatch::Off;
@@ -279,11 +455,17 @@ impl SharedBody {
     /// Called after a frame's physics ticks, before its scripts run.
     pub(crate) fn after_step(&mut self) {
         self.watch.after_step(&self.body);
+        if let Some(touches) = &mut self.touches {
+            touches.after_step(&self.body);
+        }
     }
 
     /// Checks whether scripts have pushed the body since the last check.
     pub(crate) fn detect_push(&mut self, context: PushContext) {
         self.watch.detect(&self.body, &mut self.pushes, context);
+        if let Some(touches) = &mut self.touches {
+            touches.detect(&self.body, context, self.role == BodyRole::Own);
+        }
     }
 
     /// If this player's push takes over the simulation of the body, returns the log index at which
@@ -293,7 +475,8 @@ impl SharedBody {
     }
 
     /// Marks the next sent state as a teleport, so that other players do not interpolate to it.
-    pub(crate) const fn teleported(&mut self) {
+    pub(crate) fn teleported(&mut self) {
+        self.flying.end(&self.body);
         self.mark = self.mark.next();
         // Clear the last state, or `detect_teleport` would count the same move again.
         self.last_state = None;
@@ -338,6 +521,11 @@ impl SharedBody {
 
     /// Returns the body to the physics simulation, if it was frozen locally.
     pub(crate) fn thaw(&mut self) {
+        self.flying.restore_collisions(&self.body);
+        self.unfreeze();
+    }
+
+    fn unfreeze(&mut self) {
         if std::mem::take(&mut self.is_frozen_here) {
             self.body.set_frozen(false);
         }
@@ -345,6 +533,7 @@ impl SharedBody {
 
     /// Handles a confirmed pose from another player, which supersedes earlier streamed states.
     pub(crate) fn confirmed(&mut self) {
+        self.flying.end(&self.body);
         self.received.clear();
         self.resting = Resting::Due(0);
     }
@@ -383,14 +572,22 @@ impl SharedBody {
         self.received.push(stamp, motion);
     }
 
-    /// Updates the body after a physics tick.
-    pub(crate) fn tick(&mut self, role: BodyRole, tick: Tick) -> BodyUpdate {
+    /// Updates the body after a physics tick. `surroundings` is `None` if the body must not have a
+    /// time of its own.
+    pub(crate) fn tick(
+        &mut self,
+        role: BodyRole,
+        tick: Tick,
+        surroundings: Option<&Surroundings>,
+    ) -> BodyUpdate {
         if self.is_seated {
+            self.flying.end(&self.body);
             return BodyUpdate::None;
         }
         if role != self.role {
             self.change_role(role, tick.now);
         }
+        self.drop_stale_motion(tick.now);
         let was_simulated = self.is_simulated;
         self.is_simulated = self.is_moved_in(tick);
         let is_resting = role != BodyRole::Own && matches!(self.resting, Resting::Yes(_));
@@ -413,8 +610,14 @@ impl SharedBody {
             BodyRole::Own => {
                 self.pushes.simulated(tick.now, tick.log_index);
                 self.received.skip_until(tick.shown_at);
-                self.simulate(tick)
+                let update = self.simulate(tick);
+                self.fly(
+                    tick,
+                    surroundings.filter(|_| matches!(update, BodyUpdate::Moves(_))),
+                );
+                update
             }
+            _ if self.fly(tick, surroundings) => BodyUpdate::None,
             BodyRole::Owned(_) | BodyRole::Simulated(_) if self.follow(tick) => BodyUpdate::None,
             BodyRole::Owned(_) => {
                 self.hold_still();
@@ -422,6 +625,53 @@ impl SharedBody {
             }
             _ => self.lie(tick),
         }
+    }
+
+    /// Shifts a flying body toward the time of the player that it approaches. Returns `false` if
+    /// the body is not in flight.
+    fn fly(&mut self, tick: Tick, surroundings: Option<&Surroundings>) -> bool {
+        let is_own = self.role == BodyRole::Own;
+        let can_fly = surroundings.is_some_and(|it| {
+            self.flying.lag().is_some() || (it.allows_flights() && self.is_fast())
+        }) && self.role != BodyRole::Free
+            && !self.is_vehicle
+            && !self.pushes.is_undecided()
+            && (self.is_simulated || (self.is_frozen_here && !self.body.is_freeze_enabled()));
+        let result = surroundings.filter(|_| can_fly).and_then(|surroundings| {
+            let tick = FlightTick {
+                body: &self.body,
+                surroundings,
+                sender: if is_own { tick.me } else { self.role.sender() },
+                now: tick.session_time,
+                shown_at: tick.shown_at,
+                length: tick.length,
+            };
+            if is_own {
+                Some((self.flying.lead(tick)?, None))
+            } else {
+                self.flying
+                    .follow(&mut self.received, self.is_frozen_here, tick)
+            }
+        });
+        let Some((FlightStep { state, is_jump }, remote)) = result else {
+            self.flying.end(&self.body);
+            return false;
+        };
+        let local = match remote {
+            Some(remote) => self.begin_to_follow(&remote, tick),
+            None => self.body.state(),
+        };
+        let offset = BodyOffset::between(&local, &state);
+        if is_jump {
+            self.jump = Some(offset);
+        } else if !offset.is_negligible() {
+            self.body.shift(&offset);
+        }
+        self.set_in_motion(&state);
+        self.last_state = Some(state);
+        self.correction.clear();
+        self.correction.moved();
+        true
     }
 
     /// Treats any move of a simulated body by a script as a teleport, even without a call to
@@ -440,6 +690,7 @@ impl SharedBody {
         let Some(before) = before else { return };
         let is_touching = || !self.body.is_sleeping() && self.body.has_contacts();
         if is_discontinuous(&before, &state, tick.simulated, is_touching) {
+            self.flying.end(&self.body);
             self.mark = self.mark.next();
         }
         // Godot Physics does not wake a body when a script moves it.
@@ -496,6 +747,7 @@ impl SharedBody {
             self.correction.clear();
             self.pushes.forget_stream();
             self.sent_speed = 0.0;
+            self.follows_sender = false;
         }
         // States from the new sender may have arrived before this tick.
         if self.sender != role.sender() {
@@ -503,6 +755,8 @@ impl SharedBody {
         }
         match role {
             BodyRole::Own => {
+                self.announce(before);
+                self.flying.end(&self.body);
                 self.thaw();
                 self.resting = Resting::No;
                 self.rest.restart();
@@ -637,12 +891,13 @@ impl SharedBody {
     /// Prepares to apply a state that another player has simulated. Returns the body's local state.
     fn begin_to_follow(&mut self, remote: &BodyState, tick: Tick) -> BodyState {
         if self.is_frozen_here {
-            self.thaw();
+            self.unfreeze();
             self.is_simulated = self.is_moved_in(tick);
         }
         self.resting = Resting::No;
         self.sent_speed = Vec3::from(remote.linear_velocity).length();
         self.pushes.shown(tick.now, remote);
+        self.follows_sender = true;
         self.body.state()
     }
 

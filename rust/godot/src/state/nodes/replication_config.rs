@@ -36,9 +36,24 @@ pub(crate) struct ReplicationConfig {
     /// The canonical path and lane of each property. The index in the list is the property's id.
     pub properties: Vec<(String, Lane)>,
     pub rest_time: Micros,
+    pub hides_latency: bool,
+    pub confirms_contacts: bool,
 }
 
 impl ReplicationConfig {
+    pub(crate) fn has_live_position(&self) -> bool {
+        let mut properties = self.properties.iter();
+        properties.any(|(path, lane)| lane.is_live() && POSITIONS.contains(&path.as_str()))
+    }
+
+    /// Whether a property holds the root's position, and if so, whether that is global.
+    pub(crate) fn position_is_global(&self, property: usize) -> Option<bool> {
+        let (path, _) = self.properties.get(property)?;
+        POSITIONS
+            .contains(&path.as_str())
+            .then(|| path.starts_with("global_"))
+    }
+
     /// The properties in the order that all machines use: confirmed before live, each in inspector
     /// order.
     pub(crate) fn properties(

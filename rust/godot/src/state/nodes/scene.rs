@@ -34,6 +34,10 @@ pub(crate) struct SceneNodes {
     tracked: Vec<NodeId>,
     /// The nodes with a shared body.
     bodies: BTreeSet<NodeId>,
+    /// The bodies whose contacts are confirmed.
+    confirming: BTreeSet<NodeId>,
+    /// The nodes without a tracker whose pose is live.
+    movable: BTreeSet<NodeId>,
     /// Whether a feature of the scene handles denied ownership requests.
     handles_denials: bool,
     generation: u64,
@@ -98,9 +102,34 @@ impl SceneNodes {
         self.bodies.iter().copied()
     }
 
+    /// The nodes without a tracker whose position is live, in ascending order.
+    pub(crate) fn movable(&self) -> impl Iterator<Item = (NodeId, &SceneNode)> {
+        self.movable
+            .iter()
+            .filter_map(|id| Some((*id, self.get(*id)?)))
+    }
+
+    /// The bodies whose contacts are confirmed.
+    pub(crate) const fn confirming(&self) -> &BTreeSet<NodeId> {
+        &self.confirming
+    }
+
+    pub(crate) fn for_each_confirming(&mut self, mut f: impl FnMut(NodeId, &mut SceneNode)) {
+        for id in &self.confirming {
+            if let Some(node) = self.nodes.get_mut(id) {
+                f(*id, node);
+            }
+        }
+    }
+
     pub(crate) fn insert(&mut self, id: NodeId, node: SceneNode) {
         self.remove(id);
+        if node.config().confirms_contacts && node.body().is_some() {
+            self.confirming.insert(id);
+        }
         self.bodies.extend(node.body().is_some().then_some(id));
+        let is_movable = node.tracker().is_none() && node.config().has_live_position();
+        self.movable.extend(is_movable.then_some(id));
         self.tracked.extend(node.tracker().is_some().then_some(id));
         self.nodes.insert(id, node);
     }
@@ -109,6 +138,8 @@ impl SceneNodes {
         self.changed(id);
         let node = self.nodes.remove(&id)?;
         self.bodies.remove(&id);
+        self.confirming.remove(&id);
+        self.movable.remove(&id);
         if node.tracker().is_some() {
             self.tracked.retain(|tracked| *tracked != id);
         }

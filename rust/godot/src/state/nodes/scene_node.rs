@@ -113,7 +113,7 @@ impl SceneNode {
         tracker: Option<Tracker>,
     ) -> Self {
         Self {
-            body: SharedBody::new(&root, &config.properties),
+            body: SharedBody::new(&root, &config),
             node,
             root,
             config,
@@ -206,7 +206,7 @@ impl SceneNode {
     /// Starts over with a body that is back in the simulation.
     pub(crate) fn reset_body(&mut self) {
         if self.living_body().is_some() {
-            self.body = SharedBody::new(&self.root, &self.config.properties);
+            self.body = SharedBody::new(&self.root, &self.config);
         }
     }
 
@@ -372,6 +372,17 @@ impl SceneNode {
             .filter(|it| it.is_fast() && self.is_alive())?;
         let is_global = self.config.position_is_global(property.0.into())?;
         body.engine_body().position_at(value, is_global)
+    }
+
+    /// Stops following an announced touch whose claim is overdue at the local time `now`.
+    pub(crate) fn expire_notice(&mut self, me: PlayerId, now: Micros) {
+        if let (Some(NodeBinding { ownership, .. }), Some(body)) =
+            (&mut self.binding, &mut self.body)
+            && let Some(announcer) = ownership.announcer()
+            && body.revoke_overdue(announcer, ownership.mover(me) == me, now)
+        {
+            ownership.set_announcer(None);
+        }
     }
 
     /// The player who moves the node's body.

@@ -35,6 +35,8 @@ pub(crate) enum OptimisticChange {
     Rest(NodeId),
     /// Changes nothing. Its answer shows that the commits from the time of a stall have arrived.
     CatchUp,
+    /// Reports a body's contacts, or asks for its last toucher.
+    Contacts,
     Reparent(NodeId),
     Despawn(NodeId),
     /// The game freed an ancestor of the node. The session may have reparented the node in the
@@ -86,6 +88,7 @@ impl OptimisticChange {
                 | Self::Simulate(..)
                 | Self::Rest(_)
                 | Self::CatchUp
+                | Self::Contacts
                 | Self::EndScene(_)
                 | Self::EffectEnd(_)
                 | Self::Locate
@@ -114,7 +117,7 @@ impl OptimisticChange {
             | Self::Step(node) => *node,
             Self::InRoom(_) => NodeId::ROOT,
             // No node has this id, so none counts as pending while locations are reported.
-            Self::CatchUp | Self::Locate | Self::LeaveHand(..) => NodeId(u64::MAX),
+            Self::CatchUp | Self::Contacts | Self::Locate | Self::LeaveHand(..) => NodeId(u64::MAX),
         }
     }
 }

@@ -1,0 +1,173 @@
+//! Compares what the local copy of a body has met with what other players have reported.
+//!
+//! The copy can be ahead of the log or behind it. All times are simulated time.
+
+use synced_protocol::{id::PlayerId, time::Micros};
+
+use super::report::{Contact, push_recent};
+use crate::state::nodes::ownership::BodyRole;
+
+/// Touches, or contacts with one node, count as one unless they are this far apart.
+pub(crate) const CONTACT_PAUSE: Micros = Micros::from_millis(100);
+/// A touch that has not won the body within this time has had no effect.
+const TOUCH_AGE_MAX: Micros = Micros::from_millis(300);
+/// A contact that the simulator has not reported within this time has happened only here.
+const AHEAD_MAX: Micros = Micros::from_secs(1);
+/// A confirmed contact that the copy has not met within this time was skipped by a correction.
+const BEHIND_MAX: Micros = Micros::from_millis(500);
+
+#[derive(Debug, Default)]
+pub(crate) struct LocalContacts {
+    now: Micros,
+    /// The contacts that nobody has reported, each with the time at which it expires.
+    ahead: Vec<(Contact, Micros)>,
+    /// The same for the confirmed contacts that the copy has yet to meet.
+    behind: Vec<(Contact, Micros)>,
+    /// The other player on whose course the copy is.
+    followed: Option<PlayerId>,
+    /// The time until which a touch continues the previous one.
+    touch_ends_at: Micros,
+    /// Whether this player has reported a touch since it got the body.
+    has_touched: bool,
+}
+
+impl LocalContacts {
+    pub(crate) const fn has_touched(&self) -> bool {
+        self.has_touched
+    }
+
+    /// Records a contact of the local copy.
+    pub(crate) fn meet(&mut self, contact: Contact) {
+        if contact == Contact::Touch {
+            if std::mem::replace(&mut self.touch_ends_at, self.now + CONTACT_PAUSE) <= self.now {
+                self.ahead.retain(|it| it.0 != Contact::Touch);
+                push_recent(&mut self.ahead, (contact, self.now + TOUCH_AGE_MAX));
+            }
+        } else if let Some(index) = self.behind.iter().position(|it| it.0 == contact) {
+            self.behind.remove(index);
+        } else {
+            push_recent(&mut self.ahead, (contact, self.now + AHEAD_MAX));
+        }
+    }
+
+    /// Records a confirmed contact from another player.
+    pub(crate) fn confirm(&mut self, reporter: PlayerId, contact: &Contact) {
+        if *contact == Contact::Touch {
+            self.discard(self.ahead.len());
+            if self.followed != Some(reporter) {
+                self.behind.clear();
+            }
+        } else if let Some(index) = self.ahead.iter().position(|it| it.0 == *contact) {
+            self.discard(index + 1);
+        } else if !self.has_touched {
+            push_recent(&mut self.behind, (contact.clone(), self.now + BEHIND_MAX));
+        }
+    }
+
+    /// Ends a tick, and returns the contacts to report. `is_on_course` tells whether the copy moves
+    /// as the body's present simulator has sent it.
+    pub(crate) fn end_tick(
+        &mut self,
+        length: Micros,
+        role: BodyRole,
+        is_on_course: bool,
+    ) -> Vec<Contact> {
+        self.now = self.now + length;
+        self.behind.retain(|it| it.1 > self.now);
+        if role == BodyRole::Own {
+            self.followed = None;
+            if self.ahead.iter().any(|it| it.0 == Contact::Touch) {
+                self.has_touched = true;
+                self.behind.clear();
+            }
+            return self.ahead.drain(..).map(|it| it.0).collect();
+        }
+        if std::mem::take(&mut self.has_touched) {
+            self.touch_ends_at = self.now;
+        }
+        self.ahead.retain(|it| it.1 > self.now);
+        let before = std::mem::replace(&mut self.followed, is_on_course.then(|| role.sender()));
+        if !is_on_course || (before != self.followed && role != BodyRole::Free) {
+            self.discard(self.ahead.len());
+        }
+        Vec::new()
+    }
+
+    /// Drops the oldest unreported contacts, except for a touch, which may still win the body.
+    fn discard(&mut self, count: usize) {
+        let touch = self.ahead.drain(..count).find(|it| it.0 == Contact::Touch);
+        if let Some(touch) = touch {
+            self.ahead.insert(0, touch);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HIT: Contact = Contact::Hit(None);
+    const RIVAL: PlayerId = PlayerId(2);
+    const TICK: Micros = Micros::from_millis(10);
+
+    fn follow(local: &mut LocalContacts, length: Micros, is_on_course: bool) {
+        assert_eq!(
+            local.end_tick(length, BodyRole::Simulated(RIVAL), is_on_course),
+            []
+        );
+    }
+
+    /// The report of a touch, after `before` and `after` have run around a local hit.
+    fn report(before: fn(&mut LocalContacts), after: fn(&mut LocalContacts)) -> Vec<Contact> {
+        let mut local = LocalContacts::default();
+        follow(&mut local, TICK, true);
+        before(&mut local);
+        local.meet(HIT);
+        follow(&mut local, TICK, true);
+        after(&mut local);
+        local.meet(Contact::Touch);
+        local.end_tick(TICK, BodyRole::Own, true)
+    }
+
+    #[test]
+    fn a_toucher_reports_only_the_hits_that_are_not_confirmed() {
+        assert_eq!(report(|_| (), |_| ()), [HIT, Contact::Touch]);
+        assert_eq!(
+            report(|it| it.confirm(RIVAL, &HIT), |_| ()),
+            [Contact::Touch]
+        );
+        assert_eq!(
+            report(|_| (), |it| it.confirm(RIVAL, &HIT)),
+            [Contact::Touch]
+        );
+    }
+
+    #[test]
+    fn a_copy_that_flies_on_as_a_miss_scores_nothing() {
+        assert_eq!(
+            report(|it| follow(it, TICK, false), |_| ()),
+            [Contact::Touch]
+        );
+        assert_eq!(
+            report(|_| (), |it| it.confirm(RIVAL, &Contact::Touch)),
+            [Contact::Touch]
+        );
+    }
+
+    #[test]
+    fn unmatched_contacts_expire() {
+        assert_eq!(
+            report(|_| (), |it| follow(it, AHEAD_MAX, true)),
+            [Contact::Touch]
+        );
+        let skip = |it: &mut LocalContacts| {
+            it.confirm(RIVAL, &HIT);
+            follow(it, BEHIND_MAX, true);
+        };
+        assert_eq!(report(skip, |_| ()), [HIT, Contact::Touch]);
+        let mut local = LocalContacts::default();
+        local.meet(Contact::Touch);
+        follow(&mut local, TOUCH_AGE_MAX, true);
+        assert_eq!(local.end_tick(TICK, BodyRole::Own, true), []);
+    }
+}

@@ -1,0 +1,100 @@
+//! All players learn the same touches, hits and area entries of a body.
+
+use synced_harness::{
+    Outcome,
+    game_session::{GameSession, wait_for_same_tree},
+    player::{Player, all_run},
+};
+
+const TAKE: &str = "world.synced.request_ownership()";
+const PUSH: &str = "world.ball.linear_velocity = Vector3(3, 0, 0)";
+
+#[test]
+fn a_return_confirms_what_only_the_receivers_copy_has_met() -> Outcome {
+    let session = GameSession::begin("outcomes-return")?;
+    let mut players = join_with_latency(&session)?;
+    let [ann, ben] = &mut players;
+    // However late the return is, Ann's copy meets only the near area.
+    ann.run("world.get_node('Far').monitoring = false; world.get_node('Wall').free()")?;
+    ben.run("world.return_from_far()")?;
+    ann.run(&format!("{TAKE}; {PUSH}"))?;
+    assert_events(&mut players, &["touch 1", "Near 1", "Far 1", "touch 2"])?;
+    session.end(players)
+}
+
+#[test]
+fn a_push_and_a_paddle_are_touches_and_a_late_joiner_learns_the_last() -> Outcome {
+    let session = GameSession::begin("outcomes-paddle")?;
+    let mut players = join_with_latency(&session)?;
+    players[1].run("synced('Paddle').request_ownership()")?;
+    players[0].until("synced('Paddle').get_owner_id() == 2")?;
+    players[0].run("world.ball.add_collision_exception_with(world.get_node('Paddle'))")?;
+    players[0].run("world.ball.apply_central_impulse(Vector3(-2, 0, 0))")?;
+    assert_events(&mut players, &["touch 1", "touch 2"])?;
+    let mut cid = session.join("cid", "pitch")?;
+    cid.until("world.synced.get_last_toucher() == 2")?;
+    session.end(players.into_iter().chain([cid]))
+}
+
+#[test]
+fn without_a_session_each_stroke_counts_and_lasting_contact_is_one_hit() -> Outcome {
+    let session = GameSession::begin("outcomes-alone")?;
+    let mut alone = [session.open("ann", "pitch")?];
+    alone[0].until("world.ball.sleeping")?;
+    alone[0].run(&format!(
+        "{PUSH}
+await world.synced.hit_confirmed
+world.ball.gravity_scale = 1.0; world.ball.linear_velocity = Vector3(-0.5, 0, 3)"
+    ))?;
+    let mut events = vec!["touch 1", "Near 1", "Far 1", "Wall 1", "touch 1", "Floor 1"];
+    assert_events(&mut alone, &events)?;
+    alone[0].until("world.ball.sleeping")?;
+    alone[0].run(PUSH)?;
+    alone[0].until("world.ball.position.x > 4.0 and world.ball.sleeping")?;
+    events.push("touch 1");
+    assert_events(&mut alone, &events)?;
+    session.end(alone)
+}
+
+#[test]
+fn only_the_player_who_moves_a_body_can_report_and_paths_are_checked() -> Outcome {
+    let session = GameSession::begin("outcomes-forged")?;
+    let mut players = join_with_latency(&session)?;
+    players[0].run(TAKE)?;
+    assert_events(&mut players, &["touch 1"])?;
+    for player in players.iter_mut().rev() {
+        player.run(
+            "var path := str(world.get_path()).trim_prefix('/root/')
+var entries := ['/Far', '/Wall', '/Wall/../Far'].map(func(it): return [2, 0, path + it])
+world.synced.call_synced('_synced_contacts', [0, 2, entries + [[0]]])",
+        )?;
+        player.until("is_settled()")?;
+    }
+    assert_events(
+        &mut players,
+        &["touch 1", "Far 1", "null 1", "null 1", "touch 1"],
+    )?;
+    session.end(players)
+}
+
+fn join_with_latency(session: &GameSession) -> Outcome<[Player; 2]> {
+    let mut players = [session.open("ann", "pitch")?, session.open("ben", "pitch")?];
+    all_run(
+        &mut players,
+        "SyncedSession.set_network_conditions({round_trip_msec = 75})",
+    )?;
+    for player in &mut players {
+        session.connect(player)?;
+    }
+    wait_for_same_tree(&mut players)?;
+    Ok(players)
+}
+
+fn assert_events(players: &mut [Player], expected: &[&str]) -> Outcome {
+    for player in players {
+        let arrival = player.until(&format!("world.events.size() >= {}", expected.len()));
+        assert_eq!(player.get::<Vec<String>>("world.events")?, expected);
+        arrival?;
+    }
+    Ok(())
+}
