@@ -8,8 +8,25 @@ use crate::{
     control::{self, Message},
     id::{NodeId, PlayerId},
     limits::{MAX_CALL_ARGUMENTS, MAX_MUTATION_MEMORY_BYTES, MAX_NAME_BYTES},
+    time::Micros,
     value::Value,
 };
+
+/// Announces that the sender has touched a flying body. The claim itself is reliable, so a lost
+/// packet delays it by more than a flight can hide.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TouchNotice {
+    /// The body.
+    pub node: NodeId,
+    /// The player who moved the body until the touch.
+    pub former: PlayerId,
+    /// The session time of the motion.
+    pub at: Micros,
+    /// A [`Value::Body`], or the global position of a held body in meters as a [`Value::Vector3`].
+    pub motion: Value,
+}
+
+impl Message for TouchNotice {}
 
 /// A call of a method whose `@rpc` is unreliable.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

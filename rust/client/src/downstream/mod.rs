@@ -20,6 +20,7 @@ use synced_protocol::{
     limits::MAX_PROPERTIES,
     live::{BlockKind, LiveDatagram, Loss},
     message::{LiveEntry, LivePose},
+    mutation::Lane,
     push::{Ack, ValueCheck, ValueName, ValueUpdate, ValuesDatagram},
     time::Micros,
     value::Value,
@@ -41,6 +42,9 @@ use crate::{
     server_discovery::Interruption,
     stats::{Counters, SessionMeter},
 };
+
+/// A body is streamed from the moment of a touch, which precedes its commit by up to this time.
+const TOUCH_LEAD_MAX: Micros = Micros::from_millis(250);
 
 type Key = (NodeId, PropertyId);
 
@@ -399,12 +403,12 @@ impl Downstream {
                     advance(&mut self.values, (node, property), hlc.physical());
                 }
                 Effect::OwnerChanged { node, from, .. } if !simulates(world, from, node) => {
-                    self.sender_changed(node, hlc.physical());
+                    self.sender_changed(node, hlc.physical(), world);
                 }
                 Effect::SimulatorChanged { node, to }
                     if !was_released(effects, node, to.player) =>
                 {
-                    self.sender_changed(node, hlc.physical());
+                    self.sender_changed(node, hlc.physical(), world);
                 }
                 Effect::Despawned { node } | Effect::Reshaped { node } => self.forget(node),
                 Effect::PlayerReturned { player } => {
@@ -478,10 +482,15 @@ impl Downstream {
 
     /// Resets the node's newest timestamps to the time at which its owner or simulator changed. The
     /// new sender's clock may be slightly behind the previous sender's.
-    fn sender_changed(&mut self, node: NodeId, at: Micros) {
+    fn sender_changed(&mut self, node: NodeId, at: Micros, world: &World) {
         self.trackers.forget(node);
-        for (_, stamp) in self.values.range_mut(keys_of(node)) {
-            *stamp = at;
+        for ((_, property), stamp) in self.values.range_mut(keys_of(node)) {
+            let property = world.node(node).and_then(|it| it.property(*property));
+            *stamp = if property.is_some_and(|it| it.lane() == Lane::Body) {
+                at - TOUCH_LEAD_MAX
+            } else {
+                at
+            };
         }
     }
 
@@ -492,7 +501,7 @@ impl Downstream {
         has_new_sender: impl Fn(&Node) -> bool,
     ) {
         for node in world.nodes().filter(|node| has_new_sender(node)) {
-            self.sender_changed(node.id(), hlc.physical());
+            self.sender_changed(node.id(), hlc.physical(), world);
         }
     }
 

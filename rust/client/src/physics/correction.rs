@@ -105,7 +105,7 @@ impl BodyOffset {
         2.0 * self.rotation.xyz().length().clamp(0.0, 1.0).asin()
     }
 
-    fn scaled(&self, share: f32) -> Self {
+    pub(super) fn scaled(&self, share: f32) -> Self {
         Self {
             distance: self.distance * share,
             rotation: Quat::IDENTITY.slerp(self.rotation, share),
@@ -214,7 +214,9 @@ pub fn is_discontinuous(
     let tolerance = UNEXPLAINED_DISTANCE + from.distance(to) / 2.0 + spin * LEVER;
     let excess = moved.distance.distance(from.midpoint(to)) - tolerance;
     let excess_angle = moved.angle() - UNEXPLAINED_ANGLE - spin;
-    let is_separation = || excess.max(excess_angle * LEVER) < SEPARATION_DISTANCE && is_touching();
+    // Continuous collision detection ends a step at the contact.
+    let limit = SEPARATION_DISTANCE.max(from.length());
+    let is_separation = || excess.max(excess_angle * LEVER) < limit && is_touching();
     (excess > 0.0 || excess_angle > 0.0) && !is_separation()
 }
 

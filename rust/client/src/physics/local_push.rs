@@ -19,6 +19,11 @@ const CHANGE_MIN: f32 = 1e-3;
 /// body's speed. Scripts that limit the speed on every machine cause smaller changes.
 const CLAIM_MIN: f32 = 0.02;
 const CLAIM_SPEED_FRACTION: f32 = 0.03;
+/// A push is a stroke if it changes the velocity by `STROKE_MIN` plus a fraction of the speed, and
+/// follows no other within `STROKE_PAUSE`. A script that steers the body pushes in every tick.
+const STROKE_MIN: f32 = 0.5;
+const STROKE_SPEED_FRACTION: f32 = 0.1;
+const STROKE_PAUSE: Micros = Micros::from_millis(60);
 /// The radius in meters that is used to convert an angular velocity to a speed.
 const RADIUS: f32 = 0.1;
 /// A push after a longer pause begins a new series.
@@ -82,6 +87,9 @@ pub struct PushContext {
 pub struct LocalPushes {
     series: Option<Series>,
     trial: Option<Trial>,
+    /// The local time of the last push of the size of a stroke, or of the last own simulation.
+    struck_at: Micros,
+    has_stroke: bool,
     /// No trial begins before this local time.
     next_trial_at: Micros,
     /// Recently played velocities from the stream, oldest first.
@@ -117,6 +125,11 @@ impl LocalPushes {
             return;
         }
         let PushContext { now, me, .. } = context;
+        if change.speed() >= STROKE_MIN + STROKE_SPEED_FRACTION * before.speed()
+            && now.since(std::mem::replace(&mut self.struck_at, now)) > STROKE_PAUSE
+        {
+            (self.series, self.next_trial_at, self.has_stroke) = (None, now, true);
+        }
         let since = self.extend_series(now, context.log_index);
         let wins = |rival| Simulator { since, player: me } > rival;
         let is_large = change.speed() >= CLAIM_MIN + CLAIM_SPEED_FRACTION * before.speed();
@@ -135,6 +148,7 @@ impl LocalPushes {
     /// script that pushes on every machine does not immediately reclaim the body.
     pub fn simulated(&mut self, now: Micros, log_index: LogIndex) {
         self.extend_series(now, log_index);
+        self.struck_at = now;
         self.forget_stream();
     }
 
@@ -142,6 +156,7 @@ impl LocalPushes {
     pub fn forget_stream(&mut self) {
         *self = Self {
             series: self.series,
+            struck_at: self.struck_at,
             ..Self::default()
         };
     }
@@ -166,6 +181,12 @@ impl LocalPushes {
         series.is_some_and(|series| now.since(series.last_at) <= TRIAL)
     }
 
+    /// Whether a single strong push has happened since the last [decision](Self::decide).
+    #[must_use]
+    pub const fn has_stroke(&self) -> bool {
+        self.has_stroke
+    }
+
     /// Whether a series of pushes began recently.
     #[must_use]
     pub fn is_new(&self, now: Micros) -> bool {
@@ -183,6 +204,7 @@ impl LocalPushes {
     /// this player claims the body. In that case, returns the log index at which the series of
     /// pushes began.
     pub fn decide(&mut self, now: Micros) -> Option<LogIndex> {
+        self.has_stroke = false;
         let trial = self.trial.take_if(|trial| now >= trial.ends_at)?;
         self.next_trial_at = now + SERIES_PAUSE;
         let streamed = self.received.minus(trial.stream_before);
@@ -258,6 +280,21 @@ mod tests {
             pushes.is_undecided(),
             "a push after a pause starts a new series"
         );
+    }
+
+    #[test]
+    fn a_stroke_counts_just_after_the_body_was_lost_but_steering_does_not() {
+        for (interval, is_stroke) in [(11, false), (110, true)] {
+            let mut pushes = LocalPushes::default();
+            pushes.simulated(ms(0), LogIndex(3));
+            for time in (interval..=110).step_by(interval as usize) {
+                push(&mut pushes, ms(time), 9, 5.0);
+            }
+            assert_eq!(
+                (pushes.has_stroke(), pushes.is_undecided()),
+                (is_stroke, is_stroke)
+            );
+        }
     }
 
     #[test]

@@ -66,6 +66,30 @@ impl ReceivedMotion {
         self.motions.push_back((stamp, motion));
     }
 
+    /// Returns the first motion with its session time, and keeps it.
+    #[must_use]
+    pub fn oldest(&self) -> Option<(Micros, BodyMotion)> {
+        self.motions.front().map(|it| self.marked(*it))
+    }
+
+    /// Returns the last motion up to a session time with its own, and keeps it.
+    #[must_use]
+    pub fn newest_until(&self, at: Micros) -> Option<(Micros, BodyMotion)> {
+        let due = self.motions.iter().take_while(|(stamp, _)| *stamp <= at);
+        due.last().map(|it| self.marked(*it))
+    }
+
+    fn marked(&self, (stamp, motion): (Micros, BodyMotion)) -> (Micros, BodyMotion) {
+        match motion {
+            BodyMotion::Simulated(state)
+                if TeleportMark::of(stamp).is_teleport_after(self.mark) =>
+            {
+                (stamp, BodyMotion::Teleported(state))
+            }
+            _ => (stamp, motion),
+        }
+    }
+
     /// Removes all motions up to a session time, and returns the last motion extrapolated to that
     /// time. Physics advances by `time_scale` seconds per second of session time.
     pub fn take_until(&mut self, shown_at: Micros, time_scale: f64) -> Option<BodyMotion> {

@@ -3,6 +3,7 @@
 
 pub(crate) mod cache;
 pub(crate) mod cargo;
+mod collisions;
 pub(crate) mod concealment;
 pub(crate) mod directory;
 pub(crate) mod game_server;

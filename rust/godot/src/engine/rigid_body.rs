@@ -9,7 +9,7 @@ use godot::{
     prelude::*,
 };
 use synced_client::physics::{BodyOffset, Velocities};
-use synced_protocol::value::BodyState;
+use synced_protocol::value::{BodyState, Value};
 
 use super::{
     math::{pose, rotated, vec3, vector3},
@@ -171,6 +171,38 @@ impl RigidBody {
                     angular_velocity: vec3(body.get_angular_velocity()).into(),
                 }
             }
+        }
+    }
+
+    /// The state from which the next step begins, with the impulses since the last one.
+    pub(crate) fn state_for_step(&self) -> BodyState {
+        let Velocities { linear, angular } = self.server_velocities();
+        BodyState {
+            linear_velocity: linear.into(),
+            angular_velocity: angular.into(),
+            ..self.state()
+        }
+    }
+
+    /// The global position in meters that a value of the node's position or transform stands for.
+    pub(crate) fn position_at(&self, value: &Value, is_global: bool) -> Option<Vec3> {
+        match (self, value) {
+            (Self::Flat(body, ..), &(Value::Vector2([x, y]) | Value::Transform2D([.., x, y]))) => {
+                let parent = (!is_global)
+                    .then(|| body.get_global_transform() * body.get_transform().affine_inverse());
+                Some(meters(parent.unwrap_or_default() * Vector2::new(x, y)).into())
+            }
+            (
+                Self::Solid(body, ..),
+                &(Value::Vector3([x, y, z]) | Value::Transform3D([.., x, y, z])),
+            ) => {
+                let parent = body
+                    .get_parent_node_3d()
+                    .filter(|_| !is_global)
+                    .map(|it| it.get_global_transform());
+                Some(vec3(parent.unwrap_or_default() * Vector3::new(x, y, z)))
+            }
+            _ => None,
         }
     }
 

@@ -4,7 +4,7 @@ use godot::prelude::*;
 use synced_protocol::{id::PlayerId, messaging::Service, time::Micros};
 use synced_transport::clock;
 
-use super::rpc_call;
+use super::{rpc_call, touch_notice};
 use crate::state::{SessionHandle, SessionState};
 
 /// Delivers the messages that have arrived, until a budget of time is used up.
@@ -20,6 +20,8 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
         }
         if message.channel.service == Service::Call {
             rpc_call::run_unreliable(session, message.from, &message.bytes);
+        } else if message.channel.service == Service::Touch {
+            session.with(|state| touch_notice::apply(state, message.from, &message.bytes));
         } else {
             let bytes = PackedByteArray::from(&message.bytes[..]);
             let (from, channel) = (i64::from(message.from.0), i64::from(message.channel.number));

@@ -133,6 +133,11 @@ impl PlayoutPass {
         });
         for stream in state.streams.iter_mut().filter(|it| !it.moves_platform()) {
             if stream.is_body() && is_simulated(&state.scene, stream.node()) {
+                // The stream of a catch begins when the body has reached the hand.
+                let body = state.scene.get(stream.node()).and_then(SceneNode::body);
+                if body.is_some_and(SharedBody::is_caught) {
+                    continue;
+                }
                 stream.left_to_scene();
             }
             if let Some(value) = stream.play(state.clock.shown_at(stream.sender())) {

@@ -213,7 +213,8 @@ impl WriteRights {
             needs_role: matches!(node.config().policy.write, Access::Role(_)),
             is_held: node.is_streamed_by(me.id),
             is_owner: ownership.is_owned_by(me.id) || ownership.stands_in(),
-            is_simulated: node.body().is_some_and(SharedBody::is_simulated_by_me),
+            is_simulated: node.body().is_some_and(SharedBody::is_simulated_by_me)
+                || ownership.announcer().is_some(),
             is_awake: node.is_body_awake(),
             is_frozen: node.is_body_frozen(),
             rest_time: node.config().rest_time,
@@ -283,7 +284,9 @@ impl Comparison<'_> {
                     found.refused.push(refused(reason));
                 }
             },
-            PropertyState::Live(live) if is_held => self.compare_live(live, *at, value, found),
+            PropertyState::Live(live) if is_held => {
+                self.compare_live(live, *at, value, is_body, found)
+            }
             PropertyState::Live(live) if is_body && is_frozen && live.is_moved_to(value) => {
                 let (value, is_moved_again) = live.set_back();
                 revert(value);
@@ -338,6 +341,7 @@ impl Comparison<'_> {
         live: &mut LiveProperty,
         at: PropertyKey,
         value: &EngineValue,
+        is_body: bool,
         found: &mut Findings,
     ) {
         let WriteRights {
@@ -347,8 +351,12 @@ impl Comparison<'_> {
             ..
         } = self.rights;
         let rest_time = (is_owner && may_write).then_some(rest_time);
+        // The thrower waits to see a catch. The server relays it from the moment of the commit.
+        if is_body && !is_owner {
+            live.resend();
+        }
         match live.read(value, self.frame, rest_time) {
-            LiveChange::Changed(stamp) if is_owner => {
+            LiveChange::Changed(stamp) if is_owner || is_body => {
                 match variant::to_live_value(value, self.directory) {
                     Ok(value) => found.streamed.push((at.property, stamp, value)),
                     Err(fault) => found.refused.push(RefusedWrite {

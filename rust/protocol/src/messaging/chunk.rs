@@ -127,6 +127,7 @@ impl<'a> Chunk<'a> {
             (1.., 0) => Service::Script,
             (1.., 4) => Service::Call,
             (1.., 8) => Service::Peer,
+            (1.., 12) => Service::Touch,
             _ => return Err(DecodeError::BadTag { what: "chunk", tag }),
         };
         let number = if tag & HAS_NUMBER == 0 {

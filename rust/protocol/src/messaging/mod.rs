@@ -74,6 +74,8 @@ pub enum Service {
     Call = 1,
     /// Godot's own multiplayer.
     Peer = 2,
+    /// Notices of touches.
+    Touch = 3,
 }
 
 /// A sequence of messages. A lost message delays only those on the same channel.

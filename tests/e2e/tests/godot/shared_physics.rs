@@ -239,6 +239,31 @@ fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
 }
 
 #[test]
+fn a_thrown_ball_slows_down_only_toward_another_player_and_keeps_its_velocity() -> Outcome {
+    let session = GameSession::begin("physics-filter")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
+    take_hands([&mut ann, &mut ben])?;
+    ben.run("thing('Hand2').position = Vector3(6, 20, 0)")?;
+    ann.until("thing('Hand2').position.distance_to(Vector3(6, 20, 0)) < 0.01")?;
+    ann.run("await seconds(1.0); thing('Ball').gravity_scale = 0.0")?;
+    let mut throw_along = |speed: i32| -> Outcome<(u32, f64)> {
+        hold_still(&mut ann, &format!("Vector3(0, 20, {speed} / 100.0)"))?;
+        ann.run(&format!(
+            "var ball: RigidBody3D = thing('Ball'); var ticks := 0
+await player.get_tree().physics_frame
+ball.freeze = false; ball.linear_velocity = Vector3({speed}, 0, 0)
+while absf(ball.position.x) < 6.3: await player.get_tree().physics_frame; ticks += 1
+ball.set_meta('arrival', [ticks, ball.linear_velocity.length()])"
+        ))?;
+        ann.get("thing('Ball').get_meta('arrival')")
+    };
+    let (away, toward) = (throw_along(-8)?, throw_along(8)?);
+    assert!(toward.0 >= away.0 + 3, "{toward:?} and {away:?}");
+    assert!((toward.1 - away.1).abs() < 0.1, "{toward:?} and {away:?}");
+    session.end([ann, ben])
+}
+
+#[test]
 fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
     let session = GameSession::begin("physics-held")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;

@@ -50,7 +50,7 @@ pub(super) fn resumable(state: &SessionState, id: NodeId) -> Option<&SharedBody>
 }
 
 /// Returns the radius within which a node is visible, and whether the node is private.
-fn restrictions(state: &SessionState, id: NodeId) -> (Option<f32>, bool) {
+pub(super) fn restrictions(state: &SessionState, id: NodeId) -> (Option<f32>, bool) {
     let ancestry = state.replicated.ancestry(id);
     ancestry.fold((None, false), |(radius, is_private), above| {
         let visibility = above.visibility();

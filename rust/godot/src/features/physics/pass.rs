@@ -11,9 +11,11 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use super::{
+    anchors::Anchors,
     body_list::BodyList,
     edge::{self, Remedy},
-    rest,
+    notices, rest,
+    stall::{self, StallDetector},
     touch::TouchDetector,
 };
 use crate::{
@@ -21,7 +23,7 @@ use crate::{
     scene::report,
     state::{
         BodyRole, BodyUpdate, NodeError, OptimisticChange, Proposal, SceneNode, SessionHandle,
-        SessionState, SharedBody, Tick,
+        SessionState, SharedBody, Surroundings, SyncedProperty, Tick,
     },
 };
 
@@ -29,14 +31,21 @@ use crate::{
 /// as a vehicle on its suspension.
 const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
 
+/// A script's stroke within this many meters of this player is its touch. A more distant one may
+/// happen on every machine, and must first be compared with the stream.
+const STROKE_REACH_M: f32 = 1.0;
+
 /// The physics pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(crate) struct PhysicsPass {
     /// The local time at which resting bodies are next put to sleep.
     sleep_at: Micros,
     clock: TickClock,
+    stalls: StallDetector,
     bodies: BodyList,
     touch: TouchDetector,
+    anchors: Anchors,
+    surroundings: Surroundings,
     /// This player's moving bodies, each with its live property.
     moving: SendQueue<(NodeId, PropertyId)>,
     /// Bodies that this player starts to simulate.
@@ -61,6 +70,7 @@ impl PhysicsPass {
     pub(crate) fn run(&mut self, session: &SessionHandle, delta: f64) {
         let simulated = Micros((delta * 1e6) as u64);
         let length = tick_length();
+        self.stalls.tick(clock::now(), length);
         session.with(|state| {
             if state.connection.is_replaying() {
                 self.bodies.update(state);
@@ -72,8 +82,12 @@ impl PhysicsPass {
                 }
                 let now = self.clock.tick(clock::now(), length);
                 self.bodies.detect_pushes(state, now);
+                self.stalls.catch_up(state, &self.bodies, now);
                 self.update(state, now, length, simulated);
                 self.claim(state, now);
+                for &id in self.bodies.ids() {
+                    notices::send(state, id, now);
+                }
             }
         });
         for (mut body, offset) in self.jumps.drain(..) {
@@ -111,12 +125,20 @@ impl PhysicsPass {
         if puts_to_sleep {
             self.sleep_at = now + SLEEP_INTERVAL;
         }
+        let is_behind = stall::is_behind(state);
         let mut others = 0;
         self.touch.begin();
+        self.anchors
+            .survey(state, self.bodies.ids(), now, &mut self.surroundings);
+        // In slow motion, a round trip moves a body less, and its time is not that of the session.
+        let is_real_time = simulated.0.abs_diff(length.0) < length.0 / 100;
         for &id in self.bodies.ids() {
             let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive()) else {
                 continue;
             };
+            node.expire_notice(me, now);
+            let surroundings =
+                (is_real_time && node.config().hides_latency).then_some(&self.surroundings);
             let (Some(ownership), Some(body)) = (node.ownership().copied(), node.body_mut()) else {
                 continue;
             };
@@ -128,13 +150,23 @@ impl PhysicsPass {
                 simulated,
                 puts_to_sleep,
                 shown_at,
+                session_time: state.clock.session_time(now),
+                me,
                 log_index,
                 is_held: ownership.is_held_by(me),
             };
-            let update = body.tick(role, tick);
+            let update = body.tick(role, tick, surroundings);
             let jump = body.take_jump();
             self.jumps
                 .extend(jump.map(|jump| (body.engine_body(), jump)));
+            if body
+                .struck_at()
+                .is_some_and(|it| self.surroundings.is_in_reach(it, STROKE_REACH_M))
+                && matches!(role, BodyRole::Simulated(_) | BodyRole::Free)
+            {
+                self.claims
+                    .push((id, SimulationClaim::Touch { since: log_index }));
+            }
             if let Some(since) = body.decide_push(now) {
                 self.claims.push((id, SimulationClaim::Contact { since }));
             }
@@ -145,6 +177,7 @@ impl PhysicsPass {
                     let urgency = body.priority().grow(&moving);
                     self.moving.add(urgency, (id, body.property()), moving);
                 }
+                BodyUpdate::Rests if is_behind => body.rest_refused(),
                 BodyUpdate::Rests => self.rested.push(id),
                 BodyUpdate::Place => self.misplaced.push(id),
                 BodyUpdate::Implausible => {
@@ -159,7 +192,9 @@ impl PhysicsPass {
             let has_moved = match role {
                 BodyRole::Simulated(from) => {
                     let silence = state.simulators.silence(from);
-                    if is_deserted(body) && takes_over(me, from, silence, state.roster.simulators())
+                    if is_deserted(body)
+                        && ownership.announcer().is_none()
+                        && takes_over(me, from, silence, state.roster.simulators())
                     {
                         self.claims.push((id, SimulationClaim::Takeover { from }));
                     }
@@ -186,6 +221,9 @@ impl PhysicsPass {
             body.priority().sent();
             if let Some(channel) = state.connection.channel() {
                 channel.set_live_marked(id, property, now, body.mark(), Value::Body(moving));
+            }
+            if let Some(node) = state.scene.get_mut(id) {
+                node.outdate_live(SyncedProperty::is_body);
             }
         }
     }
@@ -215,6 +253,9 @@ impl PhysicsPass {
                 Some(Remedy::PutBack) | None => {}
             }
         }
+        if stall::is_behind(state) {
+            self.claims.clear();
+        }
         // If a body has several claims, keep the strongest.
         self.claims.sort_unstable();
         self.claims.dedup_by_key(|(id, _)| *id);
@@ -224,7 +265,7 @@ impl PhysicsPass {
             let claim = match alike[0].1 {
                 SimulationClaim::Touch { since } => SimulationClaim::TimedTouch {
                     since,
-                    time: state.touch_time(now),
+                    time: state.touch_time(alike[0].0, now),
                 },
                 claim => claim,
             };
@@ -239,7 +280,16 @@ impl PhysicsPass {
                 changes,
             });
         }
-        self.claims.clear();
+        // The other players wait for the new course, so it does not wait for the next tick.
+        for (id, claim) in self.claims.drain(..) {
+            if matches!(claim, SimulationClaim::Touch { .. })
+                && let Some(body) = state.scene.get_mut(id).and_then(SceneNode::body_mut)
+                && let Some(moving) = body.touched()
+                && let Some(channel) = state.connection.channel()
+            {
+                channel.set_live_marked(id, body.property(), now, body.mark(), Value::Body(moving));
+            }
+        }
     }
 }
 

@@ -1,8 +1,8 @@
 //! The physics bodies that all players share.
 
 mod flying;
-mod own_touches;
 mod notices;
+mod own_touches;
 pub(super) mod push_watch;
 pub(super) mod shared_body;
 pub(super) mod simulators;

@@ -99,8 +99,6 @@ pub(crate) struct SharedBody {
     /// `None` unless the body's contacts are confirmed.
     touches: Option<Box<OwnTouches>>,
     notices: Notices,
-    /// The local time of the last touch by which this player claimed the body.
-    touched_at: Option<Micros>,
 }
 
 /// Whether the body is at its confirmed pose.
@@ -205,7 +203,6 @@ impl SharedBody {
             follows_sender: false,
             touches: config.confirms_contacts.then(Box::default),
             notices: Notices::default(),
-            touched_at: None,
         })
     }
 
@@ -265,34 +262,8 @@ impl SharedBody {
         &mut self.priority
     }
 
-    /// How far a flying body is behind the present. It is zero for any other body.
-    pub(crate) fn lag(&self) -> Micros {
-        self.flying.lag().unwrap_or_default()
-    }
-
-    pub(crate) const fn touched_at(&self) -> Option<Micros> {
-        self.touched_at
-    }
-
-    pub(crate) const fn follows_sender(&self) -> bool {
-        self.follows_sender
-    }
-
-    pub(crate) fn add_touch(&mut self) {
-        if let Some(touches) = &mut self.touches {
-            touches.add();
-        }
-    }
-
-    /// Whether this player has pushed, grabbed or claimed the body since the last call.
-    pub(crate) fn take_touch(&mut self) -> bool {
-        let is_in_hand = self.is_taken && !self.is_seated;
-        self.touches.as_mut().is_some_and(|it| it.take(is_in_hand))
-    }
-
     /// Records that this player's touch claims the body. Returns the state to send at once.
-    pub(crate) fn touched(&mut self, now: Micros) -> Option<BodyState> {
-        self.touched_at = Some(now);
+    pub(crate) fn touched(&mut self) -> Option<BodyState> {
         self.announce(self.role);
         self.add_touch();
         Some(self.body.state_for_step()).filter(BodyState::is_plausible)

@@ -18,6 +18,8 @@ pub(crate) struct NodeOwnership {
     /// This player's pending claim to simulate the body, and the resulting simulator. The claim is
     /// treated as granted.
     claimed: Option<(ClientSeq, Simulator)>,
+    /// The player who has announced a touch. It counts as the simulator until its claim arrives.
+    announcer: Option<PlayerId>,
     /// Whether this player, as the host, streams the node's live properties while it is unowned.
     stands_in: bool,
 }
@@ -74,6 +76,7 @@ impl NodeOwnership {
             requested: None,
             simulator,
             claimed: None,
+            announcer: None,
             stands_in: false,
         }
     }
@@ -83,7 +86,8 @@ impl NodeOwnership {
         self.owner
     }
 
-    pub(crate) const fn set_owner(&mut self, owner: PlayerId) {
+    pub(crate) fn set_owner(&mut self, owner: PlayerId) {
+        self.announcer.take_if(|it| *it == owner);
         self.owner = owner;
     }
 
@@ -92,7 +96,8 @@ impl NodeOwnership {
         self.claimed.map_or(self.simulator, |(_, claimed)| claimed)
     }
 
-    pub(crate) const fn set_simulator(&mut self, simulator: Simulator) {
+    pub(crate) fn set_simulator(&mut self, simulator: Simulator) {
+        self.announcer.take_if(|it| *it == simulator.player);
         self.simulator = simulator;
     }
 
@@ -105,7 +110,28 @@ impl NodeOwnership {
         }
     }
 
+    pub(crate) const fn announcer(&self) -> Option<PlayerId> {
+        self.announcer
+    }
+
+    pub(crate) const fn set_announcer(&mut self, announcer: Option<PlayerId>) {
+        self.announcer = announcer;
+    }
+
+    /// The player who moves the body, with this player's pending requests but without a notice.
+    pub(crate) fn mover(&self, me: PlayerId) -> PlayerId {
+        match self.logged_role(me) {
+            BodyRole::Own => me,
+            role => role.sender(),
+        }
+    }
+
     pub(crate) fn body_role(&self, me: PlayerId) -> BodyRole {
+        self.announcer
+            .map_or_else(|| self.logged_role(me), BodyRole::Simulated)
+    }
+
+    fn logged_role(&self, me: PlayerId) -> BodyRole {
         let is_free = self.owner == PlayerId::SERVER;
         if self.is_held_by(me) || (is_free && self.claimed.is_some()) {
             return BodyRole::Own;
@@ -144,12 +170,14 @@ impl NodeOwnership {
 
     pub(crate) const fn request(&mut self, seq: ClientSeq) {
         self.requested = Some(seq);
+        self.announcer = None;
     }
 
     /// Records this player's claim to simulate the body.
     pub(crate) fn claim(&mut self, seq: ClientSeq, claim: SimulationClaim, me: PlayerId) {
         let granted = claim.decide(self.simulator, me, LogIndex(u64::MAX));
         self.claimed = Some((seq, granted));
+        self.announcer = None;
     }
 
     /// Clears the request or claim that proposal `seq` made.

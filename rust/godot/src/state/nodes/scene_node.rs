@@ -8,6 +8,7 @@ use godot::{
 use synced_client::teleport::TeleportMark;
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
+    time::Micros,
     value::Value,
 };
 

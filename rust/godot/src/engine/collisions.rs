@@ -1,0 +1,159 @@
+//! Queries and exceptions for the collisions of a rigid body. Positions are global, in meters.
+
+use glam::Vec3;
+use godot::{
+    classes::{Node, PhysicsBody2D, PhysicsBody3D},
+    prelude::*,
+};
+
+use super::{
+    math::{vec3, vector3},
+    rigid_body::{METERS_PER_PIXEL, RigidBody, meters},
+    viewpoint,
+};
+
+/// A rolling body sinks into the ground by up to this many meters, which must not block its way.
+const PENETRATION_M: f32 = 0.025;
+/// A faster collider carries what lies on it, in meters per second.
+const CARRIER_SPEED_MIN: f32 = 0.1;
+
+impl RigidBody {
+    const fn rid(&self) -> Rid {
+        let (Self::Flat(.., rid) | Self::Solid(.., rid)) = self;
+        *rid
+    }
+
+    /// Whether a node is the body or one of its descendants.
+    pub(crate) fn contains(&self, node: &Gd<Node>) -> bool {
+        let own = self.node();
+        own == *node || own.is_ancestor_of(node)
+    }
+
+    /// The acceleration by gravity, in m/s².
+    pub(crate) fn gravity(&self) -> Vec3 {
+        match self {
+            Self::Flat(body, ..) => meters(body.get_gravity()).into(),
+            Self::Solid(body, ..) => vec3(body.get_gravity()),
+        }
+    }
+
+    /// Whether the body touches something that moves, such as a platform.
+    pub(crate) fn is_carried(&self) -> bool {
+        self.find_contact(|velocity| velocity.length() > CARRIER_SPEED_MIN)
+            .is_some()
+    }
+
+    /// Whether the body would hit anything on a straight way.
+    pub(crate) fn would_collide(&self, from: Vec3, to: Vec3) -> bool {
+        let (motion, normal) = (to - from, self.find_contact(|_| true).unwrap_or_default());
+        let from = from + normal * PENETRATION_M;
+        let arguments = match self {
+            Self::Flat(body, ..) => {
+                let [origin, motion] =
+                    [from, motion].map(|it| Vector2::new(it.x, it.y) / METERS_PER_PIXEL);
+                let from = Transform2D {
+                    origin,
+                    ..body.get_global_transform()
+                };
+                [from.to_variant(), motion.to_variant()]
+            }
+            Self::Solid(body, ..) => {
+                let from = Transform3D::new(body.get_global_basis(), vector3(from));
+                [from.to_variant(), vector3(motion).to_variant()]
+            }
+        };
+        self.node().call("test_move", &arguments).booleanize()
+    }
+
+    /// Whether the body's mask includes a layer of another body.
+    pub(crate) fn can_collide_with(&self, other: &Self) -> bool {
+        other.rid() != self.rid()
+            && match (self, other) {
+                (Self::Flat(body, ..), Self::Flat(other, ..)) => {
+                    body.get_collision_mask() & other.get_collision_layer() != 0
+                }
+                (Self::Solid(body, ..), Self::Solid(other, ..)) => {
+                    body.get_collision_mask() & other.get_collision_layer() != 0
+                }
+                _ => false,
+            }
+    }
+
+    /// Lets the body pass through the bodies at and below `roots` that are within a sphere, and
+    /// appends them to `ignored`. The game's own exceptions are left out, so that they last.
+    pub(crate) fn ignore_colliders<'a>(
+        &self,
+        roots: impl Iterator<Item = &'a Gd<Node>>,
+        (center, radius): (Vec3, f32),
+        ignored: &mut Vec<Rid>,
+    ) {
+        let mut stack: Vec<_> = roots.cloned().collect();
+        while let Some(node) = stack.pop() {
+            stack.extend(node.get_children().iter_shared());
+            let other = match self {
+                Self::Flat(body, ..) => node
+                    .clone()
+                    .try_cast::<PhysicsBody2D>()
+                    .ok()
+                    .filter(|it| !body.clone().get_collision_exceptions().contains(it))
+                    .map(|it| it.get_rid()),
+                Self::Solid(body, ..) => node
+                    .clone()
+                    .try_cast::<PhysicsBody3D>()
+                    .ok()
+                    .filter(|it| !body.clone().get_collision_exceptions().contains(it))
+                    .map(|it| it.get_rid()),
+            };
+            if let Some(other) = other.filter(|it| *it != self.rid())
+                && viewpoint::position(&node).is_some_and(|it| center.distance(it.into()) < radius)
+            {
+                self.set_ignored(other, true);
+                ignored.push(other);
+            }
+        }
+    }
+
+    pub(crate) fn set_ignored(&self, other: Rid, is_ignored: bool) {
+        match (self.clone(), is_ignored) {
+            (Self::Flat(_, mut server, rid), true) => {
+                server.body_add_collision_exception(rid, other)
+            }
+            (Self::Flat(_, mut server, rid), false) => {
+                server.body_remove_collision_exception(rid, other)
+            }
+            (Self::Solid(_, mut server, rid), true) => {
+                server.body_add_collision_exception(rid, other)
+            }
+            (Self::Solid(_, mut server, rid), false) => {
+                server.body_remove_collision_exception(rid, other)
+            }
+        }
+    }
+
+    fn node(&self) -> Gd<Node> {
+        match self {
+            Self::Flat(body, ..) => body.clone().upcast(),
+            Self::Solid(body, ..) => body.clone().upcast(),
+        }
+    }
+
+    /// Returns the normal of the first contact with a collider whose velocity is accepted.
+    fn find_contact(&self, accepts: impl Fn(Vec3) -> bool) -> Option<Vec3> {
+        match self.clone() {
+            Self::Flat(_, mut server, rid) => {
+                let state = server.body_get_direct_state(rid)?;
+                let velocity = |it| meters(state.get_contact_collider_velocity_at_position(it));
+                let index =
+                    (0..state.get_contact_count()).find(|it| accepts(velocity(*it).into()))?;
+                let normal = state.get_contact_local_normal(index);
+                Some(Vec3::new(normal.x, normal.y, 0.0))
+            }
+            Self::Solid(_, mut server, rid) => {
+                let state = server.body_get_direct_state(rid)?;
+                let velocity = |it| vec3(state.get_contact_collider_velocity_at_position(it));
+                let index = (0..state.get_contact_count()).find(|it| accepts(velocity(*it)))?;
+                Some(vec3(state.get_contact_local_normal(index)))
+            }
+        }
+    }
+}
