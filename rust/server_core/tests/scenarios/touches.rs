@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PropertyId},
-    link::{ConnectionId, Event, PathStats},
+    link::{ConnectionId, Event, Measurement, PathStats},
     live::Loss,
     mutation::Mutation,
     simulation::{SimulationClaim, TouchTime},
@@ -215,7 +215,8 @@ fn a_touch_is_refused_if_the_latency_does_not_explain_its_time() {
             send_rate: 0,
             receive_rate: 0,
         };
-        court.session.handle(Event::Path { connection, stats });
+        let path = Measurement::Path { connection, stats };
+        court.session.handle(Event::Measured(path));
         court.touch(connection, limit_ms + limit_ms.signum());
         assert!(!court.has_ball(connection), "{limit_ms}");
         assert_eq!(court.session.client(connection).rejected.len(), 1);
