@@ -144,6 +144,19 @@ fn a_repeated_touch_by_the_simulator_blocks_nobody() {
 }
 
 #[test]
+fn a_new_stroke_by_the_simulator_beats_a_later_touch_in_both_orders() {
+    for order in [[0, 1], [1, 0]] {
+        let (mut court, players @ [ann, ..]) = Court::new();
+        court.touch(ann, 30);
+        court.seen = court.session.log_index();
+        for index in order {
+            court.touch(players[index], [20, 10][index]);
+        }
+        assert!(court.has_ball(ann), "{order:?}");
+    }
+}
+
+#[test]
 fn a_touch_of_two_bodies_loses_only_the_contested_one() {
     let (mut court, [ann, bob, _]) = Court::new();
     let other = NodeId::spawned(court.session.player(ann), 2);

@@ -34,6 +34,8 @@ const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
 /// A script's stroke within this many meters of this player is its touch. A more distant one may
 /// happen on every machine, and must first be compared with the stream.
 const STROKE_REACH_M: f32 = 1.0;
+/// An impact within this time of taking a body over belongs to the same stroke.
+const STROKE_TIME: Micros = Micros::from_millis(100);
 
 /// The physics pass and its reusable buffers.
 #[derive(Debug, Default)]
@@ -209,7 +211,13 @@ impl PhysicsPass {
                     }
                     is_abandoned
                 }
-                BodyRole::Own | BodyRole::Owned(_) => continue,
+                BodyRole::Own => {
+                    if !tick.is_held && is_contested(body, &self.surroundings, now) {
+                        self.touch.add_own(id, body, ownership.simulator());
+                    }
+                    continue;
+                }
+                BodyRole::Owned(_) => continue,
             };
             self.touch
                 .add(id, body, ownership.simulator(), has_moved, now);
@@ -284,12 +292,21 @@ impl PhysicsPass {
         for (id, claim) in self.claims.drain(..) {
             if matches!(claim, SimulationClaim::Touch { .. })
                 && let Some(body) = state.scene.get_mut(id).and_then(SceneNode::body_mut)
-                && let Some(moving) = body.touched()
+                && let Some(moving) = body.touched(now)
                 && let Some(channel) = state.connection.channel()
             {
                 channel.set_live_marked(id, body.property(), now, body.mark(), Value::Body(moving));
             }
         }
+    }
+}
+
+/// Whether this player may have struck its own body just before a rival does.
+fn is_contested(body: &SharedBody, surroundings: &Surroundings, now: Micros) -> bool {
+    body.is_hit() && now.since(body.role_changed_at()) > STROKE_TIME && {
+        let position = body.engine_body().state().position.into();
+        surroundings.is_in_reach(position, STROKE_REACH_M)
+            && surroundings.has_rival(position, 2.0 * STROKE_REACH_M)
     }
 }
 

@@ -41,7 +41,7 @@ struct Press {
     rival_touched_at: Micros,
 }
 
-/// A body that has contacts and that this player does not simulate.
+/// A body that this player may have touched.
 #[derive(Debug)]
 struct TouchedBody {
     id: NodeId,
@@ -123,6 +123,20 @@ impl TouchDetector {
         }
     }
 
+    /// Adds a body of this player that has had an impact. A stroke needs no takeover, but is claimed
+    /// so that its time counts in a conflict.
+    pub(super) fn add_own(&mut self, id: NodeId, body: &SharedBody, simulator: Simulator) {
+        body.contacts(&mut self.colliders);
+        let end = self.colliders.len();
+        self.touched.push(TouchedBody {
+            id,
+            end,
+            simulator,
+            joins: false,
+            is_just_lost: false,
+        });
+    }
+
     /// Appends a claim for each body that this player touches.
     pub(super) fn claim(
         &mut self,
@@ -148,7 +162,13 @@ impl TouchDetector {
             let strongest = touches
                 .inspect(|it| has_rival |= *it == Touch::BySimulator)
                 .max();
-            let claim = match strongest.unwrap_or(Touch::None) {
+            // An impact without a contact is a script's.
+            let claim = match strongest.unwrap_or(Touch::ByMe) {
+                Touch::ByMe if body.simulator.player == state.connection.me() => {
+                    SimulationClaim::Touch {
+                        since: state.replicated.log_index(),
+                    }
+                }
                 Touch::ByMe => {
                     let earlier = self.presses.remove(&body.id).map(|it| it.rival_touched_at);
                     let rival_at = earlier

@@ -17,6 +17,8 @@ pub(super) struct Notices {
     /// When the last notice began to be followed, and the body's state before it.
     followed: Option<(Micros, BodyState)>,
     distrusted: Vec<(PlayerId, Micros)>,
+    /// Until this time, a rival's touch may lose against this player's, so only its claim counts.
+    contested_until: Micros,
 }
 
 impl Notices {
@@ -30,11 +32,16 @@ impl Notices {
         Some(self.outgoing.0)
     }
 
+    pub(super) fn contest(&mut self, now: Micros) {
+        self.contested_until = now + PATIENCE;
+    }
+
     pub(super) fn trusts(&self, player: PlayerId, now: Micros) -> bool {
-        !self
-            .distrusted
-            .iter()
-            .any(|(it, until)| *it == player && now < *until)
+        now >= self.contested_until
+            && !self
+                .distrusted
+                .iter()
+                .any(|(it, until)| *it == player && now < *until)
     }
 
     pub(super) const fn follow(&mut self, now: Micros, before: BodyState) {

@@ -263,8 +263,12 @@ impl SharedBody {
     }
 
     /// Records that this player's touch claims the body. Returns the state to send at once.
-    pub(crate) fn touched(&mut self) -> Option<BodyState> {
-        self.announce(self.role);
+    pub(crate) fn touched(&mut self, now: Micros) -> Option<BodyState> {
+        if self.role == BodyRole::Own {
+            self.notices.contest(now);
+        } else {
+            self.announce(self.role);
+        }
         self.add_touch();
         Some(self.body.state_for_step()).filter(BodyState::is_plausible)
     }
@@ -352,6 +356,22 @@ impl SharedBody {
 
     pub(crate) const fn set_caught_at(&mut self, position: Vec3) {
         self.flying.set_caught_at(position);
+    }
+
+    pub(crate) const fn follows_sender(&self) -> bool {
+        self.follows_sender
+    }
+
+    pub(crate) fn add_touch(&mut self) {
+        if let Some(touches) = &mut self.touches {
+            touches.add();
+        }
+    }
+
+    /// Whether this player has pushed, grabbed or claimed the body since the last call.
+    pub(crate) fn take_touch(&mut self) -> bool {
+        let is_in_hand = self.is_taken && !self.is_seated;
+        self.touches.as_mut().is_some_and(|it| it.take(is_in_hand))
     }
 
     pub(crate) const fn lost_at(&self) -> Micros {

@@ -47,6 +47,12 @@ impl Surroundings {
         own.any(|it| it.position.distance(position) < distance_m)
     }
 
+    /// Whether another player has an anchor within `distance_m` of a global position.
+    pub(crate) fn has_rival(&self, position: Vec3, distance_m: f32) -> bool {
+        let mut others = self.anchors.iter().filter(|it| it.delay_s.is_some());
+        others.any(|it| it.position.distance(position) < distance_m)
+    }
+
     pub(crate) const fn allows_flights(&self) -> bool {
         self.fast_bodies <= FAST_BODIES_MAX && !self.anchors.is_empty()
     }

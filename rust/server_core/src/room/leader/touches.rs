@@ -84,7 +84,7 @@ impl RecentTouches {
         for step in &transaction.steps {
             let Mutation::Simulate {
                 nodes,
-                claim: SimulationClaim::TimedTouch { time, .. },
+                claim: SimulationClaim::TimedTouch { time, since },
             } = step
             else {
                 continue;
@@ -102,7 +102,9 @@ impl RecentTouches {
                 touches.retain(|other| !other.is_unseen(player, time.seen));
                 // A claim by the simulator may change nothing, and then no rival would ever see it.
                 let simulator = world.node(node).map(Node::simulator);
-                if touches.len() == count && simulator.is_some_and(|it| it.player == player) {
+                if touches.len() == count
+                    && simulator.is_some_and(|it| it.player == player && it.since == *since)
+                {
                     continue;
                 }
                 if touches.len() == TOUCHES_MAX {
