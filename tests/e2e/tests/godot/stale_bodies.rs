@@ -31,6 +31,11 @@ fn a_thrower_whose_process_stalled_takes_the_confirmed_pose() -> Outcome {
 }
 
 #[test]
+fn a_thrower_that_stalled_with_its_server_does_not_replay_the_flight() -> Outcome {
+    assert_flight_is_not_replayed(GameSession::begin_hosted("stale-host")?, Stall::Process)
+}
+
+#[test]
 fn an_onlooker_whose_process_stalled_does_not_rewind_a_flight() -> Outcome {
     let session = GameSession::begin("stale-onlooker")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
@@ -89,7 +94,7 @@ fn a_teleport_sends_an_unchanged_value() -> Outcome {
     session.end([ann, ben])
 }
 
-/// Ann stalls while her throw is in the air, and returns after Ben has confirmed its end.
+/// Ann stalls while her throw is in the air, and returns after Ben has simulated its end.
 fn assert_flight_is_not_replayed(session: GameSession, stall: Stall) -> Outcome {
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     let file = session.folder().join("ben-is-done");
@@ -100,7 +105,12 @@ fn assert_flight_is_not_replayed(session: GameSession, stall: Stall) -> Outcome 
         Stall::MainThread => ann.run(&format!("stall_until({file:?}, func(): pass)"))?,
         Stall::Process => ann.freeze()?,
     }
-    ben.until(&format!("{VERSION} > {thrown}"))?;
+    if session.is_hosted() && matches!(stall, Stall::Process) {
+        // Nothing is confirmed until the server runs again.
+        ben.until(r#"thing("Cup").position.y < 0.2 and thing("Cup").sleeping"#)?;
+    } else {
+        ben.until(&format!("{VERSION} > {thrown}"))?;
+    }
     ben.run(r#"Flight.begin(player, thing("Cup"))"#)?;
     match stall {
         Stall::MainThread => fs::write(&file, "").map_err(Failure::of(file.display()))?,
