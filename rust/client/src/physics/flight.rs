@@ -230,7 +230,10 @@ impl Flight {
         let (own, remote) = (self.course(), self.course_of(remote));
         let Some(deviation) = self.path.find(remote, self.tick_s) else {
             self.strays += 1;
-            return self.strays < STRAYS_MAX && own.position.distance(remote.position) > NEAR_M;
+            // The sender's copy may bounce a tick later, and deeper in the wall.
+            let has_bounced = self.flown_s - self.impact_s < NEAR_TICKS * self.tick_s;
+            return self.strays < STRAYS_MAX
+                && (has_bounced || own.position.distance(remote.position) > NEAR_M);
         };
         self.strays = 0;
         self.sender_lag_s =

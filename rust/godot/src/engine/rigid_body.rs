@@ -17,8 +17,8 @@ use super::{
 };
 
 /// The number of contacts to report, enough to detect who touches a body. The engine reports none
-/// by default.
-const CONTACTS: i32 = 4;
+/// by default, and a flat floor alone takes four or more.
+const CONTACTS: i32 = 16;
 
 /// The scale at which Godot's default 2D gravity, 980 pixels per second squared, equals 9.8 m/s².
 pub(crate) const METERS_PER_PIXEL: f32 = 0.01;
@@ -309,15 +309,15 @@ impl RigidBody {
         set_notifying(true);
     }
 
-    /// Enables contact reporting, unless the game has set its own contact limit.
+    /// Enables contact reporting, unless the game has set a higher limit.
     pub(crate) fn report_contacts(&self) {
         match self {
-            Self::Flat(body, server, rid) if body.get_max_contacts_reported() == 0 => {
+            Self::Flat(body, server, rid) if body.get_max_contacts_reported() < CONTACTS => {
                 server
                     .clone()
                     .body_set_max_contacts_reported(*rid, CONTACTS);
             }
-            Self::Solid(body, server, rid) if body.get_max_contacts_reported() == 0 => {
+            Self::Solid(body, server, rid) if body.get_max_contacts_reported() < CONTACTS => {
                 server
                     .clone()
                     .body_set_max_contacts_reported(*rid, CONTACTS);

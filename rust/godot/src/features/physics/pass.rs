@@ -1,5 +1,6 @@
 //! Simulates, streams and corrects the shared bodies, in each physics tick.
 
+use glam::Vec3;
 use synced_client::physics::{BodyOffset, SendQueue, TickClock, takes_over};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
@@ -34,6 +35,7 @@ const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
 /// A script's stroke within this many meters of this player is its touch. A more distant one may
 /// happen on every machine, and must first be compared with the stream.
 const STROKE_REACH_M: f32 = 1.0;
+const BAT_REACH_M: f32 = 2.0;
 /// An impact within this time of taking a body over belongs to the same stroke.
 const STROKE_TIME: Micros = Micros::from_millis(100);
 
@@ -163,13 +165,14 @@ impl PhysicsPass {
                 .extend(jump.map(|jump| (body.engine_body(), jump)));
             if body
                 .struck_at()
-                .is_some_and(|it| self.surroundings.is_in_reach(it, STROKE_REACH_M))
+                .is_some_and(|it| is_in_reach(&self.surroundings, it))
                 && matches!(role, BodyRole::Simulated(_) | BodyRole::Free)
             {
                 self.claims
                     .push((id, SimulationClaim::Touch { since: log_index }));
             }
             if let Some(since) = body.decide_push(now) {
+                body.add_touch();
                 self.claims.push((id, SimulationClaim::Contact { since }));
             }
             let is_abandoned = update == BodyUpdate::Abandoned;
@@ -301,12 +304,19 @@ impl PhysicsPass {
     }
 }
 
+/// A bat or a foot reaches further than a hand, unless another player is as near.
+fn is_in_reach(surroundings: &Surroundings, position: Vec3) -> bool {
+    surroundings.is_in_reach(position, STROKE_REACH_M)
+        || (surroundings.is_in_reach(position, BAT_REACH_M)
+            && !surroundings.has_rival(position, BAT_REACH_M))
+}
+
 /// Whether this player may have struck its own body just before a rival does.
 fn is_contested(body: &SharedBody, surroundings: &Surroundings, now: Micros) -> bool {
     body.is_hit() && now.since(body.role_changed_at()) > STROKE_TIME && {
         let position = body.engine_body().state().position.into();
         surroundings.is_in_reach(position, STROKE_REACH_M)
-            && surroundings.has_rival(position, 2.0 * STROKE_REACH_M)
+            && surroundings.has_rival(position, BAT_REACH_M)
     }
 }
 

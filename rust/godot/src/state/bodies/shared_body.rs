@@ -5,7 +5,8 @@ use godot::{classes::Node, prelude::*};
 use synced_client::{
     physics::{
         BodyCorrection, BodyMotion, BodyOffset, FlightStep, LocalPushes, PushContext,
-        ReceivedMotion, RestDetector, SendPriority, is_discontinuous, nearly_rests_alike,
+        ReceivedMotion, RestDetector, SendPriority, Velocities, is_discontinuous,
+        nearly_rests_alike,
     },
     teleport::TeleportMark,
 };
@@ -829,6 +830,9 @@ impl SharedBody {
                 if !self.body.is_frozen() {
                     self.body.set_frozen(true);
                     self.is_frozen_here = true;
+                } else if self.body.node_velocities() != Velocities::default() {
+                    // The body has reached the hand, and its node would keep the flight's velocity.
+                    self.body.set_velocities(&BodyState::default());
                 }
                 self.is_simulated = false;
             }
