@@ -47,8 +47,7 @@ func _physics_process(delta: float) -> void:
 
 
 func can_serve() -> bool:
-	var path := _table.ball_path()
-	var is_flying := path.position.y > BallPath.HEIGHT - 0.1 and absf(path.velocity.x) > 1.0
+	var is_flying := _table.is_in_play and _table.ball.linear_velocity.length() > 0.5
 	return not is_flying and _blade.length() < SERVE_METERS
 
 

@@ -9,14 +9,15 @@ signal point_won(side: int)
 const NONE := -1
 const WINNING_POINTS := 11
 
-## The points of both sides. They are synced only for players who join later.
+## The points of both sides. The host writes them, so that players who join later see them too.
 var score := Vector2i.ZERO:
 	set(value):
 		score = value
 		for label: Label3D in $Board.get_children():
 			label.text = "Red %d : %d Blue" % [score.x, score.y]
+## Whether the ball was touched, and the point is not decided yet.
+var is_in_play := false
 
-var _is_in_play := false
 ## The side on which the ball has bounced last. It loses unless the next bounce is on the other.
 var _due := NONE
 
@@ -27,7 +28,7 @@ var _due := NONE
 
 
 func _ready() -> void:
-	synced_ball.touch_confirmed.connect(func(_player: int) -> void: _is_in_play = true)
+	synced_ball.touch_confirmed.connect(func(_player: int) -> void: is_in_play = true)
 	synced_ball.hit_confirmed.connect(_on_hit.unbind(1))
 
 
@@ -36,7 +37,7 @@ func ball_path() -> BallPath:
 
 
 func _on_hit(collider: Node) -> void:
-	if not _is_in_play or collider == $Net:
+	if not is_in_play or collider == $Net:
 		return
 	var side := _halves.find(collider)
 	if side != NONE and side != _due:
@@ -44,7 +45,7 @@ func _on_hit(collider: Node) -> void:
 		return
 	if _due != NONE:
 		_award(1 - _due)
-	_is_in_play = false
+	is_in_play = false
 	_due = NONE
 
 
