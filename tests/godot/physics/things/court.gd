@@ -18,9 +18,11 @@ const CATCH_BASELINE := 2.5
 const RADIUS := 0.02
 const HALF := Vector3(BallPath.HALF_LENGTH, BallPath.HEIGHT - RADIUS, 1.525)
 const PADDLE := Vector3(0.2, 0.2, 0.02)
+## Without continuous collision detection, a ball must be nearest to the front after entering.
+const BLOCK := Vector3(0.5, 0.5, 0.5)
 const DRAG := 0.3
 ## The acceleration by spin, as a share of the cross product of both velocities.
-const MAGNUS := 0.008
+const MAGNUS := 0.005
 
 var game: Game
 var own_side: int
@@ -54,7 +56,8 @@ func build(its_game: Game, side: int, layer: int) -> void:
 		if game == Game.PADDLE:
 			var paddle := AnimatableBody3D.new()
 			paddle.sync_to_physics = false
-			_add_box(hands[end], paddle, PADDLE, Vector3.BACK * (RADIUS + PADDLE.z / 2.0)).name = "Paddle"
+			var size := PADDLE if ball.continuous_cd else BLOCK
+			_add_box(hands[end], paddle, size, Vector3.BACK * (RADIUS + size.z / 2.0)).name = "Paddle"
 	share()
 
 
@@ -69,7 +72,7 @@ func _physics_process(delta: float) -> void:
 
 
 func home(side: int) -> Vector3:
-	return Vector3(side * baseline, 1.1, 0.0)
+	return Vector3(side * baseline, 1.3, 0.0)
 
 
 func prepare(point: int, its_speed: float) -> void:
@@ -157,7 +160,11 @@ func _build_ball(layer: int) -> void:
 	ball.collision_layer = layer
 	ball.collision_mask = layer
 	ball.physics_material_override = material
-	ball.continuous_cd = true
+	# In Godot Physics, this slows a ball down before each impact.
+	ball.continuous_cd = not OS.has_feature("godot_physics")
+	if not ball.continuous_cd:
+		# The default pushes the ball out of a paddle in one visible jump.
+		collider.shape.custom_solver_bias = 0.1
 	ball.linear_damp_mode = RigidBody3D.DAMP_MODE_REPLACE
 	ball.linear_damp = DRAG if game == Game.SPIN else 0.0
 	ball.add_child(collider)
@@ -166,8 +173,14 @@ func _build_ball(layer: int) -> void:
 
 func _add_box(parent: Node, body: StaticBody3D, size: Vector3, at: Vector3) -> Node:
 	var collider := CollisionShape3D.new()
-	collider.shape = BoxShape3D.new()
-	collider.shape.size = size
+	if ball.continuous_cd:
+		collider.shape = BoxShape3D.new()
+		collider.shape.size = size
+	else:
+		# Godot Physics deflects a sphere wrongly once its center is inside a BoxShape3D.
+		var hull := ConvexPolygonShape3D.new()
+		hull.points = range(8).map(func(corner: int) -> Vector3: return AABB(-size / 2.0, size).get_endpoint(corner))
+		collider.shape = hull
 	body.position = at
 	body.collision_layer = ball.collision_layer
 	body.collision_mask = 0

@@ -21,6 +21,7 @@ var _random := RandomNumberGenerator.new()
 var _flight: int
 var _is_expecting := false
 var _hold_sec := 0.0
+var _swing_velocity := Vector3.ZERO
 var _target: Vector3
 
 
@@ -47,6 +48,9 @@ func play(path: BallPath, bounced_on: int, delta: float) -> void:
 	if not _is_expecting and path.position.x * _side < _court.baseline / 2.0:
 		_is_expecting = true
 		_choose_target()
+	if not _is_expecting and path.position.distance_to(_hand.position) < 2.0 * GRASP:
+		# Without continuous collision detection, the impact comes a tick later.
+		_hand.position += _swing_velocity * delta
 	if not _is_expecting or _flight > Court.RETURNS:
 		return
 	var seconds := path.seconds_to(_side * _court.baseline)
@@ -89,12 +93,12 @@ func _move(to: Vector3, delta: float) -> void:
 func _swing(arrival: BallPath, seconds: float) -> Vector3:
 	var change := _launch(arrival.position) - arrival.velocity
 	_hand.basis = Basis.looking_at(change)
-	var velocity := arrival.velocity.project(change) + change / (1.0 + BallPath.BOUNCE)
-	return arrival.position - velocity * minf(seconds, SWING_SEC)
+	_swing_velocity = arrival.velocity.project(change) + change / (1.0 + BallPath.BOUNCE)
+	return arrival.position - _swing_velocity * minf(seconds, SWING_SEC)
 
 
 func _choose_target() -> void:
-	_target = _court.home(-_side) if _court.game == Court.Game.CATCH else Vector3(-_side * 0.7, BallPath.HEIGHT, 0.0)
+	_target = _court.home(-_side) if _court.game == Court.Game.CATCH else Vector3(-_side * 0.6, BallPath.HEIGHT, 0.0)
 	_target.z = _random.randf_range(-0.2, 0.2)
 
 
