@@ -17,15 +17,21 @@ pub(super) fn run(session: &SessionHandle, call: &MethodCall) {
     let Some(report) = session.with(|state| admit(state, call)) else {
         return;
     };
+    let has_touch = report.contacts.contains(&Contact::Touch);
     for contact in &report.contacts {
         let accepted = session.with(|state| {
             let node = state.synced_node(call.node)?;
             let record = state.contacts.entry_in_commit(call.node);
+            let is_handover = has_touch && record.confirmed.last_toucher() != call.caller;
             if !record.confirmed.accept(call.caller, report.seen, contact) {
                 return None;
             }
             if call.caller != state.connection.me() {
-                record.local.confirm(call.caller, contact);
+                if is_handover {
+                    record.local.hand_over(call.caller);
+                } else {
+                    record.local.confirm(contact);
+                }
             }
             Some((
                 node,

@@ -81,9 +81,7 @@ fn request(session: &SessionHandle, node: &NodeHandle, grabbed_at: Option<Micros
             Mutation::TransferOwnership { node, to },
             OptimisticChange::Ownership(node),
         );
-        if let Some(known) = state.scene.get_mut(node).filter(|it| !it.is_held_by(to))
-            && let Some(body) = known.body_mut()
-        {
+        if let Some(body) = state.scene.get_mut(node).and_then(|it| it.body_mut()) {
             body.add_touch();
         }
         let is_body = state.scene.get(node).is_some_and(|it| it.body().is_some());

@@ -57,6 +57,24 @@ world.ball.gravity_scale = 1.0; world.ball.linear_velocity = Vector3(-0.5, 0, 3)
 }
 
 #[test]
+fn each_serve_of_a_frozen_ball_is_a_touch_and_repeats_no_old_hit() -> Outcome {
+    let session = GameSession::begin("outcomes-serve")?;
+    let mut alone = [session.join("ann", "pitch")?];
+    alone[0].run(
+        &format!(
+            "for serve in 2:
+    {TAKE}; world.ball.freeze = true; world.ball.position = Vector3(2.5, 1, 0)
+    for tick in 15: await player.get_tree().physics_frame
+    world.ball.freeze = false; world.ball.gravity_scale = 2.0
+    await world.synced.hit_confirmed"
+        )
+        .replace("    ", "\t"),
+    )?;
+    assert_events(&mut alone, &["touch 1", "Near 1", "Floor 1"].repeat(2))?;
+    session.end(alone)
+}
+
+#[test]
 fn only_the_player_who_moves_a_body_can_report_and_paths_are_checked() -> Outcome {
     let session = GameSession::begin("outcomes-forged")?;
     let mut players = join_with_latency(&session)?;

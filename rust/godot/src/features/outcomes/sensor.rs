@@ -36,6 +36,12 @@ impl Lasting {
         self.0.len() > count
     }
 
+    fn keep_for_one_step(&mut self) {
+        for (_, age) in &mut self.0 {
+            *age = CONTACT_PAUSE - Micros(1);
+        }
+    }
+
     fn age(&mut self, step: Micros, lasts: impl Fn(InstanceId) -> bool) {
         self.0.retain_mut(|(id, age)| {
             let is_recent = *age < CONTACT_PAUSE;
@@ -84,7 +90,8 @@ impl ContactSensor {
         let Some(body) = node.body() else { return };
         if !std::mem::replace(&mut self.was_awake, body.is_awake()) && !self.was_awake {
             if !body.is_simulated() {
-                self.colliders.age(step, |_| false);
+                // The engine lists a frozen body's old contacts until its next step.
+                self.colliders.keep_for_one_step();
             }
             let has_unknown_support = body.is_simulated() && self.colliders.0.is_empty();
             self.waking_ticks = if has_unknown_support { WAKING_TICKS } else { 0 };

@@ -50,13 +50,19 @@ impl LocalContacts {
         }
     }
 
-    /// Records a confirmed contact from another player.
-    pub(crate) fn confirm(&mut self, reporter: PlayerId, contact: &Contact) {
+    /// Records the confirmed touch by which another player has taken the body. The copy may be on
+    /// the new course already, because the touch's notice can overtake the log.
+    pub(crate) fn hand_over(&mut self, toucher: PlayerId) {
+        self.behind.clear();
+        if self.followed != Some(toucher) {
+            self.discard(self.ahead.len());
+        }
+    }
+
+    /// Records a confirmed contact on the present course of another player.
+    pub(crate) fn confirm(&mut self, contact: &Contact) {
         if *contact == Contact::Touch {
             self.discard(self.ahead.len());
-            if self.followed != Some(reporter) {
-                self.behind.clear();
-            }
         } else if let Some(index) = self.ahead.iter().position(|it| it.0 == *contact) {
             self.discard(index + 1);
         } else if !self.has_touched {
@@ -132,14 +138,8 @@ mod tests {
     #[test]
     fn a_toucher_reports_only_the_hits_that_are_not_confirmed() {
         assert_eq!(report(|_| (), |_| ()), [HIT, Contact::Touch]);
-        assert_eq!(
-            report(|it| it.confirm(RIVAL, &HIT), |_| ()),
-            [Contact::Touch]
-        );
-        assert_eq!(
-            report(|_| (), |it| it.confirm(RIVAL, &HIT)),
-            [Contact::Touch]
-        );
+        assert_eq!(report(|it| it.confirm(&HIT), |_| ()), [Contact::Touch]);
+        assert_eq!(report(|_| (), |it| it.confirm(&HIT)), [Contact::Touch]);
     }
 
     #[test]
@@ -149,7 +149,19 @@ mod tests {
             [Contact::Touch]
         );
         assert_eq!(
-            report(|_| (), |it| it.confirm(RIVAL, &Contact::Touch)),
+            report(|_| (), |it| it.confirm(&Contact::Touch)),
+            [Contact::Touch]
+        );
+    }
+
+    #[test]
+    fn a_hit_on_an_announced_course_outlasts_the_confirmation_of_the_touch() {
+        assert_eq!(
+            report(|_| (), |it| it.hand_over(RIVAL)),
+            [HIT, Contact::Touch]
+        );
+        assert_eq!(
+            report(|_| (), |it| it.hand_over(PlayerId(3))),
             [Contact::Touch]
         );
     }
@@ -161,7 +173,7 @@ mod tests {
             [Contact::Touch]
         );
         let skip = |it: &mut LocalContacts| {
-            it.confirm(RIVAL, &HIT);
+            it.confirm(&HIT);
             follow(it, BEHIND_MAX, true);
         };
         assert_eq!(report(skip, |_| ()), [HIT, Contact::Touch]);
