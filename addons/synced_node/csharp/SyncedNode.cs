@@ -57,6 +57,7 @@ public record SyncedGrab(Node Native)
     public bool Grab(SyncedNode hand) => Native.Call("grab", hand?.Native).As<bool>();
     public bool IsHeld() => Native.Call("is_held").As<bool>();
     public void Release() => Native.Call("release");
+    public void ReleaseHand(SyncedNode hand) => Native.Call("release_hand", hand?.Native);
     public event System.Action<Node> Grabbed { add => Native.Connect("grabbed", Callable.From(value)); remove => Native.Disconnect("grabbed", Callable.From(value)); }
     public event System.Action GrabConfirmed { add => Native.Connect("grab_confirmed", Callable.From(value)); remove => Native.Disconnect("grab_confirmed", Callable.From(value)); }
     public event System.Action<long> GrabDenied { add => Native.Connect("grab_denied", Callable.From(value)); remove => Native.Disconnect("grab_denied", Callable.From(value)); }
@@ -103,6 +104,8 @@ public record SyncedNode(Node Native)
     public string[] ConfirmedProperties { get => Native.Get("confirmed_properties").As<string[]>(); set => Native.Set("confirmed_properties", value); }
     public string[] LiveProperties { get => Native.Get("live_properties").As<string[]>(); set => Native.Set("live_properties", value); }
     public double RestTimeMsec { get => Native.Get("rest_time_msec").As<double>(); set => Native.Set("rest_time_msec", value); }
+    public bool HideLatency { get => Native.Get("hide_latency").As<bool>(); set => Native.Set("hide_latency", value); }
+    public bool ConfirmContacts { get => Native.Get("confirm_contacts").As<bool>(); set => Native.Set("confirm_contacts", value); }
     public bool ReceiveLive { get => Native.Get("receive_live").As<bool>(); set => Native.Set("receive_live", value); }
     public SyncedNode.Access WriteAccess { get => Native.Get("write_access").As<SyncedNode.Access>(); set => Native.Set("write_access", (long)value); }
     public SyncedNode.Access CallAccess { get => Native.Get("call_access").As<SyncedNode.Access>(); set => Native.Set("call_access", (long)value); }
@@ -126,6 +129,7 @@ public record SyncedNode(Node Native)
     public Transform3D GetAim() => Native.Call("get_aim").As<Transform3D>();
     public Dictionary GetControls() => Native.Call("get_controls").As<Dictionary>();
     public Array<Transform3D> GetHandJoints() => Native.Call("get_hand_joints").As<Array<Transform3D>>();
+    public long GetLastToucher() => Native.Call("get_last_toucher").As<long>();
     public long GetOwnerId() => Native.Call("get_owner_id").As<long>();
     public long GetPropertyVersion(string property) => Native.Call("get_property_version", property).As<long>();
     public Node GetRoot() => Native.Call("get_root").As<Node>();
@@ -154,6 +158,9 @@ public record SyncedNode(Node Native)
     public event System.Action<string, string> WriteRejected { add => Native.Connect("write_rejected", Callable.From(value)); remove => Native.Disconnect("write_rejected", Callable.From(value)); }
     public event System.Action<string, string> TraceRecordingStopped { add => Native.Connect("trace_recording_stopped", Callable.From(value)); remove => Native.Disconnect("trace_recording_stopped", Callable.From(value)); }
     public event System.Action TrackerJumped { add => Native.Connect("tracker_jumped", Callable.From(value)); remove => Native.Disconnect("tracker_jumped", Callable.From(value)); }
+    public event System.Action<long> TouchConfirmed { add => Native.Connect("touch_confirmed", Callable.From(value)); remove => Native.Disconnect("touch_confirmed", Callable.From(value)); }
+    public event System.Action<Node, long> HitConfirmed { add => Native.Connect("hit_confirmed", Callable.From(value)); remove => Native.Disconnect("hit_confirmed", Callable.From(value)); }
+    public event System.Action<Node, long> AreaEntryConfirmed { add => Native.Connect("area_entry_confirmed", Callable.From(value)); remove => Native.Disconnect("area_entry_confirmed", Callable.From(value)); }
     public event System.Action Despawned { add => Native.Connect("despawned", Callable.From(value)); remove => Native.Disconnect("despawned", Callable.From(value)); }
     public event System.Action EnteredView { add => Native.Connect("entered_view", Callable.From(value)); remove => Native.Disconnect("entered_view", Callable.From(value)); }
     public event System.Action LeftView { add => Native.Connect("left_view", Callable.From(value)); remove => Native.Disconnect("left_view", Callable.From(value)); }

@@ -123,8 +123,8 @@ impl TouchDetector {
         }
     }
 
-    /// Adds a body of this player that has had an impact. A stroke needs no takeover, but is claimed
-    /// so that its time counts in a conflict.
+    /// Adds a body of this player that has had an impact. A stroke needs no takeover, but is
+    /// claimed so that its time counts in a conflict.
     pub(super) fn add_own(&mut self, id: NodeId, body: &SharedBody, simulator: Simulator) {
         body.contacts(&mut self.colliders);
         let end = self.colliders.len();

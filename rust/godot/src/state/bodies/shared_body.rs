@@ -339,7 +339,12 @@ impl SharedBody {
     pub(crate) fn is_fast(&self) -> bool {
         self.last_state.as_ref().is_some_and(flying::is_fast)
             || self.pushes.has_stroke()
-            || matches!(self.received.oldest(), Some((_, BodyMotion::Simulated(it) | BodyMotion::Teleported(it))) if flying::is_fast(&it))
+            || match self.received.oldest() {
+                Some((_, BodyMotion::Simulated(it) | BodyMotion::Teleported(it))) => {
+                    flying::is_fast(&it)
+                }
+                _ => false,
+            }
     }
 
     /// The position of a slow body that a flying one could set in motion.
