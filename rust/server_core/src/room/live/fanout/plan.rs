@@ -133,7 +133,7 @@ pub(super) fn choose(candidates: &mut [Candidate], budget: f32, finest: Level) -
     } else {
         budget
     };
-    let mut is_short = false;
+    let (mut is_short, mut is_full) = (false, false);
     for (circle, interval_ms) in STAGES {
         let level = finest_level(Micros::from_millis(interval_ms)).max(finest);
         let size = circle.size(candidates);
@@ -144,8 +144,11 @@ pub(super) fn choose(candidates: &mut [Candidate], budget: f32, finest: Level) -
             }
             let left = spare - (candidate.rate(level) - candidate.rate(candidate.level));
             let is_rise = candidate.current.is_some_and(|current| level < current);
-            if candidate.rate(level) > share || (is_rise && left < budget * RISE_RESERVE) {
+            if candidate.rate(level) > share {
                 is_short = true;
+            } else if is_rise && (is_full || left < budget * RISE_RESERVE) {
+                // A farther sender that got the rest would lose it again to this one.
+                (is_short, is_full) = (true, true);
             } else if left < 0.0 {
                 return true;
             } else {
