@@ -215,6 +215,9 @@ impl SessionState {
 
     /// A node's playout time in this frame.
     pub(crate) fn shown_at(&self, node: &SceneNode) -> Micros {
+        if let Some(lag) = node.body().and_then(|it| it.lag()) {
+            return self.clock.now() - lag;
+        }
         let me = self.connection.me();
         let sender = node.sender(|| self.roster.acting_host());
         let followed = sender.filter(|sender| ![me, PlayerId::SERVER].contains(sender));

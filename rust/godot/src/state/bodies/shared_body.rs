@@ -263,6 +263,11 @@ impl SharedBody {
         &mut self.priority
     }
 
+    /// How far the body is behind the present, if it is in flight.
+    pub(crate) fn lag(&self) -> Option<Micros> {
+        self.flying.lag()
+    }
+
     /// Records that this player's touch claims the body. Returns the state to send at once.
     pub(crate) fn touched(&mut self, now: Micros) -> Option<BodyState> {
         if self.role == BodyRole::Own {
