@@ -95,6 +95,8 @@ pub(crate) struct SharedBody {
     /// Whether the last physics step began an impact.
     is_hit: bool,
     flying: Flying,
+    /// Whether the body was in flight when this tick began. A script's stroke ends the flight.
+    was_flying: bool,
     /// Whether a state of the present sender has been applied.
     follows_sender: bool,
     /// `None` unless the body's contacts are confirmed.
@@ -201,6 +203,7 @@ impl SharedBody {
             glide: None,
             is_hit: false,
             flying: Flying::default(),
+            was_flying: false,
             follows_sender: false,
             touches: config.confirms_contacts.then(Box::default),
             notices: Notices::default(),
@@ -280,7 +283,7 @@ impl SharedBody {
     }
 
     fn announce(&mut self, former: BodyRole) {
-        if self.flying.lag().is_some() {
+        if self.was_flying {
             self.notices.announce(former.sender());
         }
     }
@@ -586,6 +589,7 @@ impl SharedBody {
             self.flying.end(&self.body);
             return BodyUpdate::None;
         }
+        self.was_flying = self.flying.lag().is_some();
         if role != self.role {
             self.change_role(role, tick.now);
         }
