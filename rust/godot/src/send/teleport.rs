@@ -9,6 +9,7 @@ use synced_protocol::{
 };
 
 use crate::{
+    engine::rigid_body::RigidBody,
     scene::report,
     state::{NodeError, NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
@@ -18,6 +19,10 @@ use crate::{
 pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) -> Option<InstanceId> {
     let (id, mut root) = (node.class().id(), node.class().get_root()?);
     root.reset_physics_interpolation();
+    // The next physics tick would overwrite a position that was set in an input handler.
+    if root.is_instance_valid() && root.is_inside_tree() && RigidBody::of(&root).is_some() {
+        root.call("force_update_transform", &[]);
+    }
     let Some(id) = id.filter(|id| !session.with(|state| mark(state, *id))) else {
         return Some(root.instance_id_unchecked());
     };
