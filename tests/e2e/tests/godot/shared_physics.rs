@@ -249,7 +249,7 @@ fn a_thrown_ball_slows_down_only_toward_another_player_and_keeps_its_velocity() 
     let mut throw_along = |speed: i32| -> Outcome<(u32, f64)> {
         hold_still(&mut ann, &format!("Vector3(0, 20, {speed} / 100.0)"))?;
         ann.run(&format!(
-            "var ball: RigidBody3D = thing('Ball'); var ticks := 0
+            "var ball: RigidBody3D = world.get_node('Ball'); var ticks := 0
 await player.get_tree().physics_frame
 ball.freeze = false; ball.linear_velocity = Vector3({speed}, 0, 0)
 while absf(ball.position.x) < 6.3: await player.get_tree().physics_frame; ticks += 1

@@ -28,8 +28,8 @@ impl SyncedNode {
     /// The value never decreases from one frame to the next. Without a session, returns the time of
     /// this frame.
     ///
-    /// A flying body has a time of its own (see [member hide_latency]), which may step when the body
-    /// is touched or stops.
+    /// A flying body has a time of its own (see [member hide_latency]), which may step when the
+    /// body is touched or stops.
     ///
     /// The time excludes prediction. Outside physics ticks, the root of another player's tracker is
     /// ahead of it by up to [member SyncedSession.prediction_max_msec].
