@@ -3,6 +3,7 @@
 use synced_protocol::{
     bytes_io::put_text,
     id::{NodeId, PropertyId, mix},
+    value::Value,
 };
 
 use super::{confirm, tree};
@@ -41,12 +42,30 @@ fn of_node(session: &SessionHandle, id: NodeId) -> u64 {
         }
         for value in &values {
             match variant::to_value(value, &state.directory) {
-                Ok(value) => value.encode(&mut bytes),
+                Ok(mut value) => {
+                    clear_sign_of_zeros(&mut value);
+                    value.encode(&mut bytes);
+                }
                 Err(_) => bytes.push(u8::MAX),
             }
         }
         hash(&bytes)
     })
+}
+
+/// A property is not written again if it equals the confirmed value, and `-0.0` equals `0.0`.
+fn clear_sign_of_zeros(value: &mut Value) {
+    let numbers: &mut [f32] = match value {
+        Value::Float(number) => return *number += 0.0,
+        Value::Vector2(it) => it,
+        Value::Vector3(it) => it,
+        Value::Vector4(it) | Value::Quaternion(it) | Value::Color(it) => it,
+        Value::Transform2D(it) => it,
+        Value::Basis(it) => it,
+        Value::Transform3D(it) => it,
+        _ => return,
+    };
+    numbers.iter_mut().for_each(|number| *number += 0.0);
 }
 
 fn hash(bytes: &[u8]) -> u64 {
