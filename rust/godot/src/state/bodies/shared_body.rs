@@ -431,13 +431,13 @@ impl SharedBody {
             return;
         }
         if matches!(self.resting, Resting::Due(_)) || self.has_slipped(now) {
-            // The ticks since the stall would count as a new push.
-            self.pushes = LocalPushes::default();
             self.put_back();
         } else if self.received.is_empty() {
             return;
         }
         self.is_stale = false;
+        // The ticks since the stall would count as a new push, also when the stream ends.
+        self.pushes = LocalPushes::default();
         self.flying.end(&self.body);
         self.correction.reset();
     }
