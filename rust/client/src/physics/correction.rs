@@ -3,10 +3,13 @@
 use glam::{Quat, Vec3};
 use synced_protocol::{curve::rotation, time::Micros, value::BodyState};
 
-/// The time constant of a correction. About a third of the error remains after this time.
+/// The time constant of a slow body's correction. About a third of the error remains after it.
 const SMOOTHING: Micros = Micros::from_millis(80);
-/// The maximum speed that a correction adds to a body, in meters per second.
+/// The maximum speed that a correction adds to a slow body, in meters per second.
 const SPEED_MAX: f32 = 1.08;
+/// Copies of a fast body diverge sooner, and its motion hides a correction. The correction may
+/// therefore add this share of the body's speed, up to [`DRIFT_SPEED`].
+const SPEED_SHARE: f32 = 0.7;
 /// A body with a larger error, in meters, is teleported. Moving it there could hit other bodies.
 const TELEPORT_DISTANCE: f32 = 1.0;
 /// The same limit for a body that has been moving locally. Copies of a tumbling body drift apart,
@@ -50,6 +53,8 @@ pub struct BodyOffset {
 #[derive(Debug, Default)]
 pub struct BodyCorrection {
     left: BodyOffset,
+    /// The speed of the authoritative body, in meters per second.
+    body_speed: f32,
     /// Whether the body has moved locally since it last rested, so that a large error is drift.
     has_moved: bool,
     /// How long the error has been above [`TELEPORT_DISTANCE`].
@@ -118,6 +123,7 @@ impl BodyCorrection {
     /// `there`.
     pub fn aim(&mut self, here: &BodyState, there: &BodyState) {
         self.left = BodyOffset::between(here, there);
+        self.body_speed = Vec3::from(there.linear_velocity).length();
     }
 
     /// Clears the error, because the local simulation has become authoritative.
@@ -164,8 +170,11 @@ impl BodyCorrection {
             self.far_for = Micros::ZERO;
             return Some(std::mem::take(&mut self.left));
         }
-        let share = 1.0 - (-tick.as_secs_f64() / SMOOTHING.as_secs_f64()).exp() as f32;
-        let step_max = speed_max(distance) * tick.as_secs_f64() as f32;
+        let seconds = tick.as_secs_f64() as f32;
+        let speed = (SPEED_MAX + SPEED_SHARE * self.body_speed).min(DRIFT_SPEED);
+        let smoothing = SMOOTHING.as_secs_f64() as f32 * (SPEED_MAX / speed).sqrt();
+        let share = 1.0 - (-seconds / smoothing).exp();
+        let step_max = speed_max(distance).max(speed) * seconds;
         let share = share.min(step_max / distance.max(step_max));
         let step = self.left.scaled(share);
         self.left = self.left.scaled(1.0 - share);
@@ -273,6 +282,18 @@ mod tests {
             .fold(Quat::IDENTITY, |all, step| step.rotation * all);
         assert!(turned.angle_between(Quat::from_rotation_y(-0.5)) < 2e-3);
         assert!(steps.len() < 60, "within a second");
+    }
+
+    #[test]
+    fn a_fast_body_is_corrected_sooner_in_steps_of_at_most_5_cm() {
+        let (here, slow) = (at(0.0, 0.0), at(0.5, 0.0));
+        let fast = BodyState {
+            linear_velocity: [0.0, -9.0, 0.0],
+            ..slow
+        };
+        let [slow, fast] = [slow, fast].map(|there| steps(&here, &there));
+        assert!(fast.len() * 3 < slow.len() * 2);
+        assert!(fast.iter().all(|step| step.distance.x < 0.051));
     }
 
     #[test]
