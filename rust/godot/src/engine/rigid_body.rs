@@ -232,10 +232,15 @@ impl RigidBody {
             }
             Self::Solid(_, server, rid) => {
                 use physics_server_3d::BodyState as State;
-                let [linear, angular] = [State::LINEAR_VELOCITY, State::ANGULAR_VELOCITY]
-                    .map(|state| server.body_get_state(*rid, state).try_to())
-                    .map(|velocity| vec3(velocity.unwrap_or_default()));
-                Velocities { linear, angular }
+                // Mapping an array would copy the large error type, which costs more than the call.
+                let read = |state| match server.body_get_state(*rid, state).try_to() {
+                    Ok(velocity) => vec3(velocity),
+                    Err(_) => Vec3::ZERO,
+                };
+                Velocities {
+                    linear: read(State::LINEAR_VELOCITY),
+                    angular: read(State::ANGULAR_VELOCITY),
+                }
             }
         }
     }

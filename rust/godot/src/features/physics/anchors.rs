@@ -47,8 +47,7 @@ impl Anchors {
         out: &mut Surroundings,
     ) {
         let bodies = ids.iter().filter_map(|id| state.scene.get(*id)?.body());
-        let fast = bodies.clone().filter(|it| it.is_fast()).count();
-        out.clear(fast);
+        let fast = out.reset(bodies.clone().filter(|it| it.is_fast()));
         if !ids.is_empty() && now.since(self.chosen_at) >= INTERVAL {
             self.choose(state, now);
         }

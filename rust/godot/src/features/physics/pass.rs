@@ -1,5 +1,7 @@
 //! Simulates, streams and corrects the shared bodies, in each physics tick.
 
+use std::collections::BTreeSet;
+
 use glam::Vec3;
 use synced_client::physics::{BodyOffset, SendQueue, TickClock, takes_over};
 use synced_protocol::{
@@ -54,6 +56,8 @@ pub(crate) struct PhysicsPass {
     moving: SendQueue<(NodeId, PropertyId)>,
     /// Bodies that this player starts to simulate.
     claims: Vec<(NodeId, SimulationClaim)>,
+    /// Bodies for which a notice of this player's touch may be due.
+    announced: BTreeSet<NodeId>,
     /// Bodies that move although nobody simulates them.
     abandoned: Vec<NodeId>,
     /// Bodies whose interrupted simulation is this player's to resume.
@@ -89,7 +93,7 @@ impl PhysicsPass {
                 self.stalls.catch_up(state, &self.bodies, now);
                 self.update(state, now, length, simulated);
                 self.claim(state, now);
-                for &id in self.bodies.ids() {
+                while let Some(id) = self.announced.pop_first() {
                     notices::send(state, id, now);
                 }
             }
@@ -160,6 +164,9 @@ impl PhysicsPass {
                 is_held: ownership.is_held_by(me),
             };
             let update = body.tick(role, tick, surroundings);
+            if body.has_notice() {
+                self.announced.insert(id);
+            }
             let jump = body.take_jump();
             self.jumps
                 .extend(jump.map(|jump| (body.engine_body(), jump)));
@@ -298,6 +305,7 @@ impl PhysicsPass {
                 && let Some(moving) = body.touched(now)
                 && let Some(channel) = state.connection.channel()
             {
+                self.announced.insert(id);
                 channel.set_live_marked(id, body.property(), now, body.mark(), Value::Body(moving));
             }
         }

@@ -182,8 +182,10 @@ impl Flying {
     }
 
     pub(super) fn restore_collisions(&mut self, body: &RigidBody) {
-        for other in self.ignored.drain(..).filter(|_| body.is_alive()) {
-            body.set_ignored(other, false);
+        while let Some(other) = self.ignored.pop() {
+            if body.is_alive() {
+                body.set_ignored(other, false);
+            }
         }
     }
 }

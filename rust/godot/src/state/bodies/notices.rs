@@ -26,6 +26,10 @@ impl Notices {
         self.outgoing = (former, REPEATS);
     }
 
+    pub(super) const fn has_outgoing(&self) -> bool {
+        self.outgoing.1 > 0
+    }
+
     /// Returns the former mover if a notice is due in this tick.
     pub(super) fn take_outgoing(&mut self) -> Option<PlayerId> {
         self.outgoing.1 = self.outgoing.1.checked_sub(1)?;

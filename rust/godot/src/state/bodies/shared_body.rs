@@ -288,6 +288,10 @@ impl SharedBody {
         }
     }
 
+    pub(crate) const fn has_notice(&self) -> bool {
+        self.notices.has_outgoing()
+    }
+
     /// Returns the former mover and the body's motion, if a notice of this player's touch is due.
     pub(crate) fn take_notice(&mut self) -> Option<(PlayerId, Value)> {
         let former = self

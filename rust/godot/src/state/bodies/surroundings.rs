@@ -25,11 +25,13 @@ pub(crate) struct Surroundings {
 }
 
 impl Surroundings {
-    pub(crate) fn clear(&mut self, fast_bodies: usize) {
+    /// Begins a tick. Returns the number of fast bodies, counted only as far as it matters.
+    pub(crate) fn reset(&mut self, fast_bodies: impl Iterator) -> usize {
         self.anchors.clear();
         self.roots.clear();
         self.obstacles.clear();
-        self.fast_bodies = fast_bodies;
+        self.fast_bodies = fast_bodies.take(FAST_BODIES_MAX + 1).count();
+        self.fast_bodies
     }
 
     pub(crate) fn add_anchor(&mut self, anchor: Anchor, root: Gd<Node>) {
