@@ -45,6 +45,8 @@ use crate::{
 
 /// A body is streamed from the moment of a touch, which precedes its commit by up to this time.
 const TOUCH_LEAD_MAX: Micros = Micros::from_millis(250);
+/// The playout delay covers the gap of a lost value except for one part in this many.
+const UNCOVERED_ONE_IN: u64 = 8;
 
 type Key = (NodeId, PropertyId);
 
@@ -207,7 +209,7 @@ impl Downstream {
             now,
             at,
         } = received;
-        let is_first = self.link.count(at, datagram.sequence, &mut meter.counters);
+        let (is_first, after_gap) = self.link.count(at, datagram.sequence, &mut meter.counters);
         let mut newest = None;
         let accept = |ValueUpdate {
                           name,
@@ -232,7 +234,14 @@ impl Downstream {
                 return true;
             }
             if let Some(before) = advance(&mut self.values, key, stamp) {
-                let lateness = lateness(&value, before, stamp, at);
+                // The playout does not wait for all of a lost value. A buffer that is rarely empty
+                // for a few milliseconds costs less than that much delay in every frame.
+                let uncovered = if after_gap {
+                    stamp.since(before).0 / UNCOVERED_ONE_IN
+                } else {
+                    0
+                };
+                let lateness = lateness(&value, before + Micros(uncovered), stamp, at);
                 // The first datagram of a connection is late because of the interruption.
                 if let Some(lateness) = lateness.filter(|_| !is_thinned && !is_first) {
                     match self

@@ -21,13 +21,19 @@ pub(super) struct ValueLink {
 }
 
 impl ValueLink {
-    /// Counts a datagram that arrives at a session time, and returns whether it is the first.
-    pub(super) fn count(&mut self, at: Micros, sequence: u32, counters: &mut Counters) -> bool {
+    /// Counts a datagram that arrives at a session time. Returns whether it is the first, and
+    /// whether it follows a lost one.
+    pub(super) fn count(
+        &mut self,
+        at: Micros,
+        sequence: u32,
+        counters: &mut Counters,
+    ) -> (bool, bool) {
         let is_first = self.window.is_none();
         let window = self.window.get_or_insert(SequenceWindow::before(sequence));
         let outcome = window.count(sequence, counters);
         self.loss.record(at, outcome.decided, outcome.lost);
-        is_first
+        (is_first, outcome.after_gap)
     }
 
     pub(super) fn on_check(
