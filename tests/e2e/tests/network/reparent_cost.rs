@@ -41,6 +41,12 @@ fn reparenting_a_large_tree_repeatedly_costs_less_than_spawning_it() -> Outcome 
 
     let before = processor_time(&server);
     let tree = grow(&mut movers[0])?;
+    // Sending the tree to the other players is part of its cost. A confirmation follows all of it.
+    for mover in &mut movers[1..] {
+        let node = NodeId::spawned(mover.player(), 1);
+        mover.propose(Mutation::Spawn(spawn(node, NodeId::ROOT, mover)));
+        mover.settle()?;
+    }
     let making = processor_time(&server) - before;
 
     let tolerate = |mover: Bot| mover.tolerating(Tolerance::Rejections);
