@@ -37,9 +37,11 @@ fn a_ball_that_one_player_throws_is_caught_in_flight_by_another() -> Outcome {
     ann.until("synced(\"Ball\").get_owner_id() == 2 and not world.holds(\"Ball\")")?;
     let owners = "journal.of(synced(\"Ball\"), \"ownership_changed\") == [[0, 1], [1, 0], [0, 2]]";
     ann.until(owners)?;
-    let in_ben_hand =
-        "world.pickable(\"Ball\").global_position.distance_to(Vector3(0, 2.9, 0.8)) < 0.4";
-    ann.until(in_ben_hand)?;
+    // XR Tools keeps the offset at which the ball was caught, and that depends on the frame.
+    let position = "world.pickable(\"Ball\").global_position";
+    ben.run("await seconds(0.5)")?;
+    let held_at: String = ben.get(&format!("var_to_str({position})"))?;
+    ann.until(&format!("{position}.distance_to({held_at}) < 0.05"))?;
     room.close(vec![ann, ben])
 }
 
