@@ -112,10 +112,12 @@ fn playout_time_never_goes_back_and_the_delay_stays_within_bounds() -> Outcome {
     };
     spawn_hand(ann, ben, "hand")?;
     cat.until("labelled(\"hand\").size() == 1")?;
-    // The initial delay is 50 ms, so any other value is a measured one.
-    ben.until(
-        "absf(Performance.get_custom_monitor(\"synced_node/playout_delay\") - 0.05) > 0.005",
-    )?;
+    // The monitor is zero until the stream has been measured, and then starts from the initial
+    // delay, which is 50 ms within the player's bounds.
+    let delay = "Performance.get_custom_monitor(\"synced_node/playout_delay\")";
+    for player in [&mut *ben, &mut *cat] {
+        player.until(&format!("{delay} > 0.0 and absf({delay} - 0.05) > 0.005"))?;
+    }
     record(&mut [ben, cat], 500)?;
     for (player, least, most) in [(ben, 0.010, 0.200), (cat, 0.120, 0.150)] {
         let shown: Vec<Shown> = player.get("act(\"Recorder\").shown")?;
