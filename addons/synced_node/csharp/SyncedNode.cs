@@ -34,6 +34,7 @@ public record SyncedAvatarBody(Node3D Native)
     public long PlayerId { get => Native.Get("player_id").As<long>(); set => Native.Set("player_id", value); }
     public Color Color { get => Native.Get("color").As<Color>(); set => Native.Set("color", value); }
     public SyncedVoice Voice { get => Native.Get("voice").As<Node3D>() is { } native ? new(native) : null; set => Native.Set("voice", value?.Native); }
+    public double WorldScale { get => Native.Get("world_scale").As<double>(); set => Native.Set("world_scale", value); }
     public SyncedNode Synced { get => Native.Get("synced").As<Node>() is { } native ? new(native) : null; set => Native.Set("synced", value?.Native); }
     public Node3D Head { get => Native.Get("head").As<Node3D>(); set => Native.Set("head", value); }
     public Node3D LeftHand { get => Native.Get("left_hand").As<Node3D>(); set => Native.Set("left_hand", value); }
@@ -89,8 +90,16 @@ public record SyncedLobby3D(StaticBody3D Native)
 
 public record SyncedMultiplayerPeer(MultiplayerPeerExtension Native)
 {
+    public SyncedMultiplayerPeer() : this(ClassDB.Instantiate("SyncedMultiplayerPeer").As<MultiplayerPeerExtension>()) { }
+    public Dictionary Options { get => Native.Get("options").As<Dictionary>(); set => Native.Set("options", value); }
+    public RefCounted Host { get => Native.Get("host").As<RefCounted>(); }
+    public Error CreateClient(string address, long port, long channelCount = 0, long inBandwidth = 0, long outBandwidth = 0, long localPort = 0) => Native.Call("create_client", address, port, channelCount, inBandwidth, outBandwidth, localPort).As<Error>();
+    public Error CreateServer(long port, long maxClients = 32, long maxChannels = 0, long inBandwidth = 0, long outBandwidth = 0) => Native.Call("create_server", port, maxClients, maxChannels, inBandwidth, outBandwidth).As<Error>();
     public long GetPeerId(long playerId) => Native.Call("get_peer_id", playerId).As<long>();
     public long GetPlayerId(long peerId) => Native.Call("get_player_id", peerId).As<long>();
+    public Error JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Error>();
+    public void SetBindIp(string ip) => Native.Call("set_bind_ip", ip);
+    public event System.Action ServerStarted { add => Native.Connect("server_started", Callable.From(value)); remove => Native.Disconnect("server_started", Callable.From(value)); }
 }
 
 public record SyncedNode(Node Native)
@@ -107,6 +116,7 @@ public record SyncedNode(Node Native)
     public bool HideLatency { get => Native.Get("hide_latency").As<bool>(); set => Native.Set("hide_latency", value); }
     public bool ConfirmContacts { get => Native.Get("confirm_contacts").As<bool>(); set => Native.Set("confirm_contacts", value); }
     public bool ReceiveLive { get => Native.Get("receive_live").As<bool>(); set => Native.Set("receive_live", value); }
+    public bool CarryOver { get => Native.Get("carry_over").As<bool>(); set => Native.Set("carry_over", value); }
     public SyncedNode.Access WriteAccess { get => Native.Get("write_access").As<SyncedNode.Access>(); set => Native.Set("write_access", (long)value); }
     public SyncedNode.Access CallAccess { get => Native.Get("call_access").As<SyncedNode.Access>(); set => Native.Set("call_access", (long)value); }
     public SyncedNode.Transfer OwnershipTransfer { get => Native.Get("ownership_transfer").As<SyncedNode.Transfer>(); set => Native.Set("ownership_transfer", (long)value); }
@@ -198,6 +208,8 @@ public static class SyncedSession
     public static string PlayerName { get => Native.Get("player_name").As<string>(); set => Native.Set("player_name", value); }
     public static string GameName { get => Native.Get("game_name").As<string>(); set => Native.Set("game_name", value); }
     public static string GameVersion { get => Native.Get("game_version").As<string>(); set => Native.Set("game_version", value); }
+    public static Node WorldRoot { get => Native.Get("world_root").As<Node>(); set => Native.Set("world_root", value); }
+    public static Callable LevelLoader { get => Native.Get("level_loader").As<Callable>(); set => Native.Set("level_loader", value); }
     public static double PlayoutDelayMinMsec { get => Native.Get("playout_delay_min_msec").As<double>(); set => Native.Set("playout_delay_min_msec", value); }
     public static double PlayoutDelayMaxMsec { get => Native.Get("playout_delay_max_msec").As<double>(); set => Native.Set("playout_delay_max_msec", value); }
     public static double PredictionMaxMsec { get => Native.Get("prediction_max_msec").As<double>(); set => Native.Set("prediction_max_msec", value); }
@@ -215,6 +227,7 @@ public static class SyncedSession
     public static bool ReplayPaused { get => Native.Get("replay_paused").As<bool>(); set => Native.Set("replay_paused", value); }
     public static double ReplaySpeed { get => Native.Get("replay_speed").As<double>(); set => Native.Set("replay_speed", value); }
     public static void BlockVoice(long playerId, bool blocked = true) => Native.Call("block_voice", playerId, blocked);
+    public static Error ChangeLevel(string scenePath) => Native.Call("change_level", scenePath).As<Error>();
     public static Signal ChangeRoom(string room, Array carriedNodes = null, Dictionary options = null) => Native.Call("change_room", room, carriedNodes ?? new(), options ?? new()).As<Signal>();
     public static void ClearCache() => Native.Call("clear_cache");
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
@@ -229,6 +242,7 @@ public static class SyncedSession
     public static Node GetNodeById(long id) => Native.Call("get_node_by_id", id).As<Node>();
     public static long GetPlayerId() => Native.Call("get_player_id").As<long>();
     public static string GetPlayerIdentity(long playerId = 0) => Native.Call("get_player_identity", playerId).As<string>();
+    public static string GetPlayerLevel(long playerId = 0) => Native.Call("get_player_level", playerId).As<string>();
     public static string[] GetPlayerRoles(long playerId = 0) => Native.Call("get_player_roles", playerId).As<string[]>();
     public static long GetPlayerTeam(long playerId = 0) => Native.Call("get_player_team", playerId).As<long>();
     public static Dictionary GetPlayers() => Native.Call("get_players").As<Dictionary>();
@@ -244,6 +258,7 @@ public static class SyncedSession
     public static SyncedSession.State GetState() => Native.Call("get_state").As<SyncedSession.State>();
     public static Dictionary GetStats() => Native.Call("get_stats").As<Dictionary>();
     public static string GetTransport() => Native.Call("get_transport").As<string>();
+    public static string GetVerificationCode() => Native.Call("get_verification_code").As<string>();
     public static bool HasReturned() => Native.Call("has_returned").As<bool>();
     public static Error Host(Dictionary options = null) => Native.Call("host", options ?? new()).As<Error>();
     public static bool IsAway() => Native.Call("is_away").As<bool>();
@@ -251,6 +266,7 @@ public static class SyncedSession
     public static bool IsGameServer() => Native.Call("is_game_server").As<bool>();
     public static bool IsHost() => Native.Call("is_host").As<bool>();
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
+    public static bool IsInSameLevel(long playerId) => Native.Call("is_in_same_level", playerId).As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
     public static bool IsPlayerMuted(long playerId = 0) => Native.Call("is_player_muted", playerId).As<bool>();
     public static bool IsReplaying() => Native.Call("is_replaying").As<bool>();
@@ -298,6 +314,8 @@ public static class SyncedSession
     public static event System.Action<long, byte[], long> MessageReceived { add => Native.Connect("message_received", Callable.From(value)); remove => Native.Disconnect("message_received", Callable.From(value)); }
     public static event System.Action<long> MessagesDropped { add => Native.Connect("messages_dropped", Callable.From(value)); remove => Native.Disconnect("messages_dropped", Callable.From(value)); }
     public static event System.Action<long, long> PlayerTeamChanged { add => Native.Connect("player_team_changed", Callable.From(value)); remove => Native.Disconnect("player_team_changed", Callable.From(value)); }
+    public static event System.Action<long, string> PlayerLevelChanged { add => Native.Connect("player_level_changed", Callable.From(value)); remove => Native.Disconnect("player_level_changed", Callable.From(value)); }
+    public static event System.Action<string, string, string> LevelFailed { add => Native.Connect("level_failed", Callable.From(value)); remove => Native.Disconnect("level_failed", Callable.From(value)); }
     public static event System.Action<long, bool> PlayerMutedChanged { add => Native.Connect("player_muted_changed", Callable.From(value)); remove => Native.Disconnect("player_muted_changed", Callable.From(value)); }
     public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }
@@ -343,6 +361,7 @@ public record SyncedTrajectory(RefCounted Native)
 public record SyncedTransaction(RefCounted Native)
 {
     public SyncedTransaction() : this(ClassDB.Instantiate("SyncedTransaction").As<RefCounted>()) { }
+    public SyncedTransaction AddToProperty(SyncedNode node, string property, Variant value, double sumMin = double.NegativeInfinity, double sumMax = double.PositiveInfinity) => Native.Call("add_to_property", node?.Native, property, value, sumMin, sumMax).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction CallMethod(SyncedNode node, StringName method, Array args = null) => Native.Call("call_method", node?.Native, method, args ?? new()).As<RefCounted>() is { } native ? new(native) : null;
     public long Commit() => Native.Call("commit").As<long>();
     public SyncedTransaction Despawn(SyncedNode node) => Native.Call("despawn", node?.Native).As<RefCounted>() is { } native ? new(native) : null;
@@ -386,5 +405,6 @@ public record SyncedXRTools(Node Native)
     public SyncedXRTools() : this(ClassDB.Instantiate("SyncedXRTools").As<Node>()) { }
     public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
     public string[] HandScenes { get => Native.Get("hand_scenes").As<string[]>(); set => Native.Set("hand_scenes", value); }
+    public string[] HandResources { get => Native.Get("hand_resources").As<string[]>(); set => Native.Set("hand_resources", value); }
     public event System.Action<Node3D, long> PickupDenied { add => Native.Connect("pickup_denied", Callable.From(value)); remove => Native.Disconnect("pickup_denied", Callable.From(value)); }
 }

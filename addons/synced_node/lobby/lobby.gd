@@ -16,12 +16,12 @@ const _Keyboard := preload("keyboard.gd")
 const _PORT_MAPPING := "res://addons/synced_node/port_mapping/port_mapping.gd"
 ## The [member connection_options] that also apply to a game that anyone may have announced. The
 ## token is not among them, because such a host could use it to pose as the player.
-const _DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods"]
+const _DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods", "allow_unverified"]
 const _CODE_LETTERS := "BCDFGHJKLMNPQRSTVWXZ"
 ## What the player reads for each code of [method SyncedSession.get_fault].
 const MESSAGES: Dictionary[String, String] = {
 	"malformed_code": "A code has six letters, and no vowels.",
-	"malformed_url": "Paste the whole invite URL, which starts with synced://.",
+	"malformed_url": "Enter the host's IP address, or paste the whole invite URL.",
 	"cannot_host": "The game cannot be hosted on this device.",
 	"host_has_password": "A hosted game cannot have a password. Clear it, or create a room.",
 	"room_not_found": "No room has this code.",
@@ -83,7 +83,7 @@ func _ready() -> void:
 	SyncedSession.session_lost.connect(_status.set_text.bind("Reconnecting…").unbind(2))
 	SyncedSession.session_resumed.connect(_status.set_text.bind(""))
 	SyncedSession.player_joined.connect(_show_players.unbind(2))
-	SyncedSession.player_left.connect(_show_players.unbind(1))
+	SyncedSession.player_left.connect(_show_players.unbind(1), CONNECT_DEFERRED)
 	SyncedSession.room_list_failed.connect(_show_error)
 	SyncedSession.lan_games_changed.connect(_show_lan_games)
 	_update()
@@ -104,14 +104,14 @@ func refresh() -> void:
 	for part: Control in [%RoomSettings, %Refresh, %QuickMatch]:
 		part.visible = has_rooms
 	_keyboard.visible = has_rooms and show_keyboard
-	_code.placeholder_text = "Code or invite URL" if has_rooms else "Invite URL"
+	_code.placeholder_text = "Code, address or URL" if has_rooms else "Address or invite URL"
 	%HostRow.visible = local_network
 	%Internet.visible = ClassDB.class_exists("UPNP")
 	if %Refresh.disabled or not has_rooms:
 		return
 	%Refresh.disabled = true
 	var options := {}
-	for key: String in ["server_url", "token", "fingerprint", "ca_file", "timeout_msec"]:
+	for key: String in ["server_url", "token", "fingerprint", "ca_file", "allow_unverified", "timeout_msec"]:
 		if connection_options.has(key):
 			options[key] = connection_options[key]
 	var rooms: Array = await SyncedSession.list_rooms(filter, options)
@@ -187,8 +187,8 @@ func _create() -> void:
 
 
 func _join(code: String) -> void:
-	if code.strip_edges().begins_with("synced://"):
-		_connect_directly(code)
+	if "." in code or ":" in code:
+		_connect_directly(code.strip_edges())
 	elif %RoomSettings.visible:
 		_enter(SyncedSession.join_room.bind(code, {password = _password.text}.merged(connection_options)))
 	else:
@@ -289,6 +289,9 @@ func _update() -> void:
 		%RoomCode.text = "%s %s" % [code.left(3), code.right(3)]
 		%RoomCode.visible = not code.is_empty()
 		%Hint.visible = not code.is_empty()
+		var verification := "" if code else SyncedSession.get_verification_code()
+		%Verification.text = tr("Check that everyone sees %s") % verification
+		%Verification.visible = not verification.is_empty()
 		_show_players()
 		if not was_in_room:
 			room_entered.emit(code)

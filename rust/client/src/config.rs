@@ -14,6 +14,12 @@ use crate::limits::{
     BATCH_INTERVAL_MAX, BATCH_INTERVAL_MIN, LIVE_BYTES_PER_SECOND_MAX, REDUNDANCY_MAX,
 };
 
+/// Provides a device key that depends on which server answers.
+pub trait DeviceKeySource: std::fmt::Debug + Send + Sync {
+    /// Returns the key for the server that the session has connected to.
+    fn key(&self) -> Option<DeviceKey>;
+}
+
 /// Configuration of a session.
 #[derive(Debug, Clone)]
 pub struct SessionConfig {

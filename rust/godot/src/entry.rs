@@ -10,7 +10,7 @@ use godot::{
 
 use crate::{
     classes::{debugger, node::SyncedNode, session::SyncedSession, voice::SyncedVoice},
-    engine::game_server,
+    engine::{first_import, game_server},
     session::{network_conditions, room_options},
     tracker::openxr,
 };
@@ -39,6 +39,9 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
             SyncedSession::register_enums();
             SyncedVoice::register_enums();
             game_server::watch_supervisor();
+        }
+        if stage == InitStage::Editor && godot::init::is_editor_hint() {
+            first_import::skip_help_update();
         }
         if stage == InitStage::MainLoop {
             SyncedSession::start_up(SyncedSession::singleton());

@@ -166,6 +166,7 @@ pub use stats::{TransportCounters, TransportStats};
 pub use tls::{
     crypto::crypto_provider,
     fingerprint::{Fingerprint, InvalidFingerprint},
+    first_contact::FirstContact,
     identity::{CERTIFICATE_FILE, KEY_FILE, ServerIdentity},
     served_certificate::ServedCertificate,
     trust::Trust,

@@ -13,6 +13,7 @@ use synced_world::World;
 use super::{Phase, Session};
 use crate::{
     backoff::NextAttempt,
+    config::DeviceKeySource,
     event::{EndReason, SessionEvent},
 };
 
@@ -166,6 +167,11 @@ impl Session {
         }
     }
 
+    /// Asks `source` for the device key of each hello, instead of sending the configured one.
+    pub fn identify_by(&mut self, source: Box<dyn DeviceKeySource>) {
+        self.device_key = Some(source);
+    }
+
     pub(super) fn connection(&self) -> Option<ConnectionId> {
         match &self.phase {
             Phase::Connecting { connection }
@@ -192,7 +198,10 @@ impl Session {
                 .or(self.config.host_token)
                 .map(|token| Resume { token, cursor }),
             token: self.config.token.clone(),
-            device: self.config.device,
+            device: self
+                .device_key
+                .as_ref()
+                .map_or(self.config.device, |source| source.key()),
             seen: self.seen(),
             room: self.room.request(),
         }

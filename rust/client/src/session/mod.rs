@@ -55,7 +55,7 @@ use crate::{
     clock::ClockSync,
     cluster_view::ClusterView,
     command::SessionCommand,
-    config::SessionConfig,
+    config::{DeviceKeySource, SessionConfig},
     connections::Connections,
     downstream::Downstream,
     event::{EndReason, SessionEvent},
@@ -83,6 +83,7 @@ pub const STATS_INTERVAL: Micros = Micros::from_secs(1);
 #[derive(Debug)]
 pub struct Session {
     config: SessionConfig,
+    device_key: Option<Box<dyn DeviceKeySource>>,
     key: JoinKey,
     room: RoomChoice,
     phase: Phase,
@@ -206,6 +207,7 @@ impl Session {
             observers: ObserverReports::new(config.observers),
             units: CachedUnits::new(config.cache_bytes, seed),
             config,
+            device_key: None,
             key,
             phase: Phase::Waiting {
                 until: Micros::ZERO,

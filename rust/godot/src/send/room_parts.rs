@@ -83,6 +83,15 @@ impl RoomParts {
         session: &SessionHandle,
         proposal: &mut Proposal,
     ) -> Result<(), String> {
+        if self.parts.iter().any(|part| !part.password.0.is_empty()) {
+            session.with(|state| {
+                let threads = state.connection.threads();
+                threads.map_or(Ok(()), |it| it.route().check_secret("a password"))
+            })?;
+        }
+        for operation in self.parts.iter_mut().flat_map(|it| &mut it.operations) {
+            operation.path = session.with(|state| state.roots.to_session(&operation.path));
+        }
         let mut labels: Vec<_> = self.parts.iter().map(label).collect();
         let (mut all_moved, mut writes) = (BTreeSet::new(), Vec::new());
         for (index, node, parent) in self.transfers {
@@ -111,6 +120,7 @@ impl RoomParts {
                 .transfers
                 .push(format!("transfer of {path} to {}", transfer.parent));
             proposal.changes.push(OptimisticChange::Step(transfer.node));
+            transfer.parent = session.with(|state| state.roots.to_session(&transfer.parent));
             self.parts[index].transfers.push(transfer);
         }
         let steps = &mut proposal.transaction.steps;
@@ -176,7 +186,7 @@ fn scene_transfer(
         )?),
         _ => parent,
     };
-    let spawner_path = hierarchy::path_from_root(&spawner);
+    let spawner_path = state.roots.to_session(&hierarchy::path_from_root(&spawner));
     let spawner_scene = spawner_path
         .split('/')
         .next()

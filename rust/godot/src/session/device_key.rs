@@ -14,8 +14,9 @@ use std::{
 
 use godot::prelude::*;
 use ring::hmac;
+use synced_client::config::DeviceKeySource;
 use synced_protocol::message::DeviceKey;
-use synced_transport::{ServerAddress, Trust};
+use synced_transport::{FirstContact, ServerAddress, Trust};
 
 use super::options::Options;
 use crate::state::server_name;
@@ -29,7 +30,7 @@ const SLOTS_MAX: u32 = 1_024;
 static SLOT: OnceLock<(u32, File)> = OnceLock::new();
 
 /// Returns the key of the profile that the option `identity` selects. It must pass through
-/// [`for_server`] before it is sent. If `folder` is unusable, warns and returns `None`.
+/// [`ServerKey`] before it is sent. If `folder` is unusable, warns and returns `None`.
 ///
 /// # Errors
 /// Returns a message if the option has the wrong type.
@@ -54,13 +55,20 @@ pub(crate) fn of_profile(options: &Options, folder: &Path) -> Result<Option<Devi
     Ok(key.ok())
 }
 
-/// Derives the key for one server.
-pub(crate) fn for_server(
-    DeviceKey(key): DeviceKey,
-    address: &ServerAddress,
-    trust: &Trust,
-) -> DeviceKey {
-    derive(&key, &server_name(address, trust))
+/// Derives the key for one server from that of a profile.
+#[derive(Debug)]
+pub(super) struct ServerKey {
+    pub profile: DeviceKey,
+    pub address: ServerAddress,
+    pub trust: Trust,
+    pub contact: FirstContact,
+}
+
+impl DeviceKeySource for ServerKey {
+    fn key(&self) -> Option<DeviceKey> {
+        let name = server_name(&self.address, &self.trust, &self.contact)?;
+        Some(derive(&self.profile.0, &name))
+    }
 }
 
 fn load(folder: &Path, name: &str) -> io::Result<DeviceKey> {
@@ -139,8 +147,15 @@ mod tests {
 
     #[test]
     fn a_server_cannot_obtain_the_key_for_another_server() {
-        let key =
-            |url: &str| for_server(DeviceKey([7; 16]), &url.parse().unwrap(), &Trust::default());
+        let key = |url: &str| {
+            let source = ServerKey {
+                profile: DeviceKey([7; 16]),
+                address: url.parse().unwrap(),
+                trust: Trust::default(),
+                contact: FirstContact::default(),
+            };
+            source.key().unwrap()
+        };
         let pinned = |hosts: &str, pin: &str| key(&format!("{hosts}#sha256={}", pin.repeat(64)));
         assert_eq!(key("a.example,b.example"), key("B.example:1,a.example"));
         assert_ne!(key("a.example"), key("a.example,evil.example"));

@@ -1,7 +1,7 @@
 //! Starts the client thread, and the server thread if this game hosts.
 
 use std::{
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     path::Path,
     time::Duration,
 };
@@ -22,18 +22,20 @@ use synced_server_core::{
     write_snapshot,
 };
 use synced_transport::{
-    AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, NetworkConditioner,
-    ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity, TransportError, Trust,
-    UdpHistory, Waker, clock,
+    AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, FirstContact,
+    NetworkConditioner, ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity,
+    TransportError, Trust, UdpHistory, Waker, clock,
     lan::{Announcement, Announcer},
     reachable_ip,
 };
 use synced_world::World;
 
-use super::{device_key, mods::GameMods, room_cache::RoomFiles, saved_world, server_log};
+use super::{
+    device_key::ServerKey, mods::GameMods, room_cache::RoomFiles, saved_world, server_log,
+};
 use crate::{
     engine::heap::MemoryAccount,
-    state::{HostedWorld, LocalSession, NetworkThreads, Route, SeenTimes, server_name},
+    state::{HostedWorld, LocalSession, NetworkThreads, Route, SeenTimes},
 };
 
 /// Why a session could not start.
@@ -62,6 +64,9 @@ impl From<TransportError> for StartFault {
     }
 }
 
+/// The most players that a hosting game can admit, including its own.
+pub(crate) const HOSTED_PLAYERS_MAX: u64 = 1_024;
+
 /// The options of a hosting game.
 pub(crate) struct HostOptions {
     pub listen: SocketAddr,
@@ -85,15 +90,22 @@ pub(crate) struct HostOptions {
 }
 
 /// Starts a client. Does not wait for the connection.
-pub(crate) fn connect(route: Route, seen: &SeenTimes) -> Result<NetworkThreads, StartFault> {
+pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThreads, StartFault> {
+    if route.has_secret() {
+        route.trust.require_verification();
+    }
     let predicted = GameMods::load(&route.mods)?.into_prediction();
     let mut session = route.config.clone();
     session.seen = seen.of(&route);
-    session.device = session
-        .device
-        .map(|key| device_key::for_server(key, &route.address, &route.trust));
+    let device = session.device.take().map(|profile| ServerKey {
+        profile,
+        address: route.address.clone(),
+        trust: route.trust.clone(),
+        contact: route.contact.clone(),
+    });
     let mut config = ClientEndpointConfig::new(route.address.clone());
     config.trust = route.trust.clone();
+    config.contact = route.contact.clone();
     config.connect_timeout = route.timeout;
     config.conditioner = route.conditioner.clone();
     config.udp_history = route.udp_history.clone();
@@ -107,6 +119,9 @@ pub(crate) fn connect(route: Route, seen: &SeenTimes) -> Result<NetworkThreads, 
         None => MemoryAccount::open(),
     };
     session.limit_memory_by(Box::new(memory));
+    if let Some(device) = device {
+        session.identify_by(Box::new(device));
+    }
     if let Some(rules) = predicted {
         session.predict_by(rules);
     }
@@ -114,8 +129,8 @@ pub(crate) fn connect(route: Route, seen: &SeenTimes) -> Result<NetworkThreads, 
         .cache_dir
         .clone()
         .filter(|_| route.config.cache_bytes > 0)
+        && let Some(server) = route.server_name()
     {
-        let server = server_name(&route.address, &route.trust);
         session.cache_in(Box::new(RoomFiles::new(
             folder,
             route.config.cache_bytes,
@@ -138,6 +153,9 @@ pub(crate) fn list_rooms(
 ) -> Result<DriverHandle<RoomBrowser>, TransportError> {
     let mut config = ClientEndpointConfig::new(address);
     config.trust = trust;
+    if !query.token.0.is_empty() {
+        config.trust.require_verification();
+    }
     config.connect_timeout = timeout;
     config.udp_history = udp_history;
     // As in a session, connecting and answering each get the timeout.
@@ -197,10 +215,12 @@ fn embedded_server(
         .as_ref()
         .map(|path| saved_world::load(path, &game))
         .transpose()?;
+    let is_loaded = saved.is_some();
     let despawned = saved.iter().flat_map(World::despawned).collect();
     let host_token = ResumeToken(random()?);
     let mut config = server_config(&session.game, &options);
     config.host_token = Some(host_token);
+    config.waits_for_host = true;
     // The server keeps its own maximum age, or the host's changes would wait twice.
     config.push.local_delta_max_count = session.live.push.local_delta_max_count;
     config.push.global_data_update_interval = session.live.push.global_data_update_interval;
@@ -214,7 +234,14 @@ fn embedded_server(
         server.follow_scenes(&session.game, scenes);
     }
     server.restrict_spawners(options.spawner_policies);
-    Ok((server, HostedWorld { game, despawned }))
+    Ok((
+        server,
+        HostedWorld {
+            game,
+            is_loaded,
+            despawned,
+        },
+    ))
 }
 
 /// Like [`host`], but joins the existing server if the port is in use.
@@ -245,6 +272,11 @@ fn near_route(
     config: SessionConfig,
 ) -> Route {
     Route {
+        // A host can show its verification code at once.
+        contact: address
+            .fingerprint()
+            .map(FirstContact::known)
+            .unwrap_or_default(),
         address,
         trust: Trust::default(),
         timeout: CONNECT_TIME_MAX,
@@ -286,12 +318,13 @@ fn address(ip: IpAddr, port: u16) -> Result<ServerAddress, StartFault> {
         .map_err(|fault: AddressError| StartFault::Other(fault.to_string()))
 }
 
-/// The address at which a client in this process reaches the server.
+/// The address at which a client in this process reaches the server. `::` also accepts IPv4, and
+/// can be bound on a machine that lacks `::1`.
 const fn loopback(listen: IpAddr) -> IpAddr {
-    match listen {
-        IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
-        IpAddr::V6(ip) if ip.is_unspecified() => IpAddr::V6(Ipv6Addr::LOCALHOST),
-        ip => ip,
+    if listen.is_unspecified() {
+        IpAddr::V4(Ipv4Addr::LOCALHOST)
+    } else {
+        listen
     }
 }
 

@@ -79,6 +79,9 @@ fn start(
     );
     let invitation = deployment.invitation(players)?;
     let announcer = announcement::start(settings, &config.certificate, local, &invitation)?;
+    if let (Certificate::Own, Some(pin)) = (&config.certificate, invitation.fingerprint()) {
+        tracing::info!("the verification code is {}", pin.verification_code());
+    }
     let url = game_server_url(&config, players, &invitation);
     let invitation = invitation.with_tcp(settings.tcp.route(local, players.tcp_addr()));
     if let Some(tcp) = players.tcp_addr() {

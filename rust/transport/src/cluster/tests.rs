@@ -294,3 +294,17 @@ fn certificates_of_other_clusters_are_rejected() {
         Ok(())
     );
 }
+
+#[test]
+fn a_first_contact_covers_its_cluster_but_no_server_that_only_shows_the_authority() {
+    let (ours, theirs) = (authority("ours"), authority("ours"));
+    let contact = crate::FirstContact::default();
+    let meet = |issued: IssuedCertificate| {
+        let identity = ServerIdentity::from_pem(&issued.certificates_pem, &issued.key_pem).unwrap();
+        contact.meet(&identity.certified_key().cert)
+    };
+    assert!(meet(server(&ours)));
+    assert!(!meet(server(&theirs)));
+    assert!(!meet(with_authority(&server(&theirs), &ours)));
+    assert!(meet(server(&ours)));
+}

@@ -49,7 +49,8 @@ impl ClientEndpoint {
     /// # Errors
     /// Returns [`TransportError::System`] if the system's root certificates cannot be used.
     pub fn quic_config(&self, server: IpAddr) -> Result<quinn::ClientConfig, TransportError> {
-        self.connector.quic_config(server).map(|(config, _)| config)
+        let (config, _) = self.connector.quic_config(&server.to_string(), server)?;
+        Ok(config)
     }
 
     /// Drives `logic` until it finishes or `stop` is signalled, then returns the logic. Must be

@@ -9,8 +9,11 @@ use std::{
 };
 
 use crate::{
-    address::server_address::ServerAddress, conditioner::control::NetworkConditioner, limits,
-    socket::simulated::PacketNetwork, tls::trust::Trust,
+    address::server_address::ServerAddress,
+    conditioner::control::NetworkConditioner,
+    limits,
+    socket::simulated::PacketNetwork,
+    tls::{first_contact::FirstContact, trust::Trust},
 };
 
 /// The configuration of a client endpoint.
@@ -21,6 +24,8 @@ pub struct ClientEndpointConfig {
     pub server: ServerAddress,
     /// The server certificates to accept.
     pub trust: Trust,
+    /// Records the first server. Share this between endpoints that must reach the same one.
+    pub contact: FirstContact,
     /// How long one [`Output::Connect`](synced_protocol::link::Output::Connect) may take.
     pub connect_timeout: Duration,
     /// Whether to use generic segmentation offload (GSO). Disable it to see individual packets in a
@@ -42,6 +47,7 @@ impl ClientEndpointConfig {
         Self {
             server,
             trust: Trust::default(),
+            contact: FirstContact::default(),
             connect_timeout: limits::CONNECT_TIMEOUT,
             segmentation_offload: true,
             network: None,

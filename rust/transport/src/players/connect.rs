@@ -11,7 +11,8 @@ use std::{
     },
 };
 
-use quinn::{ConnectionError, Endpoint};
+use quinn::{Connection, ConnectionError, Endpoint};
+use rustls::pki_types::CertificateDer;
 use synced_protocol::{
     internal_error,
     link::{CloseReason, Target},
@@ -75,9 +76,10 @@ impl Connector {
     /// root certificates.
     pub(crate) fn quic_config(
         &self,
+        host: &str,
         server: IpAddr,
     ) -> Result<(quinn::ClientConfig, Arc<TrustVerifier>), TransportError> {
-        let verifier = self.policy.verifier(server)?;
+        let verifier = self.policy.for_host(host).verifier(server)?;
         let config =
             quic_config::client_config(verifier.clone(), self.config.segmentation_offload)?;
         Ok((config, verifier))
@@ -180,8 +182,8 @@ impl Connector {
     ) -> Result<EstablishedConnection, ConnectFailure> {
         let impossible =
             |error: &dyn fmt::Display| ConnectFailure::Impossible(format!("{address}: {error}"));
-        let connector = self.clone();
-        let (config, verifier) = spawn_blocking(move || connector.quic_config(address.ip()))
+        let (connector, name) = (self.clone(), host.to_owned());
+        let (config, verifier) = spawn_blocking(move || connector.quic_config(&name, address.ip()))
             .await
             .map_err(|error| impossible(&error))?
             .map_err(|error| impossible(&error))?;
@@ -196,6 +198,7 @@ impl Connector {
             .map_err(|error| connect_failure(address, error, &verifier))?;
         quic::require_datagrams(&connection)
             .map_err(|reason| ConnectFailure::Unreachable(format!("{address}: {reason}")))?;
+        self.check_contact(&connection, address)?;
         let is_tunneled = socket.map(|socket| socket.allow_migration(connection.clone()));
         Ok(EstablishedConnection {
             connection,
@@ -204,6 +207,26 @@ impl Connector {
             slot: None,
             is_tunneled,
         })
+    }
+
+    /// Every connection passes this before the logic can send on it, whether it is a reconnection,
+    /// a referral, a standby or a tunnel.
+    fn check_contact(
+        &self,
+        connection: &Connection,
+        address: SocketAddr,
+    ) -> Result<(), ConnectFailure> {
+        let is_first = connection
+            .peer_identity()
+            .and_then(|chain| chain.downcast::<Vec<CertificateDer<'static>>>().ok())
+            .is_some_and(|chain| self.config.contact.meet(&chain));
+        if is_first || !matches!(self.policy, TrustPolicy::FirstUse(_)) {
+            return Ok(());
+        }
+        Err(ConnectFailure::Untrusted(format!(
+            "{address}: this is not the server that the session began with; join again, and \
+             compare the verification codes"
+        )))
     }
 
     /// Each attempt uses a new socket, because the machine's network may have changed.

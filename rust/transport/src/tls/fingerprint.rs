@@ -1,10 +1,14 @@
 //! Certificate fingerprints.
 
-use std::{fmt, str::FromStr};
+use std::{fmt, num::NonZeroU32, str::FromStr};
 
-use ring::digest;
+use ring::{digest, pbkdf2};
 
 const BYTES: usize = digest::SHA256_OUTPUT_LEN;
+/// Crockford's Base32, which has no two characters that look alike.
+const CODE_ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+const CODE_CHARACTERS: usize = 12;
+const CODE_ROUNDS: NonZeroU32 = NonZeroU32::new(1 << 14).unwrap();
 
 /// SHA-256 of a certificate in DER form, written as 64 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -17,6 +21,18 @@ impl Fingerprint {
         let mut bytes = [0; BYTES];
         bytes.copy_from_slice(digest::digest(&digest::SHA256, certificate_der).as_ref());
         Self(bytes)
+    }
+
+    /// A short form for people to compare, such as `7KQ2-M9XD-40TB`. It takes some milliseconds on
+    /// purpose: finding another certificate with the same code costs about 2^75 hashes.
+    #[must_use]
+    pub fn verification_code(&self) -> String {
+        let (algorithm, salt) = (pbkdf2::PBKDF2_HMAC_SHA256, b"synced verification code");
+        let mut code = [0; CODE_CHARACTERS];
+        pbkdf2::derive(algorithm, CODE_ROUNDS, salt, &self.0, &mut code);
+        let code = code.map(|byte| CODE_ALPHABET[usize::from(byte) % CODE_ALPHABET.len()]);
+        let groups: Vec<_> = code.chunks(4).map(String::from_utf8_lossy).collect();
+        groups.join("-")
     }
 }
 
@@ -72,6 +88,13 @@ mod tests {
             Fingerprint::of(b"abc").to_string(),
             "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
         );
+    }
+
+    /// The expected code was computed with Python's `hashlib`.
+    #[test]
+    fn the_verification_code_is_a_stretched_hash() {
+        let code = Fingerprint::of(b"abc").verification_code();
+        assert_eq!(code, "7QAP-T5XP-FT13");
     }
 
     #[test]

@@ -20,7 +20,10 @@ use super::{
     identity,
     server_verifier::{CertificatePolicy, ServerVerifier},
 };
-use crate::error::TransportError;
+use crate::{
+    address::{scope::Scope, server_address::ServerAddress},
+    error::TransportError,
+};
 
 /// The server certificates that a client accepts. A fingerprint in the server address takes
 /// precedence.
@@ -38,10 +41,45 @@ pub enum Trust {
     /// Accepts certificates that match the server's name and chain to one of the system's trusted
     /// roots.
     SystemRoots,
-    /// Accepts any certificate from a loopback address, so that local development needs no
-    /// configuration. Other servers are verified as with [`SystemRoots`](Self::SystemRoots).
+    /// Accepts any certificate from a loopback address or `localhost`, so that local development
+    /// needs no configuration. Other servers are verified as with
+    /// [`SystemRoots`](Self::SystemRoots).
     #[default]
     LoopbackOrSystem,
+    /// Accepts any certificate at the [first contact](crate::FirstContact), and then only that
+    /// server or its cluster. The server is not verified, so it must receive no secret that is of
+    /// use elsewhere.
+    FirstUse {
+        /// Whether this applies to a public IP address, which otherwise needs the system's roots.
+        allows_public: bool,
+    },
+}
+
+impl Trust {
+    /// The trust for an address that comes with no other means of verification: first use on a
+    /// local network, or everywhere with `allows_public`, and otherwise the default.
+    #[must_use]
+    pub fn for_address(address: &ServerAddress, allows_public: bool) -> Self {
+        let scopes = address.hosts().iter().map(|it| Scope::of_host(it.host()));
+        match scopes.max().filter(|_| address.fingerprint().is_none()) {
+            Some(Scope::LocalNetwork) => Self::FirstUse { allows_public },
+            Some(Scope::Internet) if allows_public => Self::FirstUse { allows_public },
+            _ => Self::default(),
+        }
+    }
+
+    /// Whether a server that is accepted has been verified.
+    #[must_use]
+    pub const fn verifies(&self) -> bool {
+        !matches!(self, Self::FirstUse { .. })
+    }
+
+    /// Gives up trust on first use, for a connection that carries a secret.
+    pub fn require_verification(&mut self) {
+        if !self.verifies() {
+            *self = Self::default();
+        }
+    }
 }
 
 /// A [`Trust`] whose files have been loaded.
@@ -51,6 +89,8 @@ pub(crate) enum TrustPolicy {
     Roots(Arc<RootCertStore>),
     System,
     LoopbackOrSystem,
+    /// Any certificate passes the handshake within this scope.
+    FirstUse(Scope),
 }
 
 impl TrustPolicy {
@@ -61,7 +101,20 @@ impl TrustPolicy {
             (None, Trust::Roots(path)) => Self::Roots(read_roots(path)?),
             (None, Trust::SystemRoots) => Self::System,
             (None, Trust::LoopbackOrSystem) => Self::LoopbackOrSystem,
+            (None, Trust::FirstUse { allows_public }) if *allows_public => {
+                Self::FirstUse(Scope::Internet)
+            }
+            (None, Trust::FirstUse { .. }) => Self::FirstUse(Scope::LocalNetwork),
         })
+    }
+
+    /// Returns the policy for the name or address `host`. A forged DNS answer must not pass a
+    /// program on this machine off as a remote server.
+    pub(crate) fn for_host(&self, host: &str) -> &Self {
+        match self {
+            Self::LoopbackOrSystem if Scope::of_host(host) > Scope::Machine => &Self::System,
+            policy => policy,
+        }
     }
 
     /// Returns the verifier for a server at `ip`. May block while reading the system's root
@@ -70,8 +123,9 @@ impl TrustPolicy {
         let accepts = match self {
             Self::Pinned(pin) => AcceptedCertificates::Only(*pin),
             Self::LoopbackOrSystem if ip.to_canonical().is_loopback() => AcceptedCertificates::Any,
+            Self::FirstUse(scope) if Scope::of_ip(ip) <= *scope => AcceptedCertificates::Any,
             Self::Roots(roots) => AcceptedCertificates::chains_to(roots.clone())?,
-            Self::System | Self::LoopbackOrSystem => {
+            Self::System | Self::LoopbackOrSystem | Self::FirstUse(_) => {
                 AcceptedCertificates::chains_to(system_roots())?
             }
         };
@@ -193,7 +247,8 @@ fn advice(presented: Fingerprint, why: &str) -> String {
     format!(
         "{why}; the server's certificate has the SHA-256 fingerprint {presented}. If your server \
          prints the same fingerprint at startup, add \"#sha256={presented}\" to the server \
-         address; otherwise, do not connect"
+         address; otherwise, do not connect. A plain address is enough only on a local network, \
+         and without a token or a password"
     )
 }
 

@@ -87,3 +87,23 @@ fn unreadable_roots_are_an_error_before_anything_is_sent() {
     assert!(matches!(error, TransportError::File { .. }));
     assert!(error.to_string().contains("roots.pem"), "{error}");
 }
+
+#[test]
+fn after_the_first_use_no_other_server_is_accepted() {
+    let [(_first, first), (_other, other)] =
+        [server_config(), server_config()].map(ScriptedEndpoint::server);
+    let mut config = client_config(first);
+    config.trust = Trust::FirstUse {
+        allows_public: false,
+    };
+    let at = |address| {
+        ScriptedEndpoint::client(ClientEndpointConfig {
+            server: client_config(address).server,
+            ..config.clone()
+        })
+    };
+    at(first).connected();
+    let reason = at(other).closed_reason();
+    assert!(matches!(reason, CloseReason::Untrusted(_)), "{reason:?}");
+    at(first).connected();
+}

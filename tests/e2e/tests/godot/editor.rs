@@ -67,3 +67,39 @@ fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
         is_reported.then_some(())
     })
 }
+
+/// The engine's fault needs its cache of the help, which the first of the two imports writes.
+#[test]
+fn the_first_headless_import_of_a_project_succeeds() -> Outcome {
+    let folder = folder::fresh("editor-first-import")?;
+    let launcher = std::env::var_os(LAUNCHER_VARIABLE)
+        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
+    for name in ["first", "second"] {
+        let project = folder.join(name);
+        let addon = project.join("addons/synced_node");
+        folder::make(&addon)?;
+        let failed = || Failure::of(format!("cannot create {}", project.display()));
+        // The less there is to import, the earlier the editor exits.
+        for part in ["bin", "icons", "synced_node.gdextension"] {
+            let source = folder::repository().join("addons/synced_node").join(part);
+            symlink(source, addon.join(part)).map_err(failed())?;
+        }
+        let settings = "config_version=5\n[application]\nrun/main_scene=\"uid://bmain\"\n";
+        let scene = "[gd_scene format=3 uid=\"uid://bmain\"]\n[node name=\"A\" type=\"Node\"]\n";
+        fs::write(project.join("project.godot"), settings).map_err(failed())?;
+        fs::write(project.join("main.tscn"), scene).map_err(failed())?;
+        let mut command = Command::new(&launcher);
+        command
+            .args(["--headless", "--import", "--path"])
+            .arg(&project)
+            .env("XDG_CONFIG_HOME", folder.join("config"))
+            .env("XDG_CACHE_HOME", folder.join("cache"));
+        let log = project.with_extension("log");
+        let mut editor = Process::spawn("the import", &mut command, &log)?;
+        let status = editor.wait(EDITOR_TIME_MAX)?;
+        let faults = godot_log::faults(&editor.output(), &[]);
+        assert!(status.success(), "{status}: {}", editor.output());
+        assert!(faults.is_empty(), "{faults:?}");
+    }
+    Ok(())
+}

@@ -100,6 +100,77 @@ fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome 
 }
 
 #[test]
+fn a_typed_address_joins_without_secrets_and_the_code_reveals_an_impostor() -> Outcome {
+    const SHOWN: &str = "world.part(\"Verification\").text";
+    const IDENTITY: &str = "SyncedSession.get_player_identity(SyncedSession.get_player_id())";
+    const IS_OFFLINE: &str = "SyncedSession.get_state() == SyncedSession.STATE_OFFLINE";
+    let (folder, lan) = (folder::fresh("local-network-typed")?, Lan::new(2)?);
+    let [mut ann, mut ben] = players(&lan, &folder, ["ann", "ben"], "lobby")?;
+    let address = lan.address(1).to_string();
+    lan.configure(1, "ip", &format!("address add {PUBLIC}/32 dev lo"))?;
+    lan.configure(2, "ip", &format!("route add {PUBLIC} via {address}"))?;
+    let visit = |ben: &mut Player, join: &str| {
+        ben.run(join)?;
+        ben.until("world.part(\"Verification\").is_visible_in_tree()")?;
+        let seen: (String, String) = ben.get(&format!("[{SHOWN}, {IDENTITY}]"))?;
+        ben.run("SyncedSession.leave()")?;
+        ben.until(IS_OFFLINE)?;
+        Ok::<_, Failure>(seen)
+    };
+    let connect = |arguments: String| format!("SyncedSession.connect_to_server({arguments})");
+    ann.run("await world.click([\"Host\"])")?;
+    ben.run(&format!(
+        "await world.click([\"Code\"])\nworld.type({address:?})"
+    ))?;
+    let typed = "await world.click([\"Join\"])";
+    let real = visit(&mut ben, typed)?;
+    assert_eq!(real.0, ann.get::<String>(SHOWN)?);
+    let invite: String = ann.get("SyncedSession.get_invite_url()")?;
+    for arguments in [
+        format!("{invite:?}"),
+        format!("\"{PUBLIC}\", {{allow_unverified = true}}"),
+    ] {
+        assert_eq!(visit(&mut ben, &connect(arguments))?, real);
+    }
+
+    for refused in [
+        connect(format!("\"{PUBLIC}\"")),
+        connect(format!(
+            "{address:?}, {{token = \"a\", allow_unverified = true}}"
+        )),
+        format!("SyncedSession.create_room({{server_url = {address:?}, password = \"a\"}})"),
+    ] {
+        ben.run(&refused)?;
+        ben.until(IS_OFFLINE)?;
+        assert_eq!(ben.get::<String>("SyncedSession.get_fault()")?, "untrusted");
+    }
+    ben.run(&format!(
+        "world.part(\"Status\").text = \"\"\n\
+         await SyncedSession.list_rooms({{}}, {{server_url = {address:?}, token = \"a\"}})"
+    ))?;
+    ben.until("\"not trusted\" in world.part(\"Status\").text")?;
+
+    // Another certificate at the same address.
+    ann.run("SyncedSession.leave()")?;
+    ann.until(IS_OFFLINE)?;
+    ann.run(
+        r#"for file in ["cert.pem", "key.pem"]:
+	DirAccess.remove_absolute("user://synced_node/" + file)
+await world.click(["Host"])"#,
+    )?;
+    let impostor = visit(&mut ben, typed)?;
+    assert!(impostor.0 != real.0 && impostor.1 != real.1, "{real:?}");
+    ben.run(typed)?;
+    ben.until("SyncedSession.is_joined()")?;
+    ben.run(
+        r#"SyncedSession.set_token("a")
+await SyncedSession.change_room("vault", [], {password = "a"})"#,
+    )?;
+    ben.quit_expecting(&["a token is not sent", "a password is not sent"])?;
+    ann.quit()
+}
+
+#[test]
 fn forged_announcements_are_filtered_bounded_and_pinned() -> Outcome {
     let (folder, lan) = (folder::fresh("local-network-forged")?, Lan::new(2)?);
     let [mut ann, mut eve] = players(&lan, &folder, ["ann", "eve"], "lobby")?;

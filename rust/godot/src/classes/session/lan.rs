@@ -55,4 +55,19 @@ impl SyncedSession {
     fn get_lan_games(&self) -> Array<VarDictionary> {
         self.features.lan.borrow().games()
     }
+
+    /// Returns a code such as `7KQ2-M9XD-40TB`, which is derived from the certificate of the
+    /// session's server. If a guest sees the same code as the host, nobody is between them. Show it
+    /// in both games after joining by a plain address. Sending it through the session proves
+    /// nothing.
+    ///
+    /// Empty without a server, and for a guest until it has connected. The first call in a session
+    /// takes some milliseconds.
+    #[func]
+    fn get_verification_code(&self) -> GString {
+        let state = self.state.borrow();
+        let threads = state.connection.threads();
+        let code = threads.and_then(|threads| threads.route().contact.verification_code());
+        code.unwrap_or_default().into()
+    }
 }

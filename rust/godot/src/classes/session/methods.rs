@@ -24,7 +24,7 @@ use crate::{
         options::Options,
         room_cache, saved_world,
     },
-    state::{ChangeStage, Despawned, SessionState},
+    state::{ChangeStage, SessionState},
     tracker,
 };
 
@@ -56,13 +56,17 @@ impl SyncedSession {
     /// because it provides the addresses of the others.
     ///
     /// Options: `player_name`; `token`: identifies this player to a server that requires signed
-    /// tokens; `fingerprint` or `ca_file`: the certificate to trust (without either, a server on
-    /// this machine is trusted, and any other server needs a certificate that the system trusts);
+    /// tokens; `fingerprint` or `ca_file`: the certificate to trust;
     /// `timeout_msec` (`5000`); `retry` (`false`): whether to keep trying, with increasing delays,
     /// while the server is unreachable; `reconnect_msec`: how long to try to reconnect after losing
     /// the connection (`60000`, or `1500` if a player hosts the session, because a host is not
     /// restarted); `mods`: the mods that the server runs, as in [method host], so that their
     /// rejections and changes are predicted in the next frame instead of after a round trip.
+    ///
+    /// Without a fingerprint or `ca_file`, a server on this machine is trusted, and a server on a
+    /// local network is accepted unverified (see [method get_verification_code]). Any other server
+    /// needs a certificate that the system trusts, or the option `allow_unverified` (`false`). With
+    /// a token or a password, an unverified server is always refused as `untrusted`.
     ///
     /// The option `identity` applies to a player without a token (see
     /// [method get_player_identity]). With `true`, the default, each running instance of the game
@@ -72,7 +76,7 @@ impl SyncedSession {
     /// Returns [constant OK] immediately if the attempt has started. [signal session_joined] or
     /// [signal session_failed] is emitted later.
     #[func(gd_self)]
-    fn connect_to_server(
+    pub(in crate::classes) fn connect_to_server(
         this: Gd<Self>,
         url: GString,
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
@@ -112,7 +116,7 @@ impl SyncedSession {
     /// Returns [constant ERR_ALREADY_IN_USE] if the port is in use. No signal is emitted in that
     /// case.
     #[func(gd_self)]
-    fn host(
+    pub(in crate::classes) fn host(
         this: Gd<Self>,
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
     ) -> Error {
@@ -217,18 +221,18 @@ impl SyncedSession {
         }
     }
 
-    /// Leaves the session. Spawned nodes are removed, and the scene's own nodes remain.
+    /// Leaves the session. Spawned nodes are removed, and the scene's own nodes return to their
+    /// state from before the session, unless they have [member SyncedNode.carry_over].
     /// [signal session_left] is emitted afterwards. Also cancels [method change_room].
     ///
     /// Without a session, removes the spawned nodes and clears all ownership, and does not emit
     /// [signal session_left].
     #[func(gd_self)]
-    fn leave(_this: Gd<Self>) {
+    pub(in crate::classes) fn leave(_this: Gd<Self>) {
         let session = context::session();
+        session.with(|state| state.authored.abandon());
         if session.with(|state| state.connection.is_implicit()) {
-            return session
-                .with(|state| Remains::of(state, Despawned::StayGone))
-                .clear(&session);
+            return session.with(Remains::of).clear(&session);
         }
         written::flush(&context::session(), None);
         context::session().with(|state| {
@@ -243,6 +247,8 @@ impl SyncedSession {
     pub(crate) fn shut_down(mut this: Gd<Self>) {
         monitors::remove();
         disconnect_all(&mut this);
+        // A lambda must be freed before its script language.
+        this.set("level_loader", &Callable::invalid().to_variant());
         let features = context::features();
         features
             .device_events
@@ -292,7 +298,7 @@ pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<Ho
             RECONNECT_MSEC,
             0..=3_600_000,
         )?),
-        players_max: options.integer("players_max", 64, 1..=1_024)? as u32,
+        players_max: options.integer("players_max", 64, 1..=network::HOSTED_PLAYERS_MAX)? as u32,
         player_bandwidth: options.integer(
             "player_bandwidth",
             synced_server_core::config::PLAYER_BANDWIDTH.into(),

@@ -33,11 +33,12 @@ const ROOM_OPTIONS: [&str; 8] = [
     "replicas",
     "properties",
 ];
-const LIST_OPTIONS: [&str; 5] = [
+const LIST_OPTIONS: [&str; 6] = [
     "server_url",
     "token",
     "fingerprint",
     "ca_file",
+    "allow_unverified",
     "timeout_msec",
 ];
 
@@ -112,7 +113,7 @@ impl SyncedSession {
     /// The options and the result are the same as for [method create_room], without `name`. Only
     /// `password` also applies to a room that exists.
     #[func(gd_self)]
-    fn join_or_create_room(
+    pub(in crate::classes) fn join_or_create_room(
         this: Gd<Self>,
         name: GString,
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
@@ -158,8 +159,8 @@ impl SyncedSession {
     /// ```
     /// Filter: `name`: text that the name must contain; `region`; `properties`: values that the
     /// room must have, with the same types; `has_space` (`false`): whether to leave out full rooms.
-    /// Options: `server_url`, and `token`, `fingerprint`, `ca_file` and `timeout_msec` as for
-    /// [method connect_to_server].
+    /// Options: `server_url`, and `token`, `fingerprint`, `ca_file`, `allow_unverified` and
+    /// `timeout_msec` as for [method connect_to_server].
     ///
     /// On failure, [signal room_list_failed] is emitted and the result is empty. An invalid filter
     /// or option also prints an error.
@@ -257,9 +258,18 @@ impl SyncedSession {
 
     /// Replaces this session's token with a renewed one. Other rooms check the token in each
     /// transaction and each [method change_room], so renew it before it expires. Does nothing
-    /// without a session.
+    /// without a session, and prints an error if the server is not verified.
     #[func]
     fn set_token(&self, token: GString) {
+        let checked = self.state.with(|state| {
+            let next = state.room_requests.change().map(|it| it.route());
+            let route = next.or(state.connection.threads().map(|it| it.route()));
+            route.map_or(Ok(()), |route| route.check_secret("a token"))
+        });
+        if let Err(message) = checked {
+            godot_error!("SyncedSession.set_token: {message}");
+            return;
+        }
         let token = SignedToken(token.to_string().trim().to_owned());
         self.state.with(|state| {
             if let Some(change) = state.room_requests.change_mut() {
@@ -275,7 +285,7 @@ impl SyncedSession {
     /// in a server's default room.
     #[func]
     fn get_room_code(&self) -> GString {
-        room::code(self.state.borrow().connection.room())
+        room::code(self.state.borrow().connection.shown_room())
     }
 
     /// Returns this player's room, with the keys `code`, `name`, `public`, `has_password`,
@@ -284,7 +294,7 @@ impl SyncedSession {
     #[func]
     fn get_room_info(&self) -> VarDictionary {
         let state = self.state.borrow();
-        let Some(mut info) = state.connection.room().cloned() else {
+        let Some(mut info) = state.connection.shown_room().cloned() else {
             return VarDictionary::new();
         };
         info.players = state.roster.listed_players().count() as u32;
@@ -347,9 +357,10 @@ impl SyncedSession {
             filter: room_options::filter(filter)?,
         };
         let address = start::address(&room_options::server_url(&options)?)?;
+        let trust = start::trust(&address, &options)?;
         network::list_rooms(
             address,
-            start::trust(&options)?,
+            trust,
             start::timeout(&options)?,
             self.udp_history.clone(),
             query,

@@ -9,13 +9,14 @@ use synced_protocol::{
     room::RoomRequest,
     time::Micros,
 };
-use synced_transport::{Fingerprint, ServerAddress, Trust};
+use synced_transport::{Fingerprint, FirstContact, ServerAddress, Trust};
 
 use super::SyncedSession;
 use crate::{
     classes::{context, driver},
     engine::game_server,
     receive::lifecycle::Remains,
+    scene::shift,
     session::{
         device_key, monitors,
         network::{self, StartFault},
@@ -23,16 +24,17 @@ use crate::{
         room_cache,
         settings::{StreamProperties, StreamSettings, initial_delay, standby_connections},
     },
-    state::{Despawned, NetworkThreads, Route, SessionLink},
+    state::{NetworkThreads, Route, SessionLink},
 };
 
 /// The options of every method that connects to a server.
-pub(super) const CONNECT_OPTIONS: [&str; 9] = [
+pub(super) const CONNECT_OPTIONS: [&str; 10] = [
     "identity",
     "player_name",
     "token",
     "fingerprint",
     "ca_file",
+    "allow_unverified",
     "timeout_msec",
     "retry",
     "reconnect_msec",
@@ -47,6 +49,7 @@ impl SyncedSession {
         method: &str,
         start: impl FnOnce(&Self, StreamSettings) -> Result<L, StartFault>,
     ) -> Error {
+        shift::follow(&context::session());
         let ticket = game_server::ticket();
         let is_quick = method == "quick_start" && ticket.is_none();
         let (is_offline, is_reopened) = context::session()
@@ -74,10 +77,7 @@ impl SyncedSession {
         match started {
             Ok((link, streams)) => {
                 let (remains, is_hosting) = context::session().with(|state| {
-                    let remains = state
-                        .connection
-                        .is_implicit()
-                        .then(|| Remains::of(state, Despawned::Return));
+                    let remains = state.connection.is_implicit().then(|| Remains::of(state));
                     state.connection.begin(link);
                     state.clock.begin(initial_delay(streams.playout));
                     state.clock.set_prediction_max(streams.prediction_max);
@@ -155,13 +155,14 @@ impl SyncedSession {
         config.token = token(options)?;
         config.room = room;
         Ok(Route {
+            trust: trust(&address, options)?,
+            contact: FirstContact::default(),
             address,
             timeout,
             config,
             mods: options.texts("mods")?,
             conditioner: Some(self.emulated_network.begin_session()?),
             udp_history: self.udp_history.clone(),
-            trust: trust(options)?,
             cache_dir: Some(cache_dir()),
         })
     }
@@ -222,13 +223,14 @@ pub(super) fn token(options: &Options) -> Result<SignedToken, String> {
 }
 
 /// Reads from the options which certificates to trust.
-pub(super) fn trust(options: &Options) -> Result<Trust, String> {
+pub(super) fn trust(address: &ServerAddress, options: &Options) -> Result<Trust, String> {
+    let allows_public = options.boolean("allow_unverified")?;
     let (pin, roots) = (
         options.text("fingerprint", "")?,
         options.text("ca_file", "")?,
     );
     match (pin.as_str(), roots.as_str()) {
-        ("", "") => Ok(Trust::default()),
+        ("", "") => Ok(Trust::for_address(address, allows_public)),
         (pin, "") => pin
             .parse::<Fingerprint>()
             .map(Trust::Fingerprint)

@@ -4,13 +4,14 @@ use std::{collections::HashMap, path::PathBuf, time::Duration};
 
 use synced_client::config::SessionConfig;
 use synced_protocol::hlc::HlcTimestamp;
-use synced_transport::{NetworkConditioner, ServerAddress, Trust, UdpHistory};
+use synced_transport::{FirstContact, NetworkConditioner, ServerAddress, Trust, UdpHistory};
 
 /// The arguments of a connection. They are kept, so that a room change can repeat them.
 #[derive(Debug, Clone)]
 pub(crate) struct Route {
     pub address: ServerAddress,
     pub trust: Trust,
+    pub contact: FirstContact,
     pub timeout: Duration,
     pub conditioner: Option<NetworkConditioner>,
     pub udp_history: UdpHistory,
@@ -22,11 +23,44 @@ pub(crate) struct Route {
     pub cache_dir: Option<PathBuf>,
 }
 
+impl Route {
+    /// Whether the hello carries a secret that an impostor could use at the real server.
+    pub(crate) fn has_secret(&self) -> bool {
+        !self.config.token.0.is_empty()
+            || !self.config.room.password().is_empty()
+            || self.config.host_token.is_some()
+    }
+
+    /// Checks that the running session may send a secret, which `what` names.
+    ///
+    /// # Errors
+    /// Returns a message if the server is not verified.
+    pub(crate) fn check_secret(&self, what: &str) -> Result<(), String> {
+        self.trust.verifies().then_some(()).ok_or_else(|| {
+            format!(
+                "{what} is not sent to {}, because that server is not verified. Connect with its \
+                 whole invite URL",
+                self.address
+            )
+        })
+    }
+
+    pub(crate) fn server_name(&self) -> Option<String> {
+        server_name(&self.address, &self.trust, &self.contact)
+    }
+}
+
 /// Describes a server by the fingerprints that the client insists on, or else by all host names of
-/// the address. Another server cannot be reached under the same description.
-pub(crate) fn server_name(address: &ServerAddress, trust: &Trust) -> String {
+/// the address. Another server cannot be reached under the same description, so an unverified
+/// server has none until it has answered.
+pub(crate) fn server_name(
+    address: &ServerAddress,
+    trust: &Trust,
+    contact: &FirstContact,
+) -> Option<String> {
     let trusted = match trust {
         Trust::Fingerprint(fingerprint) => Some(*fingerprint),
+        Trust::FirstUse { .. } => Some(contact.fingerprint()?),
         _ => None,
     };
     let pins = address.fingerprint().into_iter().chain(trusted);
@@ -37,7 +71,7 @@ pub(crate) fn server_name(address: &ServerAddress, trust: &Trust) -> String {
     }
     names.sort_unstable();
     names.dedup();
-    names.join(",")
+    Some(names.join(","))
 }
 
 /// The latest timestamp that this game has seen on each server. A later session is ordered after
@@ -47,15 +81,14 @@ pub(crate) struct SeenTimes(HashMap<String, HlcTimestamp>);
 
 impl SeenTimes {
     pub(crate) fn of(&self, route: &Route) -> HlcTimestamp {
-        let seen = self.0.get(&server_name(&route.address, &route.trust));
+        let seen = route.server_name().and_then(|name| self.0.get(&name));
         seen.copied().unwrap_or_default()
     }
 
     pub(in crate::state) fn record(&mut self, route: &Route, seen: HlcTimestamp) {
-        let latest = self
-            .0
-            .entry(server_name(&route.address, &route.trust))
-            .or_default();
-        *latest = seen.max(*latest);
+        if let Some(name) = route.server_name() {
+            let latest = self.0.entry(name).or_default();
+            *latest = seen.max(*latest);
+        }
     }
 }

@@ -33,6 +33,36 @@ fn by_default_any_certificate_is_accepted_on_loopback_only() {
 }
 
 #[test]
+fn an_unknown_certificate_needs_a_local_name_and_a_local_address() {
+    let is_accepted = |url: &str, ip: &str, allows_public| {
+        let address: ServerAddress = url.parse().unwrap();
+        let trust = Trust::for_address(&address, allows_public);
+        let policy = TrustPolicy::new(&trust, address.fingerprint()).unwrap();
+        let accepted = accepts(policy.for_host(address.hosts()[0].host()), ip);
+        matches!(accepted, AcceptedCertificates::Any)
+    };
+    for (url, ip, is_local) in [
+        ("192.168.1.2", "192.168.1.2", true),
+        ("169.254.1.2", "169.254.1.2", true),
+        ("[fd00::1]", "fd00::1", true),
+        ("[::ffff:10.0.0.1]", "::ffff:10.0.0.1", true),
+        ("Ada.LOCAL", "172.16.0.1", true),
+        ("ada", "127.0.1.1", true),
+        ("172.32.0.1", "172.32.0.1", false),
+        ("[2001:db8::1]", "2001:db8::1", false),
+        ("ada.local", "192.0.2.1", false),
+        ("game.example", "192.168.1.2", false),
+        ("game.example", "127.0.0.1", false),
+        ("game.example,10.0.0.1", "10.0.0.1", false),
+    ] {
+        assert_eq!(is_accepted(url, ip, false), is_local, "{url} at {ip}");
+        assert!(is_accepted(url, ip, true), "{url} at {ip}");
+        let pinned = format!("{url}#sha256={}", Fingerprint([7; 32]));
+        assert!(!is_accepted(&pinned, ip, true), "{url} at {ip}");
+    }
+}
+
+#[test]
 fn a_fingerprint_in_the_address_takes_precedence() {
     let (identity, other) = (
         ServerIdentity::self_signed().unwrap(),

@@ -1,0 +1,66 @@
+//! The server that a client has met first.
+
+use std::sync::{Arc, OnceLock};
+
+use rustls::pki_types::{CertificateDer, UnixTime};
+use webpki::EndEntityCert;
+
+use super::{
+    chain::{CertificateUsage, check_chain},
+    fingerprint::Fingerprint,
+};
+
+/// The server of a client's first complete handshake. With
+/// [`Trust::FirstUse`](crate::Trust::FirstUse), no other server is accepted afterwards. Clones
+/// share their state.
+#[derive(Debug, Clone, Default)]
+pub struct FirstContact(Arc<Contact>);
+
+#[derive(Debug, Default)]
+struct Contact {
+    fingerprint: OnceLock<Fingerprint>,
+    code: OnceLock<String>,
+}
+
+impl FirstContact {
+    /// A contact with a server that is known before any handshake.
+    #[must_use]
+    pub fn known(fingerprint: Fingerprint) -> Self {
+        Self(Arc::new(Contact {
+            fingerprint: fingerprint.into(),
+            code: OnceLock::new(),
+        }))
+    }
+
+    /// The fingerprint that an invite URL of the server would have, or `None` before a handshake.
+    #[must_use]
+    pub fn fingerprint(&self) -> Option<Fingerprint> {
+        self.0.fingerprint.get().copied()
+    }
+
+    /// The server's [verification code](Fingerprint::verification_code), which is computed once.
+    #[must_use]
+    pub fn verification_code(&self) -> Option<&str> {
+        let fingerprint = self.fingerprint()?;
+        Some(self.0.code.get_or_init(|| fingerprint.verification_code()))
+    }
+
+    /// Returns whether `chain` belongs to the first server or to its cluster. The handshake must
+    /// be complete, because anyone can present a certificate without holding its key.
+    pub(crate) fn meet(&self, chain: &[CertificateDer<'_>]) -> bool {
+        let met = match chain {
+            [leaf, authority] if is_own_authority(leaf, authority) => Fingerprint::of(authority),
+            [leaf, ..] => Fingerprint::of(leaf),
+            [] => return false,
+        };
+        *self.0.fingerprint.get_or_init(|| met) == met
+    }
+}
+
+/// Whether `authority` is a root that has signed `leaf` itself, as that of a cluster does. A public
+/// authority signs through intermediates, and must not stand for one of its customers.
+fn is_own_authority(leaf: &CertificateDer<'_>, authority: &CertificateDer<'_>) -> bool {
+    let usage = CertificateUsage::Server;
+    EndEntityCert::try_from(authority).is_ok_and(|it| it.subject() == it.issuer())
+        && check_chain(leaf, &[], authority, usage, UnixTime::now()).is_ok()
+}
