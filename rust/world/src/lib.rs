@@ -14,6 +14,7 @@
 //! A replica that has missed entries finds its differences from another with a [`WorldSketch`], and
 //! applies that replica's [corrections](World::corrections) with a [`PatchReader`].
 
+mod addition;
 mod despawn;
 mod digest;
 mod effect;
@@ -34,6 +35,7 @@ mod transaction;
 mod tree;
 mod world;
 
+pub use addition::resolve_additions;
 pub use effect::{ApplyOutcome, Effect};
 pub use intents::{Blocker, Intents, SHARED_COMMITS_MAX};
 pub use node::{Node, Property};

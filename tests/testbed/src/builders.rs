@@ -4,7 +4,8 @@ use bytes::Bytes;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
     mutation::{
-        Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Receivers, Spawn, Transaction,
+        Addition, Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Receivers, Spawn,
+        Transaction,
     },
     push::{Packed, ValueName, ValueUpdate, ValueWriter},
     time::Micros,
@@ -129,4 +130,16 @@ pub fn values_datagram(
         );
     }
     writer.finish().expect("there is a value")
+}
+
+/// Returns the step that adds to an integer, unless the sum would be negative.
+#[must_use]
+pub const fn add(node: NodeId, property: PropertyId, amount: i64) -> Mutation {
+    Mutation::Add(Addition {
+        node,
+        property,
+        amount: Value::Int(amount),
+        sum_min: 0.0,
+        sum_max: f64::INFINITY,
+    })
 }

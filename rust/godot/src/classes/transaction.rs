@@ -3,7 +3,7 @@
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
-    mutation::{Guard, Mutation, Receivers},
+    mutation::{Addition, Guard, Mutation, Receivers},
     room_part::{Action, Comparison, Operation},
     value::Value,
 };
@@ -16,7 +16,7 @@ use crate::{
         property_path::PropertyPath,
         variant::{self, Unsupported},
     },
-    scene::{report, tree},
+    scene::{report, shift, tree, unseen},
     send::{
         call,
         room_parts::{self, RoomParts},
@@ -33,8 +33,7 @@ use crate::{
 /// changes take effect only once they are confirmed.
 /// ```gdscript
 /// var buy := SyncedTransaction.new()
-/// buy.require_version(purse, "coins", purse.get_property_version("coins"))
-/// buy.set_property(purse, "coins", coins - 5)
+/// buy.add_to_property(purse, "coins", -5, 0)
 /// buy.transfer_ownership(sword, SyncedSession.get_player_id())
 /// buy.commit()
 /// ```
@@ -107,13 +106,58 @@ impl SyncedTransaction {
         let Some(id) = property_id(&node, &property) else {
             return self.fail_property("set_property", &node, &property);
         };
+        let synced = node.bind().id();
+        let value = match synced {
+            Some(node) => shift::to_shared(&context::session(), node, id, &value),
+            None => value,
+        };
         match context::session().with(|state| variant::to_value(&value, &state.directory)) {
-            Ok(value) => self.step(&node, |node| Mutation::SetProperties {
-                node,
-                properties: vec![(id, value)],
+            Ok(value) => self.step(&node, |node| {
+                let mut properties = vec![(id, value)];
+                context::session().with(|state| unseen::keep_all(state, node, &mut properties));
+                Mutation::SetProperties { node, properties }
             }),
             Err(fault) => self.fail(format!("set_property(\"{property}\"): {fault}")),
         }
+    }
+
+    /// Adds a number, which may be negative, to the confirmed value that a property has when the
+    /// server decides. Simultaneous additions therefore all count. An int property takes only ints,
+    /// and is otherwise rejected with `not_a_number`. The player needs write access.
+    ///
+    /// The transaction is rejected with `out_of_bounds` if the sum would be less than `sum_min` or
+    /// greater than `sum_max`.
+    #[func]
+    fn add_to_property(
+        &mut self,
+        node: Gd<SyncedNode>,
+        property: GString,
+        value: Variant,
+        #[opt(default = f64::NEG_INFINITY)] sum_min: f64,
+        #[opt(default = f64::INFINITY)] sum_max: f64,
+    ) -> Gd<Self> {
+        let Some(id) = property_id(&node, &property) else {
+            return self.fail_property("add_to_property", &node, &property);
+        };
+        let fault = match variant::to_value(&value, &NodeDirectory::default()) {
+            _ if (sum_min..=sum_max).is_empty() => "sum_min must not be greater than sum_max",
+            Ok(amount @ (Value::Int(_) | Value::Float(_))) => {
+                return self.step(&node, |node| {
+                    Mutation::Add(Addition {
+                        node,
+                        property: id,
+                        amount,
+                        sum_min,
+                        sum_max,
+                    })
+                });
+            }
+            _ => "the value must be an int or a float",
+        };
+        let path = report::path(&node.upcast());
+        self.fail(format!(
+            "add_to_property(\"{property}\") at {path}: {fault}"
+        ))
     }
 
     /// Transfers ownership of the node to a player. Use `0` to make it unowned.
@@ -178,7 +222,7 @@ impl SyncedTransaction {
     /// necessary.
     /// ```gdscript
     /// var withdrawal := SyncedTransaction.new()
-    /// withdrawal.set_property(purse, "coins", coins + 5)
+    /// withdrawal.add_to_property(purse, "coins", 5)
     /// withdrawal.in_room("vault") \
     ///         .require_at_least("Main/Vault", "coins", 5) \
     ///         .add_to_property("Main/Vault", "coins", -5)

@@ -3,13 +3,15 @@
 use std::collections::HashMap;
 
 use godot::{classes::Node, obj::InstanceId, prelude::*};
-use synced_protocol::id::NodeId;
+use synced_protocol::{id::NodeId, limits::MAX_NODES};
 
 /// The synced nodes in the scene. A `SyncedNode` and its root map to the same id.
 #[derive(Debug, Default)]
 pub(crate) struct NodeDirectory {
     ids: HashMap<InstanceId, NodeId>,
     nodes: HashMap<NodeId, (InstanceId, Gd<Node>)>,
+    /// The roots that were freed when they left the view. A script's containers still hold them.
+    departed: HashMap<InstanceId, NodeId>,
 }
 
 impl NodeDirectory {
@@ -29,6 +31,23 @@ impl NodeDirectory {
                 self.ids.remove(&object);
             }
         }
+    }
+
+    /// Keeps the id of a node's root beyond its lifetime, for [`Self::departed_id`].
+    pub(crate) fn remember_departed(&mut self, id: NodeId) {
+        if self.departed.len() >= MAX_NODES {
+            self.forget_departed();
+        }
+        let root = self.root(id);
+        self.departed.extend(root.map(|it| (it.instance_id(), id)));
+    }
+
+    pub(crate) fn forget_departed(&mut self) {
+        self.departed.clear();
+    }
+
+    pub(crate) fn departed_id(&self, object: InstanceId) -> Option<NodeId> {
+        self.departed.get(&object).copied()
     }
 
     pub(crate) fn id_of(&self, object: InstanceId) -> Option<NodeId> {

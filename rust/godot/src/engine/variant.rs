@@ -435,8 +435,36 @@ fn node_reference(variant: &Variant, directory: &NodeDirectory) -> Result<Value,
     };
     directory
         .id_of(object)
+        .or_else(|| directory.departed_id(object))
         .map(Value::Node)
+        .or_else(|| is_freed(variant).then_some(Value::Nil))
         .ok_or(Unsupported::UnsyncedNode)
+}
+
+fn is_freed(variant: &Variant) -> bool {
+    variant.get_type() == VariantType::OBJECT
+        && (variant.object_id_unchecked()).is_some_and(|object| !object.lookup_validity())
+}
+
+/// Replaces a container's freed nodes with null, because a typed container refuses them.
+pub(crate) fn without_freed(value: &EngineValue) -> Cow<'_, EngineValue> {
+    let living = |it: Variant| if is_freed(&it) { Variant::nil() } else { it };
+    let copy = match value.kind() {
+        VariantType::ARRAY => {
+            let items: AnyArray = value.to();
+            let copy = || items.iter_shared().map(living).collect::<VarArray>();
+            let has_freed = items.iter_shared().any(|it| is_freed(&it));
+            has_freed.then(|| copy().to_variant())
+        }
+        VariantType::DICTIONARY => {
+            let pairs: AnyDictionary = value.to();
+            let copy = || pairs.iter_shared().map(|it| (living(it.0), living(it.1)));
+            let has_freed = (pairs.iter_shared()).any(|it| is_freed(&it.0) || is_freed(&it.1));
+            has_freed.then(|| copy().collect::<VarDictionary>().to_variant())
+        }
+        _ => None,
+    };
+    copy.map_or(Cow::Borrowed(value), |copy| Cow::Owned(copy.into()))
 }
 
 fn each<T: godot::meta::PackedElement + Copy, const N: usize>(

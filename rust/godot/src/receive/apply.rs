@@ -11,8 +11,9 @@ use super::{
 };
 use crate::{
     scene::{
-        carried,
+        authored, binding, carried,
         confirm::{self, ConfirmedProperty, ReadBack},
+        shift,
     },
     state::{ContactReport, PropertyKey, SessionHandle, SessionState},
 };
@@ -22,6 +23,8 @@ const EVENTS_PER_CLOCK_READING: u32 = 16;
 /// The estimated time that the engine takes to free one node. Nodes are freed at the end of the
 /// frame, outside this pass.
 const FREE_COST: Micros = Micros(5);
+/// A departure of up to this size is not split, so that `player_left` finds the player's nodes.
+const DEPARTURE_EVENTS_AT_ONCE: usize = 64;
 
 /// Applies events until the queue is empty or the budget is used up. Returns the number applied.
 ///
@@ -30,8 +33,23 @@ const FREE_COST: Micros = Micros(5);
 pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
     session.with(|state| state.connection.step());
     let mut pass = ApplyPass::new(clock::now(), budget);
-    while let Some(event) = session.with(|state| pass.next(state)) {
+    let mut new_owner: Option<nodes::OwnerChange> = None;
+    loop {
+        let event = session.with(|state| pass.next(state));
+        let is_value = matches!(event, Some(ScriptedEvent::Confirmed(_)));
+        if let Some(change) = new_owner.take_if(|_| !is_value) {
+            change.emit(session);
+        }
+        let Some(event) = event else { break };
         match event {
+            ScriptedEvent::Other(SessionEvent::OwnerChanged { node, from, to }) => {
+                let change = nodes::change_owner(session, node, from, to);
+                if session.with(|state| change.precedes_values(state)) {
+                    new_owner = Some(change);
+                } else {
+                    change.emit(session);
+                }
+            }
             ScriptedEvent::Confirmed(confirmed) => {
                 pass.read_back = nodes::show(session, &confirmed)
             }
@@ -52,6 +70,8 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
             ScriptedEvent::Other(event) => apply(session, event),
         }
     }
+    // At the end of the frame, this would overwrite what scripts have changed meanwhile.
+    binding::show_resolved_references(session);
     if pass.now <= pass.deadline {
         reparents.caught_up();
     }
@@ -191,7 +211,15 @@ fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
     matches!(
         event,
         Despawned { .. } | Detached { .. } | OwnerChanged { .. }
-    ) && channel.is_some_and(|channel| channel.is_within_departure())
+    ) && channel.is_some_and(|channel| {
+        channel.is_within_departure() && {
+            let mut ends_soon = false;
+            channel.peek(DEPARTURE_EVENTS_AT_ONCE, |next| {
+                ends_soon |= matches!(next, SessionEvent::PlayerLeft(_));
+            });
+            !ends_soon
+        }
+    })
 }
 
 /// Whether the rest of a world that is being loaded may wait for the next frame. A spawned scene is
@@ -209,7 +237,10 @@ fn may_pause_loading(state: &mut SessionState) -> bool {
 
 fn apply(session: &SessionHandle, event: SessionEvent) {
     match event {
-        SessionEvent::Welcomed(player) => session.with(|state| state.connection.welcomed(player)),
+        SessionEvent::Welcomed(player) => {
+            authored::begin(session);
+            session.with(|state| state.connection.welcomed(player));
+        }
         SessionEvent::Joined(joined) => lifecycle::joined(session, &joined),
         SessionEvent::ServerChanged { server, .. } => lifecycle::server_changed(session, server),
         SessionEvent::Reconnecting { attempt, reason } => {
@@ -223,6 +254,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::HostChanged(host) => host_role::changed(session, host),
         SessionEvent::MutedChanged { player, is_muted } => {
             view::muted_changed(session, player, is_muted)
+        }
+        SessionEvent::WhereaboutsChanged(player, to) => {
+            lifecycle::player_moved(session, player, to)
         }
         SessionEvent::TeamChanged { player, team } => view::team_changed(session, player, team),
         SessionEvent::PlayerLeft(player) => {
@@ -238,13 +272,13 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Detached { node, parent } => {
             carried::detach(session, node, || nodes::reparent(session, node, *parent));
         }
-        SessionEvent::OwnerChanged { node, from, to } => {
-            nodes::change_owner(session, node, from, to)
-        }
         SessionEvent::Called(called) if called.method == ContactReport::METHOD => {
             contacts::run(session, &called)
         }
-        SessionEvent::Called(called) => rpc_call::run(session, &called),
+        SessionEvent::Called(called) => {
+            rpc_call::run(session, &called);
+            shift::follow(session);
+        }
         SessionEvent::CommitEnd(end) => {
             if let Some(seq) = end.own {
                 answers::confirmed(session, seq);
@@ -283,6 +317,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         // Applied by `run` and `script_free`.
         SessionEvent::Despawned { .. }
         | SessionEvent::Reparented { .. }
+        | SessionEvent::OwnerChanged { .. }
         | SessionEvent::Left { .. }
         | SessionEvent::Located { .. }
         | SessionEvent::AudienceChanged { .. }

@@ -8,6 +8,7 @@ use synced_protocol::{
     link::CloseReason,
     message::PlayerEntry,
     time::Micros,
+    whereabouts::Whereabouts,
 };
 use synced_transport::clock;
 
@@ -18,10 +19,11 @@ use super::{
 use crate::{
     engine::{game_server, hierarchy, room},
     scene::{
+        arrival, authored,
         binding::{self, BindingTime},
-        view,
+        levels, view,
     },
-    state::{ChangeStage, Despawned, SessionHandle, SessionState},
+    state::{ChangeStage, EndedSession, PeerEnding, SessionHandle, SessionState},
 };
 
 /// How long a player who has changed rooms waits for the ownership of the carried nodes.
@@ -34,8 +36,13 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
             .filter(|_| state.connection.is_connecting())
             .collect()
     });
-    session.with(|state| state.joined(joined));
+    session.with(|state| {
+        state.joined(joined);
+        levels::follow_host(state, !joined.resumed);
+        levels::report(state);
+    });
     binding::run(session, BindingTime::BetweenCommits);
+    session.with(arrival::run);
     for player in unshown {
         show_player(session, player);
     }
@@ -127,10 +134,10 @@ pub(crate) struct Remains {
 
 impl Remains {
     /// Ends the session without running a script. See [`SessionState::end_session`].
-    pub(crate) fn of(state: &mut SessionState, despawned: Despawned) -> Self {
+    pub(crate) fn of(state: &mut SessionState) -> Self {
         Self {
             unanswered: state.proposals.take_all(),
-            roots: state.end_session(despawned),
+            roots: state.end_session(),
         }
     }
 
@@ -157,7 +164,26 @@ impl Remains {
 }
 
 pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
-    let remains = session.with(|state| Remains::of(state, Despawned::StayGone));
+    let (reason, ending) = session.with(|state| {
+        state.collect_messages();
+        state.peer().judge_end(reason)
+    });
+    let reason = &reason;
+    let (remains, has_lost_host) = session.with(|state| {
+        let has_lost_host = state.roster.is_hosted()
+            && !state.connection.is_replaying()
+            && matches!(reason, EndReason::Closed(_))
+            && !["kicked", "superseded"].contains(&end_code(reason));
+        let me = state.roster.players().get(&state.connection.me());
+        let ended = EndedSession {
+            room: state.connection.room().cloned(),
+            identity: me.and_then(|me| me.identity),
+        };
+        let remains = Remains::of(state);
+        state.connection.set_ended(Some(ended));
+        state.connection.set_fault(end_code(reason));
+        (remains, has_lost_host)
+    });
     // Taken before any signal, because a handler may already request another room.
     let answer = session.with(|state| {
         let requests = &mut state.room_requests;
@@ -167,16 +193,20 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         requests.take_entry()
     });
     remains.clear(session);
-    session.with(|state| state.connection.set_fault(end_code(reason)));
+    authored::end(session, has_lost_host);
     let is_game_server = game_server::has_started();
     if is_game_server {
         end_game_server(reason);
     }
     match reason {
+        _ if ending == PeerEnding::Retried => {}
         EndReason::Left => session.emit("session_left", &[]),
         reason => {
             let message = describe(reason);
-            if !session.has_listeners("session_failed") && !is_game_server {
+            let is_unheard = !session.has_listeners("session_failed") && !is_game_server;
+            if is_unheard && ending == PeerEnding::Reported {
+                godot_print!("SyncedMultiplayerPeer: the session has ended: {message}");
+            } else if is_unheard {
                 godot_warn!(
                     "SyncedSession: the session failed: {message}. Connect session_failed to \
                      notify the player"
@@ -185,6 +215,8 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
             session.emit("session_failed", vslice![end_code(reason), message]);
         }
     }
+    session.with(|state| state.connection.set_ended(None));
+    authored::restore_if_due(session);
     if let Some(answer) = answer {
         answer.give("".to_variant());
     }
@@ -232,13 +264,33 @@ fn show_player(session: &SessionHandle, id: PlayerId) {
 pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
     // The player's last messages precede `player_left`.
     messages::run(session, None);
+    if !session.with(|state| state.roster.is_game_server(player)) {
+        session.emit("player_left", &[i64::from(player.0).to_variant()]);
+    }
     session.with(|state| {
         state.peer().forget(player);
         state.roster.remove_player(player);
         state.clock.remove_player(player);
         state.simulators.remove(player);
     });
-    if !session.with(|state| state.roster.is_game_server(player)) {
-        session.emit("player_left", &[i64::from(player.0).to_variant()]);
+}
+
+pub(super) fn player_moved(session: &SessionHandle, player: PlayerId, to: Box<Whereabouts>) {
+    let level = to.level_file;
+    let is_shown = session.with(|state| {
+        let unknown = Whereabouts::default();
+        let from = state.roster.whereabouts(player).unwrap_or(&unknown);
+        let is_other = from.level != to.level;
+        state.levels.moved(from, &to, clock::now());
+        state.roster.set_whereabouts(player, to);
+        // The host may leave within this frame.
+        levels::follow_host(state, state.connection.is_connecting());
+        is_other && !state.roster.is_game_server(player)
+    });
+    if is_shown {
+        session.emit(
+            "player_level_changed",
+            vslice![i64::from(player.0), level.as_str()],
+        );
     }
 }

@@ -221,6 +221,7 @@ fn free(session: &SessionHandle, nodes: &[NodeId]) -> usize {
     let (mut roots, mut moved_here) = (Vec::new(), Vec::new());
     let mut seen = HashSet::new();
     session.with(|state| {
+        nodes.iter().for_each(|id| state.keep_last_owner(*id));
         state.forget(nodes);
         for root in nodes.iter().filter_map(|id| state.directory.root(*id)) {
             if seen.contains(&root.instance_id()) {
@@ -327,7 +328,37 @@ pub(super) fn show(session: &SessionHandle, confirmed: &ConfirmedProperty) -> Op
     None
 }
 
-pub(super) fn change_owner(session: &SessionHandle, id: NodeId, from: PlayerId, to: PlayerId) {
+/// A change of owner that the game has yet to be told of.
+#[derive(Debug)]
+#[must_use]
+pub(super) struct OwnerChange {
+    id: NodeId,
+    from: PlayerId,
+    to: PlayerId,
+}
+
+impl OwnerChange {
+    /// Whether this player is about to receive the node's owner-only values, which a handler needs.
+    pub(super) fn precedes_values(&self, state: &SessionState) -> bool {
+        let node = state.replicated.get(self.id);
+        node.is_some_and(|it| it.spawn().policy.visibility.owner_only != 0)
+            && state.is_authority(self.id, state.connection.me())
+    }
+
+    pub(super) fn emit(self, session: &SessionHandle) {
+        if let Some(node) = session.with(|state| state.synced_node(self.id)) {
+            let (from, to) = (i64::from(self.from.0), i64::from(self.to.0));
+            node.emit("ownership_changed", vslice![from, to]);
+        }
+    }
+}
+
+pub(super) fn change_owner(
+    session: &SessionHandle,
+    id: NodeId,
+    from: PlayerId,
+    to: PlayerId,
+) -> OwnerChange {
     let shown = session.with(|state| {
         state.replicated.set_owner(id, to);
         if !state.connection.is_mine(to) {
@@ -343,12 +374,7 @@ pub(super) fn change_owner(session: &SessionHandle, id: NodeId, from: PlayerId, 
     } else {
         shown.iter().for_each(PropertyWrite::apply);
     }
-    if let Some(node) = session.with(|state| state.synced_node(id)) {
-        node.emit(
-            "ownership_changed",
-            &[i64::from(from.0).to_variant(), i64::from(to.0).to_variant()],
-        );
-    }
+    OwnerChange { id, from, to }
 }
 
 /// Resets a node's live properties to their confirmed values.
@@ -386,7 +412,7 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
         }
     }
     if from != spawn.owner {
-        change_owner(session, id, from, spawn.owner);
+        change_owner(session, id, from, spawn.owner).emit(session);
     }
     session.with(|state| audience::reconcile(state, id));
 }

@@ -28,14 +28,21 @@ pub(super) fn leave(session: &SessionHandle, top: NodeId) -> Vec<NodeId> {
             })
         })
     });
-    session.with(|state| state.forget(&kept));
+    session.with(|state| {
+        kept.iter().for_each(|id| state.keep_last_owner(*id));
+        state.forget(&kept);
+    });
     for &id in &kept {
         move_out_of_spawned(session, id);
         view::conceal(session, id);
+        if let Some(node) = session.with(|state| state.synced_node(id)) {
+            node.class().set_last_owner(None);
+        }
     }
     for &id in freed.iter().rev() {
         let node = session.with(|state| {
             state.references.left(id);
+            state.directory.remember_departed(id);
             let node = state.synced_node(id)?;
             // The node's removal is then not taken for a despawn by the game.
             node.class().mark_despawned();

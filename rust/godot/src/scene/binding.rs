@@ -8,12 +8,13 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use super::{
-    confirm, confirmed_write::set_confirmed, declaration, host_check, instantiate, owner_only,
-    report, reshape, scene_export, tree, view,
+    arrival, authored, confirm, confirmed_write::set_confirmed, declaration, host_check,
+    instantiate, owner_only, report, reshape, scene_export, tree, view,
 };
 use crate::{
     engine::{
         hierarchy::{self, self_and_ancestors},
+        placement,
         pose::GlobalPose,
         property::{PropertyTarget, PropertyWrite},
         raw::EngineValue,
@@ -55,10 +56,47 @@ pub(crate) fn run(session: &SessionHandle, time: BindingTime) {
             state.take_unbound()
         }
     });
-    for id in unbound {
+    bind_all(session, &unbound, time);
+}
+
+/// Binds the known nodes of a scene that was opened since the last frame, before physics finds them
+/// at their places in the scene file.
+pub(crate) fn bind_opened(session: &SessionHandle) {
+    let opened = session.with(|state| {
+        if !state.connection.is_up() || state.waiting.has_changes() {
+            return Vec::new();
+        }
+        let is_new = |id: &NodeId| {
+            state
+                .scene
+                .get(*id)
+                .is_some_and(|it| !it.has_entered_view())
+        };
+        let new = state.waiting.unbound().filter(is_new);
+        state.parents_first(new.filter(|id| is_bindable(state, *id)).collect())
+    });
+    bind_all(session, &opened, BindingTime::WithinCommit);
+}
+
+fn bind_all(session: &SessionHandle, nodes: &[NodeId], time: BindingTime) {
+    // The setter of one node may change another.
+    for &id in nodes {
+        if session.with(|state| is_bindable(state, id)) {
+            authored::record(session, id);
+        }
+    }
+    for &id in nodes {
         bind_if_possible(session, id, time);
     }
     show_resolved_references(session);
+}
+
+fn is_bindable(state: &SessionState, id: NodeId) -> bool {
+    state.replicated.contains(id)
+        && matches!(
+            next_action(state, id, BindingTime::WithinCommit),
+            BindingAction::Bind
+        )
 }
 
 /// Binds one node, if it can be bound now.
@@ -74,7 +112,7 @@ pub(crate) fn bind_if_possible(session: &SessionHandle, id: NodeId, time: Bindin
 }
 
 /// Updates properties that refer to nodes which have since entered the scene.
-fn show_resolved_references(session: &SessionHandle) {
+pub(crate) fn show_resolved_references(session: &SessionHandle) {
     for at in session.with(|state| state.references.take_resolved()) {
         if let Some(write) = session.with(|state| confirm::confirm_again(state, at)) {
             write.apply();
@@ -172,8 +210,10 @@ fn keep_global_poses(
 
 fn bind(session: &SessionHandle, id: NodeId) {
     view::reveal(session, id);
+    authored::record(session, id);
     owner_only::fill(session, id);
     bind_properties(session, id);
+    session.with(|state| arrival::begin(state, id));
     view::bound(session, id);
 }
 
@@ -228,8 +268,16 @@ fn bind_properties(session: &SessionHandle, id: NodeId) {
     let properties = targets.into_iter().zip(values);
     for (at, (target, (value, _))) in PropertyKey::all_of(id).zip(properties) {
         if target.get() != value {
-            let read_back = set_confirmed(session, &PropertyWrite { target, value }, at);
-            session.with(|state| confirm::read_back(state, read_back));
+            let moved = session.with(|state| state.directory.root(id));
+            let moved = moved.filter(|_| target.moves_node());
+            let write = || {
+                let read_back = set_confirmed(session, &PropertyWrite { target, value }, at);
+                session.with(|state| confirm::read_back(state, read_back));
+            };
+            match moved {
+                Some(root) => placement::teleport(&root, write),
+                None => write(),
+            }
         }
     }
     session.with(|state| state.write_order.end_applying());
@@ -246,7 +294,10 @@ fn is_elsewhere(session: &SessionHandle, id: NodeId) -> bool {
         return false;
     };
     session.with(|state| {
-        let parent = state.directory.root(id).and_then(|root| root.get_parent());
+        let parent = state
+            .directory
+            .root(id)
+            .and_then(|root| tree::parent_of(state, &root));
         let known = state.replicated.get(id).map(|node| &node.spawn().parent);
         known.is_some_and(|known| tree::resolve_parent(state, known, &tree_root) != parent)
     })

@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::owner_only;
+use super::{owner_only, unseen};
 use crate::{
     engine::{
         property::{PropertyTarget, PropertyWrite},
@@ -171,6 +171,7 @@ pub(crate) fn wrote(
             node: id,
             property: *property,
         };
+        state.references.wrote(at, value, &state.directory);
         if let Some(property) = state.scene.property_mut(at) {
             property.wrote(shown, seq);
         }
@@ -355,7 +356,9 @@ pub(crate) fn unconfirmed(
     values: Vec<(PropertyId, EngineValue)>,
 ) -> Vec<(PropertyId, Value)> {
     let values = values.into_iter().filter_map(|(property, value)| {
-        Some((property, variant::to_value(&value, &state.directory).ok()?))
+        let mut value = variant::to_value(&value, &state.directory).ok()?;
+        unseen::keep(state, PropertyKey { node, property }, &mut value);
+        Some((property, value))
     });
     values
         .filter(|(property, value)| {

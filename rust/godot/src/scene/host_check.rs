@@ -43,7 +43,8 @@ pub(crate) fn has_overtaken(state: &SessionState, theirs: &Spawn) -> bool {
         && ours.is_some_and(|ours| {
             let ours = ours.spawn();
             (&ours.parent, ours.policy) != (&theirs.parent, theirs.policy)
-                || (!may_guests_write(ours.policy) && ours.properties != theirs.properties)
+                || ((!may_guests_write(ours.policy) || state.authored.is_continued(ours.node))
+                    && ours.properties != theirs.properties)
         })
 }
 
@@ -117,6 +118,13 @@ pub(super) fn distrusts_values(state: &SessionState, root: NodeId, policy: Polic
     state.waiting.is_unchecked(root) && !may_spawner_write(state, root, policy)
 }
 
+/// Like [`distrusts_values`], for a part that may not have arrived yet.
+pub(super) fn distrusts_part(state: &SessionState, scene: NodeId, policy: Policy) -> bool {
+    state.connection.is_hosting()
+        && ending::is_spawned_by_guest(state, scene)
+        && !may_spawner_write(state, scene, policy)
+}
+
 /// Restores the scene's values in a node that the guest who has spawned it may not write. Returns
 /// `Some` if that was proposed. The node is bound when the new values arrive.
 fn resets_values(session: &SessionHandle, id: NodeId, scene: NodeId) -> Option<()> {
@@ -182,7 +190,7 @@ fn may_spawner_write(state: &SessionState, scene: NodeId, policy: Policy) -> boo
 fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRef) -> Option<()> {
     let (is_forged, has_fixed_values) = session.with(|state| {
         let (ours, theirs) = (state.scene.alive(id)?, state.replicated.get(id)?.spawn());
-        let parent = tree::parent_ref(state, &ours.root().get_parent()?);
+        let parent = tree::parent_ref(state, &tree::parent_of(state, ours.root())?);
         // A guest can pass a private ancestor off as public, and move the node out of it.
         let is_private = |id| {
             state
@@ -201,7 +209,7 @@ fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRe
             && specs
                 .map(|spec| (&spec.path, spec.lane))
                 .eq(listed.map(|(path, lane)| (path, *lane)));
-        let has_fixed_values = !may_guests_write(theirs.policy);
+        let has_fixed_values = !may_guests_write(theirs.policy) || state.authored.is_continued(id);
         Some((is_misplaced || !is_alike, has_fixed_values))
     })?;
     if !is_forged && !has_fixed_values {

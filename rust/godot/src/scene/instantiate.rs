@@ -1,8 +1,10 @@
 //! Instantiates spawned scenes, and moves nodes to their parents in the session.
 
 use godot::{classes::Node, prelude::*};
+use synced_client::event::SessionEvent;
 use synced_protocol::{
     id::{NodeId, PlayerId},
+    limits::MAX_TRANSACTION_STEPS,
     mutation::{Lane, PropertySpec, Spawn},
     value::Value,
 };
@@ -15,11 +17,15 @@ use super::{
 use crate::{
     engine::{
         hierarchy::{self, self_and_ancestors},
-        pose,
+        placement, pose,
         property::{PropertyTarget, PropertyWrite},
+        raw::EngineValue,
         variant::{self, Unsupported},
     },
-    state::{PropertyKey, ReplicationConfig, SceneInstance, SessionHandle, SpawnerHandle},
+    state::{
+        OptimisticChange, PropertyKey, ReplicationConfig, SceneInstance, SessionHandle,
+        SpawnerHandle,
+    },
 };
 
 /// Adds a spawned node's scene to the tree, or defers that until its spawner and its parent exist.
@@ -39,10 +45,11 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
     let added = instance.and_then(|instance| {
         pool_name::restore(session, &instance.root, &spawn.name, &parent);
         let present_pose = set_values(session, &spawner, &instance, &spawn);
+        set_part_values(session, &instance, id);
         instance::add_to(&instance, &mut parent)?;
         for spec in present_pose {
             if instance.root.is_instance_valid() && instance.root.is_inside_tree() {
-                set_value(session, &instance.root, spec);
+                move_to(session, &instance.root, spec);
             }
         }
         Ok(instance.root)
@@ -84,9 +91,8 @@ pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
     if root == parent || root.get_parent().as_ref() == Some(&parent) {
         return true;
     }
-    // Never reparent a top-level node, or the engine would lose its current scene. Only a modified
-    // client requests this.
-    if id.is_derived() && !id.is_part() && hierarchy::is_top_level(&root) {
+    // Each game decides where its levels are, and the engine must not lose its current scene.
+    if id.is_derived() && !id.is_part() && session.with(|state| state.roots.is_root(&root)) {
         return true;
     }
     if root.is_ancestor_of(&parent) && !move_out_of(session, &root, &parent) {
@@ -133,7 +139,8 @@ fn find_parent(
 ) -> Option<(Spawn, u16, SpawnerHandle, Gd<Node>)> {
     let root = hierarchy::tree_root()?;
     let (spawn, scene, spawner, parent) = session.with(|state| {
-        if state.waiting.is_ending(id) || state.scene.contains(id) {
+        let is_going = state.proposals.has(&OptimisticChange::Despawn(id));
+        if is_going || state.waiting.is_ending(id) || state.scene.contains(id) {
             return None;
         }
         let node = state.replicated.get(id)?;
@@ -240,6 +247,72 @@ fn set_values<'a>(
         }
     }
     present_pose
+}
+
+/// Sets the synced properties of a scene's other nodes before it enters the tree, so that
+/// `_ready()` does not act on those of the scene file. Poses and references follow at the binding.
+fn set_part_values(session: &SessionHandle, instance: &SceneInstance, scene: NodeId) {
+    let Some(parts) = instance.nodes.get(1..).filter(|parts| !parts.is_empty()) else {
+        return;
+    };
+    let mut spawns = Vec::new();
+    session.with(|state| {
+        let known = parts.iter().filter_map(|(id, _)| state.replicated.get(*id));
+        spawns.extend(known.map(|it| it.spawn().clone()));
+        // The parts of a new scene follow its root in the same commit.
+        if let Some(channel) = state.connection.channel().filter(|_| spawns.is_empty()) {
+            channel.peek(2 * MAX_TRANSACTION_STEPS, |event| {
+                if let SessionEvent::Spawned(next) = event
+                    && next.spawn.parent.anchor == scene
+                    && next.spawn.node.is_part()
+                {
+                    spawns.push(next.spawn.clone());
+                }
+            });
+        }
+    });
+    for (id, part) in parts.iter().filter(|(_, part)| part.is_instance_valid()) {
+        let spawn = spawns.iter().find(|spawn| spawn.node == *id);
+        let Some((spawn, root)) = spawn.zip(part.class().get_root()) else {
+            continue;
+        };
+        let config = part.class().config();
+        if session.with(|state| host_check::distrusts_part(state, scene, config.policy)) {
+            continue;
+        }
+        for ((path, lane), spec) in config.properties.iter().zip(&spawn.properties) {
+            let mut is_plain = spec.value != Value::Nil && !pose::is_pose(path);
+            variant::referred_nodes(&spec.value, &mut |_| is_plain = false);
+            if is_plain
+                && *path == spec.path
+                && let Ok(target) = PropertyTarget::resolve(&root, path)
+                && !target.starts_effect()
+                && reshape::suits(session, &target, path, *lane, &spec.value)
+                && let Some(value) = if_other(session, &target, &spec.value)
+            {
+                target.set(&value);
+            }
+        }
+    }
+}
+
+/// Takes a scene that has entered the tree from its spawn pose to its present one.
+fn move_to(session: &SessionHandle, root: &Gd<Node>, spec: &PropertySpec) {
+    if let Ok(target) = PropertyTarget::resolve(root, &spec.path)
+        && let Some(value) = if_other(session, &target, &spec.value)
+    {
+        placement::teleport(root, || target.set(&value));
+    }
+}
+
+/// Converts a value, unless the property already has it.
+fn if_other(
+    session: &SessionHandle,
+    target: &PropertyTarget,
+    value: &Value,
+) -> Option<EngineValue> {
+    let value = session.with(|state| variant::to_engine(value, &state.directory));
+    (target.get() != value).then_some(value)
 }
 
 fn set_value(session: &SessionHandle, root: &Gd<Node>, spec: &PropertySpec) {

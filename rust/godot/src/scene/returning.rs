@@ -32,6 +32,22 @@ pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
     session.with(|state| state.waiting.remember_home(id, location));
 }
 
+/// Restores all despawned scene nodes between two sessions. A scene that a script has added returns
+/// only if it `is_initial`, because the script would otherwise add it a second time.
+pub(super) fn restore_all(session: &SessionHandle, is_initial: impl Fn(NodeId) -> bool) {
+    let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
+    let has_scene = tree.is_some_and(|tree| tree.get_current_scene().is_some());
+    for (id, mut location) in session.with(|state| state.waiting.take_away()) {
+        let path = location.path.clone();
+        let is_replaced = has_scene && !path.contains('/');
+        if is_replaced || !is_initial(id) {
+            location.scenes.retain(|(scene, _)| *scene != path);
+        }
+        session.with(|state| state.waiting.postpone_return(path, location));
+    }
+    run(session);
+}
+
 /// Restores the nodes that are scheduled to be restored. Runs once per frame.
 pub(crate) fn run(session: &SessionHandle) {
     let returning = session.with(|state| state.waiting.take_returning());
@@ -76,6 +92,10 @@ fn fill(
     let mut scenes = location.scenes.iter();
     let found = scenes.find_map(|(scene, file)| take(location, tree_root, instances, scene, file));
     let Some((mut node, index)) = found else {
+        // Without other players, nobody has the node.
+        if !session.with(|state| state.connection.is_joined_explicitly()) {
+            return;
+        }
         godot_warn!(
             "SyncedSession: cannot restore {}, because no scene file contains it. The node is \
              synced again when a script adds it",
@@ -117,7 +137,9 @@ fn take(
     let source = instance.as_ref()?;
     let node = source.get_node_or_null(within)?;
     let index = node.get_index();
-    let open_scene = tree_root.get_node_or_null(scene)?;
+    let open_scene = tree_root.get_node_or_null(scene);
+    // Another level may have taken the place of the node's own.
+    let open_scene = open_scene.filter(|it| it.get_scene_file_path() == file)?;
     Transplant::new(source, &open_scene, &node).take_out();
     Some((node, Some(index)))
 }

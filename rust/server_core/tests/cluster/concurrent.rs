@@ -7,6 +7,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_server_core::{Limits, RateLimit};
+use synced_testbed::builders::add;
 
 use crate::{
     messages::{CONFIRMED, instance, set, steps},
@@ -265,4 +266,33 @@ fn none_of_a_million_transactions_is_lost_while_leaders_crash() {
         }
     }
     assert_all_confirmed(&mut net);
+}
+
+#[test]
+fn each_addition_counts_once_while_the_leader_fails() {
+    let (mut net, leader, mut players) = with_players(5);
+    players.remove(player_at(leader));
+    let cup = net.own(players[0], 1);
+    net.propose(players[0], set(cup, CONFIRMED, Value::Int(0)));
+    net.run(SOON);
+    let count = |net: &mut Net| {
+        net.run(Micros::from_secs(3));
+        let world = net.core(net.leader().unwrap()).world();
+        let property = world.node(cup).unwrap().property(CONFIRMED);
+        property.unwrap().value().clone()
+    };
+    for round in 0..50 {
+        for player in &players {
+            net.propose(*player, steps([3, -2].map(|it| add(cup, CONFIRMED, it))));
+        }
+        net.run(Micros(300));
+        if round == 25 {
+            net.stop(leader);
+        }
+    }
+    assert_eq!(count(&mut net), Value::Int(200));
+    for player in &players {
+        net.propose(*player, add(cup, CONFIRMED, -70));
+    }
+    assert_eq!(count(&mut net), Value::Int(60), "only two can pay");
 }

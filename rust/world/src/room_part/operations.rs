@@ -11,7 +11,11 @@ use synced_protocol::{
 };
 
 use super::paths::PathFinder;
-use crate::{node::Node, world::World};
+use crate::{
+    addition::{float, last_written, sum},
+    node::Node,
+    world::World,
+};
 
 /// Appends the guards and steps for `operations` to a transaction. Comparisons and sums are
 /// evaluated now, so the intent must be the next entry in the log. `is_exported` tells whether a
@@ -79,7 +83,7 @@ fn evaluate(
         Action::Set { property, value } => Some(set(find(node, property)?.0, value.clone())),
         Action::Add { property, value } => {
             let (property, stored) = find(node, property)?;
-            let present = last_written(earlier, node.id(), property).unwrap_or(stored);
+            let present = last_written(&earlier.steps, node.id(), property).unwrap_or(stored);
             Some(set(
                 property,
                 sum(present, value).ok_or(RoomFault::NotANumber as Fault)?,
@@ -106,16 +110,6 @@ fn find<'a>(node: &'a Node, path: &str) -> Result<(PropertyId, &'a Value), Fault
         .ok_or(RoomFault::PropertyMissing)
 }
 
-fn last_written(transaction: &Transaction, id: NodeId, property: PropertyId) -> Option<&Value> {
-    transaction.steps.iter().rev().find_map(|step| match step {
-        Mutation::SetProperties { node, properties } if *node == id => properties
-            .iter()
-            .rfind(|(set, _)| *set == property)
-            .map(|(_, value)| value),
-        _ => None,
-    })
-}
-
 fn holds(left: &Value, comparison: Comparison, right: &Value) -> Result<bool, Fault> {
     let order = match (left, right) {
         (Value::Int(left), Value::Int(right)) => Some(left.cmp(right)),
@@ -135,23 +129,5 @@ fn holds(left: &Value, comparison: Comparison, right: &Value) -> Result<bool, Fa
         (Comparison::AtLeast, Some(order), ..) => Ok(order.is_ge()),
         (Comparison::AtMost, Some(order), ..) => Ok(order.is_le()),
         _ => Err(RoomFault::NotANumber),
-    }
-}
-
-fn sum(present: &Value, amount: &Value) -> Option<Value> {
-    match (present, amount) {
-        (Value::Int(present), Value::Int(amount)) => present.checked_add(*amount).map(Value::Int),
-        (Value::Float(present), _) => Some(present + float(amount)?)
-            .filter(|sum| sum.is_finite())
-            .map(Value::Float),
-        _ => None,
-    }
-}
-
-const fn float(value: &Value) -> Option<f64> {
-    match *value {
-        Value::Int(number) => Some(number as f64),
-        Value::Float(number) => Some(number),
-        _ => None,
     }
 }

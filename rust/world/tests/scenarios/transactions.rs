@@ -177,3 +177,24 @@ fn log_indexes_may_be_skipped() {
     assert_eq!(outcome, Ok(Applied));
     assert_eq!(session.world.log_index(), index);
 }
+
+#[test]
+fn the_bound_of_an_addition_reveals_no_hidden_value() {
+    let mut hidden = [OPEN; 2];
+    hidden[0].visibility.is_public = false;
+    hidden[1].visibility.owner_only = 1;
+    for policy in hidden {
+        let mut session = Session::with_players();
+        let purse = instance(A, 1, policy);
+        let node = purse.node;
+        session.must(A, Mutation::Spawn(purse));
+        session.must(A, set(node, 0, Value::Int(5)));
+        let pay = |player, price: i64| {
+            let step = synced_testbed::builders::add(node, PropertyId(0), -price);
+            synced_world::resolve_additions(&session.world, player, &mut step.into())
+        };
+        assert_eq!(pay(A, 5), Ok(()));
+        assert_eq!(pay(A, 6), Err(Rejection::OutOfBounds(node)));
+        assert_eq!(pay(B, 5), pay(B, 6));
+    }
+}

@@ -53,3 +53,24 @@ fn a_late_joiner_gets_a_scenes_pose_before_the_scene_enters_the_tree() -> Outcom
     }
     session.end([late, ann])
 }
+
+#[test]
+fn a_late_joiner_sees_nothing_of_a_scenes_past() -> Outcome {
+    let session = GameSession::begin("no-past")?;
+    let [mut ann] = session.join_all(["ann"], "gates")?;
+    ann.run(
+        r#"for radius in [0.0, 100.0]: world.send("AnimatableBody3D", true, radius)
+for radius in [0.0, 100.0]: world.send("CharacterBody3D", true, radius)
+for rests in [true, false]: world.send("RigidBody3D", rests, 0.0)
+world.send("CharacterBody3D", false, 0.0)
+await seconds(1.0)"#,
+    )?;
+    ann.until("is_settled() and world.entered.Finish.size() >= 7")?;
+    let [mut late] = session.join_all(["late"], "gates")?;
+    late.until("world.get_node('Finish').get_overlapping_bodies().size() == 5")?;
+    late.run("look_from(30.0)")?;
+    late.until("world.get_node('Finish').get_overlapping_bodies().size() == 7")?;
+    assert_eq!(late.get::<Vec<String>>("world.entered.Start")?, [""; 0]);
+    assert_eq!(late.get::<Vec<String>>("world.hats")?, ["red"; 7]);
+    session.end([late, ann])
+}

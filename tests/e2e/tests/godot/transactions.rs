@@ -68,6 +68,34 @@ fn a_transaction_whose_guard_fails_changes_nothing() -> Outcome {
     session.end(both)
 }
 
+#[test]
+fn additions_all_count_within_their_bounds_and_the_players_rights() -> Outcome {
+    let session = GameSession::begin("transaction-adds")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
+    own_two_cups(&mut ann)?;
+    ann.run("thing('Board').value = 0; thing('Cup1').value = 0")?;
+    ben.until("thing('Board').value == 0 and thing('Cup1').value == 0")?;
+    let add = |node, rest| {
+        format!("SyncedTransaction.new().add_to_property(synced('{node}'), {rest}).commit()")
+    };
+    for player in [&mut ann, &mut ben] {
+        player.run(&format!("for coin in 30: {}", add("Board", "'value', 1")))?;
+    }
+    ben.until("thing('Board').value == 60 and journal.count('mutation_rejected') == 0")?;
+    for (node, rest, code) in [
+        ("Board", "'value', -61, 0", "out_of_bounds"),
+        ("Board", "'value', 0.5", "not_a_number"),
+        ("Board", "'value', 1, 0, 60", "out_of_bounds"),
+        ("Cup1", "'value', 1", "not_owner"),
+    ] {
+        ben.run(&add(node, rest))?;
+        ben.until(&format!("'{code}' in journal.last('mutation_rejected')"))?;
+    }
+    ben.run(&add("Board", "'value', -60, 0"))?;
+    ann.until("thing('Board').value == 0")?;
+    session.end([ben, ann])
+}
+
 fn own_two_cups(player: &mut Player) -> Outcome {
     player.run("synced(\"Cup1\").request_ownership(); synced(\"Cup2\").request_ownership()")?;
     player.until("synced(\"Cup1\").is_owner() and synced(\"Cup2\").is_owner()")

@@ -341,3 +341,53 @@ fn a_missing_observer_and_hiding_a_public_node_from_one_player_are_reported() ->
     ben.quit_expecting(&["everyone sees a public node"])?;
     session.end([ann])
 }
+
+#[test]
+fn an_edit_keeps_the_references_to_nodes_outside_the_view() -> Outcome {
+    let session = GameSession::begin_hosted("view-edits")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
+    ann.run(
+        "var at := func(x: int) -> Node: return spawner().spawn('res://things/ranged_thing.tscn', \
+         {label = str(x), position = Vector3(x, 0, 0)})
+var pets := [1, 2, 300, 301].map(at)
+thing('Board').value = {list = pets, ages = {pets[2]: 5, pets[3]: 6}}",
+    )?;
+    // Ben loses sight of two nodes, and has never seen the others.
+    ben.until("thing('Board').value != null and thing('Board').value.list.count(null) == 2")?;
+    ben.run("look_from(200.0); synced('Board').request_ownership()")?;
+    ben.until("one('1') == null and one('2') == null and synced('Board').is_owner()")?;
+    ben.run(
+        "thing('Board').value.list.remove_at(0); await player.get_tree().process_frame
+thing('Board').value.list.append(thing('Key')); thing('Board').value.ages[thing('Key')] = 7",
+    )?;
+    let edited = "thing('Board').value == {list = [one('2'), one('300'), one('301'), \
+        thing('Key')], ages = {one('300'): 5, one('301'): 6, thing('Key'): 7}}";
+    ann.until(edited)?;
+    ben.until("is_settled()")?;
+    ben.run("look_from(300.0)")?;
+    ben.until(edited)?;
+    session.end([ben, ann])
+}
+
+#[test]
+fn a_handler_of_ownership_changed_has_the_owner_only_values() -> Outcome {
+    let session = GameSession::begin_hosted("view-handover")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
+    for player in [&mut ann, &mut ben] {
+        player.run(
+            "add_synced('Bag', Thing.new(), \
+             {confirmed_properties = ['label'], owner_only_properties = ['label']})",
+        )?;
+        player
+            .until("not journal.of(synced('Bag'), 'entered_view').is_empty() and is_settled()")?;
+    }
+    ann.run("thing('Bag').label = 'gold'; await synced('Bag').property_confirmed")?;
+    for step in ["request", "release"] {
+        ben.run(&format!(
+            "synced('Bag').{step}_ownership(); await synced('Bag').ownership_changed; \
+             thing('Bag').ring(thing('Bag').label)"
+        ))?;
+    }
+    assert_eq!(ben.get::<Vec<String>>("thing('Bag').rung")?, ["gold"; 2]);
+    session.end([ben, ann])
+}

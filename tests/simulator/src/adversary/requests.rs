@@ -19,7 +19,7 @@ use synced_protocol::{
 };
 use synced_testbed::{
     Random,
-    builders::{below, call, despawn, give, property, set, steps, under},
+    builders::{add, below, call, despawn, give, property, set, steps, under},
 };
 use synced_world::{Node, World};
 
@@ -218,6 +218,11 @@ impl<'a> Requests<'a> {
                 let mut spawn = declaration(&LEVEL[self.random.index(LEVEL.len())]);
                 self.tamper_with_spawn(&mut spawn);
                 Mutation::Spawn(spawn)
+            }
+            // A rejection must reveal no secret, and a lone addition must create no coins.
+            11 if self.random.chance(0.7) => {
+                let amount = self.random.pick(&[-1_000, -1, 0, 1]);
+                add(node, PropertyId(self.random.pick(&[0, 0, 1])), amount)
             }
             10 | 11 => set(
                 node,

@@ -1,6 +1,9 @@
 //! Tracks properties that refer to nodes which are not in the local scene yet.
 
-use std::{collections::BTreeSet, ops::RangeInclusive};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
 
 use synced_protocol::{
     id::{NodeId, PropertyId},
@@ -30,6 +33,9 @@ pub(crate) struct NodeReferences {
     by_present: BTreeSet<(NodeId, PropertyKey)>,
     by_property: BTreeSet<(PropertyKey, NodeId)>,
     resolved: BTreeSet<PropertyKey>,
+    /// This player's last write of each property, if it refers to nodes, and those of them that the
+    /// scene lacked then.
+    written: BTreeMap<PropertyKey, (Value, BTreeSet<NodeId>)>,
 }
 
 impl NodeReferences {
@@ -54,9 +60,27 @@ impl NodeReferences {
         });
     }
 
+    /// Records a write by this player, which is the base of its next edit until it is decided.
+    pub(crate) fn wrote(&mut self, at: PropertyKey, value: &Value, directory: &NodeDirectory) {
+        let mut nodes = BTreeSet::new();
+        variant::referred_nodes(value, &mut |node| _ = nodes.insert(node));
+        if nodes.is_empty() {
+            self.written.remove(&at);
+        } else {
+            nodes.retain(|node| directory.root(*node).is_none());
+            self.written.insert(at, (value.clone(), nodes));
+        }
+    }
+
+    pub(crate) fn written(&self, at: PropertyKey) -> Option<&(Value, BTreeSet<NodeId>)> {
+        self.written.get(&at)
+    }
+
     /// Forgets the references of a despawned node.
     pub(crate) fn forget(&mut self, node: NodeId) {
         self.remove(key(node, 0)..=key(node, u8::MAX));
+        let all = PropertyKey::range_of(node);
+        self.written.extract_if(all, |_, _| true).for_each(drop);
     }
 
     /// Marks the references to a node that has entered the scene as resolved.

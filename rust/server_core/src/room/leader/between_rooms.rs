@@ -465,6 +465,14 @@ impl LeaderState {
             return Ok(());
         }
         if !transaction.is_between_rooms() {
+            // A sum is valid only if no queued change precedes it.
+            if transaction.has_additions() && !context.log.speculate(context.world, context.io) {
+                if may_wait {
+                    return Err(None);
+                }
+                self.refuse(from, player, seq, Rejection::TooMany, context);
+                return Ok(());
+            }
             match blocker(player, transaction, context) {
                 blocker @ Some(_) if waits_for(blocker, may_wait) => return Err(blocker),
                 Some(blocker) => {

@@ -9,7 +9,7 @@ use synced_protocol::{
     mutation::{Limit, Mutation, Rejection, Transaction},
     room_part::{RoomFault, RoomPart},
 };
-use synced_world::{Blocker, World, add_operations, export_scenes};
+use synced_world::{Blocker, World, add_operations, export_scenes, resolve_additions};
 
 use super::{Contested, Obstacle, access};
 use crate::{gateway::ledger::price, room::context::LeaderContext};
@@ -88,6 +88,7 @@ pub(in crate::room) fn intent_for(
         .log
         .speculative_world()
         .ok_or(Obstacle::Wait(None))?;
+    let resolved = resolve_additions(world, player, &mut transaction).map_err(at_home);
     let evaluated = own.map_or(Ok(()), |own| {
         add_operations(
             world,
@@ -110,7 +111,7 @@ pub(in crate::room) fn intent_for(
     if let Some(blocker) = world.blocker_of_intent(session_time, &rights, &transaction, contested) {
         return Err(Obstacle::Wait(Some(blocker)));
     }
-    evaluated?;
+    resolved.and(evaluated)?;
     // The rules see a transfer as a despawn. They run first, because they may change the values
     // that travel.
     if !transaction.steps.is_empty() {
@@ -177,7 +178,9 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
             // These steps do not name the nodes that they need.
             Mutation::Simulate { .. }
             | Mutation::SetTeam { .. }
+            | Mutation::SetWhereabouts(_)
             | Mutation::SetMuted { .. }
+            | Mutation::Kick { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_) => {
                 return Err(Rejection::TooLarge(Limit::Steps));

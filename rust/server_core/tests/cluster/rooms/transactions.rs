@@ -18,6 +18,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_server_core::{BackupFile, Rules, read_snapshot};
+use synced_testbed::builders;
 use synced_world::World;
 
 use super::{
@@ -938,4 +939,19 @@ fn rules_judge_a_visitor_and_react_on_the_values_after_a_lock() {
     net.heal();
     assert_eq!(net.outcome(a.player, seq), COMMITTED);
     assert_eq!(net.coins([a, b]), [99, 91]);
+}
+
+#[test]
+fn an_addition_at_home_is_part_of_a_transaction_between_rooms() {
+    let mut net = cluster(3, |_| {});
+    let [from, to] = [1, 2].map(|server| net.bank_on(&[server]));
+    let mut payment = across([part(to.code, [add(60)])]);
+    payment
+        .steps
+        .push(builders::add(from.purse, CONFIRMED, -60));
+    assert_eq!(net.transact(from.player, payment.clone()), COMMITTED);
+    let (part, reason) = (None, Rejection::OutOfBounds(from.purse));
+    let outcome = net.transact(from.player, payment);
+    assert_eq!(outcome, Outcome::Aborted(Abort { part, reason }));
+    assert_eq!(net.coins([from, to]), [40, 160]);
 }

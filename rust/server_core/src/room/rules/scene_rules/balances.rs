@@ -16,10 +16,9 @@ use synced_protocol::{
     value::Value,
     view::Sight,
 };
-use synced_world::World;
+use synced_world::{Property, World};
 
-const ONLY_ADDITIONS: &str =
-    "a balance changes only by add_to_property() of in_room(), with an integer";
+const ONLY_ADDITIONS: &str = "a balance changes only by add_to_property(), with an integer";
 
 /// The paths of the synced properties that are balances, in whichever node they occur.
 #[derive(Debug, Default, Clone)]
@@ -52,7 +51,7 @@ impl Balances {
             if world.sight(player, node) == Sight::Hidden && !request.steps.iter().any(is_new) {
                 return Err(Rejection::NodeMissing(node));
             }
-            if self.lane_of(world, player, node, id).is_some() {
+            if self.find(world, player, node, id).is_some() {
                 return Err(Rejection::against_rules(ONLY_ADDITIONS));
             }
         }
@@ -61,6 +60,17 @@ impl Balances {
             _ => &[],
         });
         let mut sums = BTreeMap::<&str, i128>::new();
+        for step in &request.steps {
+            // An addition to a node that the player does not see fails when it is resolved.
+            if let Mutation::Add(addition) = step
+                && let Some(balance) = self.find(world, player, addition.node, addition.property)
+            {
+                let Value::Int(amount) = addition.amount else {
+                    return Err(Rejection::against_rules(ONLY_ADDITIONS));
+                };
+                *sums.entry(balance.path()).or_default() += i128::from(amount);
+            }
+        }
         for operation in operations {
             match &operation.action {
                 Action::Add {
@@ -104,7 +114,10 @@ impl Balances {
             if part.steps.iter().any(is_new_balance) {
                 return Err(Rejection::against_rules(ONLY_ADDITIONS));
             }
-            match (self.lane_of(world, player, node, id), value) {
+            match (
+                self.find(world, player, node, id).map(Property::lane),
+                value,
+            ) {
                 (None, _) | (Some(Lane::Confirmed), Value::Int(0..)) => {}
                 _ => return Err(Rejection::against_rules("a balance cannot become negative")),
             }
@@ -112,17 +125,17 @@ impl Balances {
         Ok(())
     }
 
-    /// Returns the lane of a property if it is a balance of a node that the player sees.
-    fn lane_of(
+    /// Returns a property if it is a balance of a node that the player sees.
+    fn find<'a>(
         &self,
-        world: &World,
+        world: &'a World,
         player: PlayerId,
         node: NodeId,
         id: PropertyId,
-    ) -> Option<Lane> {
+    ) -> Option<&'a Property> {
         let property = world.node(node)?.property(id)?;
         (self.contains(property.path()) && world.sight(player, node) != Sight::Hidden)
-            .then(|| property.lane())
+            .then_some(property)
     }
 }
 
