@@ -17,7 +17,7 @@ const _Rig := preload("rig.gd")
 const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 
 ## The [XROrigin3D] or [Camera3D] that this player's avatar follows. If empty, it follows the
-## current camera.
+## headset, or else the current camera. Visibility and voices are measured from the same camera.
 @export var follow: Node3D
 ## If not [code]0[/code], the players start on a circle of this radius and face its center, which is
 ## where the scene has the camera or the [XROrigin3D]. That node is moved. The place follows from the
@@ -110,17 +110,20 @@ func _ready() -> void:
 		return
 	if follow != null and not (follow is XROrigin3D or follow is Camera3D):
 		push_error("SyncedAvatar at %s: Follow must be an XROrigin3D or a Camera3D. The current camera is used." % get_path())
+	# A session that starts before the first frame needs to know where the player is.
+	_rig.find(follow, self)
 	# After the scripts that move the camera.
 	process_priority = maxi(process_priority, 1000)
 	SyncedSession.session_joined.connect(_on_session_joined)
 	SyncedSession.session_left.connect(_request_spawn)
+	SyncedSession.player_level_changed.connect(_on_player_level_changed)
 	SyncedSession.session_failed.connect(_request_spawn.unbind(2))
 
 
 func _process(delta: float) -> void:
 	if _is_due and not SyncedSession.is_changing_room():
 		_spawn_own()
-	if _is_alive(_own) and _own._is_whole() and _own.synced.is_ownership_accepted() and _rig.find(follow, get_viewport()):
+	if _is_alive(_own) and _own._is_whole() and _own.synced.is_ownership_accepted() and _rig.find(follow, self):
 		_rig.move(_own, delta, animate_hands)
 
 
@@ -144,10 +147,13 @@ func _get_configuration_warnings() -> PackedStringArray:
 ## of [code]0[/code] means this player.
 func get_avatar(player_id := 0) -> Body:
 	var avatar: Variant = _avatars.get(player_id if player_id != 0 else SyncedSession.get_player_id())
-	return avatar if _is_alive(avatar) else null
+	# The avatar of a leaving player is despawned just before player_left, and freed after it.
+	var is_other: bool = SyncedSession.is_joined() and is_instance_valid(avatar) and not avatar.is_local()
+	return avatar if is_other or _is_alive(avatar) else null
 
 
-## Returns the avatars of all players, including this player's own.
+## Returns the avatars of all players, including this player's own. Those of players in other
+## levels are hidden and disabled.
 func get_avatars() -> Array[Body]:
 	var avatars: Array[Body] = []
 	avatars.assign(_avatars.values().filter(_is_alive))
@@ -192,7 +198,7 @@ func _spawn_own() -> void:
 
 ## Returns false if there is no camera.
 func _place_rig() -> bool:
-	var has_rig := _rig.find(follow, get_viewport())
+	var has_rig := _rig.find(follow, self)
 	if has_rig and circle_radius > 0.0:
 		_rig.place_on_circle(circle_radius, SyncedSession.get_player_id())
 	return has_rig
@@ -219,7 +225,7 @@ func _on_player_changed(avatar: Body) -> void:
 	_forget(avatar)
 	# A modified game can spawn several avatars, or give one to another player.
 	var is_given := avatar.is_local() and not avatar.synced.is_ownership_accepted()
-	if avatar.player_id == 0 or is_given or get_avatar(avatar.player_id) != null:
+	if avatar.player_id == 0 or is_given or _is_alive(get_avatar(avatar.player_id)):
 		if avatar.synced.is_owner() and avatar not in _unwanted:
 			_unwanted.append(avatar)
 			_request_spawn()
@@ -229,8 +235,26 @@ func _on_player_changed(avatar: Body) -> void:
 		_own = avatar
 	if voice_enabled:
 		avatar._add_voice(_voice_settings)
-	avatar.show()
+	_show_in_level(avatar)
 	avatar_added.emit(avatar)
+
+
+func _on_player_level_changed(player_id: int, _level: String) -> void:
+	for avatar in get_avatars():
+		if not avatar.is_local() and player_id in [avatar.player_id, SyncedSession.get_player_id()]:
+			_show_in_level(avatar)
+
+
+# This node may be outside the levels. Disabling an avatar also takes its colliders out of physics.
+func _show_in_level(avatar: Body) -> void:
+	var is_here := SyncedSession.is_game_server() or SyncedSession.is_in_same_level(avatar.player_id)
+	avatar.visible = is_here
+	if not is_here and not avatar.has_meta(&"_process_mode"):
+		avatar.set_meta(&"_process_mode", avatar.process_mode)
+		avatar.process_mode = PROCESS_MODE_DISABLED
+	elif is_here and avatar.has_meta(&"_process_mode"):
+		avatar.process_mode = avatar.get_meta(&"_process_mode")
+		avatar.remove_meta(&"_process_mode")
 
 
 func _on_avatar_exiting(avatar: Body) -> void:
@@ -255,7 +279,7 @@ func _forget(avatar: Body) -> void:
 func _show_successor(player_id: int) -> void:
 	for child in get_children():
 		var avatar := child as Body
-		if _is_alive(avatar) and avatar.player_id == player_id and get_avatar(player_id) == null:
+		if _is_alive(avatar) and avatar.player_id == player_id and not _is_alive(get_avatar(player_id)):
 			_on_player_changed(avatar)
 
 

@@ -22,6 +22,10 @@ const INTEGER_KEY := '("(?:team|radius_cm|owner_only|limit_per_player)":)'
 var _scenes := {}
 ## The name of each scene's root.
 var _names := {}
+## The name at which the session's paths start when a scene is the level.
+var _level_names := {}
+## The levels that are instantiated in other scenes, as entries of [method _opened].
+var _inner_levels: Array[Dictionary] = []
 var _failed := false
 
 
@@ -97,19 +101,36 @@ func _describe(path: String) -> Dictionary:
 		_failed = true
 		return {}
 	_names[path] = String(instance.name)
+	_level_names[path] = Engine.get_singleton("SyncedSession").call("_get_root_name", instance)
+	for inner in instance.find_children("*"):
+		_describe_level(inner, "%s::%s" % [path, instance.get_path_to(inner)])
+	var described := _add_scene(instance, path)
+	instance.free()
+	return described
+
+
+## Describes a level inside another scene on its own, because that scene may override its settings.
+func _describe_level(node: Node, key: String) -> void:
+	var level_name: String = Engine.get_singleton("SyncedSession").call("_get_root_name", node)
+	if level_name != "":
+		_add_scene(node, key)
+		if key in _scenes:
+			_inner_levels.append({"path": level_name, "scene": key})
+
+
+func _add_scene(instance: Node, key: String) -> Dictionary:
 	var text: String = Engine.get_singleton("SyncedSession").call("_describe_scene", instance)
 	var described: Dictionary = JSON.parse_string(RegEx.create_from_string(INTEGER_KEY + r"(\d+)").sub(text, '$1"$2"', true))
-	instance.free()
 	if not (described["nodes"].is_empty() and described["spawners"].is_empty()):
-		_scenes[path] = described
+		_scenes[key] = described
 	return described
 
 
 ## Lists the tree paths at which each scene can be opened. The main scene comes first, so that its
 ## rules win if another scene has nodes at the same paths.
 func _opened() -> Array[Dictionary]:
-	var opened: Array[Dictionary] = []
-	var files := _scenes.keys()
+	var opened: Array[Dictionary] = _inner_levels.duplicate()
+	var files := _scenes.keys().filter(func(key: String) -> bool: return key in _names)
 	var main: String = ProjectSettings.get_setting("application/run/main_scene", "")
 	if main.begins_with("uid://"):
 		main = ResourceUID.get_id_path(ResourceUID.text_to_id(main))
@@ -118,7 +139,7 @@ func _opened() -> Array[Dictionary]:
 		files.push_front(main)
 	var parents: PackedStringArray = ProjectSettings.get_setting(LEVEL_PARENTS, PackedStringArray())
 	for file: String in files:
-		opened.append({"path": _names[file], "scene": file})
+		opened.append({"path": _level_names[file], "scene": file})
 		for parent in parents:
 			opened.append({"path": parent.trim_prefix("/root/").path_join(_names[file]), "scene": file})
 	for setting in ProjectSettings.get_property_list():

@@ -10,6 +10,7 @@ const DEBUGGER_PLUGIN := "res://addons/synced_node/editor/debugger/debugger_plug
 const EXTENSION := "res://addons/synced_node/synced_node.gdextension"
 const ExportSceneRules := preload("res://addons/synced_node/editor/export_scene_rules.gd")
 const EXPORT_ITEM := "Export Scene Rules for Servers"
+const LEVELS := "synced_node/levels/scenes"
 const WARNING_CLASSES: PackedStringArray = ["SyncedNode", "SyncedSpawner", "SyncedGrab", "SyncedVoice"]
 
 var _inspector_plugin: EditorInspectorPlugin
@@ -26,6 +27,8 @@ func _enter_tree() -> void:
 	add_inspector_plugin(_inspector_plugin)
 	_debugger_plugin = (load(DEBUGGER_PLUGIN) as GDScript).new()
 	add_debugger_plugin(_debugger_plugin)
+	_add_setting(LEVELS, PackedStringArray())
+	ProjectSettings.add_property_info({name = LEVELS, type = TYPE_PACKED_STRING_ARRAY, hint = PROPERTY_HINT_TYPE_STRING, hint_string = "4/13:*.tscn,*.scn"})
 	_add_setting(ExportSceneRules.LEVEL_PARENTS, PackedStringArray())
 	_add_setting(ExportSceneRules.BALANCES, PackedStringArray())
 	add_tool_menu_item(EXPORT_ITEM, _export_scene_rules)

@@ -13,6 +13,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
     view::{Audience, Location, Team},
+    whereabouts::Whereabouts,
 };
 use synced_world::Node;
 
@@ -109,6 +110,8 @@ pub enum SessionEvent {
         /// Whether servers drop the player's voice.
         is_muted: bool,
     },
+    /// A player has reported its level.
+    WhereaboutsChanged(PlayerId, Box<Whereabouts>),
     /// The host has unloaded the scene of these nodes, or an operator has repaired it. Authored
     /// nodes are reset, even if they were despawned, and spawned nodes are removed.
     SceneEnded {
@@ -302,6 +305,7 @@ impl SessionEvent {
                 | Self::AudienceChanged { .. }
                 | Self::Located { .. }
                 | Self::TeamChanged { .. }
+                | Self::WhereaboutsChanged(..)
                 | Self::MutedChanged { .. }
                 | Self::Reparented { .. }
                 | Self::Detached { .. }

@@ -6,6 +6,7 @@ use synced_protocol::{
     intent::Outcome,
     memory::{NODE_BYTES, PROPERTY_BYTES},
     value::Value,
+    whereabouts::Whereabouts,
 };
 
 use crate::{
@@ -114,8 +115,10 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
         SessionEvent::SceneEnded { nodes } => size_of_val(nodes.as_slice()),
         SessionEvent::Reparented { parent, .. } => PROPERTY_BYTES + parent.path.len(),
         SessionEvent::PlayerJoined(player) | SessionEvent::PlayerReturned(player) => {
-            player.name.len() + size_of_val(player.roles.as_slice())
+            let whereabouts = player.whereabouts.iter().len() * Whereabouts::BYTES_MAX;
+            player.name.len() + size_of_val(player.roles.as_slice()) + whereabouts
         }
+        SessionEvent::WhereaboutsChanged(..) => Whereabouts::BYTES_MAX,
         SessionEvent::Servers(servers) => {
             let each = servers.iter().map(|it| PROPERTY_BYTES + it.address.len());
             each.sum()

@@ -27,6 +27,7 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
             .filter_map(|shape| shape.value.as_ref())
             .try_for_each(check_value),
         Mutation::Call { arguments, .. } => arguments.iter().try_for_each(check_value),
+        Mutation::Add(addition) => check_value(&addition.amount),
         Mutation::InRoom(part) => part
             .operations
             .iter()
@@ -38,7 +39,9 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::Simulate { .. }
         | Mutation::SetVisibility { .. }
         | Mutation::SetTeam { .. }
+        | Mutation::SetWhereabouts(_)
         | Mutation::SetMuted { .. }
+        | Mutation::Kick { .. }
         | Mutation::Locate { .. }
         | Mutation::EndScene { .. } => Ok(()),
     })?;

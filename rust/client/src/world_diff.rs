@@ -31,6 +31,7 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
                 if PlayerEntry {
                     team: entry.team,
                     is_muted: entry.is_muted,
+                    whereabouts: entry.whereabouts.clone(),
                     ..before.clone()
                 } == entry =>
             {
@@ -40,6 +41,10 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
                     is_muted,
                     ..
                 } = entry;
+                if before.whereabouts != entry.whereabouts {
+                    let to = entry.whereabouts.unwrap_or_default();
+                    emit(SessionEvent::WhereaboutsChanged(player, to));
+                }
                 if before.team != team {
                     emit(SessionEvent::TeamChanged { player, team });
                 }
@@ -147,6 +152,9 @@ pub(crate) fn event_of(world: &World, effect: &Effect) -> Option<SessionEvent> {
             player,
             is_muted: world.player(player)?.is_muted(),
         },
+        Effect::WhereaboutsChanged { player } => {
+            SessionEvent::WhereaboutsChanged(player, entry(player)?.whereabouts?)
+        }
         Effect::PlayerJoined { player } => SessionEvent::PlayerJoined(entry(player)?),
         Effect::PlayerReturned { player } => SessionEvent::PlayerReturned(entry(player)?),
         Effect::HostChanged { to } => SessionEvent::HostChanged(to),

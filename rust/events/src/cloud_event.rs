@@ -257,6 +257,7 @@ impl EventWriter {
             ViewChange::Host(id) => return tag(out, "host", PlayerRef { id: id.0 }),
             ViewChange::Despawn(_)
             | ViewChange::EndScene(_)
+            | ViewChange::Whereabouts(..)
             | ViewChange::Simulator(..)
             | ViewChange::Audience(..)
             | ViewChange::Locate(..)

@@ -10,7 +10,7 @@ use godot::{
 
 use crate::{
     classes::{debugger, node::SyncedNode, session::SyncedSession, voice::SyncedVoice},
-    engine::{first_import, game_server},
+    engine::{first_import, game_server, level_list},
     session::{network_conditions, room_options},
     tracker::openxr,
 };
@@ -44,6 +44,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
             first_import::skip_help_update();
         }
         if stage == InitStage::MainLoop {
+            level_list::note_first_scene();
             SyncedSession::start_up(SyncedSession::singleton());
             debugger::start_agent();
         }

@@ -54,7 +54,9 @@ pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
             | Mutation::Locate { .. }
             | Mutation::SetVisibility { .. }
             | Mutation::SetTeam { .. }
+            | Mutation::SetWhereabouts(_)
             | Mutation::SetMuted { .. }
+            | Mutation::Kick { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
     )
@@ -86,9 +88,12 @@ impl Message {
             | Mutation::Locate { .. }
             | Mutation::SetVisibility { .. }
             | Mutation::SetTeam { .. }
+            | Mutation::SetWhereabouts(_)
             | Mutation::SetMuted { .. }
+            | Mutation::Kick { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
+            | Mutation::Add(_)
             | Mutation::InRoom(_) => {
                 return None;
             }

@@ -10,6 +10,7 @@ use crate::{
     short_text::Role,
     simulation::Simulator,
     view::{Audience, Location, Team},
+    whereabouts::Whereabouts,
 };
 
 /// A player in the world.
@@ -37,6 +38,8 @@ pub struct PlayerEntry {
     pub returns: u8,
     /// Whether a moderator has muted the player's voice.
     pub is_muted: bool,
+    /// The player's level, or `None` until its game has reported it.
+    pub whereabouts: Option<Box<Whereabouts>>,
 }
 
 impl PlayerEntry {

@@ -77,6 +77,7 @@ pub mod update;
 pub mod value;
 pub mod view;
 pub mod voice;
+pub mod whereabouts;
 
 #[doc = include_str!("wire.md")]
 pub mod wire {}

@@ -14,6 +14,7 @@ use crate::{
     simulation::SimulationClaim,
     value::Value,
     view::{Location, Team, Visibility, VisibilityChange},
+    whereabouts::Whereabouts,
 };
 
 /// A change to the world.
@@ -74,9 +75,10 @@ pub enum Mutation {
         /// The grounds for the claim.
         claim: SimulationClaim,
     },
-    /// Removes the nodes of a scene and their descendants, because the host has unloaded the scene
+    /// Removes the nodes of a scene and their descendants, because its level has ended or restarts,
     /// or an operator is repairing it. The nodes can be spawned again, even if they were despawned
-    /// earlier. Skips nodes that are missing.
+    /// earlier. Skips nodes that are missing. A host that does not run the server may list only
+    /// nodes that it could despawn.
     EndScene {
         /// The nodes to remove. [`NodeId::ROOT`] ends all scenes and also clears all tombstones.
         #[serde(deserialize_with = "bounded::list")]
@@ -120,6 +122,34 @@ pub enum Mutation {
         /// Whether servers drop the player's voice.
         is_muted: bool,
     },
+    /// Makes the servers remove a player, who may join again. The server and a host with host
+    /// rights may do this. The player's departure is a later entry of the log.
+    Kick {
+        /// The player to remove, who must be neither a hosting game nor a game server.
+        player: PlayerId,
+        /// What the player is told, which may be empty.
+        reason: Reason,
+    },
+    /// Reports the proposing player's level. It must be the transaction's only step.
+    SetWhereabouts(Box<Whereabouts>),
+    /// Adds to a number. The leader replaces this step with a write of the sum, so it is never in
+    /// the log.
+    Add(Addition),
+}
+
+/// An amount to add to whatever value a property has when the transaction takes effect.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Addition {
+    /// The node whose property is written.
+    pub node: NodeId,
+    /// A property that holds an integer or a float.
+    pub property: PropertyId,
+    /// An integer, or a float if the property holds one. It may be negative.
+    pub amount: Value,
+    /// The least sum that is accepted.
+    pub sum_min: f64,
+    /// The greatest sum that is accepted.
+    pub sum_max: f64,
 }
 
 /// The new settings and property list of an existing node.
@@ -450,12 +480,20 @@ impl Transaction {
             .any(|step| matches!(step, Mutation::InRoom(_)))
     }
 
+    /// Whether any step is an [`Addition`].
+    #[must_use]
+    pub fn has_additions(&self) -> bool {
+        let mut steps = self.steps.iter();
+        steps.any(|step| matches!(step, Mutation::Add(_)))
+    }
+
     /// Returns the node that the first step changes.
     #[must_use]
     pub fn first_node(&self) -> Option<NodeId> {
         match self.steps.first()? {
             Mutation::Spawn(Spawn { node, .. })
             | Mutation::Reshape(Reshape { node, .. })
+            | Mutation::Add(Addition { node, .. })
             | Mutation::Despawn { node }
             | Mutation::Reparent { node, .. }
             | Mutation::SetProperties { node, .. }
@@ -463,10 +501,11 @@ impl Transaction {
             | Mutation::SetVisibility { node, .. }
             | Mutation::Call { node, .. } => Some(*node),
             Mutation::Locate { nodes } => nodes.first().map(|(node, _)| *node),
-            Mutation::SetTeam { .. } | Mutation::SetMuted { .. } => None,
+            Mutation::SetTeam { .. } | Mutation::SetMuted { .. } | Mutation::Kick { .. } => None,
             Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
                 nodes.first().copied()
             }
+            Mutation::SetWhereabouts(_) => None,
             Mutation::InRoom(part) => part.transfers.first().map(|transfer| transfer.node),
         }
     }
@@ -496,11 +535,14 @@ impl Mutation {
             Self::Spawn(spawn) => spawn.memory_bytes(),
             Self::Reshape(reshape) => reshape.memory_bytes(),
             Self::InRoom(part) => part.memory_bytes(),
+            Self::Add(addition) => slot(&addition.amount),
             Self::Despawn { .. }
             | Self::TransferOwnership { .. }
             | Self::SetVisibility { .. }
             | Self::SetTeam { .. }
+            | Self::Kick { .. }
             | Self::SetMuted { .. } => 0,
+            Self::SetWhereabouts(_) => Whereabouts::BYTES_MAX,
             Self::Locate { nodes } => nodes.len() * memory::ITEM_BYTES,
             Self::Reparent { parent, .. } => parent.path.len(),
             Self::SetProperties { properties, .. } => {
@@ -674,6 +716,12 @@ pub enum Rejection {
     /// The change needs more of a resource than the server has left for it.
     #[error("{0}")]
     Exhausted(Resource),
+    /// The property or the amount of an [`Addition`] is no suitable number, or the sum overflows.
+    #[error("the property of {0} or the amount is not a number of a suitable type and range")]
+    NotANumber(NodeId),
+    /// The sum of an [`Addition`] is outside its bounds.
+    #[error("the sum for the property of {0} would be out of bounds")]
+    OutOfBounds(NodeId),
 }
 
 macro_rules! limits {
@@ -764,6 +812,8 @@ impl Rejection {
             Self::NotDespawnable(_) => "not_despawnable",
             Self::InvalidBodyValue(_) => "invalid_body_value",
             Self::Locked(_) => "locked",
+            Self::NotANumber(_) => "not_a_number",
+            Self::OutOfBounds(_) => "out_of_bounds",
             Self::Room(fault) => fault.code(),
             Self::Exhausted(resource) => resource.code(),
         }

@@ -52,6 +52,12 @@ impl<const MAX: usize> ShortText<MAX> {
     }
 }
 
+impl<const MAX: usize> Default for ShortText<MAX> {
+    fn default() -> Self {
+        Self::new("")
+    }
+}
+
 impl<const MAX: usize> fmt::Display for ShortText<MAX> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())

@@ -15,6 +15,7 @@ use crate::{
     simulation::Simulator,
     value::Value,
     view::{Audience, Location, Team},
+    whereabouts::Whereabouts,
 };
 
 /// Changes that a client applies together.
@@ -150,6 +151,8 @@ pub enum ViewChange {
     },
     /// A moderator has muted or unmuted a player.
     Muted(PlayerId, bool),
+    /// A player has reported its level.
+    Whereabouts(PlayerId, Box<Whereabouts>),
 }
 
 impl Update {
@@ -178,6 +181,7 @@ impl ViewChange {
             | Self::Locate(node, _) => Some(*node),
             Self::EndScene(_)
             | Self::Player(_)
+            | Self::Whereabouts(..)
             | Self::Team(..)
             | Self::Muted(..)
             | Self::Host(_)
@@ -234,7 +238,11 @@ impl ViewChange {
             Self::EndScene(nodes) => 9 * nodes.len(),
             Self::Reparent { parent, .. } => parent.path.len(),
             Self::Audience(_, audience) => listed(audience),
-            Self::Player(player) => ENTRY + player.name.len() + ITEM * player.roles.len(),
+            Self::Player(player) => {
+                let whereabouts = player.whereabouts.iter().len() * Whereabouts::BYTES_MAX;
+                ENTRY + player.name.len() + ITEM * player.roles.len() + whereabouts
+            }
+            Self::Whereabouts(..) => Whereabouts::BYTES_MAX,
             Self::Leave(_)
             | Self::Despawn(_)
             | Self::Owner(..)

@@ -102,6 +102,13 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
         entry.is_muted.into(),
     ]);
     hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
+    if let Some(it) = &entry.whereabouts {
+        hasher.numbers([it.level.0, it.scope_file.0, it.destination.number.into()]);
+        it.scenes.iter().for_each(|scene| hasher.number(scene.0));
+        for text in [&it.level_file, &it.scope, &it.destination.file] {
+            hasher.bytes(text.as_str().as_bytes());
+        }
+    }
     for role in &entry.roles {
         hasher.bytes(role.as_str().as_bytes());
     }

@@ -82,6 +82,11 @@ pub enum Effect {
         /// The player whose team has changed.
         player: PlayerId,
     },
+    /// A player has reported its level.
+    WhereaboutsChanged {
+        /// The player who has made the report.
+        player: PlayerId,
+    },
     /// A player was muted or unmuted.
     MutedChanged {
         /// The player who was muted or unmuted.
@@ -134,6 +139,7 @@ impl Effect {
             | Self::Called { node, .. } => Some(node),
             Self::SceneEnded
             | Self::TeamChanged { .. }
+            | Self::WhereaboutsChanged { .. }
             | Self::MutedChanged { .. }
             | Self::PlayerJoined { .. }
             | Self::PlayerReturned { .. }

@@ -6,6 +6,7 @@ use synced_protocol::{
     message::{Admission, JoinKeyHash, NetworkHash, PlayerEntry},
     short_text::Role,
     view::Team,
+    whereabouts::Whereabouts,
 };
 
 use crate::{digest, leaky_bucket::TouchBucket};
@@ -21,6 +22,7 @@ pub struct Player {
     pub(crate) team: Team,
     pub(crate) returns: u8,
     pub(crate) is_muted: bool,
+    pub(crate) whereabouts: Option<Box<Whereabouts>>,
     pub(crate) key_hash: JoinKeyHash,
     pub(crate) admission: Option<Admission>,
     pub(crate) token_used: u32,
@@ -45,6 +47,7 @@ impl Player {
             team: entry.team,
             returns: entry.returns,
             is_muted: entry.is_muted,
+            whereabouts: entry.whereabouts.clone(),
             key_hash,
             admission,
             token_used: 0,
@@ -72,6 +75,7 @@ impl Player {
             team: self.team,
             returns: self.returns,
             is_muted: self.is_muted,
+            whereabouts: self.whereabouts.clone(),
         }
     }
 
@@ -116,6 +120,12 @@ impl Player {
     #[must_use]
     pub const fn is_muted(&self) -> bool {
         self.is_muted
+    }
+
+    /// The player's level, or `None` until its game has reported it.
+    #[must_use]
+    pub fn whereabouts(&self) -> Option<&Whereabouts> {
+        self.whereabouts.as_deref()
     }
 
     /// Identifies the client when it retries its hello. Only servers know this value.

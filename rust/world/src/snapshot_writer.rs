@@ -9,6 +9,7 @@ use synced_protocol::{
     limits::{MAX_FRAME_BYTES, MAX_ROLE_BYTES},
     memory::frame_weight,
     message::SnapshotPart,
+    whereabouts::Whereabouts,
 };
 
 use crate::{node::Node, player::Player, world::World};
@@ -239,7 +240,9 @@ impl SnapshotItem<'_> {
         match self {
             Self::Player(_, player) => {
                 let roles = player.roles().len() * (1 + MAX_ROLE_BYTES);
-                2 * NUMBER_BYTES + size_of::<Option<PlayerIdentity>>() + player.name().len() + roles
+                let whereabouts = player.whereabouts().map_or(0, |_| Whereabouts::BYTES_MAX);
+                let fixed = 2 * NUMBER_BYTES + size_of::<Option<PlayerIdentity>>();
+                fixed + player.name().len() + roles + whereabouts
             }
             Self::Node(node) => frame_weight(node.bytes(), node.memory_bytes()),
             Self::Despawned(_) => NUMBER_BYTES,

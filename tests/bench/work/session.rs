@@ -183,6 +183,7 @@ fn player(player: PlayerId, name: &str) -> PlayerEntry {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        whereabouts: None,
     }
 }
 

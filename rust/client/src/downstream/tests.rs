@@ -51,6 +51,7 @@ impl DownstreamTest {
                 team: Default::default(),
                 returns: 0,
                 is_muted: false,
+                whereabouts: None,
             };
             test.commit(
                 NOW,

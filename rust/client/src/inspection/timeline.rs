@@ -167,6 +167,7 @@ const fn kind_of(change: &ViewChange) -> Option<EntryKind> {
         ViewChange::Owner(..) | ViewChange::Simulator(..) => EntryKind::Ownership,
         ViewChange::Player(_)
         | ViewChange::Team(..)
+        | ViewChange::Whereabouts(..)
         | ViewChange::Host(_)
         | ViewChange::PlayerLeft(_)
         | ViewChange::Muted(..) => EntryKind::Player,
@@ -215,6 +216,9 @@ fn describe(change: &ViewChange, world: &World) -> (String, Option<Vec<Value>>) 
         ViewChange::Owner(_, to) => format!("owned by {}", name(to)),
         ViewChange::Simulator(_, to) => format!("simulated by {}", name(&to.player)),
         ViewChange::Player(entry) => format!("{} ({}) joined", entry.name, entry.player.0),
+        ViewChange::Whereabouts(player, to) => {
+            format!("{} is in {:?}", name(player), to.level_file)
+        }
         ViewChange::Team(player, team) => format!("{} is in team {}", name(player), team.0),
         ViewChange::Host(player) => format!("{} is the host", name(player)),
         ViewChange::PlayerLeft(player) => format!("{} left", name(player)),

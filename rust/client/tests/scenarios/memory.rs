@@ -208,6 +208,7 @@ fn thousands_of_streaming_players_take_no_more_memory_than_a_thousand() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         }));
     script.send(&ServerMessage::Snapshot(part));
     let mut held_by = |players: &[PlayerId]| {

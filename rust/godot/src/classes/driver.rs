@@ -11,6 +11,7 @@ use godot::{
 
 use super::{context, session::SyncedSession};
 use crate::{
+    features::levels,
     session::frame::{EarlyFrame, LateFrame},
     state::AwayReason,
 };
@@ -72,7 +73,7 @@ impl INode for SyncedDriver {
                 let delta = if is_paused { 0.0 } else { delta };
                 frame.run_physics(&session, &context::features(), delta);
             }
-            Passes::Late(frame) => frame.run_physics(&session),
+            Passes::Late(frame) => frame.run_physics(&session, &context::features()),
         }
     }
 }
@@ -107,6 +108,7 @@ pub(super) fn add_to_tree(session: &mut Gd<SyncedSession>) {
     let Some((mut root, tree)) = tree.and_then(|tree| Some((tree.get_root()?, tree))) else {
         return;
     };
+    levels::watch_tree(context::session());
     let (early, late) = (Passes::default(), Passes::Late(Box::default()));
     let drivers = [
         SyncedDriver::new_gd(early, "SyncedEarly", i32::MIN),

@@ -49,6 +49,10 @@ pub(super) fn xr_tools(this: &Gd<SyncedXrTools>) -> XrToolsHandle {
 }
 
 impl NodeClass for Gd<SyncedNode> {
+    fn derive_id(&self) {
+        self.clone().bind_mut().derive_id();
+    }
+
     fn id(&self) -> Option<NodeId> {
         self.bind().id()
     }
@@ -71,6 +75,14 @@ impl NodeClass for Gd<SyncedNode> {
 
     fn assigned(&self) -> Option<SpawnedPart> {
         self.bind().assigned().cloned()
+    }
+
+    fn set_last_owner(&self, owner: Option<PlayerId>) {
+        self.clone().bind_mut().set_last_owner(owner);
+    }
+
+    fn carries_over(&self) -> bool {
+        self.bind().carries_over()
     }
 
     fn mark_despawned(&self) {
@@ -107,6 +119,10 @@ impl NodeClass for Gd<SyncedNode> {
 }
 
 impl SpawnerClass for Gd<SyncedSpawner> {
+    fn derive_id(&self) {
+        self.clone().bind_mut().derive_id();
+    }
+
     fn id(&self) -> Option<SpawnerId> {
         self.bind().id()
     }
@@ -189,15 +205,25 @@ impl XrToolsClass for Gd<SyncedXrTools> {
         self.clone().bind_mut().set_shown_hands(hands);
     }
 
+    fn shown_hands(&self) -> Option<NodeId> {
+        self.bind().shown_hands()
+    }
+
+    fn forget_hands(&self) {
+        self.clone().bind_mut().forget_hands();
+    }
+
     fn new_live_node(&self, properties: &[&str], players_can_despawn: bool) -> NodeHandle {
         node(&SyncedNode::for_live(properties, players_can_despawn))
     }
 
-    fn new_snap_zone(&self, initial: Option<Gd<Node3D>>) -> SnapZoneHandle {
+    fn new_snap_zone(&self, initial: Option<Gd<Node3D>>, is_synced: bool) -> SnapZoneHandle {
         let mut zone = SyncedSnapZone::new_alloc();
         zone.set_name("SyncedSnapZone");
         zone.bind_mut().announce(initial);
-        zone.add_child(&SyncedNode::for_anyone("snapped"));
+        if is_synced {
+            zone.add_child(&SyncedNode::for_anyone("snapped"));
+        }
         SnapZoneHandle::new(&zone, Rc::new(zone.clone()))
     }
 }

@@ -6,6 +6,7 @@ pub(crate) mod held;
 pub(crate) mod inherited;
 pub(crate) mod jumps;
 pub(crate) mod lan;
+pub(crate) mod levels;
 pub(crate) mod outcomes;
 pub(crate) mod physics;
 pub(crate) mod tracking;
@@ -26,6 +27,8 @@ pub(crate) struct Features {
     pub held: Shared<held::HeldDisplay>,
     pub lan: Shared<LanDiscovery>,
     pub xr_tools: Shared<XrTools>,
+    /// Only the frame's passes may borrow this.
+    pub rig_shift: Shared<xr_tools::RigShift>,
     pub device_events: Shared<DeviceEvents>,
     pub voices: Shared<voice::Voices>,
     pub listening: Shared<voice::Listening>,

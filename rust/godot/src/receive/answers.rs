@@ -8,6 +8,7 @@ use synced_protocol::{
     value::Value,
     view::Location,
 };
+use synced_transport::clock;
 
 use super::{
     nodes::{despawn, leave, reset_live, restore, show_parent},
@@ -284,7 +285,11 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         OptimisticChange::EndScene(node) => session.with(|state| {
             state.waiting.finish_ending(node);
             state.waiting.queue_binding(node);
+            state.waiting.queue_instantiation(node);
         }),
+        OptimisticChange::Whereabouts => {
+            session.with(|state| state.levels.report_rejected(clock::now()))
+        }
         OptimisticChange::Visibility(node) => {
             session.with(|state| audience::reconcile(state, node))
         }
@@ -299,6 +304,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         OptimisticChange::Locate
         | OptimisticChange::CatchUp
         | OptimisticChange::Contacts
+        | OptimisticChange::Kick
         | OptimisticChange::Call(_)
         | OptimisticChange::AuthorityCall(..)
         | OptimisticChange::Step(_)

@@ -121,7 +121,7 @@ pub(crate) fn authored_spawn(
     properties: Vec<PropertySpec>,
 ) -> Option<Spawn> {
     let node = state.scene.alive(id)?;
-    let parent = node.root().get_parent().map_or(
+    let parent = tree::parent_of(state, node.root()).map_or(
         ParentRef {
             anchor: NodeId::ROOT,
             path: String::new(),
@@ -132,7 +132,7 @@ pub(crate) fn authored_spawn(
         node: id,
         origin: Origin::Authored,
         parent,
-        name: node.root().get_name().to_string(),
+        name: state.roots.name_of(node.root()),
         policy: node.config().policy,
         owner: PlayerId::SERVER,
         properties,
@@ -141,6 +141,7 @@ pub(crate) fn authored_spawn(
 
 /// Resolves a node's property paths in the scene. Reports the first invalid path.
 pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertyTarget>> {
+    super::shift::follow(session);
     let (root, properties) = session.with(|state| {
         let node = state.scene.alive(id)?;
         Some((node.root().clone(), node.config().properties.clone()))

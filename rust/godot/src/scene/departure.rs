@@ -7,9 +7,12 @@
 use std::collections::HashSet;
 
 use godot::{classes::Node, prelude::*};
-use synced_protocol::id::{NodeId, PlayerId};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::OnOwnerLeft,
+};
 
-use super::{ending, pool, report, returning};
+use super::{pool, report, returning, tree};
 use crate::{
     engine::{cargo::Cargo, hierarchy::self_and_ancestors},
     state::{Departure, OptimisticChange, Proposal, SessionHandle, SessionState},
@@ -65,7 +68,7 @@ pub(crate) fn left_tree(
         let departure = Departure {
             id,
             node: node.instance_id(),
-            parent: root.as_ref().and_then(|root| root.get_parent()),
+            parent: root.as_ref().and_then(|root| tree::parent_of(state, root)),
             path,
             root_path,
             home: left.and_then(|(left, _)| left.home().map(str::to_owned)),
@@ -107,12 +110,13 @@ pub(crate) fn run(session: &SessionHandle) {
     let mut departed = session.with(|state| state.waiting.take_departures());
     // Sort so that each node is followed by its former descendants.
     departed.sort_by(|one, other| order(one).cmp(&order(other)));
-    let mut ended = Vec::new();
     // The nodes that are covered by an ancestor's despawn. The session either despawns or detaches
     // them.
     let mut decided = HashSet::new();
     for (index, departure) in departed.iter().enumerate() {
-        if decided.contains(&departure.id) {
+        let restarts = departure.id.is_derived()
+            && session.with(|state| state.waiting.is_ending(departure.id));
+        if restarts || decided.contains(&departure.id) {
             continue;
         }
         let below = departed[index + 1..]
@@ -135,16 +139,12 @@ pub(crate) fn run(session: &SessionHandle) {
                 report_removal(departure);
                 let_go(session, departure);
             }
-            DepartureCause::SceneEnded if session.with(|state| state.connection.is_hosting()) => {
-                ended.push(departure.id);
+            DepartureCause::SceneEnded => {
+                decided.extend(session.with(|state| leave_behind(state, departure)));
             }
-            DepartureCause::SceneEnded if session.with(|state| is_own_spawn(departure, state)) => {
-                despawn(session, departure, below);
-            }
-            DepartureCause::SceneEnded | DepartureCause::Other => let_go(session, departure),
+            DepartureCause::Other => let_go(session, departure),
         }
     }
-    session.with(|state| _ = ending::propose_end(state, &ended));
 }
 
 /// Calls [`run`] mid-frame if the outcome of every departure is already known: each node is either
@@ -191,7 +191,7 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
         let known = state.scene.get(departure.id);
         known.is_some_and(|known| known.handle().instance_id_unchecked() == departure.node)
     };
-    // The children of the tree's root are whole scenes.
+    // For the session, each level is a child of the tree's root.
     let is_level = |parent: &Gd<Node>| !is_in_tree(parent) || parent.get_parent().is_none();
     if session.with(is_back) {
         DepartureCause::Moved
@@ -210,13 +210,27 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
     }
 }
 
-/// Whether the node must be despawned when its scene is unloaded: it is a spawned node that this
-/// player owns, in a session hosted by a player.
-fn is_own_spawn(departure: &Departure, state: &SessionState) -> bool {
-    let replicated = state.replicated.get(departure.id);
-    let is_own_spawn = replicated
-        .is_some_and(|node| node.scene().is_some() && state.connection.is_mine(node.owner()));
-    is_own_spawn && state.roster.is_hosted()
+/// Treats a node of a scene that this player has left as if the player had left the session.
+/// Returns the nodes that are despawned with it.
+fn leave_behind(state: &mut SessionState, departure: &Departure) -> Vec<NodeId> {
+    let id = departure.id;
+    let is_going =
+        |id| state.waiting.is_ending(id) || state.proposals.has(&OptimisticChange::Despawn(id));
+    let own = state.replicated.get(id).filter(|node| {
+        (departure.is_let_go || state.connection.is_mine(node.owner())) && !is_going(id)
+    });
+    let Some(node) = own else {
+        return Vec::new();
+    };
+    if node.scene().is_some() && node.spawn().policy.on_owner_left == OnOwnerLeft::Despawn {
+        state.propose(Proposal::despawn(id));
+        // Scene nodes that it carries stay, and must be released.
+        let mut below = state.replicated.subtree(id);
+        below.retain(|it| it.is_part() || !it.is_derived());
+        return below;
+    }
+    state.propose(Proposal::give(id, PlayerId::SERVER));
+    Vec::new()
 }
 
 fn let_go(session: &SessionHandle, departure: &Departure) {

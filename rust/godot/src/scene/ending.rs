@@ -10,7 +10,7 @@ use crate::state::{OptimisticChange, Proposal, ReplicatedNode, SessionState};
 /// The number of nodes removed in one transaction.
 const NODES_PER_TRANSACTION: usize = 256;
 
-/// Proposes removing these nodes from the session, because their scene was unloaded. Returns the
+/// Proposes removing these nodes from the session, because their scene has ended. Returns the
 /// last proposal's sequence number.
 pub(crate) fn propose_end(state: &mut SessionState, nodes: &[NodeId]) -> Option<ClientSeq> {
     let mut sequence = None;

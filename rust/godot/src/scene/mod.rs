@@ -1,7 +1,9 @@
 //! Keeps the scene tree consistent with the session: binding, instantiation, parents and
 //! removal of nodes.
 
+pub(crate) mod arrival;
 pub(crate) mod audience;
+pub(crate) mod authored;
 pub(crate) mod binding;
 pub(crate) mod carried;
 pub(crate) mod confirm;
@@ -13,6 +15,7 @@ pub(crate) mod ending;
 pub(crate) mod host_check;
 pub(crate) mod instance;
 pub(crate) mod instantiate;
+pub(crate) mod levels;
 pub(crate) mod owner_only;
 pub(crate) mod pool;
 mod pool_name;
@@ -20,7 +23,9 @@ pub(crate) mod report;
 pub(crate) mod reshape;
 pub(crate) mod returning;
 pub(crate) mod scene_export;
+pub(crate) mod shift;
 pub(crate) mod spawn_pose;
 pub(crate) mod spawn_properties;
 pub(crate) mod tree;
+pub(crate) mod unseen;
 pub(crate) mod view;

@@ -7,7 +7,7 @@ use synced_protocol::{
 };
 
 use crate::{
-    engine::hierarchy::self_and_ancestors,
+    engine::hierarchy::{self, self_and_ancestors},
     state::{OptimisticChange, SessionState},
 };
 
@@ -17,8 +17,21 @@ fn is_node_name(name: &str) -> bool {
     !name.is_empty() && !name.contains(is_special)
 }
 
+/// A node's parent as the session sees it: the tree's root for a level, unless that was spawned.
+pub(crate) fn parent_of(state: &SessionState, node: &Gd<Node>) -> Option<Gd<Node>> {
+    let is_spawned = |it: Gd<Node>| {
+        let id = state.directory.id_of(it.instance_id());
+        id.is_some_and(|id| !id.is_derived())
+    };
+    if state.roots.is_root(node) && !self_and_ancestors(node).any(is_spawned) {
+        hierarchy::tree_root()
+    } else {
+        node.get_parent()
+    }
+}
+
 /// A reference to `parent` that every machine can resolve: a path from the nearest synced ancestor,
-/// or else from the tree's root.
+/// or else from the session's root.
 pub(crate) fn parent_ref(state: &SessionState, parent: &Gd<Node>) -> ParentRef {
     let mut names = Vec::new();
     let mut anchor = NodeId::ROOT;
@@ -28,9 +41,14 @@ pub(crate) fn parent_ref(state: &SessionState, parent: &Gd<Node>) -> ParentRef {
             anchor = id;
             break;
         }
-        current = node.get_parent();
+        current = parent_of(state, &node);
         if current.is_some() {
-            names.push(node.get_name().to_string());
+            let is_first = current.as_ref().is_some_and(|it| it.get_parent().is_none());
+            names.push(if is_first {
+                state.roots.name_of(&node)
+            } else {
+                node.get_name().to_string()
+            });
         }
     }
     names.reverse();
@@ -58,18 +76,26 @@ pub(crate) fn resolve_parent(
     // a spawned scene: a valid reference would use that scene as its anchor, and the session's
     // depth limit and despawn rules consider only anchors.
     parent.path.split('/').try_fold(anchor, |node, name| {
-        let child = is_node_name(name).then(|| node.get_node_or_null(name))??;
+        let child = is_node_name(name).then(|| node.get_node_or_null(name))?;
+        let child = if node == *tree_root {
+            let child = child.filter(|it| state.roots.name_of(it) == name);
+            let root = state.roots.named(name);
+            root.filter(|it| parent_of(state, it).as_ref() == Some(tree_root))
+                .or(child)?
+        } else {
+            child?
+        };
         let id = state.directory.id_of(child.instance_id());
         id.is_none_or(NodeId::is_derived).then_some(child)
     })
 }
 
 /// Whether this player is responsible for proposing automatic changes to a node. That is the node's
-/// owner, or else the host, or else the player who joined first.
+/// owner, or else the host, or else the first player in this level.
 pub(crate) fn is_first_choice(state: &SessionState, node: NodeId) -> bool {
     let owner = state.replicated.get(node).map(|node| node.owner());
     let owner = owner.filter(|owner| *owner != PlayerId::SERVER);
-    owner.or_else(|| state.roster.simulators().next()) == Some(state.connection.me())
+    owner.or_else(|| state.roster.first_near(state.connection.me())) == Some(state.connection.me())
 }
 
 /// Whether this player must propose a new parent for a bound node, because the game has freed its
@@ -99,7 +125,7 @@ pub(super) fn synced_ancestors(state: &SessionState, id: NodeId) -> Vec<NodeId> 
     let Some(root) = state.directory.root(id) else {
         return Vec::new();
     };
-    let ancestors = self_and_ancestors(&root).skip(1);
+    let ancestors = std::iter::successors(Some(root), |it| parent_of(state, it)).skip(1);
     ancestors
         .filter_map(|node| state.directory.id_of(node.instance_id()))
         .collect()
@@ -108,14 +134,15 @@ pub(super) fn synced_ancestors(state: &SessionState, id: NodeId) -> Vec<NodeId> 
 /// Whether the host has yet to declare or replace an ancestor, which is no anchor until then.
 pub(super) fn awaits_anchor(state: &SessionState, id: NodeId) -> bool {
     let is_pending = |id: NodeId| {
-        let is_new = id.is_derived()
+        let is_new = state.connection.is_hosting()
+            && id.is_derived()
             && !id.is_part()
             && state.waiting.is_binding_queued(id)
             && !state.replicated.contains(id);
         (is_new || state.waiting.is_ending(id))
             && !state.proposals.has(&OptimisticChange::Declare(id))
     };
-    state.connection.is_hosting() && synced_ancestors(state, id).into_iter().any(is_pending)
+    state.myself().acts_as_server && synced_ancestors(state, id).into_iter().any(is_pending)
 }
 
 /// Returns the node's id if the node can be the anchor of a parent reference. A despawned node

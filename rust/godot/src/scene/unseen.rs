@@ -48,7 +48,11 @@ pub(crate) fn keep(state: &SessionState, at: PropertyKey, edited: &mut Value) {
 /// Reconciles a property with the write that was just proposed for it. The script's value can have
 /// freed nodes or null where the write has references, and would count as changed again.
 pub(crate) fn read_back(session: &SessionHandle, at: PropertyKey) -> Option<()> {
-    let write = session.with(|state| state.scene.property_mut(at)?.shown())?;
+    let write = session.with(|state| {
+        // Nothing is proposed while the world still arrives, so the change must be found again.
+        state.connection.is_joined().then_some(())?;
+        state.scene.property_mut(at)?.shown()
+    })?;
     let local = write.target.read().filter(|it| *it != write.value)?;
     let lacks_node = session.with(|state| {
         let [local, shown] = [&local, &write.value].map(|value| {

@@ -11,11 +11,7 @@ use synced_transport::clock;
 
 use super::{spawn, written};
 use crate::{
-    engine::{
-        hierarchy::{self, self_and_ancestors},
-        property::PropertyTarget,
-        raw::EngineValue,
-    },
+    engine::{hierarchy::self_and_ancestors, property::PropertyTarget, raw::EngineValue},
     scene::{
         binding::{self, BindingTime},
         confirm, declaration, instantiate, report, tree, view,
@@ -198,8 +194,10 @@ fn reparent_fault(
         Some("the new parent was freed")
     } else if root == new_parent || root.is_ancestor_of(new_parent) {
         Some("a node cannot become its own descendant")
-    } else if node.class().spawned_with().is_none() && hierarchy::is_top_level(root) {
-        Some("the current scene and autoloads cannot be reparented")
+    } else if node.class().spawned_with().is_none()
+        && session.with(|state| state.roots.is_root(root))
+    {
+        Some("levels, the current scene and autoloads cannot be reparented")
     } else if !new_parent.is_inside_tree() {
         Some("the new parent is not in the tree")
     } else if !is_known(session, node.class().id()) {

@@ -13,6 +13,7 @@ use crate::{
         held::{GripDetector, HeldDisplay},
         inherited::InheritedPass,
         lan,
+        levels::LevelPass,
         outcomes::{self, OutcomePass},
         physics::{BodyList, PhysicsPass},
         tracking::TrackingPass,
@@ -22,8 +23,9 @@ use crate::{
     },
     receive::{apply, messages, playout::PlayoutPass, reparent_limit::ReparentLimit, room_lists},
     scene::{
+        arrival, authored,
         binding::{self, BindingTime},
-        carried, departure, reshape, returning,
+        carried, departure, reshape, returning, shift,
     },
     send::{change_detection::ChangeDetector, positions::PositionPass, spawn},
     state::{AwayReason, FrameCost, SessionHandle, SessionState},
@@ -31,7 +33,7 @@ use crate::{
 };
 
 /// The interval, in frames, at which a player redeclares nodes that are still loaded locally after
-/// the host has unloaded their scene.
+/// the host has ended their scene.
 const DECLARE_FRAMES: u64 = 120;
 
 /// The passes before the game's scripts.
@@ -56,6 +58,7 @@ pub(crate) struct LateFrame {
     positions: PositionPass,
     bodies: BodyList,
     retries: RetryPass,
+    levels: LevelPass,
     view: ViewPass,
     voice: VoicePass,
     frames: u64,
@@ -65,11 +68,13 @@ impl EarlyFrame {
     /// Applies received events and updates the scene.
     pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features, budget: Micros) {
         features.held.with(HeldDisplay::restore);
+        follow_world_root(session, features);
         server_log::print_new();
         self.heartbeats.run(
             clock::now(),
             session.with(|state| state.connection.is_joined()),
         );
+        authored::restore_if_due(session);
         room_lists::run(session);
         session.with(|state| state.connection.release_retired());
         session.with(|state| {
@@ -89,6 +94,7 @@ impl EarlyFrame {
         carried::run(session);
         session.as_shared_code(|| messages::run(session, Some(budget)));
         session.with(SessionState::begin_frame);
+        follow_world_root(session, features);
         self.playout.run(session);
         session.with(|state| features.held.with(|held| held.update(state)));
         features.held.with(|held| held.show(session));
@@ -100,15 +106,19 @@ impl EarlyFrame {
     pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features, delta: f64) {
         let meter = CostMeter::start();
         features.held.with(HeldDisplay::before_physics);
+        binding::bind_opened(session);
+        follow_world_root(session, features);
         self.playout.before_physics(session);
         self.playout.run_physics(session);
         self.physics.run(session, delta);
+        session.with(arrival::run);
         self.outcomes.run(session, delta);
         session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }
 
     /// Runs after the physics ticks of a frame, before any script of the frame.
     pub(crate) fn after_physics(&mut self, session: &SessionHandle, features: &Features) {
+        follow_world_root(session, features);
         self.physics.after_step(session);
         self.playout.after_physics(session);
         features.held.with(|held| held.show(session));
@@ -117,8 +127,9 @@ impl EarlyFrame {
 
 impl LateFrame {
     /// Runs in each physics tick, after the game's scripts.
-    pub(crate) fn run_physics(&mut self, session: &SessionHandle) {
+    pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features) {
         let meter = CostMeter::start();
+        follow_world_root(session, features);
         session.with(|state| {
             self.bodies.detect_pushes(state, clock::now());
             outcomes::collect_touches(state);
@@ -128,7 +139,11 @@ impl LateFrame {
 
     /// Moves the nodes that follow this player's controllers, and sends local changes.
     pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features) {
+        self.levels.load(session);
         let Some(early) = session.with(|state| state.frame_stats.take_early()) else {
+            LevelPass::report(session);
+            returning::run(session);
+            follow_world_root(session, features);
             // Trackers and grabs also work without a session.
             self.run_features(session, features);
             self.run_voice(session, features);
@@ -136,11 +151,13 @@ impl LateFrame {
         };
         let meter = CostMeter::start();
         features.held.with(HeldDisplay::restore);
+        follow_world_root(session, features);
         self.frames += 1;
         if self.frames.is_multiple_of(DECLARE_FRAMES) {
             session.with(SessionState::declare_ended);
         }
         departure::run(session);
+        LevelPass::report(session);
         returning::run(session);
         spawn::propose_returned(session);
         let time = session.with(|state| match state.connection.channel() {
@@ -186,10 +203,16 @@ impl LateFrame {
         lan::run(session, &features.lan);
         self.grabs.run(session, &features.grabs, &features.jumps);
         self.xr_tools
-            .run(session, &features.xr_tools, &features.jumps);
+            .run(session, &features.xr_tools, &features.jumps, &features.held);
         self.inherited
             .run(session, &features.grabs, &features.xr_tools);
     }
+}
+
+/// Runs wherever the passes take over from the game's scripts.
+fn follow_world_root(session: &SessionHandle, features: &Features) {
+    shift::follow(session);
+    features.rig_shift.with(|it| it.follow(&features.xr_tools));
 }
 
 /// Measures the main-thread cost of part of a frame.

@@ -101,6 +101,7 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
         )
     })?;
     session.with(|state| {
+        state.levels.mark_world_saved();
         state.world_save.begin(path.to_owned(), thread);
         if let Some(channel) = state.connection.channel() {
             channel.copy_world(sender);

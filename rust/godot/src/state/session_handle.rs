@@ -68,6 +68,12 @@ impl SessionHandle {
         !self.object.get_signal_connection_list(signal).is_empty()
     }
 
+    /// The game's function for opening a level. It is invalid if there is none.
+    pub(crate) fn level_loader(&self) -> Callable {
+        let loader = self.object.get("level_loader").try_to();
+        loader.unwrap_or_else(|_| Callable::invalid())
+    }
+
     /// Casts a node to `SyncedNode`.
     pub(crate) fn as_node(&self, node: &Gd<Node>) -> Option<NodeHandle> {
         (self.casts.node)(node)

@@ -30,6 +30,7 @@ use super::{
     },
     link::{
         connection::SessionConnection,
+        levels::LevelState,
         local_session::LocalSession,
         peer::{Peer, PeerState},
         room_requests::RoomRequests,
@@ -37,6 +38,8 @@ use super::{
         world_saves::WorldSave,
     },
     nodes::{
+        arrivals::Arrivals,
+        authored::AuthoredScene,
         consent::OwnershipConsent,
         handles::{NodeHandle, SpawnerHandle},
         ownership::Myself,
@@ -56,7 +59,9 @@ use super::{
         write_order::WriteOrder,
     },
 };
-use crate::engine::{directory::NodeDirectory, game_server, hierarchy, raw::tick_length};
+use crate::engine::{
+    directory::NodeDirectory, game_server, hierarchy, raw::tick_length, roots::SceneRoots,
+};
 
 /// Further messages wait in the client's queue, which has a limit on its memory.
 const INBOX_MAX: usize = 4_096;
@@ -77,6 +82,8 @@ pub(crate) struct SessionState {
     pub replicated: ReplicatedNodes,
     /// The local scene's nodes, whether or not they are in the session.
     pub scene: SceneNodes,
+    pub roots: SceneRoots,
+    pub levels: LevelState,
     pub streams: LiveStreams,
     /// Taken out while its properties are read, since a getter may call back into the session.
     watch_list: WatchListSlot,
@@ -85,6 +92,8 @@ pub(crate) struct SessionState {
     pub references: NodeReferences,
     pub waiting: WaitingNodes,
     pub view: LocalView,
+    pub arrivals: Arrivals,
+    pub authored: AuthoredScene,
     pub simulators: SimulatorActivity,
     pub contacts: ContactRecords,
     /// This player's pending proposals.
@@ -101,15 +110,6 @@ pub(crate) struct SessionState {
     /// The nodes that this player already owned when it returned to the session.
     inherited: HashSet<NodeId>,
     pub world_save: WorldSave,
-}
-
-/// What becomes of the scene's own nodes that were despawned in a session that ends.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Despawned {
-    /// They return only if the player is changing rooms.
-    StayGone,
-    /// They return in the next session.
-    Return,
 }
 
 impl SessionState {
@@ -336,8 +336,12 @@ impl SessionState {
         }
         self.end_streams(id);
         let left = self.scene.remove(id);
+        if left.as_ref().is_some_and(|it| it.spawned_with().is_none()) {
+            self.roots.mark_stale();
+        }
         self.directory.remove(id);
         self.contacts.forget(id);
+        self.arrivals.release(id);
         self.view.release(id);
         self.waiting.stop_waiting(id);
         if let Some(channel) = self.connection.channel() {
@@ -383,6 +387,13 @@ impl SessionState {
         }
     }
 
+    /// Lets scripts read the owner of a node that is about to be forgotten.
+    pub(crate) fn keep_last_owner(&self, id: NodeId) {
+        if let Some((node, known)) = self.scene.alive(id).zip(self.replicated.get(id)) {
+            node.handle().class().set_last_owner(Some(known.owner()));
+        }
+    }
+
     /// Forgets despawned nodes.
     pub(crate) fn forget(&mut self, nodes: &[NodeId]) {
         for id in nodes {
@@ -390,6 +401,7 @@ impl SessionState {
             self.consent.end(*id);
             self.contacts.forget(*id);
             self.waiting.forget(*id);
+            self.arrivals.release(*id);
             self.references.forget(*id);
             self.reported.forget(*id);
             self.end_streams(*id);
@@ -400,13 +412,13 @@ impl SessionState {
         }
     }
 
-    /// Forgets nodes whose scene the host has unloaded. Those still in the local scene are declared
+    /// Forgets nodes whose scene the host has ended. Those still in the local scene are declared
     /// again.
     pub(crate) fn end_scene(&mut self, nodes: &[NodeId]) {
         self.forget(nodes);
         let in_scene = nodes.iter().filter(|id| self.scene.contains(**id));
         for &id in in_scene {
-            if self.connection.is_hosting() {
+            if self.connection.is_hosting() || self.proposals.has(&OptimisticChange::EndScene(id)) {
                 self.waiting.queue_binding(id);
             } else {
                 self.waiting.add_ended(id);
@@ -414,7 +426,7 @@ impl SessionState {
         }
     }
 
-    /// Queues for binding the nodes that no player has redeclared since the host unloaded their
+    /// Queues for binding the nodes that no player has redeclared since the host ended their
     /// scene. Call this about every two seconds.
     pub(crate) fn declare_ended(&mut self) {
         for id in self.waiting.take_overdue() {
@@ -620,7 +632,14 @@ impl SessionState {
 
     /// Ends the session. Returns the roots of the spawned scenes, which the caller must free. The
     /// scene's own nodes remain, under local control.
-    pub(crate) fn end_session(&mut self, despawned: Despawned) -> Vec<Gd<Node>> {
+    pub(crate) fn end_session(&mut self) -> Vec<Gd<Node>> {
+        for (id, node) in self.scene.iter() {
+            if node.spawned_with().is_some() {
+                self.keep_last_owner(id);
+            }
+        }
+        self.arrivals.release_all();
+        self.directory.forget_departed();
         let spawned = self
             .replicated
             .iter()
@@ -652,6 +671,7 @@ impl SessionState {
         self.connection.end();
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();
+        self.levels = LevelState::default();
         self.inherited.clear();
         self.contacts.clear();
         self.consent = OwnershipConsent::default();
@@ -659,10 +679,7 @@ impl SessionState {
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();
         self.reported = ReportedErrors::default();
-        let waiting = std::mem::take(&mut self.waiting);
-        if despawned == Despawned::Return || self.room_requests.change().is_some() {
-            self.waiting = waiting.for_next_room();
-        }
+        self.waiting = std::mem::take(&mut self.waiting).for_next_session();
         for (id, _) in self.scene.iter() {
             self.waiting.queue_binding(id);
         }

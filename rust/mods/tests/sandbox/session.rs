@@ -30,6 +30,7 @@ pub(crate) fn world() -> World {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        whereabouts: None,
     };
     let key_hash = JoinKeyHash([1; 16]);
     let spawn = Spawn {

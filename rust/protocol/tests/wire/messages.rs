@@ -133,6 +133,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         }],
         nodes: vec![NodeEntry {
             spawn,
@@ -168,7 +169,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          01                        # host
          01  01  03 416e6e  01  01 # players: player, name, hosts, host rights
          01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d # identity
-         01 03 766970  00 00 00    # roles, team, returns, muted
+         01 03 766970  00 00 00 00 # roles, team, returns, muted, whereabouts
          01                        # nodes
          {without_property}
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
@@ -211,6 +212,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,
@@ -218,7 +220,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(joined),
-        "06  01  fb 2c01  02 426f  00 00 00  00 00 00 00
+        "06  01  fb 2c01  02 426f  00 00 00  00 00 00 00 00
          4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
     );
     let left = Change::PlayerLeft {
@@ -261,6 +263,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
         network: NetworkHash::UNKNOWN,
@@ -269,7 +272,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(returned),
-        "06  05  07  02 426f  00 01 00  00 00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
+        "06  05  07  02 426f  00 01 00  00 00 00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
          fc 00000100  fc 00000001 # token used, last seq",
     );
     assert_frame(

@@ -6,12 +6,13 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     message::{ClientMessage, NodeEntry, PlayerEntry, ServerMessage},
-    mutation::{Mutation, ParentRef, Receivers},
+    mutation::{Addition, Mutation, ParentRef, Receivers},
     short_text::Role,
     simulation::Simulator,
     update::{Cause, Update, ViewChange},
     value::Value,
     view::{Audience, Grip, Location, Observers, Team, Visibility, VisibilityChange},
+    whereabouts::{Destination, LevelText, SceneKey, Whereabouts},
 };
 
 use crate::{
@@ -93,6 +94,7 @@ fn each_view_change_matches_golden_bytes() {
         team: Team(2),
         returns: 0,
         is_muted: false,
+        whereabouts: None,
     };
     let changes: [(_, &[&str]); _] = [
         (
@@ -150,10 +152,14 @@ fn each_view_change_matches_golden_bytes() {
         ),
         (
             ViewChange::Player(Box::new(player)),
-            &["0c 07 02426f 00 01 00 00 02 00 00"],
+            &["0c 07 02426f 00 01 00 00 02 00 00 00"],
         ),
         (ViewChange::Team(PLAYER, Team(2)), &["0d 07 02"]),
         (ViewChange::Muted(PLAYER, true), &["12 07 01"]),
+        (
+            ViewChange::Whereabouts(PLAYER, whereabouts()),
+            &["13 07 01 0161 02 01 02 0162 03 04 0163"],
+        ),
         (ViewChange::Host(PLAYER), &["0e 07"]),
         (ViewChange::PlayerLeft(PLAYER), &["0f 07"]),
         (
@@ -253,6 +259,17 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
             "0d 07 01",
         ),
         (
+            Mutation::SetWhereabouts(whereabouts()),
+            "0f 01 0161 02 01 02 0162 03 04 0163",
+        ),
+        (
+            Mutation::Kick {
+                player: PLAYER,
+                reason: synced_protocol::short_text::Reason::new("a"),
+            },
+            "0e 07 01 61",
+        ),
+        (
             Mutation::Locate {
                 nodes: vec![(NODE, Location::With(NodeId(2)))],
             },
@@ -328,4 +345,31 @@ fn a_claim_lists_its_checksums() {
         &ClientMessage::Cached { key: 5, claims },
         "0b 05 01  03 09 01 2c530c1562a7fbd1",
     );
+}
+
+fn whereabouts() -> Box<Whereabouts> {
+    Box::new(Whereabouts {
+        level: SceneKey(1),
+        level_file: LevelText::new("a"),
+        scenes: vec![SceneKey(1), SceneKey(2)],
+        scope: LevelText::new("b"),
+        scope_file: SceneKey(3),
+        destination: Destination {
+            number: 4,
+            file: LevelText::new("c"),
+        },
+    })
+}
+
+#[test]
+fn an_addition_matches_golden_bytes() {
+    let step = Mutation::Add(Addition {
+        node: NODE,
+        property: PropertyId(2),
+        amount: Value::Nil,
+        sum_min: 1.0,
+        sum_max: f64::INFINITY,
+    });
+    let golden = "10 03 02 01 00 000000000000f03f 000000000000f07f";
+    assert_frame(&propose(step), &[PROPOSE, golden].concat());
 }

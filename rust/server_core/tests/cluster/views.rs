@@ -843,3 +843,15 @@ fn random_histories_leave_each_player_with_its_view() {
         assert_views(&net);
     }
 }
+
+#[test]
+fn the_host_cannot_end_a_level_of_a_lasting_room() {
+    let (mut net, [host, ..]) = room();
+    let door = NodeId::derived(NodeId::ROOT, "Door");
+    act(&mut net, host, [Mutation::Spawn(authored_node(door))]);
+    let end = Mutation::EndScene { nodes: vec![door] };
+    assert_eq!(
+        try_to(&mut net, host, end),
+        Some(Rejection::ServerOnly(door))
+    );
+}

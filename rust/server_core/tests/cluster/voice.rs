@@ -13,6 +13,7 @@ use synced_protocol::{
     time::Micros,
     view::{Observers, Team},
     voice::{FRAME_DURATION, Frame, Payload, Scope, Source, Speech, VoiceSettings},
+    whereabouts::{SceneKey, Whereabouts},
 };
 
 use crate::{
@@ -200,6 +201,17 @@ fn voice_reaches_those_in_range_in_the_team_on_the_channel_and_in_sight() {
     let mut unseen = to_all();
     unseen.source.node = Some(node);
     assert_eq!(party.listeners(1, unseen), [0; 0]);
+
+    // Only a radio reaches another level. The first player has reported none.
+    for (player, level) in [(1, "Cave"), (2, "Forest"), (3, "Cave")] {
+        let report = Mutation::SetWhereabouts(Box::new(Whereabouts {
+            level: SceneKey::of(level),
+            ..Whereabouts::default()
+        }));
+        act(&mut party.net, player, [report]);
+    }
+    assert_eq!(party.listeners(1, to_all()), [0, 3]);
+    assert_eq!(party.listeners(1, say(Scope::Team, 0.0, 0, 100)), [2]);
 }
 
 #[test]

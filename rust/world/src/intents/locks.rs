@@ -30,6 +30,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             | Mutation::Reshape(Reshape { node, .. })
             | Mutation::SetVisibility { node, .. }
             | Mutation::Despawn { node } => locks.written.push(*node),
+            Mutation::Add(addition) => locks.written.push(addition.node),
             Mutation::Call { node, .. } => locks.read.push(*node),
             Mutation::Spawn(Spawn { node, parent, .. }) | Mutation::Reparent { node, parent } => {
                 locks.read.push(*node);
@@ -40,7 +41,9 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             Mutation::Simulate { .. }
             | Mutation::Locate { .. }
             | Mutation::SetTeam { .. }
+            | Mutation::SetWhereabouts(_)
             | Mutation::SetMuted { .. }
+            | Mutation::Kick { .. }
             | Mutation::EndScene { .. }
             | Mutation::InRoom(_) => {}
         }

@@ -78,6 +78,11 @@ impl<'a> TransactionExecutor<'a> {
         if steps.iter().any(is_reshape) && !steps.iter().all(is_reshape) {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
+        // Each of many short reports would publish the last one, which may be long.
+        let is_report = |step: &Mutation| matches!(step, Mutation::SetWhereabouts(_));
+        if steps.len() > 1 && steps.iter().any(is_report) {
+            return Err(Rejection::TooLarge(Limit::Steps));
+        }
         for (index, guard) in (0..).zip(guards) {
             if !self.guard_holds(guard) {
                 return Err(Rejection::GuardFailed(index));
@@ -171,9 +176,11 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::SetVisibility { node, change } => self.set_visibility(*node, *change),
             Mutation::SetTeam { player, team } => self.check_team(*player, *team),
             Mutation::SetMuted { player, .. } => self.check_muted(*player),
+            Mutation::Kick { player, .. } => self.check_kicked(*player),
+            Mutation::SetWhereabouts(_) => self.check_whereabouts(),
             Mutation::Locate { nodes } => self.locate(nodes),
-            // No player is authorized for this step.
-            Mutation::InRoom(_) => Ok(()),
+            // No player is authorized for these steps.
+            Mutation::InRoom(_) | Mutation::Add(_) => Ok(()),
             Mutation::Call {
                 node,
                 method,
@@ -359,6 +366,22 @@ impl<'a> TransactionExecutor<'a> {
         self.check_player(player)?;
         self.effects.push(Effect::MutedChanged { player });
         Ok(())
+    }
+
+    /// The caller changes the player, as for [`Self::check_team`].
+    fn check_whereabouts(&mut self) -> Result<(), Rejection> {
+        let player = self.proposer.player;
+        self.check_player(player)?;
+        self.effects.push(Effect::WhereaboutsChanged { player });
+        Ok(())
+    }
+
+    /// The servers remove the player. A room cannot go on without one who hosts.
+    fn check_kicked(&self, player: PlayerId) -> Result<(), Rejection> {
+        match self.players.get(&player) {
+            Some(known) if known.hosts() => Err(Rejection::ServerOnly(NodeId::ROOT)),
+            _ => self.check_player(player),
+        }
     }
 
     /// An intent cannot name a player, who could leave before the outcome.

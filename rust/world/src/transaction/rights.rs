@@ -48,19 +48,25 @@ impl TransactionExecutor<'_> {
                     target => proposer.may_govern(target),
                 }
             }
-            Mutation::EndScene { ref nodes } => match nodes.first() {
-                Some(node) if !proposer.hosts => Err(Rejection::ServerOnly(*node)),
-                _ => Ok(()),
-            },
-            Mutation::SetTeam { .. } => proposer.may_use(Access::Server, NodeId::ROOT),
+            Mutation::EndScene { .. } if proposer.hosts => Ok(()),
+            Mutation::EndScene { ref nodes } => nodes.iter().try_for_each(|&node| {
+                if node == NodeId::ROOT || !proposer.acts_as_server {
+                    return Err(Rejection::ServerOnly(node));
+                }
+                proposer.may_despawn(self.get(node)?)
+            }),
+            Mutation::SetWhereabouts(_) => Ok(()),
+            Mutation::SetTeam { .. } | Mutation::Kick { .. } => {
+                proposer.may_use(Access::Server, NodeId::ROOT)
+            }
             Mutation::SetMuted { player, is_muted } if proposer.may_set_muted(player, is_muted) => {
                 Ok(())
             }
             Mutation::SetMuted { .. } => Err(Rejection::ServerOnly(NodeId::ROOT)),
             // These steps skip each node that fails `may_simulate` or `may_locate`.
             Mutation::Simulate { .. } | Mutation::Locate { .. } => Ok(()),
-            // The leader removes these steps before a transaction enters the log.
-            Mutation::InRoom(_) => Err(Rejection::TooLarge(Limit::Steps)),
+            // The leader replaces these steps before a transaction enters the log.
+            Mutation::InRoom(_) | Mutation::Add(_) => Err(Rejection::TooLarge(Limit::Steps)),
         }
     }
 

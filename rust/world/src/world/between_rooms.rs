@@ -87,6 +87,7 @@ impl World {
             team: Team::NONE,
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         };
         let visitor = Player {
             network: rights.network,

@@ -553,6 +553,7 @@ impl World {
             let player = Proposer::find(&self.players, self.host, proposer);
             player.ok_or(Rejection::PlayerMissing(proposer))?
         };
+        let author = proposer.player;
         let savepoint = self.tree.savepoint();
         let effects_before = effects.len();
         let left_before = self.intents.has_locks().then(|| self.tree.left());
@@ -573,6 +574,9 @@ impl World {
         let counter = self.finish(savepoint, result, effects, effects_before)?;
         for step in &transaction.steps {
             match *step {
+                Mutation::SetWhereabouts(ref to) => {
+                    self.change_player(author, |known| known.whereabouts = Some(to.clone()))
+                }
                 Mutation::SetTeam { player, team } => {
                     self.change_player(player, |known| known.team = team)
                 }

@@ -7,6 +7,7 @@ use synced_protocol::{
     message::JoinKeyHash,
     mutation::Rejection,
     sketch::{Correction, Item, Slot},
+    whereabouts::Whereabouts,
 };
 
 use crate::{
@@ -16,7 +17,7 @@ use crate::{
 };
 
 /// An upper bound on the size of a player with all roles, in bytes.
-const PLAYER_BYTES: usize = 1_024;
+const PLAYER_BYTES: usize = 1_024 + Whereabouts::BYTES_MAX;
 /// The corresponding bound for the ids and tags of a correction.
 const ITEM_BYTES: usize = 32;
 

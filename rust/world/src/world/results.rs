@@ -94,6 +94,9 @@ impl World {
             Effect::MutedChanged { player } => {
                 ViewChange::Muted(player, self.player(player)?.is_muted())
             }
+            Effect::WhereaboutsChanged { player } => {
+                ViewChange::Whereabouts(player, self.player(player)?.whereabouts.clone()?)
+            }
             Effect::HostChanged { to } => ViewChange::Host(to),
             Effect::PlayerLeft { player } => ViewChange::PlayerLeft(player),
             Effect::SimulatorChanged { .. } => return None,
@@ -166,9 +169,12 @@ impl StatedChanges {
                 | Mutation::Simulate { .. }
                 | Mutation::Reshape(_)
                 | Mutation::InRoom(_)
+                | Mutation::Add(_)
                 | Mutation::SetVisibility { .. }
                 | Mutation::SetTeam { .. }
+                | Mutation::SetWhereabouts(_)
                 | Mutation::SetMuted { .. }
+                | Mutation::Kick { .. }
                 | Mutation::Locate { .. } => continue,
             });
         }

@@ -5,6 +5,7 @@ use synced_protocol::{
     identity::Numbering,
     limits::MAX_ROLES,
     mutation::{Limit, Rejection},
+    whereabouts::Whereabouts,
 };
 
 use crate::{
@@ -36,6 +37,13 @@ impl World {
             hosts: known.hosts,
             team: known.team,
             is_muted: known.is_muted,
+            // A crash does not count as walking out of a level, which could end it.
+            whereabouts: known.whereabouts().map(|before| {
+                Box::new(Whereabouts {
+                    destination: before.destination,
+                    ..Whereabouts::default()
+                })
+            }),
             returns: known.returns.wrapping_add(1),
             token_used: numbering.token_used,
             last_seq: numbering.last_seq,

@@ -247,6 +247,12 @@ impl World {
                 self.change_player(player, |known| known.is_muted = is_muted);
                 effects.push(Effect::MutedChanged { player });
             }
+            ViewChange::Whereabouts(player, ref to) => {
+                self.player(player)
+                    .ok_or(Rejection::PlayerMissing(player))?;
+                self.change_player(player, |known| known.whereabouts = Some(to.clone()));
+                effects.push(Effect::WhereaboutsChanged { player });
+            }
             // A join may have moved the role already.
             ViewChange::Host(to) if to == self.host => {}
             ViewChange::Host(to) => {

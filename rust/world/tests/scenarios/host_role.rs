@@ -28,6 +28,7 @@ fn with_host_rights() -> Session {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         };
         let joined = Change::PlayerJoined {
             player,
@@ -109,7 +110,8 @@ fn host_rights_follow_the_role_and_include_neither_roles_nor_ending_scenes() {
         Err(Rejection::ServerOnly(wall))
     );
     for node in [vault, crown] {
-        for mutation in [write(node), give(node, A), despawn(node)] {
+        let end = Mutation::EndScene { nodes: vec![node] };
+        for mutation in [write(node), give(node, A), despawn(node), end] {
             assert!(
                 session.propose(A, mutation.clone()).is_err(),
                 "{mutation:?}"

@@ -57,6 +57,7 @@ fn player(player: PlayerId) -> PlayerEntry {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        whereabouts: None,
     }
 }
 

@@ -239,6 +239,7 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        whereabouts: None,
     };
     SnapshotPart {
         log_index: LogIndex(log_index),

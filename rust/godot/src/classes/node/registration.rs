@@ -16,7 +16,7 @@ use crate::{
         hierarchy::path_from_root,
         property::{PathFault, PropertyTarget},
     },
-    scene::{departure, report},
+    scene::{departure, levels, report},
     state::{ReplicationConfig, SceneNode},
     tracker::{Tracker, TrackerSource, TrackerTarget},
 };
@@ -56,6 +56,14 @@ impl SyncedNode {
             self.is_carried = self.home_parent.is_some() && parent != self.home_parent;
         } else if let Err(fault) = self.register() {
             report::error(&self.to_gd(), &format!("{fault}. The node is not synced."));
+        }
+    }
+
+    pub(in crate::classes) fn derive_id(&mut self) {
+        if self.id.is_some() && self.spawned.is_none() {
+            self.freed();
+            self.home = None;
+            self.entered_tree();
         }
     }
 
@@ -155,6 +163,7 @@ impl SyncedNode {
         );
         self.id = Some(id);
         self.is_despawned = false;
+        self.last_owner = None;
         context::session().with(|state| state.register(id, node));
         Ok(())
     }
@@ -162,7 +171,8 @@ impl SyncedNode {
     /// The id of a node that is part of every player's scene, derived from its path when it first
     /// entered the tree. The id stays the same if the game moves the node.
     fn home_id(&mut self, root: &Gd<Node>) -> Result<NodeId, String> {
-        let path = path_from_root(&self.base());
+        let this = self.to_gd().upcast();
+        let path = context::session().with(|state| levels::enter(state, &this));
         if let Some((home, _)) = &self.home
             && context::session().with(|state| state.replicated.contains(*home))
         {

@@ -6,6 +6,7 @@ use synced_protocol::control::PROTOCOL_VERSION;
 use super::SyncedSession;
 use crate::{
     classes::{context, xr_tools::SyncedXrTools},
+    engine::level_list,
     scene::scene_export,
 };
 
@@ -14,6 +15,17 @@ impl SyncedSession {
     #[func(rename = _get_protocol_version)]
     fn protocol_version() -> i64 {
         i64::from(PROTOCOL_VERSION)
+    }
+
+    /// Returns the first name of the session's paths at a scene's root, or at a node inside of it.
+    /// Returns an empty string for an inner node at which no paths start.
+    #[func(rename = _get_root_name)]
+    fn root_name(node: Gd<Node>) -> GString {
+        let is_root = node.get_parent().is_none()
+            || level_list::is_level(&node)
+            || level_list::is_wrapped(&node);
+        let name = is_root.then(|| level_list::name_of(&node));
+        GString::from(&name.unwrap_or_default())
     }
 
     /// Returns the scene's description as JSON.

@@ -5,6 +5,7 @@ mod export;
 mod game_server;
 mod getters;
 mod lan;
+mod levels;
 mod messages;
 mod methods;
 mod network_conditions;
@@ -53,6 +54,20 @@ pub(crate) struct SyncedSession {
     /// project's version is used.
     #[var]
     game_version: GString,
+
+    /// The node to which shared paths and poses are relative, or `null` for this player's level.
+    /// Each game may keep it anywhere in its tree, and move it, but it must have the same name in
+    /// all. Set it before the session starts, or in the [code]_ready()[/code] of its scene. See
+    /// [code]docs/world_root.md[/code].
+    #[var(get = get_world_root, set = set_world_root)]
+    world_root: PhantomVar<Option<Gd<Node>>>,
+
+    /// The function that opens a level after [method change_level], instead of a change of the
+    /// current scene. It receives the path of the scene file, which is listed as a level and
+    /// already loaded. It may return an [enum Error] to emit [signal level_failed].
+    #[var]
+    #[init(val = Callable::invalid())]
+    level_loader: Callable,
 
     /// The minimum playout delay in milliseconds, from `0` to `500`; `10` by default. Other
     /// players' streams are shown slightly in the past, so that late datagrams can still be used.
@@ -185,6 +200,17 @@ pub(crate) struct SyncedSession {
 
 #[godot_api]
 impl SyncedSession {
+    // The accessors of a property must be in the primary block.
+    #[func]
+    fn get_world_root(&self) -> Option<Gd<Node>> {
+        self.state.borrow().roots.world_root()
+    }
+
+    #[func]
+    fn set_world_root(&mut self, root: Option<Gd<Node>>) {
+        self.change_world_root(root);
+    }
+
     /// The result of [method get_remote_sender_id] in a call that a player has made from another
     /// room. See [method SyncedRoomTransaction.call_method].
     #[constant]
@@ -244,6 +270,10 @@ impl SyncedSession {
 
     /// Emitted when this player has left the session. Also emitted in the middle of
     /// [method change_room]: see [method is_changing_room].
+    ///
+    /// A handler of this signal or of [signal session_failed] can still read the nodes' last
+    /// values, [method get_room_code] and this player's identity. The scene's own nodes are reset
+    /// afterwards: see [member SyncedNode.carry_over].
     #[signal]
     pub(crate) fn session_left();
 
@@ -272,7 +302,9 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn host_changed(host_id: i64);
 
-    /// Emitted when a player has permanently left the session.
+    /// Emitted when a player has permanently left the session. Until the handlers have returned,
+    /// [method get_players], [method get_player_identity] and the other getters still know the
+    /// player. To list those who remain, connect with [constant Object.CONNECT_DEFERRED].
     #[signal]
     pub(crate) fn player_left(player_id: i64);
 
@@ -292,6 +324,16 @@ impl SyncedSession {
     /// See [method set_player_team].
     #[signal]
     pub(crate) fn player_team_changed(player_id: i64, team: i64);
+
+    /// Emitted for every player when a player has entered another level, including this player.
+    /// See [method get_player_level].
+    #[signal]
+    pub(crate) fn player_level_changed(player_id: i64, level: GString);
+
+    /// Emitted when this game cannot follow [method change_level]. The player stays in the session
+    /// and in the present level. `code` is `level_missing` or `level_broken`.
+    #[signal]
+    pub(crate) fn level_failed(level: GString, code: GString, message: GString);
 
     /// Emitted for every player when a moderator has muted or unmuted a player. See
     /// [method set_player_muted].

@@ -9,8 +9,7 @@ use synced_protocol::id::{PlayerId, SpawnerId};
 use super::SyncedSpawner;
 use crate::{
     classes::{change_type, context, handles, optional::OptionalDictionary},
-    engine::hierarchy::path_from_root,
-    scene::{departure, ending, instantiate, report, tree},
+    scene::{departure, ending, instantiate, levels, report, tree},
     send::{
         spawn::{self, SpawnFault},
         written,
@@ -140,15 +139,27 @@ impl SyncedSpawner {
     }
 
     fn scene_id(&self) -> SpawnerId {
-        let opened = || SpawnerId::opened(&path_from_root(&self.base()));
+        let this = self.to_gd().upcast();
+        let path = || context::session().with(|state| levels::enter(state, &this));
+        let opened = || SpawnerId::opened(&path());
         self.spawned.unwrap_or_else(opened)
+    }
+
+    pub(in crate::classes) fn derive_id(&mut self) {
+        if self.id.is_some() {
+            self.left_tree();
+            self.entered_tree();
+        }
     }
 
     fn left_tree(&mut self) {
         if !self.is_moving()
             && let Some(id) = self.id.take()
         {
-            context::session().with(|state| state.scene.remove_spawner(id));
+            context::session().with(|state| {
+                state.scene.remove_spawner(id);
+                state.roots.mark_stale();
+            });
         }
     }
 

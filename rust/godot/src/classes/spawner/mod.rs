@@ -5,7 +5,7 @@ mod methods;
 use std::collections::HashMap;
 
 use godot::{
-    classes::{Node, PackedScene, ResourceUid},
+    classes::{Node, PackedScene},
     prelude::*,
 };
 use synced_protocol::id::SpawnerId;
@@ -16,6 +16,7 @@ use super::{
     node::AccessValue,
 };
 use crate::engine::{
+    level_list::file_of,
     property_path::PropertyPath,
     spawnable_scene::{self, SceneFault},
 };
@@ -225,14 +226,4 @@ impl SyncedSpawner {
 
 fn is_same_scene(listed: &str, path: &str) -> bool {
     listed == path || file_of(listed) == file_of(path)
-}
-
-/// Resolves a `uid://` path, which the inspector may store instead of a file path.
-fn file_of(path: &str) -> String {
-    let uid = ResourceUid::singleton();
-    if path.starts_with("uid://") {
-        uid.get_id_path(uid.text_to_id(path)).to_string()
-    } else {
-        path.to_owned()
-    }
 }

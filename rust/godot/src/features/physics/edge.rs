@@ -36,7 +36,7 @@ pub(super) fn remedy(state: &SessionState, id: NodeId, now: Micros) -> Option<Re
     // Without host rights, the first player may not see the body, so everyone who does steps in.
     let is_unattended =
         (radius.is_some() || is_private) && state.roster.acting_host() == PlayerId::SERVER;
-    let is_first = state.roster.simulators().next() == Some(state.connection.me());
+    let is_first = state.roster.first_near(state.connection.me()) == Some(state.connection.me());
     (is_first || is_unattended || body.is_pushed_here(now)).then_some(Remedy::Simulate)
 }
 

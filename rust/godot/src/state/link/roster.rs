@@ -8,6 +8,7 @@ use synced_protocol::{
     mutation::Policy,
     short_text::Role,
     view::Team,
+    whereabouts::Whereabouts,
 };
 
 /// The session's players and servers.
@@ -131,6 +132,25 @@ impl SessionRoster {
         let others = self.players.keys().copied();
         host.into_iter()
             .chain(others.filter(move |player| Some(*player) != host))
+    }
+
+    /// The first of the [simulators](Self::simulators) who is in a player's level.
+    pub(crate) fn first_near(&self, player: PlayerId) -> Option<PlayerId> {
+        self.simulators().find(|it| self.shares_level(player, *it))
+    }
+
+    pub(crate) fn whereabouts(&self, player: PlayerId) -> Option<&Whereabouts> {
+        self.players.get(&player)?.whereabouts.as_deref()
+    }
+
+    pub(crate) fn shares_level(&self, one: PlayerId, other: PlayerId) -> bool {
+        Whereabouts::share_level(self.whereabouts(one), self.whereabouts(other))
+    }
+
+    pub(crate) fn set_whereabouts(&mut self, player: PlayerId, to: Box<Whereabouts>) {
+        if let Some(entry) = self.players.get_mut(&player) {
+            entry.whereabouts = Some(to);
+        }
     }
 
     /// Returns whether that is a change.

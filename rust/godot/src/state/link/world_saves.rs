@@ -9,6 +9,8 @@ use synced_protocol::id::NodeId;
 pub(crate) struct HostedWorld {
     /// The name of the game.
     pub game: String,
+    /// Whether the world comes from a file.
+    pub is_loaded: bool,
     /// The scene nodes that were already despawned in the saved world.
     pub despawned: BTreeSet<NodeId>,
 }

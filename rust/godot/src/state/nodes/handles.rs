@@ -33,6 +33,8 @@ pub(crate) struct SpawnedPart {
 pub(crate) trait NodeClass {
     /// The node's id while it is registered.
     fn id(&self) -> Option<NodeId>;
+    /// Derives the id from the path again, after the root of that path has changed.
+    fn derive_id(&self);
     /// The node whose properties are synced.
     fn get_root(&self) -> Option<Gd<Node>>;
     /// The settings from the inspector.
@@ -43,6 +45,10 @@ pub(crate) trait NodeClass {
     fn spawned_with(&self) -> Option<NodeId>;
     /// The identity from [`Self::assign`].
     fn assigned(&self) -> Option<SpawnedPart>;
+    /// Sets the owner that scripts see while they are told that the node is gone.
+    fn set_last_owner(&self, owner: Option<PlayerId>);
+    /// Whether the node keeps its state when a session ends.
+    fn carries_over(&self) -> bool;
     fn mark_despawned(&self);
     /// Whether the session has despawned the node, which is about to be freed.
     fn is_despawned(&self) -> bool;
@@ -63,6 +69,8 @@ pub(crate) trait NodeClass {
 pub(crate) trait SpawnerClass {
     /// The spawner's id while it is in the tree.
     fn id(&self) -> Option<SpawnerId>;
+    /// Derives the id from the path again, after the root of that path has changed.
+    fn derive_id(&self);
     /// Makes the spawner a part of a spawned scene, before it enters the tree.
     fn assign(&self, id: SpawnerId);
     /// The id from [`Self::assign`].

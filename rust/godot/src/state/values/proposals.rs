@@ -37,12 +37,16 @@ pub(crate) enum OptimisticChange {
     CatchUp,
     /// Reports a body's contacts, or asks for its last toucher.
     Contacts,
+    /// Reports this player's level.
+    Whereabouts,
+    /// Removes a guest whom peer 1 has disconnected.
+    Kick,
     Reparent(NodeId),
     Despawn(NodeId),
     /// The game freed an ancestor of the node. The session may have reparented the node in the
     /// meantime.
     FreedBelow(NodeId),
-    /// This player, the host, has unloaded the node's scene.
+    /// This player, the host, ends the node's scene.
     EndScene(NodeId),
     Call(NodeId),
     /// A call of an authority-only method that only other players receive.
@@ -88,7 +92,9 @@ impl OptimisticChange {
                 | Self::Simulate(..)
                 | Self::Rest(_)
                 | Self::CatchUp
+                | Self::Whereabouts
                 | Self::Contacts
+                | Self::Kick
                 | Self::EndScene(_)
                 | Self::EffectEnd(_)
                 | Self::Locate
@@ -117,7 +123,12 @@ impl OptimisticChange {
             | Self::Step(node) => *node,
             Self::InRoom(_) => NodeId::ROOT,
             // No node has this id, so none counts as pending while locations are reported.
-            Self::CatchUp | Self::Contacts | Self::Locate | Self::LeaveHand(..) => NodeId(u64::MAX),
+            Self::CatchUp
+            | Self::Contacts
+            | Self::Whereabouts
+            | Self::Kick
+            | Self::Locate
+            | Self::LeaveHand(..) => NodeId(u64::MAX),
         }
     }
 }

@@ -208,6 +208,7 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         }
         Mutation::TransferOwnership { node, to } => write!(text, "gives {} to {to}", name(*node)),
         Mutation::Call { node, method, .. } => write!(text, "calls {}.{method}()", name(*node)),
+        Mutation::Add(addition) => write!(text, "adds to {}", name(addition.node)),
         Mutation::Simulate { .. } => write!(text, "simulates bodies"),
         Mutation::SetVisibility { node, .. } => write!(text, "changes who sees {}", name(*node)),
         Mutation::SetMuted {
@@ -215,8 +216,10 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
             is_muted: true,
         } => write!(text, "mutes {player}"),
         Mutation::SetMuted { player, .. } => write!(text, "unmutes {player}"),
+        Mutation::Kick { player, .. } => write!(text, "kicks {player}"),
         Mutation::SetTeam { player, team } => write!(text, "puts {player} in team {}", team.0),
         Mutation::Locate { .. } => write!(text, "reports locations"),
+        Mutation::SetWhereabouts(_) => write!(text, "reports its level"),
         Mutation::EndScene { .. } => write!(text, "ends a scene"),
         Mutation::InRoom(part) => write!(text, "changes the room {:?}", part.room),
         Mutation::Reshape(reshape) => write!(text, "reshapes {}", name(reshape.node)),

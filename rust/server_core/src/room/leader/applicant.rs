@@ -29,6 +29,7 @@ impl Applicant {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         }
     }
 }

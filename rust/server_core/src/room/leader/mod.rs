@@ -23,7 +23,7 @@ use synced_protocol::{
     replica::{ForwardedProposal, LeaderReply, LeaderRequest},
     time::Micros,
 };
-use synced_world::{Node, World};
+use synced_world::{Node, World, resolve_additions};
 
 use self::{
     applicant::Applicant,
@@ -187,9 +187,13 @@ impl LeaderState {
         context: &mut LeaderContext<'_, '_>,
     ) {
         if !self.registry.is_connected(player) {
-            self.remove(player, context);
-            self.review_host(context);
+            self.kick(player, context);
         }
+    }
+
+    pub(super) fn kick(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
+        self.remove(player, context);
+        self.review_host(context);
     }
 
     fn decide(
@@ -399,6 +403,7 @@ impl LeaderState {
         if self.waiting.is_empty()
             && !context.latest().intents().has_locks()
             && !transaction.is_between_rooms()
+            && !transaction.has_additions()
         {
             return self.admit(from, player, seq, transaction, context);
         }
@@ -433,9 +438,12 @@ impl LeaderState {
             context.log.queued(),
         );
         let network = network_of(context.world, player);
+        let is_persistent = context.io.info().is_none_or(|info| info.is_persistent);
         let (now, rules) = (context.io.now, &mut *context.rules);
         let checked = rules.check_request(world, player, &transaction);
         match checked
+            .and_then(|()| resolve_additions(world, player, &mut transaction))
+            .and_then(|()| rules.check_ending(world, player, &transaction, is_persistent))
             .and_then(|()| self.touches.decide(now, world, player, &mut transaction))
             .and_then(|()| rules.admit(now, world, queued, player, seq.0, &mut transaction))
             .and_then(|()| reserve_growth(player, network, &transaction, context))

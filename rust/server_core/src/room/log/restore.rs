@@ -232,6 +232,7 @@ mod tests {
                 team: Default::default(),
                 returns: 0,
                 is_muted: false,
+                whereabouts: None,
             };
             let entry = LogEntry {
                 hlc: HlcTimestamp::default(),

@@ -135,6 +135,26 @@ impl ActiveRules {
         })
     }
 
+    /// Keeps a mere host from ending a level whose state must last. Its nodes would return with
+    /// their first values, which would refill balances and undo what mods have decided.
+    pub(super) fn check_ending(
+        &self,
+        world: &World,
+        player: PlayerId,
+        request: &Transaction,
+        is_persistent: bool,
+    ) -> Result<(), Rejection> {
+        let ended = request.steps.iter().find_map(|step| match step {
+            Mutation::EndScene { nodes } => nodes.first(),
+            _ => None,
+        });
+        let refused = ended.filter(|_| {
+            (is_persistent || self.has_game_rules() || self.has_balances())
+                && !world.player(player).is_some_and(Player::hosts)
+        });
+        refused.map_or(Ok(()), |node| Err(Rejection::ServerOnly(*node)))
+    }
+
     /// Decides whether a transaction may enter the log. `queued` is the number of changes that are
     /// waiting ahead of it. `attempt` distinguishes equal transactions of one player.
     pub(super) fn admit(

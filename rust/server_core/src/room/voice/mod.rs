@@ -18,6 +18,7 @@ use synced_protocol::{
     time::Micros,
     view::Team,
     voice::{FRAME_DURATION, RelayedSpeech, Scope, Speech, VoiceSettings},
+    whereabouts::Whereabouts,
 };
 use synced_world::{Player, World};
 
@@ -121,9 +122,14 @@ impl VoiceRelay {
         reserve_shared(&mut self.buffer, 2 * MAX_DATAGRAM_BYTES);
         speech.encode_for_listeners(player, &mut self.buffer);
         let datagram = self.buffer.split().freeze();
+        let whereabouts = |player| world.player(player)?.whereabouts();
+        let origin = whereabouts(player);
         for (&id, listener) in &mut self.listeners {
             let is_addressed = match speech.scope {
-                Scope::Room => true,
+                Scope::Room => {
+                    origin.is_none()
+                        || Whereabouts::share_level(origin, whereabouts(listener.player()))
+                }
                 Scope::Team => {
                     team != Team::NONE
                         && world.player(listener.player()).map(Player::team) == Some(team)

@@ -45,6 +45,7 @@ fn joins(id: u32) -> Change {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        whereabouts: None,
     };
     Change::PlayerJoined {
         player,
@@ -121,11 +122,16 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         | Mutation::TransferOwnership { node, .. }
         | Mutation::SetVisibility { node, .. }
         | Mutation::Call { node, .. } => pick(node, known),
+        Mutation::Add(addition) => pick(&mut addition.node, known),
         Mutation::Locate { nodes } => nodes.iter_mut().for_each(|(node, _)| pick(node, known)),
         Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
             nodes.iter_mut().for_each(|node| pick(node, known))
         }
-        Mutation::InRoom(_) | Mutation::SetTeam { .. } | Mutation::SetMuted { .. } => {}
+        Mutation::InRoom(_)
+        | Mutation::SetTeam { .. }
+        | Mutation::SetWhereabouts(_)
+        | Mutation::SetMuted { .. }
+        | Mutation::Kick { .. } => {}
     }
 }
 
@@ -168,6 +174,7 @@ fn change() -> impl Strategy<Value = Change> {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         },
         key_hash: JoinKeyHash::default(),
         network: NetworkHash::UNKNOWN,

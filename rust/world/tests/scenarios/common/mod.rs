@@ -92,6 +92,7 @@ impl Session {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         };
         self.add(player, network)
     }
@@ -111,6 +112,7 @@ impl Session {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            whereabouts: None,
         };
         self.add(player, NetworkHash::UNKNOWN)
     }

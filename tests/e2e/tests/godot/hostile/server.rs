@@ -277,6 +277,7 @@ fn entry(player: PlayerId, hosts: bool) -> PlayerEntry {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        whereabouts: None,
     }
 }
 

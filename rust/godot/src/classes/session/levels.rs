@@ -1,0 +1,90 @@
+//! `SyncedSession`: levels and the world root.
+
+use godot::{classes::ResourceLoader, global::Error, prelude::*};
+use synced_protocol::{
+    id::PlayerId,
+    whereabouts::{Destination, LevelText, MAX_LEVEL_BYTES},
+};
+
+use super::SyncedSession;
+use crate::{
+    classes::context,
+    engine::level_list,
+    scene::{instance::SyncedParts, levels},
+    send::written,
+};
+
+#[godot_api(secondary)]
+impl SyncedSession {
+    /// Takes every player to a level, including those who join later. Each game loads the scene in
+    /// the background, and then makes it the current scene, or calls [member level_loader]. A game
+    /// that cannot do so emits [signal level_failed]. Passing the present level restarts it.
+    ///
+    /// The file must be listed in the project setting [code]synced_node/levels/scenes[/code].
+    /// Otherwise, prints an error and returns [constant ERR_INVALID_PARAMETER]. Returns
+    /// [constant ERR_UNAUTHORIZED] unless this player is the host and has host rights.
+    #[func(gd_self)]
+    fn change_level(_this: Gd<Self>, scene_path: GString) -> Error {
+        let listed = level_list::find(&level_list::file_of(&scene_path.to_string()));
+        let listed = listed.filter(|it| ResourceLoader::singleton().exists(it));
+        let Some(file) = listed.and_then(|it| LevelText::whole(&it)) else {
+            godot_error!(
+                "SyncedSession.change_level: \"{scene_path}\" is not a level. It must exist, be \
+                 listed in the project setting {}, and have a path of at most {MAX_LEVEL_BYTES} \
+                 bytes",
+                level_list::SETTING
+            );
+            return Error::ERR_INVALID_PARAMETER;
+        };
+        let session = context::session();
+        session.ensure();
+        if !session.with(|state| state.connection.is_joined() && state.myself().acts_as_server) {
+            godot_error!(
+                "SyncedSession.change_level: only the host can take everyone to a level, and only \
+                 after session_joined. Ask the host with call_synced()"
+            );
+            return Error::ERR_UNAUTHORIZED;
+        }
+        written::flush(&session, None);
+        session.with(|state| {
+            let number = state.levels.destination().number.wrapping_add(1);
+            state.levels.head_for(&Destination { number, file }, false);
+            levels::report(state);
+        });
+        Error::OK
+    }
+
+    /// Returns the scene file of the level that a player is in, or the level's name if it has no
+    /// file. A `player_id` of `0` means this player. Returns an empty string until the session has
+    /// confirmed the level. The player's game chooses this text, so never load it unchecked.
+    #[func]
+    fn get_player_level(&self, #[opt(default = 0)] player_id: i64) -> GString {
+        let state = self.state.borrow();
+        let id = match player_id {
+            0 => Some(state.connection.me()),
+            id => u32::try_from(id).ok().map(PlayerId),
+        };
+        let known = id.and_then(|id| state.roster.whereabouts(id));
+        known.map_or("", |it| it.level_file.as_str()).into()
+    }
+
+    /// Returns `true` if a player is in this player's level, or if either level is not known yet.
+    #[func]
+    fn is_in_same_level(&self, player_id: i64) -> bool {
+        let state = self.state.borrow();
+        let me = state.connection.me();
+        u32::try_from(player_id).is_ok_and(|id| state.roster.shares_level(me, PlayerId(id)))
+    }
+
+    pub(super) fn change_world_root(&mut self, root: Option<Gd<Node>>) {
+        // The nodes look up the session again.
+        let _reentrant = self.base_mut();
+        let session = context::session();
+        let Some(scene) = session.with(|state| state.roots.set_world_root(root)) else {
+            return;
+        };
+        let parts = SyncedParts::of(&session, &scene);
+        parts.nodes.iter().for_each(|it| it.class().derive_id());
+        parts.spawners.iter().for_each(|it| it.class().derive_id());
+    }
+}

@@ -1,0 +1,137 @@
+//! What the project says about levels: which scenes are levels, and their names in a session.
+
+use std::{path::Path, sync::OnceLock};
+
+use godot::{
+    classes::{ProjectSettings, ResourceLoader, ResourceUid},
+    prelude::*,
+};
+
+use super::hierarchy::{is_top_level, tree_root};
+
+/// The project setting that lists the files of the levels.
+pub(crate) const SETTING: &str = "synced_node/levels/scenes";
+
+/// The file that the command line has started in place of the main scene.
+static STAND_IN: OnceLock<String> = OnceLock::new();
+
+/// Lets the first scene share the paths of the main scene if their roots have the same name, as
+/// that of a game server may. Call it before the scene enters the tree. May run scripts.
+pub(crate) fn note_first_scene() -> Option<()> {
+    let first = tree_root()?.get_children().back()?;
+    if is_level(&first) || first.get_name() == name_of(&first).as_str() {
+        return None;
+    }
+    let main = Some(main_scene()).filter(|it| !it.is_empty())?;
+    let state = ResourceLoader::singleton()
+        .load(&main)?
+        .call("get_state", &[]);
+    let name = state.call("get_node_name", vslice![0]).to_string();
+    (first.get_name() == name.as_str()).then_some(())?;
+    STAND_IN.set(first.get_scene_file_path().to_string()).ok()
+}
+
+fn main_scene() -> String {
+    let main = ProjectSettings::singleton().get_setting_with_override("application/run/main_scene");
+    file_of(&main.to_string())
+}
+
+/// Resolves a `uid://` path, which the inspector may store instead of a file path.
+pub(crate) fn file_of(path: &str) -> String {
+    let uid = ResourceUid::singleton();
+    if path.starts_with("uid://") {
+        uid.get_id_path(uid.text_to_id(path)).to_string()
+    } else {
+        path.to_owned()
+    }
+}
+
+/// Returns the project's own entry for a file, if it is listed as a level.
+pub(crate) fn find(file: &str) -> Option<String> {
+    listed().into_iter().find(|it| it == file)
+}
+
+fn listed() -> Vec<String> {
+    let setting = ProjectSettings::singleton().get_setting(SETTING);
+    let files: PackedStringArray = setting.try_to_relaxed().unwrap_or_default();
+    // A build may lack a listed level, and Godot prints an error for each lookup of its UID.
+    let uid = ResourceUid::singleton();
+    let is_known = |it: &&GString| !it.begins_with("uid://") || uid.has_id(uid.text_to_id(*it));
+    let files = files.as_slice().iter().filter(is_known);
+    files.map(|it| file_of(&it.to_string())).collect()
+}
+
+/// Whether a node is a level wherever it is: a listed scene, or one for XR Tools' staging.
+pub(crate) fn is_level(node: &Gd<Node>) -> bool {
+    let file = node.get_scene_file_path();
+    let mut scripts = std::iter::successors(node.get_script(), |it| it.get_base_script());
+    !file.is_empty()
+        && (find(&file.to_string()).is_some()
+            || scripts.any(|it| it.get_global_name() == "XRToolsSceneBase"))
+}
+
+/// Whether a node is a game that the outermost scene shows in a viewport. A user interface is not.
+pub(crate) fn is_wrapped(node: &Gd<Node>) -> bool {
+    let is_outermost = |it: Gd<Node>| it.get_parent().is_none() || is_top_level(&it);
+    !node.get_scene_file_path().is_empty()
+        && !node.is_class("Control")
+        && node
+            .get_parent()
+            .is_some_and(|it| it.is_class("SubViewport") && it.get_owner().is_none_or(is_outermost))
+}
+
+/// The first name in the session's paths of a level's nodes. Levels often share the name of their
+/// root, so it includes the name of the file, unless that adds nothing.
+pub(crate) fn name_of(root: &Gd<Node>) -> String {
+    let name = root.get_name().to_string();
+    let file = root.get_scene_file_path().to_string();
+    let settings = ProjectSettings::singleton();
+    let main = main_scene();
+    let wrapper = root.get_owner().filter(|_| is_wrapped(root));
+    let is_unique = file.is_empty()
+        || file == main
+        || STAND_IN.get() == Some(&file)
+        || wrapper.is_some_and(|it| it.get_scene_file_path() == main.as_str()) && !is_level(root)
+        || settings.has_setting(&format!("autoload/{name}"));
+    if is_unique {
+        name
+    } else {
+        qualified(&name, &file, &listed())
+    }
+}
+
+fn qualified(name: &str, file: &str, listed: &[String]) -> String {
+    let stem = Path::new(file).file_stem();
+    let has_namesake = listed
+        .iter()
+        .any(|it| it != file && Path::new(it).file_stem() == stem);
+    let whole = file.rsplit_once('.').map_or(file, |(whole, _)| whole);
+    let suffix = match whole.rsplit_once('/') {
+        Some((_, stem)) if !has_namesake => stem,
+        _ => whole.trim_start_matches("res://"),
+    };
+    let is_separator = |c: char| !c.is_alphanumeric();
+    let plain = |text: &str| text.replace(is_separator, "").to_lowercase();
+    if plain(name) == plain(suffix) {
+        name.to_owned()
+    } else {
+        format!("{name}~{}", suffix.replace(is_separator, "_"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::qualified;
+
+    #[test]
+    fn levels_with_the_same_root_have_different_names() {
+        let listed = ["res://a/map.tscn", "res://b/map.tscn"].map(str::to_owned);
+        for (root, file, name) in [
+            ("DarkCave", "res://a/dark_cave.tscn", "DarkCave"),
+            ("Level", "res://a/cave.tscn", "Level~cave"),
+            ("Map", "res://a/map.tscn", "Map~a_map"),
+        ] {
+            assert_eq!(qualified(root, file, &listed), name);
+        }
+    }
+}

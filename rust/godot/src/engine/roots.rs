@@ -1,0 +1,291 @@
+//! The open scenes, and the nodes at which the session's paths start.
+//!
+//! The session treats each *root* as a child of `/root`, wherever this game keeps it.
+
+use std::collections::BTreeMap;
+
+use godot::prelude::*;
+use synced_protocol::whereabouts::{LevelText, MAX_OPEN_SCENES, SceneKey, Whereabouts};
+
+use super::{
+    hierarchy::{self, is_top_level, path_from_root, self_and_ancestors},
+    level_list,
+};
+
+/// A scene that returns within this many frames was reloaded. The engine needs up to two.
+const RELOAD_FRAMES: u8 = 3;
+
+/// Why a node is a root. The highest kind that is open is the player's level.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum RootKind {
+    /// A child of `/root`. Only the current scene can be the level.
+    Top,
+    /// A scene in a viewport, or the scene of the world root.
+    Game,
+    Level,
+}
+
+#[derive(Debug)]
+struct Root {
+    node: Gd<Node>,
+    name: String,
+    kind: RootKind,
+    /// The common ancestors of its synced nodes: each name, with the file that contains it.
+    scope: Vec<(String, SceneKey)>,
+}
+
+/// A root, or a scene with synced nodes that a script has added below one.
+#[derive(Debug)]
+struct OpenScene {
+    node: Gd<Node>,
+    frames_away: u8,
+}
+
+/// The roots and the open scenes of this game. They outlast sessions.
+#[derive(Debug, Default)]
+pub(crate) struct SceneRoots {
+    world_root: Option<Gd<Node>>,
+    /// In the order in which they have entered the tree.
+    roots: Vec<Root>,
+    level: Option<Gd<Node>>,
+    /// By their paths in the session.
+    scenes: BTreeMap<String, OpenScene>,
+    /// The paths of the scenes that another instance has just replaced.
+    reloaded: Vec<String>,
+    is_stale: bool,
+}
+
+fn is_open(node: &Gd<Node>) -> bool {
+    node.is_instance_valid() && node.is_inside_tree()
+}
+
+/// Unlike `==`, this accepts freed nodes.
+fn is_same(one: &Gd<Node>, other: &Gd<Node>) -> bool {
+    one.instance_id_unchecked() == other.instance_id_unchecked()
+}
+
+impl SceneRoots {
+    /// The world root that a script has set, while it is in the tree.
+    pub(crate) fn world_root(&self) -> Option<Gd<Node>> {
+        self.world_root.as_ref().filter(|it| is_open(it)).cloned()
+    }
+
+    /// The world root, or else this player's level.
+    pub(crate) fn current(&self) -> Option<Gd<Node>> {
+        self.world_root().or_else(|| self.level())
+    }
+
+    /// This player's level.
+    pub(crate) fn level(&self) -> Option<Gd<Node>> {
+        self.find_level().map(|it| it.node.clone())
+    }
+
+    /// Returns the scene whose paths change, if any.
+    pub(crate) fn set_world_root(&mut self, node: Option<Gd<Node>>) -> Option<Gd<Node>> {
+        self.world_root = node;
+        let scene = self.world_scene().filter(|it| !self.is_root(it))?;
+        let is_within = |it: &Gd<Node>| is_open(it) && (*it == scene || scene.is_ancestor_of(it));
+        self.scenes
+            .retain(|path, it| !path.contains('/') || !is_within(&it.node));
+        self.add(&scene);
+        Some(scene)
+    }
+
+    /// Scene rules know only whole scenes, so paths start at the one that has the world root.
+    fn world_scene(&self) -> Option<Gd<Node>> {
+        let root = self.world_root()?;
+        let is_part = root.get_scene_file_path().is_empty();
+        Some(root.get_owner().filter(|_| is_part).unwrap_or(root))
+    }
+
+    pub(crate) fn is_root(&self, node: &Gd<Node>) -> bool {
+        is_top_level(node) || self.index_of(node).is_some()
+    }
+
+    fn index_of(&self, node: &Gd<Node>) -> Option<usize> {
+        self.roots.iter().position(|it| is_same(&it.node, node))
+    }
+
+    /// A node's name in the session's paths.
+    pub(crate) fn name_of(&self, node: &Gd<Node>) -> String {
+        match self.index_of(node) {
+            Some(index) => self.roots[index].name.clone(),
+            None => node.get_name().to_string(),
+        }
+    }
+
+    /// The root with this name in the session's paths.
+    pub(crate) fn named(&self, name: &str) -> Option<Gd<Node>> {
+        let mut roots = self.roots.iter();
+        let root = roots.rfind(|it| it.name == name && is_open(&it.node))?;
+        Some(root.node.clone())
+    }
+
+    /// Converts a local path below `/root` to the session's. The node need not exist.
+    pub(crate) fn to_session(&self, path: &str) -> String {
+        let open = self.roots.iter().filter(|it| is_open(&it.node));
+        let above = open.filter_map(|root| {
+            let rest = path.strip_prefix(&path_from_root(&root.node))?;
+            (rest.is_empty() || rest.starts_with('/')).then_some((&root.name, rest))
+        });
+        let nearest = above.min_by_key(|(_, rest)| rest.len());
+        nearest.map_or_else(|| path.to_owned(), |(name, rest)| format!("{name}{rest}"))
+    }
+
+    /// Records any node that has entered the tree, because a level may have no synced nodes.
+    pub(crate) fn notice(&mut self, node: &Gd<Node>) {
+        if !node.get_scene_file_path().is_empty()
+            && (is_top_level(node) || level_list::is_level(node))
+        {
+            self.add(node);
+        }
+    }
+
+    /// Records the scenes around a synced node or a spawner. Returns its path in the session.
+    pub(crate) fn enter(&mut self, node: &Gd<Node>) -> String {
+        let mut chain = Vec::new();
+        let root = self_and_ancestors(node).find_map(|above| {
+            let root = self.add(&above);
+            chain.push(above);
+            root
+        });
+        let (mut path, mut file, mut scope) = (String::new(), SceneKey::NONE, Vec::new());
+        for above in chain.iter().rev() {
+            let (name, own_file) = (self.name_of(above), above.get_scene_file_path());
+            path.extend([if path.is_empty() { "" } else { "/" }, &name]);
+            if !own_file.is_empty() {
+                file = SceneKey::of(&own_file.to_string());
+                if above.get_owner().is_none() {
+                    self.open(&path, above);
+                }
+            }
+            scope.push((name, file));
+        }
+        if let Some(known) = root.map(|index| &mut self.roots[index].scope) {
+            scope.pop();
+            let common = known.iter().zip(&scope).take_while(|(a, b)| a == b).count();
+            if !known.is_empty() {
+                scope.truncate(common);
+            }
+            self.is_stale |= *known != scope;
+            *known = scope;
+        }
+        path
+    }
+
+    /// Returns the node's index if it is a root.
+    fn add(&mut self, node: &Gd<Node>) -> Option<usize> {
+        if let Some(index) = self.index_of(node) {
+            return Some(index);
+        }
+        let kind = if level_list::is_level(node) {
+            RootKind::Level
+        } else if is_top_level(node) {
+            RootKind::Top
+        } else if level_list::is_wrapped(node) || self.world_scene().as_ref() == Some(node) {
+            RootKind::Game
+        } else {
+            return None;
+        };
+        let name = level_list::name_of(node);
+        // A second instance keeps its whole path, or its nodes would have the ids of the first.
+        if !is_top_level(node)
+            && self
+                .named(&name)
+                .is_some_and(|it| !it.is_queued_for_deletion())
+        {
+            return None;
+        }
+        self.open(&name, node);
+        self.roots.retain(|it| it.node.is_instance_valid());
+        self.roots.push(Root {
+            node: node.clone(),
+            name,
+            kind,
+            scope: Vec::new(),
+        });
+        self.is_stale = true;
+        Some(self.roots.len() - 1)
+    }
+
+    fn open(&mut self, path: &str, node: &Gd<Node>) {
+        match self.scenes.get(path) {
+            Some(known) if is_same(&known.node, node) => return,
+            // The earlier instance may only have been carried elsewhere.
+            Some(known) if is_open(&known.node) && !known.node.is_queued_for_deletion() => {}
+            Some(_) => self.reloaded.push(path.to_owned()),
+            None => {}
+        }
+        let scene = OpenScene {
+            node: node.clone(),
+            frames_away: 0,
+        };
+        self.scenes.insert(path.to_owned(), scene);
+        self.is_stale = true;
+    }
+
+    pub(crate) fn take_reloaded(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.reloaded)
+    }
+
+    /// Records that a scene may have left the tree.
+    pub(crate) const fn mark_stale(&mut self) {
+        self.is_stale = true;
+    }
+
+    /// Forgets closed scenes. Call it once per frame. Returns whether [`Self::whereabouts`] may
+    /// have changed.
+    pub(crate) fn refresh(&mut self) -> bool {
+        let (count, level) = (self.roots.len(), self.level());
+        self.roots.retain(|it| is_open(&it.node));
+        let id = |it: &Option<Gd<Node>>| it.as_ref().map(Gd::instance_id_unchecked);
+        let has_changed = count != self.roots.len() || id(&level) != id(&self.level);
+        if !std::mem::take(&mut self.is_stale) && !has_changed {
+            return false;
+        }
+        self.level = level;
+        self.scenes.retain(|_, scene| {
+            let is_away = !is_open(&scene.node);
+            scene.frames_away = if is_away { scene.frames_away + 1 } else { 0 };
+            self.is_stale |= is_away;
+            scene.frames_away <= RELOAD_FRAMES
+        });
+        // A change of scenes has a frame without any.
+        self.level.is_some() || !self.is_stale
+    }
+
+    fn find_level(&self) -> Option<&Root> {
+        let open = || self.roots.iter().filter(|it| is_open(&it.node));
+        let nested = open().filter(|it| it.kind != RootKind::Top);
+        nested.max_by_key(|it| it.kind).or_else(|| {
+            let current = hierarchy::tree_root()?
+                .get_tree_or_null()?
+                .get_current_scene()?;
+            open().find(|it| it.node == current)
+        })
+    }
+
+    /// The paths of the open scenes, the outermost first.
+    pub(crate) fn open_scenes(&self) -> impl Iterator<Item = &String> {
+        let top = self.scenes.keys().filter(|it| !it.contains('/'));
+        top.chain(self.scenes.keys().filter(|it| it.contains('/')))
+    }
+
+    /// Where this player is, without a destination.
+    pub(crate) fn whereabouts(&self) -> Whereabouts {
+        let scenes = self.open_scenes().take(MAX_OPEN_SCENES);
+        let mut own = Whereabouts {
+            scenes: scenes.map(|it| SceneKey::of(it)).collect(),
+            ..Whereabouts::default()
+        };
+        if let Some(level) = self.find_level() {
+            let file = level.node.get_scene_file_path().to_string();
+            let names: Vec<_> = level.scope.iter().map(|(name, _)| name.as_str()).collect();
+            own.level = SceneKey::of(&level.name);
+            own.level_file = LevelText::new(if file.is_empty() { &level.name } else { &file });
+            own.scope = LevelText::new(&names.join("/"));
+            own.scope_file = level.scope.last().map_or(SceneKey::NONE, |(_, file)| *file);
+        }
+        own
+    }
+}

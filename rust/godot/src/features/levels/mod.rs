@@ -1,0 +1,68 @@
+//! The work for levels in each frame.
+
+mod loading;
+mod mismatch;
+
+use godot::prelude::*;
+
+use self::loading::LevelLoading;
+use crate::{engine::hierarchy, scene::levels, state::SessionHandle};
+
+/// Reports this player's level, and takes the player to the host's destination.
+#[derive(Debug, Default)]
+pub(crate) struct LevelPass {
+    loading: LevelLoading,
+}
+
+impl LevelPass {
+    /// The nodes that have left the tree must be processed first.
+    pub(crate) fn report(session: &SessionHandle) {
+        session.with(|state| {
+            if state.roots.refresh() {
+                state.levels.outdate_report();
+            }
+            if state.connection.is_joined() {
+                levels::follow_host(state, false);
+                levels::report(state);
+                levels::end_deserted(state);
+            }
+        });
+        mismatch::warn(session);
+    }
+
+    /// May run scripts, and replace the current scene.
+    pub(crate) fn load(&mut self, session: &SessionHandle) {
+        self.loading.run(session);
+    }
+}
+
+/// Finds the levels that are in the tree, and those that enter it later. Call it once.
+pub(crate) fn watch_tree(session: SessionHandle) {
+    let Some(root) = hierarchy::tree_root() else {
+        return;
+    };
+    let notice = move |node: &Gd<Node>| {
+        session.with(|state| {
+            state.roots.notice(node);
+            levels::restart_reloaded(state);
+        });
+    };
+    let mut stack = vec![root.clone()];
+    while let Some(node) = stack.pop() {
+        stack.extend(
+            node.get_children()
+                .iter_shared()
+                .filter(|it| it.is_inside_tree()),
+        );
+        notice(&node);
+    }
+    let on_added = Callable::from_fn("notice_level", move |arguments| {
+        let node = arguments
+            .first()
+            .and_then(|it| it.try_to::<Gd<Node>>().ok());
+        if let Some(node) = node.filter(|it| !it.get_scene_file_path().is_empty()) {
+            notice(&node);
+        }
+    });
+    root.get_tree().connect("node_added", &on_added);
+}

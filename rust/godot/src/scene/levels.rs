@@ -1,0 +1,150 @@
+//! The lifetime of levels: each player reports its open scenes, and the host ends a scene that the
+//! last player has left, or that the host has reloaded.
+
+use std::{cmp::Reverse, collections::BTreeSet};
+
+use godot::prelude::*;
+use synced_protocol::{
+    id::NodeId,
+    mutation::{Mutation, Spawn},
+    whereabouts::{MAX_OPEN_SCENES, SceneKey},
+};
+use synced_transport::clock;
+
+use super::ending;
+use crate::state::{OptimisticChange, Proposal, SessionState};
+
+/// Returns the session's path of a scene node or a spawner that is entering the tree.
+pub(crate) fn enter(state: &mut SessionState, node: &Gd<Node>) -> String {
+    let path = state.roots.enter(node);
+    restart_reloaded(state);
+    path
+}
+
+/// Ends the state of reloaded scenes, before their new nodes can be bound to it.
+pub(crate) fn restart_reloaded(state: &mut SessionState) {
+    for path in state.roots.take_reloaded() {
+        // A scene that the session reopens has been reset already.
+        if may_end(state) && !state.is_scene_reopened() {
+            end(state, &path);
+        }
+    }
+}
+
+/// Follows a new destination of the host. A player who joins may be there already.
+pub(crate) fn follow_host(state: &mut SessionState, is_joining: bool) {
+    if let Some(host) = state.roster.whereabouts(state.roster.acting_host())
+        && host.destination.supersedes(state.levels.destination())
+    {
+        let has_arrived =
+            is_joining && state.roots.whereabouts().level_file == host.destination.file;
+        state.levels.head_for(&host.destination, has_arrived);
+    }
+}
+
+/// Tells the session where this player is, if that has changed.
+pub(crate) fn report(state: &mut SessionState) {
+    let is_player = state.connection.is_joined() && !state.connection.is_replaying();
+    if is_player
+        && state.levels.is_report_due(clock::now())
+        && let Some(own) = state.levels.report(state.roots.whereabouts())
+    {
+        for path in state.roots.open_scenes().take(MAX_OPEN_SCENES) {
+            state.levels.visit(path);
+        }
+        let step = Mutation::SetWhereabouts(own);
+        state.propose(Proposal::new(step, OptimisticChange::Whereabouts));
+    }
+}
+
+/// Ends the scenes that the last player has left, unless the world is saved.
+pub(crate) fn end_deserted(state: &mut SessionState) {
+    let mut left = state.levels.take_left();
+    if left.is_empty() || !may_end(state) || is_saved(state) {
+        return;
+    }
+    for path in state.roots.open_scenes() {
+        left.remove(&SceneKey::of(path));
+    }
+    let mut are_all_listed = true;
+    let players = state.roster.players().values();
+    for other in players.filter_map(|it| it.whereabouts.as_deref()) {
+        are_all_listed &= other.scenes.len() < MAX_OPEN_SCENES;
+        for scene in other.scenes.iter().chain([&other.level]) {
+            left.remove(scene);
+        }
+    }
+    if left.is_empty() {
+        return;
+    }
+    // A player could pass any node off as a scene, so a path below a root must be known here.
+    let nested = left.iter().filter_map(|it| state.levels.visited(*it));
+    let nested = nested.filter(|_| are_all_listed).map(String::as_str);
+    let roots = state.replicated.children(NodeId::ROOT);
+    let roots = roots.filter_map(|id| names(state.replicated.get(id)?.spawn()).next());
+    let roots = roots.filter(|name| left.contains(&SceneKey::of(name)));
+    let paths: BTreeSet<_> = nested.chain(roots).collect();
+    let paths: Vec<_> = paths.into_iter().map(str::to_owned).collect();
+    for path in paths {
+        end(state, &path);
+    }
+}
+
+fn may_end(state: &SessionState) -> bool {
+    let connection = &state.connection;
+    let is_temporary = connection.room().is_some_and(|room| !room.is_persistent);
+    connection.is_joined()
+        && (connection.is_hosting() || is_temporary && state.myself().acts_as_server)
+}
+
+fn is_saved(state: &SessionState) -> bool {
+    let world = state.connection.hosted_world();
+    state.levels.is_world_saved() || world.is_some_and(|world| world.is_loaded)
+}
+
+/// Proposes the end of the nodes at and below a path.
+fn end(state: &mut SessionState, path: &str) {
+    let mut nodes = nodes_at(state, path);
+    let myself = state.myself();
+    nodes.retain(|&id| {
+        // The node was carried into the scene, and has outlived it.
+        let is_kept = state.waiting.is_unloaded(id);
+        let is_gone = |id| state.proposals.has(&OptimisticChange::Despawn(id));
+        let mut above = state.replicated.ancestry(id);
+        !is_kept
+            && !state.waiting.is_ending(id)
+            && !above.any(|it| is_gone(it.spawn().node))
+            && (myself.is_hosting || !id.is_part() && state.is_authority(id, myself.id))
+    });
+    // A room refuses a list with a node that an earlier list has removed with its parent.
+    nodes.sort_by_cached_key(|id| {
+        let depth = state.replicated.ancestry(*id).count();
+        (id.is_part(), Reverse(depth))
+    });
+    ending::propose_end(state, &nodes);
+}
+
+fn nodes_at(state: &SessionState, path: &str) -> Vec<NodeId> {
+    let path: Vec<_> = path.split('/').collect();
+    let (mut found, mut anchors) = (Vec::new(), vec![(NodeId::ROOT, path.as_slice())]);
+    while let Some((anchor, rest)) = anchors.pop() {
+        let children = state.replicated.children(anchor);
+        for spawn in children.filter_map(|id| Some(state.replicated.get(id)?.spawn())) {
+            if names(spawn).zip(rest).all(|(name, wanted)| name == *wanted) {
+                match rest.get(names(spawn).count()..) {
+                    // A spawned scene lasts until it is despawned.
+                    Some([]) if !spawn.node.is_derived() => {}
+                    None | Some([]) => found.extend(state.replicated.subtree(spawn.node)),
+                    Some(rest) => anchors.push((spawn.node, rest)),
+                }
+            }
+        }
+    }
+    found
+}
+
+/// The path from a node's anchor to the node.
+fn names(spawn: &Spawn) -> impl Iterator<Item = &str> {
+    let above = spawn.parent.path.split_terminator('/');
+    above.chain([spawn.name.as_str()])
+}

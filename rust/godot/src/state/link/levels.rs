@@ -1,0 +1,109 @@
+//! This player's part in the session's levels. The roster has the confirmed level of each player.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use synced_protocol::{
+    time::Micros,
+    whereabouts::{Destination, SceneKey, Whereabouts},
+};
+
+/// The time before a rejected report is repeated.
+const RETRY_AFTER: Micros = Micros::from_secs(1);
+/// The time for which players may still be building their levels, before paths are compared.
+const COMPARE_AFTER: Micros = Micros::from_secs(3);
+/// The number of scenes that are remembered as visited, and as left.
+const SCENES_MAX: usize = 1_024;
+
+/// What this player has reported and has yet to do about levels, in one session.
+#[derive(Debug, Default)]
+pub(crate) struct LevelState {
+    reported: Option<Box<Whereabouts>>,
+    is_reported: bool,
+    retry_at: Micros,
+    compare_at: Option<Micros>,
+    destination: Destination,
+    /// The file of a destination that has yet to be loaded.
+    order: Option<String>,
+    /// The paths of the scenes that this player has reported.
+    visited: BTreeMap<SceneKey, String>,
+    /// The scenes that a player has just left.
+    left: BTreeSet<SceneKey>,
+    is_world_saved: bool,
+}
+
+impl LevelState {
+    pub(crate) const fn outdate_report(&mut self) {
+        self.is_reported = false;
+    }
+
+    pub(crate) fn is_report_due(&self, now: Micros) -> bool {
+        !self.is_reported && now >= self.retry_at
+    }
+
+    /// Returns the report to send, unless the session already has it.
+    pub(crate) fn report(&mut self, mut own: Whereabouts) -> Option<Box<Whereabouts>> {
+        own.destination = self.destination;
+        self.is_reported = true;
+        let is_new = self.reported.as_deref() != Some(&own);
+        is_new.then(|| self.reported.insert(Box::new(own)).clone())
+    }
+
+    pub(crate) fn report_rejected(&mut self, now: Micros) {
+        (self.reported, self.is_reported) = (None, false);
+        self.retry_at = now + RETRY_AFTER;
+    }
+
+    pub(crate) const fn destination(&self) -> &Destination {
+        &self.destination
+    }
+
+    /// Adopts a destination, and has it loaded unless this player `has_arrived`.
+    pub(crate) fn head_for(&mut self, destination: &Destination, has_arrived: bool) {
+        self.destination = *destination;
+        self.order = (!has_arrived).then(|| destination.file.to_string());
+        self.outdate_report();
+    }
+
+    pub(crate) const fn take_order(&mut self) -> Option<String> {
+        self.order.take()
+    }
+
+    pub(crate) fn visit(&mut self, path: &str) {
+        if self.visited.len() >= SCENES_MAX {
+            self.visited.pop_first();
+        }
+        self.visited.insert(SceneKey::of(path), path.to_owned());
+    }
+
+    pub(crate) fn visited(&self, scene: SceneKey) -> Option<&String> {
+        self.visited.get(&scene)
+    }
+
+    /// Records a player's confirmed report.
+    pub(crate) fn moved(&mut self, from: &Whereabouts, to: &Whereabouts, now: Micros) {
+        if self.left.len() < SCENES_MAX {
+            let left = from.scenes.iter().filter(|it| !to.scenes.contains(it));
+            self.left.extend(left);
+        }
+        if from.scope != to.scope {
+            self.compare_at = Some(now + COMPARE_AFTER);
+        }
+    }
+
+    pub(crate) fn take_left(&mut self) -> BTreeSet<SceneKey> {
+        std::mem::take(&mut self.left)
+    }
+
+    /// Returns `true` once after the players' paths have stopped changing.
+    pub(crate) fn take_comparison(&mut self, now: Micros) -> bool {
+        self.compare_at.take_if(|at| *at <= now).is_some()
+    }
+
+    pub(crate) const fn mark_world_saved(&mut self) {
+        self.is_world_saved = true;
+    }
+
+    pub(crate) const fn is_world_saved(&self) -> bool {
+        self.is_world_saved
+    }
+}

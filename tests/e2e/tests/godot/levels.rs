@@ -1,0 +1,200 @@
+//! Players in different levels, changes of level, and the root of the shared paths.
+
+use synced_harness::{
+    Outcome, folder,
+    game_session::{GameSession, game_server, wait_for_same_tree},
+    player::{Player, all_run},
+};
+
+use crate::scene_rules;
+
+/// Both levels have a synced root with the same name.
+const FOREST: &str = "\"res://things/level.tscn\"";
+const CAVE: &str = "\"res://things/cave.tscn\"";
+/// A level that the editor has listed, and that this build lacks. It must cause no errors.
+const ABSENT: &str = "\"uid://cq3k5m2n7p4rb\"";
+const LEVEL: &str = "player.get_tree().current_scene";
+const SPAWN: &str = "get_node(\"SyncedSpawner\").spawn(\"res://things/thing.tscn\", {}, false)";
+
+fn list(player: &mut Player, levels: &[&str]) -> Outcome {
+    player.run(&format!(
+        "ProjectSettings.set_setting(\"synced_node/levels/scenes\", [{}])",
+        levels.join(", ")
+    ))
+}
+
+/// Starts a player whose `SyncedAvatar` outlasts the current scene.
+fn start(session: &GameSession, name: &str) -> Outcome<Player> {
+    let mut player = session.open(name, "avatars")?;
+    list(&mut player, &[FOREST, CAVE, ABSENT])?;
+    player.run(&format!(
+        "{LEVEL} = null\nSyncedSession.set_network_conditions({{round_trip_msec = 80}})"
+    ))?;
+    Ok(player)
+}
+
+fn enter_room(session: &GameSession, player: &mut Player) -> Outcome {
+    player.run(&format!(
+        "await SyncedSession.join_or_create_room(\"levels\", {{server_url = {:?}}})",
+        session.server().url()
+    ))
+}
+
+fn is_in(level: &str) -> String {
+    format!("SyncedSession.get_player_level() == {level} and is_settled()")
+}
+
+fn walk(player: &mut Player, level: &str) -> Outcome {
+    player.run(&format!("player.get_tree().change_scene_to_file({level})"))?;
+    player.until(&is_in(level))
+}
+
+/// Labels the level, and spawns a node in it.
+fn mark(player: &mut Player, level: &str, label: &str) -> Outcome {
+    player.run(&format!(
+        "{level}.synced.request_ownership(); {level}.label = {label:?}; {level}.{SPAWN}"
+    ))?;
+    player.until("is_settled()")
+}
+
+fn shows(level: &str, label: &str, spawned: usize) -> String {
+    format!(
+        "{level} != null and {level}.synced.get_property_version(\"label\") > 0 and \
+         {level}.label == {label:?} and {level}.get_child_count() == 2 + {spawned}"
+    )
+}
+
+fn sees_avatars(count: usize) -> String {
+    format!(
+        "world.get_node(\"SyncedAvatar\").get_avatars().filter(func(it): return \
+         it.visible).size() == {count}"
+    )
+}
+
+/// `is_kept` tells whether the level outlasts its last player.
+fn wander(
+    session: GameSession,
+    join: impl Fn(&GameSession, &mut Player) -> Outcome,
+    is_kept: bool,
+) -> Outcome {
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    for player in [&mut ann, &mut ben] {
+        join(&session, player)?;
+        walk(player, FOREST)?;
+    }
+    mark(&mut ann, LEVEL, "first")?;
+    ben.until(&sees_avatars(2))?;
+
+    walk(&mut ann, CAVE)?;
+    ann.until(&shows(LEVEL, "", 0))?;
+    ann.until(&sees_avatars(1))?;
+    ben.until(&sees_avatars(1))?;
+    ben.until(&shows(LEVEL, "first", 1))?;
+    mark(&mut ben, LEVEL, "second")?;
+    walk(&mut ann, FOREST)?;
+    ann.until(&shows(LEVEL, "second", 2))?;
+    ann.until(&sees_avatars(2))?;
+
+    walk(&mut ann, CAVE)?;
+    walk(&mut ben, CAVE)?;
+    mark(&mut ben, LEVEL, "met")?;
+    ann.until(&shows(LEVEL, "met", 1))?;
+    walk(&mut ann, FOREST)?;
+    let (label, spawned) = if is_kept { ("second", 2) } else { ("", 0) };
+    ann.until(&shows(LEVEL, label, spawned))?;
+    session.end([ben, ann])
+}
+
+#[test]
+fn a_hosted_level_lasts_until_its_last_player_leaves() -> Outcome {
+    let session = GameSession::begin_hosted("levels-hosted")?;
+    wander(session, GameSession::connect, false)
+}
+
+#[test]
+fn a_level_of_a_room_lasts_until_its_last_player_leaves() -> Outcome {
+    let session = GameSession::begin_with("levels-room", &game_server().set("host_rights", true))?;
+    wander(session, enter_room, false)
+}
+
+#[test]
+fn a_lasting_world_keeps_its_empty_levels_and_applies_their_scene_rules() -> Outcome {
+    let folder = folder::fresh("levels-export")?;
+    let rules = folder.join("scene_rules.json");
+    scene_rules::export(&folder, &rules)?;
+    let options = game_server()
+        .set("host_rights", true)
+        .set("scene_rules_file", rules.display());
+    let session = GameSession::begin_with("levels-kept", &options)?;
+    wander(session, GameSession::connect, true)
+}
+
+#[test]
+fn one_call_moves_everyone_even_after_the_host_has_left() -> Outcome {
+    let session = GameSession::begin_with("levels-call", &game_server().set("host_rights", true))?;
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    enter_room(&session, &mut ann)?;
+    enter_room(&session, &mut ben)?;
+    let change = |level| format!("SyncedSession.change_level({level})");
+    assert!(ben.get::<bool>(&format!("{} == ERR_UNAUTHORIZED", change(CAVE)))?);
+    ann.run(&change(CAVE))?;
+    ann.until(&is_in(CAVE))?;
+    mark(&mut ann, LEVEL, "played")?;
+    ben.until(&shows(LEVEL, "played", 1))?;
+    ann.run(&change(CAVE))?;
+    ben.until(&shows(LEVEL, "", 0))?;
+    ann.quit()?;
+
+    // This player keeps its levels elsewhere, and has two that it cannot open.
+    let broken = session.folder().join("broken.tscn").display().to_string();
+    let broken = format!("{broken:?}");
+    let mut late = start(&session, "late")?;
+    list(&mut late, &[CAVE, &broken])?;
+    late.run(&format!(
+        "FileAccess.open({broken}, FileAccess.WRITE).store_string(\"[gd_scene\")
+SyncedSession.level_loader = func(path: String): world.add_child(load(path).instantiate())"
+    ))?;
+    enter_room(&session, &mut late)?;
+    late.until(&is_in(CAVE))?;
+    mark(&mut late, "thing(\"Level\")", "late")?;
+    ben.until(&shows(LEVEL, "late", 1))?;
+
+    list(&mut ben, &[FOREST, CAVE, &broken])?;
+    for (level, code) in [(FOREST, "level_missing"), (&broken, "level_broken")] {
+        ben.run(&change(level))?;
+        late.until(&format!(
+            "journal.last(\"level_failed\").slice(0, 2) == [{level}, {code:?}]"
+        ))?;
+        ben.until(&is_in(FOREST))?;
+    }
+    ben.until("journal.count(\"level_failed\") == 1")?;
+    late.until(&shows("thing(\"Level\")", "late", 1))?;
+    late.quit_expecting(&["broken.tscn"])?;
+    ben.quit_expecting(&["only the host can take everyone", "broken.tscn"])?;
+    session.end([])
+}
+
+#[test]
+fn a_viewport_needs_no_setting_and_other_paths_are_reported() -> Outcome {
+    let session = GameSession::begin_hosted("levels-paths")?;
+    let mut both = session.join_all(["ann", "ben"], "nothing")?;
+    let level = "player.get_meta(&\"level\")";
+    let open = |class: &str, name: &str| {
+        format!(
+            "var above := {class}.new(); above.name = {name:?}; world.add_child(above)
+player.set_meta(&\"level\", load({CAVE}).instantiate()); above.add_child({level})"
+        )
+    };
+    both[0].run(&open("SubViewport", "Spectator"))?;
+    both[1].run(&open("Node", "Desk"))?;
+    for player in &mut both {
+        player.wait_for_log("below \"Level~cave\"")?;
+        player.wait_for_log("below \"Player/World/Desk/Level\"")?;
+    }
+    both[1].run(&format!("SyncedSession.world_root = {level}"))?;
+    mark(&mut both[0], level, "shared")?;
+    both[1].until(&shows(level, "shared", 1))?;
+    wait_for_same_tree(&mut both)?;
+    all_run(&mut both, &format!("{level}.free(); await seconds(0.1)"))?;
+    session.end(both.into_iter().rev())
+}
