@@ -6,6 +6,9 @@ signal _player_changed
 
 const _NAME_TAG_HEIGHT := 0.25
 const _MOUTH_STRETCH_MAX := 5.0
+## The range that XRServer accepts.
+const _SCALE_MIN := 0.01
+const _SCALE_MAX := 1000.0
 ## Spreads the hues of consecutive players evenly, however many there are.
 const _GOLDEN_RATIO := 0.618034
 
@@ -19,7 +22,11 @@ var color := Color.WHITE:
 		_paint.albedo_color = value
 ## The player's voice, or [code]null[/code] without [member SyncedAvatar.voice_enabled].
 var voice: SyncedVoice
+## The player's [member XROrigin3D.world_scale], or [code]1[/code] without a headset. The models and
+## the name tag grow with it.
+var world_scale := 1.0
 
+var _shown_scale := 1.0
 var _paint := StandardMaterial3D.new()
 ## The nodes that bend with the grip, by the SyncedNode of their hand.
 var _fingers: Dictionary[SyncedNode, Node3D] = {}
@@ -129,8 +136,21 @@ func _set_player(id: int) -> void:
 	_player_changed.emit()
 
 
+func _resize() -> void:
+	var size := clampf(world_scale, _SCALE_MIN, _SCALE_MAX) if is_finite(world_scale) else 1.0
+	if size == _shown_scale:
+		return
+	for part: Node3D in [head, left_hand, right_hand]:
+		var model: Node3D = part.get_node(^"Model")
+		model.position *= size / _shown_scale
+		model.scale *= size / _shown_scale
+	name_tag.scale *= size / _shown_scale
+	_shown_scale = size
+
+
 func _animate() -> void:
-	name_tag.position = head.position + Vector3.UP * _NAME_TAG_HEIGHT
+	_resize()
+	name_tag.position = head.position + Vector3.UP * _NAME_TAG_HEIGHT * _shown_scale
 	for hand in _fingers:
 		_fingers[hand].rotation.z = lerpf(-0.15, -1.5, hand.get_controls().get("grip", 0.0))
 	var level := voice.get_level() if voice != null else 0.0

@@ -15,21 +15,26 @@ const FOREARM := Vector3(0.0, 0.22, 0.0)
 ## The XROrigin3D, or a camera without one.
 var _root: Node3D
 var _camera: Camera3D
-## The transform that the root had before it was placed on the circle.
+## The transform that the root had before it was placed on the circle, relative to the world root.
 var _center: Variant
+## The global transform of the world root.
+var _world := Transform3D.IDENTITY
+## Until this tick, physics interpolation may mix poses from before and after a shift of the world root.
+var _shifted_until_tick := 0
 var _wave_seconds_left := 0.0
 ## From 0 for a resting hand to 1 for a waving one.
 var _raised := 0.0
 var _swing := 0.0
 
 
-## Finds the nodes for [member SyncedAvatar.follow]. Returns false if there is no camera.
-func find(follow: Node3D, viewport: Viewport) -> bool:
-	_camera = follow as Camera3D if follow is Camera3D else viewport.get_camera_3d()
-	if follow is XROrigin3D:
-		for child in follow.get_children():
-			if child is XRCamera3D:
-				_camera = child
+## Finds the nodes for [member SyncedAvatar.follow], or for the viewport of [param spawner] if that is
+## empty. Returns false if there is no camera.
+func find(follow: Node3D, spawner: Node) -> bool:
+	var world := SyncedSession._get_world_transform()
+	if world != _world:
+		_world = world
+		_shifted_until_tick = Engine.get_physics_frames() + 2
+	_camera = SyncedSession._follow_rig(follow if follow is XROrigin3D or follow is Camera3D else spawner)
 	if _camera == null or not _camera.is_inside_tree():
 		return false
 	var root: Node3D = _camera.get_parent() if _camera.get_parent() is XROrigin3D else _camera
@@ -43,21 +48,21 @@ func find(follow: Node3D, viewport: Viewport) -> bool:
 ## the gaps.
 func place_on_circle(radius: float, player_id: int) -> void:
 	if _center == null:
-		_center = _root.global_transform
+		_center = _world.affine_inverse() * _root.global_transform
 	var angle := 0.0
 	for bit in 8:
 		angle += ((player_id - 1) >> bit & 1) * PI / (1 << bit)
 	var center: Transform3D = _center
 	var turned := center.basis.rotated(Vector3.UP, angle)
-	_root.global_transform = Transform3D(turned, center.origin + _heading(turned).z * radius)
+	_root.global_transform = _world * Transform3D(turned, center.origin + _heading(turned).z * radius)
 	_root.reset_physics_interpolation()
 
 
 ## Returns the avatar's global transform: that of the play area, or the floor below the camera.
 func get_floor() -> Transform3D:
 	if _has_headset():
-		return _root.get_global_transform_interpolated().orthonormalized()
-	var eyes := _camera.get_global_transform_interpolated()
+		return _get_shown(_root).orthonormalized()
+	var eyes := _get_shown(_camera)
 	return Transform3D(_heading(eyes.basis), eyes.origin + Vector3.DOWN * EYE_HEIGHT)
 
 
@@ -68,13 +73,15 @@ func wave() -> void:
 func move(avatar: Node3D, delta: float, animate_hands: bool) -> void:
 	var before := avatar.global_position
 	avatar.global_transform = get_floor()
-	if avatar.global_position.distance_to(before) > STEP_MAX:
+	# After a shift, the session compares the rig with the world root instead.
+	if avatar.global_position.distance_to(before) > STEP_MAX and not _is_shifted():
 		avatar.synced.teleport()
+	avatar.world_scale = XRServer.world_scale if _has_headset() else 1.0
 	# With a headset, the trackers move the head and the hands. Otherwise they stream these poses.
 	if _has_headset():
 		return
 	var eyes := Vector3.UP * EYE_HEIGHT
-	var gaze := _camera.get_global_transform_interpolated().basis.orthonormalized()
+	var gaze := _get_shown(_camera).basis.orthonormalized()
 	avatar.head.transform = Transform3D(_heading(gaze).inverse() * gaze, eyes)
 	if not animate_hands:
 		return
@@ -86,6 +93,14 @@ func move(avatar: Node3D, delta: float, animate_hands: bool) -> void:
 	var arm := Transform3D(Basis(Vector3.BACK, sin(_swing) * 0.35), eyes + ELBOW)
 	var waving := arm * Transform3D(Basis(Vector3.BACK, Vector3.DOWN, Vector3.RIGHT), FOREARM)
 	avatar.right_hand.transform = resting.interpolate_with(waving, smoothstep(0.0, 1.0, _raised)) if _raised > 0.0 else resting
+
+
+func _is_shifted() -> bool:
+	return Engine.get_physics_frames() < _shifted_until_tick
+
+
+func _get_shown(node: Node3D) -> Transform3D:
+	return node.global_transform if _is_shifted() else node.get_global_transform_interpolated()
 
 
 func _has_headset() -> bool:

@@ -7,7 +7,7 @@ use godot::{
 
 use super::context;
 use crate::{
-    engine::{hierarchy, rigid_body::METERS_PER_PIXEL},
+    engine::{hierarchy, math::METERS_PER_PIXEL},
     features::debugger::{DebugFeed, Sweep, overlay_row},
 };
 

@@ -1,4 +1,4 @@
-//! Queries and exceptions for the collisions of a rigid body. Positions are global, in meters.
+//! Queries and exceptions for the collisions of a rigid body. Positions are in shared space.
 
 use glam::Vec3;
 use godot::{
@@ -7,8 +7,8 @@ use godot::{
 };
 
 use super::{
-    math::{vec3, vector3},
-    rigid_body::{METERS_PER_PIXEL, RigidBody, meters},
+    math::{meters, pixels, vec3, vector3},
+    rigid_body::RigidBody,
     viewpoint,
 };
 
@@ -31,10 +31,10 @@ impl RigidBody {
 
     /// The acceleration by gravity, in m/s².
     pub(crate) fn gravity(&self) -> Vec3 {
-        match self {
+        self.space().inverse().vector(match self {
             Self::Flat(body, ..) => meters(body.get_gravity()).into(),
             Self::Solid(body, ..) => vec3(body.get_gravity()),
-        }
+        })
     }
 
     /// Whether the body touches something that moves, such as a platform.
@@ -45,12 +45,13 @@ impl RigidBody {
 
     /// Whether the body would hit anything on a straight way.
     pub(crate) fn would_collide(&self, from: Vec3, to: Vec3) -> bool {
+        let space = self.space();
+        let (from, to) = (space.point(from), space.point(to));
         let (motion, normal) = (to - from, self.find_contact(|_| true).unwrap_or_default());
         let from = from + normal * PENETRATION_M;
         let arguments = match self {
             Self::Flat(body, ..) => {
-                let [origin, motion] =
-                    [from, motion].map(|it| Vector2::new(it.x, it.y) / METERS_PER_PIXEL);
+                let [origin, motion] = [from, motion].map(pixels);
                 let from = Transform2D {
                     origin,
                     ..body.get_global_transform()
@@ -130,14 +131,7 @@ impl RigidBody {
         }
     }
 
-    fn node(&self) -> Gd<Node> {
-        match self {
-            Self::Flat(body, ..) => body.clone().upcast(),
-            Self::Solid(body, ..) => body.clone().upcast(),
-        }
-    }
-
-    /// Returns the normal of the first contact with a collider whose velocity is accepted.
+    /// Returns the global normal of the first contact with a collider whose velocity is accepted.
     fn find_contact(&self, accepts: impl Fn(Vec3) -> bool) -> Option<Vec3> {
         match self.clone() {
             Self::Flat(_, mut server, rid) => {

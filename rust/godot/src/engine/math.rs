@@ -4,6 +4,18 @@ use glam::{Mat3, Quat, Vec3};
 use godot::prelude::*;
 use synced_protocol::input::Pose;
 
+/// The scale at which Godot's default 2D gravity, 980 pixels per second squared, equals 9.8 m/s².
+pub(crate) const METERS_PER_PIXEL: f32 = 0.01;
+
+pub(super) fn meters(pixels: Vector2) -> [f32; 3] {
+    let meters = pixels * METERS_PER_PIXEL;
+    [meters.x, meters.y, 0.0]
+}
+
+pub(super) fn pixels(meters: Vec3) -> Vector2 {
+    Vector2::new(meters.x, meters.y) / METERS_PER_PIXEL
+}
+
 pub(crate) const fn vec3(v: Vector3) -> Vec3 {
     Vec3::new(v.x, v.y, v.z)
 }

@@ -1,11 +1,16 @@
 //! Classifies transform properties, and reads and writes global transforms.
 
+use glam::Vec3;
 use godot::{
     classes::{Node, Node2D, Node3D},
     prelude::*,
 };
 
-use super::property_path::PropertyPath;
+use super::{
+    math,
+    property_path::PropertyPath,
+    space::{Isometry, root},
+};
 
 /// The properties of `Node3D` and `Node2D` that are relative to the parent. Most have a global
 /// counterpart, whose name begins with `global_`.
@@ -66,6 +71,24 @@ impl GlobalPose {
         }
     }
 
+    /// The position in shared space, in meters.
+    pub(crate) fn shared_position(self) -> Vec3 {
+        match self {
+            Self::Spatial(it) => root::pose().spatial.inverse().point(math::vec3(it.origin)),
+            Self::Planar(it) => root::pose()
+                .planar
+                .inverse()
+                .point(math::meters(it.origin).into()),
+        }
+    }
+
+    pub(crate) fn moved(self, step: Isometry) -> Self {
+        match self {
+            Self::Spatial(it) => Self::Spatial(step.transform(it)),
+            Self::Planar(it) => Self::Planar(step.transform_2d(it)),
+        }
+    }
+
     /// Moves a node to this pose, if the node is in the tree.
     pub(crate) fn apply(self, node: &Gd<Node>) {
         if !node.is_instance_valid() || !node.is_inside_tree() {
@@ -79,8 +102,7 @@ impl GlobalPose {
     }
 
     /// The value that a local pose property of `node` needs to keep the node's global pose below
-    /// `parent`. A missing parent counts as being at the origin. `None` if the present value does
-    /// that.
+    /// `parent`. A missing parent counts as the world root. `None` if the present value does that.
     pub(crate) fn local_value(
         node: &Gd<Node>,
         parent: Option<&Gd<Node>>,
@@ -96,7 +118,7 @@ impl GlobalPose {
                 stand_in.set("rotation_order", &node.get("rotation_order"));
                 stand_in.set_transform(match above {
                     Some(Self::Spatial(above)) => above.affine_inverse() * pose,
-                    _ => pose,
+                    _ => root::around(node).inverse().transform(pose),
                 });
                 stand_in.upcast()
             }
@@ -104,7 +126,7 @@ impl GlobalPose {
                 let mut stand_in = Node2D::new_alloc();
                 stand_in.set_transform(match above {
                     Some(Self::Planar(above)) => above.affine_inverse() * pose,
-                    _ => pose,
+                    _ => root::around(node).inverse().transform_2d(pose),
                 });
                 stand_in.upcast()
             }
@@ -116,14 +138,15 @@ impl GlobalPose {
 }
 
 /// Sets a global property of a node that is not in the tree yet, as if the node were a child of
-/// `parent`. `set_local` sets the local counterpart.
+/// `parent`. `set_local` sets the local counterpart. The node is left with its shared transform.
 pub(crate) fn set_global(node: &Gd<Node>, parent: &Gd<Node>, set_local: impl FnOnce()) {
+    let stand_in = root::above_child(node, parent);
     let is_top_level = node.get("top_level").booleanize();
     let above = GlobalPose::of(parent).filter(|_| !is_top_level);
     if let Ok(mut node) = node.clone().try_cast::<Node3D>() {
         let above = match above {
             Some(GlobalPose::Spatial(above)) => above,
-            _ => Transform3D::IDENTITY,
+            _ => stand_in.transform(Transform3D::IDENTITY),
         };
         let global = above * node.get_transform();
         node.set_transform(global);
@@ -135,7 +158,7 @@ pub(crate) fn set_global(node: &Gd<Node>, parent: &Gd<Node>, set_local: impl FnO
     } else if let Ok(mut node) = node.clone().try_cast::<Node2D>() {
         let above = match above {
             Some(GlobalPose::Planar(above)) => above,
-            _ => Transform2D::IDENTITY,
+            _ => stand_in.transform_2d(Transform2D::IDENTITY),
         };
         let global = above * node.get_transform();
         node.set_transform(global);
@@ -144,6 +167,14 @@ pub(crate) fn set_global(node: &Gd<Node>, parent: &Gd<Node>, set_local: impl FnO
             let local = above.affine_inverse() * node.get_transform();
             node.set_transform(local);
         }
+    }
+}
+
+/// The global transform of the space in which a node's local pose is shared.
+pub(crate) fn parent_transform(node: &Gd<Node3D>) -> Transform3D {
+    match node.get_parent_node_3d() {
+        Some(parent) => parent.get_global_transform(),
+        None => root::around(node).transform(Transform3D::IDENTITY),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Resolves, reads and writes a synced property in the engine.
 
-use std::{fmt, rc::Rc};
+use std::{cell::Cell, fmt, rc::Rc};
 
 use godot::{
     classes::{ClassDb, Node},
@@ -14,6 +14,10 @@ use super::{
     physics_interpolation, property_meaning,
     property_path::PropertyPath,
     raw::{self, EngineValue, NodeRef},
+    space::{
+        SpatialProperty,
+        root::{self, RootPose},
+    },
     value_check::ValueCheck,
     variant,
 };
@@ -93,7 +97,8 @@ const EFFECTS: [(&str, &str); 8] = [
     ("GPUParticles3D", "emitting"),
 ];
 
-/// A resolved property. Once its node is freed, reads return null and writes do nothing.
+/// A resolved property. Once its node is freed, reads return null and writes do nothing. Global
+/// poses and velocities are read and written in shared space.
 #[derive(Debug, Clone)]
 pub(crate) struct PropertyTarget(Rc<Resolved>);
 
@@ -114,6 +119,10 @@ struct Resolved {
     check: Option<ValueCheck>,
     /// The node, if the property is one of [`EFFECTS`].
     effect: Option<Gd<Node>>,
+    /// `None` unless the property is a pose or a velocity.
+    in_space: Option<Box<SpatialProperty>>,
+    /// Whether a shift of the world root has rounded the value, even if it has led to the origin.
+    is_rounded: Cell<bool>,
 }
 
 /// How writing a property moves its node.
@@ -233,6 +242,8 @@ impl PropertyTarget {
             is_scripted,
             meaning,
             motion,
+            in_space: SpatialProperty::new(&node, path.property()).map(Box::new),
+            is_rounded: Cell::new(false),
             effect: is_effect.then(|| node.clone()),
             check: Some(ValueCheck::new(node, path.property(), present.kind())),
         })))
@@ -249,6 +260,8 @@ impl PropertyTarget {
             motion: NodeMotion::None,
             check: None,
             effect: None,
+            in_space: None,
+            is_rounded: Cell::new(false),
         }))
     }
 
@@ -269,6 +282,11 @@ impl PropertyTarget {
     /// Whether setting the property may run a script.
     pub(crate) fn is_scripted(&self) -> bool {
         self.0.is_scripted
+    }
+
+    /// Whether the property starts an animation, a sound or particles, which need the tree.
+    pub(crate) fn starts_effect(&self) -> bool {
+        self.0.effect.is_some()
     }
 
     /// Whether the property starts an effect, and the change from `before` to `value` means that
@@ -295,6 +313,11 @@ impl PropertyTarget {
         self.0.meaning
     }
 
+    /// Whether the property is a part of its node's pose.
+    pub(crate) fn moves_node(&self) -> bool {
+        !matches!(self.0.motion, NodeMotion::None)
+    }
+
     /// Whether the property moves an `AnimatableBody3D` or `AnimatableBody2D`.
     pub(crate) fn moves_platform(&self) -> bool {
         matches!(self.0.motion, NodeMotion::Platform)
@@ -307,7 +330,36 @@ impl PropertyTarget {
 
     /// Reads the property, or `None` if its node is freed. May run a script's getter.
     pub(crate) fn read(&self) -> Option<EngineValue> {
-        self.0.access.read()
+        match self.converted() {
+            Some(property) => property.read().map(Into::into),
+            None => self.0.access.read(),
+        }
+    }
+
+    /// The property, if the node has its value in global coordinates.
+    pub(crate) fn in_global_space(&self) -> Option<&SpatialProperty> {
+        self.0.in_space.as_deref().filter(|it| it.is_global())
+    }
+
+    /// The property, if its shared value may differ from the node's.
+    pub(crate) fn converted(&self) -> Option<&SpatialProperty> {
+        (root::is_displaced() || self.0.is_rounded.get()).then(|| self.in_global_space())?
+    }
+
+    /// See [`SpatialProperty::pin`].
+    pub(crate) fn pin(&self, value: &Variant, before: RootPose) -> bool {
+        let is_kept = self
+            .in_global_space()
+            .is_some_and(|it| it.pin(value, before));
+        self.0.is_rounded.set(is_kept);
+        is_kept
+    }
+
+    /// Converts a value that a script could assign to the property into shared space.
+    pub(crate) fn to_shared(&self, value: &Variant) -> Variant {
+        self.converted()
+            .and_then(|it| it.to_shared(value))
+            .unwrap_or_else(|| value.clone())
     }
 
     /// Writes the property, unless the value fails its [`ValueCheck`]. May run a script's setter.
@@ -321,16 +373,22 @@ impl PropertyTarget {
     fn write(&self, value: &EngineValue) {
         if let Some(node) = self.0.spatial
             && value.kind() == VariantType::TRANSFORM3D
+            && self.converted().is_none()
         {
             raw::set_transform(node, &value.to());
             return;
         }
+        let value = &*variant::without_freed(value);
         if !self
             .0
             .check
             .as_ref()
             .is_some_and(|check| check.passes(value))
         {
+            return;
+        }
+        if let Some(property) = self.converted() {
+            property.write(value);
             return;
         }
         let value = variant::detached(value, || self.get());

@@ -163,6 +163,30 @@ impl NodeRef {
     }
 }
 
+/// A component of a built-in value, such as the `origin` of a transform.
+pub(crate) fn member(value: &Variant, name: &StringName) -> Option<Variant> {
+    Some(Variant::clone(&*NodeRef(value.clone()).get(name)?))
+}
+
+/// Replaces a component of a built-in value. Returns `None` if the name or the type is wrong.
+pub(crate) fn with_member(
+    mut value: Variant,
+    name: &StringName,
+    member: &Variant,
+) -> Option<Variant> {
+    let mut is_valid = sys::GDExtensionBool::default();
+    // SAFETY: all three arguments are valid, and the modified one is owned.
+    unsafe {
+        (interface().variant_set_named)(
+            value.var_sys_mut(),
+            name.string_sys(),
+            member.var_sys(),
+            &raw mut is_valid,
+        );
+    }
+    (is_valid != 0).then_some(value)
+}
+
 /// Whether a node is alive and something is connected to its signal.
 pub(crate) fn is_connected(node: InstanceId, signal: &StringName) -> bool {
     let mut is_connected = sys::GDExtensionBool::default();

@@ -1,4 +1,4 @@
-//! A common interface for 2D and 3D rigid bodies. All values are in global coordinates.
+//! A common interface for 2D and 3D rigid bodies. All values are in shared space.
 
 use glam::{Quat, Vec3};
 use godot::{
@@ -12,16 +12,14 @@ use synced_client::physics::{BodyOffset, Velocities};
 use synced_protocol::value::{BodyState, Value};
 
 use super::{
-    math::{pose, rotated, vec3, vector3},
+    math::{meters, pixels, pose, rotated, vec3, vector3},
     physics_interpolation,
+    space::{Isometry, root},
 };
 
 /// The number of contacts to report, enough to detect who touches a body. The engine reports none
 /// by default, and a flat floor alone takes four or more.
 const CONTACTS: i32 = 16;
-
-/// The scale at which Godot's default 2D gravity, 980 pixels per second squared, equals 9.8 m/s².
-pub(crate) const METERS_PER_PIXEL: f32 = 0.01;
 
 #[derive(Debug, Clone)]
 pub(crate) enum RigidBody {
@@ -150,7 +148,19 @@ impl RigidBody {
         }
     }
 
+    /// Converts the body's state from shared to global coordinates.
+    pub(crate) fn space(&self) -> Isometry {
+        match self {
+            Self::Flat(body, ..) => root::around(body),
+            Self::Solid(body, ..) => root::around(body),
+        }
+    }
+
     pub(crate) fn state(&self) -> BodyState {
+        self.space().inverse().state(self.global_state())
+    }
+
+    fn global_state(&self) -> BodyState {
         match self {
             Self::Flat(body, ..) => {
                 let transform = body.get_global_transform();
@@ -184,12 +194,17 @@ impl RigidBody {
         }
     }
 
-    /// The global position in meters that a value of the node's position or transform stands for.
+    /// The position in meters that a shared value of the node's position or transform stands for.
     pub(crate) fn position_at(&self, value: &Value, is_global: bool) -> Option<Vec3> {
+        let to_shared = self.space().inverse();
+        let is_shared = is_global || root::is_unattached(&self.node());
         match (self, value) {
             (Self::Flat(body, ..), &(Value::Vector2([x, y]) | Value::Transform2D([.., x, y]))) => {
-                let parent = (!is_global)
-                    .then(|| body.get_global_transform() * body.get_transform().affine_inverse());
+                let parent = (!is_shared).then(|| {
+                    to_shared.transform_2d(
+                        body.get_global_transform() * body.get_transform().affine_inverse(),
+                    )
+                });
                 Some(meters(parent.unwrap_or_default() * Vector2::new(x, y)).into())
             }
             (
@@ -198,17 +213,24 @@ impl RigidBody {
             ) => {
                 let parent = body
                     .get_parent_node_3d()
-                    .filter(|_| !is_global)
-                    .map(|it| it.get_global_transform());
+                    .filter(|_| !is_shared)
+                    .map(|it| to_shared.transform(it.get_global_transform()));
                 Some(vec3(parent.unwrap_or_default() * Vector3::new(x, y, z)))
             }
             _ => None,
         }
     }
 
+    pub(super) fn node(&self) -> Gd<Node> {
+        match self {
+            Self::Flat(body, ..) => body.clone().upcast(),
+            Self::Solid(body, ..) => body.clone().upcast(),
+        }
+    }
+
     /// The node's velocities: the result of the last step, or the values that a script assigned.
     pub(crate) fn node_velocities(&self) -> Velocities {
-        match self {
+        self.space().inverse().velocities(match self {
             Self::Flat(body, ..) => {
                 flat_velocities(body.get_linear_velocity(), body.get_angular_velocity())
             }
@@ -216,12 +238,12 @@ impl RigidBody {
                 linear: vec3(body.get_linear_velocity()),
                 angular: vec3(body.get_angular_velocity()),
             },
-        }
+        })
     }
 
     /// The velocities in the physics server, which include impulses applied since the last step.
     pub(crate) fn server_velocities(&self) -> Velocities {
-        match self {
+        self.space().inverse().velocities(match self {
             Self::Flat(_, server, rid) => {
                 use physics_server_2d::BodyState as State;
                 let linear = server.body_get_state(*rid, State::LINEAR_VELOCITY).try_to();
@@ -242,14 +264,14 @@ impl RigidBody {
                     angular: read(State::ANGULAR_VELOCITY),
                 }
             }
-        }
+        })
     }
 
     pub(crate) fn set_velocities(&mut self, state: &BodyState) {
-        let [x, y, _] = state.linear_velocity;
+        let state = self.space().state(*state);
         match self {
             Self::Flat(body, ..) => {
-                body.set_linear_velocity(Vector2::new(x, y) / METERS_PER_PIXEL);
+                body.set_linear_velocity(pixels(state.linear_velocity.into()));
                 body.set_angular_velocity(state.angular_velocity[2]);
             }
             Self::Solid(body, ..) => {
@@ -373,13 +395,14 @@ impl RigidBody {
 }
 
 fn shifted_flat(body: &Gd<RigidBody2D>, offset: &BodyOffset) -> Transform2D {
+    let offset = root::around(body).offset(*offset);
     let before = body.get_global_transform();
     let angle = before.rotation() + 2.0 * offset.rotation.z.atan2(offset.rotation.w);
-    let distance = Vector2::new(offset.distance.x, offset.distance.y);
-    Transform2D::from_angle_origin(angle, before.origin + distance / METERS_PER_PIXEL)
+    Transform2D::from_angle_origin(angle, before.origin + pixels(offset.distance))
 }
 
 fn shifted_solid(body: &Gd<RigidBody3D>, offset: &BodyOffset) -> Transform3D {
+    let offset = root::around(body).offset(*offset);
     let before = body.get_global_transform();
     let origin = vec3(before.origin) + offset.distance;
     Transform3D::new(rotated(before.basis, offset.rotation), vector3(origin))
@@ -404,9 +427,4 @@ fn set_solid(server: &Gd<PhysicsServer3D>, body: Rid, transform: Transform3D) {
     server
         .clone()
         .body_set_state(body, state, &transform.to_variant());
-}
-
-pub(super) fn meters(pixels: Vector2) -> [f32; 3] {
-    let meters = pixels * METERS_PER_PIXEL;
-    [meters.x, meters.y, 0.0]
 }

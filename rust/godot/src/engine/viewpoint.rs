@@ -1,28 +1,98 @@
-//! Global positions in meters, in 3D and 2D scenes.
+//! Where nodes and the local player are in shared space, in meters, in 3D and 2D scenes.
 
-use godot::{classes::Node, prelude::*};
+use std::cell::Cell;
 
-use super::{hierarchy, pose::GlobalPose, raw::NodeRef, rigid_body::meters};
+use godot::{
+    classes::{Camera3D, Engine, Node, Viewport, XrCamera3D, XrOrigin3D, XrServer},
+    prelude::*,
+};
+
+use super::{hierarchy, math::meters, pose::GlobalPose, raw::NodeRef, space::root};
+
+/// The group in which the engine keeps the viewports of the tree.
+const VIEWPORTS: &str = "_viewports";
+
+thread_local! {
+    static RIG: Cell<Option<InstanceId>> = const { Cell::new(None) };
+}
 
 /// Returns `None` if the node has no transform, is not in the tree or was freed.
 pub(crate) fn position(node: &Gd<Node>) -> Option<[f32; 3]> {
-    GlobalPose::of(node).map(|pose| match pose {
-        GlobalPose::Spatial(transform) => transform.origin.to_array(),
-        GlobalPose::Planar(transform) => meters(transform.origin),
+    Some(GlobalPose::of(node)?.shared_position().into())
+}
+
+/// Names the player's camera or `XROrigin3D`, or else a node in the player's viewport.
+pub(crate) fn set_rig(node: &Gd<Node>) {
+    RIG.set(Some(node.instance_id()));
+}
+
+/// The camera through which the player sees: the named one, that of a headset, or the current one.
+/// `near` is a node of the player, whose viewport is tried last.
+pub(crate) fn head(near: Option<&Gd<Node>>) -> Option<Gd<Camera3D>> {
+    rig().and_then(camera_of).or_else(|| {
+        let mut viewports = viewports().chain(near.and_then(|it| it.get_viewport()));
+        match viewports.find_map(|it| it.get_camera_3d()) {
+            Some(camera) if is_xr(&camera) => Some(camera),
+            current => headset().or(current),
+        }
     })
 }
 
-/// The position of the main viewport's current camera. A 3D camera takes precedence.
-pub(crate) fn camera() -> Option<[f32; 3]> {
-    let viewport = hierarchy::tree_root()?.get_viewport()?;
-    if let Some(camera) = viewport.get_camera_3d() {
-        return position(&camera.upcast());
+/// The position of the [`head`], or else the center of the current 2D camera.
+pub(crate) fn player() -> Option<[f32; 3]> {
+    if let Some(head) = head(None) {
+        return position(&head.upcast());
     }
     // The bindings lack `Camera2D`. Its limits and smoothing are part of the canvas transform.
     // Unlike `Object::call`, the raw call does not allocate.
-    let camera = NodeRef::new(&viewport.clone().upcast()).call(&"get_camera_2d".into(), &[])?;
-    camera.booleanize().then(|| {
-        let center = viewport.get_visible_rect().center();
-        meters(viewport.get_canvas_transform().affine_inverse() * center)
-    })
+    let viewport = viewports().find(|it| {
+        let camera = NodeRef::new(&it.clone().upcast()).call(&"get_camera_2d".into(), &[]);
+        camera.is_some_and(|it| it.booleanize())
+    })?;
+    let center = viewport.get_visible_rect().center();
+    let global = meters(viewport.get_canvas_transform().affine_inverse() * center);
+    Some(root::pose().planar.inverse().point(global.into()).into())
+}
+
+fn rig() -> Option<Gd<Node>> {
+    let node = Gd::<Node>::try_from_instance_id(RIG.get()?).ok();
+    node.filter(|it| it.is_inside_tree())
+}
+
+/// The viewports that may show the game to the player, the most likely one first.
+fn viewports() -> impl Iterator<Item = Gd<Viewport>> {
+    let sources = [rig, root::node, hierarchy::tree_root];
+    sources
+        .into_iter()
+        .filter_map(|node| node()?.get_viewport())
+}
+
+fn camera_of(rig: Gd<Node>) -> Option<Gd<Camera3D>> {
+    match rig.try_cast::<XrOrigin3D>() {
+        Ok(origin) => (0..origin.get_child_count())
+            .filter_map(|index| origin.get_child(index)?.try_cast().ok())
+            .find(|it| is_xr(it) && it.is_inside_tree()),
+        Err(rig) => rig.try_cast().ok(),
+    }
+}
+
+/// The camera of a headset that renders to another viewport than the window.
+fn headset() -> Option<Gd<Camera3D>> {
+    let (tree, group) = (
+        hierarchy::tree_root()?.get_tree(),
+        StringName::from(VIEWPORTS),
+    );
+    // The engine may have been built without XR.
+    if tree.get_node_count_in_group(&group) < 2 || !Engine::singleton().has_singleton("XRServer") {
+        return None;
+    }
+    XrServer::singleton().get_tracker("head")?;
+    tree.get_nodes_in_group(&group)
+        .iter_shared()
+        .filter_map(|it| it.try_cast::<Viewport>().ok()?.get_camera_3d())
+        .find(is_xr)
+}
+
+fn is_xr(camera: &Gd<Camera3D>) -> bool {
+    camera.clone().try_cast::<XrCamera3D>().is_ok()
 }

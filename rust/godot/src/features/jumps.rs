@@ -8,13 +8,16 @@ use godot::{
 use synced_protocol::{curve::rotation::angle_between, input::Pose, time::Micros};
 
 use crate::{
-    engine::{hierarchy::self_and_ancestors, math},
+    engine::{hierarchy::self_and_ancestors, math, space::root, viewpoint},
     state::SessionState,
     tracker::openxr,
 };
 
 /// The smallest steps of an `XROrigin3D` that are a teleport or a snap turn, in meters and radians.
 const ORIGIN_STEPS_MIN: [f32; 2] = [0.25, 9.0_f32.to_radians()];
+/// The same in a frame in which the world root has moved. Aligning it to the real room moves the
+/// player in shared space, and even a small correction would add to a throw.
+const SHIFT_STEPS_MIN: [f32; 2] = [0.005, 0.25_f32.to_radians()];
 /// Such a step is also this many times faster than the recent ones, unlike that of a vehicle or of
 /// a long frame.
 const STEP_GROWTH_MIN: f32 = 3.0;
@@ -35,6 +38,8 @@ pub(crate) struct Jumps {
     has_rig_jumped: bool,
     is_recentered: bool,
     was_recentered: bool,
+    root: Option<OriginMotion>,
+    has_root_jumped: bool,
 }
 
 impl Jumps {
@@ -62,8 +67,9 @@ impl Jumps {
         let part = seen
             .map(|it| it.clone().upcast())
             .or_else(|| part_of_rig(state));
-        self.has_rig_jumped = self
-            .follow_origin(state.clock.now(), part.as_ref().and_then(origin_of))
+        let now = state.clock.now();
+        let is_shifted = self.follow_root(now);
+        self.has_rig_jumped = self.follow_origin(now, part.as_ref(), is_shifted)
             || part.is_some_and(|part| self.is_teleported(&part));
     }
 
@@ -75,6 +81,11 @@ impl Jumps {
     /// Whether the player's `XROrigin3D` or camera has jumped.
     pub(crate) const fn has_rig_jumped(&self) -> bool {
         self.has_rig_jumped
+    }
+
+    /// Whether global coordinates have jumped, which other players do not see.
+    pub(crate) const fn has_root_jumped(&self) -> bool {
+        self.has_root_jumped
     }
 
     /// Whether the XR space has changed within the rig.
@@ -98,29 +109,55 @@ impl Jumps {
     }
 
     /// Returns whether the origin has jumped. Neither Godot nor XR Tools signals a snap turn.
-    fn follow_origin(&mut self, now: Micros, origin: Option<Gd<XrOrigin3D>>) -> bool {
+    fn follow_origin(&mut self, now: Micros, part: Option<&Gd<Node>>, is_shifted: bool) -> bool {
         let known = self.origin.take();
+        let (origin, steps_min) = match part.and_then(origin_of) {
+            Some(origin) => (Some(origin.upcast::<Node3D>()), ORIGIN_STEPS_MIN),
+            // A mouse turns a camera as suddenly as a snap turn would.
+            None => (
+                part.and_then(|it| it.clone().try_cast().ok()),
+                [f32::INFINITY; 2],
+            ),
+        };
         let Some(origin) = origin else { return false };
-        let (id, pose) = (
-            origin.instance_id(),
-            math::pose(origin.get_global_transform()),
-        );
+        let shared = root::pose()
+            .spatial
+            .inverse()
+            .transform(origin.get_global_transform());
+        let (id, pose) = (origin.instance_id(), math::pose(shared));
         let known = known.filter(|(known, _)| *known == id);
         let (_, motion) = self
             .origin
             .insert(known.unwrap_or((id, OriginMotion::at(pose))));
-        motion.jumps_to(now, pose)
+        motion.jumps_to(
+            now,
+            pose,
+            if is_shifted {
+                SHIFT_STEPS_MIN
+            } else {
+                steps_min
+            },
+        )
+    }
+
+    /// Returns whether the world root has moved since the last frame.
+    fn follow_root(&mut self, now: Micros) -> bool {
+        let pose = math::pose(root::pose().spatial.transform(Transform3D::IDENTITY));
+        let motion = self.root.get_or_insert(OriginMotion::at(pose));
+        let has_moved = motion.pose != pose;
+        self.has_root_jumped = motion.jumps_to(now, pose, SHIFT_STEPS_MIN);
+        has_moved
     }
 }
 
-/// A node of this player's rig: the `XROrigin3D` above a tracked node, or else the camera.
+/// A node of this player's rig: the `XROrigin3D` above a tracked node, or else the head.
 fn part_of_rig(state: &SessionState) -> Option<Gd<Node>> {
     let (_, node, _) = state.scene.trackers().find(|(_, node, tracker)| {
         tracker.is_capturing() && node.is_alive() && node.root().is_inside_tree()
     })?;
     match origin_of(node.root()) {
         Some(origin) => Some(origin.upcast()),
-        None => Some(node.root().get_viewport()?.get_camera_3d()?.upcast()),
+        None => Some(viewpoint::head(Some(node.root()))?.upcast()),
     }
 }
 
@@ -145,7 +182,7 @@ impl OriginMotion {
         }
     }
 
-    fn jumps_to(&mut self, now: Micros, pose: Pose) -> bool {
+    fn jumps_to(&mut self, now: Micros, pose: Pose, steps_min: [f32; 2]) -> bool {
         let elapsed = now.since(std::mem::replace(&mut self.at, now));
         let seconds = elapsed.max(Micros::from_millis(1)).as_secs_f64() as f32;
         let before = std::mem::replace(&mut self.pose, pose);
@@ -154,12 +191,7 @@ impl OriginMotion {
             angle_between(before.orientation, pose.orientation),
         ];
         let mut is_jump = false;
-        for ((recent, step), min) in self
-            .recent_speeds
-            .iter_mut()
-            .zip(steps)
-            .zip(ORIGIN_STEPS_MIN)
-        {
+        for ((recent, step), min) in self.recent_speeds.iter_mut().zip(steps).zip(steps_min) {
             let limit = min.max(STEP_GROWTH_MIN * *recent * seconds);
             is_jump |= step > limit;
             // The limit keeps a far jump from hiding the next one.
@@ -186,6 +218,7 @@ mod tests {
                     position: Vec3::X * f32::from(meters),
                     orientation: Quat::from_rotation_y(f32::from(degrees).to_radians()),
                 },
+                ORIGIN_STEPS_MIN,
             )
         });
         frames.collect()
@@ -199,7 +232,7 @@ mod tests {
                 orientation: Quat::from_rotation_y(0.003 * ms as f32),
                 ..Pose::default()
             };
-            assert!(!motion.jumps_to(Micros::from_millis(ms), pose));
+            assert!(!motion.jumps_to(Micros::from_millis(ms), pose, ORIGIN_STEPS_MIN));
         }
     }
 

@@ -17,7 +17,7 @@ use synced_protocol::{
 use crate::{
     engine::{
         math, physics_interpolation, pose, property::PropertyWrite, raw, rigid_body::RigidBody,
-        variant,
+        space, variant,
     },
     state::{
         NodeHandle, NodeOwnership, SceneNode, SceneNodes, SessionHandle, SessionState, SharedBody,
@@ -131,6 +131,7 @@ impl PlayoutPass {
                 self.sample_tracker(node, shown_at, predicted_at);
             }
         });
+        let is_displaced = space::root::is_displaced();
         for stream in state.streams.iter_mut().filter(|it| !it.moves_platform()) {
             if stream.is_body() && is_simulated(&state.scene, stream.node()) {
                 // The stream of a catch begins when the body has reached the hand.
@@ -147,7 +148,12 @@ impl PlayoutPass {
                         .extend(body.map(|body| (body.engine_body(), sample)));
                     continue;
                 }
-                match stream.spatial().zip(variant::to_transform(&value)) {
+                let is_plain = !is_displaced || stream.target().converted().is_none();
+                match stream
+                    .spatial()
+                    .filter(|_| is_plain)
+                    .zip(variant::to_transform(&value))
+                {
                     Some(transform) => self.transforms.push(transform),
                     None => self.others.push(PropertyWrite {
                         target: stream.target().clone(),
@@ -190,12 +196,13 @@ pub(crate) fn move_nodes(poses: &mut Vec<(Gd<Node3D>, InputFrame)>) {
 }
 
 fn move_node(node: &mut Gd<Node3D>, frame: &InputFrame) {
+    let above = space::root::above(node);
     if node.is_instance_valid() {
-        node.set_quaternion(math::quaternion(frame.orientation));
+        node.set_quaternion(math::quaternion(above.orientation(frame.orientation)));
     }
     // A script's notification handler may have freed the node.
     if node.is_instance_valid() {
-        node.set_position(math::vector3(frame.position));
+        node.set_position(math::vector3(above.point(frame.position)));
         physics_interpolation::skip(node);
     }
 }

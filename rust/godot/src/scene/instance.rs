@@ -123,6 +123,7 @@ fn assign(
 /// Adds the instance to the tree. If a script has freed its root, the root's `SyncedNode` or the
 /// parent, frees the instance and returns an error.
 pub(crate) fn add_to(instance: &SceneInstance, parent: &mut Gd<Node>) -> Result<(), SceneFault> {
+    super::spawn_pose::place(&instance.root, parent);
     if instance.is_alive() && parent.is_instance_valid() {
         parent.add_child(&instance.root);
         return Ok(());

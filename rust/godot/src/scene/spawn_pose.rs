@@ -9,7 +9,11 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::mutation::{Lane, PropertySpec};
 
 use crate::{
-    engine::{pose, property, variant},
+    engine::{
+        pose, property,
+        space::{Quantity, root},
+        variant,
+    },
     state::SessionHandle,
 };
 
@@ -17,6 +21,22 @@ use crate::{
 /// global transform outside the tree, so a spawn converts it to the local transform.
 pub(crate) fn is_converted(root: &Gd<Node>, path: &str) -> bool {
     pose::is_global(path) && pose::is_local_of_root(&without_global(path)) && has_transform(root)
+}
+
+/// Whether a script's value for a path is a global pose once the root is a child of `parent`.
+pub(crate) fn is_global_below(root: &Gd<Node>, parent: Option<&Gd<Node>>, path: &str) -> bool {
+    is_converted(root, path)
+        || pose::is_local_of_root(path)
+            && parent.is_some_and(|it| !root::above_child(root, it).is_identity())
+}
+
+/// Converts the root's transform from its shared value, just before it is added to `parent`.
+pub(super) fn place(root: &Gd<Node>, parent: &Gd<Node>) {
+    let above = root::above_child(root, parent);
+    if !above.is_identity() {
+        let global = Quantity::Pose.convert(&root.get("transform"), above);
+        property::set(root, "transform", &global);
+    }
 }
 
 /// Sets a pose property that a script passed to `spawn()`, before the root is added to `parent`.
@@ -28,7 +48,7 @@ pub(crate) fn set(
     path: &str,
     value: &Variant,
 ) -> Option<PropertySpec> {
-    if !is_converted(root, path) {
+    if !is_global_below(root, parent, path) {
         property::set(root, path, value);
         return spec(session, path, value);
     }
@@ -55,10 +75,11 @@ fn has_transform(root: &Gd<Node>) -> bool {
 }
 
 fn transform(session: &SessionHandle, root: &Gd<Node>) -> Option<PropertySpec> {
+    let local = has_transform(root).then(|| root.get("transform"))?;
     spec(
         session,
         "transform",
-        &has_transform(root).then(|| root.get("transform"))?,
+        &Quantity::Pose.convert(&local, root::above(root).inverse()),
     )
 }
 

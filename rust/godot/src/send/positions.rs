@@ -5,11 +5,12 @@ use synced_client::limits::POSITION_INTERVAL;
 use synced_protocol::{id::PlayerId, time::Micros};
 
 use crate::{
+    engine::viewpoint,
     state::{SceneNode, SessionState, SharedBody, SyncedProperty},
     tracker::CaptureMode,
 };
 
-/// The pass that reads global positions. It calls the engine only a few times per second and node.
+/// The pass that reads the positions. It calls the engine only a few times per second and node.
 #[derive(Debug, Default)]
 pub(crate) struct PositionPass {
     due_at: Micros,
@@ -31,10 +32,10 @@ impl PositionPass {
             .filter(|(_, node)| is_streaming(node, me))
         {
             if node.root().is_instance_valid()
-                && let Ok(root) = node.root().clone().try_cast::<Node3D>()
-                && root.is_inside_tree()
+                && node.root().clone().try_cast::<Node3D>().is_ok()
+                && let Some(position) = viewpoint::position(node.root())
             {
-                channel.set_position(id, root.get_global_position().to_array());
+                channel.set_position(id, position);
             }
         }
     }

@@ -22,7 +22,7 @@ use crate::{
         binding::{self, BindingTime},
         declaration,
         instance::{self, Blueprint, FUNCTION},
-        pool, report, spawn_pose, spawn_properties, tree,
+        pool, report, shift, spawn_pose, spawn_properties, tree,
     },
     state::{
         OptimisticChange, Proposal, SceneInstance, SessionHandle, SessionState, SpawnedInstance,
@@ -108,6 +108,7 @@ fn instantiate(
     owner: FirstOwner,
 ) -> Result<SceneInstance, SpawnFault> {
     session.ensure();
+    shift::follow(session);
     if !spawner.is_instance_valid() {
         return Err(SpawnFault::NoSpawner);
     }
@@ -263,7 +264,9 @@ fn set_properties(
     for (name, value) in properties.iter_shared() {
         let path = PropertyPath::parse(&name.stringify().to_string()).canonical();
         let is_listed = listed.iter().any(|(listed, _)| *listed == path);
-        if (is_listed && pose::is_pose(&path)) || spawn_pose::is_converted(&instance.root, &path) {
+        if (is_listed && pose::is_pose(&path))
+            || spawn_pose::is_global_below(&instance.root, parent.as_ref(), &path)
+        {
             initial.extend(spawn_pose::set(
                 session,
                 &instance.root,
@@ -274,6 +277,10 @@ fn set_properties(
             continue;
         }
         let target = PropertyTarget::resolve(&instance.root, &path);
+        let value = match &target {
+            Ok(target) if !is_listed => target.to_shared(&value),
+            _ => value,
+        };
         if !is_listed {
             match initial_property(session, spawner, &instance.root, &path, &target, &value) {
                 Ok(spec) => initial.push(spec),

@@ -12,7 +12,7 @@ use synced_transport::clock;
 use super::change_detection;
 use crate::{
     engine::{raw::EngineValue, variant},
-    scene::departure,
+    scene::{departure, shift},
     state::{PropertyKey, SessionHandle, SessionState, WatchList, WatchedProperty},
 };
 
@@ -20,6 +20,7 @@ use crate::{
 /// confirmed properties. `subject` is the node that the next operation acts on. Runs getters, which
 /// may free any node.
 pub(crate) fn flush(session: &SessionHandle, subject: Option<NodeId>) {
+    shift::follow(session);
     departure::run_if_final(session);
     let taken = session.with(|state| {
         if !state.connection.is_joined() {

@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 
 use crate::engine::{
-    math,
+    math, pose, space,
     tick_stamp::{FrameTime, TickStamp},
 };
 
@@ -71,17 +71,16 @@ impl NodeMotion {
 pub(super) fn own_pose(root: &Gd<Node3D>) -> Pose {
     // Other players keep their own scale, so a mirrored axis must not count as a rotation.
     let mirror = Basis::from_scale(root.get_scale().sign());
-    let Transform3D { basis, origin } = root.get_transform();
+    let Transform3D { basis, origin } = space::root::above(root)
+        .inverse()
+        .transform(root.get_transform());
     math::pose(Transform3D::new(basis * mirror, origin))
 }
 
 /// The pose of the node that represents the controller, relative to the parent of `root`.
 pub(super) fn seen_pose(root: &Gd<Node>, node: &Gd<Node3D>) -> Pose {
-    let parent = root.get_parent();
-    let parent = parent.and_then(|parent| parent.try_cast::<Node3D>().ok());
-    let parent = parent.map_or(Transform3D::IDENTITY, |parent| {
-        parent.get_global_transform()
-    });
+    let root = root.clone().try_cast::<Node3D>();
+    let parent = root.map_or(Transform3D::IDENTITY, |root| pose::parent_transform(&root));
     math::pose(parent.affine_inverse() * node.get_global_transform())
 }
 

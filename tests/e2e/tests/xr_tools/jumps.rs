@@ -50,3 +50,29 @@ await seconds(0.3)"#
     }
     room.close(vec![ann])
 }
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn a_shift_of_the_world_root_moves_no_hand_and_adds_nothing_to_a_throw() -> Outcome {
+    let room = Room::open("root-shift")?;
+    let (mut ann, mut ben) = (room.play_alone("ann")?, room.play_alone("ben")?);
+    for player in [&mut ann, &mut ben] {
+        player.run("SyncedSession.world_root = world")?;
+        room.connect(player)?;
+    }
+    ann.run(LIFT)?;
+    ann.run(
+        r#"var from: Vector3 = world.hand_of(1).position
+var errors := []
+world.transform = Transform3D(Basis(Vector3.UP, 1), Vector3(200, 0, 30))
+var tree := player.get_tree()
+for frame in 4: await tree.process_frame; errors.append(from.distance_to(world.hand_of(1).position))
+errors.append(0 if world.holds("Ball") else 1)
+world.pickup.drop_object()
+world.set_meta("errors", errors + [world.pickable("Ball").linear_velocity.length()])"#,
+    )?;
+    let errors: Vec<f64> = ann.get(r#"world.get_meta("errors")"#)?;
+    assert!(errors.iter().all(|it| *it < 0.1), "{errors:?}");
+    ben.until(r#"world.pickable("Ball").position.distance_to(Vector3(0, 1.5, 0.8)) < 0.5"#)?;
+    room.close(vec![ann, ben])
+}

@@ -29,6 +29,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "transactions"),
     ("godot", "tree_conflicts"),
     ("godot", "visibility"),
+    ("godot", "world_root"),
     ("xr_tools", "hands"),
     ("xr_tools", "pickables"),
     ("xr_tools", "snap_zones"),

@@ -1,18 +1,27 @@
 //! `SyncedSession`: observers, teams, moderation and the cache.
 
-use godot::{classes::Node, prelude::*};
+use godot::{
+    classes::{Camera3D, Node},
+    prelude::*,
+};
 use synced_protocol::{id::PlayerId, limits::MAX_OBSERVERS, message::PlayerEntry};
 
 use super::{SyncedSession, start::cache_dir};
-use crate::{classes::context, scene::report, send::visibility, session::room_cache};
+use crate::{
+    classes::context,
+    engine::{space::root, viewpoint},
+    scene::{report, shift},
+    send::visibility,
+    session::room_cache,
+};
 
 #[godot_api(secondary)]
 impl SyncedSession {
     /// Sets the nodes from which distance is measured for this player: at most four [Node3D] or
     /// [Node2D] nodes. Distance determines which nodes with a
     /// [member SyncedNode.visibility_radius] this player receives, and the level of detail of
-    /// streams. While none of the nodes is in the tree, as by default, the observer is the current
-    /// camera of the main viewport.
+    /// streams. While none of the nodes is in the tree, as by default, the observer is the player's
+    /// head: the camera that the [SyncedAvatar] follows, that of the headset, or the current one.
     /// ```gdscript
     /// SyncedSession.set_observers([$Head, $Drone])
     /// ```
@@ -26,6 +35,21 @@ impl SyncedSession {
                 .with(|state| state.view.set_observer_nodes(nodes)),
             Err(fault) => godot_error!("SyncedSession.set_observers: {fault}"),
         }
+    }
+
+    /// Names the player's camera or [XROrigin3D], or else a node in the player's viewport. Returns
+    /// the camera that is the player's head, or `null`.
+    #[func(rename = _follow_rig)]
+    fn follow_rig(&self, rig: Gd<Node>) -> Option<Gd<Camera3D>> {
+        viewpoint::set_rig(&rig);
+        viewpoint::head(None)
+    }
+
+    /// Returns the global transform of the world root that is in effect, without its scale.
+    #[func(gd_self, rename = _get_world_transform)]
+    fn get_world_transform(_this: Gd<Self>) -> Transform3D {
+        shift::follow(&context::session());
+        root::pose().spatial.transform(Transform3D::IDENTITY)
     }
 
     /// Assigns a player to a team from `1` to `255`, or to none with `0`. The members of a team see

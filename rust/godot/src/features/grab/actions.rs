@@ -12,7 +12,7 @@ use super::{
     throw::{self, Throw},
 };
 use crate::{
-    scene::view,
+    scene::{shift, view},
     send::propose,
     state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
@@ -42,6 +42,7 @@ pub(crate) fn begin(
     hand: &NodeHandle,
     trigger: Trigger,
 ) -> Result<bool, String> {
+    shift::follow(session);
     let hold = Hold::new(grab, hand, trigger)?;
     session.ensure();
     if !hold.is_alive() {
@@ -108,6 +109,7 @@ pub(crate) fn let_go(
     grab: &GrabHandle,
     hand: InstanceId,
 ) {
+    shift::follow(session);
     let is_last =
         |hold: &mut Hold| !hold.remove_hands(|it| it.node().instance_id_unchecked() == hand);
     if grabs.with(|grabs| grabs.hold_mut(grab).is_some_and(is_last)) {
@@ -117,6 +119,7 @@ pub(crate) fn let_go(
 
 /// Releases and throws a node. Does nothing unless it is held.
 pub(crate) fn end(session: &SessionHandle, grabs: &Shared<Grabs>, grab: &GrabHandle) {
+    shift::follow(session);
     let Some(hold) = grabs.with(|grabs| grabs.remove(grab)) else {
         return;
     };

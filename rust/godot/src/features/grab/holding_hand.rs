@@ -5,7 +5,7 @@ use synced_protocol::time::Micros;
 
 use super::motion_history::MotionHistory;
 use crate::{
-    engine::math,
+    engine::{math, pose, space},
     features::jumps::Jumps,
     state::{NodeHandle, SessionState},
 };
@@ -126,10 +126,7 @@ impl HoldingHand {
 
     /// The global transform of the space that the hand moves in.
     pub(super) fn parent_transform(&self) -> Transform3D {
-        let parent = self.root.get_parent_node_3d();
-        parent.map_or(Transform3D::IDENTITY, |parent| {
-            parent.get_global_transform()
-        })
+        pose::parent_transform(&self.root)
     }
 
     /// Adopts any scale that a script or an animation has applied to the held node, because a hand
@@ -145,7 +142,9 @@ impl HoldingHand {
 
     /// Records the hand's pose, for computing a throw.
     pub(super) fn record(&mut self, now: Micros) {
-        let (hand, parent) = (self.transform(), self.parent_transform());
+        let to_shared = space::root::pose().spatial.inverse();
+        let [hand, parent] =
+            [self.transform(), self.parent_transform()].map(|it| to_shared.transform(it));
         self.history.record(now, &hand);
         self.parent_history.record(now, &parent);
     }

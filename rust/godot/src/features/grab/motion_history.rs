@@ -13,7 +13,7 @@ const FRAMES: usize = 64;
 /// Faster motion is treated as an undeclared teleport, and adds no velocity to a throw.
 const PLAUSIBLE_METERS_PER_SEC: f32 = 20.0;
 
-/// The most recent global transforms of one node.
+/// The most recent transforms of one node, in shared space.
 #[derive(Debug, Default)]
 pub(crate) struct MotionHistory {
     frames: VecDeque<InputFrame>,

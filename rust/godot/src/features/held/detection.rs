@@ -13,7 +13,11 @@ use synced_transport::clock;
 
 use super::geometry::{self, difference};
 use crate::{
-    engine::{math, tick_stamp::FrameTime},
+    engine::{
+        math,
+        space::{self, Isometry},
+        tick_stamp::FrameTime,
+    },
     state::{OptimisticChange, Proposal, SessionState},
     tracker::CaptureMode,
 };
@@ -37,6 +41,8 @@ const GRIP_INTERVAL: Micros = Micros::from_millis(250);
 pub(crate) struct GripDetector {
     hands: [Option<Hand>; HANDS_MAX],
     candidates: HashMap<NodeId, Candidate>,
+    /// The world root in the last frame.
+    root: Isometry,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -106,6 +112,8 @@ impl GripDetector {
     }
 
     fn follow_hands(&mut self, state: &SessionState) {
+        let present = space::root::pose().spatial;
+        let shift = present.since(std::mem::replace(&mut self.root, present));
         let trackers = state.scene.trackers();
         let mut roots = trackers
             .filter(|(.., tracker)| tracker.is_hand() && tracker.mode() == CaptureMode::Streamed)
@@ -117,7 +125,10 @@ impl GripDetector {
             Some(Hand {
                 id,
                 local: math::unscaled(root.get_transform()),
-                global: [global, before.map_or(global, |before| before.global[0])],
+                global: [
+                    global,
+                    before.map_or(global, |before| shift.transform(before.global[0])),
+                ],
             })
         });
     }
@@ -164,7 +175,12 @@ impl Candidate {
                     Grip::new(pose.position, pose.orientation),
                 ))
             }
-            (_, Some(Location::InHand(..))) => Some(Location::At(global.origin.to_array())),
+            (_, Some(Location::InHand(..))) => {
+                let to_shared = space::root::pose().spatial.inverse();
+                Some(Location::At(
+                    to_shared.point(math::vec3(global.origin)).into(),
+                ))
+            }
             _ => None,
         }
     }

@@ -22,7 +22,11 @@ use super::{
     touch::TouchDetector,
 };
 use crate::{
-    engine::{raw::tick_length, rigid_body::RigidBody},
+    engine::{
+        raw::tick_length,
+        rigid_body::RigidBody,
+        space::root::{self, RootPose},
+    },
     scene::report,
     state::{
         BodyRole, BodyUpdate, NodeError, OptimisticChange, Proposal, SceneNode, SessionHandle,
@@ -70,6 +74,8 @@ pub(crate) struct PhysicsPass {
     implausible: Vec<NodeId>,
     /// Bodies that jump instead of being corrected smoothly.
     jumps: Vec<(RigidBody, BodyOffset)>,
+    /// The world root in the last tick.
+    root: RootPose,
 }
 
 impl PhysicsPass {
@@ -79,6 +85,9 @@ impl PhysicsPass {
         let simulated = Micros((delta * 1e6) as u64);
         let length = tick_length();
         self.stalls.tick(clock::now(), length);
+        if std::mem::replace(&mut self.root, root::pose()) != self.root {
+            self.restore_lost_motion(session, simulated);
+        }
         session.with(|state| {
             if state.connection.is_replaying() {
                 self.bodies.update(state);
@@ -117,6 +126,18 @@ impl PhysicsPass {
                 BodyState::SPEED_MAX
             );
             report::error_at(session, id, &message);
+        }
+    }
+
+    fn restore_lost_motion(&mut self, session: &SessionHandle, simulated: Micros) {
+        session.with(|state| {
+            self.bodies.for_each(state, |body, _| {
+                let lost = body.take_lost_motion(simulated);
+                self.jumps.extend(lost.map(|it| (body.engine_body(), it)));
+            });
+        });
+        for (mut body, offset) in self.jumps.drain(..) {
+            body.jump(&offset);
         }
     }
 

@@ -14,6 +14,7 @@ pub(super) struct Carrier {
     node: Gd<Node>,
     is_tracked: bool,
     jump: FollowerJump,
+    shift: FollowerJump,
 }
 
 impl Carrier {
@@ -22,11 +23,20 @@ impl Carrier {
             node,
             is_tracked: true,
             jump: FollowerJump::default(),
+            shift: FollowerJump::default(),
         }
     }
 
     pub(super) fn is_alive(&self) -> bool {
         self.node.is_instance_valid()
+    }
+
+    /// Returns the node if the world root may have moved it in this frame. The hand measures its
+    /// motion in the same or the next frame. Must be called once per frame.
+    pub(super) fn follow_root(&mut self, jumps: &Jumps) -> Option<Gd<Node>> {
+        self.shift
+            .follow(jumps.has_root_jumped(), false)
+            .then(|| self.node.clone())
     }
 
     /// Returns the node if it may have jumped in this frame. Must be called once per frame.

@@ -1,11 +1,13 @@
 //! Processes the pickables that hands and snap zones have taken or released, once per frame.
 
 use godot::prelude::*;
+use synced_protocol::id::NodeId;
 
-use super::{carrier, pickable::Pickable, pickables, registry::XrTools};
+use super::{carrier, pickable::Pickable, pickables, registry::XrTools, snap_zones};
 use crate::{
     features::{
         grab::{OwnershipStatus, can_be_taken},
+        held::HeldDisplay,
         jumps::Jumps,
     },
     scene::report,
@@ -25,6 +27,8 @@ pub(crate) struct XrToolsPass {
     locked: Vec<(InstanceId, bool)>,
     /// The scene generation and the number of pickables when the locks were last updated.
     seen: Option<(u64, usize)>,
+    /// This player's hands, once the session has confirmed them.
+    hands: Option<NodeId>,
 }
 
 impl XrToolsPass {
@@ -33,10 +37,17 @@ impl XrToolsPass {
         session: &SessionHandle,
         tools: &Shared<XrTools>,
         jumps: &Shared<Jumps>,
+        held: &Shared<HeldDisplay>,
     ) {
         tools.with(|tools| tools.swap_marked(&mut self.marked));
         for id in self.marked.drain(..) {
-            let follow = |pickable: &mut Pickable| pickables::follow(session, tools, pickable);
+            let follow = |pickable: &mut Pickable| {
+                let is_pending = pickables::follow(session, tools, pickable);
+                if !is_pending && let Some(attached) = snap_zones::attached(pickable.node()) {
+                    held.with(|held| held.attach(attached));
+                }
+                is_pending
+            };
             if update(tools, id, follow) == Some(true) {
                 tools.with(|tools| tools.mark(id));
             }
@@ -49,10 +60,45 @@ impl XrToolsPass {
             carrier::forget_motion(&holder);
             pickables::jumped(session, tools, &holder);
         }
+        tools.with(|tools| {
+            self.jumped.extend(
+                tools
+                    .carriers()
+                    .filter_map(|it| it.follow_root(&jumps.borrow())),
+            );
+        });
+        self.jumped
+            .drain(..)
+            .for_each(|it| carrier::forget_motion(&it));
         self.lock_taken(session, tools);
+        self.watch_hands(session, tools);
         spawn_hands(session, tools);
         let is_joined = session.with(|state| state.connection.is_joined());
         tools.with(|tools| tools.set_joined(is_joined));
+    }
+
+    /// Has the hands spawned again after they have ended with a level or a session. A spawn that
+    /// was rejected is not repeated.
+    fn watch_hands(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
+        let tools = tools.borrow();
+        let Some(node) = tools.nodes().first().filter(|it| it.is_instance_valid()) else {
+            return;
+        };
+        let Some(shown) = node.class().shown_hands() else {
+            return;
+        };
+        let (is_joined, is_confirmed) = session.with(|state| {
+            let hands = state.replicated.get(shown);
+            (
+                state.connection.is_joined_explicitly(),
+                hands.map(|it| it.is_confirmed()),
+            )
+        });
+        match is_confirmed {
+            Some(true) => self.hands = Some(shown),
+            None if self.hands.take() == Some(shown) || !is_joined => node.class().forget_hands(),
+            _ => {}
+        }
     }
 
     /// Locks pickables that another player owns, so that they cannot be picked up locally.
@@ -92,7 +138,7 @@ fn update<R>(
     Some(result)
 }
 
-/// Spawns the hands that other players see, once per session.
+/// Spawns the hands that other players see, unless they exist.
 fn spawn_hands(session: &SessionHandle, tools: &Shared<XrTools>) {
     let (is_joined, me) = session.with(|state| {
         (

@@ -31,7 +31,7 @@ pub(super) struct FlightTick<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Flying {
     flight: Option<Box<Flight>>,
-    /// The global position at which another player holds the body that is still flying here.
+    /// The shared position at which another player holds the body that is still flying here.
     caught_at: Option<Vec3>,
     /// The colliders that the body passes through, and the session time since which it does.
     ignored: Vec<Rid>,

@@ -22,10 +22,11 @@ use super::{
     notices::Notices,
     own_touches::OwnTouches,
     push_watch::PushWatch,
+    shifting,
     surroundings::Surroundings,
 };
 use crate::{
-    engine::rigid_body::RigidBody,
+    engine::{rigid_body::RigidBody, space::Isometry},
     state::nodes::{ownership::BodyRole, replication_config::ReplicationConfig},
 };
 
@@ -102,6 +103,8 @@ pub(crate) struct SharedBody {
     /// `None` unless the body's contacts are confirmed.
     touches: Option<Box<OwnTouches>>,
     notices: Notices,
+    /// The global movement of the world root since the last tick.
+    shift: Option<Box<Isometry>>,
 }
 
 /// Whether the body is at its confirmed pose.
@@ -207,6 +210,7 @@ impl SharedBody {
             follows_sender: false,
             touches: config.confirms_contacts.then(Box::default),
             notices: Notices::default(),
+            shift: None,
         })
     }
 
@@ -307,7 +311,7 @@ impl SharedBody {
         Some((former, motion))
     }
 
-    /// Whether a player can have touched the flying body at a global position.
+    /// Whether a player can have touched the flying body at a shared position.
     pub(crate) fn may_be_touched_at(&self, player: PlayerId, position: Vec3, now: Micros) -> bool {
         self.notices.trusts(player, now) && self.flying.passes(&self.body, position)
     }
@@ -490,6 +494,31 @@ impl SharedBody {
         // Clear the last state, or `detect_teleport` would count the same move again.
         self.last_state = None;
         self.resting = Resting::No;
+    }
+
+    /// Handles the global movement `step` of the world root.
+    pub(crate) fn shifted(&mut self, step: Isometry) {
+        if self.body.is_frozen() {
+            return;
+        }
+        if step.rotation().is_some() && self.body.server_velocities() != Velocities::default() {
+            shifting::turn(&mut self.body, step, self.last_state.as_ref());
+        }
+        self.shift = Some(Box::new(step));
+    }
+
+    /// Takes the offset by which the body must jump before this tick's update, after a shift.
+    pub(crate) fn take_lost_motion(&mut self, simulated: Micros) -> Option<BodyOffset> {
+        let step = self
+            .shift
+            .take()
+            .filter(|_| self.is_awake() && !self.body.is_frozen())?;
+        shifting::lost_motion(&self.body, *step, self.last_state.as_ref()?, simulated)
+    }
+
+    /// The shared position in the last tick, if physics moves the body.
+    pub(crate) fn last_position(&self) -> Option<Vec3> {
+        Some(self.last_state?.position.into())
     }
 
     /// Whether a script has moved the node since the last physics tick.

@@ -43,13 +43,13 @@ impl Surroundings {
         self.obstacles.push(obstacle);
     }
 
-    /// Whether this player has an anchor within `distance_m` of a global position.
+    /// Whether this player has an anchor within `distance_m` of a shared position.
     pub(crate) fn is_in_reach(&self, position: Vec3, distance_m: f32) -> bool {
         let mut own = self.anchors.iter().filter(|it| it.delay_s.is_none());
         own.any(|it| it.position.distance(position) < distance_m)
     }
 
-    /// Whether another player has an anchor within `distance_m` of a global position.
+    /// Whether another player has an anchor within `distance_m` of a shared position.
     pub(crate) fn has_rival(&self, position: Vec3, distance_m: f32) -> bool {
         let mut others = self.anchors.iter().filter(|it| it.delay_s.is_some());
         others.any(|it| it.position.distance(position) < distance_m)

@@ -192,6 +192,10 @@ impl SceneNode {
         self.binding = None;
     }
 
+    pub(crate) const fn has_entered_view(&self) -> bool {
+        self.has_entered_view
+    }
+
     /// Returns whether `entered_view` is due.
     pub(crate) const fn enter_view(&mut self) -> bool {
         !std::mem::replace(&mut self.has_entered_view, true)
@@ -365,7 +369,7 @@ impl SceneNode {
         }
     }
 
-    /// The global position in meters at which a streamed value puts a body that is moving here.
+    /// The shared position in meters at which a streamed value puts a body that is moving here.
     pub(crate) fn streamed_position(&self, property: PropertyId, value: &Value) -> Option<Vec3> {
         let body = self
             .body

@@ -39,12 +39,12 @@ impl LocalView {
         self.observer_nodes = nodes;
     }
 
-    /// The present positions of the named observers, or of the camera if none is in the tree.
+    /// The present positions of the named observers, or of the head if none is in the tree.
     fn locate_observers(&self) -> Observers {
         let named = Observers::new(self.observer_nodes.iter().filter_map(viewpoint::position));
         // A game server's camera shows nothing, and would lower the detail of distant trackers.
         if named.positions().is_empty() && !game_server::has_started() {
-            Observers::new(viewpoint::camera())
+            Observers::new(viewpoint::player())
         } else {
             named
         }

@@ -110,6 +110,15 @@ impl LiveProperty {
         self.version
     }
 
+    /// The value when it was last read or confirmed. Null while others change it.
+    pub(crate) fn last_value(&self) -> EngineValue {
+        if self.is_at_rest {
+            self.seen.clone()
+        } else {
+            EngineValue::default()
+        }
+    }
+
     pub(crate) const fn is_settled(&self) -> bool {
         self.settled
     }

@@ -4,7 +4,7 @@ use glam::{Quat, Vec3};
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::input::Pose;
 
-use crate::engine::math;
+use crate::engine::{math, pose, viewpoint};
 
 /// The eye position of a standing person.
 const STANDING: Transform3D = Transform3D::new(Basis::IDENTITY, Vector3::new(0.0, 1.6, 0.0));
@@ -25,16 +25,11 @@ impl Viewer {
         }
     }
 
-    /// Uses the camera of the root's viewport, or a person standing at the origin if there is none.
+    /// Uses the player's head, or a person standing at the origin if there is none.
     pub(crate) fn of(root: &Gd<Node3D>) -> Self {
-        let viewport = root.get_viewport();
-        let camera = viewport.and_then(|viewport| viewport.get_camera_3d());
+        let camera = viewpoint::head(Some(&root.clone().upcast()));
         let transform = camera.map_or(STANDING, |camera| {
-            let parent = root.get_parent_node_3d();
-            let space = parent.map_or(Transform3D::IDENTITY, |parent| {
-                parent.get_global_transform()
-            });
-            space.affine_inverse() * camera.get_global_transform()
+            pose::parent_transform(root).affine_inverse() * camera.get_global_transform()
         });
         let Pose {
             position,
