@@ -23,7 +23,7 @@ ENGINE_DOCS = "https://docs.godotengine.org/en/stable/classes"
 RUST_ITEM = re.compile(
     r"""^(?:impl\ (?:\w+\ for\ )?|class_enums!\ *[({]\s*)(?P<block>\w+)
       | (?P<comment>(?:^\ *///.*\n)+) (?P<attributes>(?:\ *\#\[(?s:.*?)\]\n)*)
-        \ *(?:pub(?:\(\w+\))?\ )?(?:const\ )?(?P<keyword>fn\ |struct\ )?(?P<name>\w+)""",
+        \ *(?:pub(?:\([^)]+\))?\ )?(?:const\ )?(?P<keyword>fn\ |struct\ )?(?P<name>\w+)""",
     re.MULTILINE | re.VERBOSE,
 )
 # Code, which stays as it is, or a reference such as [SyncedNode] or [method SyncedNode.despawn].
