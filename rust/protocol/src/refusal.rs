@@ -34,9 +34,9 @@ pub enum Refusal {
     Token(TokenFault),
     /// Too many players are connected from the same IP address.
     NetworkFull,
-    /// The server's operator has kicked or banned the player.
+    /// The server's operator has kicked or banned the player, or the host has kicked it.
     Removed {
-        /// The reason that the operator gave, which may be empty.
+        /// The reason that was given, which may be empty.
         reason: Reason,
         /// The number of minutes until the player may join again.
         minutes: u32,
@@ -106,7 +106,7 @@ impl fmt::Display for Refusal {
             Self::Token(fault) => fault.fmt(f),
             Self::Room(refusal) => refusal.fmt(f),
             Self::Removed { reason, minutes } => {
-                f.write_str("the server's operator has kicked this player")?;
+                f.write_str("this player was kicked")?;
                 if *minutes > 0 {
                     write!(f, " (banned for {minutes} more minutes)")?;
                 }

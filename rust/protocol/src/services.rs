@@ -65,12 +65,16 @@ pub enum PeerControl {
     Server(PlayerId),
     /// The sender is no longer peer 1.
     Closed,
-    /// From a guest: opens the link with this number.
-    Hello(u8),
+    /// From a guest: opens the link with this number, under the peer id that it has chosen.
+    Hello(u8, u32),
     /// From peer 1: the link is open.
     Welcome(u8),
     /// From either end: the link is closed.
     Bye(u8),
+    /// From peer 1: the link is closed or refused, and the guest must leave the session.
+    Kick(u8),
+    /// From peer 1: another guest has this peer id.
+    Guest(PlayerId, u32),
 }
 
 impl Message for PeerControl {}

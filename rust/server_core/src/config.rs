@@ -251,6 +251,9 @@ pub struct ServerConfig {
     /// The player who presents this secret as a resume token becomes the host, and is granted
     /// [`Access::Server`](synced_protocol::mutation::Access::Server).
     pub host_token: Option<ResumeToken>,
+    /// Whether other players wait until the one with the `host_token` has joined, so that they get
+    /// higher ids and cannot take its player slot.
+    pub waits_for_host: bool,
     /// Whether the player with the host role has
     /// [`Access::Server`](synced_protocol::mutation::Access::Server), and is the authority of
     /// unowned nodes. It applies to players who join from now on.
@@ -289,6 +292,7 @@ impl ServerConfig {
             rooms: RoomsConfig::DEFAULT,
             players_max: PLAYERS_MAX,
             host_token: None,
+            waits_for_host: false,
             host_rights: false,
             trusts_localhost: true,
             watches_all_rooms: false,

@@ -83,21 +83,13 @@ impl Pair {
         )?;
         let by = relay.address();
         let assign = "world.multiplayer.multiplayer_peer =";
-        if name == OURS {
-            let assign = format!("{assign} SyncedSession.get_multiplayer_peer()");
-            host.run(&format!("SyncedSession.host({{port = {port}}}); {assign}"))?;
-            guest.run(&format!(
-                "SyncedSession.connect_to_server(\"synced://{by}\"); {assign}"
-            ))?;
-        } else {
-            let create = "var peer := ENetMultiplayerPeer.new(); peer.create";
-            host.run(&format!("{create}_server({port}); {assign} peer"))?;
-            guest.run(&format!(
-                "{create}_client(\"{}\", {}); {assign} peer",
-                by.ip(),
-                by.port()
-            ))?;
-        }
+        let create = format!("var peer := {name}.new(); peer.create");
+        host.run(&format!("{create}_server({port}); {assign} peer"))?;
+        guest.run(&format!(
+            "{create}_client(\"{}\", {}); {assign} peer",
+            by.ip(),
+            by.port()
+        ))?;
         guest.until("world.multiplayer.get_peers().has(1)")?;
         // The first calls also carry the node's path.
         guest.run("await world.measure(\"reliable\", 0, 1, 30)")?;

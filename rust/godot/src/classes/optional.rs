@@ -17,7 +17,7 @@ pub(crate) struct OptionalArray(AnyArray);
 /// A `Dictionary` that is empty by default.
 #[derive(Debug, Clone, GodotConvert)]
 #[godot(transparent)]
-pub(crate) struct OptionalDictionary(VarDictionary);
+pub(crate) struct OptionalDictionary(pub VarDictionary);
 
 /// A `MultiplayerPeer.TransferMode`. A script can pass any integer.
 #[derive(Debug, Clone, Copy)]

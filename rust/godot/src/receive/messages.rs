@@ -5,13 +5,16 @@ use synced_protocol::{id::PlayerId, messaging::Service, time::Micros};
 use synced_transport::clock;
 
 use super::{rpc_call, touch_notice};
-use crate::state::{SessionHandle, SessionState};
+use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
 
 /// Delivers the messages that have arrived, until a budget of time is used up.
 pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
     let deadline = budget.map(|budget| clock::now() + budget);
     session.with(|state| {
         state.peer().close_if_freed();
+        while let Some(removal) = state.peer().next_removal() {
+            state.propose(Proposal::new(removal, OptimisticChange::Kick));
+        }
         state.collect_messages();
     });
     while let Some(message) = session.with(SessionState::next_message) {

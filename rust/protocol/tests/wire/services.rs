@@ -26,8 +26,10 @@ fn an_unreliable_call_keeps_the_limits_of_a_call_in_the_log() {
 fn control_messages_of_the_peer_follow_a_zero() {
     assert_frame(&PeerControl::Server(PlayerId(5)), "00 05");
     assert_frame(&PeerControl::Closed, "01");
-    assert_frame(&PeerControl::Hello(255), "02 ff");
+    assert_frame(&PeerControl::Hello(255, 9), "02 ff 09");
     assert_frame(&PeerControl::Welcome(1), "03 01");
-    assert_no_tag::<PeerControl>("05");
+    assert_frame(&PeerControl::Kick(1), "05 01");
+    assert_frame(&PeerControl::Guest(PlayerId(5), 9), "06 05 09");
+    assert_no_tag::<PeerControl>("07");
     assert_eq!(PeerControl::Bye(9).to_bytes(), hex("00 04 09"));
 }

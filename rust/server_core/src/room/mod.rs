@@ -489,8 +489,8 @@ impl Room {
         }
     }
 
-    /// Removes a player on behalf of the operator. The player's own server sends the refusal; the
-    /// leader removes a player who is not connected.
+    /// Removes a player for the operator or the host. The player's own server sends the refusal;
+    /// the leader removes a player who is not connected.
     pub(crate) fn kick(&mut self, player: PlayerId, refusal: &Refusal, io: &mut RoomIo<'_>) {
         let Some(id) = self.players.connection_of(player) else {
             return self.as_leader(io, |leader, context| {
@@ -500,7 +500,7 @@ impl Room {
         tracing::info!(
             connection = id.0,
             player = player.0,
-            "player kicked by the operator"
+            "player kicked"
         );
         io.gateway.clear_backlog(id);
         self.leave(id, io);
@@ -1281,6 +1281,7 @@ impl Room {
     fn on_applied(&mut self, mut commit: Commit, edits: CommitEdits, io: &mut RoomIo<'_>) {
         self.log.count_commit();
         let mut joined = None;
+        let kicked = players::kicked_by(&commit.entry.change);
         match &mut commit.entry.change {
             Change::Transaction { .. } if self.log.reacts_on_append(io) => {}
             Change::Transaction {
@@ -1325,6 +1326,11 @@ impl Room {
             Change::FinalValues { .. } | Change::HostChanged { .. } | Change::BetweenRooms(_) => {}
         }
         self.publish(commit, edits, io);
+        for (player, refusal) in kicked {
+            self.kick(player, &refusal, io);
+            // A player could otherwise escape to a server that has already applied this entry.
+            self.as_leader(io, |leader, context| leader.kick(player, context));
+        }
         if let Some((player, key_hash)) = joined
             && let Some(event) = self
                 .players

@@ -31,6 +31,7 @@ mod failover;
 mod host_role;
 mod hostile;
 mod identity;
+mod kicks;
 mod lease;
 mod live_values;
 mod load;

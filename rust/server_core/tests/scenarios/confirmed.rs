@@ -80,6 +80,25 @@ fn a_leave_message_takes_effect_at_once() {
 }
 
 #[test]
+fn a_guest_who_is_faster_than_the_hosting_game_joins_after_it() {
+    let mut session = TestSession::with(ServerConfig {
+        waits_for_host: true,
+        ..config()
+    });
+    let ann = session.join("Ann");
+    session.advance(Micros::from_millis(200));
+    let host = session.connect();
+    let mut hello = session.client(host).hello("Host");
+    hello.resume = Some(Resume {
+        token: HOST_TOKEN,
+        cursor: LogIndex::ZERO,
+    });
+    session.send_first(host, &ClientMessage::Hello(hello));
+    session.advance(Micros::from_millis(200));
+    assert!(session.player(host) < session.player(ann));
+}
+
+#[test]
 fn the_host_token_grants_the_servers_permissions() {
     let mut session = TestSession::new();
     let ann = session.join("Ann");

@@ -1,6 +1,6 @@
 //! Messages, unreliable calls, and what `SyncedMultiplayerPeer` does beyond ENet's behavior.
 
-use synced_client::OutgoingMessage;
+use synced_client::{OutgoingMessage, event::EndReason};
 use synced_harness::{
     Outcome,
     bot::Bot,
@@ -10,6 +10,7 @@ use synced_harness::{
 use synced_protocol::{
     control,
     id::NodeId,
+    message::Refusal,
     messaging::{Channel, Delivery, Recipients, Service},
     services::{PeerControl, UnreliableCall},
     value::Value,
@@ -143,7 +144,8 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
     let ids = "[world.api.get_peers()[0], \
         world.api.multiplayer_peer.get_player_id(world.api.get_peers()[0]), \
         world.api.multiplayer_peer.get_peer_id(2)]";
-    assert_eq!(ben.get::<[i32; 3]>(ids)?, [i32::MAX, 1, 1]);
+    let ann_id = ann.get("world.first_id")?;
+    assert_eq!(ben.get::<[i32; 3]>(ids)?, [ann_id, 1, 1]);
     ann.until(&has_peers(1))?;
     ann.run("world.take()")?;
 
@@ -159,6 +161,7 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
         PeerControl::Closed,
         PeerControl::Welcome(1),
         PeerControl::Bye(1),
+        PeerControl::Kick(1),
     ] {
         send(&mut eve, Service::Peer, &control.to_bytes());
     }
@@ -177,10 +180,14 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
         2
     );
     ann.until(&has_peers(2))?;
+    let cat_id: i32 = cat.get("world.first_id")?;
     assert_eq!(
         ann.get::<Vec<String>>("world.take()")?,
-        ["peer_connected <3>"]
+        [format!("peer_connected <{cat_id}>")]
     );
+    let peer_of = |player: u32| format!("world.api.multiplayer_peer.get_peer_id({player})");
+    assert_eq!(ann.get::<i32>(&peer_of(3))?, cat_id);
+    assert_eq!(cat.get::<i32>(&peer_of(1))?, ann_id);
 
     // What comes through Godot's multiplayer does not pass for the call of a mod.
     ann.run(
@@ -209,7 +216,7 @@ fn a_guest_poses_neither_as_peer_1_nor_as_another_guest_and_sends_no_object() ->
     // The packets of `SceneMultiplayer`.
     const ADD_PEER: u8 = 1;
     const REMOVE_PEER: u8 = 2;
-    let system = |command: u8, peer: u8| vec![7, command, peer, 0, 0, 0];
+    let system = |command: u8, peer: u32| [&[7, command][..], &peer.to_le_bytes()].concat();
     let relay = |peer, packet| [system(3, peer), packet].concat();
     let bytes = |byte: u8| vec![3, byte];
     // Calls the first method of the node `Sink`, whose path follows the one argument.
@@ -225,7 +232,7 @@ fn a_guest_poses_neither_as_peer_1_nor_as_another_guest_and_sends_no_object() ->
         .concat()
     };
 
-    let session = GameSession::begin_dedicated("peer-forger")?;
+    let session = GameSession::begin_with("peer-forger", &game_server().set("host_rights", true))?;
     let mut players = [session.join("ann", "game")?, session.join("ben", "game")?];
     for player in &mut players {
         player
@@ -233,7 +240,12 @@ fn a_guest_poses_neither_as_peer_1_nor_as_another_guest_and_sends_no_object() ->
     }
     players[1].until("world.has(\"connected_to_server\")")?;
     let mut eve = attacker(&session)?;
-    send(&mut eve, Service::Peer, &PeerControl::Hello(1).to_bytes());
+    let ben: u32 = players[1].get("world.first_id")?;
+    send(
+        &mut eve,
+        Service::Peer,
+        &PeerControl::Hello(1, 3).to_bytes(),
+    );
     for player in &mut players {
         player.until("world.api.get_peers().size() == 2")?;
         player.run("world.take()")?;
@@ -249,13 +261,13 @@ fn a_guest_poses_neither_as_peer_1_nor_as_another_guest_and_sends_no_object() ->
     }
     let mut encode = |value| players[0].get(&format!("Array(var_to_bytes_with_objects({value}))"));
     for packet in [
-        relay(2, relay(1, bytes(6))),
-        relay(1, relay(2, bytes(6))),
+        relay(ben, relay(1, bytes(6))),
+        relay(1, relay(ben, bytes(6))),
         relay(0, relay(1, bytes(6))),
         system(ADD_PEER, 99),
-        system(REMOVE_PEER, 2),
-        relay(2, system(ADD_PEER, 99)),
-        relay(2, system(REMOVE_PEER, 1)),
+        system(REMOVE_PEER, ben),
+        relay(ben, system(ADD_PEER, 99)),
+        relay(ben, system(REMOVE_PEER, 1)),
         call(encode("Resource.new()")?),
         call(encode("\"text\"")?),
         relay(0, bytes(9)),
@@ -271,6 +283,30 @@ fn a_guest_poses_neither_as_peer_1_nor_as_another_guest_and_sends_no_object() ->
         player.until("world.has(\"bytes [9]\")")?;
         assert_eq!(player.get::<Vec<String>>("world.take()")?, expected);
     }
+
+    // These clients do not leave when they are asked to.
+    players[0].run("world.api.multiplayer_peer.disconnect_peer(3)")?;
+    let mut removed = vec![eve];
+    for id in [1, ben, 3] {
+        let mut thief = attacker(&session)?;
+        send(
+            &mut thief,
+            Service::Peer,
+            &PeerControl::Hello(1, id).to_bytes(),
+        );
+        removed.push(thief);
+    }
+    for mut client in removed {
+        let end = client.wait_for_end()?;
+        assert!(
+            matches!(end, EndReason::Refused(Refusal::Removed { .. })),
+            "{end:?}"
+        );
+    }
+    assert_eq!(
+        players[0].get::<Vec<String>>("world.take()")?,
+        ["peer_disconnected <3>"]
+    );
     // Godot logs an error for each packet that it refuses.
     players.into_iter().try_for_each(Player::kill)?;
     session.end([])

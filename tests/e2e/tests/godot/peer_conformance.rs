@@ -16,6 +16,7 @@ const NAMES: [&str; 3] = ["host", "ann", "ben"];
 const HOST: usize = 0;
 const ANN: usize = 1;
 const BEN: usize = 2;
+const OURS: &str = "SyncedMultiplayerPeer.new()";
 /// Loss and a busy machine can delay a handshake.
 const PATIENT: &str = "timeout_msec = 60000";
 
@@ -24,51 +25,70 @@ fn the_records_equal_those_of_enet_hosted_and_in_a_room() -> Outcome {
     let session = GameSession::begin_dedicated("peer-conformance")?;
     let open = |names| open_players(session.godot(), session.folder(), names, "game");
 
+    let start =
+        |new: &str, call: String| format!("var peer := {new}; peer.{call}; world.use(peer)");
+    let play_hosted = |players: &mut [Player], new: &str, options: &str| {
+        let port = free_udp_port()?;
+        players[HOST].run(&start(new, format!("create_server({port})")))?;
+        play(players, (Ipv4Addr::LOCALHOST, port).into(), |by| {
+            let call = format!("create_client(\"127.0.0.1\", {})", by.port());
+            start(&format!("{new}{options}"), call)
+        })
+    };
+
     let mut players = open(&["enet-host", "enet-ann", "enet-ben"])?;
-    let port = free_udp_port()?;
-    players[HOST].run(&format!(
-        "var peer := ENetMultiplayerPeer.new(); peer.create_server({port}); world.use(peer)"
-    ))?;
-    let expected = play(&mut players, (Ipv4Addr::LOCALHOST, port).into(), |by| {
-        format!(
-            "var peer := ENetMultiplayerPeer.new(); peer.create_client(\"127.0.0.1\", {}); \
-             world.use(peer)",
-            by.port()
-        )
-    })?;
+    let expected = play_hosted(&mut players, "ENetMultiplayerPeer.new()", "")?;
     // ENet logs errors for packets to a peer that is disconnecting.
     players.into_iter().try_for_each(Player::kill)?;
 
-    let join = |call: String| {
-        format!("if not SyncedSession.is_joined(): SyncedSession.{call}\nworld.use_session()")
-    };
     let mut players = open(&NAMES)?;
-    players[HOST].run("SyncedSession.host({port = 0}); world.use_session()")?;
-    let invite: String = players[HOST].get("SyncedSession.get_invite_url()")?;
-    let (address, pin) = invite
-        .trim_start_matches("synced://")
-        .split_once('#')
-        .unwrap();
-    let hosted = play(&mut players, address.parse().unwrap(), |by| {
-        join(format!(
-            "connect_to_server(\"synced://{by}#{pin}\", {{{PATIENT}}})"
-        ))
-    })?;
+    let hosted = play_hosted(
+        &mut players,
+        OURS,
+        &format!("; peer.options = {{{PATIENT}}}"),
+    )?;
     assert_eq!(hosted.join("\n"), expected.join("\n"));
     players.into_iter().try_for_each(Player::quit)?;
 
     let mut players = open(&["first", "second", "third"])?;
     let server = session.server();
-    let enter = |by| {
+    let enter = |by, is_server: bool| {
         let url = server.url_by(by);
-        format!("join_or_create_room(\"game\", {{server_url = {url:?}, {PATIENT}}})")
+        let options = format!("server = {is_server}, server_url = {url:?}, {PATIENT}");
+        start(
+            OURS,
+            format!("join_or_create_room(\"game\", {{{options}}})"),
+        )
     };
-    players[HOST].run(&format!(
-        "await SyncedSession.{}; world.use_session()",
-        enter(server.address())
-    ))?;
-    let in_room = play(&mut players, server.address(), |by| join(enter(by)))?;
+    players[HOST].run(&enter(server.address(), true))?;
+    let in_room = play(&mut players, server.address(), |by| enter(by, false))?;
     assert_eq!(in_room.join("\n"), expected.join("\n"));
+    session.end(players)
+}
+
+/// Games change the scene in that handler. The guest's long frames let the packet arrive in time
+/// for the same poll.
+#[test]
+fn the_first_packet_comes_in_a_later_frame_than_connected_to_server() -> Outcome {
+    let session = GameSession::begin_dedicated("peer-first-packet")?;
+    let mut players = open_players(session.godot(), session.folder(), &NAMES[..2], "nothing")?;
+    let port = free_udp_port()?;
+    players[HOST].run(&format!(
+        r#"var peer := {OURS}; peer.create_server({port})
+var api: SceneMultiplayer = world.multiplayer; api.multiplayer_peer = peer
+api.peer_connected.connect(api.send_bytes.bind(PackedByteArray([1])).unbind(1))"#
+    ))?;
+    players[ANN].run(&format!(
+        r#"Engine.max_fps = 5
+var peer := {OURS}; peer.options = {{{PATIENT}}}; peer.create_client("127.0.0.1", {port})
+var api: SceneMultiplayer = world.multiplayer; api.multiplayer_peer = peer
+await api.connected_to_server
+var frame := Engine.get_process_frames()
+await api.peer_packet
+world.set_meta(&"frames", Engine.get_process_frames() - frame); Engine.max_fps = 60"#
+    ))?;
+    assert!(players[ANN].get::<u64>("world.get_meta(&\"frames\")")? >= 2);
+    players.reverse();
     session.end(players)
 }
 
@@ -87,9 +107,8 @@ impl Run<'_> {
 
     fn join(&mut self, player: usize, script: &str) -> Outcome {
         self.run(player, script)?;
-        self.players[player].until("world.has(\"peer_authenticating\")")?;
-        self.ids[player] = self.players[player].get("world.api.get_unique_id()")?;
-        Ok(())
+        self.ids[player] = self.players[player].get("world.first_id")?;
+        self.players[player].until("world.has(\"peer_authenticating\")")
     }
 
     /// Waits for a condition of each listed player, and then collects all records.
@@ -280,7 +299,6 @@ fn play(
         ],
     )?;
     for player in [ANN, BEN, HOST] {
-        run.run(player, "SyncedSession.leave()")?;
         run.players[player].until("SyncedSession.get_state() == SyncedSession.STATE_OFFLINE")?;
     }
     Ok(run.record)

@@ -10,7 +10,7 @@ using Godot.Collections;
 using Array = Godot.Collections.Array;
 """
 ## Classes that games do not use directly.
-const INTERNAL: Array[String] = ["SyncedDebugSource", "SyncedDriver", "SyncedOpenXrExtension", "SyncedSnapZone"]
+const INTERNAL: Array[String] = ["SyncedDebugSource", "SyncedDriver", "SyncedOpenXrExtension", "SyncedPeerHost", "SyncedSnapZone"]
 ## The C# name of each script that games use.
 const SCRIPTS := {
 	"SyncedAvatar": "avatar/synced_avatar.gd", "SyncedAvatarBody": "avatar/body.gd", "SyncedLobby": "lobby/lobby.gd",
@@ -159,6 +159,8 @@ static func _method(method: Dictionary, receiver: String) -> String:
 			if index >= required:
 				var cast := "(%s)" % _type(argument) if _is_enum(argument) else ""
 				default = " = " + cast + var_to_str(method.default_args[index - required])
+				if argument.type == TYPE_FLOAT and is_inf(method.default_args[index - required]):
+					default = " = double.%sInfinity" % ("Positive" if method.default_args[index - required] > 0 else "Negative")
 			arguments.append(_to_variant(argument, name))
 		parameters.append("%s %s%s" % [_wrapper_type(argument), name, default])
 	var call := "%s.Call(%s)" % [receiver, ", ".join(arguments)]

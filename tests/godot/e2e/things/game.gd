@@ -9,6 +9,8 @@ var record: Array[String] = []
 ## The next number that each sender's stream should bring, by sender and channel.
 var counted: Dictionary[String, int] = {}
 var sent := 0
+## The id that the peer had when it was assigned.
+var first_id := 0
 var closes_in_signal := false
 var completes_auth := true
 ## Runs in each frame, to repeat what may be lost.
@@ -70,7 +72,19 @@ func _process(_delta: float) -> void:
 
 func use(peer: MultiplayerPeer) -> void:
 	api.multiplayer_peer = peer
+	first_id = api.get_unique_id()
 	record.append("status %d, server %s" % [peer.get_connection_status(), api.is_server()])
+
+
+## Assigns a new [SyncedMultiplayerPeer], if the method succeeds on it.
+func start(method: StringName, arguments: Array) -> Error:
+	var peer := SyncedMultiplayerPeer.new()
+	peer.server_started.connect(func() -> void: record.append("server_started"))
+	var error: Error = peer.callv(method, arguments)
+	if error == OK:
+		record.clear()
+		use(peer)
+	return error
 
 
 func use_session() -> void:
@@ -119,7 +133,11 @@ func say(method: StringName, target: int, size: int) -> void:
 	if method.begins_with("reliable"):
 		rpc_id(target, method, tag, bytes, 0)
 	else:
-		repeated = func() -> void: rpc_id(target, method, tag, bytes, Engine.get_process_frames())
+		# Beyond the receiver's bandwidth, every copy of a large call would lose a part.
+		var interval := 1 + (size >> 11)
+		repeated = func() -> void:
+			if Engine.get_process_frames() % interval == 0:
+				rpc_id(target, method, tag, bytes, Engine.get_process_frames())
 
 
 ## Sends a packet to peer 1 in each transfer mode, on two channels.

@@ -54,11 +54,15 @@ impl SyncedSession {
     /// SyncedSession.quick_start()
     /// multiplayer.multiplayer_peer = SyncedSession.get_multiplayer_peer()
     /// ```
-    /// Returns the same peer until that one is disconnected, and then a new one.
+    /// Returns the same peer until that one is disconnected, and then a new one. Closing the peer,
+    /// or dropping it after use, leaves the session. When peer `1` is gone, this player stays in
+    /// the room, and can continue with a new peer.
+    ///
+    /// Without a session, the peer is peer `1` and alone. If the last session has failed (see
+    /// [method get_fault]), it emits [signal MultiplayerAPI.connection_failed] instead.
     #[func(gd_self)]
-    fn get_multiplayer_peer(this: Gd<Self>) -> Gd<SyncedMultiplayerPeer> {
-        let state = this.bind().state.clone();
-        SyncedMultiplayerPeer::current(&state)
+    fn get_multiplayer_peer(_this: Gd<Self>) -> Gd<SyncedMultiplayerPeer> {
+        SyncedMultiplayerPeer::current(context::session())
     }
 }
 

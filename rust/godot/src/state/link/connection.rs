@@ -10,6 +10,7 @@ use synced_client::{
 };
 use synced_protocol::{
     id::{NodeId, PlayerId},
+    identity::PlayerIdentity,
     link::CloseReason,
     room::RoomInfo,
 };
@@ -59,6 +60,13 @@ impl From<Replay> for SessionLink {
     }
 }
 
+/// What the handlers of a session's end can still ask about it.
+#[derive(Debug)]
+pub(crate) struct EndedSession {
+    pub room: Option<RoomInfo>,
+    pub identity: Option<PlayerIdentity>,
+}
+
 /// The session's link and this player's identity.
 #[derive(Debug, Default)]
 pub(crate) struct SessionConnection {
@@ -79,8 +87,8 @@ pub(crate) struct SessionConnection {
     room: Option<Box<RoomInfo>>,
     has_returned: bool,
     presence: Presence,
-    /// Whether this game is peer 1 of Godot's multiplayer, which cannot be handed over.
-    keeps_host_role: bool,
+    /// Whether Godot's multiplayer needs this game to have the host role, or to pass it on.
+    wants_host_role: Option<bool>,
     /// The current scene when `session_joined` was last emitted.
     notified_scene: Option<Option<InstanceId>>,
     /// Why the connection was last lost or refused. Empty if there was no error.
@@ -88,6 +96,7 @@ pub(crate) struct SessionConnection {
     /// What the sessions that have ended have seen.
     seen_before: SeenTimes,
     sessions_ended: u64,
+    ended: Option<EndedSession>,
 }
 
 impl SessionConnection {
@@ -270,12 +279,17 @@ impl SessionConnection {
         }
     }
 
-    /// While this is set, being away does not hand over the host role.
-    pub(in crate::state) fn set_keeps_host_role(&mut self, keeps: bool) {
-        self.keeps_host_role = keeps;
-        if self.is_away() {
+    /// While this is set, it decides whether the host role is handed over, instead of being away.
+    pub(in crate::state) fn set_wants_host_role(&mut self, wants: Option<bool>) {
+        let before = self.declines_host_role();
+        self.wants_host_role = wants;
+        if self.declines_host_role() != before {
             self.report_presence();
         }
+    }
+
+    fn declines_host_role(&self) -> bool {
+        self.wants_host_role.map_or(self.is_away(), |wants| !wants)
     }
 
     /// Sends a message at once, without waiting for the end of the frame.
@@ -287,7 +301,7 @@ impl SessionConnection {
     }
 
     fn report_presence(&mut self) {
-        let is_away = self.is_away() && !self.keeps_host_role;
+        let is_away = self.declines_host_role();
         if let Some(channel) = self.channel() {
             channel.set_away(is_away);
             channel.flush();
@@ -313,6 +327,20 @@ impl SessionConnection {
         self.room.as_deref()
     }
 
+    /// The session whose end is being signaled, unless a handler has started the next one.
+    pub(crate) fn ended(&self) -> Option<&EndedSession> {
+        self.ended.as_ref().filter(|_| self.is_offline())
+    }
+
+    pub(crate) fn set_ended(&mut self, ended: Option<EndedSession>) {
+        self.ended = ended;
+    }
+
+    /// The room that scripts see.
+    pub(crate) fn shown_room(&self) -> Option<&RoomInfo> {
+        self.room().or_else(|| self.ended()?.room.as_ref())
+    }
+
     pub(crate) fn set_room(&mut self, room: Box<RoomInfo>) {
         self.room = Some(room);
     }
@@ -330,7 +358,7 @@ impl SessionConnection {
         self.fault = "";
         self.link = Some(link);
         self.state = ConnectionState::Connecting;
-        if self.is_away() {
+        if self.declines_host_role() {
             self.report_presence();
         }
     }

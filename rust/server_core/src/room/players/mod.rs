@@ -15,9 +15,10 @@ use synced_protocol::{
     limits::MAX_NAME_BYTES,
     link::{CloseCode, ConnectionId},
     message::{
-        Hello, JoinKeyHash, Leader, NetworkHash, Refusal, Resume, ResumeToken, ServerMessage,
-        TokenFault, Welcome,
+        Change, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, Resume, ResumeToken,
+        ServerMessage, TokenFault, Welcome,
     },
+    mutation::Mutation,
     replica::LeaderRequest,
     room::{RoomInfo, RoomRefusal},
     time::Micros,
@@ -129,6 +130,11 @@ impl Players {
         }
         if !link.serves(io.now, io.cluster.group(), io.cluster) {
             link.redirect(id, io);
+            return None;
+        }
+        let hosts = hello.resume.map(|resume| resume.token) == io.config.host_token;
+        if io.config.waits_for_host && self.joined == 0 && !hosts {
+            io.gateway.retry_hello(io.now, id, hello);
             return None;
         }
         let hello = io.gateway.admit_hello(io.now, id, hello)?;
@@ -738,6 +744,20 @@ impl Players {
         stats.counters.players_resumed += self.resumed;
         stats.counters.players_left += self.left;
     }
+}
+
+/// Returns the players whom an applied change kicks, and what each of them is told.
+pub(super) fn kicked_by(change: &Change) -> Vec<(PlayerId, Refusal)> {
+    let Change::Transaction { transaction, .. } = change else {
+        return Vec::new();
+    };
+    let kicked = transaction.steps.iter().filter_map(|step| match *step {
+        Mutation::Kick { player, reason } => {
+            Some((player, Refusal::Removed { reason, minutes: 0 }))
+        }
+        _ => None,
+    });
+    kicked.collect()
 }
 
 /// Returns the key with which a client claims to be the game server. [`Players::admit`] checks it.

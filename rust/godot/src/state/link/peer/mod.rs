@@ -3,23 +3,74 @@
 //! Only the host can become peer 1. It stays peer 1 if the role moves, because Godot cannot change
 //! its server. The current host therefore tells the others who peer 1 is.
 
+mod ids;
+mod lifetime;
+mod patience;
+
 use std::collections::{BTreeMap, VecDeque};
 
 use godot::{classes::multiplayer_peer::ConnectionStatus, obj::InstanceId};
-use synced_client::{OutgoingMessage, ReceivedMessage, limits::PEER_UNREAD_BYTES_MAX};
+use synced_client::{
+    OutgoingMessage, ReceivedMessage, event::EndReason, limits::PEER_UNREAD_BYTES_MAX,
+};
 use synced_protocol::{
     control,
     id::PlayerId,
+    link::{CloseCode, CloseReason},
+    message::Refusal,
     messaging::{Channel, Delivery, Recipients, Service},
+    mutation::Mutation,
     services::PeerControl,
+    short_text::Reason,
+    time::Micros,
 };
+use synced_transport::clock;
 
+use self::{ids::PeerIds, patience::Patience};
 use super::{connection::SessionConnection, roster::SessionRoster};
 use crate::engine::game_server;
 
 const SERVER_ID: i32 = 1;
-/// The peer id of player 1 as a guest. No player has this id.
-const STAND_IN_ID: i32 = PlayerId::VISITOR.0.cast_signed();
+/// For how many polls a guest that has just connected sees no packets, as with ENet's handshake.
+/// Games change the scene in `connected_to_server`, and the first packets need that scene.
+const QUIET_POLLS: u8 = 2;
+/// How long a kicked guest has to receive its last packets and leave, before it is removed.
+const KICK_GRACE: Micros = Micros::from_secs(1);
+
+/// The role that the game has asked for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Wish {
+    /// Peer 1 if this player is the host and there is none yet.
+    #[default]
+    Either,
+    Server,
+    Guest,
+}
+
+/// What the peer does about the end of a session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PeerEnding {
+    /// The session had no peer.
+    Ignored,
+    /// The game learns of it through Godot's signals.
+    Reported,
+    /// The peer starts the session again.
+    Retried,
+}
+
+/// How the open peer relates to the running session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+enum Tie {
+    /// The peer is closed, or its session has ended.
+    #[default]
+    Loose,
+    /// The peer starts its session once the previous one has ended.
+    Waiting,
+    /// The peer has started the session, which ends with it.
+    Owner,
+    /// A script starts the session, which outlasts peer 1.
+    Borrower,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Role {
@@ -43,9 +94,13 @@ enum Stage {
 #[derive(Debug)]
 struct Link {
     number: u8,
+    /// The peer id at the other end.
+    id: i32,
     stage: Stage,
     /// The link is removed once Godot has taken its packets.
     has_ended: bool,
+    /// Whether the game at the other end has left the session or restarted.
+    has_departed: bool,
 }
 
 /// The state behind `SyncedMultiplayerPeer`. It outlasts a session, to report the session's end.
@@ -54,6 +109,20 @@ pub(crate) struct PeerState {
     /// The peer that is open. Earlier ones are disconnected.
     object: Option<InstanceId>,
     role: Role,
+    wish: Wish,
+    tie: Tie,
+    /// This game's peer id unless it is peer 1.
+    guest_id: i32,
+    ids: PeerIds,
+    patience: Patience,
+    /// Whether the open peer has been polled.
+    is_used: bool,
+    /// Whether any peer has been polled in this session.
+    was_session_used: bool,
+    /// Why the peer has left the session, unless the game has asked for that.
+    fault: Option<EndReason>,
+    /// When each kicked guest is removed by the server.
+    kicks: BTreeMap<PlayerId, Micros>,
     /// The player who is peer 1. It is tracked even while this game has no peer.
     server: Option<PlayerId>,
     /// Whom each player has named as peer 1. A claim counts once its sender is the host, which it
@@ -61,12 +130,14 @@ pub(crate) struct PeerState {
     claims: BTreeMap<PlayerId, PlayerId>,
     /// The peer 1 that this game has named as the host.
     announced: Option<PlayerId>,
-    /// The numbers of the links that guests wait for.
-    hellos: BTreeMap<PlayerId, u8>,
+    /// The numbers of the links that guests wait for, and their peer ids.
+    hellos: BTreeMap<PlayerId, (u8, i32)>,
     links: BTreeMap<PlayerId, Link>,
     last_number: u8,
     packets: VecDeque<ReceivedMessage>,
     unread_bytes: usize,
+    /// How many of the [`QUIET_POLLS`] are left.
+    quiet_polls: u8,
 }
 
 /// [`PeerState`] with the parts of the session that it uses.
@@ -108,10 +179,17 @@ impl<'a> Peer<'a> {
             || game_server::has_started()
             // A guest of a hosting game gets the role only just before the session ends.
             || (is_host && self.state.server.is_none() && !self.roster.is_hosted());
-        if self.state.role == Role::Undecided && may_serve {
+        let is_undecided = self.state.role == Role::Undecided && self.is_tied();
+        if is_undecided && may_serve && self.state.wish != Wish::Guest {
             self.state.role = Role::Server;
-            self.connection.set_keeps_host_role(true);
         }
+        // Peer 1 cannot be handed over. A guest who came first makes way for it.
+        let wants_host_role = match (self.state.role, self.state.wish) {
+            (Role::Server, _) | (Role::Undecided, Wish::Server) => Some(true),
+            (Role::Undecided, Wish::Guest) => Some(false),
+            _ => None,
+        };
+        self.connection.set_wants_host_role(wants_host_role);
         if self.state.role == Role::Server && self.connection.is_joined_explicitly() {
             self.state.server = Some(me);
         }
@@ -121,54 +199,9 @@ impl<'a> Peer<'a> {
         }
     }
 
-    /// The peer that a game may assign. One that is about to report a disconnection does not count.
-    pub(crate) fn usable_object(&self) -> Option<InstanceId> {
-        let is_over =
-            self.state.role == Role::Guest && self.state.links.values().all(|link| link.has_ended);
-        self.state.object.filter(|_| !is_over)
-    }
-
-    pub(crate) fn is_open(&self, object: InstanceId) -> bool {
-        self.state.object == Some(object)
-    }
-
-    pub(crate) fn open(&mut self, object: InstanceId) {
-        self.close();
-        self.state.object = Some(object);
-        self.state.role = Role::Undecided;
-        self.update();
-    }
-
-    pub(crate) fn close(&mut self) {
-        self.end_links();
-        if self.state.role == Role::Server {
-            self.send_control(Recipients::Others, PeerControl::Closed);
-            self.connection.set_keeps_host_role(false);
-            self.state.server = None;
-            self.state.announced = None;
-            self.state.hellos.clear();
-        }
-        self.state.object = None;
-        self.state.role = Role::Closed;
-        self.state.links.clear();
-        self.state.packets.clear();
-        self.state.unread_bytes = 0;
-    }
-
-    /// Games close an ENet peer by dropping it.
-    pub(crate) fn close_if_freed(&mut self) {
-        if self.state.object.is_some_and(|id| !id.lookup_validity()) {
-            self.close();
-        }
-    }
-
-    pub(in crate::state) fn end_session(&mut self) {
-        self.lose_server();
-        if self.state.role == Role::Undecided {
-            self.close();
-        }
-        self.state.claims.clear();
-        self.state.hellos.clear();
+    /// Whether the running session is that of the open peer.
+    fn is_tied(&self) -> bool {
+        matches!(self.state.tie, Tie::Owner | Tie::Borrower)
     }
 
     /// Tells a player who has joined or returned who peer 1 is, if this game is the host.
@@ -180,9 +213,12 @@ impl<'a> Peer<'a> {
     pub(crate) fn forget(&mut self, player: PlayerId) {
         self.state.claims.remove(&player);
         self.state.hellos.remove(&player);
+        self.state.kicks.remove(&player);
+        self.state.ids.retire(player);
         // A restarted game must not get a `Bye`, which could name its first link.
         if let Some(link) = self.state.links.get_mut(&player) {
             link.has_ended = true;
+            link.has_departed = true;
         }
         if self.state.server == Some(player) && player != self.connection.me() {
             self.lose_server();
@@ -199,29 +235,34 @@ impl<'a> Peer<'a> {
         }
     }
 
-    /// This game's peer id, or 0 before the session has joined.
     pub(crate) fn unique_id(&self) -> i32 {
-        match self.state.role {
-            Role::Server => SERVER_ID,
-            Role::Undecided if self.connection.is_offline() => SERVER_ID,
-            _ => guest_id(self.connection.me()),
+        let is_alone = self.state.tie == Tie::Borrower
+            && self.connection.is_offline()
+            && self.connection.fault().is_empty();
+        if is_alone || self.state.role == Role::Server || self.state.wish == Wish::Server {
+            SERVER_ID
+        } else {
+            self.state.guest_id
         }
     }
 
-    pub(crate) fn peer_id(&self, player: PlayerId) -> i32 {
-        if self.state.server == Some(player) {
-            SERVER_ID
-        } else {
-            guest_id(player)
+    /// Whether this game is peer 1 of a session that it has joined.
+    pub(crate) fn is_serving(&self) -> bool {
+        self.state.role == Role::Server && self.state.server.is_some()
+    }
+
+    pub(crate) fn peer_id(&self, player: PlayerId) -> Option<i32> {
+        if self.is_tied() && self.connection.is_mine(player) {
+            return Some(self.unique_id());
         }
+        self.state.ids.peer(player)
     }
 
     pub(crate) fn player_id(&self, peer: i32) -> Option<PlayerId> {
-        match peer {
-            SERVER_ID => self.state.server,
-            STAND_IN_ID => Some(PlayerId(1)),
-            _ => u32::try_from(peer).ok().map(PlayerId),
+        if self.is_tied() && peer == self.unique_id() {
+            return Some(self.connection.me());
         }
+        self.state.ids.player(peer)
     }
 
     /// Handles a message of [`Service::Peer`]. A packet counts only on a link, so guests cannot
@@ -249,6 +290,10 @@ impl<'a> Peer<'a> {
 
     fn receive_control(&mut self, from: PlayerId, control: PeerControl) {
         let is_present = self.roster.players().contains_key(&from);
+        let link = self.state.links.get(&from);
+        let guest_link = link
+            .filter(|link| self.state.role == Role::Guest && !link.has_ended)
+            .map(|link| link.number);
         match control {
             PeerControl::Server(server) if is_present => {
                 self.state.claims.insert(from, server);
@@ -260,12 +305,21 @@ impl<'a> Peer<'a> {
                     self.lose_server();
                 }
             }
-            PeerControl::Hello(number) if is_present && number != PeerControl::MARK => {
-                self.state.hellos.insert(from, number);
+            PeerControl::Hello(number, id) if is_present && number != PeerControl::MARK => {
+                self.state.hellos.insert(from, (number, id.cast_signed()));
+            }
+            PeerControl::Guest(player, id) if guest_link.is_some() => {
+                self.state.ids.add(player, id.cast_signed());
+            }
+            PeerControl::Kick(number) if guest_link == Some(number) => {
+                self.end_link(from);
+                let (reason, minutes) = (Reason::new(""), 0);
+                self.state.fault = Some(EndReason::Refused(Refusal::Removed { reason, minutes }));
+                self.leave();
             }
             PeerControl::Welcome(number) => _ = self.confirm(from, number),
             PeerControl::Bye(number) => {
-                if self.state.hellos.get(&from) == Some(&number) {
+                if self.state.hellos.get(&from).map(|hello| hello.0) == Some(number) {
                     self.state.hellos.remove(&from);
                 }
                 let link = self.state.links.get_mut(&from);
@@ -273,7 +327,10 @@ impl<'a> Peer<'a> {
                     link.has_ended = true;
                 }
             }
-            PeerControl::Server(_) | PeerControl::Hello(_) => {}
+            PeerControl::Server(_)
+            | PeerControl::Hello(..)
+            | PeerControl::Guest(..)
+            | PeerControl::Kick(_) => {}
         }
     }
 
@@ -297,58 +354,118 @@ impl<'a> Peer<'a> {
                 && link.stage == Stage::Open
                 && packets.iter().all(|packet| packet.from != **player)
         })?;
-        self.state.links.remove(&player);
-        Some(self.remote_id(player))
+        self.state.links.remove(&player).map(|link| link.id)
     }
 
     /// Opens and answers links. This waits for a poll, because a game may assign its peer late.
     pub(crate) fn connect(&mut self, is_refusing: bool) {
+        self.state.quiet_polls = self.state.quiet_polls.saturating_sub(1);
         let has_failed = |link: &Link| link.has_ended && link.stage == Stage::Connecting;
+        let is_joined = self.is_tied() && self.connection.is_joined_explicitly();
         match (self.state.role, self.state.server) {
-            (Role::Guest, _) if self.state.links.values().all(has_failed) => self.close(),
-            (Role::Undecided, Some(server)) if self.connection.is_joined_explicitly() => {
+            (Role::Guest, server) if self.state.links.values().all(has_failed) => {
+                self.fail(match server {
+                    None => CloseReason::ByPeer(CloseCode::HostLeft),
+                    Some(_) => CloseReason::Broken("the link to peer 1 has ended".to_owned()),
+                });
+            }
+            (Role::Undecided, Some(_)) if is_joined && self.state.wish == Wish::Server => {
+                let fault = "another player is peer 1 of this room. Choose another name";
+                self.fail(CloseReason::Broken(fault.to_owned()));
+            }
+            (Role::Undecided, Some(server)) if is_joined => {
                 let number = self.state.last_number % u8::MAX + 1;
                 self.state.last_number = number;
                 self.state.role = Role::Guest;
-                self.add_link(server, number, Stage::Connecting);
-                self.send_control(Recipients::One(server), PeerControl::Hello(number));
+                self.state.ids.add(server, SERVER_ID);
+                self.add_link(server, number, SERVER_ID, Stage::Connecting);
+                let hello = PeerControl::Hello(number, self.state.guest_id.cast_unsigned());
+                self.send_control(Recipients::One(server), hello);
             }
             (Role::Server, _) => {
-                for (guest, number) in std::mem::take(&mut self.state.hellos) {
-                    if self.state.links.contains_key(&guest) {
-                        // Godot must first see the end of the guest's previous link.
-                        self.end_link(guest);
-                        self.state.hellos.insert(guest, number);
-                        continue;
-                    }
-                    // ENet also completes the handshake before it refuses a guest.
-                    self.send_control(Recipients::One(guest), PeerControl::Welcome(number));
-                    if is_refusing {
-                        self.send_control(Recipients::One(guest), PeerControl::Bye(number));
-                    } else {
-                        self.add_link(guest, number, Stage::Accepted);
-                    }
+                for (guest, (number, id)) in std::mem::take(&mut self.state.hellos) {
+                    self.answer(guest, number, id, is_refusing);
                 }
             }
             _ => {}
         }
+        self.limit_wait();
+    }
+
+    fn answer(&mut self, guest: PlayerId, number: u8, id: i32, is_refusing: bool) {
+        if self.state.links.contains_key(&guest) {
+            // Godot must first see the end of the guest's previous link.
+            self.end_link(guest);
+            self.state.hellos.insert(guest, (number, id));
+            return;
+        }
+        let is_kicked = self.state.kicks.contains_key(&guest);
+        if is_kicked || id <= SERVER_ID || !self.state.ids.add(guest, id) {
+            return self.kick(guest, number, KICK_GRACE);
+        }
+        // ENet also completes the handshake before it refuses a guest.
+        self.send_control(Recipients::One(guest), PeerControl::Welcome(number));
+        if is_refusing {
+            return self.kick(guest, number, KICK_GRACE);
+        }
+        let links = self.state.links.iter();
+        let others: Vec<_> = links.map(|(player, link)| (*player, link.id)).collect();
+        for (other, other_id) in others {
+            for (to, player, id) in [(guest, other, other_id), (other, guest, id)] {
+                let named = PeerControl::Guest(player, id.cast_unsigned());
+                self.send_control(Recipients::One(to), named);
+            }
+        }
+        self.add_link(guest, number, id, Stage::Accepted);
+    }
+
+    /// Tells a guest to leave. A removal at once would overtake the packets that say why.
+    fn kick(&mut self, guest: PlayerId, number: u8, grace: Micros) {
+        self.send_control(Recipients::One(guest), PeerControl::Kick(number));
+        self.state
+            .kicks
+            .entry(guest)
+            .or_insert(clock::now() + grace);
+    }
+
+    /// Returns the removal of a kicked guest who has not left in time.
+    pub(crate) fn next_removal(&mut self) -> Option<Mutation> {
+        let mut overdue = self.state.kicks.extract_if(.., |_, at| *at <= clock::now());
+        let (player, reason) = (overdue.next()?.0, Reason::new(""));
+        Some(Mutation::Kick { player, reason })
     }
 
     /// Returns the argument of a `peer_connected` that is due.
     pub(crate) fn next_connected(&mut self) -> Option<i32> {
-        let mut links = self.state.links.iter_mut();
-        let (&player, link) = links.find(|(_, link)| link.stage == Stage::Accepted)?;
+        let mut links = self.state.links.values_mut();
+        let link = links.find(|link| link.stage == Stage::Accepted)?;
         link.stage = Stage::Open;
-        Some(self.remote_id(player))
+        if link.id == SERVER_ID {
+            self.state.quiet_polls = QUIET_POLLS;
+        }
+        Some(link.id)
     }
 
-    /// Ends a link and drops its unread packets. With `is_silent`, no signal follows. Returns
-    /// whether the link existed.
+    /// Ends a link and drops its unread packets. The guest leaves the session. With `is_silent`,
+    /// no signal follows. Returns whether the link existed.
     pub(crate) fn disconnect(&mut self, peer: i32, is_silent: bool) -> bool {
         let Some(player) = self.linked_player(peer) else {
             return false;
         };
-        self.end_link(player);
+        if self.state.role == Role::Guest {
+            self.end_link(player);
+            self.leave();
+        } else if let Some(link) = self.state.links.get_mut(&player)
+            && !link.has_departed
+        {
+            link.has_ended = true;
+            let number = link.number;
+            self.kick(
+                player,
+                number,
+                if is_silent { Micros::ZERO } else { KICK_GRACE },
+            );
+        }
         self.state.packets.retain(|packet| packet.from != player);
         self.state.unread_bytes = self.state.packets.iter().map(cost).sum();
         if is_silent && self.state.role == Role::Guest {
@@ -391,14 +508,17 @@ impl<'a> Peer<'a> {
     }
 
     pub(crate) fn packet_count(&self) -> usize {
-        self.state.packets.len()
+        match self.state.quiet_polls {
+            0 => self.state.packets.len(),
+            _ => 0,
+        }
     }
 
     /// The sender's peer id, the channel and the delivery of the next packet.
     pub(crate) fn next_packet(&self) -> Option<(i32, u8, Delivery)> {
         let packet = self.state.packets.front()?;
         Some((
-            self.remote_id(packet.from),
+            self.state.links.get(&packet.from)?.id,
             packet.channel.number,
             packet.delivery,
         ))
@@ -428,41 +548,28 @@ impl<'a> Peer<'a> {
 
     fn lose_server(&mut self) {
         if self.state.role == Role::Server {
-            self.close();
+            let fault = "another player has become peer 1";
+            self.fail(CloseReason::Broken(fault.to_owned()));
         }
         self.end_links();
         self.state.server = None;
         self.state.announced = None;
     }
 
-    fn add_link(&mut self, player: PlayerId, number: u8, stage: Stage) {
-        let has_ended = false;
-        self.state.links.insert(
-            player,
-            Link {
-                number,
-                stage,
-                has_ended,
-            },
-        );
-    }
-
-    /// The peer id at the other end of a link.
-    fn remote_id(&self, player: PlayerId) -> i32 {
-        match self.state.role {
-            Role::Guest => SERVER_ID,
-            _ => guest_id(player),
-        }
+    fn add_link(&mut self, player: PlayerId, number: u8, id: i32, stage: Stage) {
+        let link = Link {
+            number,
+            id,
+            stage,
+            has_ended: false,
+            has_departed: false,
+        };
+        self.state.links.insert(player, link);
     }
 
     fn linked_player(&self, peer: i32) -> Option<PlayerId> {
-        let player = match self.state.role {
-            Role::Guest => self.state.links.keys().next().copied(),
-            _ => self.player_id(peer),
-        };
-        player.filter(|player| {
-            self.state.links.contains_key(player) && self.remote_id(*player) == peer
-        })
+        let player = self.state.ids.player(peer)?;
+        (self.state.links.get(&player)?.id == peer).then_some(player)
     }
 
     fn announce(&mut self, to: Recipients) {
@@ -479,13 +586,6 @@ impl<'a> Peer<'a> {
             delivery: Delivery::Reliable,
             bytes: control.to_bytes(),
         });
-    }
-}
-
-const fn guest_id(player: PlayerId) -> i32 {
-    match player.0.cast_signed() {
-        SERVER_ID => STAND_IN_ID,
-        id => id,
     }
 }
 
