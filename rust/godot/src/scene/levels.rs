@@ -5,9 +5,9 @@ use std::{cmp::Reverse, collections::BTreeSet};
 
 use godot::prelude::*;
 use synced_protocol::{
-    id::NodeId,
+    id::{NodeId, PlayerId},
     mutation::{Mutation, Spawn},
-    whereabouts::{MAX_OPEN_SCENES, SceneKey},
+    whereabouts::{Destination, LevelText, MAX_OPEN_SCENES, SceneKey},
 };
 use synced_transport::clock;
 
@@ -23,11 +23,57 @@ pub(crate) fn enter(state: &mut SessionState, node: &Gd<Node>) -> String {
 
 /// Ends the state of reloaded scenes, before their new nodes can be bound to it.
 pub(crate) fn restart_reloaded(state: &mut SessionState) {
-    for path in state.roots.take_reloaded() {
+    let mut reloaded = state.roots.take_reloaded();
+    if let Some((path, old)) = state.levels.reopening()
+        && state
+            .roots
+            .named(path)
+            .is_some_and(|it| it.instance_id() != old)
+    {
+        let path = path.to_owned();
+        let nodes = nodes_at(state, &path).into_iter();
+        let leftovers = nodes.filter(|id| !id.is_derived()).collect();
+        if !reloaded.contains(&path) {
+            reloaded.push(path.clone());
+        }
+        state.levels.reopened(path, leftovers, clock::now());
+    }
+    for path in reloaded {
         // A scene that the session reopens has been reset already.
         if may_end(state) && !state.is_scene_reopened() {
             end(state, &path);
         }
+    }
+}
+
+/// Sends all players to a level. That restarts it if this host is in it.
+pub(crate) fn send_all_to(state: &mut SessionState, file: LevelText) {
+    let number = state.levels.destination().number.wrapping_add(1);
+    state.levels.head_for(&Destination { number, file }, false);
+    if let Some(level) = state.roots.level()
+        && level.get_scene_file_path() == file.as_str()
+        && may_end(state)
+    {
+        let (path, old) = (state.roots.name_of(&level), level.instance_id());
+        state.levels.begin_restart(path, old, clock::now());
+    }
+    report(state);
+}
+
+/// Ends the scenes that guests owned when their level restarted, which the host of a room may do
+/// only after their release.
+pub(crate) fn finish_restart(state: &mut SessionState) {
+    state.levels.expire_restart(clock::now());
+    let is_released = |id: &NodeId| {
+        let node = state.replicated.get(*id);
+        node.is_some_and(|it| it.owner() == PlayerId::SERVER)
+    };
+    if let Some((path, released)) = state.levels.take_leftovers(is_released)
+        && may_end(state)
+    {
+        let mut nodes = nodes_at(state, &path);
+        nodes.retain(|id| released.contains(id));
+        end_nodes(state, nodes);
     }
 }
 
@@ -104,7 +150,10 @@ fn is_saved(state: &SessionState) -> bool {
 
 /// Proposes the end of the nodes at and below a path.
 fn end(state: &mut SessionState, path: &str) {
-    let mut nodes = nodes_at(state, path);
+    end_nodes(state, nodes_at(state, path));
+}
+
+fn end_nodes(state: &mut SessionState, mut nodes: Vec<NodeId>) {
     let myself = state.myself();
     nodes.retain(|&id| {
         // The node was carried into the scene, and has outlived it.

@@ -175,6 +175,37 @@ SyncedSession.level_loader = func(path: String): world.add_child(load(path).inst
 }
 
 #[test]
+fn a_restart_behind_a_loading_screen_keeps_only_the_spawns_of_the_new_round() -> Outcome {
+    let options = game_server().set("host_rights", true);
+    let session = GameSession::begin_with("levels-restart", &options)?;
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    for (player, pause) in [(&mut ann, 0.7), (&mut ben, 0.0)] {
+        enter_room(&session, player)?;
+        player.run(&format!(
+            r#"var loader := GDScript.new()
+loader.source_code = "\n\t".join(["extends Node\nvar rounds := 0\nfunc open(path):",
+"for old in get_children(): old.free()", "await get_tree().create_timer({pause}).timeout",
+"add_child(load(path).instantiate()); rounds += 1",
+"$Level/SyncedSpawner.spawn('res://things/thing.tscn', {{label = str(rounds)}})"])
+loader.reload()
+var stage: Node = loader.new(); stage.name = "Stage"; world.add_child(stage)
+SyncedSession.level_loader = Callable(stage, "open")"#
+        ))?;
+    }
+    for round in ["1", "2"] {
+        ann.run(&format!("SyncedSession.change_level({CAVE})"))?;
+        for player in [&mut ann, &mut ben] {
+            player.until(&format!(
+                "world.has_node(\"Stage/Level\") and world.get_node(\"Stage/Level\")\
+                 .get_children().slice(2).map(func(it): return it.label) == {:?}",
+                [round; 2]
+            ))?;
+        }
+    }
+    session.end([ben, ann])
+}
+
+#[test]
 fn a_viewport_needs_no_setting_and_other_paths_are_reported() -> Outcome {
     let session = GameSession::begin_hosted("levels-paths")?;
     let mut both = session.join_all(["ann", "ben"], "nothing")?;

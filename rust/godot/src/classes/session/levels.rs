@@ -3,7 +3,7 @@
 use godot::{classes::ResourceLoader, global::Error, prelude::*};
 use synced_protocol::{
     id::PlayerId,
-    whereabouts::{Destination, LevelText, MAX_LEVEL_BYTES},
+    whereabouts::{LevelText, MAX_LEVEL_BYTES},
 };
 
 use super::SyncedSession;
@@ -46,11 +46,7 @@ impl SyncedSession {
             return Error::ERR_UNAUTHORIZED;
         }
         written::flush(&session, None);
-        session.with(|state| {
-            let number = state.levels.destination().number.wrapping_add(1);
-            state.levels.head_for(&Destination { number, file }, false);
-            levels::report(state);
-        });
+        session.with(|state| levels::send_all_to(state, file));
         Error::OK
     }
 

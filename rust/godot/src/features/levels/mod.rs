@@ -23,6 +23,7 @@ impl LevelPass {
             }
             if state.connection.is_joined() {
                 levels::follow_host(state, false);
+                levels::finish_restart(state);
                 levels::report(state);
                 levels::end_deserted(state);
             }

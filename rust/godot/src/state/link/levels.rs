@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use godot::obj::InstanceId;
 use synced_protocol::{
+    id::NodeId,
     time::Micros,
     whereabouts::{Destination, SceneKey, Whereabouts},
 };
@@ -11,8 +13,26 @@ use synced_protocol::{
 const RETRY_AFTER: Micros = Micros::from_secs(1);
 /// The time for which players may still be building their levels, before paths are compared.
 const COMPARE_AFTER: Micros = Micros::from_secs(3);
+/// How long a restart waits for the host to reopen the level, and then for the guests to close it.
+const RESTART_PATIENCE: Micros = Micros::from_secs(15);
 /// The number of scenes that are remembered as visited, and as left.
 const SCENES_MAX: usize = 1_024;
+
+/// A restart that this host has ordered.
+#[derive(Debug)]
+struct Restart {
+    path: String,
+    stage: RestartStage,
+    until: Micros,
+}
+
+#[derive(Debug)]
+enum RestartStage {
+    /// This instance of the level has yet to be replaced.
+    Reopening(InstanceId),
+    /// These spawned scenes can be ended only once their owners have released them.
+    Clearing(BTreeSet<NodeId>),
+}
 
 /// What this player has reported and has yet to do about levels, in one session.
 #[derive(Debug, Default)]
@@ -22,6 +42,10 @@ pub(crate) struct LevelState {
     retry_at: Micros,
     compare_at: Option<Micros>,
     destination: Destination,
+    /// The destination that the others are told. It lags while the host reopens its level, whose
+    /// end would remove what a faster guest has spawned in the new round.
+    announced: Destination,
+    restart: Option<Restart>,
     /// The file of a destination that has yet to be loaded.
     order: Option<String>,
     /// The paths of the scenes that this player has reported.
@@ -42,7 +66,10 @@ impl LevelState {
 
     /// Returns the report to send, unless the session already has it.
     pub(crate) fn report(&mut self, mut own: Whereabouts) -> Option<Box<Whereabouts>> {
-        own.destination = self.destination;
+        if self.reopening().is_none() {
+            self.announced = self.destination;
+        }
+        own.destination = self.announced;
         self.is_reported = true;
         let is_new = self.reported.as_deref() != Some(&own);
         is_new.then(|| self.reported.insert(Box::new(own)).clone())
@@ -60,8 +87,49 @@ impl LevelState {
     /// Adopts a destination, and has it loaded unless this player `has_arrived`.
     pub(crate) fn head_for(&mut self, destination: &Destination, has_arrived: bool) {
         self.destination = *destination;
+        self.restart = None;
         self.order = (!has_arrived).then(|| destination.file.to_string());
         self.outdate_report();
+    }
+
+    /// Makes the next instance of the level at `path` a restart, even after a loading screen.
+    pub(crate) fn begin_restart(&mut self, path: String, old: InstanceId, now: Micros) {
+        let (stage, until) = (RestartStage::Reopening(old), now + RESTART_PATIENCE);
+        self.restart = Some(Restart { path, stage, until });
+    }
+
+    /// The path and the old instance of the level that this host is about to restart.
+    pub(crate) fn reopening(&self) -> Option<(&str, InstanceId)> {
+        let restart = self.restart.as_ref()?;
+        match restart.stage {
+            RestartStage::Reopening(old) => Some((&restart.path, old)),
+            RestartStage::Clearing(_) => None,
+        }
+    }
+
+    pub(crate) fn reopened(&mut self, path: String, leftovers: BTreeSet<NodeId>, now: Micros) {
+        let (stage, until) = (RestartStage::Clearing(leftovers), now + RESTART_PATIENCE);
+        self.restart = Some(Restart { path, stage, until });
+        self.outdate_report();
+    }
+
+    /// Takes the released scenes of the previous round, with the path of their level.
+    pub(crate) fn take_leftovers(
+        &mut self,
+        is_released: impl FnMut(&NodeId) -> bool,
+    ) -> Option<(String, BTreeSet<NodeId>)> {
+        let restart = self.restart.as_mut()?;
+        let RestartStage::Clearing(leftovers) = &mut restart.stage else {
+            return None;
+        };
+        let released: BTreeSet<_> = leftovers.extract_if(.., is_released).collect();
+        (!released.is_empty()).then(|| (restart.path.clone(), released))
+    }
+
+    pub(crate) fn expire_restart(&mut self, now: Micros) {
+        if self.restart.take_if(|it| it.until <= now).is_some() {
+            self.outdate_report();
+        }
     }
 
     pub(crate) const fn take_order(&mut self) -> Option<String> {
