@@ -6,6 +6,8 @@ TESTED=(--workspace --locked)
 
 END_TO_END='(package(synced-e2e) or package(synced-harness) or binary_id(synced-bench::program))'
 XR_TOOLS='binary_id(synced-e2e::xr_tools)'
+# These take minutes, and run with the other slow #[ignore] tests.
+XR_TOOLS_TOURS="($XR_TOOLS and test(/^demo::three_players/))"
 # These #[ignore] tests are helpers that other tests start as child processes.
 CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::log_is_full)
   or test(=full_disk::snapshot_has_no_space))'
@@ -106,6 +108,8 @@ suites_find_end_to_end() {
   local godot='binary_id(synced-e2e::godot)' hands='binary_id(synced-e2e::hands)'
   suites_need "Godot XR Tools (set GODOT_XR_TOOLS to its addons/godot-xr-tools)" "$XR_TOOLS" \
     available test -n "${GODOT_XR_TOOLS:-}"
+  suites_need "the demo of Godot XR Tools (GODOT_XR_TOOLS must be in a checkout of its repository)" \
+    "$XR_TOOLS and test(/^demo::/)" available test -f "${GODOT_XR_TOOLS:-}/../../demo_staging.tscn"
   suites_need "a display and an OpenXR runtime (scripts/setup display)" \
     "binary_id(synced-e2e::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^first_guide::/))" \
     scripts/setup display
@@ -131,7 +135,7 @@ suites_find_end_to_end() {
 suites_run_end_to_end() {
   suites_find_end_to_end
   suites_run "$END_TO_END and not ($MEASUREMENTS) and not ($LONG)" "${PARALLEL[@]}"
-  if [ -n "${GODOT_XR_TOOLS:-}" ]; then suites_run "$XR_TOOLS" --run-ignored only; fi
+  if [ -n "${GODOT_XR_TOOLS:-}" ]; then suites_run "$XR_TOOLS and not $XR_TOOLS_TOURS" --run-ignored only; fi
 }
 
 # suites_run_measurements FILTERSET
@@ -160,8 +164,8 @@ suites_measure() {
   skip_unavailable "The measurement is inconclusive, because $reason:" "$1 $2"
 }
 
-# The #[ignore] tests, except child processes and tests with a prerequisite.
-SLOW="not ($CHILDREN) and not $XR_TOOLS"
+# The #[ignore] tests, except child processes and the short tests of XR Tools.
+SLOW="not ($CHILDREN) and (not $XR_TOOLS or $XR_TOOLS_TOURS)"
 
 suites_skip_slow() {
   local list tests

@@ -1,53 +1,131 @@
 extends Node3D
 ## Replicates a player's hand as that player sees it. Other players render it with the same scene.
 
-## The hand_offset_mode in which XR Tools does not move the mesh.
-const OFFSET_DISABLED := 4
+const Model := preload("hand_model.gd")
+## The range of [member XRServer.world_scale].
+const SIZE_MIN := 0.01
+const SIZE_MAX := 1000.0
+## Takes the place of a path for a material that a script has created.
+const UNSAVED := "unsaved"
+## How long the scenes may differ without a warning, in seconds. They do while a level changes.
+const UNLISTED_TIME_MAX := 2.0
 
 @export var tracker := &""
 
 ## The path of the hand's scene, or an empty string if the hand is not a separate scene. It comes
 ## from another player, so it is only compared with the paths of this game's hands.
-var scene := ""
-
+var scene := "":
+	set(value):
+		scene = value
+		_is_scene_due = true
 ## The transform of the scene's mesh, relative to the hand.
 var offset := Transform3D.IDENTITY:
 	set(value):
 		offset = value
-		_place_mesh()
+		_place_model()
+## The hand's scale, which follows its player's world scale.
+var size := 1.0:
+	set(value):
+		size = value
+		_place_model()
+## The path of the open hand's animation.
+var open_pose := "":
+	set(value):
+		open_pose = value
+		_is_pose_due = true
+## The path of the closed hand's animation.
+var closed_pose := "":
+	set(value):
+		closed_pose = value
+		_is_pose_due = true
+## The path of the material override, or an empty string if there is none.
+var material := "":
+	set(value):
+		material = value
+		_is_material_due = true
+## The albedo color of the material override.
+var color := Color.WHITE:
+	set(value):
+		color = value
+		_is_material_due = true
 
 static var _has_warned := false
 
-var _hand: Node3D
-## The value of [member scene] for which a hand was last chosen.
-var _drawn := ""
+var _model: Model
+var _model_path := ""
+## The instance id of this player's own hand in the last frame. Each level can have others.
+var _own_id := 0
+## Whether the hand's player is in this player's level.
+var _is_here := true
+var _unlisted_time := 0.0
+var _is_scene_due := false
+var _is_pose_due := false
+var _is_material_due := false
 
 @onready var _synced: SyncedNode = $SyncedNode
 
 
-func _process(_delta: float) -> void:
+func _process(delta: float) -> void:
 	# A modified game can spawn its hands below any node.
 	var tools := get_parent().get_parent() as SyncedXRTools
 	if tools == null:
 		return
-	if _synced.is_owner():
-		_look_at_own_hand(tools)
-		return
-	if scene != _drawn:
-		_draw_hand(tools)
-	if _hand != null:
-		var controls := _synced.get_controls()
-		_hand.call(&"force_grip_trigger", controls.get("grip", 0.0), controls.get("trigger", 0.0))
+	var own := _get_own_hand(tools)
+	var own_id := own.get_instance_id() if own != null else 0
+	var is_replaced := own_id != _own_id
+	_own_id = own_id
+	if not _synced.is_owner():
+		_is_scene_due = _is_scene_due or is_replaced
+		var is_here := SyncedSession.is_in_same_level(_synced.get_owner_id())
+		if is_here != _is_here:
+			_is_here = is_here
+			get_parent().set(&"visible", is_here)
+		if is_here:
+			_show_remote(tools, own, delta)
+	elif _synced.is_ownership_accepted():
+		if own != null:
+			_describe(own)
+		elif is_replaced:
+			scene = ""
 
 
-func _look_at_own_hand(tools: SyncedXRTools) -> void:
-	var hand := _get_own_hand(tools)
-	if hand == null or not _synced.is_ownership_accepted():
-		return
+func _describe(hand: Node3D) -> void:
 	scene = hand.scene_file_path
 	var mesh := hand.get_child(0) as Node3D
 	if mesh != null and not mesh.transform.is_equal_approx(offset):
 		offset = mesh.transform
+	size = snappedf(hand.global_basis.y.length() / global_basis.y.length(), 0.001)
+	var overrides: Variant = hand.get(&"_pose_overrides")
+	var pose: Resource = overrides[0].settings if overrides else hand.get(&"default_pose")
+	if pose != null:
+		open_pose = _get_path_of(pose.get(&"open_pose"))
+		closed_pose = _get_path_of(pose.get(&"closed_pose"))
+	var override := _get_override(hand)
+	material = _get_path_of(override)
+	color = override.albedo_color if override is BaseMaterial3D else Color.WHITE
+
+
+func _show_remote(tools: SyncedXRTools, own: Node3D, delta: float) -> void:
+	if _model != null:
+		_model.root.visible = not scene.is_empty()
+	if scene.is_empty():
+		return
+	if _is_scene_due:
+		_is_scene_due = false
+		_is_pose_due = true
+		_is_material_due = true
+		_replace_model(_choose_local_path(tools, own))
+	_warn_if_unlisted(tools, delta)
+	if _model == null:
+		return
+	if _is_pose_due:
+		_is_pose_due = false
+		_model.show_pose(open_pose, closed_pose, own.get(&"default_pose") if own != null else null, tools.hand_resources)
+	if _is_material_due:
+		_is_material_due = false
+		_model.show_material(material, color.clamp(), _get_override(own), tools.hand_resources)
+	var controls := _synced.get_controls()
+	_model.root.call(&"force_grip_trigger", controls.get("grip", 0.0), controls.get("trigger", 0.0))
 
 
 ## Returns this player's hand on the same side, or null if it is not a scene that can be drawn.
@@ -60,37 +138,36 @@ func _get_own_hand(tools: SyncedXRTools) -> Node3D:
 
 ## Returns the listed path that [member scene] names, or else the path of this player's own hand.
 ## Returns an empty string if there is neither.
-func _choose_local_path(tools: SyncedXRTools) -> String:
+func _choose_local_path(tools: SyncedXRTools, own: Node3D) -> String:
 	for listed in tools.hand_scenes:
 		if ResourceUID.ensure_path(listed) == scene:
-			return listed
-	var own := _get_own_hand(tools)
-	var own_path := own.scene_file_path if own != null else ""
-	if own_path != scene and not _has_warned:
+			return ResourceUID.ensure_path(listed)
+	return own.scene_file_path if own != null else ""
+
+
+func _warn_if_unlisted(tools: SyncedXRTools, delta: float) -> void:
+	if scene == _model_path or _has_warned:
+		_unlisted_time = 0.0
+		return
+	# Players count as being together until both levels are known.
+	if SyncedSession.get_player_level(_synced.get_owner_id()) != SyncedSession.get_player_level():
+		return
+	_unlisted_time += delta
+	if (_model == null and not tools.hand_scenes.is_empty()) or _unlisted_time > UNLISTED_TIME_MAX:
 		_has_warned = true
 		push_warning("SyncedXRTools at %s: another player's hand is an unlisted scene, and is not loaded. Add every hand of your game to Hand Scenes." % tools.get_path())
-	return own_path
 
 
-## Shows a remote hand. The local player's hand is already in the scene.
-func _draw_hand(tools: SyncedXRTools) -> void:
-	var local_path := _choose_local_path(tools)
+func _replace_model(local_path: String) -> void:
 	# This player's own hands may enter the tree later.
-	if local_path.is_empty():
+	if local_path.is_empty() or local_path == _model_path:
 		return
-	_drawn = scene
-	if _hand != null:
-		_hand.queue_free()
-	_hand = _instantiate_hand(local_path)
-	if _hand == null:
-		return
-	_hand.set(&"hand_offset_mode", OFFSET_DISABLED)
-	add_child(_hand)
-	# A remote hand has no controller to follow in each physics step.
-	_hand.set_physics_process(false)
-	_hand.top_level = false
-	_hand.transform = Transform3D.IDENTITY
-	_place_mesh()
+	_model_path = local_path
+	if _model != null:
+		_model.root.queue_free()
+	var hand := _instantiate_hand(local_path)
+	_model = Model.new(hand, self) if hand != null else null
+	_place_model()
 
 
 ## Returns null if the scene is not a hand.
@@ -105,6 +182,17 @@ func _instantiate_hand(local_path: String) -> Node3D:
 	return null
 
 
-func _place_mesh() -> void:
-	if _hand != null:
-		(_hand.get_child(0) as Node3D).transform = offset
+func _place_model() -> void:
+	if _model != null:
+		_model.place(offset, clampf(size, SIZE_MIN, SIZE_MAX) if is_finite(size) else 1.0)
+
+
+static func _get_override(hand: Node3D) -> Material:
+	var mesh: Variant = hand.get(&"_hand_mesh") if hand != null else null
+	return mesh.material_override if is_instance_valid(mesh) else null
+
+
+static func _get_path_of(resource: Resource) -> String:
+	if resource == null:
+		return ""
+	return UNSAVED if resource.resource_path.is_empty() else resource.resource_path

@@ -38,6 +38,17 @@ const LOCAL_TOOLS: [&str; 8] = [
 const REVIEWED: &[(&str, &str)] = &[
     // The path is from `hand_scenes`, or from this player's own hand.
     ("xr_tools/hand.gd", "load(local_path)"),
+    // The path is from `hand_resources`, or from a folder of XR Tools.
+    ("xr_tools/hand_model.gd", "load(local_path)"),
+    // The script is a base of the node's own script, or none.
+    ("xr_tools/hand_model.gd", "root.set_script(base)"),
+    ("xr_tools/hand_model.gd", "node.set_script(null)"),
+    // The names are those of the node's own signals, and the constants in `POSITIONS`.
+    ("xr_tools/driven.gd", "Signal(local_name)"),
+    ("xr_tools/driven.gd", "_driven.get(_properties[index])"),
+    ("xr_tools/driven.gd", "_driven.set(_properties[index])"),
+    // The receiver is a method.
+    ("xr_tools/driven.gd", "emit.callv(_emitted.duplicate()"),
     // The names are literals in the setters of `SyncedAvatar`.
     ("avatar/body.gd", "voice.set(property)"),
     ("avatar/synced_avatar.gd", "voice.set(property)"),

@@ -50,6 +50,10 @@ func release_grip() -> void:
 	_tracker.set_input(&"grip", RELEASED)
 
 
+func push_stick(to: Vector2) -> void:
+	_tracker.set_input(&"primary", to)
+
+
 func _put(at: Vector3) -> void:
 	_pose.origin = at
 	_tracker.set_pose(&"grip", _pose, Vector3.ZERO, Vector3.ZERO, XRPose.XR_TRACKING_CONFIDENCE_HIGH)

@@ -5,7 +5,6 @@ use godot::{
     obj::Singleton,
     prelude::*,
 };
-use synced_protocol::id::PlayerId;
 
 use super::SyncedXrTools;
 use crate::{
@@ -79,8 +78,7 @@ impl SyncedXrTools {
             .with(|tools| tools.left(this.instance_id()));
         let mut tree = self.base().get_tree();
         tree.disconnect("node_added", &this.callable("_on_node_added"));
-        self.shown_for = PlayerId::SERVER;
-        if let Some(shown) = self.shown.take() {
+        if let Some(shown) = self.forget_hands() {
             context::session().with(|state| {
                 if state.replicated.contains(shown) {
                     state.propose(Proposal::despawn(shown));

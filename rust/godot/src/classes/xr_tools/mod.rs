@@ -24,6 +24,10 @@ use super::spawner::SyncedSpawner;
 /// snap zone is snapped for every player. If the zone moves with a player, as on a belt, that
 /// player owns the object.
 ///
+/// Hinges, sliders, joysticks and buttons emit their signals for every player. With an
+/// [code]XRToolsStaging[/code], add this node to the staging scene. [method
+/// SyncedSession.change_level] then loads levels through the staging.
+///
 /// Each pickable gets a [SyncedNode] named [code]SyncedNode[/code] for its [code]transform[/code],
 /// unless it already has one. Add your own to synchronize more properties, or to control who can
 /// take the pickable.
@@ -43,6 +47,12 @@ pub(crate) struct SyncedXrTools {
     #[export]
     #[var(hint = TYPE_STRING, hint_string = "4/13:*.tscn,*.scn")]
     hand_scenes: PackedStringArray,
+
+    /// The materials and pose animations that your scripts give to hands, by file path. Those of XR
+    /// Tools, of this player's own hands, of grab points and of pose areas need not be listed.
+    #[export]
+    #[var(hint = TYPE_STRING, hint_string = "4/13:*.tres,*.res,*.material,*.anim")]
+    hand_resources: PackedStringArray,
 
     spawner: Option<Gd<SyncedSpawner>>,
     /// The player id for which the hands were last spawned.
@@ -66,6 +76,16 @@ impl SyncedXrTools {
             .as_ref()
             .filter(|_| is_first && self.show_hands);
         spawner.filter(|it| it.is_instance_valid()).cloned()
+    }
+
+    pub(super) const fn shown_hands(&self) -> Option<NodeId> {
+        self.shown
+    }
+
+    /// Has the hands spawned again. Returns the previous ones.
+    pub(super) const fn forget_hands(&mut self) -> Option<NodeId> {
+        self.shown_for = PlayerId::SERVER;
+        self.shown.take()
     }
 
     pub(super) const fn set_shown_hands(&mut self, hands: Option<NodeId>) {

@@ -11,7 +11,11 @@ use synced_protocol::{
     view::{Grip, Location},
 };
 
-use super::{geometry, overlay::Overlay};
+use super::{
+    attachment::{Attached, Attachments},
+    geometry,
+    overlay::Overlay,
+};
 use crate::{
     engine::{math, physics_interpolation, pose},
     state::{BodyRole, SceneNode, SessionHandle, SessionState, SharedBody},
@@ -31,6 +35,7 @@ const DISPLACEMENT_M_MIN: f32 = 0.001;
 pub(crate) struct HeldDisplay {
     objects: BTreeMap<NodeId, HeldObject>,
     overlays: Vec<Overlay>,
+    attachments: Attachments,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,6 +69,11 @@ impl HeldDisplay {
         });
     }
 
+    /// Has an object displayed with any held object that contains its socket.
+    pub(crate) fn attach(&mut self, attached: Attached) {
+        self.attachments.add(attached);
+    }
+
     /// Moves the objects to their displayed poses. May run scripts.
     pub(crate) fn show(&mut self, session: &SessionHandle) {
         self.restore();
@@ -81,20 +91,21 @@ impl HeldDisplay {
                 if !is_simulated {
                     physics_interpolation::skip(&root);
                 }
+                self.attachments.show(&root, 0, &mut self.overlays);
             }
         }
     }
 
     /// Moves the objects back to their streamed poses. May run scripts.
     pub(crate) fn restore(&mut self) {
-        for overlay in self.overlays.drain(..) {
+        for overlay in self.overlays.drain(..).rev() {
             overlay.restore();
         }
     }
 
     /// Like [`Self::restore`], and moves the colliders below the objects back at once.
     pub(crate) fn before_physics(&mut self) {
-        for overlay in self.overlays.drain(..) {
+        for overlay in self.overlays.drain(..).rev() {
             pose::flush(&mut overlay.restore());
         }
     }

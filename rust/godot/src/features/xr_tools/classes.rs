@@ -19,10 +19,16 @@ pub(super) enum XrClass {
     /// A node that represents the player's hand or view.
     Seen,
     PlayerBody,
+    Button,
+    /// A node that returns its pickable to a snap zone.
+    ReturnTimer,
+    /// A grab point or an area that gives hands a pose.
+    Posing,
+    Staging,
 }
 
 /// The XR Tools classes, each with the signals and methods that are required. The first match wins.
-const CLASSES: [(&str, XrClass, &[&str], &[&str]); 7] = [
+const CLASSES: [(&str, XrClass, &[&str], &[&str]); 11] = [
     (
         "XRToolsPickable",
         XrClass::Pickable,
@@ -47,6 +53,25 @@ const CLASSES: [(&str, XrClass, &[&str], &[&str]); 7] = [
         &["player_teleported"],
         &[],
     ),
+    (
+        "XRToolsInteractableAreaButton",
+        XrClass::Button,
+        &["button_pressed", "button_released"],
+        &["_on_button_entered", "_on_button_exited"],
+    ),
+    (
+        "XRToolsReturnToSnapZone",
+        XrClass::ReturnTimer,
+        &[],
+        &["_on_picked_up", "_on_dropped"],
+    ),
+    (
+        "XRToolsStaging",
+        XrClass::Staging,
+        &["scene_exiting", "scene_visible"],
+        &["load_scene"],
+    ),
+    ("XRToolsHandPoseArea", XrClass::Posing, &[], &[]),
     (DRIVEN, XrClass::Driven, &[], &[]),
     ("XRToolsHand", XrClass::Seen, &[], &[]),
     ("XRToolsCollisionHand", XrClass::Seen, &[], &[]),
@@ -54,7 +79,7 @@ const CLASSES: [(&str, XrClass, &[&str], &[&str]); 7] = [
 
 pub(super) const DRIVEN: &str = "XRToolsInteractableHandleDriven";
 
-/// The method that every XR Tools node has.
+/// The method by which XR Tools nodes name their class.
 const IS_XR_CLASS: &str = "is_xr_class";
 
 const NOT_INSTALLED: &str =
@@ -72,7 +97,8 @@ impl XrClass {
             return Ok(is_camera.then_some(Self::Seen));
         }
         if !node.has_method(IS_XR_CLASS) {
-            return Ok(None);
+            // Grab points do not name their class.
+            return Ok(node.has_method("_set_hand_pose").then_some(Self::Posing));
         }
         let mut classes = CLASSES.iter();
         let found = classes.find(|(name, ..)| is_xr_class(node, name));

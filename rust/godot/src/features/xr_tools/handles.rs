@@ -19,10 +19,13 @@ pub(crate) trait XrToolsClass {
     fn claim_hands_spawner(&self, player: PlayerId) -> Option<SpawnerHandle>;
     /// Records the spawned hands, which are despawned when the node leaves the tree.
     fn set_shown_hands(&self, hands: Option<NodeId>);
+    fn shown_hands(&self) -> Option<NodeId>;
+    /// Lets [`Self::claim_hands_spawner`] succeed again.
+    fn forget_hands(&self);
     /// Creates a `SyncedNode` with these live properties.
     fn new_live_node(&self, properties: &[&str], players_can_despawn: bool) -> NodeHandle;
-    /// Creates a `SyncedSnapZone` that holds `initial`.
-    fn new_snap_zone(&self, initial: Option<Gd<Node3D>>) -> SnapZoneHandle;
+    /// Creates a `SyncedSnapZone` that holds `initial`. Unless `is_synced`, it has no `SyncedNode`.
+    fn new_snap_zone(&self, initial: Option<Gd<Node3D>>, is_synced: bool) -> SnapZoneHandle;
 }
 
 /// The methods of `SyncedSnapZone`. They run no scripts.

@@ -8,11 +8,12 @@ use godot::{
 use super::{
     carrier::Carrier,
     classes::{DRIVEN, XrClass, ancestor, is_worn, is_xr_class},
+    companions::{Companion, is_everywhere},
     handles::XrToolsClass,
     pickable::Pickable,
     pickables,
     registry::XrTools,
-    script,
+    script, snap_zones,
 };
 use crate::{
     engine::hierarchy::self_and_ancestors,
@@ -20,6 +21,8 @@ use crate::{
     state::{NodeHandle, SessionHandle, Shared},
 };
 
+/// The group in which the addon's `hand_model.gd` looks for poses.
+const POSE_GROUP: &str = "_synced_hand_poses";
 /// The properties that hold the position of a handle-driven node.
 const DRIVEN_PROPERTIES: [&str; 4] = [
     "hinge_position",
@@ -75,6 +78,9 @@ pub(crate) fn share(
             return;
         }
     };
+    if class == XrClass::ReturnTimer {
+        return Companion::RETURN_TIMER.add_to(node);
+    }
     let Ok(spatial) = node.clone().try_cast::<Node3D>() else {
         return;
     };
@@ -87,8 +93,15 @@ pub(crate) fn share(
         XrClass::SnapZone => share_holder(session, tools, node),
         // Add the `SyncedNode` now. Once the handle is entering the tree, no child can be added to
         // this node.
-        XrClass::Driven if !is_worn(node) => _ = synced_driven(session, owner, node),
-        XrClass::Pickable | XrClass::Driven => {}
+        XrClass::Driven if !is_worn(node) => {
+            if synced_driven(session, owner, node).is_some() && is_everywhere(node) {
+                Companion::DRIVEN.add_to(node);
+            }
+        }
+        XrClass::Button if is_everywhere(node) => Companion::BUTTON.add_to(node),
+        XrClass::Posing => _ = script::call(node, "add_to_group", vslice![POSE_GROUP]),
+        XrClass::Staging => Companion::STAGING.add_deferred(node.clone()),
+        XrClass::Pickable | XrClass::Driven | XrClass::Button | XrClass::ReturnTimer => {}
     }
 }
 
@@ -194,22 +207,31 @@ fn share_snap_zone(
 ) {
     let id = zone.instance_id();
     let node = zone.clone().upcast::<Node>();
-    // XRToolsSnapPath creates a zone for each object at run time, with an engine-generated name.
-    let is_everywhere = !node.get_path().to_string().contains('@');
+    // The path's companion replicates the zones that the path creates.
+    let is_on_path = snap_zones::snap_path_of(&node).is_some();
     let is_known = tools.with(|tools| tools.snap_zone(id).is_some());
-    if is_known || !is_everywhere {
+    if is_known || !(is_on_path || is_everywhere(&node)) {
         return;
     }
     let initial = script::get(&zone, "initial_object").try_to::<NodePath>();
     let initial = initial.ok().filter(|path| !path.is_empty());
     let initial = initial.and_then(|path| zone.try_get_node_as::<Node3D>(&path));
-    let synced = owner.new_snap_zone(initial);
+    let synced = owner.new_snap_zone(initial, !is_on_path);
     add_to(&node, &synced);
     if !synced.is_instance_valid() {
         return;
     }
     tools.with(|tools| tools.add_snap_zone(id, synced));
     share_holder(session, tools, &node);
+    // An XRToolsSnapPath calls itself a snap zone.
+    if node.has_method("_make_temp_zone")
+        && let Some(path) = node
+            .get_children()
+            .iter_shared()
+            .find(|it| it.is_class("Path3D"))
+    {
+        Companion::SNAP_PATH.add_to(&path);
+    }
 }
 
 /// Adds a child whose path is the same on every machine.

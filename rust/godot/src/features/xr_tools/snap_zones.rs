@@ -5,8 +5,11 @@ use godot::{
     prelude::*,
 };
 
-use super::{pickables, registry::XrTools, script};
-use crate::state::{SessionHandle, Shared};
+use super::{companions::Companion, pickables, registry::XrTools, script};
+use crate::{
+    features::held::Attached,
+    state::{SessionHandle, Shared},
+};
 
 /// Makes a zone hold `wanted`, as if a hand had put it there or taken the previous object out.
 pub(crate) fn seat(
@@ -30,7 +33,16 @@ pub(crate) fn seat(
             _ = script::call(zone, "drop_object", &[])
         });
     }
-    let Some(pickable) = wanted else { return };
+    // Any player can name any node.
+    let fits = |it: &Gd<Node3D>| {
+        it.is_instance_valid()
+            && zone.is_instance_valid()
+            && it.has_method("get_picked_up_by")
+            && !it.is_ancestor_of(zone)
+    };
+    let Some(pickable) = wanted.filter(fits) else {
+        return;
+    };
     if script::call(&pickable, "is_picked_up", &[]).booleanize() {
         pickables::quietly(session, tools, &pickable, || {
             _ = script::call(&pickable, "drop", &[])
@@ -51,7 +63,29 @@ pub(crate) fn seat(
 /// Stops the snap sound for objects that were in the zone before this player joined.
 fn silence(zone: &Gd<Node>) {
     let zone = Some(zone).filter(|zone| zone.is_instance_valid());
+    let zone = zone.map(|zone| snap_path_of(zone).unwrap_or_else(|| zone.clone()));
     if let Some(sound) = zone.and_then(|zone| zone.get_node_or_null("AudioStreamPlayer3D")) {
         script::call(&sound, "stop", &[]);
     }
+}
+
+/// The shared `XRToolsSnapPath` that has created a zone for one object.
+pub(super) fn snap_path_of(zone: &Gd<Node>) -> Option<Gd<Node>> {
+    let path = zone.get_parent().filter(|it| it.is_class("Path3D"))?;
+    path.get_parent()
+        .filter(|_| Companion::SNAP_PATH.is_below(&path))
+}
+
+/// How a pickable is attached to the snap zone that holds it.
+pub(super) fn attached(pickable: &Gd<Node3D>) -> Option<Attached> {
+    let link: Gd<Node3D> = script::get(pickable, "_grab_driver").try_to().ok()?;
+    let grab: Gd<RefCounted> = script::get(&link, "primary").try_to().ok()?;
+    let socket: Gd<Node3D> = script::get(&grab, "by").try_to().ok()?;
+    let grip: Transform3D = script::get(&grab, "transform").try_to().ok()?;
+    socket.has_method("has_snapped_object").then(|| Attached {
+        object: pickable.clone(),
+        socket,
+        offset: grip.affine_inverse(),
+        link,
+    })
 }
