@@ -29,6 +29,11 @@ fn join(session: &GameSession, name: &str, main: &str, level: &str) -> Outcome<P
 fn quit(player: Player) -> Outcome {
     let mut printed = OWN_ERRORS.to_vec();
     printed.retain(|it| player.count_in_log(it) > 0);
+    // The headless renderer occasionally loses a texture that a thread loads.
+    let lost_texture = ["Parameter \"t\" is null", "DummyTextureE' were leaked"];
+    if player.count_in_log(lost_texture[0]) > 0 {
+        printed.extend(lost_texture);
+    }
     player.quit_expecting(&printed)
 }
 

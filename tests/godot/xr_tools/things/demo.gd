@@ -38,6 +38,7 @@ func start(main_scene: String, level_name: String) -> void:
 	staging.add_child(avatars, true)
 	main.tree_entered.connect(get_tree().set_current_scene.bind(main))
 	get_tree().node_added.connect(_avoid_own_errors)
+	get_tree().node_added.connect(_make_tokens_consumable)
 	get_tree().root.add_child(main)
 
 
@@ -110,7 +111,8 @@ func reach(place: Vector3) -> void:
 func take(names: String, above := 0.15) -> void:
 	var thing: Node3D = at(names)
 	await reach(thing.global_position + Vector3.UP * above)
-	pickup._pick_up_object(thing.get_picked_up_by() if thing.is_picked_up() else thing)
+	if is_instance_valid(thing):
+		pickup._pick_up_object(thing.get_picked_up_by() if thing.is_picked_up() else thing)
 	await ticks(6)
 
 
@@ -132,6 +134,9 @@ func drop_on(names: String) -> void:
 ## Walks, turns, and uses the level's pickables and handles that are this player's share.
 func play() -> void:
 	is_playing = true
+	if is_in("audio") and SyncedSession.get_player_id() == 3:
+		await take("OnTable/Token")
+		await drop_on("ArcadeHoops/SnapZone")
 	var things := level.find_children("*", "XRToolsPickable", true, false)
 	for index in range(SyncedSession.get_player_id() - 1, things.size(), 6):
 		if is_instance_valid(things[index]):
@@ -164,6 +169,15 @@ func ticks(count: int) -> void:
 func _on_visible(scene: Node3D) -> void:
 	level = scene
 	pickup = at("XROrigin3D/RightHand/FunctionPickup")
+
+
+## The arcade frees its tokens, which players may not do to a scene's nodes by default.
+func _make_tokens_consumable(node: Node) -> void:
+	if node.scene_file_path.ends_with("/token.tscn"):
+		var synced := SyncedNode.new()
+		synced.live_properties = ["transform"]
+		synced.players_can_despawn = true
+		node.add_child(synced, true)
 
 
 ## Avoids the errors that the demo also has in single player.
