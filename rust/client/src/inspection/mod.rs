@@ -221,6 +221,7 @@ impl Inspector {
 fn step_part(step: &Mutation) -> (Option<NodeId>, usize) {
     match step {
         Mutation::Spawn(spawn) => (Some(spawn.node), spawn_len(spawn)),
+        Mutation::Add(addition) => (Some(addition.node), addition.amount.encoded_len()),
         Mutation::SetProperties { node, properties } => {
             let values = properties.iter().map(|(_, value)| value);
             (Some(*node), values_len(values))

@@ -3,6 +3,8 @@
 //! The first player in a room declares its nodes with their local values. Without this, those would
 //! be the values of that player's previous room.
 
+use std::collections::BTreeSet;
+
 use godot::prelude::*;
 use synced_protocol::{id::NodeId, value::BodyState, view::Audience};
 
@@ -121,6 +123,21 @@ pub(crate) fn restore_if_due(session: &SessionHandle) {
     returning::restore_all(session, |id| {
         session.with(|state| state.authored.is_initial(id))
     });
+    restore(session, &nodes);
+}
+
+/// Restores some nodes in the middle of a session. Runs scripts.
+pub(super) fn restore_nodes(session: &SessionHandle, ids: &BTreeSet<NodeId>) {
+    let nodes = session.with(|state| state.authored.take()).into_iter();
+    let is_listed = |it: &AuthoredNode| it.node.class().id().is_some_and(|id| ids.contains(&id));
+    let (listed, others): (Vec<_>, Vec<_>) = nodes.filter(is_alive).partition(is_listed);
+    let keep = |node| session.with(|state| state.authored.insert(node));
+    others.into_iter().for_each(keep);
+    restore(session, &listed);
+    listed.into_iter().filter(is_alive).for_each(keep);
+}
+
+fn restore(session: &SessionHandle, nodes: &[AuthoredNode]) {
     for node in nodes.iter().filter(|it| is_alive(it)) {
         node.node.class().show_audience(Audience {
             visibility: node.visibility,
@@ -129,7 +146,7 @@ pub(crate) fn restore_if_due(session: &SessionHandle) {
         restore_parent(session, node);
     }
     // The second round undoes what the setters of the first have done to other properties.
-    for node in nodes.iter().chain(&nodes).filter(|it| is_alive(it)) {
+    for node in nodes.iter().chain(nodes).filter(|it| is_alive(it)) {
         restore_values(session, node);
     }
 }

@@ -7,12 +7,12 @@ use godot::prelude::*;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::{Mutation, Spawn},
-    whereabouts::{Destination, LevelText, MAX_OPEN_SCENES, SceneKey},
+    whereabouts::{Destination, LevelText, MAX_OPEN_SCENES, SceneKey, Whereabouts},
 };
 use synced_transport::clock;
 
-use super::ending;
-use crate::state::{OptimisticChange, Proposal, SessionState};
+use super::{authored, ending};
+use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
 
 /// Returns the session's path of a scene node or a spawner that is entering the tree.
 pub(crate) fn enter(state: &mut SessionState, node: &Gd<Node>) -> String {
@@ -134,6 +134,25 @@ pub(crate) fn end_deserted(state: &mut SessionState) {
     for path in paths {
         end(state, &path);
     }
+}
+
+/// Starts a level anew that the host ended before it knew of this player's arrival. A host who is
+/// in the level declares its nodes itself. Runs scripts.
+pub(crate) fn reopen_ended(session: &SessionHandle) -> Option<()> {
+    let nodes = session.with(|state| {
+        let host = state.roster.whereabouts(state.roster.acting_host());
+        if !state.waiting.has_ended()
+            || Whereabouts::share_level(host, Some(&state.roots.whereabouts()))
+        {
+            return None;
+        }
+        let mut nodes = state.waiting.take_ended();
+        nodes.retain(|id| state.scene.contains(*id) && !state.replicated.contains(*id));
+        Some(nodes)
+    })?;
+    authored::restore_nodes(session, &nodes);
+    session.with(|state| nodes.iter().for_each(|id| state.waiting.queue_binding(*id)));
+    Some(())
 }
 
 fn may_end(state: &SessionState) -> bool {

@@ -4,6 +4,7 @@
 //! borrowed, and then compares them. Its buffers are reused across frames.
 
 use godot::prelude::*;
+use smallvec::SmallVec;
 use synced_protocol::{
     id::{LogIndex, NodeId, PropertyId},
     limits::MAX_TREE_DEPTH,
@@ -22,7 +23,7 @@ use crate::{
         tick_stamp::FrameTime,
         variant::{self, Unsupported},
     },
-    scene::{confirm, owner_only, report},
+    scene::{confirm, owner_only, report, unseen},
     state::{
         LiveChange, LiveProperty, Myself, NodeBinding, OptimisticChange, PropertyKey,
         PropertyState, Proposal, SceneNode, SessionHandle, SessionState, SharedBody,
@@ -382,7 +383,8 @@ impl Findings {
                 channel.forget_live(node);
             }
         }
-        for (property, stamp, value) in self.streamed.drain(..) {
+        for (property, stamp, mut value) in self.streamed.drain(..) {
+            unseen::keep(state, PropertyKey { node, property }, &mut value);
             let binding = state.scene.get(node).and_then(SceneNode::binding);
             let mark = binding.map(NodeBinding::mark);
             if let Some((channel, mark)) = state.connection.channel().zip(mark) {
@@ -441,7 +443,18 @@ pub(crate) fn propose_with_jumps(
     }
     jumps::append(session, node, &mut written, now);
     if !written.is_empty() {
-        session.with(|state| propose(state, node, written, None));
+        let containers: SmallVec<[_; 8]> = written
+            .iter()
+            .filter(|(_, value)| matches!(value, Value::Array(_) | Value::Dictionary(_)))
+            .map(|&(property, _)| PropertyKey { node, property })
+            .collect();
+        session.with(|state| {
+            unseen::keep_all(state, node, &mut written);
+            propose(state, node, written, None);
+        });
+        for at in containers {
+            unseen::read_back(session, at);
+        }
     }
 }
 

@@ -20,9 +20,9 @@ pub(crate) use bodies::surroundings::Surroundings;
 pub(crate) use diagnostics::debug_log::LoggedRejection;
 pub(crate) use diagnostics::frame_stats::FrameCost;
 pub(crate) use diagnostics::reported::NodeError;
-pub(crate) use link::connection::{ConnectionState, SessionLink};
+pub(crate) use link::connection::{ConnectionState, EndedSession, SessionLink};
 pub(crate) use link::local_session::LocalSession;
-pub(crate) use link::peer::Peer;
+pub(crate) use link::peer::{Peer, PeerEnding, Wish};
 pub(crate) use link::presence::AwayReason;
 pub(crate) use link::replay::{Replay, ReplayShared, ReplaySummary};
 pub(crate) use link::room_change::{ChangeStage, RoomChange};
@@ -30,6 +30,7 @@ pub(crate) use link::room_requests::RoomAnswer;
 pub(crate) use link::route::{Route, SeenTimes, server_name};
 pub(crate) use link::threads::NetworkThreads;
 pub(crate) use link::world_saves::HostedWorld;
+pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue};
 pub(crate) use nodes::handles::{
     ClassCasts, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
@@ -47,7 +48,7 @@ pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
 pub(crate) use outcomes::local::CONTACT_PAUSE;
 pub(crate) use outcomes::report::{Contact, ContactReport};
 pub(crate) use session_handle::SessionHandle;
-pub(crate) use session_state::{Despawned, SessionState};
+pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;
 pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use values::proposals::{OperationLabel, OptimisticChange, PartLabel, Proposal};

@@ -53,12 +53,14 @@ fn each_rejection_reason_matches_golden_bytes() {
         (Rejection::Exhausted(Resource::AddressDisk), "13 02"),
         (Rejection::Exhausted(Resource::ServerMemory), "13 03"),
         (Rejection::Exhausted(Resource::ServerDisk), "13 04"),
+        (Rejection::NotANumber(node), "14 fb fc00"),
+        (Rejection::OutOfBounds(node), "15 fb fc00"),
     ];
     for (reason, golden) in reasons {
         assert_rejection(reason, golden);
     }
     assert_no_tag::<ServerMessage>(&[REJECTED, "13 05"].concat());
-    assert_no_tag::<ServerMessage>(&[REJECTED, "14"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "16"].concat());
 }
 
 #[test]

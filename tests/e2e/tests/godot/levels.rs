@@ -118,6 +118,29 @@ fn a_level_of_a_room_lasts_until_its_last_player_leaves() -> Outcome {
 }
 
 #[test]
+fn a_level_that_ends_while_a_player_enters_it_starts_anew() -> Outcome {
+    let session = GameSession::begin_hosted("levels-swap")?;
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    for (player, level) in [(&mut ann, FOREST), (&mut ben, CAVE)] {
+        session.connect(player)?;
+        walk(player, level)?;
+    }
+    mark(&mut ann, LEVEL, "first")?;
+    ben.run("await seconds(0.3)")?;
+    // Ben enters the old level, and the host learns of that only after it has ended the level.
+    ben.run("SyncedSession.set_network_conditions({loss_percent = 100})")?;
+    ben.run(&format!("player.get_tree().change_scene_to_file({FOREST})"))?;
+    walk(&mut ann, CAVE)?;
+    ben.run("SyncedSession.set_network_conditions({})")?;
+    ben.until(&is_in(FOREST))?;
+    ben.until(&shows(LEVEL, "", 0))?;
+    mark(&mut ben, LEVEL, "second")?;
+    walk(&mut ann, FOREST)?;
+    ann.until(&shows(LEVEL, "second", 1))?;
+    session.end([ben, ann])
+}
+
+#[test]
 fn a_lasting_world_keeps_its_empty_levels_and_applies_their_scene_rules() -> Outcome {
     let folder = folder::fresh("levels-export")?;
     let rules = folder.join("scene_rules.json");

@@ -112,7 +112,7 @@ impl SyncedNode {
     #[func]
     fn get_owner_id(&self) -> i64 {
         context::session()
-            .with(|state| self.known_owner(state))
+            .with(|state| self.last_owner.or_else(|| self.known_owner(state)))
             .map_or(0, |owner| i64::from(owner.0))
     }
 

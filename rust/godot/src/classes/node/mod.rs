@@ -90,6 +90,13 @@ pub(crate) struct SyncedNode {
     #[init(val = true)]
     receive_live: bool,
 
+    /// If `true`, a node of the scene keeps its synced values, parent and visibility when a session
+    /// ends. The next session starts with them, unless it already has the node. If `false`, the
+    /// node returns to the state that it had before the session. It can be changed at any time, up
+    /// to a handler of [signal SyncedSession.session_left].
+    #[export]
+    carry_over: bool,
+
     /// Determines who can set the node's properties, reparent it and despawn it. See also
     /// [member players_can_despawn].
     #[export_group(name = "Ownership")]
@@ -203,6 +210,8 @@ pub(crate) struct SyncedNode {
     spawned: Option<SpawnedPart>,
     /// Whether the session has despawned the node, which is now waiting to be freed.
     is_despawned: bool,
+    /// The owner of a node that the session no longer has, for the handlers that learn of it.
+    last_owner: Option<PlayerId>,
     /// For a node that is part of every player's scene: its id, and its root's original path.
     home: Option<(NodeId, String)>,
     /// The original parent of the root, for a scene node or a spawned scene.
@@ -278,7 +287,8 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn area_entry_confirmed(area: Option<Gd<Node>>, last_toucher: i64);
 
-    /// Emitted when the session despawns the node, before its root is freed.
+    /// Emitted when the session despawns the node, before its root is freed. Its values and its
+    /// owner can still be read. A late joiner also gets it for a scene node that is already gone.
     #[signal]
     pub(crate) fn despawned();
 
@@ -410,6 +420,14 @@ impl SyncedNode {
     /// The root of the spawned scene that the node is part of.
     pub(crate) fn spawned_with(&self) -> Option<NodeId> {
         self.spawned.as_ref().map(|spawned| spawned.scene)
+    }
+
+    pub(crate) const fn set_last_owner(&mut self, owner: Option<PlayerId>) {
+        self.last_owner = owner;
+    }
+
+    pub(crate) const fn carries_over(&self) -> bool {
+        self.carry_over
     }
 
     pub(crate) const fn mark_despawned(&mut self) {

@@ -58,7 +58,9 @@ impl SyncedSession {
             id => u32::try_from(id).ok().map(PlayerId),
         };
         let identity = id.and_then(|id| state.roster.players().get(&id)?.identity);
+        let ended = state.connection.ended().filter(|_| player_id == 0);
         identity
+            .or_else(|| ended?.identity)
             .map(|identity| GString::from(&identity.to_string()))
             .unwrap_or_default()
     }

@@ -33,6 +33,7 @@ impl LevelPass {
 
     /// May run scripts, and replace the current scene.
     pub(crate) fn load(&mut self, session: &SessionHandle) {
+        levels::reopen_ended(session);
         self.loading.run(session);
     }
 }

@@ -1,5 +1,7 @@
 //! The nodes of the session and of the local scene, and those that wait in between.
 
+pub(super) mod arrivals;
+pub(super) mod authored;
 pub(super) mod consent;
 pub(super) mod handles;
 pub(super) mod node_map;

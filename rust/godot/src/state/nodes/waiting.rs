@@ -66,11 +66,15 @@ impl WaitingNodes {
         self.returning.extend(locations);
     }
 
-    /// Returns the state for the next room, in which the despawned scene nodes may still exist.
-    pub(crate) fn for_next_room(mut self) -> Self {
-        let away: Vec<_> = self.away.keys().copied().collect();
-        self.bring_back(&away);
+    /// Takes the locations of all despawned scene nodes.
+    pub(crate) fn take_away(&mut self) -> BTreeMap<NodeId, HomeLocation> {
+        mem::take(&mut self.away)
+    }
+
+    /// Returns the state for the next session, which still has the despawned scene nodes.
+    pub(crate) fn for_next_session(self) -> Self {
         Self {
+            away: self.away,
             returning: self.returning,
             ..Self::default()
         }
@@ -87,6 +91,10 @@ impl WaitingNodes {
 
     pub(crate) fn cancel_binding(&mut self, id: NodeId) {
         self.unbound.remove(&id);
+    }
+
+    pub(crate) fn unbound(&self) -> impl Iterator<Item = NodeId> {
+        self.unbound.iter().copied()
     }
 
     pub(crate) fn take_unbound(&mut self) -> BTreeSet<NodeId> {
@@ -152,6 +160,15 @@ impl WaitingNodes {
     pub(crate) fn take_overdue(&mut self) -> Vec<NodeId> {
         let [newer, older] = &mut self.ended;
         mem::replace(older, mem::take(newer))
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.ended.iter().any(|batch| !batch.is_empty())
+    }
+
+    /// Takes all nodes that [`Self::add_ended`] has added.
+    pub(crate) fn take_ended(&mut self) -> BTreeSet<NodeId> {
+        mem::take(&mut self.ended).into_iter().flatten().collect()
     }
 
     pub(crate) fn remember_home(&mut self, id: NodeId, location: HomeLocation) {

@@ -208,7 +208,12 @@ impl SyncedProperty {
         // differs.
         let is_redundant = variant::is_container(value.kind())
             && matches!(&self.state, PropertyState::Confirmed(slot) if *slot.shown() == value);
-        self.read_back = (!is_redundant).then_some(value);
+        self.read_back = (!is_redundant).then(|| match value.kind() {
+            kind if variant::is_container(kind) => {
+                variant::detached(&value, EngineValue::default).into_owned()
+            }
+            _ => value,
+        });
     }
 
     /// Discards the read-back value once the property's current `value` equals the value that was
