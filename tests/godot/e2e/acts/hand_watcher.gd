@@ -30,6 +30,9 @@ static func begin(player: Node, hand: Node3D) -> void:
 	shape.shape = SphereShape3D.new()
 	shape.shape.radius = 0.01
 	var area := Area3D.new()
+	# The area would wake each body that the hand passes through.
+	area.collision_layer = 1 << 31
+	area.collision_mask = 0
 	area.add_child(shape)
 	hand.add_child(area)
 	player.add_child(watcher)
