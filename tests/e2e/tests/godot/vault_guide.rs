@@ -1,5 +1,5 @@
 //! The code of the guide to transactions between rooms, against a server with tokens, scene rules
-//! and a mod. `things/bank.tscn` gives the rules the guide's main scene.
+//! and a mod. `things/bank/main.tscn` gives the rules the guide's main scene.
 
 use serde_json::Value;
 use synced_harness::{
