@@ -497,11 +497,7 @@ impl Room {
                 leader.remove_if_disconnected(player, context)
             });
         };
-        tracing::info!(
-            connection = id.0,
-            player = player.0,
-            "player kicked"
-        );
+        tracing::info!(connection = id.0, player = player.0, "player kicked");
         io.gateway.clear_backlog(id);
         self.leave(id, io);
         io.gateway.refuse(io.now, id, refusal.clone(), "");
