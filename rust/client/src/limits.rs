@@ -165,6 +165,12 @@ pub const MESSAGES_UNSENT_BYTES_MAX: usize = 16 * MIB;
 pub const UNRELIABLE_UNSENT_BYTES_MAX: usize = MIB;
 /// An unreliable message is dropped if the rate limits delay it for longer than this.
 pub const UNRELIABLE_WAIT_MAX: Micros = Micros::from_millis(250);
+/// An unreliable message of more chunks than this is paced. The server would drop the end of such a
+/// burst, and with it the whole message.
+pub const UNRELIABLE_BURST_CHUNKS_MAX: u8 = 32;
+/// The rate limit for those messages, in bytes. It is about half of what a receiver's default
+/// budget allows, and delivers the largest message before its first chunk expires.
+pub const UNRELIABLE_PACE: RateLimit = RateLimit::new(400 << 10, 8 << 10);
 /// The maximum memory of the incomplete messages from all players, in bytes. Beyond it, those of
 /// the player who uses the most are dropped and the game is told.
 pub const MESSAGES_INCOMPLETE_BYTES_MAX: usize = 64 * MIB;

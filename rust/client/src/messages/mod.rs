@@ -195,9 +195,7 @@ impl Messenger {
             .links
             .values()
             .filter_map(|link| link.deadline(&self.outbox));
-        self.due = links
-            .chain(self.outbox.has_unreliable().then(|| self.outbox.ready_at()))
-            .min();
+        self.due = links.chain(self.outbox.unreliable_deadline()).min();
     }
 
     fn write_reliable(&mut self, now: Micros, roster: Roster<'_>) -> bool {

@@ -13,7 +13,10 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use crate::limits::{MESSAGE_UPLINK, UNRELIABLE_UNSENT_BYTES_MAX, UNRELIABLE_WAIT_MAX};
+use crate::limits::{
+    MESSAGE_UPLINK, UNRELIABLE_BURST_CHUNKS_MAX, UNRELIABLE_PACE, UNRELIABLE_UNSENT_BYTES_MAX,
+    UNRELIABLE_WAIT_MAX,
+};
 
 /// The local player and its replica.
 #[derive(Debug, Clone, Copy)]
@@ -34,6 +37,7 @@ pub(super) struct Outbox {
     datagrams: VecDeque<Bytes>,
     quota: TokenBucket,
     uplink: TokenBucket,
+    pace: TokenBucket,
     unreliable: VecDeque<Unsent>,
     unreliable_bytes: usize,
     last_message: u32,
@@ -51,6 +55,10 @@ struct Unsent {
 }
 
 impl Unsent {
+    const fn is_paced(&self) -> bool {
+        self.fragment.last >= UNRELIABLE_BURST_CHUNKS_MAX
+    }
+
     const fn weight(&self) -> usize {
         size_of::<Self>() + self.bytes.len()
     }
@@ -63,6 +71,7 @@ impl Default for Outbox {
             datagrams: VecDeque::new(),
             quota: TokenBucket::new(messaging::QUOTA, Micros::ZERO),
             uplink: TokenBucket::new(MESSAGE_UPLINK, Micros::ZERO),
+            pace: TokenBucket::new(UNRELIABLE_PACE, Micros::ZERO),
             unreliable: VecDeque::new(),
             unreliable_bytes: 0,
             last_message: 0,
@@ -148,8 +157,13 @@ impl Outbox {
         }
     }
 
-    pub(super) fn has_unreliable(&self) -> bool {
-        !self.unreliable.is_empty()
+    /// Returns when the next chunk of an unreliable message can be sent, if one waits.
+    pub(super) fn unreliable_deadline(&self) -> Option<Micros> {
+        Some(if self.unreliable.front()?.is_paced() {
+            self.ready_at().max(self.pace.ready_at(CHUNK_BYTES))
+        } else {
+            self.ready_at()
+        })
     }
 
     /// Writes the next chunk of an unreliable message if the limits allow it. Returns its address.
@@ -161,6 +175,9 @@ impl Outbox {
         }
         let is_ready = self.is_ready(now);
         let unsent = self.unreliable.front_mut().filter(|_| is_ready)?;
+        if unsent.is_paced() && !self.pace.take(now, CHUNK_BYTES) {
+            return None;
+        }
         let Unsent {
             to,
             channel,

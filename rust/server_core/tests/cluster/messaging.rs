@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use synced_client::{OutgoingMessage, SessionConfig, command::SessionCommand};
 use synced_protocol::{
+    limits::MAX_UNRELIABLE_MESSAGE_BYTES,
     link::CloseCode,
     message::DeviceKey,
     messaging::{
@@ -116,6 +117,19 @@ fn messages_reach_only_their_recipients_in_the_order_sent() {
             "player {player} has {} messages",
             got.len()
         );
+    }
+}
+
+#[test]
+fn an_unreliable_message_of_any_size_crosses_a_network_without_loss() {
+    let (mut net, [ann, bob, cy]) = three_players();
+    for (number, length) in (0..).zip([32 << 10, 33 << 10, MAX_UNRELIABLE_MESSAGE_BYTES]) {
+        let (kind, bytes) = ((number, Delivery::Unreliable), content(0, length));
+        send(&mut net, bob, Recipients::Others, kind, bytes.clone());
+        net.run(Micros::from_secs(1));
+        for player in [ann, cy] {
+            assert!(received(&net, player, number) == [&bytes], "{length} bytes");
+        }
     }
 }
 

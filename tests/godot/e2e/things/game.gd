@@ -133,11 +133,7 @@ func say(method: StringName, target: int, size: int) -> void:
 	if method.begins_with("reliable"):
 		rpc_id(target, method, tag, bytes, 0)
 	else:
-		# Beyond the receiver's bandwidth, every copy of a large call would lose a part.
-		var interval := 1 + (size >> 11)
-		repeated = func() -> void:
-			if Engine.get_process_frames() % interval == 0:
-				rpc_id(target, method, tag, bytes, Engine.get_process_frames())
+		repeated = func() -> void: rpc_id(target, method, tag, bytes, Engine.get_process_frames())
 
 
 ## Sends a packet to peer 1 in each transfer mode, on two channels.
