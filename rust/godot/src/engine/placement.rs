@@ -1,19 +1,25 @@
 //! Keeps physics from reacting to a place where a node is not, or to its way from there.
 
+use std::collections::HashMap;
+
 use godot::{
     classes::{
-        CollisionObject2D, CollisionObject3D, PhysicsServer2D, PhysicsServer3D, physics_server_2d,
-        physics_server_3d,
+        PhysicsServer2D, PhysicsServer3D,
+        physics_server_3d::{BodyMode, BodyState},
     },
     prelude::*,
 };
+
+use super::space::{Isometry, Quantity};
+
+const BODIES: [&str; 2] = ["PhysicsBody2D", "PhysicsBody3D"];
 
 /// Runs `change`, which moves `root` or its descendants, and may run scripts.
 ///
 /// The physics engine would keep a kinematic body at its old place for another step, in which areas
 /// detect it, and then sweep it to the new one.
 pub(crate) fn teleport(root: &Gd<Node>, change: impl FnOnce()) {
-    let bodies = colliders(root, |it| is_a(it, ["PhysicsBody2D", "PhysicsBody3D"]));
+    let bodies = colliders(root, |it| is_a(it, BODIES));
     // Such a node reverts its transform until the physics step has moved it.
     let is_delayed = |it: &&Gd<Node>| {
         is_a(it, ["AnimatableBody2D", "AnimatableBody3D"])
@@ -39,61 +45,96 @@ pub(crate) fn teleport(root: &Gd<Node>, change: impl FnOnce()) {
     set_delayed(true);
 }
 
-/// Gives the physics server a kinematic body's transform now, without a sweep. Runs no script.
-fn place(body: &Gd<Node>) {
-    macro_rules! place_as {
-        ($class:ty, $server:ty, $names:ident) => {
-            if let Ok(body) = body.clone().try_cast::<$class>() {
-                let (mut server, rid) = (<$server>::singleton(), body.get_rid());
-                if server.body_get_mode(rid) == $names::BodyMode::KINEMATIC {
-                    let transform = body.get_global_transform().to_variant();
-                    server.body_set_mode(rid, $names::BodyMode::STATIC);
-                    server.body_set_state(rid, $names::BodyState::TRANSFORM, &transform);
-                    server.body_set_mode(rid, $names::BodyMode::KINEMATIC);
-                    server.body_set_state(rid, $names::BodyState::TRANSFORM, &transform);
-                }
-                return;
-            }
-        };
+/// Applies the world root's global movement `step` to the kinematic bodies at and below `top` that
+/// have not arrived yet. Hands and platforms would otherwise strike at the speed of the shift.
+pub(crate) fn shift(top: &Gd<Node>, step: Isometry) {
+    let class = BODIES[usize::from(top.is_class("Node3D"))];
+    let below = top.find_children_ex("").type_(class).owned(false).done();
+    let bodies = below
+        .iter_shared()
+        .chain(top.is_class(class).then(|| top.clone()));
+    for body in bodies.filter(|it| it.is_inside_tree()) {
+        jump(&body, |from, target| {
+            let to = Quantity::Pose.convert(from, step);
+            let error = |it: &Variant| Quantity::Pose.distance(it, target);
+            let is_nearer = error(&to) < error(from);
+            is_nearer.then_some(to)
+        });
     }
-    place_as!(CollisionObject3D, PhysicsServer3D, physics_server_3d);
-    place_as!(CollisionObject2D, PhysicsServer2D, physics_server_2d);
 }
 
-/// The colliders of a node, while nothing detects them. Their properties keep the game's values.
-#[derive(Debug)]
-pub(crate) struct Undetected(Vec<Gd<Node>>);
+/// Gives the physics server a kinematic body's transform now.
+fn place(body: &Gd<Node>) {
+    jump(body, |_, target| Some(target.clone()));
+}
+
+/// Moves a kinematic body in the physics server without a sweep. `destination` gets the transforms
+/// of the server and of the node. Runs no script.
+fn jump(body: &Gd<Node>, destination: impl FnOnce(&Variant, &Variant) -> Option<Variant>) {
+    let (mut server, rid) = (server_of(body), body.clone().call("get_rid", &[]));
+    if server.call("body_get_mode", vslice![rid]) != BodyMode::KINEMATIC.to_variant() {
+        return;
+    }
+    let target = body.clone().call("get_global_transform", &[]);
+    let from = server.call("body_get_state", vslice![rid, BodyState::TRANSFORM]);
+    if let Some(to) = destination(&from, &target) {
+        for mode in [BodyMode::STATIC, BodyMode::KINEMATIC] {
+            server.call("body_set_mode", vslice![rid, mode]);
+            server.call("body_set_state", vslice![rid, BodyState::TRANSFORM, to]);
+        }
+        // What remains is the body's own motion.
+        server.call("body_set_state", vslice![rid, BodyState::TRANSFORM, target]);
+    }
+}
+
+/// Both servers have the same methods and constants.
+fn server_of(collider: &Gd<Node>) -> Gd<Object> {
+    if collider.is_class("Node3D") {
+        PhysicsServer3D::singleton().upcast()
+    } else {
+        PhysicsServer2D::singleton().upcast()
+    }
+}
+
+/// The colliders that nothing detects. Their properties keep the game's values. Each has a count,
+/// because a hand's colliders are also those of its avatar.
+#[derive(Debug, Default)]
+pub(crate) struct Undetected(HashMap<InstanceId, u32>);
 
 impl Undetected {
-    /// Returns `None` if there is no such collider. Static bodies and platforms stay as they are,
-    /// because others stand on them, and so do the rigid bodies that the node only carries.
-    pub(crate) fn begin(root: &Gd<Node>) -> Option<Self> {
+    /// Returns the colliders for [`Self::end`], except rigid bodies that the node only carries.
+    pub(crate) fn begin(&mut self, root: &Gd<Node>, with_platforms: bool) -> Vec<Gd<Node>> {
         let colliders = colliders(root, |it| {
             is_a(it, ["Area2D", "Area3D"])
                 || is_a(it, ["CharacterBody2D", "CharacterBody3D"])
+                || with_platforms && is_a(it, ["StaticBody2D", "StaticBody3D"])
                 || it == root && is_a(it, ["RigidBody2D", "RigidBody3D"])
         });
-        colliders.iter().for_each(|it| set_detected(it, false));
-        (!colliders.is_empty()).then_some(Self(colliders))
+        for collider in &colliders {
+            *self.0.entry(collider.instance_id()).or_default() += 1;
+            set_detected(collider, false);
+        }
+        colliders
     }
 
-    pub(crate) fn end(self) {
-        for collider in self.0.iter().filter(|it| it.is_instance_valid()) {
-            set_detected(collider, true);
-            // Godot Physics would look for the body's areas only once it moves.
-            if collider.is_inside_tree() && is_a(collider, ["PhysicsBody2D", "PhysicsBody3D"]) {
-                place(collider);
+    pub(crate) fn end(&mut self, colliders: &[Gd<Node>]) {
+        for collider in colliders {
+            let id = collider.instance_id_unchecked();
+            if let Some(count @ 2..) = self.0.remove(&id) {
+                self.0.insert(id, count - 1);
+            } else if collider.is_instance_valid() {
+                set_detected(collider, true);
+                // Godot Physics would look for the body's areas only once it moves.
+                if collider.is_inside_tree() && is_a(collider, BODIES) {
+                    place(collider);
+                }
             }
         }
     }
 }
 
 fn set_detected(collider: &Gd<Node>, is_detected: bool) {
-    let mut server: Gd<Object> = if collider.is_class("Node3D") {
-        PhysicsServer3D::singleton().upcast()
-    } else {
-        PhysicsServer2D::singleton().upcast()
-    };
+    let mut server = server_of(collider);
     let mut set = |setter: &str, getter: &str| {
         let [rid, own] = ["get_rid", getter].map(|it| collider.clone().call(it, &[]));
         server.call(

@@ -156,8 +156,17 @@ impl RigidBody {
         }
     }
 
+    /// Converts a global value. Even the identity is too costly for each body in each tick.
+    fn to_shared<T>(&self, convert: impl FnOnce(Isometry, T) -> T, global: T) -> T {
+        if root::is_displaced() {
+            convert(self.space().inverse(), global)
+        } else {
+            global
+        }
+    }
+
     pub(crate) fn state(&self) -> BodyState {
-        self.space().inverse().state(self.global_state())
+        self.to_shared(Isometry::state, self.global_state())
     }
 
     fn global_state(&self) -> BodyState {
@@ -230,7 +239,7 @@ impl RigidBody {
 
     /// The node's velocities: the result of the last step, or the values that a script assigned.
     pub(crate) fn node_velocities(&self) -> Velocities {
-        self.space().inverse().velocities(match self {
+        let global = match self {
             Self::Flat(body, ..) => {
                 flat_velocities(body.get_linear_velocity(), body.get_angular_velocity())
             }
@@ -238,12 +247,13 @@ impl RigidBody {
                 linear: vec3(body.get_linear_velocity()),
                 angular: vec3(body.get_angular_velocity()),
             },
-        })
+        };
+        self.to_shared(Isometry::velocities, global)
     }
 
     /// The velocities in the physics server, which include impulses applied since the last step.
     pub(crate) fn server_velocities(&self) -> Velocities {
-        self.space().inverse().velocities(match self {
+        let global = match self {
             Self::Flat(_, server, rid) => {
                 use physics_server_2d::BodyState as State;
                 let linear = server.body_get_state(*rid, State::LINEAR_VELOCITY).try_to();
@@ -264,11 +274,16 @@ impl RigidBody {
                     angular: read(State::ANGULAR_VELOCITY),
                 }
             }
-        })
+        };
+        self.to_shared(Isometry::velocities, global)
     }
 
     pub(crate) fn set_velocities(&mut self, state: &BodyState) {
-        let state = self.space().state(*state);
+        let state = if root::is_displaced() {
+            &self.space().state(*state)
+        } else {
+            state
+        };
         match self {
             Self::Flat(body, ..) => {
                 body.set_linear_velocity(pixels(state.linear_velocity.into()));

@@ -8,7 +8,7 @@ use godot::prelude::*;
 use synced_protocol::whereabouts::{LevelText, MAX_OPEN_SCENES, SceneKey, Whereabouts};
 
 use super::{
-    hierarchy::{self, is_top_level, path_from_root, self_and_ancestors},
+    hierarchy::{is_top_level, path_from_root, self_and_ancestors},
     level_list,
 };
 
@@ -78,6 +78,11 @@ impl SceneRoots {
     /// This player's level.
     pub(crate) fn level(&self) -> Option<Gd<Node>> {
         self.find_level().map(|it| it.node.clone())
+    }
+
+    pub(crate) fn level_key(&self) -> SceneKey {
+        self.find_level()
+            .map_or(SceneKey::NONE, |it| SceneKey::of(&it.name))
     }
 
     /// Returns the scene whose paths change, if any.
@@ -187,7 +192,7 @@ impl SceneRoots {
         } else {
             return None;
         };
-        let name = level_list::name_of(node);
+        let name = level_list::name_as(node, self.intended_name(node, kind).to_string());
         // A second instance keeps its whole path, or its nodes would have the ids of the first.
         if !is_top_level(node)
             && self
@@ -206,6 +211,19 @@ impl SceneRoots {
         });
         self.is_stale = true;
         Some(self.roots.len() - 1)
+    }
+
+    /// The engine renames a level that is added beside its predecessor of the same name.
+    fn intended_name(&self, node: &Gd<Node>, kind: RootKind) -> StringName {
+        let (name, file) = (node.get_name(), node.get_scene_file_path());
+        if file.is_empty() || !name.to_string().starts_with('@') {
+            return name;
+        }
+        let replaced = self.level().filter(|old| {
+            let is_next = kind == RootKind::Level && old.get_scene_file_path() != file;
+            old.get_parent() == node.get_parent() && (is_next || old.is_queued_for_deletion())
+        });
+        replaced.map_or(name, |old| old.get_name())
     }
 
     fn open(&mut self, path: &str, node: &Gd<Node>) {
@@ -255,13 +273,19 @@ impl SceneRoots {
     }
 
     fn find_level(&self) -> Option<&Root> {
-        let open = || self.roots.iter().filter(|it| is_open(&it.node));
-        let nested = open().filter(|it| it.kind != RootKind::Top);
+        let nested = self
+            .roots
+            .iter()
+            .filter(|it| it.kind != RootKind::Top && is_open(&it.node));
         nested.max_by_key(|it| it.kind).or_else(|| {
-            let current = hierarchy::tree_root()?
-                .get_tree_or_null()?
-                .get_current_scene()?;
-            open().find(|it| it.node == current)
+            let mut open = self
+                .roots
+                .iter()
+                .rev()
+                .filter(|it| is_open(&it.node))
+                .peekable();
+            let current = open.peek()?.node.get_tree_or_null()?.get_current_scene()?;
+            open.find(|it| is_same(&it.node, &current))
         })
     }
 

@@ -62,9 +62,11 @@ fn rig() -> Option<Gd<Node>> {
 /// The viewports that may show the game to the player, the most likely one first.
 fn viewports() -> impl Iterator<Item = Gd<Viewport>> {
     let sources = [rig, root::node, hierarchy::tree_root];
+    let mut last = None;
     sources
         .into_iter()
         .filter_map(|node| node()?.get_viewport())
+        .filter(move |it| last.replace(it.instance_id()) != Some(it.instance_id()))
 }
 
 fn camera_of(rig: Gd<Node>) -> Option<Gd<Camera3D>> {
@@ -79,7 +81,7 @@ fn camera_of(rig: Gd<Node>) -> Option<Gd<Camera3D>> {
 /// The camera of a headset that renders to another viewport than the window.
 fn headset() -> Option<Gd<Camera3D>> {
     let (tree, group) = (
-        hierarchy::tree_root()?.get_tree(),
+        root::node().or_else(hierarchy::tree_root)?.get_tree(),
         StringName::from(VIEWPORTS),
     );
     // The engine may have been built without XR.

@@ -11,12 +11,15 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use super::{
-    nodes::{despawn, leave, reset_live, restore, show_parent},
+    nodes::{despawn, discard, leave, reset_live, restore, show_parent},
     rpc_call,
     view::withheld,
 };
 use crate::{
-    scene::{audience, confirm, confirmed_write::show_confirmed, ending, host_check, report, view},
+    scene::{
+        audience, confirm, confirmed_write::show_confirmed, ending, host_check, levels, report,
+        view,
+    },
     state::{
         BodyRole, NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
         SessionState,
@@ -85,6 +88,7 @@ pub(super) fn rejected(
         changes
             .iter()
             .for_each(|change| revert(session, change, seq));
+        session.with(|state| levels::retry_end(state, &changes, reason));
         return;
     }
     let is_meant = |change: &&OptimisticChange| !matches!(change, OptimisticChange::FreedBelow(_));
@@ -227,7 +231,7 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
             });
         }
         // The node was despawned before this player joined.
-        Rejection::NodeDespawned(_) => _ = despawn(session, node),
+        Rejection::NodeDespawned(_) => discard(session, node),
         // The node stays under local control until it appears in the recording.
         _ if session.with(|state| state.connection.is_replaying()) => {}
         // Do not declare the node again in this session: it would be rejected again.

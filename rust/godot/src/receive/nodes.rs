@@ -112,6 +112,16 @@ pub(super) fn despawn_postponed(session: &SessionHandle) {
 
 /// Despawns a node and its descendants. Returns the number of engine nodes that will be freed.
 pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
+    remove(session, top, false)
+}
+
+/// Frees a scene node that was despawned before this player had it. It emits no `despawned`,
+/// because a handler would repeat an explosion or a score.
+pub(super) fn discard(session: &SessionHandle, top: NodeId) {
+    remove(session, top, true);
+}
+
+fn remove(session: &SessionHandle, top: NodeId, is_past: bool) -> usize {
     let nodes = session.with(|state| {
         let is_outside = state.view.is_outside(top) && !state.replicated.contains(top);
         if is_outside {
@@ -128,7 +138,9 @@ pub(super) fn despawn(session: &SessionHandle, top: NodeId) -> usize {
     for id in nodes.iter().rev() {
         if let Some(node) = session.with(|state| state.synced_node(*id)) {
             node.class().mark_despawned();
-            node.emit("despawned", &[]);
+            if !is_past {
+                node.emit("despawned", &[]);
+            }
         }
     }
     let spawned = session.with(|state| state.spawner_of(top).zip(state.directory.root(top)));

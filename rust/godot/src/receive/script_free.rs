@@ -28,6 +28,8 @@ pub(super) fn apply(
         SessionEvent::Input { node, frame } => {
             if let Some(tracker) = tracker(state, node) {
                 tracker.received(frame);
+                // The first sample is shown at once.
+                state.arrivals.streamed(node, Micros::ZERO);
             }
         }
         SessionEvent::Aim { node, aim } => {
@@ -77,6 +79,9 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
     };
     let me = state.connection.me();
     let Some(node) = state.scene.get_mut(at.node) else {
+        if state.replicated.contains(at.node) {
+            state.arrivals.missed(at.node, now);
+        }
         return;
     };
     let sender = node.sender(|| state.roster.acting_host());
@@ -88,13 +93,14 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         return;
     }
     let position = node.streamed_position(at.property, &value);
+    let is_tracked = node.tracker().is_some();
     let followed = node.followed_mut(me);
     let property = followed.and_then(|binding| binding.property_mut(at.property));
     let Some(property) = property.filter(|property| property.is_live()) else {
         return;
     };
     let is_body = property.is_body();
-    let is_first = state.arrivals.streamed(at.node, stamp);
+    let is_first = !is_tracked && state.arrivals.streamed(at.node, stamp);
     // A recording's bodies are not simulated, and play their states like any other value.
     let motion = if let (&Value::Body(body), false) = (&value, state.connection.is_replaying()) {
         if is_first {

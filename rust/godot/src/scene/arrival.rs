@@ -7,37 +7,58 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     value::BodyState,
 };
+use synced_transport::clock;
 
 use crate::{
-    engine::{placement::Undetected, rigid_body::RigidBody},
-    state::{SceneNode, SessionState},
+    engine::{rigid_body::RigidBody, viewpoint},
+    state::{SceneNode, SessionState, StreamDue},
 };
 
-/// Handles a node that was just bound.
-pub(super) fn begin(state: &mut SessionState, id: NodeId) -> Option<()> {
+/// Where a node of the scene file is before it is bound, if it can move and is not hidden.
+pub(super) fn local_position(state: &SessionState, id: NodeId) -> Option<[f32; 3]> {
+    let node = state.scene.alive(id)?;
+    let is_here = node.spawned_with().is_none() && !state.view.is_outside(id);
+    (is_here && node.config().has_live_position()).then(|| viewpoint::position(node.root()))?
+}
+
+/// Handles a node that was just bound. `before` is its earlier [`local_position`].
+pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3]>) -> Option<()> {
     let (node, known) = state.scene.alive(id).zip(state.replicated.get(id))?;
     let is_in_snapshot = !state.connection.is_up();
     let is_first = state.connection.is_connecting() || !node.has_entered_view();
+    let is_streamed =
+        is_moved_by_other(state, node) && node.receives_live() && !state.connection.is_replaying();
+    if is_first && is_streamed && node.tracker().is_some() {
+        state.arrivals.add(id, node.root(), StreamDue::Always, true);
+        return Some(());
+    }
     // Nothing of a node that the present commit has spawned is older than that commit.
     let past = LogIndex(1)..=state.replicated.log_index();
     let is_old = is_in_snapshot || known.versions().iter().any(|it| past.contains(it));
     if !(is_first && is_old && known.is_confirmed() && node.config().has_live_position()) {
         return None;
     }
-    let is_moved = is_moved_by_other(state, node);
+    let was_moving = state.arrivals.was_moving(id, clock::now());
+    // A resting node sends nothing, and its load would fall during the wait. A snapshot needs no
+    // wait, and at the edge of the range, bodies are put back if they slip.
+    let keeps_load = is_in_snapshot || known.visibility().radius_cm > 0;
     if let Some(mut body) = RigidBody::of(node.root()).filter(|_| node.body().is_some()) {
         // The velocity is that of the spawn, or of the time before the session.
         body.set_velocities(&BodyState::default());
-        // An owned body may well be resting, with others on top. At the edge of the range, those
-        // are put back if they slip.
-        let is_owned = known.owner() != PlayerId::SERVER;
-        if is_owned && !is_in_snapshot && known.visibility().radius_cm == 0 {
+        // An owned body may well be resting.
+        if known.owner() != PlayerId::SERVER && !keeps_load && !was_moving {
             return None;
         }
     }
-    if is_moved && node.receives_live() && !state.connection.is_replaying() {
-        let colliders = Undetected::begin(node.root())?;
-        state.arrivals.add(id, colliders, is_in_snapshot);
+    if is_streamed {
+        // The player may be standing on a platform that was already at this place.
+        let with_platforms = was_moving || keeps_load && before != viewpoint::position(node.root());
+        let due = if is_in_snapshot {
+            StreamDue::AtJoin
+        } else {
+            StreamDue::IfMoving
+        };
+        state.arrivals.add(id, node.root(), due, with_platforms);
     }
     Some(())
 }

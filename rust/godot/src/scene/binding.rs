@@ -209,11 +209,12 @@ fn keep_global_poses(
 }
 
 fn bind(session: &SessionHandle, id: NodeId) {
+    let before = session.with(|state| arrival::local_position(state, id));
     view::reveal(session, id);
     authored::record(session, id);
     owner_only::fill(session, id);
     bind_properties(session, id);
-    session.with(|state| arrival::begin(state, id));
+    session.with(|state| arrival::begin(state, id, before));
     view::bound(session, id);
 }
 

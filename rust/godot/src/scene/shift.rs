@@ -32,12 +32,12 @@ struct ShiftedNode {
 /// Catches up with the world root. Godot signals a moved node only later, so this must precede any
 /// conversion if scripts may have run. May run scripts if the root has moved.
 pub(crate) fn follow(session: &SessionHandle) {
-    let (earlier, present) = (root::node(), session.with(|state| state.roots.current()));
+    let (earlier, present) = (root::id(), session.with(|state| state.roots.current()));
     let Some(before) = root::update(present.as_ref()) else {
         return;
     };
     // Another root changes the coordinates, but moves nothing.
-    let moved = present.filter(|it| earlier.as_ref() == Some(it));
+    let moved = present.filter(|it| earlier == Some(it.instance_id()));
     let nodes: Vec<_> = session.with(|state| {
         let me = state.connection.me();
         let bound = state
@@ -71,7 +71,7 @@ pub(crate) fn follow(session: &SessionHandle) {
     }
     nodes.iter().for_each(|node| node.keep_values(before));
     if let Some(top) = moved.filter(Gd::is_instance_valid) {
-        space::move_kinematic_bodies(
+        placement::shift(
             &top,
             root::pose().at(&top, &top).since(before.at(&top, &top)),
         );

@@ -2,7 +2,7 @@
 //!
 //! The script sees null in their place. Each such null is matched with the value that was edited.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap, VecDeque};
 
 use synced_protocol::{
     id::{NodeId, PropertyId},
@@ -105,6 +105,24 @@ impl Unseen {
         }
     }
 
+    /// Encodes what the script sees of a value, so that its counterpart is found without a search.
+    fn appearance(&self, value: &Value) -> Vec<u8> {
+        let (mut bytes, mut stack) = (Vec::new(), vec![value]);
+        while let Some(value) = stack.pop() {
+            match value {
+                Value::Array(items) => stack.extend(items),
+                Value::Dictionary(pairs) => {
+                    stack.extend(pairs.iter().flat_map(|it| [&it.0, &it.1]))
+                }
+                _ if is_null(value) || self.hides(value) => Value::Nil.encode(&mut bytes),
+                _ => value.encode(&mut bytes),
+            }
+            // This tells the shapes of containers apart.
+            bytes.extend(stack.len().to_le_bytes());
+        }
+        bytes
+    }
+
     fn restore(&self, base: &Value, edited: &mut Value) {
         match (base, edited) {
             (Value::Array(base), Value::Array(edited)) => self.restore_items(base, edited),
@@ -134,9 +152,24 @@ impl Unseen {
         _ = from_front.all(|it| pair_up(it) || keeps_indices);
         let mut from_back = unused.iter_mut().rev().zip(open.iter_mut().rev());
         _ = from_back.all(pair_up);
-        unused.retain(Option::is_some);
-        for new in open.iter_mut().filter(|it| it.is_some()) {
-            _ = unused.iter_mut().any(|old| pair_up((old, &mut *new)));
+        let mut alike: HashMap<_, VecDeque<_>> = HashMap::new();
+        for (index, old) in unused.iter().enumerate() {
+            if let Some(old) = old {
+                alike
+                    .entry(self.appearance(old))
+                    .or_default()
+                    .push_back(index);
+            }
+        }
+        for new in &mut open {
+            if let Some(key) = new.as_deref().map(|it| self.appearance(it))
+                && let Some(indices) = alike.get_mut(&key)
+                && let Some(at) = indices
+                    .iter()
+                    .position(|it| pair_up((&mut unused[*it], &mut *new)))
+            {
+                indices.remove(at);
+            }
         }
         // The remaining containers were edited themselves.
         let is_container = |it: &Value| matches!(it, Value::Array(_) | Value::Dictionary(_));
@@ -150,7 +183,12 @@ impl Unseen {
     fn restore_pairs(&self, base: &[(Value, Value)], edited: &mut Vec<(Value, Value)>) {
         // All unseen keys appear as one null key, which has the value of the last.
         let is_merged = |it: &&(Value, Value)| is_null(&it.0) || self.hides(&it.0);
-        let mut merged: Vec<_> = base.iter().filter(is_merged).collect();
+        let mut merged: VecDeque<_> = base.iter().filter(is_merged).collect();
+        let by_key: HashMap<_, _> = base
+            .iter()
+            .rev()
+            .map(|it| (self.appearance(&it.0), it))
+            .collect();
         let mut null_keys = edited.iter().filter(|it| is_null(&it.0)).count();
         for (key, mut value) in std::mem::take(edited) {
             let old = if is_null(&key) && !merged.is_empty() {
@@ -158,9 +196,10 @@ impl Unseen {
                 if null_keys == 0 {
                     edited.extend(merged.drain(..merged.len() - 1).cloned());
                 }
-                Some(merged.remove(0))
+                merged.pop_front()
             } else {
-                base.iter().find(|it| self.is_same(&it.0, &key))
+                let old = by_key.get(&self.appearance(&key)).copied();
+                old.filter(|it| self.is_same(&it.0, &key))
             };
             if let Some((_, old)) = old {
                 self.restore(old, &mut value);

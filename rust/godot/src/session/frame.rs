@@ -109,9 +109,10 @@ impl EarlyFrame {
         binding::bind_opened(session);
         follow_world_root(session, features);
         self.playout.before_physics(session);
+        // Placing a platform would undo its motion in this tick.
+        session.with(arrival::run);
         self.playout.run_physics(session);
         self.physics.run(session, delta);
-        session.with(arrival::run);
         self.outcomes.run(session, delta);
         session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }

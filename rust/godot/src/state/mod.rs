@@ -30,6 +30,7 @@ pub(crate) use link::room_requests::RoomAnswer;
 pub(crate) use link::route::{Route, SeenTimes, server_name};
 pub(crate) use link::threads::NetworkThreads;
 pub(crate) use link::world_saves::HostedWorld;
+pub(crate) use nodes::arrivals::StreamDue;
 pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue};
 pub(crate) use nodes::handles::{
     ClassCasts, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,

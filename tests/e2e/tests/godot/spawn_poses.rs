@@ -63,14 +63,29 @@ fn a_late_joiner_sees_nothing_of_a_scenes_past() -> Outcome {
 for radius in [0.0, 100.0]: world.send("CharacterBody3D", true, radius)
 for rests in [true, false]: world.send("RigidBody3D", rests, 0.0)
 world.send("CharacterBody3D", false, 0.0)
+for radius in [0.0, 100.0]: world.send("AnimatableBody3D", false, radius)
+world.send("AnimatableBody3D", true, 0.0, "left_hand")
 await seconds(1.0)"#,
     )?;
-    ann.until("is_settled() and world.entered.Finish.size() >= 7")?;
+    ann.until("is_settled() and world.entered.Finish.size() >= 10")?;
     let [mut late] = session.join_all(["late"], "gates")?;
-    late.until("world.get_node('Finish').get_overlapping_bodies().size() == 5")?;
-    late.run("look_from(30.0)")?;
     late.until("world.get_node('Finish').get_overlapping_bodies().size() == 7")?;
+    late.run("look_from(30.0)")?;
+    late.until("world.get_node('Finish').get_overlapping_bodies().size() == 10")?;
     assert_eq!(late.get::<Vec<String>>("world.entered.Start")?, [""; 0]);
-    assert_eq!(late.get::<Vec<String>>("world.hats")?, ["red"; 7]);
+    assert_eq!(late.get::<Vec<String>>("world.hats")?, ["red"; 10]);
+    session.end([late, ann])
+}
+
+#[test]
+fn only_the_players_who_see_a_despawn_get_its_signal() -> Outcome {
+    let session = GameSession::begin("past-despawn")?;
+    let [mut ann] = session.join_all(["ann"], "belfry")?;
+    ann.run("synced('Bell').despawn()")?;
+    ann.until("is_settled() and not has_thing('Bell')")?;
+    let [mut late] = session.join_all(["late"], "belfry")?;
+    late.until("not has_thing('Bell')")?;
+    let signals = "journal.of_nodes(&'despawned').size()";
+    assert_eq!([ann.get::<u32>(signals)?, late.get(signals)?], [1, 0]);
     session.end([late, ann])
 }

@@ -288,7 +288,8 @@ impl SyncedNode {
     pub(crate) fn area_entry_confirmed(area: Option<Gd<Node>>, last_toucher: i64);
 
     /// Emitted when the session despawns the node, before its root is freed. Its values and its
-    /// owner can still be read. A late joiner also gets it for a scene node that is already gone.
+    /// owner can still be read. A scene node that was despawned before this player joined or opened
+    /// the scene is freed without it. Use [signal Node.tree_exiting] to clean up in both cases.
     #[signal]
     pub(crate) fn despawned();
 

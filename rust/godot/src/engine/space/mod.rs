@@ -4,15 +4,11 @@
 //! session's state is not available. Nothing is converted while the root is at the global origin.
 
 mod isometry;
-mod kinematic;
 mod property;
 mod quantity;
 pub(crate) mod root;
 
-pub(crate) use self::{
-    isometry::Isometry, kinematic::move_kinematic_bodies, property::SpatialProperty,
-    quantity::Quantity,
-};
+pub(crate) use self::{isometry::Isometry, property::SpatialProperty, quantity::Quantity};
 
 /// Whether the game has already applied a shift to a value, given how far the value is from its
 /// last known one, and how far it would be after the shift.

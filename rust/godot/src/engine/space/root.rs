@@ -1,6 +1,9 @@
 //! The world root as it was last seen, and the nodes whose poses it affects.
 
-use std::cell::Cell;
+use std::{
+    cell::{Cell, RefCell},
+    mem::ManuallyDrop,
+};
 
 use glam::Quat;
 use godot::{classes::CanvasItem, prelude::*};
@@ -9,9 +12,18 @@ use super::isometry::Isometry;
 use crate::engine::{hierarchy::self_and_ancestors, math, raw::NodeRef};
 
 thread_local! {
-    static NODE: Cell<Option<InstanceId>> = const { Cell::new(None) };
+    /// Never dropped, because the thread outlasts the engine.
+    static NODE: RefCell<ManuallyDrop<Option<RootNode>>> =
+        const { RefCell::new(ManuallyDrop::new(None)) };
     static POSE: Cell<RootPose> = const { Cell::new(RootPose::ORIGIN) };
     static IS_DISPLACED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// The root, cast only once. A cast costs more than reading the pose.
+struct RootNode {
+    node: Gd<Node>,
+    spatial: Option<Gd<Node3D>>,
+    planar: Option<Gd<Node2D>>,
 }
 
 /// Converts shared to global coordinates. A 3D root does not affect 2D nodes, and vice versa.
@@ -27,12 +39,12 @@ impl RootPose {
         planar: Isometry::IDENTITY,
     };
 
-    fn of(root: &Gd<Node>) -> Self {
+    fn of(root: &RootNode) -> Self {
         let mut pose = Self::ORIGIN;
-        if let Ok(root) = root.clone().try_cast::<Node3D>() {
+        if let Some(root) = &root.spatial {
             let it = math::pose(root.get_global_transform());
             pose.spatial = Isometry::new(it.orientation, it.position);
-        } else if let Ok(root) = root.clone().try_cast::<Node2D>() {
+        } else if let Some(root) = &root.planar {
             let it = root.get_global_transform();
             let rotation = Quat::from_rotation_z(it.rotation());
             pose.planar = Isometry::new(rotation, math::meters(it.origin).into());
@@ -66,19 +78,30 @@ impl RootPose {
     }
 }
 
-/// Records the present root. Returns the previous pose if it was different.
+/// Records the present root, which is in the tree. Returns the previous pose if it was different.
 pub(crate) fn update(root: Option<&Gd<Node>>) -> Option<RootPose> {
-    let pose = root
-        .filter(|it| it.is_inside_tree())
-        .map_or(RootPose::ORIGIN, RootPose::of);
-    NODE.set(root.map(Gd::instance_id));
+    if root.map(Gd::instance_id_unchecked) != id() {
+        let root = root.map(|it| RootNode {
+            node: it.clone(),
+            spatial: it.clone().try_cast().ok(),
+            planar: it.clone().try_cast().ok(),
+        });
+        NODE.with_borrow_mut(|it| **it = root);
+    }
+    let pose = NODE.with_borrow(|it| it.as_ref().map_or(RootPose::ORIGIN, RootPose::of));
     IS_DISPLACED.set(pose != RootPose::ORIGIN);
     Some(POSE.replace(pose)).filter(|before| *before != pose)
 }
 
+pub(crate) fn id() -> Option<InstanceId> {
+    NODE.with_borrow(|it| Some(it.as_ref()?.node.instance_id_unchecked()))
+}
+
 pub(crate) fn node() -> Option<Gd<Node>> {
-    let node = Gd::<Node>::try_from_instance_id(NODE.get()?).ok();
-    node.filter(|it| it.is_inside_tree())
+    NODE.with_borrow(|it| {
+        let node = &it.as_ref()?.node;
+        (node.is_instance_valid() && node.is_inside_tree()).then(|| node.clone())
+    })
 }
 
 pub(crate) fn pose() -> RootPose {

@@ -33,7 +33,7 @@ impl BodyList {
     pub(crate) fn detect_pushes(&mut self, state: &mut SessionState, now: Micros) {
         self.update(state);
         let (me, log_index) = (state.connection.me(), state.replicated.log_index());
-        self.for_each(state, |body, ownership| {
+        self.for_each_if(state, SharedBody::is_watched, |body, ownership| {
             let has_rival = matches!(ownership.body_role(me), BodyRole::Simulated(_));
             body.detect_push(PushContext {
                 now,
@@ -48,10 +48,23 @@ impl BodyList {
     pub(super) fn for_each(
         &self,
         state: &mut SessionState,
+        visit: impl FnMut(&mut SharedBody, &NodeOwnership),
+    ) {
+        self.for_each_if(state, |_| true, visit);
+    }
+
+    /// Like [`Self::for_each`], but calls the engine only for wanted bodies. `is_wanted` may
+    /// therefore get a freed one.
+    pub(super) fn for_each_if(
+        &self,
+        state: &mut SessionState,
+        is_wanted: impl Fn(&SharedBody) -> bool,
         mut visit: impl FnMut(&mut SharedBody, &NodeOwnership),
     ) {
         for &id in &self.ids {
-            if let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive())
+            if let Some(node) = state.scene.get_mut(id)
+                && node.body().is_some_and(&is_wanted)
+                && node.is_alive()
                 && let (Some(ownership), Some(body)) = (node.ownership().copied(), node.body_mut())
             {
                 visit(body, &ownership);

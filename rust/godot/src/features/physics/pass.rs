@@ -114,7 +114,10 @@ impl PhysicsPass {
         for id in self.misplaced.drain(..) {
             rest::place(session, id);
         }
-        session.with(|state| self.bodies.for_each(state, |body, _| body.watch_pushes()));
+        session.with(|state| {
+            self.bodies
+                .for_each_if(state, SharedBody::is_watched, |body, _| body.watch_pushes());
+        });
         for id in self.implausible.drain(..) {
             if !session.with(|state| state.reported.node_error(id, NodeError::ImplausibleMotion)) {
                 continue;
@@ -143,7 +146,10 @@ impl PhysicsPass {
 
     /// Runs after the physics ticks of a frame, before its scripts.
     pub(crate) fn after_step(&self, session: &SessionHandle) {
-        session.with(|state| self.bodies.for_each(state, |body, _| body.after_step()));
+        session.with(|state| {
+            self.bodies
+                .for_each_if(state, SharedBody::is_watched, |body, _| body.after_step());
+        });
     }
 
     fn update(&mut self, state: &mut SessionState, now: Micros, length: Micros, simulated: Micros) {

@@ -7,7 +7,10 @@ use godot::prelude::*;
 
 use super::{classes::ancestor, registry::XrTools};
 use crate::{
-    engine::space::{self, Isometry, root},
+    engine::{
+        placement,
+        space::{self, Isometry, root},
+    },
     state::Shared,
 };
 
@@ -48,5 +51,5 @@ fn carry(mut part: Gd<Node3D>, step: Isometry) -> Option<()> {
         part.set_global_transform(step.transform(from));
     }
     part.is_instance_valid()
-        .then(|| space::move_kinematic_bodies(&part.upcast(), step))
+        .then(|| placement::shift(&part.upcast(), step))
 }

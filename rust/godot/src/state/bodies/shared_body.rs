@@ -450,15 +450,23 @@ impl SharedBody {
         self.correction.reset();
     }
 
+    const fn can_be_claimed(&self) -> bool {
+        matches!(self.role, BodyRole::Free | BodyRole::Simulated(_))
+    }
+
+    /// Whether the body needs the calls that detect pushes.
+    pub(crate) fn is_watched(&self) -> bool {
+        self.can_be_claimed() || self.touches.is_some() || self.watch != PushWatch::Off
+    }
+
     /// Starts watching for pushes, before the game's scripts run in this tick.
     pub(crate) fn watch_pushes(&mut self) {
-        let is_unowned = matches!(self.role, BodyRole::Free | BodyRole::Simulated(_));
         // A vehicle's wheels apply impulses in every tick, which would look like a script's push.
         let can_be_pushed = self.is_simulated && !self.is_seated && !self.is_vehicle;
         if let Some(touches) = &mut self.touches {
             touches.watch(&self.body, can_be_pushed);
         }
-        if is_unowned && can_be_pushed {
+        if self.can_be_claimed() && can_be_pushed {
             self.watch.begin(&self.body);
         } else {
             self.watch = PushWatch::Off;
@@ -809,7 +817,7 @@ impl SharedBody {
     }
 
     fn simulate(&mut self, tick: Tick) -> BodyUpdate {
-        let is_stuck = self.is_stuck(tick);
+        let is_stuck = !self.is_simulated && self.is_stuck(tick);
         if !self.is_simulated && !is_stuck {
             self.resting = Resting::No;
             return BodyUpdate::None;
@@ -823,7 +831,8 @@ impl SharedBody {
         if is_asleep && matches!(self.resting, Resting::Proposed | Resting::Yes(Micros::ZERO)) {
             return BodyUpdate::None;
         }
-        let mut state = self.body.state();
+        // `detect_teleport` has just read the state of a simulated body.
+        let mut state = self.last_state.unwrap_or_else(|| self.body.state());
         if is_stuck {
             state.linear_velocity = Default::default();
             state.angular_velocity = Default::default();

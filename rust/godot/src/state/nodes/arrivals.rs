@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use godot::prelude::*;
 use synced_protocol::{id::NodeId, time::Micros};
 
 use crate::engine::placement::Undetected;
@@ -12,32 +13,74 @@ const SILENT_TICKS: u32 = 20;
 const TICKS_MAX: u32 = 120;
 /// The physics ticks from the playout of a pose until the engine has moved the colliders there.
 const MOVING_TICKS: u32 = 3;
+/// How long a node counts as moving after a streamed value.
+const MOVING_TIME: Micros = Micros::from_millis(500);
+
+/// When a node's stream is expected.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum StreamDue {
+    /// With the snapshot, if the node moves.
+    AtJoin,
+    /// Soon, if the node moves.
+    IfMoving,
+    /// A tracker has no resting pose.
+    Always,
+}
 
 #[derive(Debug)]
 struct Arrival {
-    colliders: Undetected,
+    colliders: Vec<Gd<Node>>,
     /// The session time of the first streamed value.
     first: Option<Micros>,
     ticks_left: u32,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Arrivals(BTreeMap<NodeId, Arrival>);
+pub(crate) struct Arrivals {
+    waiting: BTreeMap<NodeId, Arrival>,
+    undetected: Undetected,
+    /// The local time of the last streamed value of each node that the local scene lacks.
+    missed: BTreeMap<NodeId, Micros>,
+}
 
 impl Arrivals {
-    /// A snapshot brings the streams with it, so its nodes do not wait for one.
-    pub(crate) fn add(&mut self, id: NodeId, colliders: Undetected, is_in_snapshot: bool) {
+    pub(crate) fn add(
+        &mut self,
+        id: NodeId,
+        root: &Gd<Node>,
+        due: StreamDue,
+        with_platforms: bool,
+    ) {
+        self.release(id);
         let arrival = Arrival {
-            colliders,
+            colliders: self.undetected.begin(root, with_platforms),
             first: None,
-            ticks_left: if is_in_snapshot { 0 } else { SILENT_TICKS },
+            ticks_left: match due {
+                StreamDue::AtJoin => 0,
+                StreamDue::IfMoving => SILENT_TICKS,
+                StreamDue::Always => TICKS_MAX,
+            },
         };
-        self.0.insert(id, arrival);
+        if !arrival.colliders.is_empty() {
+            self.waiting.insert(id, arrival);
+        }
+    }
+
+    /// Records a streamed value for a node of the session that the local scene lacks.
+    pub(crate) fn missed(&mut self, id: NodeId, now: Micros) {
+        self.missed.insert(id, now);
+    }
+
+    /// Whether the node was moving just before the local scene got it.
+    pub(crate) fn was_moving(&self, id: NodeId, now: Micros) -> bool {
+        self.missed
+            .get(&id)
+            .is_some_and(|at| now.since(*at) < MOVING_TIME)
     }
 
     /// Records a streamed value. Returns whether the node has been waiting for it.
     pub(crate) fn streamed(&mut self, id: NodeId, stamp: Micros) -> bool {
-        let waiting = self.0.get_mut(&id).filter(|it| it.first.is_none());
+        let waiting = self.waiting.get_mut(&id).filter(|it| it.first.is_none());
         let Some(arrival) = waiting else { return false };
         (arrival.first, arrival.ticks_left) = (Some(stamp), TICKS_MAX);
         true
@@ -45,7 +88,7 @@ impl Arrivals {
 
     /// Counts a tick. `shown_at` returns a node's playout time, if another player still moves it.
     pub(crate) fn tick(&mut self, shown_at: impl Fn(NodeId) -> Option<Micros>) {
-        let placed = self.0.extract_if(.., |id, arrival| {
+        let placed = self.waiting.extract_if(.., |id, arrival| {
             let Some(shown_at) = shown_at(*id).filter(|_| arrival.ticks_left > 0) else {
                 return true;
             };
@@ -55,16 +98,18 @@ impl Arrivals {
             }
             false
         });
-        placed.for_each(|(_, arrival)| arrival.colliders.end());
+        placed.for_each(|(_, arrival)| self.undetected.end(&arrival.colliders));
     }
 
     pub(crate) fn release(&mut self, id: NodeId) {
-        if let Some(arrival) = self.0.remove(&id) {
-            arrival.colliders.end();
+        self.missed.remove(&id);
+        if let Some(arrival) = self.waiting.remove(&id) {
+            self.undetected.end(&arrival.colliders);
         }
     }
 
     pub(crate) fn release_all(&mut self) {
+        self.missed.clear();
         self.tick(|_| None);
     }
 }
