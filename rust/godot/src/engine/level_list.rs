@@ -1,6 +1,6 @@
 //! What the project says about levels: which scenes are levels, and their names in a session.
 
-use std::{path::Path, sync::OnceLock};
+use std::{cell::RefCell, path::Path, rc::Rc, sync::OnceLock};
 
 use godot::{
     classes::{ProjectSettings, ResourceLoader, ResourceUid},
@@ -48,17 +48,50 @@ pub(crate) fn file_of(path: &str) -> String {
 
 /// Returns the project's own entry for a file, if it is listed as a level.
 pub(crate) fn find(file: &str) -> Option<String> {
-    listed().into_iter().find(|it| it == file)
+    listed().files.iter().find(|it| *it == file).cloned()
 }
 
-fn listed() -> Vec<String> {
+/// The parsed setting, which is needed for each scene that enters the tree.
+#[derive(Debug, Default)]
+struct Listed {
+    /// A script may change the setting at any time.
+    setting_hash: u32,
+    files: Vec<String>,
+    /// The UIDs that this build lacks, until a resource pack adds them.
+    absent: Vec<i64>,
+}
+
+impl Listed {
+    fn parse(setting: &Variant) -> Self {
+        let entries: PackedStringArray = setting.try_to_relaxed().unwrap_or_default();
+        let uid = ResourceUid::singleton();
+        let mut listed = Self {
+            setting_hash: setting.hash_u32(),
+            ..Self::default()
+        };
+        for entry in entries.as_slice() {
+            // Godot prints an error for each lookup of an unknown UID.
+            match entry.begins_with("uid://").then(|| uid.text_to_id(entry)) {
+                Some(id) if !uid.has_id(id) => listed.absent.push(id),
+                _ => listed.files.push(file_of(&entry.to_string())),
+            }
+        }
+        listed
+    }
+}
+
+fn listed() -> Rc<Listed> {
+    thread_local! {
+        static LISTED: RefCell<Rc<Listed>> = RefCell::default();
+    }
     let setting = ProjectSettings::singleton().get_setting(SETTING);
-    let files: PackedStringArray = setting.try_to_relaxed().unwrap_or_default();
-    // A build may lack a listed level, and Godot prints an error for each lookup of its UID.
-    let uid = ResourceUid::singleton();
-    let is_known = |it: &&GString| !it.begins_with("uid://") || uid.has_id(uid.text_to_id(*it));
-    let files = files.as_slice().iter().filter(is_known);
-    files.map(|it| file_of(&it.to_string())).collect()
+    LISTED.with_borrow_mut(|listed| {
+        let has_arrived = |id: &i64| ResourceUid::singleton().has_id(*id);
+        if listed.setting_hash != setting.hash_u32() || listed.absent.iter().any(has_arrived) {
+            *listed = Rc::new(Listed::parse(&setting));
+        }
+        Rc::clone(listed)
+    })
 }
 
 /// Whether a node is a level wherever it is: a listed scene, or one for XR Tools' staging.
@@ -83,7 +116,11 @@ pub(crate) fn is_wrapped(node: &Gd<Node>) -> bool {
 /// The first name in the session's paths of a level's nodes. Levels often share the name of their
 /// root, so it includes the name of the file, unless that adds nothing.
 pub(crate) fn name_of(root: &Gd<Node>) -> String {
-    let name = root.get_name().to_string();
+    name_as(root, root.get_name().to_string())
+}
+
+/// Like [`name_of`], as if the root had this name.
+pub(super) fn name_as(root: &Gd<Node>, name: String) -> String {
     let file = root.get_scene_file_path().to_string();
     let settings = ProjectSettings::singleton();
     let main = main_scene();
@@ -96,7 +133,7 @@ pub(crate) fn name_of(root: &Gd<Node>) -> String {
     if is_unique {
         name
     } else {
-        qualified(&name, &file, &listed())
+        qualified(&name, &file, &listed().files)
     }
 }
 

@@ -282,6 +282,7 @@ pub(super) fn player_moved(session: &SessionHandle, player: PlayerId, to: Box<Wh
         let from = state.roster.whereabouts(player).unwrap_or(&unknown);
         let is_other = from.level != to.level;
         state.levels.moved(from, &to, clock::now());
+        levels::note_reload(state, player, &to);
         state.roster.set_whereabouts(player, to);
         // The host may leave within this frame.
         levels::follow_host(state, state.connection.is_connecting());

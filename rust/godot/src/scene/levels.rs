@@ -6,13 +6,16 @@ use std::{cmp::Reverse, collections::BTreeSet};
 use godot::prelude::*;
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    mutation::{Mutation, Spawn},
+    mutation::{Mutation, ParentRef, Rejection, Spawn},
     whereabouts::{Destination, LevelText, MAX_OPEN_SCENES, SceneKey, Whereabouts},
 };
 use synced_transport::clock;
 
 use super::{authored, ending};
-use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
+use crate::{
+    engine::hierarchy::path_from_root,
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+};
 
 /// Returns the session's path of a scene node or a spawner that is entering the tree.
 pub(crate) fn enter(state: &mut SessionState, node: &Gd<Node>) -> String {
@@ -29,20 +32,130 @@ pub(crate) fn restart_reloaded(state: &mut SessionState) {
             .roots
             .named(path)
             .is_some_and(|it| it.instance_id() != old)
+        && !reloaded.iter().any(|it| it == path)
     {
-        let path = path.to_owned();
-        let nodes = nodes_at(state, &path).into_iter();
-        let leftovers = nodes.filter(|id| !id.is_derived()).collect();
-        if !reloaded.contains(&path) {
-            reloaded.push(path.clone());
-        }
-        state.levels.reopened(path, leftovers, clock::now());
+        reloaded.push(path.to_owned());
+    }
+    // A scene that the session reopens has been reset already.
+    if reloaded.is_empty() || state.is_scene_reopened() {
+        return;
     }
     for path in reloaded {
-        // A scene that the session reopens has been reset already.
-        if may_end(state) && !state.is_scene_reopened() {
-            end(state, &path);
+        if may_end(state) {
+            restart(state, path);
+        } else if let Some(own) = state.levels.report_reload(SceneKey::of(&path)) {
+            propose_report(state, own);
         }
+    }
+}
+
+/// Ends the old round of a scene that this host has reloaded.
+fn restart(state: &mut SessionState, path: String) {
+    let (key, me, now) = (SceneKey::of(&path), state.connection.me(), clock::now());
+    let is_level = match state.levels.reopening() {
+        Some((level, _)) => level == path,
+        None => state.levels.has_reported(key),
+    };
+    if is_level {
+        let is_here = |id| {
+            state
+                .roster
+                .whereabouts(id)
+                .is_some_and(|it| it.level == key)
+        };
+        let players = state.roster.players().keys().copied();
+        let guests = players.filter(|id| *id != me && is_here(*id));
+        state.levels.reloads_mut().host_reloaded(guests, now);
+    }
+    let mut nodes = nodes_at(state, &path);
+    nodes.retain(|id| {
+        let mut above = state.replicated.ancestry(*id).map(|it| it.spawn().node);
+        let scene = above.find(|it| !it.is_part());
+        !scene.is_some_and(|it| state.levels.reloads().is_of_new_round(it))
+    });
+    if is_level {
+        let leftovers = nodes.iter().copied().filter(|id| !id.is_derived());
+        state.levels.reopened(path, leftovers.collect(), now);
+    }
+    end_nodes(state, nodes);
+}
+
+/// Notes a guest's report before the roster has it. A reload divides its spawns between two rounds.
+pub(crate) fn note_reload(
+    state: &mut SessionState,
+    guest: PlayerId,
+    to: &Whereabouts,
+) -> Option<()> {
+    let from = state.roster.whereabouts(guest)?;
+    if from.level != to.level {
+        state.levels.reloads_mut().forget(guest);
+        return None;
+    }
+    let is_reload = from.scenes.contains(&to.level) && !to.scenes.contains(&to.level);
+    (is_reload && may_end(state) && state.levels.has_reported(to.level)).then_some(())?;
+    let mut old = nodes_at(state, state.levels.visited(to.level)?);
+    old.retain(|id| id.spawner() == Some(guest));
+    let (last, reloads) = (old.iter().copied().max(), state.levels.reloads_mut());
+    if reloads.guest_reloaded(guest, last, clock::now()) {
+        state.levels.add_leftovers(old);
+    }
+    Some(())
+}
+
+/// Keeps a guest's spawn from going with the previous round of a level that it has just opened.
+/// The host may be ending the spawn's anchor, so the spawn names that by its path.
+pub(crate) fn prepare_spawn(state: &mut SessionState, spawn: &mut Spawn) -> Option<()> {
+    let level = state.roots.level().filter(|_| !may_end(state))?;
+    // The host would take a spawn that precedes the report for the remains of an empty level.
+    if !state.levels.has_reported(state.roots.level_key()) {
+        state.levels.outdate_report();
+        report(state);
+    }
+    // A scene that the host may not see is ended only through its anchor.
+    let visibility = spawn.policy.visibility;
+    if visibility.is_public && visibility.radius_cm == 0 && state.levels.is_new_here(clock::now()) {
+        let mut path = path_in_place_of(state, spawn.parent.anchor, &level)?;
+        if !spawn.parent.path.is_empty() {
+            path.extend(["/", &spawn.parent.path]);
+        }
+        spawn.parent = ParentRef {
+            anchor: NodeId::ROOT,
+            path,
+        };
+    }
+    Some(())
+}
+
+/// The path of a level's node, if that can replace it as an anchor. A path does not follow a node
+/// that is reparented, so a node below the root qualifies only while the level is being reloaded.
+fn path_in_place_of(state: &SessionState, anchor: NodeId, level: &Gd<Node>) -> Option<String> {
+    let node = state.scene.alive(anchor)?;
+    let is_reloading = state.levels.has_reloaded() && node.binding().is_none();
+    (node.root() == level || is_reloading && level.is_ancestor_of(node.root())).then_some(())?;
+    let mut shared = Vec::new();
+    for above in state.replicated.ancestry(anchor) {
+        (above.scene().is_none() && above.visibility().is_open()).then_some(())?;
+        shared.splice(..0, names(above.spawn()));
+    }
+    let path = state.roots.to_session(&path_from_root(node.root()));
+    path.split('/').eq(shared).then_some(path)
+}
+
+/// Repeats an end that a room has rejected because a player took or despawned one of its nodes
+/// first. Each attempt lists fewer nodes.
+pub(crate) fn retry_end(state: &mut SessionState, changes: &[OptimisticChange], reason: Rejection) {
+    let ended = changes
+        .iter()
+        .filter(|it| matches!(it, OptimisticChange::EndScene(_)));
+    let mut nodes: Vec<_> = ended.map(OptimisticChange::node).collect();
+    if let Rejection::NodeMissing(node)
+    | Rejection::NodeDespawned(node)
+    | Rejection::NotOwner { node, .. } = reason
+        && nodes.contains(&node)
+        && may_end(state)
+    {
+        nodes.retain(|id| *id != node);
+        end_nodes(state, nodes);
     }
 }
 
@@ -93,14 +206,18 @@ pub(crate) fn report(state: &mut SessionState) {
     let is_player = state.connection.is_joined() && !state.connection.is_replaying();
     if is_player
         && state.levels.is_report_due(clock::now())
-        && let Some(own) = state.levels.report(state.roots.whereabouts())
+        && let Some(own) = state.levels.report(state.roots.whereabouts(), clock::now())
     {
         for path in state.roots.open_scenes().take(MAX_OPEN_SCENES) {
             state.levels.visit(path);
         }
-        let step = Mutation::SetWhereabouts(own);
-        state.propose(Proposal::new(step, OptimisticChange::Whereabouts));
+        propose_report(state, own);
     }
+}
+
+fn propose_report(state: &mut SessionState, own: Box<Whereabouts>) {
+    let step = Mutation::SetWhereabouts(own);
+    state.propose(Proposal::new(step, OptimisticChange::Whereabouts));
 }
 
 /// Ends the scenes that the last player has left, unless the world is saved.
@@ -132,7 +249,7 @@ pub(crate) fn end_deserted(state: &mut SessionState) {
     let paths: BTreeSet<_> = nested.chain(roots).collect();
     let paths: Vec<_> = paths.into_iter().map(str::to_owned).collect();
     for path in paths {
-        end(state, &path);
+        end_nodes(state, nodes_at(state, &path));
     }
 }
 
@@ -141,9 +258,11 @@ pub(crate) fn end_deserted(state: &mut SessionState) {
 pub(crate) fn reopen_ended(session: &SessionHandle) -> Option<()> {
     let nodes = session.with(|state| {
         let host = state.roster.whereabouts(state.roster.acting_host());
-        if !state.waiting.has_ended()
-            || Whereabouts::share_level(host, Some(&state.roots.whereabouts()))
-        {
+        let own = state.waiting.has_ended().then(|| Whereabouts {
+            level: state.roots.level_key(),
+            ..Whereabouts::default()
+        })?;
+        if Whereabouts::share_level(host, Some(&own)) {
             return None;
         }
         let mut nodes = state.waiting.take_ended();
@@ -165,11 +284,6 @@ fn may_end(state: &SessionState) -> bool {
 fn is_saved(state: &SessionState) -> bool {
     let world = state.connection.hosted_world();
     state.levels.is_world_saved() || world.is_some_and(|world| world.is_loaded)
-}
-
-/// Proposes the end of the nodes at and below a path.
-fn end(state: &mut SessionState, path: &str) {
-    end_nodes(state, nodes_at(state, path));
 }
 
 fn end_nodes(state: &mut SessionState, mut nodes: Vec<NodeId>) {

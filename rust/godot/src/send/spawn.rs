@@ -22,7 +22,7 @@ use crate::{
         binding::{self, BindingTime},
         declaration,
         instance::{self, Blueprint, FUNCTION},
-        pool, report, shift, spawn_pose, spawn_properties, tree,
+        levels, pool, report, shift, spawn_pose, spawn_properties, tree,
     },
     state::{
         OptimisticChange, Proposal, SceneInstance, SessionHandle, SessionState, SpawnedInstance,
@@ -381,6 +381,7 @@ fn propose(
                 properties,
             });
         }
+        levels::prepare_spawn(state, spawns.first_mut()?);
         propose_all(state, spawns, OptimisticChange::Spawn(top))
     })
 }

@@ -317,6 +317,10 @@ impl SessionState {
 
     /// Registers a `SyncedNode` that entered the tree.
     pub(crate) fn register(&mut self, id: NodeId, node: SceneNode) {
+        // The previous instance of a level may stay in the tree until the end of the frame.
+        if let Some(old) = self.scene.get(id) {
+            self.unregister(id, old.handle().instance_id_unchecked());
+        }
         self.directory
             .insert(id, node.handle().instance_id(), node.root());
         self.scene.insert(id, node);

@@ -129,14 +129,17 @@ fn a_level_that_ends_while_a_player_enters_it_starts_anew() -> Outcome {
     ben.run("await seconds(0.3)")?;
     // Ben enters the old level, and the host learns of that only after it has ended the level.
     ben.run("SyncedSession.set_network_conditions({loss_percent = 100})")?;
-    ben.run(&format!("player.get_tree().change_scene_to_file({FOREST})"))?;
+    ben.run(&format!(
+        "player.get_tree().change_scene_to_file({FOREST})
+await player.get_tree().scene_changed; {LEVEL}.{SPAWN}"
+    ))?;
     walk(&mut ann, CAVE)?;
     ben.run("SyncedSession.set_network_conditions({})")?;
     ben.until(&is_in(FOREST))?;
-    ben.until(&shows(LEVEL, "", 0))?;
+    ben.until(&shows(LEVEL, "", 1))?;
     mark(&mut ben, LEVEL, "second")?;
     walk(&mut ann, FOREST)?;
-    ann.until(&shows(LEVEL, "second", 1))?;
+    ann.until(&shows(LEVEL, "second", 2))?;
     session.end([ben, ann])
 }
 
@@ -225,6 +228,109 @@ SyncedSession.level_loader = Callable(stage, "open")"#
             ))?;
         }
     }
+    session.end([ben, ann])
+}
+
+/// Spawns an owned and an unowned scene.
+fn spawn_two(level: &str, label: &str) -> String {
+    format!(
+        "for is_owned in [true, false]: {level}.get_node(\"SyncedSpawner\")\
+         .spawn(\"res://things/thing.tscn\", {{label = {label:?}}}, is_owned)"
+    )
+}
+
+/// Lets each player open a level and spawn in it, and expects only those spawns.
+fn play_round(mut players: [&mut Player; 2], open: &str, level: &str, round: &str) -> Outcome {
+    for player in &mut players {
+        player.run(&format!("{open}\n{}", spawn_two(level, round)))?;
+        player.until("is_settled()")?;
+        player.run("await seconds(0.2)")?;
+    }
+    players.into_iter().try_for_each(|player| {
+        player.until(&format!(
+            "{level}.get_children().slice(2).map(func(it): return it.label) == {:?}",
+            [round; 4]
+        ))
+    })
+}
+
+fn reload_in_turns(
+    session: GameSession,
+    join: impl Fn(&GameSession, &mut Player) -> Outcome,
+) -> Outcome {
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    for player in [&mut ann, &mut ben] {
+        join(&session, player)?;
+        walk(player, FOREST)?;
+    }
+    let reload = format!(
+        "{}\nplayer.get_tree().reload_current_scene(); await player.get_tree().scene_changed",
+        spawn_two(LEVEL, "late")
+    );
+    play_round([&mut ben, &mut ann], &reload, LEVEL, "1")?;
+    play_round([&mut ann, &mut ben], &reload, LEVEL, "2")?;
+    play_round([&mut ben, &mut ann], &reload, LEVEL, "3")?;
+    session.end([ben, ann])
+}
+
+#[test]
+fn players_of_a_hosted_level_may_reload_it_in_any_order() -> Outcome {
+    reload_in_turns(
+        GameSession::begin_hosted("levels-reload")?,
+        GameSession::connect,
+    )
+}
+
+#[test]
+fn players_of_a_room_may_reload_their_level_in_any_order() -> Outcome {
+    let options = game_server().set("host_rights", true);
+    reload_in_turns(
+        GameSession::begin_with("levels-reload-room", &options)?,
+        enter_room,
+    )
+}
+
+#[test]
+fn a_level_may_be_added_before_its_namesake_is_freed() -> Outcome {
+    let session = GameSession::begin_hosted("levels-namesake")?;
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    for player in [&mut ann, &mut ben] {
+        session.connect(player)?;
+        player.run(&format!("world.add_child(load({FOREST}).instantiate())"))?;
+        player.until(&is_in(FOREST))?;
+    }
+    let level = "world.get_child(-1)";
+    let open = format!("{level}.queue_free(); world.add_child(load({CAVE}).instantiate())");
+    for round in ["1", "2", "3"] {
+        play_round([&mut ben, &mut ann], &open, level, round)?;
+        ben.until(&shows(level, "", 4))?;
+        mark(&mut ann, level, round)?;
+        ben.until(&shows(level, round, 5))?;
+    }
+    session.end([ben, ann])
+}
+
+#[test]
+fn a_room_restarts_a_level_although_a_guest_has_just_despawned_a_node() -> Outcome {
+    let session = GameSession::begin_with("levels-retry", &game_server().set("host_rights", true))?;
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    for player in [&mut ann, &mut ben] {
+        enter_room(&session, player)?;
+        walk(player, FOREST)?;
+    }
+    mark(&mut ann, LEVEL, "played")?;
+    ben.until(&shows(LEVEL, "played", 1))?;
+    ann.run("SyncedSession.set_network_conditions({loss_percent = 100})")?;
+    ben.run(&format!(
+        "var it = {LEVEL}.get_child(2).synced; it.request_ownership(); it.despawn()"
+    ))?;
+    ben.until("is_settled()")?;
+    ann.run(
+        "player.get_tree().reload_current_scene(); await player.get_tree().scene_changed
+SyncedSession.set_network_conditions({})",
+    )?;
+    ben.until(&shows(LEVEL, "", 0))?;
+    ann.until(&shows(LEVEL, "", 0))?;
     session.end([ben, ann])
 }
 

@@ -55,13 +55,10 @@ impl SyncedSession {
     /// confirmed the level. The player's game chooses this text, so never load it unchecked.
     #[func]
     fn get_player_level(&self, #[opt(default = 0)] player_id: i64) -> GString {
-        let state = self.state.borrow();
-        let id = match player_id {
-            0 => Some(state.connection.me()),
-            id => u32::try_from(id).ok().map(PlayerId),
-        };
-        let known = id.and_then(|id| state.roster.whereabouts(id));
-        known.map_or("", |it| it.level_file.as_str()).into()
+        self.read_player(player_id, |player| {
+            let known = player.whereabouts.as_ref();
+            known.map_or("", |it| it.level_file.as_str()).into()
+        })
     }
 
     /// Returns `true` if a player is in this player's level, or if either level is not known yet.

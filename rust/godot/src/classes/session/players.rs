@@ -1,7 +1,6 @@
 //! `SyncedSession`: the host role, being away, and the players' identities.
 
 use godot::prelude::*;
-use synced_protocol::id::PlayerId;
 
 use super::{SyncedSession, single_player::ONLY_PLAYER};
 use crate::state::AwayReason;
@@ -53,11 +52,7 @@ impl SyncedSession {
     #[func]
     fn get_player_identity(&self, #[opt(default = 0)] player_id: i64) -> GString {
         let state = self.state.borrow();
-        let id = match player_id {
-            0 => Some(state.connection.me()),
-            id => u32::try_from(id).ok().map(PlayerId),
-        };
-        let identity = id.and_then(|id| state.roster.players().get(&id)?.identity);
+        let identity = self.read_player(player_id, |player| player.identity);
         let ended = state.connection.ended().filter(|_| player_id == 0);
         identity
             .or_else(|| ended?.identity)

@@ -123,7 +123,11 @@ fn observers(nodes: &AnyArray) -> Result<Vec<Gd<Node>>, String> {
 
 impl SyncedSession {
     /// Returns the default for an unknown player. A `player_id` of 0 means this player.
-    fn read_player<T: Default>(&self, player_id: i64, read: impl FnOnce(&PlayerEntry) -> T) -> T {
+    pub(super) fn read_player<T: Default>(
+        &self,
+        player_id: i64,
+        read: impl FnOnce(&PlayerEntry) -> T,
+    ) -> T {
         let state = self.state.borrow();
         let id = match player_id {
             0 => Some(state.connection.me()),

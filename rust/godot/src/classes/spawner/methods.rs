@@ -156,10 +156,20 @@ impl SyncedSpawner {
         if !self.is_moving()
             && let Some(id) = self.id.take()
         {
-            context::session().with(|state| {
-                state.scene.remove_spawner(id);
+            let this = self.to_gd().instance_id_unchecked();
+            let successor = context::session().with(|state| {
+                let known = state.scene.spawner(id).map(|it| it.instance_id());
+                let successor = known.filter(|it| *it != this);
+                if successor.is_none() {
+                    state.scene.remove_spawner(id);
+                }
                 state.roots.mark_stale();
+                successor
             });
+            // The level's next instance is open already, and takes over the scenes that last.
+            if let Some(mut successor) = successor.map(Gd::<Node>::from_instance_id) {
+                successor.call_deferred("_instantiate_waiting", &[]);
+            }
         }
     }
 

@@ -6,7 +6,7 @@ use godot::{
 };
 
 use super::{classes::is_worn, script};
-use crate::scene::report;
+use crate::{engine::hierarchy::path_from_root, scene::report, state::SessionHandle};
 
 /// A script in the addon's `xr_tools` folder, and the name that it gives to its node.
 #[derive(Debug, Clone, Copy)]
@@ -47,6 +47,7 @@ impl Companion {
 }
 
 /// Whether every player has this node, at the same path and position.
-pub(super) fn is_everywhere(node: &Gd<Node>) -> bool {
-    node.is_instance_valid() && !is_worn(node) && !node.get_path().to_string().contains('@')
+pub(super) fn is_everywhere(session: &SessionHandle, node: &Gd<Node>) -> bool {
+    let path = || session.with(|state| state.roots.to_session(&path_from_root(node)));
+    node.is_instance_valid() && !is_worn(node) && !path().contains('@')
 }

@@ -94,11 +94,11 @@ pub(crate) fn share(
         // Add the `SyncedNode` now. Once the handle is entering the tree, no child can be added to
         // this node.
         XrClass::Driven if !is_worn(node) => {
-            if synced_driven(session, owner, node).is_some() && is_everywhere(node) {
+            if synced_driven(session, owner, node).is_some() && is_everywhere(session, node) {
                 Companion::DRIVEN.add_to(node);
             }
         }
-        XrClass::Button if is_everywhere(node) => Companion::BUTTON.add_to(node),
+        XrClass::Button if is_everywhere(session, node) => Companion::BUTTON.add_to(node),
         XrClass::Posing => _ = script::call(node, "add_to_group", vslice![POSE_GROUP]),
         XrClass::Staging => Companion::STAGING.add_deferred(node.clone()),
         XrClass::Pickable | XrClass::Driven | XrClass::Button | XrClass::ReturnTimer => {}
@@ -210,7 +210,7 @@ fn share_snap_zone(
     // The path's companion replicates the zones that the path creates.
     let is_on_path = snap_zones::snap_path_of(&node).is_some();
     let is_known = tools.with(|tools| tools.snap_zone(id).is_some());
-    if is_known || !(is_on_path || is_everywhere(&node)) {
+    if is_known || !(is_on_path || is_everywhere(session, &node)) {
         return;
     }
     let initial = script::get(&zone, "initial_object").try_to::<NodePath>();

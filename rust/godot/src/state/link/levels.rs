@@ -9,16 +9,16 @@ use synced_protocol::{
     whereabouts::{Destination, SceneKey, Whereabouts},
 };
 
+use super::reloads::{RESTART_PATIENCE, Reloads};
+
 /// The time before a rejected report is repeated.
 const RETRY_AFTER: Micros = Micros::from_secs(1);
 /// The time for which players may still be building their levels, before paths are compared.
 const COMPARE_AFTER: Micros = Micros::from_secs(3);
-/// How long a restart waits for the host to reopen the level, and then for the guests to close it.
-const RESTART_PATIENCE: Micros = Micros::from_secs(15);
 /// The number of scenes that are remembered as visited, and as left.
 const SCENES_MAX: usize = 1_024;
 
-/// A restart that this host has ordered.
+/// A restart by this host.
 #[derive(Debug)]
 struct Restart {
     path: String,
@@ -46,6 +46,11 @@ pub(crate) struct LevelState {
     /// end would remove what a faster guest has spawned in the new round.
     announced: Destination,
     restart: Option<Restart>,
+    reloads: Reloads,
+    /// Until then, the host may end the round that preceded this player's instance of its level.
+    new_until: Micros,
+    /// The level, if this player has reloaded it since entering it.
+    reloaded: Option<SceneKey>,
     /// The file of a destination that has yet to be loaded.
     order: Option<String>,
     /// The paths of the scenes that this player has reported.
@@ -65,7 +70,11 @@ impl LevelState {
     }
 
     /// Returns the report to send, unless the session already has it.
-    pub(crate) fn report(&mut self, mut own: Whereabouts) -> Option<Box<Whereabouts>> {
+    pub(crate) fn report(&mut self, mut own: Whereabouts, now: Micros) -> Option<Box<Whereabouts>> {
+        self.reloaded.take_if(|it| *it != own.level);
+        if !self.has_reported(own.level) {
+            self.new_until = now + RESTART_PATIENCE;
+        }
         if self.reopening().is_none() {
             self.announced = self.destination;
         }
@@ -73,6 +82,38 @@ impl LevelState {
         self.is_reported = true;
         let is_new = self.reported.as_deref() != Some(&own);
         is_new.then(|| self.reported.insert(Box::new(own)).clone())
+    }
+
+    /// Whether the last report has this level, and lists it as open.
+    pub(crate) fn has_reported(&self, level: SceneKey) -> bool {
+        let reported = self.reported.as_ref();
+        reported.is_some_and(|it| it.level == level && it.scenes.contains(&level))
+    }
+
+    /// Returns the report of a reload: this player has closed its level, but stays in it.
+    pub(crate) fn report_reload(&mut self, level: SceneKey) -> Option<Box<Whereabouts>> {
+        let own = self.reported.as_mut().filter(|it| it.level == level)?;
+        own.scenes.retain(|it| *it != level);
+        self.reloaded = Some(level);
+        self.is_reported = false;
+        Some(own.clone())
+    }
+
+    /// Whether this player has only just entered or reloaded its level.
+    pub(crate) fn is_new_here(&self, now: Micros) -> bool {
+        now < self.new_until
+    }
+
+    pub(crate) const fn has_reloaded(&self) -> bool {
+        self.reloaded.is_some()
+    }
+
+    pub(crate) const fn reloads(&self) -> &Reloads {
+        &self.reloads
+    }
+
+    pub(crate) const fn reloads_mut(&mut self) -> &mut Reloads {
+        &mut self.reloads
     }
 
     pub(crate) fn report_rejected(&mut self, now: Micros) {
@@ -88,6 +129,7 @@ impl LevelState {
     pub(crate) fn head_for(&mut self, destination: &Destination, has_arrived: bool) {
         self.destination = *destination;
         self.restart = None;
+        self.reloads = Reloads::default();
         self.order = (!has_arrived).then(|| destination.file.to_string());
         self.outdate_report();
     }
@@ -113,6 +155,13 @@ impl LevelState {
         self.outdate_report();
     }
 
+    pub(crate) fn add_leftovers(&mut self, scenes: Vec<NodeId>) {
+        let stage = self.restart.as_mut().map(|it| &mut it.stage);
+        if let Some(RestartStage::Clearing(leftovers)) = stage {
+            leftovers.extend(scenes);
+        }
+    }
+
     /// Takes the released scenes of the previous round, with the path of their level.
     pub(crate) fn take_leftovers(
         &mut self,
@@ -127,6 +176,7 @@ impl LevelState {
     }
 
     pub(crate) fn expire_restart(&mut self, now: Micros) {
+        self.reloads.expire(now);
         if self.restart.take_if(|it| it.until <= now).is_some() {
             self.outdate_report();
         }
