@@ -111,10 +111,12 @@ suites_find_end_to_end() {
   suites_need "the demo of Godot XR Tools (GODOT_XR_TOOLS must be in a checkout of its repository)" \
     "$XR_TOOLS and test(/^demo::/)" available test -f "${GODOT_XR_TOOLS:-}/../../demo_staging.tscn"
   suites_need "a display and an OpenXR runtime (scripts/setup display)" \
-    "binary_id(synced-e2e::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^first_guide::/))" \
+    "binary_id(synced-e2e::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^(first_guide::|personal_space::the_fade)/))" \
     scripts/setup display
+  suites_need "Node.js and OpenSSL" "$godot and test(/^quest_guide::a_stores/)" \
+    available hash node openssl
   suites_need "a sound server (scripts/setup audio)" \
-    "$godot and test(/^(voice::|avatars::talking)/)" scripts/setup audio
+    "$godot and test(/^(voice::|avatars::talking|reports::the_operator)/)" scripts/setup audio
   suites_need "a compiler for mods (scripts/setup mods)" \
     "$godot and test(/^(mods|vault_guide)::/)" scripts/setup mods
   suites_need "the Rust target riscv64imac-unknown-none-elf" \
@@ -125,7 +127,7 @@ suites_find_end_to_end() {
   suites_need "Prometheus (scripts/setup prometheus)" \
     "$END_TO_END and test(/^monitoring::prometheus_/)" scripts/setup prometheus
   suites_need "Chromium (scripts/setup browser)" \
-    "binary_id(synced-e2e::dashboard) or ($END_TO_END and test(/^(export::the_example_page|manual::the_search)/))" scripts/setup browser
+    "binary_id(synced-e2e::dashboard) or ($END_TO_END and test(/^(export::the_example_page|manual::the_search|reports::the_operator)/))" scripts/setup browser
   suites_need "Sphinx (scripts/setup manual)" "$godot and test(/^manual::the_search/)" scripts/setup manual
   suites_need "Redis (scripts/setup redis)" "$END_TO_END and test(/^export::/)" scripts/setup redis
   suites_need "the right to capture packets (CAP_NET_RAW)" \

@@ -2,7 +2,7 @@ extends GridContainer
 ## On-screen keys that type into a [LineEdit], for players without a keyboard.
 
 ## The keys from left to right and top to bottom. Shift, Space and Delete follow.
-const CHARACTERS := "1234567890QWERTYUIOPASDFGHJKL-ZXCVBNM"
+const CHARACTERS := "1234567890-QWERTYUIOP_ASDFGHJKL:'ZXCVBNM."
 
 var _field: LineEdit
 ## The only characters that the field takes, or an empty string for all.
@@ -32,7 +32,7 @@ func type_into(field: LineEdit, allowed := "") -> void:
 
 func _add_key(label: String) -> Button:
 	var key := Button.new()
-	key.name = label
+	key.name = label.validate_node_name()
 	key.text = label
 	key.focus_mode = Control.FOCUS_NONE  # The field keeps its caret.
 	key.size_flags_horizontal = Control.SIZE_EXPAND_FILL
@@ -50,8 +50,19 @@ func _update_keys() -> void:
 
 func _type(character: String) -> void:
 	if _allowed.is_empty() or character in _allowed:
+		_delete_selection()
 		_field.insert_text_at_caret(character)
+		_field.text_changed.emit(_field.text)
 
 
 func _delete() -> void:
-	_field.delete_char_at_caret()
+	if not _delete_selection():
+		_field.delete_char_at_caret()
+
+
+func _delete_selection() -> bool:
+	if not _field.has_selection():
+		return false
+	_field.delete_text(_field.get_selection_from_column(), _field.get_selection_to_column())
+	_field.deselect()
+	return true

@@ -1,6 +1,7 @@
 extends PanelContainer
-## A menu that creates, lists and joins rooms, and hosts and finds games on the local network. To
-## restyle it, copy this folder into your project.
+## A menu that creates, lists and joins rooms, and hosts and finds games on the local network. In
+## a room, it lists the players, with volume, block, report and kick. To restyle it, copy this
+## folder into your project.
 ##
 ## The server is named by the project setting [code]synced_node/rooms/server_url[/code]. See
 ## [code]docs/rooms.md[/code] and [code]docs/local_network.md[/code].
@@ -17,6 +18,7 @@ const _PORT_MAPPING := "res://addons/synced_node/port_mapping/port_mapping.gd"
 ## The [member connection_options] that also apply to a game that anyone may have announced. The
 ## token is not among them, because such a host could use it to pose as the player.
 const _DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods", "allow_unverified"]
+const _DEFAULT_NAME := "Player"
 const _CODE_LETTERS := "BCDFGHJKLMNPQRSTVWXZ"
 ## What the player reads for each code of [method SyncedSession.get_fault].
 const MESSAGES: Dictionary[String, String] = {
@@ -28,7 +30,7 @@ const MESSAGES: Dictionary[String, String] = {
 	"room_closed": "The room has been closed.",
 	"wrong_password": "Enter the room's password, and try again.",
 	"kicked": "You were removed from the room.",
-	"banned": "You are banned from this server.",
+	"banned": "You are banned.",
 	"full": "The room is full.",
 	"other_version": "The room or the server needs another version of the game.",
 	"too_many_attempts": "Too many attempts. Try again in a minute.",
@@ -72,18 +74,22 @@ func _ready() -> void:
 	%Copy.pressed.connect(func() -> void: DisplayServer.clipboard_set(%Invite.text))
 	%Leave.pressed.connect(SyncedSession.leave)
 	_code.text_submitted.connect(_join)
-	_code.focus_entered.connect(_keyboard.type_into.bind(_code, _CODE_LETTERS))
-	for field: LineEdit in [%RoomName, _password]:
+	_code.focus_entered.connect(_type_into_code)
+	for field: LineEdit in [%PlayerName, %RoomName, _password, %Details]:
 		field.focus_entered.connect(_keyboard.type_into.bind(field))
-	_keyboard.type_into(_code, _CODE_LETTERS)
+	%PlayerName.text_changed.connect(_on_name_changed)
+	%Players.report_requested.connect(%ReasonForm.ask.bind(false))
+	%Players.kick_requested.connect(%ReasonForm.ask.bind(true))
+	%ReasonForm.status_changed.connect(_status.set_text)
+	%Dismiss.pressed.connect(%Notice.hide)
+	for page: Control in [%ReasonForm, %Notice]:
+		page.visibility_changed.connect(_show_page)
 
 	SyncedSession.session_joined.connect(_update.unbind(1))
 	SyncedSession.session_left.connect(_update)
 	SyncedSession.session_failed.connect(_on_session_failed)
 	SyncedSession.session_lost.connect(_status.set_text.bind("Reconnecting…").unbind(2))
 	SyncedSession.session_resumed.connect(_status.set_text.bind(""))
-	SyncedSession.player_joined.connect(_show_players.unbind(2))
-	SyncedSession.player_left.connect(_show_players.unbind(1), CONNECT_DEFERRED)
 	SyncedSession.room_list_failed.connect(_show_error)
 	SyncedSession.lan_games_changed.connect(_show_lan_games)
 	_update()
@@ -103,7 +109,10 @@ func refresh() -> void:
 	var has_rooms := not local_network or _has_server()
 	for part: Control in [%RoomSettings, %Refresh, %QuickMatch]:
 		part.visible = has_rooms
-	_keyboard.visible = has_rooms and show_keyboard
+	%NameRow.visible = not connection_options.has("player_name")
+	if not %PlayerName.has_focus():
+		%PlayerName.text = "" if SyncedSession.player_name == _DEFAULT_NAME else SyncedSession.player_name
+	_show_page()
 	_code.placeholder_text = "Code, address or URL" if has_rooms else "Address or invite URL"
 	%HostRow.visible = local_network
 	%Internet.visible = ClassDB.class_exists("UPNP")
@@ -123,6 +132,14 @@ func refresh() -> void:
 ## return to the room.
 func get_password() -> String:
 	return _password.text
+
+
+func _on_name_changed(text: String) -> void:
+	SyncedSession.player_name = text.strip_edges() if text.strip_edges() else _DEFAULT_NAME
+
+
+func _type_into_code() -> void:
+	_keyboard.type_into(_code, _CODE_LETTERS if %RoomSettings.visible else "")
 
 
 func _has_server() -> bool:
@@ -264,7 +281,14 @@ func _show_invite(url: String, note: String) -> void:
 
 
 func _on_session_failed(code: String, message: String) -> void:
-	_show_error(code, message)
+	if code in ["kicked", "banned"]:
+		# The message has the reason, which does not fit into the status line.
+		_status.text = ""
+		%NoticeTitle.text = MESSAGES[code]
+		%NoticeText.text = message.left(1).to_upper() + message.substr(1)
+		%Notice.show()
+	else:
+		_show_error(code, message)
 	if code == "wrong_password":
 		_password.grab_focus()
 	if _is_in_room:
@@ -279,8 +303,10 @@ func _show_error(code: String, message: String) -> void:
 func _update() -> void:
 	var was_in_room := _is_in_room
 	_is_in_room = SyncedSession.is_joined()
-	%Menu.visible = not _is_in_room
-	%Room.visible = _is_in_room
+	%ReasonForm.hide()
+	if _is_in_room:
+		%Notice.hide()
+	_show_page()
 	_update_search.call_deferred()
 	if SyncedSession.get_fault().is_empty():
 		_status.text = ""
@@ -292,7 +318,6 @@ func _update() -> void:
 		var verification := "" if code else SyncedSession.get_verification_code()
 		%Verification.text = tr("Check that everyone sees %s") % verification
 		%Verification.visible = not verification.is_empty()
-		_show_players()
 		if not was_in_room:
 			room_entered.emit(code)
 	else:
@@ -304,5 +329,9 @@ func _update() -> void:
 			room_exited.emit()
 
 
-func _show_players() -> void:
-	%Players.text = ", ".join(SyncedSession.get_players().values())
+func _show_page() -> void:
+	%Menu.visible = not _is_in_room and not %Notice.visible
+	%Room.visible = _is_in_room and not %ReasonForm.visible
+	_keyboard.visible = show_keyboard and (%Menu.visible or %ReasonForm.visible)
+	if %Menu.visible and not (%PlayerName.has_focus() or %RoomName.has_focus() or _password.has_focus()):
+		_type_into_code()

@@ -8,11 +8,15 @@ const Lobby := preload("lobby.gd")
 enum _PointerEvent { ENTERED, EXITED, PRESSED, RELEASED, MOVED }
 ## A position outside the lobby, for a pointer that misses the panel.
 const _NOWHERE := Vector2(-1, -1)
+const _SCROLL_PIXELS_PER_SECOND := 900.0
+const _SCROLL_DEAD_ZONE := 0.2
 
 ## The controllers that point along their -Z axis. Leave this empty if you use XR Tools' pointer.
 @export var controllers: Array[XRController3D] = []
 ## The action that clicks.
 @export var click_action := &"trigger_click"
+## The thumbstick that scrolls the list at which its controller points.
+@export var scroll_action := &"primary"
 
 ## The controller that points. A click with another controller makes that one point.
 var _controller: XRController3D
@@ -37,7 +41,7 @@ func _ready() -> void:
 	_on_visibility_changed()
 
 
-func _process(_delta: float) -> void:
+func _process(delta: float) -> void:
 	var hit: Variant = _controller_hit()
 	if hit != null or _ray.visible:
 		_move(hit)
@@ -45,6 +49,7 @@ func _process(_delta: float) -> void:
 	if hit != null:
 		var from := _controller.global_transform.orthonormalized()
 		_ray.global_transform = from.scaled_local(Vector3(1, 1, maxf(from.origin.distance_to(hit), 0.001)))
+		_scroll(_controller.get_vector2(scroll_action).y, delta)
 
 
 func _unhandled_input(event: InputEvent) -> void:
@@ -77,9 +82,23 @@ func _on_button(action: String, controller: XRController3D, is_pressed: bool) ->
 
 func _on_visibility_changed() -> void:
 	var is_shown := is_visible_in_tree()
+	if _is_pressed and not is_shown:
+		_pixel = _NOWHERE
+		_click(false)
+	lobby.visible = is_shown
 	set_process(is_shown)
 	set_process_unhandled_input(is_shown)
 	$Shape.set_deferred("disabled", not is_shown)
+
+
+func _scroll(tilt: float, delta: float) -> void:
+	if absf(tilt) < _SCROLL_DEAD_ZONE:
+		return
+	var control := _viewport.gui_get_hovered_control()
+	while control != null and control is not ScrollContainer:
+		control = control.get_parent_control()
+	if control != null:
+		control.scroll_vertical -= roundi(tilt * _SCROLL_PIXELS_PER_SECOND * delta)
 
 
 func _controller_hit() -> Variant:
@@ -88,11 +107,14 @@ func _controller_hit() -> Variant:
 	return _hit(_controller.global_position, -_controller.global_basis.z)
 
 
-## Returns the global point at which a ray hits the front of the panel, or null.
+## Returns the global point at which a ray hits the front of the panel, or null. A drag continues
+## beyond the edges.
 func _hit(from: Vector3, direction: Vector3) -> Variant:
 	var plane := Plane(_screen.global_basis.z.normalized(), _screen.global_position)
 	var point: Variant = plane.intersects_ray(from, direction) if plane.is_point_over(from) else null
-	return point if point != null and Rect2(Vector2.ZERO, _viewport.size).has_point(_to_pixel(point)) else null
+	if point == null or _is_pressed:
+		return point
+	return point if Rect2(Vector2.ZERO, _viewport.size).has_point(_to_pixel(point)) else null
 
 
 func _to_pixel(point: Vector3) -> Vector2:
@@ -103,7 +125,8 @@ func _to_pixel(point: Vector3) -> Vector2:
 ## Moves the lobby's mouse to a global point, or off the panel if [param point] is null.
 func _move(point: Variant) -> void:
 	var pixel := _NOWHERE if point == null else _to_pixel(point)
-	if pixel == _pixel:
+	# A dragged slider would jump to its start.
+	if pixel == _pixel or (point == null and _is_pressed):
 		return
 	var motion := InputEventMouseMotion.new()
 	motion.position = pixel
@@ -116,7 +139,7 @@ func _move(point: Variant) -> void:
 
 func _click(is_pressed: bool, button := MOUSE_BUTTON_LEFT) -> void:
 	if button == MOUSE_BUTTON_LEFT:
-		_is_pressed = is_pressed
+		_is_pressed = is_pressed and _pixel != _NOWHERE
 	var click := InputEventMouseButton.new()
 	click.position = _pixel
 	click.global_position = _pixel

@@ -2,9 +2,12 @@ extends Node3D
 ## Replicates a player's hand as that player sees it. Other players render it with the same scene.
 
 const Model := preload("hand_model.gd")
+const PersonalSpace := preload("../safety/personal_space.gd")
 ## The range of [member XRServer.world_scale].
 const SIZE_MIN := 0.01
 const SIZE_MAX := 1000.0
+## The wrist of XR Tools' right hand in its mesh, with the axes of a humanoid's hand bone.
+const WRIST := Transform3D(Vector3.UP, Vector3.FORWARD, Vector3.LEFT, Vector3(0.0, 0.0, 0.027))
 ## Takes the place of a path for a material that a script has created.
 const UNSAVED := "unsaved"
 ## How long the scenes may differ without a warning, in seconds. They do while a level changes.
@@ -52,10 +55,13 @@ var color := Color.WHITE:
 static var _has_warned := false
 
 var _model: Model
+## Where the arm of the player's avatar ends.
+var _wrist: Node3D
 var _model_path := ""
+var _fade := PersonalSpace.Fade.new(self)
 ## The instance id of this player's own hand in the last frame. Each level can have others.
 var _own_id := 0
-## Whether the hand's player is in this player's level.
+## Whether the hand's player is in this player's level, and not blocked.
 var _is_here := true
 var _unlisted_time := 0.0
 var _is_scene_due := false
@@ -70,23 +76,41 @@ func _process(delta: float) -> void:
 	var tools := get_parent().get_parent() as SyncedXRTools
 	if tools == null:
 		return
+	if _wrist == null and _synced.get_owner_id() != 0:
+		_add_wrist()
 	var own := _get_own_hand(tools)
 	var own_id := own.get_instance_id() if own != null else 0
 	var is_replaced := own_id != _own_id
 	_own_id = own_id
 	if not _synced.is_owner():
 		_is_scene_due = _is_scene_due or is_replaced
-		var is_here := SyncedSession.is_in_same_level(_synced.get_owner_id())
+		var player_id := _synced.get_owner_id()
+		var is_here := SyncedSession.is_in_same_level(player_id) and not SyncedSession.is_player_blocked(player_id)
 		if is_here != _is_here:
 			_is_here = is_here
 			get_parent().set(&"visible", is_here)
 		if is_here:
 			_show_remote(tools, own, delta)
+			_fade.update(_is_too_close(player_id), delta)
 	elif _synced.is_ownership_accepted():
 		if own != null:
 			_describe(own)
 		elif is_replaced:
 			scene = ""
+
+
+func _is_too_close(player_id: int) -> bool:
+	var space: PersonalSpace = PersonalSpace.current
+	if space == null or _model == null:
+		return false
+	return space.hides_hand(player_id, global_position, _model.root.scale.y, _fade.is_out())
+
+
+func _add_wrist() -> void:
+	_wrist = Node3D.new()
+	_wrist.add_to_group("_wrist/synced/%d/%s" % [_synced.get_owner_id(), tracker])
+	add_child(_wrist, false, INTERNAL_MODE_BACK)
+	_place_model()
 
 
 func _describe(hand: Node3D) -> void:
@@ -183,8 +207,12 @@ func _instantiate_hand(local_path: String) -> Node3D:
 
 
 func _place_model() -> void:
+	var shown_size := clampf(size, SIZE_MIN, SIZE_MAX) if is_finite(size) else 1.0
 	if _model != null:
-		_model.place(offset, clampf(size, SIZE_MIN, SIZE_MAX) if is_finite(size) else 1.0)
+		_model.place(offset, shown_size)
+	if _wrist != null and offset.is_finite():
+		var wrist := WRIST if tracker == &"right_hand" else Transform3D.FLIP_X * WRIST * Transform3D.FLIP_X
+		_wrist.transform = (offset * wrist).scaled(Vector3.ONE * shown_size)
 
 
 static func _get_override(hand: Node3D) -> Material:

@@ -59,7 +59,7 @@ fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome 
     ann.until("\"cannot have a password\" in world.part(\"Status\").text")?;
     ann.run("world.part(\"Password\").clear()\nawait world.click([\"Host\"])")?;
     click_row(&mut ben, "ann")?;
-    ben.until("world.part(\"Players\").text == \"ann, ben\"")?;
+    ben.until("world.listed() == [\"ann\", \"ben\"]")?;
     ben.run("await world.click([\"Leave\"])")?;
     ben.until(&format!("{ROWS}.size() == 1 and {NAMES} == [\"ann\"]"))?;
     ann.run("await world.click([\"Leave\"])")?;

@@ -52,3 +52,33 @@ fn two_players_climb_one_wall_and_see_the_others_hand_on_it() -> Outcome {
     }
     room.close(both.into())
 }
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
+fn hands_fade_in_the_personal_space_and_are_hidden_by_a_block() -> Outcome {
+    let room = Room::open("safety")?;
+    let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
+    // Ann's camera is elsewhere, so that only her hand can intrude.
+    for (player, x) in [(&mut ann, 9), (&mut ben, 3)] {
+        player.run(&format!(
+            "var node := SyncedAvatar.new()\nnode.name = 'Avatars'\nnode.voice_enabled = false\n\
+             node.follow = Camera3D.new()\nnode.follow.position = Vector3({x}, 1.6, 0)\n\
+             world.add_child(node.follow)\nworld.add_child(node)"
+        ))?;
+    }
+    for (z, opacity) in [(-0.1, 0), (-0.4, 1)] {
+        ann.run(&format!("await world.move_to(Vector3(3, 1.6, {z}))"))?;
+        ben.until(&format!(
+            "world.hand_of(1) != null and world.hand_of(1)._fade._opacity == {opacity}"
+        ))?;
+    }
+    // Her arms end at the wrists of these hands.
+    ben.until("world.get_node('Avatars').get_avatar(1).humanoid._wrists.all(is_instance_valid)")?;
+    for blocked in [true, false] {
+        ben.run(&format!("SyncedSession.set_player_blocked(1, {blocked})"))?;
+        ben.until(&format!(
+            "world.hand_of(1).is_visible_in_tree() != {blocked}"
+        ))?;
+    }
+    room.close(vec![ann, ben])
+}

@@ -1,0 +1,58 @@
+extends HBoxContainer
+## One player in the lobby's list.
+
+signal report_pressed
+signal kick_pressed
+signal block_changed
+
+## [code]0[/code] for a blocked player who has not been in this session.
+var player_id := 0
+var identity := ""
+var player_name := ""
+
+var _is_present := false
+
+
+func _ready() -> void:
+	$Name.text = player_name.strip_escapes()
+	$Volume.value_changed.connect(_on_volume_changed)
+	$Block.toggled.connect(_on_block_toggled)
+	$Report.pressed.connect(report_pressed.emit)
+	$Kick.pressed.connect(kick_pressed.emit)
+
+
+func update(is_present: bool, is_identity_blocked: bool) -> void:
+	_is_present = is_present
+	var is_own := player_id == SyncedSession.get_player_id()
+	var is_blocked := SyncedSession.is_player_blocked(player_id) if is_present else is_identity_blocked
+	# A label of its own, so that no name can imitate it.
+	$Role.text = "You" if is_own else "Gone" if not is_present else "Host" if player_id == SyncedSession.get_host_id() else ""
+	for control: Control in [$VolumeTitle, $Volume, $Block, $Report, $Kick]:
+		control.visible = not is_own
+	if is_own:
+		return
+	$Volume.editable = is_present and not is_blocked
+	$Volume.set_value_no_signal(SyncedSession.get_player_volume(player_id) if $Volume.editable else 0.0)
+	_show_volume()
+	$Block.set_pressed_no_signal(is_blocked)
+	$Block.text = "Unblock" if is_blocked else "Block"
+	$Block.disabled = not is_present and identity.is_empty()
+	$Report.disabled = player_id == 0
+	$Kick.disabled = not is_present or not SyncedSession.can_kick_player(player_id)
+
+
+func _show_volume() -> void:
+	$VolumeTitle.text = tr("Volume %d%%") % roundi($Volume.value * 100.0)
+
+
+func _on_volume_changed(volume: float) -> void:
+	SyncedSession.set_player_volume(player_id, volume)
+	_show_volume()
+
+
+func _on_block_toggled(is_blocked: bool) -> void:
+	if _is_present:
+		SyncedSession.set_player_blocked(player_id, is_blocked)
+	else:
+		SyncedSession.set_player_blocked(identity, is_blocked)
+	block_changed.emit()

@@ -1,0 +1,70 @@
+extends VBoxContainer
+## Asks for the reason of a report or a kick, and sends it. A stray click thus harms nobody.
+
+## Emitted with a text for the player.
+signal status_changed(text: String)
+
+const REASONS: Array[String] = ["Harassment", "Hate speech", "Sexual content", "Cheating", "Other"]
+## The duration that the check box names. In some rooms, a host cannot ban for longer.
+const BAN_SECONDS := 3600
+## What the player reads for each result of [method SyncedSession.report_player].
+const OUTCOMES: Dictionary[String, String] = {
+	"stored": "Your report has been sent. The player is not told.",
+	"no_operator": "A player hosts this game, so there is nobody to report to. You can still block.",
+	"too_many": "You have sent too many reports. Try again later.",
+	"unknown_player": "The player left too long ago to be reported.",
+	"unavailable": "The report could not be sent. Try again.",
+}
+
+var _player_id := 0
+var _is_kick := false
+var _reasons := ButtonGroup.new()
+
+
+func _ready() -> void:
+	for reason in REASONS:
+		var button := Button.new()
+		button.name = reason
+		button.text = reason
+		button.toggle_mode = true
+		button.button_group = _reasons
+		button.focus_mode = Control.FOCUS_NONE  # The details keep their caret.
+		button.size_flags_horizontal = Control.SIZE_EXPAND_FILL
+		%Reasons.add_child(button)
+	%Send.pressed.connect(_send)
+	%Cancel.pressed.connect(hide)
+
+
+## Shows the empty form. It stays if the player leaves, who can still be reported.
+func ask(player_id: int, player_name: String, is_kick: bool) -> void:
+	_player_id = player_id
+	_is_kick = is_kick
+	var question := "Why are you kicking %s?" if is_kick else "Why are you reporting %s?"
+	%Question.text = tr(question) % player_name.strip_escapes()
+	%Reasons.get_child(-1).button_pressed = true
+	%Details.clear()
+	%Ban.visible = is_kick
+	%Ban.button_pressed = false
+	%Send.text = "Kick" if is_kick else "Send report"
+	status_changed.emit("")
+	show()
+	%Details.grab_focus()
+
+
+func _send() -> void:
+	var chosen := _reasons.get_pressed_button().get_index()
+	var parts := PackedStringArray([REASONS[chosen]] if chosen < REASONS.size() - 1 else [])
+	if %Details.text.strip_edges():
+		parts.append(%Details.text.strip_edges())
+	var reason := ": ".join(parts)
+	hide()
+	if not _is_kick:
+		status_changed.emit("Sending the report…")
+		var outcome: String = await SyncedSession.report_player(_player_id, reason)
+		# The reason for which a session has ended matters more.
+		if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
+			status_changed.emit(OUTCOMES[outcome])
+	elif SyncedSession.can_kick_player(_player_id):
+		SyncedSession.kick_player(_player_id, reason, BAN_SECONDS if %Ban.button_pressed else 0)
+	else:
+		status_changed.emit("You can no longer kick this player.")

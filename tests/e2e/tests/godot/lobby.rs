@@ -1,0 +1,87 @@
+//! The lobby's name field and list of players, operated with a controller's ray.
+
+use synced_harness::{
+    Outcome,
+    bot::Bot,
+    game_session::{GAME_NAME, GAME_VERSION, GameSession},
+    player::Player,
+};
+
+fn click(player: &mut Player, names: &[&str]) -> Outcome {
+    player.run(&format!("await world.click({names:?})"))
+}
+
+fn click_in_row(player: &mut Player, name: &str, button: &str) -> Outcome {
+    player.run(&format!(
+        "await world.click_control(world.of({name:?}, {button:?}))"
+    ))
+}
+
+#[test]
+fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report() -> Outcome {
+    let session = GameSession::begin_dedicated("lobby-players")?;
+    let mut ann = session.join("ann", "lobby")?;
+    let mut bots = Vec::new();
+    for number in 0..12 {
+        let name = format!("{number} {}", "W".repeat(number * 5));
+        let config = Bot::config(GAME_NAME, GAME_VERSION, &name);
+        bots.push(Bot::join(&session.server().url(), config)?);
+    }
+    let mut bob = session.open("ben", "lobby")?;
+    for player in [&mut ann, &mut bob] {
+        player.run("world.device = 'controller'")?;
+    }
+    click(&mut bob, &["PlayerName", "Delete", "Delete", "O", "B"])?;
+    session.connect(&mut bob)?;
+    let id: u32 = bob.get("me")?;
+    bob.until("world.listed().size() == 14 and world.of('ann', 'Kick').disabled")?;
+
+    ann.until("'bob' in world.listed() and not world.is_scrolled_to('bob')")?;
+    ann.run("await world.tilt(world.of(world.listed()[1], 'Volume'), -1)")?;
+    ann.until("world.is_scrolled_to('bob')")?;
+    ann.run("await world.tilt(world.part('PlayerScroll'), 0)")?;
+    // Each drag ends beyond the panel's edge.
+    for (from, to, name) in [(0.9, -1, "ann"), (0.1, 2, "bob")] {
+        ann.run(&format!(
+            "await world.drag(world.part('PlayerScroll').get_v_scroll_bar(), \
+             Vector2(0.5, {from}), Vector2(3, {to}))"
+        ))?;
+        ann.until(&format!("world.is_scrolled_to({name:?})"))?;
+    }
+    ann.run("await world.drag(world.of('bob', 'Volume'), Vector2(0.5, 0.5), Vector2(0.27, 5))")?;
+    ann.until(&format!(
+        "is_equal_approx(SyncedSession.get_player_volume({id}), 0.5)"
+    ))?;
+    for blocked in [true, false] {
+        click_in_row(&mut ann, "bob", "Block")?;
+        ann.until(&format!(
+            "SyncedSession.is_player_blocked({id}) == {blocked}"
+        ))?;
+    }
+
+    click_in_row(&mut ann, "bob", "Kick")?;
+    click(&mut ann, &["Cheating", "N", "O", "Ban", "Send"])?;
+    bob.until(
+        "SyncedSession.get_fault() == 'banned' and world.part('NoticeText').is_visible_in_tree() \
+         and world.part('NoticeText').text.ends_with('Cheating: no')",
+    )?;
+    click(&mut bob, &["Dismiss"])?;
+    bob.until("world.part('Menu').visible")?;
+
+    ann.until("world.of('bob', 'Role').text == 'Gone'")?;
+    click_in_row(&mut ann, "bob", "Report")?;
+    click(&mut ann, &["Harassment", "Send"])?;
+    ann.until("'has been sent' in world.part('Status').text")?;
+    click_in_row(&mut ann, "bob", "Block")?;
+
+    for bot in bots {
+        bot.leave()?;
+    }
+    click(&mut ann, &["Leave"])?;
+    ann.until("world.part('Menu').visible")?;
+    session.connect(&mut ann)?;
+    ann.until("world.listed() == ['ann', 'bob']")?;
+    click_in_row(&mut ann, "bob", "Block")?;
+    ann.until("SyncedSession.get_blocked_players().is_empty()")?;
+    session.end([ann, bob])
+}

@@ -1,0 +1,91 @@
+//! The parts of the page on Quest that need neither a headset nor a store.
+
+use std::fs;
+
+use synced_harness::{
+    Failure, Outcome,
+    code_blocks::CodeBlock,
+    folder,
+    game_session::{GameSession, game_server},
+    process::Process,
+    terminal::shell,
+};
+
+const PAGE: &str = "addons/synced_node/docs/quest.md";
+/// Answers in place of the stores, which accept only the proof "good".
+const STORES: &str = r#"
+globalThis.fetch = async (url, options) => Response.json(url.includes("oculus")
+  ? { is_valid: options.body.get("nonce") === "good" }
+  : { response: new URL(url).searchParams.get("ticket") === "good"
+    ? { params: { result: "OK", steamid: "7", publisherbanned: false } }
+    : { error: { errorcode: 101, errordesc: "Invalid ticket" } } });
+"#;
+
+#[test]
+fn the_pc_and_the_headset_see_each_others_avatars() -> Outcome {
+    let session = GameSession::begin_hosted("quest-guide")?;
+    let start = |name, script: String| {
+        let mut player = session.open(name, "nothing")?;
+        player.run(&format!(
+            "world.free()\nplayer.add_child(scripted(\
+             load('res://things/avatars.tscn').instantiate(), {script:?}))"
+        ))?;
+        player.until("SyncedSession.is_joined()").map(|()| player)
+    };
+    let script = CodeBlock::find(PAGE, "DESK")?.code;
+    let mut pc = start(
+        "pc",
+        script.replace("\"0.0.0.0\"", "'127.0.0.1', 'port': 0"),
+    )?;
+    let invite: String = pc.get("SyncedSession.get_invite_url()")?;
+    let script = script.replace("\"\"", &format!("{invite:?}"));
+    let mut headset = start("headset", script.replace("android", "pc"))?;
+    for player in [&mut pc, &mut headset] {
+        player.until("world.get_node('SyncedAvatar').get_avatars().size() == 2")?;
+    }
+    session.end([headset, pc])
+}
+
+#[test]
+fn a_stores_proof_becomes_a_token_and_a_forged_one_does_not() -> Outcome {
+    let folder = folder::fresh("quest-sign-in-service")?;
+    let code = CodeBlock::in_language(PAGE, "js", "createServer")?.code + STORES;
+    fs::write(folder.join("sign_in.mjs"), code).map_err(Failure::of("sign_in.mjs"))?;
+    let start = CodeBlock::in_language(PAGE, "sh", "genpkey")?.code;
+    let mut command = shell(&folder, &(start + "PORT=0 exec node sign_in.mjs"))?;
+    let mut service = Process::spawn("sign-in", &mut command, &folder.join("service.log"))?;
+    let url = format!("http://127.0.0.1:{}", service.printed("port ")?);
+
+    let options = game_server().set("tokens", folder.join("public.pem").display());
+    let session = GameSession::begin_with("quest-sign-in", &options)?;
+    let mut ann = session.open("ann", "nothing")?;
+    let script = CodeBlock::find(PAGE, "func join_with")?.script("res://docs/context.gd");
+    ann.run(&format!(
+        "ProjectSettings.set_setting('synced_node/rooms/server_url', {:?})\nscripted(world, {:?})",
+        session.server().url(),
+        script.replace("https://id.example.org", &url)
+    ))?;
+    let mut identities = Vec::new();
+    for (proof, is_genuine) in [
+        ("{}", false),
+        ("{store = 'meta', user_id = '7', nonce = 'forged'}", false),
+        ("{store = 'meta', user_id = '07', nonce = 'good'}", false),
+        ("{store = 'steam', ticket = 'forged&ticket=good'}", false),
+        ("{store = 'meta', user_id = '7', nonce = 'good'}", true),
+        ("{store = 'steam', ticket = 'good'}", true),
+    ] {
+        ann.run(&format!("await world.join_with({proof})"))?;
+        assert_eq!(
+            ann.get::<bool>("SyncedSession.is_joined()")?,
+            is_genuine,
+            "{proof}"
+        );
+        if is_genuine {
+            identities.push(ann.get::<String>("SyncedSession.get_player_identity()")?);
+            ann.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
+        }
+    }
+    assert_ne!(identities[0], identities[1]);
+    service.kill()?;
+    session.end([ann])
+}

@@ -1,0 +1,5 @@
+uniform vec3 tint;
+
+void fragment() {
+	EMISSION = tint;
+}
