@@ -1,41 +1,122 @@
-"""voice_scores.py CALL SOUNDS: scores the simulated calls of the program CALL, with the recordings
-of speech in the folder SOUNDS. Fails if loss and jitter cost too much."""
-import pathlib, resource, subprocess, sys, wave
+"""Scores speech with wideband PESQ (ITU-T P.862.2), from 1 to 4.64.
 
-import numpy
+voice_scores.py calls RECORDINGS PROGRAM  scores simulated calls, and fails if a target is missed
+voice_scores.py speech RECORDINGS FILE    writes the speech: 48 kHz, 16 bits, mono
+voice_scores.py score FILE                prints the score of each piece of a recording: 16 kHz,
+                                          16 bits, with what was said left and what was heard right
+RECORDINGS is the folder that `scripts/setup recordings` prints.
+"""
+import io, pathlib, struct, subprocess, sys
+
+import numpy, soundfile
 from pesq import pesq
-from scipy.signal import resample_poly
+from scipy.signal import correlate, resample_poly
 
-PESQ_COST_MAX = 0.7
-SEEDS = range(1, 9)
+RATE, MICROPHONE_RATE, PESQ_RATE = 48000, 44100, 16000
+# The length for which ITU-T P.862.3 specifies PESQ.
+PIECE_SECONDS = 8
+SPEECH_DBFS = -26
+# Each speaker's files and number of pieces. The last two were recorded in rooms with audible noise.
+SPEAKERS = {
+    "sounds/alsa/*_*.wav": 2,
+    "pocketsphinx/test/data/librivox/*.wav": 3,
+    "pocketsphinx/test/data/cards/*.wav": 1,
+}
+# The noise, how many decibels it is below the speech, and the least score: RNNoise's at 16 kbit/s.
+NOISES = [
+    ("rain", 25, 2.75),
+    ("coffee-shop", 15, 2.08),
+    ("city", 15, 2.21),
+    ("train", 15, 1.92),
+]
 
-def read(path):
-    with wave.open(str(path)) as file:
-        return numpy.frombuffer(file.readframes(file.getnframes()), "<i2") / 32768
+def read(file):
+    sound, rate = soundfile.read(file, always_2d=True)
+    return resample_poly(sound[:, 0], RATE, rate)
 
-def cpu_seconds():
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
+def dbfs(sound):
+    return 10 * numpy.log10(numpy.mean(sound**2) + 1e-12)
 
-def call(loss_percent, jitter_ms, seed, bitrate, listeners=1):
-    arguments = map(str, [loss_percent, jitter_ms, seed, bitrate, listeners])
-    before = cpu_seconds()
-    result = subprocess.run([program, *arguments], input=captured, capture_output=True, check=True)
-    load = (cpu_seconds() - before) / (len(speech) / 48000)
-    heard = resample_poly(numpy.frombuffer(result.stdout, "<f4"), 1, 3)
-    score = pesq(16000, resample_poly(speech, 1, 3), heard, "wb")
-    print(f"{bitrate} bit/s, {loss_percent}% loss, {jitter_ms} ms jitter, seed {seed}, {listeners} decoded:",
-          f"PESQ {score:.2f}, {result.stderr.decode().strip()}, {load:.1%} of a core", flush=True)
-    return score
+def at_level(sound, level):
+    return sound * 10 ** ((level - dbfs(sound)) / 20)
 
-program, sounds = sys.argv[1:]
-words = [read(path) for path in sorted(pathlib.Path(sounds).glob("*_*.wav"))]
-speech = numpy.concatenate([numpy.zeros(24000), *words, numpy.zeros(24000)])
-captured = resample_poly(speech, 147, 160).astype("<f4").tobytes()
-costs = []
-for bitrate in (16000, 24000):
-    clean = call(0, 0, 0, bitrate, listeners=8)
-    costs.append(clean - numpy.mean([call(5, 30, seed, bitrate) for seed in SEEDS]))
-    print(f"{bitrate} bit/s: loss and jitter cost {costs[-1]:.2f} on average")
-if max(costs) > PESQ_COST_MAX:
-    sys.exit(f"error: loss and jitter may cost at most {PESQ_COST_MAX}")
+def speakers(recordings):
+    for files, pieces in SPEAKERS.items():
+        sounds = [read(path) for path in sorted(pathlib.Path(recordings).glob(files))]
+        # These words are cut tightly, so they get pauses, in which the gate closes.
+        pause = RATE * 6 // 10 if "alsa" in files else 0
+        sound = numpy.concatenate([numpy.pad(it, (pause, 0)) for it in sounds])
+        yield at_level(sound[: pieces * PIECE_SECONDS * RATE], SPEECH_DBFS)
+
+def noise(recordings, name):
+    """Reads a sound from a GResource file, whose index has the places of each name and value."""
+    data = (pathlib.Path(recordings) / "blanket/blanket.gresource").read_bytes()
+    key = f"{name}.ogg".encode()
+    entry = data.index(struct.pack("<IHc", data.index(key), len(key), b"v"))
+    (start,) = struct.unpack_from("<I", data, entry + 8)
+    (size,) = struct.unpack_from("<I", data, start)
+    return read(io.BytesIO(data[start + 8 :][:size]))
+
+def scores(said, heard):
+    """Scores each piece against the part of `heard` that matches it, up to 0.6 s later."""
+    length, latest = PIECE_SECONDS * PESQ_RATE, PESQ_RATE * 6 // 10
+    heard = numpy.pad(heard, (0, latest))
+    for start in range(0, len(said) - length + 1, length):
+        piece, late = said[start:][:length], heard[start:][: length + latest]
+        delay = correlate(abs(late), abs(piece) - abs(piece).mean(), "valid").argmax()
+        # PESQ expects silence at both ends, and may misplace the words without it.
+        pair = (numpy.pad(it, PESQ_RATE // 2) for it in (piece, late[delay:][:length]))
+        yield pesq(PESQ_RATE, *pair, "wb") if late.any() else 1.0
+
+def call(program, sound, loss_percent=0, jitter_ms=0, seed=0, echo_cancellation=0):
+    """Returns what is heard, and the kbit/s while frames are sent."""
+    captured = resample_poly(numpy.pad(sound, (0, RATE // 5)), MICROPHONE_RATE, RATE)
+    command = [program, *map(str, [loss_percent, jitter_ms, seed, echo_cancellation])]
+    samples = captured.astype("<f4").tobytes()
+    result = subprocess.run(command, input=samples, capture_output=True, check=True)
+    return numpy.frombuffer(result.stdout, "<f4"), float(result.stderr.split()[0])
+
+def calls(recordings, program):
+    voices, missed, bitrates = list(speakers(recordings)), [], []
+
+    def check(name, value, least=None, most=None, note=""):
+        is_met = value >= least if most is None else value <= most
+        target = f"at least {least}" if most is None else f"at most {most}"
+        print(f"{name}: {value:.2f}, {target}{'' if is_met else ', MISSED'} {note}", flush=True)
+        missed.extend([] if is_met else [name])
+
+    def quality(name, least, background=(0,), seeds=(0,), **options):
+        pieces = []
+        for voice in voices:
+            for seed in seeds:
+                sound = voice + numpy.resize(background, len(voice))
+                heard, bitrate = call(program, sound, seed=seed, **options)
+                bitrates.append(bitrate)
+                pieces += scores(*(resample_poly(it, PESQ_RATE, RATE) for it in (voice, heard)))
+        note = f"({len(pieces)} pieces from {min(pieces):.2f} to {max(pieces):.2f})"
+        check(f"PESQ, {name}", numpy.mean(pieces), least, note=note)
+
+    quality("clean network", 4.0)
+    quality("5% loss and 30 ms of jitter", 3.7, seeds=(1, 2, 3), loss_percent=5, jitter_ms=30)
+    quality("echo cancellation without echo", 4.0, echo_cancellation=1)
+    for name, below, least in NOISES:
+        background = at_level(noise(recordings, name), SPEECH_DBFS - below)
+        quality(f"{name} {below} dB below the speech", least, background)
+    check("highest kbit/s", max(bitrates), most=32)
+    inputs = [at_level(voice, level) for voice in voices for level in (-40, -30, -15)]
+    levels = numpy.reshape([dbfs(call(program, it)[0]) for it in inputs], (len(voices), -1))
+    check("dB between inputs from -40 to -15 dBFS", numpy.ptp(levels, axis=1).max(), most=3)
+    if missed:
+        sys.exit(f"error: missed {'; '.join(missed)}")
+
+def speech(recordings, file):
+    (numpy.concatenate(list(speakers(recordings))) * 32767).astype("<i2").tofile(file)
+
+def score(file):
+    sound = numpy.fromfile(file, "<i2").astype(float)
+    said, heard = sound[0::2], sound[1::2]
+    # The recording ends before the last words are heard.
+    print(*scores(said[: -PESQ_RATE // 2], heard))
+
+if __name__ == "__main__":
+    {"calls": calls, "speech": speech, "score": score}[sys.argv[1]](*sys.argv[2:])

@@ -389,6 +389,7 @@ public record SyncedVoice(Node3D Native)
     public SyncedVoice.ScopeEnum Scope { get => Native.Get("scope").As<SyncedVoice.ScopeEnum>(); set => Native.Set("scope", (long)value); }
     public long Channel { get => Native.Get("channel").As<long>(); set => Native.Set("channel", value); }
     public bool NoiseSuppression { get => Native.Get("noise_suppression").As<bool>(); set => Native.Set("noise_suppression", value); }
+    public bool GainControl { get => Native.Get("gain_control").As<bool>(); set => Native.Set("gain_control", value); }
     public bool EchoCancellation { get => Native.Get("echo_cancellation").As<bool>(); set => Native.Set("echo_cancellation", value); }
     public long Bitrate { get => Native.Get("bitrate").As<long>(); set => Native.Set("bitrate", value); }
     public StringName Bus { get => Native.Get("bus").As<StringName>(); set => Native.Set("bus", value); }

@@ -2,7 +2,13 @@
 //!
 //! Frames bypass the game's main thread, so its frame rate and its backlog do not delay them.
 
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{
+        Arc,
+        atomic::{AtomicU16, Ordering::Relaxed},
+    },
+};
 
 use bytes::{Bytes, BytesMut};
 use glam::Vec3;
@@ -12,9 +18,10 @@ use synced_protocol::{
     control::encode,
     id::PlayerId,
     limits::MAX_DATAGRAM_BYTES,
+    live::Loss,
     message::ClientMessage,
     time::Micros,
-    voice::{Frame, Scope, Source, Speech, VoiceDatagram, VoiceSettings},
+    voice::{Frame, FrameLoss, MAX_SPEAKERS, Scope, Source, Speech, VoiceDatagram, VoiceSettings},
 };
 
 use crate::{clock::ClockSync, report::Report};
@@ -59,18 +66,26 @@ pub struct Heard {
 pub fn voice_channel(wake: Arc<dyn Fn() + Send + Sync>) -> (VoicePort, VoiceFeed) {
     let (spoken_in, spoken) = RingBuffer::new(SPOKEN_FRAMES);
     let (heard, heard_out) = RingBuffer::new(HEARD_FRAMES);
+    let loss = Arc::<AtomicU16>::default();
     let port = VoicePort {
         spoken: spoken_in,
         heard: heard_out,
+        loss: Arc::clone(&loss),
         wake,
     };
-    (port, VoiceFeed { spoken, heard })
+    let feed = VoiceFeed {
+        spoken,
+        heard,
+        loss,
+    };
+    (port, feed)
 }
 
 /// The audio thread's end. It never blocks, and either end drops frames that do not fit.
 pub struct VoicePort {
     spoken: Producer<Spoken>,
     heard: Consumer<Heard>,
+    loss: Arc<AtomicU16>,
     wake: Arc<dyn Fn() + Send + Sync>,
 }
 
@@ -80,6 +95,12 @@ impl VoicePort {
         if self.spoken.push(spoken).is_ok() {
             (self.wake)();
         }
+    }
+
+    /// The recent loss on the way from this player to the player with the worst link.
+    #[must_use]
+    pub fn loss(&self) -> Loss {
+        Loss(self.loss.load(Relaxed))
     }
 
     /// Returns the next frame that has arrived.
@@ -99,6 +120,7 @@ impl fmt::Debug for VoicePort {
 pub struct VoiceFeed {
     spoken: Consumer<Spoken>,
     heard: Producer<Heard>,
+    loss: Arc<AtomicU16>,
 }
 
 /// The session's state for voice.
@@ -110,6 +132,8 @@ pub(crate) struct VoiceLane {
     source: Option<Source>,
     source_repeats: u8,
     next_sequence: u16,
+    /// The loss of at most [`MAX_SPEAKERS`] recent speakers.
+    losses: Vec<(PlayerId, FrameLoss)>,
     buffer: BytesMut,
 }
 
@@ -129,6 +153,20 @@ impl VoiceLane {
     pub(crate) fn connected(&mut self) {
         self.settings.connected();
         self.source = None;
+    }
+
+    /// Returns the loss from the server to this player. This is the minimum over the speakers,
+    /// because each one's loss includes its own uplink.
+    pub(crate) fn loss(&mut self, now: Micros) -> Option<Loss> {
+        self.losses.retain(|(_, meter)| !meter.is_outdated(now));
+        self.losses.iter().filter_map(|(_, it)| it.loss(now)).min()
+    }
+
+    /// Tells the audio thread the loss on both legs of its frames' path.
+    pub(crate) fn learn_loss(&self, up: Loss, peers: Loss) {
+        if let Some(feed) = &self.feed {
+            feed.loss.store(up.0.saturating_add(peers.0), Relaxed);
+        }
     }
 
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {
@@ -182,6 +220,11 @@ impl VoiceLane {
         let speaker = voice.speaker;
         if settings.muted.contains(&speaker) || settings.blocked.contains(&speaker) {
             return;
+        }
+        if let Some((_, meter)) = self.losses.iter_mut().find(|(id, _)| *id == speaker) {
+            meter.record(now, &voice.frame);
+        } else if self.losses.len() < MAX_SPEAKERS.into() {
+            self.losses.push((speaker, FrameLoss::default()));
         }
         let time = now.since(voice.age(clock.session_time(now)));
         _ = feed.heard.push(Heard {

@@ -1,6 +1,6 @@
 //! Passes a recording through a simulated call, for `scripts/bench codec`.
 //!
-//! Usage: `call LOSS_PERCENT JITTER_MS SEED BITRATE LISTENERS <input >output`. Input and output are
+//! Usage: `call LOSS_PERCENT JITTER_MS SEED ECHO_CANCELLATION <input >output`. Input and output are
 //! mono 32-bit floats, at 44.1 and at 48 kHz. Figures go to standard error.
 
 use std::{
@@ -8,19 +8,21 @@ use std::{
     io::{Read, Write, stdin, stdout},
 };
 
-use synced_protocol::time::Micros;
+use synced_protocol::{time::Micros, voice::FrameLoss};
 use synced_testbed::{Purpose, Random};
 use synced_voice::{Playout, Sender, SenderSettings};
 
 const START: Micros = Micros::from_secs(100);
 /// The shortest block that is a whole number of samples at both rates: 3.3 ms.
 const BLOCK_SAMPLES: usize = 147;
+/// The sender learns the loss with each pong, twice per second.
+const REPORT_BLOCKS: usize = 150;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Result<Vec<u32>, _> =
         std::env::args().skip(1).map(|text| text.parse()).collect();
-    let [loss_percent, jitter_ms, seed, bitrate, listeners] = arguments?[..] else {
-        return Err("expected LOSS_PERCENT JITTER_MS SEED BITRATE LISTENERS".into());
+    let [loss_percent, jitter_ms, seed, echo_cancellation] = arguments?[..] else {
+        return Err("expected LOSS_PERCENT JITTER_MS SEED ECHO_CANCELLATION".into());
     };
     let mut bytes = Vec::new();
     stdin().read_to_end(&mut bytes)?;
@@ -34,18 +36,19 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut random = Random::new(seed.into(), Purpose::Network);
     let mut sender = Sender::new(44_100)?;
     sender.set_settings(SenderSettings {
-        bitrate,
+        echo_cancellation: echo_cancellation != 0,
         ..SenderSettings::default()
     });
-    let mut playouts = (0..listeners)
-        .map(|_| Playout::new())
-        .collect::<Result<Vec<_>, _>>()?;
+    let (mut playout, mut meter) = (Playout::new()?, FrameLoss::default());
     let (mut now, mut in_flight, mut heard) = (START, Vec::new(), Vec::new());
     let (mut sizes, mut delays) = (Vec::new(), Vec::new());
     for (i, block) in recording.chunks(BLOCK_SAMPLES).enumerate() {
         let captured = now;
         let samples = ((i + 1) * BLOCK_SAMPLES) as u64;
         now = START + Micros(samples * 1_000_000 / 44_100);
+        if i.is_multiple_of(REPORT_BLOCKS) {
+            sender.report_loss(meter.loss(now).unwrap_or_default());
+        }
         sender.capture(block, captured, |frame| {
             sizes.push(frame.payload.len());
             let jitter = Micros(random.between([0, u64::from(jitter_ms) * 1000]));
@@ -54,26 +57,18 @@ fn main() -> Result<(), Box<dyn Error>> {
             }
         });
         for (at, frame) in in_flight.extract_if(.., |(at, _)| *at <= now) {
-            playouts
-                .iter_mut()
-                .for_each(|playout| playout.receive(&frame, at));
+            meter.record(at, &frame);
+            playout.receive(&frame, at);
         }
         let mut output = [0.0; BLOCK_SAMPLES * 48_000 / 44_100];
-        playouts
-            .iter_mut()
-            .for_each(|playout| playout.pull(&mut output, now, 0));
+        playout.pull(&mut output, now, 0);
         heard.extend(output);
-        delays.extend(
-            playouts
-                .first()
-                .filter(|playout| playout.is_speaking())
-                .map(Playout::delay),
-        );
+        delays.extend(playout.is_speaking().then(|| playout.delay()));
     }
     delays.sort_unstable();
     eprintln!(
-        "{:.1} bytes per frame, median delay {} ms",
-        sizes.iter().sum::<usize>() as f64 / sizes.len() as f64,
+        "{:.1} kbit/s, median delay {} ms",
+        (8 * sizes.iter().sum::<usize>()) as f64 / 20.0 / sizes.len() as f64,
         delays
             .get(delays.len() / 2)
             .map_or(0, |delay| delay.0 / 1000),

@@ -9,13 +9,13 @@
 //! |---|---|
 //! | Resampling from 44.1 kHz | 0.7 |
 //! | Echo cancellation, if enabled | 8 |
-//! | Noise suppression, if enabled | 10 |
 //! | Filling a frame | 20 |
 //! | The codec's lookahead | 6.5 |
 //! | The jitter buffer's margin | 3 |
 //! | Waiting for error correction, only while frames get lost | 18 |
 
 mod error;
+mod limiter;
 mod loudness;
 mod playout;
 mod sender;

@@ -12,7 +12,17 @@ pub(crate) fn rms(samples: &[f32]) -> f32 {
 
 /// The loudness of samples, in decibels relative to full scale.
 pub(crate) fn dbfs(samples: &[f32]) -> f32 {
-    (20.0 * rms(samples).log10()).max(SILENCE_DBFS)
+    decibels(rms(samples).powi(2))
+}
+
+/// Converts a mean square to decibels relative to full scale.
+pub(crate) fn decibels(power: f32) -> f32 {
+    (10.0 * power.log10()).max(SILENCE_DBFS)
+}
+
+/// Converts decibels to a factor for samples.
+pub(crate) fn amplitude(decibels: f32) -> f32 {
+    (decibels * std::f32::consts::LN_10 / 20.0).exp()
 }
 
 /// Converts a loudness to a frame's `loudness`.

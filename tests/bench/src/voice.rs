@@ -1,7 +1,6 @@
 //! Measures voice chat from a real Godot's microphone to another's loudspeaker.
 
 use std::{
-    path::Path,
     thread,
     time::{Duration, Instant},
 };
@@ -13,7 +12,6 @@ use synced_harness::{
     meter::CpuTime,
     player::Player,
     relay::Relay,
-    setup,
     voice::{Recording, SoundServer},
 };
 use synced_protocol::time::Micros;
@@ -28,7 +26,7 @@ use crate::report::{
 
 pub(crate) const SECTION: Section = Section {
     name: "voice",
-    seconds: 150,
+    seconds: 225,
     measure,
     chapter,
 };
@@ -36,10 +34,16 @@ pub(crate) const SECTION: Section = Section {
 const FPS: u32 = 90;
 const VOICE_THREAD: &str = "synced-voice";
 const DELAY: &str = "mouth to ear";
-const TARGETS: [Limit; 5] = [
-    Limit::new("loss and jitter", "PESQ lost", "", 0.7),
-    Limit::new("no loss", "above Godot's loop", "ms", 60.0),
-    Limit::new("talking", "upload", "IP kB/s", 5.0),
+const ADDED_DELAY: &str = "above Godot's loop";
+/// Each network's least PESQ, and the figure that tells how much of it is missing.
+const CLEAN_PESQ: (f64, &str) = (4.0, "PESQ short of 4.0");
+const LOSSY_PESQ: (f64, &str) = (3.7, "PESQ short of 3.7");
+const TARGETS: [Limit; 7] = [
+    Limit::new("no loss", CLEAN_PESQ.1, "", 0.0),
+    Limit::new("loss and jitter", LOSSY_PESQ.1, "", 0.0),
+    Limit::new("no loss", ADDED_DELAY, "ms", 45.0),
+    Limit::new("12 m away", ADDED_DELAY, "ms", 45.0),
+    Limit::new("talking", "upload", "IP kB/s", 8.0),
     Limit::new("eight speakers", "voice thread", "%", 5.0),
     Limit::new("eight speakers", "added main-thread time", "ms", 0.2),
 ];
@@ -48,7 +52,9 @@ const ABOUT: &str = "\
 Recorded speech goes into one Godot's microphone and comes out of another's loudspeaker, through a \
 PulseAudio server without hardware, at the default bitrate. *Godot's own loop* plays the \
 microphone in the same process, without SyncedNode. *loss and jitter* is 5% and 30 ms. PESQ scores \
-the quality from 1 to 4.6. The delay after a *stall* is measured one second after a frame of 300 \
+the quality from 1 to 4.6. It is the mean of six aligned pieces of 8 s by three speakers, two of \
+whom were recorded with the noise of their rooms. \
+The delay after a *stall* is measured one second after a frame of 300 \
 ms. *upload* is all that the speaker sends. The *voice thread* is in percent of one core, and the \
 main thread's time is per frame, compared with eight silent players.";
 
@@ -56,6 +62,8 @@ main thread's time is per frame, compared with eight silent players.";
 const SETTLING: Duration = Duration::from_secs(4);
 /// The span of speech from which one delay is computed.
 const STEP: Duration = Duration::from_secs(2);
+/// The length of a recording whose delay matters more than its quality.
+const DELAY_SPAN: Duration = Duration::from_secs(17);
 const STALL: Duration = Duration::from_millis(300);
 
 /// The games and their sound server.
@@ -72,15 +80,14 @@ struct Pair {
 }
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
-    let python = setup::path("pesq")?;
     // PESQ scores pieces of 8 s.
-    let span = Duration::from_secs(bench.by_length(17, 9, 9));
+    let span = Duration::from_secs(bench.by_length(49, 49, 9));
     let session = GameSession::begin_dedicated("report-voice")?;
     let sound = SoundServer::start(session.folder())?;
     sound.plug_in("microphone")?;
     let (studio, settings) = (Studio { session, sound }, RunSettings::new([("fps", FPS)]));
     let mut pair = studio.pair()?;
-    bench.once(&settings, 1, || studio.quality(&mut pair, span, &python))?;
+    bench.once(&settings, 1, || studio.quality(&mut pair, span))?;
     bench.once(&settings, 1, || studio.bandwidth(&pair.relay))?;
     bench.once(&settings, 1, || studio.stall(&mut pair))?;
     bench.once(&settings, 1, || studio.cost(&mut pair.listener))
@@ -122,21 +129,24 @@ impl Studio {
 
     /// Records `span` of speech, once it has been running for a while.
     fn record(&self, name: &str, span: Duration) -> Outcome<Recording> {
-        let _speech = self.sound.speak(SETTLING + span + STEP)?;
+        let _speech = self.sound.recite(SETTLING + span + STEP)?;
         thread::sleep(SETTLING);
         let recorder = self.sound.record(name)?;
         thread::sleep(span);
         recorder.finish()
     }
 
-    fn quality(&self, pair: &mut Pair, span: Duration, python: &Path) -> Outcome<Vec<Sample>> {
+    fn quality(&self, pair: &mut Pair, span: Duration) -> Outcome<Vec<Sample>> {
         pair.speaker.run("world.voice().microphone_muted = true")?;
         let mut looper = self.open("looper")?;
         looper.run("await seconds(1.0); world.loop_microphone()")?;
-        let looped = self.record("loop", span)?;
+        let looped = self.record("loop", span.min(DELAY_SPAN))?;
         looper.kill()?;
         pair.speaker.run("world.voice().microphone_muted = false")?;
         let clean = self.record("clean", span)?;
+        pair.listener.run("look_from(12.0)")?;
+        let distant = self.record("distant", span.min(DELAY_SPAN))?;
+        pair.listener.run("look_from(0.0)")?;
         pair.relay
             .set_network(NetworkConditions::losing(0.05).with_jitter(Micros::from_millis(30)));
         let lossy = self.record("lossy", span)?;
@@ -148,19 +158,31 @@ impl Studio {
             let delays: Distribution = steps
                 .filter_map(|step| recording.delay_ms(STEP * step))
                 .collect();
-            let (pesq, ms) = (recording.pesq(python)?, delays.median());
+            let (pieces, ms) = (recording.pesq()?, delays.median());
+            let pesq = pieces.iter().sum::<f64>() / pieces.len() as f64;
+            let worst = pieces.into_iter().fold(pesq, f64::min);
             values.extend(Sample::list(
                 subject,
-                &[("PESQ", "", pesq), (DELAY, "ms", ms)],
+                &[
+                    ("PESQ", "", pesq),
+                    ("worst piece", "", worst),
+                    (DELAY, "ms", ms),
+                ],
             ));
             Ok((pesq, ms))
         };
         let (_, loop_ms) = score("Godot's own loop", looped)?;
         let (clean, clean_ms) = score("no loss", clean)?;
         let (lossy, _) = score("loss and jitter", lossy)?;
+        let (_, distant_ms) = score("12 m away", distant)?;
+        let shortfall = |subject, (least, figure): (f64, &'static str), pesq: f64| {
+            Sample::new(subject, figure, "", (least - pesq).max(0.0))
+        };
         values.extend([
-            Sample::new("loss and jitter", "PESQ lost", "", clean - lossy),
-            Sample::new("no loss", "above Godot's loop", "ms", clean_ms - loop_ms),
+            shortfall("no loss", CLEAN_PESQ, clean),
+            shortfall("loss and jitter", LOSSY_PESQ, lossy),
+            Sample::new("no loss", ADDED_DELAY, "ms", clean_ms - loop_ms),
+            Sample::new("12 m away", ADDED_DELAY, "ms", distant_ms - loop_ms),
         ]);
         Ok(values)
     }

@@ -55,7 +55,7 @@ const TRACKER_PAUSE: Micros = Micros(3 * BATCH_INTERVAL_MAX.0);
 
 /// Turns live datagrams into events.
 ///
-/// Values, aims and joints are dropped if they are older than the previous ones from the same
+/// Values, aims and details are dropped if they are older than the previous ones from the same
 /// owner. Each sample is emitted once, in arrival order. Data from a player who does not own the
 /// node in the local replica is dropped, because the server may have relayed it before an ownership
 /// change was committed.
@@ -371,13 +371,12 @@ impl Downstream {
 
     /// Returns the recent loss rate from the server to this player. This is the minimum over all
     /// senders, because each sender's loss includes its own uplink.
-    pub(crate) fn loss(&mut self, now: Micros) -> Loss {
+    pub(crate) fn loss(&mut self, now: Micros) -> Option<Loss> {
         let losses = self.remotes.values_mut();
         losses
             .filter_map(|remote| remote.loss(now))
             .chain(self.link.loss(now))
             .min()
-            .unwrap_or_default()
     }
 
     /// The measurements for each player, at a session time.
@@ -482,8 +481,8 @@ impl Downstream {
                 summary.observe_motion(received.newest_before, received.newest, TRACKER_PAUSE, at);
             }
             BlockKind::Aim { stamp, aim } => self.trackers.receive_aim(node, stamp, aim, emit),
-            BlockKind::Joints { stamp, packed } => {
-                self.trackers.receive_joints(node, stamp, packed, emit)?;
+            BlockKind::Detail { stamp, packed } => {
+                self.trackers.receive_detail(node, stamp, packed, emit)?;
             }
         }
         Ok(())

@@ -74,7 +74,8 @@ impl Session {
                 .push_back(Output::Datagram { connection, bytes })
         };
         if let Some(sent_at) = clock.poll_ping(self.now) {
-            let down_loss = self.downstream.loss(clock.session_time(self.now));
+            let live_loss = self.downstream.loss(clock.session_time(self.now));
+            let down_loss = live_loss.or(self.voice.loss(self.now)).unwrap_or_default();
             self.losses.down = down_loss;
             send(Bytes::copy_from_slice(&encode_ping(sent_at, down_loss)));
         }
@@ -171,6 +172,7 @@ impl Session {
         }
         self.losses.up = pong.up_loss;
         self.losses.peers = pong.peers_loss;
+        self.voice.learn_loss(pong.up_loss, pong.peers_loss);
         let players = self
             .replica
             .as_ref()

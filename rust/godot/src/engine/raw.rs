@@ -11,7 +11,7 @@ use std::{mem::ManuallyDrop, ops::Deref, sync::OnceLock};
 
 use godot::{
     builtin::{VariantOperator, VariantType},
-    classes::{ClassDb, Engine, Node, class_db::ApiType},
+    classes::{ClassDb, Engine, Node, XrBodyTracker, XrHandTracker, class_db::ApiType},
     obj::{EngineEnum, InstanceId},
     prelude::*,
     sys,
@@ -23,6 +23,14 @@ use synced_protocol::time::Micros;
 const HAS_CONNECTIONS: i64 = 2_619_796_661;
 /// The signature hash of `Node3D.set_transform`.
 const SET_TRANSFORM: i64 = 2_952_846_383;
+/// The signature hash of `XRHandTracker.set_hand_joint_transform`.
+const SET_HAND_JOINT: i64 = 2_529_959_613;
+/// The signature hash of `XRBodyTracker.set_joint_transform`.
+const SET_BODY_JOINT: i64 = 2_635_424_328;
+
+/// The layout of a `Transform3D`: the three rows of its basis, and its origin.
+type TransformRows = [[f32; 3]; 4];
+const _: () = assert!(size_of::<TransformRows>() == size_of::<Transform3D>());
 
 /// A Variant that is copied, compared and dropped without gdext's checks.
 #[derive(Debug)]
@@ -274,12 +282,54 @@ pub(crate) fn set_transform(node: InstanceId, transform: &Transform3D) {
     }
 }
 
+/// Sets the transforms of a hand's joints, from the first one on.
+pub(crate) fn set_hand_joints(tracker: &Gd<XrHandTracker>, joints: &[TransformRows]) {
+    static METHOD: OnceLock<sys::ClassMethodBind> = OnceLock::new();
+    let find = || find_method("XRHandTracker", "set_hand_joint_transform", SET_HAND_JOINT);
+    set_joints(
+        METHOD.get_or_init(find),
+        tracker.instance_id_unchecked(),
+        0,
+        joints,
+    );
+}
+
+/// Sets the transforms of consecutive joints of a body.
+pub(crate) fn set_body_joints(tracker: &Gd<XrBodyTracker>, first: i32, joints: &[TransformRows]) {
+    static METHOD: OnceLock<sys::ClassMethodBind> = OnceLock::new();
+    let find = || find_method("XRBodyTracker", "set_joint_transform", SET_BODY_JOINT);
+    set_joints(
+        METHOD.get_or_init(find),
+        tracker.instance_id_unchecked(),
+        first.into(),
+        joints,
+    );
+}
+
+fn set_joints(
+    method: &sys::ClassMethodBind,
+    tracker: InstanceId,
+    first: i64,
+    joints: &[TransformRows],
+) {
+    let call = interface().object_method_bind_ptrcall;
+    // SAFETY: both callers hold a reference to a tracker of the method's class. The method takes an
+    // index, which it checks, and a transform.
+    unsafe {
+        let object = (interface().object_get_instance_from_id)(tracker.to_i64().cast_unsigned());
+        for (index, rows) in (first..).zip(joints) {
+            let arguments = [(&raw const index).cast(), rows.as_ptr().cast()];
+            call(method.0, object, arguments.as_ptr(), std::ptr::null_mut());
+        }
+    }
+}
+
 fn has_connections() -> &'static sys::ClassMethodBind {
     static METHOD: OnceLock<sys::ClassMethodBind> = OnceLock::new();
     METHOD.get_or_init(|| find_method("Object", "has_connections", HAS_CONNECTIONS))
 }
 
-fn find_method(class: &str, method: &str, hash: i64) -> sys::ClassMethodBind {
+pub(super) fn find_method(class: &str, method: &str, hash: i64) -> sys::ClassMethodBind {
     let [class, method] = [class, method].map(StringName::from);
     // SAFETY: both names are valid.
     let found = unsafe {
@@ -293,7 +343,7 @@ fn find_method(class: &str, method: &str, hash: i64) -> sys::ClassMethodBind {
 }
 
 /// The engine's functions, looked up once.
-fn interface() -> &'static sys::GDExtensionInterface {
+pub(super) fn interface() -> &'static sys::GDExtensionInterface {
     static INTERFACE: OnceLock<&sys::GDExtensionInterface> = OnceLock::new();
     // SAFETY: no Variant can exist before the engine has provided its interface.
     INTERFACE.get_or_init(|| unsafe { sys::get_interface() })

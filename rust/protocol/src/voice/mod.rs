@@ -1,18 +1,19 @@
 //! Voice: frames of encoded speech, whose listeners the servers choose.
 //!
-//! Servers neither decode nor keep a frame. [`wire`](crate::wire#voice) specifies the format.
+//! Servers never decode a frame. [`wire`](crate::wire#voice) specifies the format.
 
 mod datagram;
+mod loss;
 
 use std::{fmt, ops::Deref};
 
 pub use datagram::{RelayedSpeech, Speech, VoiceDatagram};
+pub use loss::FrameLoss;
 use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
     id::{NodeId, PlayerId},
-    short_text::Role,
     time::Micros,
 };
 
@@ -32,14 +33,6 @@ pub const MAX_SPEAKERS: u8 = 8;
 pub const MAX_SILENCED: usize = 128;
 /// The number of [channels](Scope::Channel).
 pub const CHANNELS: u8 = 32;
-/// The token role that may mute other players.
-pub const MODERATOR_ROLE: &str = "moderator";
-
-/// Whether a player with these roles has [`MODERATOR_ROLE`].
-#[must_use]
-pub fn is_moderator(roles: &[Role]) -> bool {
-    roles.iter().any(|role| role.as_str() == MODERATOR_ROLE)
-}
 
 /// An Opus packet of at most [`MAX_FRAME_BYTES`], stored inline.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -123,7 +116,8 @@ pub struct VoiceSettings {
     /// The players whom this player does not hear, at most [`MAX_SILENCED`].
     #[serde(deserialize_with = "bounded::list")]
     pub muted: Vec<PlayerId>,
-    /// The players who are not heard and do not hear this player, at most [`MAX_SILENCED`].
+    /// The players who are not heard, do not hear this player, and whose trackers this player does
+    /// not receive, at most [`MAX_SILENCED`].
     #[serde(deserialize_with = "bounded::list")]
     pub blocked: Vec<PlayerId>,
 }

@@ -87,3 +87,24 @@ fn settings_have_a_fixed_encoding() {
     let frame = control::encode(&ClientMessage::Voice(settings)).unwrap();
     assert_eq!(frame, hex("0c 04 05 01 07 00"));
 }
+
+#[test]
+fn only_frames_that_are_missing_within_a_talk_spurt_count_as_lost() {
+    let percent = |numbers: &mut dyn Iterator<Item = u16>, last: u16| {
+        let mut meter = FrameLoss::default();
+        for number in numbers {
+            let frame = Frame {
+                sequence: number.wrapping_sub(150),
+                is_last: number % 10 == last,
+                ..speech().frame
+            };
+            meter.record(Micros::ZERO, &frame);
+        }
+        assert_eq!(meter.loss(Micros::from_secs(6)), None);
+        (meter.loss(Micros::ZERO).unwrap().ratio() * 100.0).round()
+    };
+    assert_eq!(percent(&mut (0..200).filter(|n| n % 10 != 5), 10), 10.0);
+    assert_eq!(percent(&mut (0..200).filter(|n| n % 10 != 5), 4), 0.0);
+    assert_eq!(percent(&mut (0..200).filter(|n| n % 40 < 30), 10), 0.0);
+    assert_eq!(percent(&mut (0..200).flat_map(|n| [n ^ 1; 2]), 10), 0.0);
+}

@@ -2,7 +2,11 @@
 
 use std::collections::VecDeque;
 
-use synced_protocol::{live::Loss, time::Micros};
+use synced_protocol::{
+    live::Loss,
+    time::Micros,
+    voice::{Frame, FrameLoss},
+};
 
 use crate::config::{LOSS_REPORT_AGE_MAX, LOSS_SAMPLES_MIN, LOSS_WINDOW, REORDERING_MAX};
 
@@ -17,6 +21,7 @@ pub(super) struct LossMeters {
     trackers: UplinkLossMeter,
     /// Datagrams of values have sequence numbers of their own.
     values: UplinkLossMeter,
+    speech: FrameLoss,
     /// The downlink loss that the client reported last, and the local time of the report.
     report: Option<(Loss, Micros)>,
     /// Until this time, the client may count datagrams that were omitted as lost.
@@ -28,6 +33,7 @@ impl LossMeters {
         Self {
             trackers: UplinkLossMeter::new(),
             values: UplinkLossMeter::new(),
+            speech: FrameLoss::default(),
             report: None,
             report_invalid_until: Micros::ZERO,
         }
@@ -41,6 +47,10 @@ impl LossMeters {
         self.values.on_arrival(now, sequence);
     }
 
+    pub(super) fn on_speech(&mut self, now: Micros, frame: &Frame) {
+        self.speech.record(now, frame);
+    }
+
     pub(super) const fn on_report(&mut self, now: Micros, loss: Loss) {
         self.report = Some((loss, now));
     }
@@ -50,9 +60,10 @@ impl LossMeters {
         self.report_invalid_until = now + LOSS_WINDOW + LOSS_REPORT_AGE_MAX;
     }
 
-    /// Returns the higher loss of the client's two kinds of datagrams.
+    /// Returns the highest loss of the client's kinds of datagrams.
     pub(super) fn uplink(&self, now: Micros) -> Loss {
-        self.trackers.loss(now).max(self.values.loss(now))
+        let live = self.trackers.loss(now).max(self.values.loss(now));
+        live.max(self.speech.loss(now).unwrap_or_default())
     }
 
     /// Returns the loss that the client has reported, unless the report is old or counts omissions.

@@ -30,6 +30,8 @@ struct Party {
     net: Net,
     ports: Vec<VoicePort>,
     sequence: u16,
+    /// With more than 1, the frames in between seem lost.
+    step: u16,
 }
 
 impl Party {
@@ -41,6 +43,7 @@ impl Party {
         let mut party = Self {
             net,
             ports: Vec::new(),
+            step: 1,
             sequence: 0,
         };
         for index in 0..players {
@@ -81,7 +84,7 @@ impl Party {
             .clone()
             .for_each(|it| self.net.client_mut(it).received.voices.clear());
         for _ in 0..FRAMES {
-            self.sequence += 1;
+            self.sequence += self.step;
             for &(player, mut spoken) in speakers {
                 self.net.act_as_client(player, |client, now| {
                     (spoken.frame.sequence, spoken.frame.time) = (self.sequence, now);
@@ -313,4 +316,18 @@ fn a_flood_is_cut_to_the_frame_rate_and_invalid_settings_close_the_connection() 
     });
     party.net.run(SOON);
     assert_eq!(party.net.received(1).closed, [CloseCode::Malformed]);
+}
+
+#[test]
+fn speakers_learn_the_loss_that_the_server_and_the_listeners_measure() {
+    let mut party = Party::new(2, 1);
+    let talk = |party: &mut Party, step| {
+        party.step = step;
+        (0..6).for_each(|_| drop(party.talk(&[(1, to_all())])));
+        [0, 1].map(|player| party.ports[player].loss().ratio())
+    };
+    assert_eq!(talk(&mut party, 1), [0.0; 2]);
+    // With only one speaker, the listener cannot tell that the frames were lost on their way up.
+    let [listener, speaker] = talk(&mut party, 2);
+    assert!(listener == 0.0 && speaker > 0.9, "{listener} {speaker}");
 }

@@ -1,6 +1,5 @@
 //! The receiving side: an adaptive jitter buffer, decoding, and a volume limit.
 
-mod limiter;
 mod queue;
 mod stretch;
 mod target;
@@ -9,13 +8,13 @@ use opus::{Channels, Decoder, packet};
 use synced_protocol::{time::Micros, voice::Frame};
 
 use self::{
-    limiter::Limiter,
     queue::{Entry, Queue},
     stretch::Stretcher,
     target::Target,
 };
 use crate::{
     error::VoiceError,
+    limiter::Limiter,
     loudness,
     units::{FRAME_SAMPLES, SAMPLE_RATE},
 };
@@ -71,7 +70,7 @@ impl Playout {
     pub fn new() -> Result<Self, VoiceError> {
         Ok(Self {
             queue: Queue::new(),
-            target: Target::default(),
+            target: Target::new(),
             stretcher: Stretcher::new(),
             limiter: Limiter::new(),
             decoder: Decoder::new(SAMPLE_RATE, Channels::Mono)?,
@@ -102,14 +101,28 @@ impl Playout {
         if self.was_idle && queued == 0 {
             self.resumed_at = Some(now);
         }
+        let mut filled = self.pull_received(output, now);
+        while filled < output.len() {
+            self.refill(now);
+            filled += self.pull_received(&mut output[filled..], now);
+        }
+    }
+
+    /// Like [`Self::pull`], but stops at a frame that is missing, which may still arrive before its
+    /// samples are needed. Returns the number of samples.
+    pub fn pull_received(&mut self, output: &mut [f32], now: Micros) -> usize {
         let mut filled = 0;
         while filled < output.len() {
             if self.position == self.sound.len() {
+                if self.spurt.is_some() && self.queue.missing() != Some(0) {
+                    break;
+                }
                 self.refill(now);
             }
             let sound = &self.sound[self.position..];
             if sound.is_empty() {
                 output[filled..].fill(0.0);
+                filled = output.len();
                 break;
             }
             let count = sound.len().min(output.len() - filled);
@@ -118,6 +131,7 @@ impl Playout {
             filled += count;
         }
         self.was_idle = self.is_idle();
+        filled
     }
 
     /// Whether only zeros would be pulled until another frame is received.

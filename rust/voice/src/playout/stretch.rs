@@ -17,9 +17,9 @@ pub(super) const MAX_PERIOD: usize = 600;
 const SEARCH_STEP: usize = 4;
 /// The surplus is the least of this many frames, because devices pull at uneven intervals.
 const WINDOW_FRAMES: usize = 12;
-/// The surplus that is tolerated in quiet frames, and in loud ones.
+/// The surplus that is tolerated in quiet frames, and in loud ones, where a change is audible.
 const QUIET_TOLERANCE_US: RangeInclusive<i64> = 0..=4_000;
-const LOUD_TOLERANCE_US: RangeInclusive<i64> = -2_500..=13_000;
+const LOUD_TOLERANCE_US: RangeInclusive<i64> = -6_000..=30_000;
 /// A frame is quiet if it is this many decibels below the recent peak.
 const QUIET_DB: f32 = 20.0;
 const PEAK_DECAY_DB: f32 = 0.1;

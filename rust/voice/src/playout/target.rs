@@ -4,9 +4,13 @@ use synced_protocol::time::Micros;
 
 /// Arrivals are grouped into periods, so that the burst after a stall counts only once.
 const PERIOD: Micros = Micros::from_millis(200);
-/// The estimate covers the last 3 s in which frames arrived.
-const PERIODS: usize = 15;
-/// The number of slowest periods that are ignored. About 98% of the frames then arrive in time.
+/// The estimate covers the last 12 s in which frames arrived, because a busy machine hitches only
+/// now and then.
+const PERIODS: usize = 60;
+/// It exceeds that of the last 3 s by at most this much, so that it falls soon after congestion.
+const RECENT_PERIODS: usize = 15;
+const HITCH_MAX: Micros = Micros::from_millis(25);
+/// The number of slowest periods that are ignored.
 const OUTLIERS: usize = 2;
 const MARGIN_US: i64 = 3_000;
 /// A lost frame is restored from the next one, which arrives 20 ms later.
@@ -14,7 +18,6 @@ const MARGIN_WITH_LOSS_US: i64 = 21_000;
 /// For how many frames after a loss the larger margin applies: 5 s of speech.
 const LOSS_MEMORY_FRAMES: u32 = 250;
 
-#[derive(Default)]
 pub(super) struct Target {
     /// The longest time from capture to arrival in each period, newest first.
     transits: [Micros; PERIODS],
@@ -25,6 +28,16 @@ pub(super) struct Target {
 }
 
 impl Target {
+    pub(super) const fn new() -> Self {
+        Self {
+            transits: [Micros::ZERO; PERIODS],
+            periods: 0,
+            period_end: Micros::ZERO,
+            transit: Micros::ZERO,
+            lossy_frames: 0,
+        }
+    }
+
     pub(super) fn record_arrival(&mut self, time: Micros, received_at: Micros) {
         if self.periods == 0 || received_at >= self.period_end {
             self.transits.rotate_right(1);
@@ -33,9 +46,12 @@ impl Target {
             self.period_end = received_at + PERIOD;
         }
         self.transits[0] = self.transits[0].max(received_at - time);
-        let mut sorted = self.transits;
-        sorted.sort_unstable();
-        self.transit = sorted[PERIODS - 1 - OUTLIERS.min((self.periods - 1) / 3)];
+        let slow = |periods: usize| {
+            let mut sorted = self.transits;
+            sorted[..periods].sort_unstable();
+            sorted[periods - 1 - OUTLIERS.min((self.periods - 1) / 3)]
+        };
+        self.transit = slow(PERIODS).min(slow(RECENT_PERIODS) + HITCH_MAX);
         self.lossy_frames = self.lossy_frames.saturating_sub(1);
     }
 

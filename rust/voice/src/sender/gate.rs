@@ -1,51 +1,77 @@
 //! Decides which frames are encoded.
 //!
-//! The gate opens on the first frame that is louder than the background noise. Waiting for more
-//! evidence would either clip the first syllable or delay the whole talk spurt.
+//! The gate opens on the first frame that stands out from the background noise. Waiting for a voice
+//! would either clip the first consonant or delay the whole talk spurt.
 
-use super::settings::{Activation, SenderSettings};
+use super::{
+    analysis::Content,
+    settings::{Activation, SenderSettings},
+};
 
-/// How much louder than the background noise speech is, in decibels.
-const SPEECH_DB: f32 = 8.0;
-/// The bounds of the estimated background noise.
-const NOISE_DBFS: [f32; 2] = [-62.0, -36.0];
-/// The estimate rises by 4 dB per second, so that it stays low between the gaps of speech.
-const NOISE_RISE_DB: f32 = 0.08;
-/// The share of the difference by which the estimate follows a quieter frame.
-const NOISE_FALL: f32 = 0.5;
 /// Bridges the gaps between words, and keeps their soft endings.
-const VOICE_HANGOVER_FRAMES: u8 = 15;
-/// Sends what the filters and the encoder still hold as the key is released.
+const VOICE_HANGOVER_FRAMES: u8 = 20;
+/// Bridges the gap between a consonant and its vowel.
+const SOUND_HANGOVER_FRAMES: u8 = 12;
+/// Sends what the encoder still holds as the key is released.
 const KEY_HANGOVER_FRAMES: u8 = 3;
+/// After 1.6 s of sounds without a voice, such as typing or rain, only a voice opens the gate.
+const CLATTER_LIMIT: i32 = 320;
+/// What a frame of sound and one with a voice add to the clatter. A quiet frame subtracts 1.
+const SOUND_CLATTER: i32 = 4;
+const VOICE_CLATTER: i32 = -16;
+/// Without voice activation, a steady sound is sent too if it is louder than this.
+const AUDIBLE_DBFS: f32 = -50.0;
 
+#[derive(Default)]
 pub(super) struct Gate {
-    noise_dbfs: f32,
-    frames_left: u8,
+    voice_frames: u8,
+    sound_frames: u8,
+    key_frames: u8,
+    clatter: i32,
 }
 
 impl Gate {
-    pub(super) fn new() -> Self {
-        Self {
-            noise_dbfs: NOISE_DBFS[1],
-            frames_left: 0,
-        }
-    }
-
     /// Returns whether the gate is open for the next frame, which has this loudness.
-    pub(super) fn admits(&mut self, dbfs: f32, settings: &SenderSettings) -> bool {
+    pub(super) fn admits(
+        &mut self,
+        content: Content,
+        dbfs: f32,
+        settings: &SenderSettings,
+    ) -> bool {
         if settings.is_muted {
-            self.frames_left = 0;
+            *self = Self::default();
             return false;
         }
-        let is_speech = dbfs > self.noise_dbfs + SPEECH_DB;
-        let change = ((dbfs - self.noise_dbfs) * NOISE_FALL).min(NOISE_RISE_DB);
-        self.noise_dbfs = (self.noise_dbfs + change).clamp(NOISE_DBFS[0], NOISE_DBFS[1]);
-        self.frames_left = match settings.activation {
-            Activation::Voice if is_speech => VOICE_HANGOVER_FRAMES,
-            Activation::PushToTalk if settings.is_talking => KEY_HANGOVER_FRAMES,
-            Activation::Always => 1,
-            _ => self.frames_left.saturating_sub(1),
+        let is_audible = settings.activation != Activation::Voice && dbfs > AUDIBLE_DBFS;
+        let is_voice = content == Content::Voice || is_audible;
+        let is_sound = content == Content::Sound;
+        let has_voice = hold(&mut self.voice_frames, is_voice, VOICE_HANGOVER_FRAMES);
+        let has_sound = hold(&mut self.sound_frames, is_sound, SOUND_HANGOVER_FRAMES);
+        let has_key = hold(
+            &mut self.key_frames,
+            settings.is_talking,
+            KEY_HANGOVER_FRAMES,
+        );
+        let change = match (is_voice, has_sound) {
+            (true, _) => VOICE_CLATTER,
+            (false, true) => SOUND_CLATTER,
+            (false, false) => -1,
         };
-        self.frames_left > 0
+        self.clatter = (self.clatter + change).clamp(0, CLATTER_LIMIT + CLATTER_LIMIT / 4);
+        match settings.activation {
+            Activation::Voice => has_voice || (has_sound && self.clatter < CLATTER_LIMIT),
+            Activation::PushToTalk => has_key && (has_voice || has_sound),
+            Activation::Always => has_voice || has_sound,
+        }
     }
+}
+
+/// Returns whether a condition has been met within its hangover.
+fn hold(frames_left: &mut u8, is_met: bool, hangover: u8) -> bool {
+    *frames_left = if is_met {
+        hangover
+    } else {
+        frames_left.saturating_sub(1)
+    };
+    *frames_left > 0
 }

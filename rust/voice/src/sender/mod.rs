@@ -1,18 +1,31 @@
-//! The sending side: resampling, echo and noise removal, activation and encoding.
+//! The sending side: resampling, echo and noise removal, gain control, activation and encoding.
 
+mod analysis;
+mod echo;
 mod encoder;
-mod filters;
+mod floor;
+mod gain;
 mod gate;
 mod input;
 mod settings;
+mod suppressor;
 
 pub use settings::{Activation, BITRATES, DEFAULT_BITRATE, SenderSettings};
 use synced_protocol::{
+    live::Loss,
     time::Micros,
     voice::{FRAME_DURATION, Frame},
 };
 
-use self::{encoder::Encoder, filters::Filters, gate::Gate, input::Input};
+use self::{
+    analysis::{Analysis, Content},
+    echo::Canceller,
+    encoder::Encoder,
+    gain::GainControl,
+    gate::Gate,
+    input::Input,
+    suppressor::Suppressor,
+};
 use crate::{
     error::VoiceError,
     loudness,
@@ -29,14 +42,17 @@ pub struct Sender {
     settings: SenderSettings,
     microphone: Input,
     reference: Input,
-    filters: Filters,
+    /// It exists only while it is enabled.
+    canceller: Option<Canceller>,
+    analysis: Box<Analysis>,
+    suppressor: Box<Suppressor>,
+    gain: GainControl,
     gate: Gate,
     encoder: Encoder,
     /// The expected capture time of the next sample.
     next_time: Option<Micros>,
-    first_half: Option<Block>,
+    first_half: Option<(Block, Content)>,
     sequence: u16,
-    is_encoding: bool,
     /// The loudness of the latest frame, while a talk spurt lasts.
     spurt_dbfs: Option<f32>,
 }
@@ -51,13 +67,15 @@ impl Sender {
             settings: SenderSettings::default(),
             microphone: Input::new(sample_rate)?,
             reference: Input::new(SAMPLE_RATE)?,
-            filters: Filters::default(),
-            gate: Gate::new(),
+            canceller: None,
+            analysis: Box::new(Analysis::new()),
+            suppressor: Box::new(Suppressor::new()),
+            gain: GainControl::new(),
+            gate: Gate::default(),
             encoder: Encoder::new()?,
             next_time: None,
             first_half: None,
             sequence: 0,
-            is_encoding: false,
             spurt_dbfs: None,
         };
         sender.set_settings(sender.settings);
@@ -72,11 +90,19 @@ impl Sender {
         self.microphone.set_sample_rate(sample_rate)
     }
 
-    /// Changes the settings. Enabling a filter allocates.
+    /// Changes the settings. Enabling echo cancellation allocates.
     pub fn set_settings(&mut self, settings: SenderSettings) {
-        self.filters.configure(&settings);
+        if settings.echo_cancellation != self.canceller.is_some() {
+            self.canceller = settings.echo_cancellation.then(Canceller::new);
+        }
         self.encoder.set_bitrate(settings.bitrate);
         self.settings = settings;
+    }
+
+    /// Reports the recent loss on the way to the listeners. Error correction takes a part of the
+    /// bitrate that follows it, and ends some seconds of speech after the last report of loss.
+    pub fn report_loss(&mut self, loss: Loss) {
+        self.encoder.report_loss(loss);
     }
 
     /// Processes any number of samples with `N` channels, and calls `send` for each frame to send.
@@ -95,16 +121,14 @@ impl Sender {
         }
         let end = self.advance_time(time, self.microphone.duration_us(samples.len()));
         while let Some(mut block) = self.microphone.next_block(&mut samples) {
-            if self.settings.is_muted {
-                block.fill(0.0);
-            }
-            self.filters.apply(&mut block);
-            let Some(first_half) = self.first_half.take() else {
-                self.first_half = Some(block);
+            let content = self.filter(&mut block);
+            let Some((first_half, first_content)) = self.first_half.take() else {
+                self.first_half = Some((block, content));
                 continue;
             };
             let age_us = self.microphone.duration_us(samples.len()) + self.delay_us();
-            if let Some(frame) = self.encode(&[first_half, block], end.shifted(-age_us)) {
+            let (content, time) = (content.max(first_content), end.shifted(-age_us));
+            if let Some(frame) = self.encode([first_half, block], content, time) {
                 send(frame);
             }
             self.sequence = self.sequence.wrapping_add(1);
@@ -121,10 +145,10 @@ impl Sender {
         mut samples: &[[f32; N]],
         sample_rate: u32,
     ) -> Result<(), VoiceError> {
-        if self.settings.echo_cancellation {
+        if let Some(canceller) = &mut self.canceller {
             self.reference.set_sample_rate(sample_rate)?;
             while let Some(block) = self.reference.next_block(&mut samples) {
-                self.filters.hear_reference(&block);
+                canceller.hear_reference(&block);
             }
         }
         Ok(())
@@ -159,27 +183,45 @@ impl Sender {
     /// The age of a frame's first sample as the frame is completed.
     fn delay_us(&self) -> i64 {
         self.microphone.delay_us()
-            + self.filters.delay_us()
+            + self.canceller.as_ref().map_or(0, |_| echo::DELAY_US)
             + FRAME_DURATION.0.cast_signed()
             + encoder::LOOKAHEAD_US
     }
 
-    fn encode(&mut self, blocks: &[Block; 2], time: Micros) -> Option<Frame> {
-        let samples = blocks.as_flattened();
+    fn filter(&mut self, block: &mut Block) -> Content {
+        if self.settings.is_muted {
+            block.fill(0.0);
+        }
+        if let Some(canceller) = &mut self.canceller {
+            canceller.apply(block);
+        }
+        // The estimates of the room and the voice are kept for when the player returns.
+        if self.settings.is_muted {
+            return Content::Background;
+        }
+        let content = self.analysis.hear(block);
+        if self.settings.noise_suppression {
+            self.suppressor.apply(block, &self.analysis);
+        }
+        content
+    }
+
+    fn encode(&mut self, mut blocks: [Block; 2], content: Content, time: Micros) -> Option<Frame> {
+        let samples = blocks.as_flattened_mut();
+        if self.settings.gain_control {
+            self.gain.apply(samples, self.analysis.speech_dbfs());
+        }
         let dbfs = loudness::dbfs(samples);
-        let is_open = self.gate.admits(dbfs, &self.settings);
-        let was_in_spurt = self.spurt_dbfs.take().is_some();
-        if is_open && !self.is_encoding {
+        let is_last = !self.gate.admits(content, dbfs, &self.settings);
+        if self.spurt_dbfs.take().is_none() {
+            if is_last {
+                return None;
+            }
             self.encoder.reset();
         }
-        self.is_encoding = is_open;
-        if !is_open && !was_in_spurt {
-            return None;
-        }
         let payload = self.encoder.encode(samples)?;
-        let is_last = !is_open || self.encoder.hears_silence();
         self.spurt_dbfs = (!is_last).then_some(dbfs);
-        (was_in_spurt || !is_last).then_some(Frame {
+        Some(Frame {
             sequence: self.sequence,
             time,
             loudness: loudness::to_byte(dbfs),

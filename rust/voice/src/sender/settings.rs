@@ -4,18 +4,18 @@ use std::ops::RangeInclusive;
 
 /// The supported bitrates, in bits per second.
 pub const BITRATES: RangeInclusive<u32> = 8_000..=48_000;
-/// The default bitrate, in bits per second: 40 bytes per frame.
-pub const DEFAULT_BITRATE: u32 = 16_000;
+/// The default bitrate, in bits per second: 80 bytes per frame.
+pub const DEFAULT_BITRATE: u32 = 32_000;
 
 /// When the microphone is heard. Silence is never sent.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub enum Activation {
-    /// While it is louder than the background noise.
+    /// While the player speaks.
     #[default]
     Voice,
     /// While [`SenderSettings::is_talking`] is set.
     PushToTalk,
-    /// The microphone is sent even while the player is silent.
+    /// While it delivers any audible sound, even a steady one.
     Always,
 }
 
@@ -28,8 +28,10 @@ pub struct SenderSettings {
     pub is_talking: bool,
     /// Whether the microphone is ignored, whatever the activation.
     pub is_muted: bool,
-    /// Removes background noise, at the cost of 10 ms of delay.
+    /// Suppresses background noise, the more the louder it is.
     pub noise_suppression: bool,
+    /// Brings speech to the same level, however sensitive the microphone is.
+    pub gain_control: bool,
     /// Removes the loudspeakers' sound. It also harms speech, adds 8 ms of delay and allocates,
     /// so leave it off with headphones.
     pub echo_cancellation: bool,
@@ -44,6 +46,7 @@ impl Default for SenderSettings {
             is_talking: false,
             is_muted: false,
             noise_suppression: true,
+            gain_control: true,
             echo_cancellation: false,
             bitrate: DEFAULT_BITRATE,
         }

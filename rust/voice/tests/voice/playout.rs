@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use synced_protocol::{time::Micros, voice::Frame};
+use synced_protocol::{live::Loss, time::Micros, voice::Frame};
 use synced_voice::SAMPLE_RATE;
 
 use crate::{
@@ -10,13 +10,16 @@ use crate::{
     sound::{Microphone, SAMPLES_PER_MS, START, dbfs, silence, speech, unfiltered},
 };
 
-/// The delay without noise suppression and loss, in milliseconds: 26.5 in the sender, and a margin.
+/// The delay without loss, in milliseconds: 26.5 in the sender, and a margin.
 const NORMAL_MS: std::ops::RangeInclusive<u64> = 27..=35;
 
 /// Speech without pauses. The payloads repeat, because encoding takes most of a test's time.
 pub(crate) fn monologue(seconds: usize) -> Vec<(Micros, Frame)> {
-    static SENT: LazyLock<Vec<(Micros, Frame)>> =
-        LazyLock::new(|| Microphone::new(unfiltered()).hear(&speech(2000, SAMPLE_RATE)));
+    static SENT: LazyLock<Vec<(Micros, Frame)>> = LazyLock::new(|| {
+        let mut microphone = Microphone::new(unfiltered());
+        microphone.sender.report_loss(Loss(500));
+        microphone.hear(&speech(2000, SAMPLE_RATE))
+    });
     let frame = |i: usize| {
         let (at, frame) = SENT[i % SENT.len()];
         let shift = Micros::from_millis((i - i % SENT.len()) as u64 * 20);
@@ -55,7 +58,7 @@ fn a_talk_spurt_ends_even_if_its_last_frame_is_lost() {
         assert!(listener.playout.is_idle());
         listener.listen(180);
         assert!(listener.playout.is_speaking() && listener.playout.level() > 0.7);
-        listener.listen(600);
+        listener.listen(800);
         assert!(listener.playout.is_idle() && listener.playout.level() == 0.0);
         assert_eq!(listener.listen(100), silence(100));
     }
@@ -164,6 +167,36 @@ fn the_delay_is_normal_within_a_second_of_a_stall() {
         listener.listen(1000);
         assert_normal_delay(&listener);
     }
+}
+
+#[test]
+fn the_delay_covers_hitches_that_recur_every_few_seconds() {
+    let mut sent = monologue(14);
+    for (at, _) in sent.iter_mut().skip(50).step_by(125) {
+        *at = *at + Micros::from_millis(18);
+    }
+    let mut listener = Listener::new(transmit(&sent, 0.0, 0, 0));
+    listener.listen(8000);
+    for _ in 0..50 {
+        listener.listen(100);
+        assert!(
+            (45..=54).contains(&listener.delay_ms()),
+            "{}",
+            listener.delay_ms()
+        );
+    }
+}
+
+#[test]
+fn a_late_frame_is_not_concealed_before_its_samples_are_needed() {
+    let sent = monologue(1);
+    let mut listener = Listener::new(transmit(&sent[..5], 0.0, 0, 0));
+    listener.listen((sent[4].0 - START).0 as usize / 1000 + 50);
+    let (mut playout, now, mut block) = (listener.playout, listener.now, silence(20));
+    assert!(playout.pull_received(&mut block, now) < block.len());
+    assert_eq!(playout.pull_received(&mut block, now), 0);
+    playout.receive(&sent[5].1, now);
+    assert_eq!(playout.pull_received(&mut block, now), block.len());
 }
 
 #[test]

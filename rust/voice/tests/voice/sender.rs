@@ -1,7 +1,7 @@
 //! Activation, filters, bytes and times of the sending side.
 
 use opus::{Channels, Decoder};
-use synced_protocol::{time::Micros, voice::Frame};
+use synced_protocol::{live::Loss, time::Micros, voice::Frame};
 use synced_voice::{Activation, SAMPLE_RATE, Sender, SenderSettings, VoiceError};
 
 use crate::{
@@ -71,7 +71,7 @@ fn a_talk_spurt_bridges_short_gaps_and_announces_its_end() {
         frames.iter().position(|frame| frame.is_last),
         Some(frames.len() - 1)
     );
-    assert!((48..=56).contains(&frames.len()), "{}", frames.len());
+    assert!((58..=64).contains(&frames.len()), "{}", frames.len());
     assert_eq!(frames.iter().map(|frame| frame.loudness).max(), Some(109));
 }
 
@@ -171,12 +171,12 @@ fn a_frames_time_is_that_of_its_sound_at_any_rate_and_with_any_filter() {
 }
 
 #[test]
-fn mouth_to_ear_takes_at_most_45_ms_more_than_the_network() {
+fn mouth_to_ear_takes_at_most_35_ms_more_than_the_network() {
     let sound = [vec![0.0; 22_050], speech(200, 44_100), vec![0.0; 22_050]].concat();
     let sent = Microphone::with_rate(SenderSettings::default(), 44_100).hear(&sound);
     let heard = Listener::new(transmit(&sent, 0.0, 0, 0)).listen(1300);
     let delay_ms = center_ms(&heard) - 600.0 - 40.0;
-    assert!((36.0..=45.0).contains(&delay_ms), "{delay_ms}");
+    assert!((27.0..=35.0).contains(&delay_ms), "{delay_ms}");
 }
 
 #[test]
@@ -195,21 +195,77 @@ fn capture_times_are_smoothed_but_follow_lost_samples() {
 }
 
 #[test]
-fn noise_suppression_removes_noise() {
-    let loudness = |noise_suppression| {
-        let mut microphone = Microphone::new(SenderSettings {
-            noise_suppression,
-            ..unfiltered()
+fn noise_is_suppressed_the_more_the_louder_it_is_and_speech_is_kept() {
+    let words = [silence(600), speech(400, SAMPLE_RATE)].concat().repeat(4);
+    for (peak, expected_db) in [(0.0003, -1.0..1.0), (0.004, 3.0..12.0), (0.03, 15.0..30.0)] {
+        let sound: Vec<f32> = words
+            .iter()
+            .zip(noise(4000, peak))
+            .map(|(a, b)| a + b)
+            .collect();
+        let [with, without] = [true, false].map(|noise_suppression| {
+            let settings = SenderSettings {
+                noise_suppression,
+                ..unfiltered()
+            };
+            let heard = decoded(&Microphone::new(settings).hear(&sound), 4100);
+            [2800, 3100].map(|ms| dbfs(&heard[ms * SAMPLES_PER_MS..][..150 * SAMPLES_PER_MS]))
         });
-        let rumble = noise(1500, 0.6)
-            .windows(16)
-            .map(|w| w.iter().sum::<f32>() / 16.0)
-            .collect::<Vec<_>>();
-        let sent = microphone.hear(&rumble);
-        dbfs(&decoded(&sent, 1500)[1000 * SAMPLES_PER_MS..])
+        assert!(
+            (without[0] - with[0]).abs() < 1.5 && expected_db.contains(&(without[1] - with[1])),
+            "{peak}: {with:?} and {without:?}"
+        );
+    }
+}
+
+#[test]
+fn quiet_and_loud_microphones_come_out_alike_and_noise_alone_is_not_amplified() {
+    let heard = |sound: &[f32], input_dbfs: f32| {
+        let gain = 10f32.powf((input_dbfs - dbfs(sound)) / 20.0);
+        let sound: Vec<f32> = sound.iter().map(|sample| sample * gain).collect();
+        let mut microphone = Microphone::new(SenderSettings {
+            gain_control: true,
+            ..always()
+        });
+        dbfs(&decoded(&microphone.hear(&sound), 3100)[1000 * SAMPLES_PER_MS..])
     };
-    let (with, without) = (loudness(true), loudness(false));
-    assert!(with < without - 15.0, "{with} and {without}");
+    let words = [silence(400), speech(600, SAMPLE_RATE)].concat().repeat(3);
+    let (quiet, loud) = (heard(&words, -40.0), heard(&words, -15.0));
+    assert!(
+        (quiet - loud).abs() < 1.5 && quiet > -30.0,
+        "{quiet} and {loud}"
+    );
+    assert!(heard(&noise(3000, 1.0), -40.0) < -39.0);
+}
+
+#[test]
+fn a_steady_tone_is_sent_without_voice_activation() {
+    let tone: Vec<f32> = (0..SAMPLE_RATE)
+        .map(|i| 0.3 * (std::f32::consts::TAU * (i % 120) as f32 / 120.0).sin())
+        .collect();
+    let mut microphone = Microphone::new(SenderSettings {
+        gain_control: true,
+        ..always()
+    });
+    assert_eq!(microphone.hear(&tone.repeat(20)).len(), 1000);
+    assert!(microphone.sender.level() > 0.5);
+}
+
+#[test]
+fn error_correction_begins_with_loss_and_ends_after_it() {
+    let (mut microphone, sound) = (Microphone::new(always()), speech(2000, SAMPLE_RATE));
+    let mut protected = |loss, repeats| {
+        microphone.sender.report_loss(loss);
+        let sent = microphone.hear(&sound.repeat(repeats));
+        // The second bit of a SILK frame announces the copy: RFC 6716, section 4.2.3.
+        let latest = sent.iter().rev().take(100);
+        latest
+            .filter(|(_, frame)| frame.payload[1] & 0x40 != 0)
+            .count()
+    };
+    assert_eq!(protected(Loss::NONE, 4), 0);
+    assert!(protected(Loss(500), 1) > 50);
+    assert_eq!(protected(Loss::NONE, 6), 0);
 }
 
 #[test]

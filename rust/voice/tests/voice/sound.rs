@@ -39,10 +39,11 @@ pub(crate) fn dbfs(samples: &[f32]) -> f32 {
     10.0 * (energy / samples.len() as f32 + 1e-12).log10()
 }
 
-/// The default settings without noise suppression, which does not take synthetic speech for speech.
+/// The default settings without the filters, so that a sound keeps its level.
 pub(crate) fn unfiltered() -> SenderSettings {
     SenderSettings {
         noise_suppression: false,
+        gain_control: false,
         ..SenderSettings::default()
     }
 }

@@ -97,7 +97,7 @@ with a `player_bandwidth` of 56 kB/s, and *hall* is half of it. An overloaded se
 that budget. These run on one server process, which shares this machine with all players. \
 *cluster* has 500 players at the same density and budget on five servers. It runs in virtual time \
 with a round trip of 20 ms, so its packet headers are estimated, without QUIC's acknowledgments. \
-In *talking crowd*, ten players of the crowd talk at 16 kbit/s, and the budget is 13 kB/s larger.
+In *talking crowd*, ten players of the crowd talk at 32 kbit/s, and the budget is 13 kB/s larger.
 
 In *world*, 20 players stand in a world of 10,000 changing nodes that have a visibility radius. \
 *seen nodes* is the same without the nodes that nobody sees. In *slow link*, one of 40 players has \

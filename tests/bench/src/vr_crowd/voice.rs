@@ -12,8 +12,8 @@ use synced_protocol::{
     voice::{FRAME_DURATION, Frame, Payload, Scope, Source},
 };
 
-/// The size of a frame at 16 kbit/s.
-const FRAME_BYTES: usize = 40;
+/// The size of a frame at 32 kbit/s.
+const FRAME_BYTES: usize = 80;
 /// The default of `SyncedVoice`, in meters.
 const RANGE_M: u16 = 25;
 

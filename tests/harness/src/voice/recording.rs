@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use crate::{Failure, Outcome, process::Process};
+use crate::{Failure, Outcome, folder, process::Process, setup};
 
 /// The rate of wideband PESQ.
 pub(super) const SAMPLE_RATE: usize = 16_000;
@@ -15,12 +15,6 @@ const FRAME_BYTES: usize = 4;
 const DELAY_MAX_MS: usize = 600;
 /// Below this correlation of the envelopes, the speech counts as not heard.
 const CORRELATION_MIN: f64 = 0.7;
-/// Scores pieces of 8 s, the length for which ITU-T P.862.3 specifies PESQ.
-const PESQ: &str = "
-import sys, numpy, pesq
-sound = numpy.fromfile(sys.argv[1], '<i2')
-sound = sound[:len(sound) // 256000 * 256000].reshape(-1, 128000, 2).astype(float)
-print(numpy.mean([pesq.pesq(16000, piece[:, 0], piece[:, 1], 'wb') for piece in sound]))";
 
 /// The speech and the games' output, on one clock.
 #[derive(Debug)]
@@ -67,17 +61,27 @@ impl Recording {
         (best >= CORRELATION_MIN).then_some(delay as f64)
     }
 
-    /// The wideband PESQ score, from 1 to 4.6. `python` must have the package `pesq`.
+    /// The wideband PESQ score of each piece of 8 s, from 1 to 4.6, after aligning it.
     ///
     /// # Errors
-    /// Fails if the recording is shorter than 8 s or has no speech.
-    pub fn pesq(&self, python: &Path) -> Outcome<f64> {
-        let mut command = Command::new(python);
-        command.args(["-c", PESQ]).arg(&self.path);
-        let mut process = Process::spawn("pesq", &mut command, &self.path.with_extension("pesq"))?;
-        process.wait(Duration::from_secs(600))?;
-        let score = process.output().trim().parse();
-        score.map_err(|_| process.failure("printed no score"))
+    /// Fails if the recording is shorter than 8.5 s or has no speech.
+    pub fn pesq(&self) -> Outcome<Vec<f64>> {
+        let process = run_script(&["score".as_ref()], &self.path)?;
+        let scores: Result<_, _> = process.output().trim().split(' ').map(str::parse).collect();
+        scores.map_err(|_| process.failure("printed no scores"))
+    }
+}
+
+/// Runs a command of `voice_scores.py`, whose last argument is `file`.
+pub(super) fn run_script(arguments: &[&Path], file: &Path) -> Outcome<Process> {
+    let mut command = Command::new(setup::path("pesq")?);
+    let script = folder::repository().join("scripts/lib/voice_scores.py");
+    command.arg(script).args(arguments).arg(file);
+    let mut process = Process::spawn("pesq", &mut command, &file.with_extension("pesq"))?;
+    if process.wait(Duration::from_secs(600))?.success() {
+        Ok(process)
+    } else {
+        Err(process.failure("failed"))
     }
 }
 

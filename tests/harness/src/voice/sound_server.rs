@@ -136,6 +136,22 @@ impl SoundServer {
             speech.extend(wave.iter().skip(WAVE_HEADER_BYTES));
             speech.resize(speech.len() + SPEECH_BYTES_PER_SECOND / 2, 0);
         }
+        self.play(&speech, span)
+    }
+
+    /// Like [`Self::speak`], with the benchmark's three speakers, who repeat after 48 s.
+    ///
+    /// # Errors
+    /// Fails if the recordings cannot be installed or played.
+    pub fn recite(&self, span: Duration) -> Outcome<Process> {
+        let path = self.folder.join("speakers.raw");
+        if !path.exists() {
+            recording::run_script(&["speech".as_ref(), &setup::path("recordings")?], &path)?;
+        }
+        self.play(&fs::read(&path).map_err(Failure::of(path.display()))?, span)
+    }
+
+    fn play(&self, speech: &[u8], span: Duration) -> Outcome<Process> {
         let length = span.as_secs() as usize * SPEECH_BYTES_PER_SECOND;
         let mut speech = speech.repeat(length.div_ceil(speech.len()));
         speech.truncate(length);

@@ -31,7 +31,7 @@ const LAST_CHANNEL: i64 = CHANNELS as i64 - 1;
 /// continues while the tree is paused.
 ///
 /// The microphone is opened when this player first has a voice in a session with a network, and
-/// stays open until the game exits. See also [method SyncedSession.mute_voice] and
+/// stays open until the game exits. See also [method SyncedSession.set_player_volume] and
 /// [member SyncedSession.voice_speakers_max].
 #[derive(GodotClass)]
 #[class(tool, init, base = Node3D)]
@@ -77,11 +77,18 @@ pub(crate) struct SyncedVoice {
     #[export(range = (0.0, 31.0))]
     channel: i64,
 
-    /// If `true`, background noise is removed from the microphone.
+    /// If `true`, background noise is suppressed, the more the louder it is. Speech in a quiet room
+    /// is left unchanged.
     #[export_group(name = "Audio")]
     #[export]
     #[init(val = true)]
     noise_suppression: bool,
+
+    /// If `true`, speech is brought to the same level, however sensitive the microphone is. Disable
+    /// it if whispering should stay quiet.
+    #[export]
+    #[init(val = true)]
+    gain_control: bool,
 
     /// If `true`, the game's own sound is removed from the microphone. Enable it for loudspeakers
     /// only, because it lowers the quality of speech.
@@ -202,6 +209,7 @@ impl VoiceClass for Gd<SyncedVoice> {
                 is_talking: voice.talking,
                 is_muted: voice.microphone_muted,
                 noise_suppression: voice.noise_suppression,
+                gain_control: voice.gain_control,
                 echo_cancellation: voice.echo_cancellation,
                 bitrate: voice.bitrate.clamp(0, u32::MAX.into()) as u32,
             },
@@ -244,7 +252,7 @@ class_enums! {
             /// The microphone is sent while the push-to-talk action is held, or a script has set
             /// [member talking].
             ACTIVATION_PUSH_TO_TALK = 1,
-            /// The microphone is always sent.
+            /// Any audible sound is sent, whether it is speech or not.
             ACTIVATION_ALWAYS = 2,
         }
         Scope as ScopeValue {

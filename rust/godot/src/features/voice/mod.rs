@@ -3,9 +3,9 @@
 //! ```text
 //! main thread             | voice thread          | network thread
 //! microphone, echo      --|-> Sender  ------------|-> server
-//! outputs <- streams    <-|-- Playout per speaker |<- server
+//! audio players, volumes -|-> Playout per speaker |<- server
 //! ```
-//! The main thread only copies samples, because the engine's audio classes must be used there.
+//! The voice thread writes to the audio players' generators, so a long frame does not affect them.
 
 mod capture;
 mod listening;
@@ -18,7 +18,7 @@ mod voices;
 mod worker;
 
 pub(crate) use capture::{INPUT_SETTING, is_input_enabled};
-pub(crate) use listening::{Listening, Silencing};
+pub(crate) use listening::Listening;
 pub(crate) use microphone::MicrophoneFault;
 pub(crate) use pass::VoicePass;
 pub(crate) use voices::{VoiceClass, VoiceConfig, VoiceHandle, VoiceStatus, Voices};

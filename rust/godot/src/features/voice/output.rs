@@ -11,6 +11,7 @@ use godot::{
 use synced_voice::SAMPLE_RATE;
 
 use super::timeline::QUEUE_MAX;
+use crate::engine::generator::{GeneratorLease, GeneratorSlot};
 
 /// The distance in meters up to which a voice has its full volume, apart from the fade to its
 /// range.
@@ -39,12 +40,11 @@ pub(super) struct Output {
     player: Gd<Node>,
     /// Whether the player is not the game's.
     is_internal: bool,
-    playback: Gd<AudioStreamGeneratorPlayback>,
-    capacity: i32,
+    _lease: GeneratorLease,
 }
 
 impl Output {
-    pub(super) fn start(placement: Placement) -> Option<Self> {
+    pub(super) fn start(placement: Placement, slot: &GeneratorSlot) -> Option<Self> {
         let mut parent = Gd::<Node>::try_from_instance_id(placement.parent).ok()?;
         let child = own_player(&parent, placement.is_radio);
         let is_internal = child.is_none();
@@ -77,8 +77,7 @@ impl Output {
             placement,
             player,
             is_internal,
-            capacity: playback.get_frames_available(),
-            playback,
+            _lease: slot.lend(playback),
         })
     }
 
@@ -86,14 +85,8 @@ impl Output {
         self.placement == *placement && self.player.is_instance_valid()
     }
 
-    /// The number of samples that wait to be mixed.
-    pub(super) fn queued(&self) -> usize {
-        usize::try_from(self.capacity - self.playback.get_frames_available()).unwrap_or(0)
-    }
-
-    pub(super) fn push(&mut self, samples: &PackedVector2Array) {
-        self.playback.push_buffer(samples);
-        // A 2D node inherits no transform through a `SyncedVoice`, which is a 3D node.
+    /// A 2D node inherits no transform through a `SyncedVoice`, which is a 3D node.
+    pub(super) fn follow_in_2d(&self) {
         if let Ok(mut player) = self.player.clone().try_cast::<Node2D>()
             && let Some(anchor) = player.get_parent().and_then(|voice| voice.get_parent())
             && let Ok(anchor) = anchor.try_cast::<Node2D>()

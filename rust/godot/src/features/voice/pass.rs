@@ -5,9 +5,9 @@ use godot::{
     prelude::*,
 };
 use synced_protocol::{
-    id::NodeId,
+    id::{NodeId, PlayerId},
     time::Micros,
-    voice::{Scope, Source, VoiceSettings},
+    voice::{Scope, Source},
 };
 use synced_transport::clock;
 use synced_voice::Activation;
@@ -17,13 +17,13 @@ use super::{
     listening::Listening,
     microphone::MicrophoneFault,
     output::{Output, Placement},
-    stream::StreamReader,
-    timeline::FramePace,
+    stream::StreamControl,
     voices::{VoiceHandle, VoiceStatus, Voices},
     worker::{Event, Speaking, Worker},
 };
 use crate::{
     engine::{game_server, hierarchy, viewpoint},
+    features::blocking::Blocks,
     scene::report,
     state::{SessionHandle, SessionState, Shared},
 };
@@ -36,8 +36,6 @@ pub(crate) struct VoicePass {
     has_failed: bool,
     /// The session to which the worker is connected.
     session: Option<u64>,
-    /// The settings that this session has been told.
-    reported: Option<VoiceSettings>,
     capture: Capture,
     /// Whether the application is in the background, or the headset asleep.
     is_suspended: bool,
@@ -45,16 +43,14 @@ pub(crate) struct VoicePass {
     known_action: StringName,
     logged: Vec<MicrophoneFault>,
     speakers: Vec<Speaker>,
-    pace: FramePace,
     ran_at: Micros,
-    buffer: PackedVector2Array,
     active: Vec<(InstanceId, VoiceStatus)>,
     changed: Vec<(VoiceHandle, VoiceStatus)>,
 }
 
 #[derive(Debug)]
 struct Speaker {
-    stream: StreamReader,
+    stream: StreamControl,
     output: Option<Output>,
 }
 
@@ -73,24 +69,25 @@ impl VoicePass {
         session: &SessionHandle,
         voices: &Shared<Voices>,
         listening: &Shared<Listening>,
+        blocks: &Shared<Blocks>,
     ) {
         let is_used = !voices.borrow().is_empty();
+        let online = session.with(|state| {
+            let number = online_session(state)?;
+            listening.with(|it| it.report(state, blocks.borrow().present(), is_used));
+            Some(number)
+        });
         if !is_used && self.worker.is_none() {
             return;
         }
         let now = clock::now();
         let elapsed = now - std::mem::replace(&mut self.ran_at, now);
-        let online = session.with(|state| online_session(state));
         if online.is_some() {
             self.start_worker();
         }
         let me = session.with(|state| {
             self.connect(state, online);
             self.session.filter(|_| self.session == online)?;
-            listening.with(|listening| {
-                let settings = listening.settings(state);
-                self.report(state, settings, is_used);
-            });
             Some(state.connection.me())
         });
         self.active.clear();
@@ -103,8 +100,16 @@ impl VoicePass {
             Some((voice, node)) => self.speak(session, &voice, node, elapsed),
             None => self.capture.skip(),
         }
-        self.receive(elapsed);
-        self.play(session, voices);
+        self.receive();
+        self.play(session, voices, |state, player| {
+            // Speech can overtake the event that tells who its speaker is.
+            let is_known = state.roster.players().contains_key(&player);
+            if is_known && !blocks.borrow().present().contains(&player) {
+                listening.with(|it| it.volume(state, player))
+            } else {
+                0.0
+            }
+        });
         if let Some(worker) = self.worker.as_ref().filter(|_| me.is_some()) {
             worker.wake();
         }
@@ -135,24 +140,7 @@ impl VoicePass {
         {
             let channel = state.connection.channel();
             worker.connect(online.and(channel).map(|channel| channel.open_voice()));
-            (self.session, self.reported) = (online, None);
-        }
-    }
-
-    /// A game without any voice has nowhere to play speech, so it asks for none.
-    fn report(&mut self, state: &mut SessionState, settings: &VoiceSettings, is_used: bool) {
-        let speakers_max = if is_used { settings.speakers_max } else { 0 };
-        let is_known = self.reported.as_ref().is_some_and(|it| {
-            (it.speakers_max, it.channels) == (speakers_max, settings.channels)
-                && (&it.muted, &it.blocked) == (&settings.muted, &settings.blocked)
-        });
-        if !is_known && let Some(channel) = state.connection.channel() {
-            let settings = VoiceSettings {
-                speakers_max,
-                ..settings.clone()
-            };
-            channel.set_voice_settings(settings.clone());
-            self.reported = Some(settings);
+            self.session = online;
         }
     }
 
@@ -224,11 +212,10 @@ impl VoicePass {
         Input::singleton().is_action_pressed(action)
     }
 
-    fn receive(&mut self, elapsed: Micros) {
+    fn receive(&mut self) {
         let Some(worker) = &mut self.worker else {
             return;
         };
-        worker.set_lead(self.pace.lead(elapsed));
         while let Some(event) = worker.next_event() {
             match event {
                 Event::Opened(stream) => {
@@ -245,9 +232,15 @@ impl VoicePass {
         self.speakers.retain(|it| !it.stream.has_ended());
     }
 
-    fn play(&mut self, session: &SessionHandle, voices: &Shared<Voices>) {
+    fn play(
+        &mut self,
+        session: &SessionHandle,
+        voices: &Shared<Voices>,
+        volume_of: impl Fn(&SessionState, PlayerId) -> f32,
+    ) {
         for Speaker { stream, output } in &mut self.speakers {
             let speaker = stream.speaker();
+            stream.set_volume(session.with(|state| volume_of(state, speaker)));
             let voice = voices.borrow().of(speaker).map(|(voice, _)| voice);
             let placement = match &voice {
                 Some(voice) => Some(placement(voice, stream.is_radio())),
@@ -257,15 +250,12 @@ impl VoicePass {
             if !(output.as_ref().zip(placement.as_ref())).is_some_and(|(it, at)| it.is_at(at)) {
                 // Both may use the same audio player, so the old one stops first.
                 *output = None;
-                *output = placement.and_then(Output::start);
+                *output = placement.and_then(|it| Output::start(it, stream.slot()));
             }
-            let now = clock::now();
-            let queued = output.as_ref().map_or(0, Output::queued);
-            stream.read(now, queued, &mut self.buffer);
             if let Some(output) = output {
-                output.push(&self.buffer);
+                output.follow_in_2d();
             }
-            let status = stream.status(now);
+            let status = stream.status();
             self.active
                 .extend(voice.map(|voice| (voice.instance_id_unchecked(), status)));
         }

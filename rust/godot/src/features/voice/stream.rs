@@ -1,146 +1,138 @@
-//! The ring buffer that carries one speaker's decoded samples to the main thread.
+//! Carries one speaker's decoded samples from the voice thread to an audio player.
 
 use std::sync::{
     Arc,
-    atomic::{AtomicU64, Ordering::Relaxed},
+    atomic::{AtomicBool, AtomicU32, Ordering::Relaxed},
 };
 
-use godot::prelude::*;
-use rtrb::{Consumer, Producer, RingBuffer};
 use synced_protocol::{id::PlayerId, time::Micros};
+use synced_transport::clock;
 use synced_voice::Playout;
 
 use super::{
-    timeline::{LEAD_MAX, TICK, Timeline, duration, samples},
+    timeline::{LEAD_MAX, Timeline, samples},
     voices::VoiceStatus,
 };
+use crate::engine::generator::{Generator, GeneratorSlot};
 
-/// How much is decoded while the main thread stalls.
-const CAPACITY: Micros = Micros::from_millis(500);
+/// How long the first word waits for the main thread to start an audio player.
+const START_PATIENCE: Micros = Micros::from_millis(120);
 /// The length of the buffer that [`StreamWriter::fill`] needs.
 pub(super) const BLOCK_SAMPLES: usize = samples(LEAD_MAX);
+static SILENCE: [f32; BLOCK_SAMPLES] = [0.0; BLOCK_SAMPLES];
+
+#[derive(Debug, Default)]
+struct StreamState {
+    is_radio: bool,
+    slot: GeneratorSlot,
+    volume_bits: AtomicU32,
+    level_bits: AtomicU32,
+    is_speaking: AtomicBool,
+}
 
 /// The voice thread's end.
 #[derive(Debug)]
 pub(super) struct StreamWriter {
-    is_radio: bool,
-    samples: Producer<Vector2>,
-    statuses: Producer<(Micros, VoiceStatus)>,
-    /// The origin of the [`Timeline`] in microseconds, which the main thread writes.
-    origin: Arc<AtomicU64>,
-    written: usize,
+    state: Arc<StreamState>,
+    opened_at: Micros,
+    /// `None` until the stream plays.
+    timeline: Option<Timeline>,
 }
 
 /// The main thread's end.
 #[derive(Debug)]
-pub(super) struct StreamReader {
+pub(super) struct StreamControl {
     speaker: PlayerId,
-    is_radio: bool,
-    samples: Consumer<Vector2>,
-    /// The status of each block, and when the block is due.
-    statuses: Consumer<(Micros, VoiceStatus)>,
-    status: VoiceStatus,
-    origin: Arc<AtomicU64>,
-    timeline: Timeline,
+    state: Arc<StreamState>,
 }
 
-/// Creates a stream whose first sample is due at `origin`. A radio is heard without a position.
+/// Creates a stream whose volume is 0. A radio is heard without a position.
 pub(super) fn open(
     speaker: PlayerId,
     is_radio: bool,
-    origin: Micros,
-) -> (StreamWriter, StreamReader) {
-    let (samples_in, samples_out) = RingBuffer::new(samples(CAPACITY));
-    let (statuses_in, statuses_out) = RingBuffer::new((2 * CAPACITY.0 / TICK.0) as usize);
-    let shared_origin = Arc::new(AtomicU64::new(origin.0));
+    now: Micros,
+) -> (StreamWriter, StreamControl) {
+    let state = Arc::new(StreamState {
+        is_radio,
+        ..StreamState::default()
+    });
     let writer = StreamWriter {
-        is_radio,
-        samples: samples_in,
-        statuses: statuses_in,
-        origin: Arc::clone(&shared_origin),
-        written: 0,
+        state: Arc::clone(&state),
+        opened_at: now,
+        timeline: None,
     };
-    let reader = StreamReader {
-        speaker,
-        is_radio,
-        samples: samples_out,
-        statuses: statuses_out,
-        status: VoiceStatus::default(),
-        origin: shared_origin,
-        timeline: Timeline::new(origin),
-    };
-    (writer, reader)
+    (writer, StreamControl { speaker, state })
 }
 
 impl StreamWriter {
-    pub(super) const fn is_radio(&self) -> bool {
-        self.is_radio
+    pub(super) fn is_radio(&self) -> bool {
+        self.state.is_radio
     }
 
-    /// Decodes the samples that are due within `lead`.
+    pub(super) const fn opened_at(&self) -> Micros {
+        self.opened_at
+    }
+
+    /// Plays the samples that are due within `lead`. Without an audio player, they are discarded.
     pub(super) fn fill(
         &mut self,
         playout: &mut Playout,
-        now: Micros,
         lead: Micros,
         block: &mut [f32; BLOCK_SAMPLES],
     ) {
-        let due = Micros(self.origin.load(Relaxed)) + duration(self.written);
-        let count = samples((now + lead).since(due).min(LEAD_MAX)).min(self.samples.slots());
-        let Some(chunk) = self
-            .samples
-            .write_chunk_uninit(count)
-            .ok()
-            .filter(|_| count > 0)
-        else {
-            return;
-        };
-        let block = &mut block[..count];
-        playout.pull(block, now, samples(due.since(now)));
-        self.written += chunk.fill_from_iter(block.iter().copied().map(Vector2::splat));
-        let status = VoiceStatus {
-            level: playout.level(),
-            is_speaking: playout.is_speaking(),
-            fault: None,
-        };
-        _ = self.statuses.push((due, status));
+        let state = &self.state;
+        state.slot.try_with(|generator| {
+            // In the other order, being preempted in between would make the device seem early.
+            let (queued, now) = (generator.map_or(0, Generator::queued), clock::now());
+            if generator.is_none() && now.since(self.opened_at) < START_PATIENCE {
+                return;
+            }
+            let timeline = self.timeline.get_or_insert(Timeline::new(now + lead));
+            let due_within = |span| samples((now + span).since(timeline.due()).min(LEAD_MAX));
+            // A frame that is a little late may use up half of the lead.
+            let (needed, wanted) = (due_within(Micros(lead.0 / 2)), due_within(lead));
+            playout.pull(&mut block[..needed], now, queued);
+            let decoded = needed + playout.pull_received(&mut block[needed..wanted], now);
+            let transfer = timeline.advance(now, queued, decoded);
+            if let Some(generator) = generator {
+                let volume = f32::from_bits(state.volume_bits.load(Relaxed));
+                generator.push(&SILENCE[..transfer.silence], volume);
+                generator.push(&block[transfer.dropped..][..transfer.played], volume);
+            }
+        });
+        state.level_bits.store(playout.level().to_bits(), Relaxed);
+        state.is_speaking.store(playout.is_speaking(), Relaxed);
     }
 }
 
-impl StreamReader {
+impl StreamControl {
     pub(super) const fn speaker(&self) -> PlayerId {
         self.speaker
     }
 
-    pub(super) const fn is_radio(&self) -> bool {
-        self.is_radio
+    pub(super) fn is_radio(&self) -> bool {
+        self.state.is_radio
     }
 
     pub(super) fn has_ended(&self) -> bool {
-        self.samples.is_abandoned()
+        Arc::strong_count(&self.state) == 1
+    }
+
+    pub(super) fn slot(&self) -> &GeneratorSlot {
+        &self.state.slot
+    }
+
+    /// Sets the factor for the samples.
+    pub(super) fn set_volume(&self, volume: f32) {
+        self.state.volume_bits.store(volume.to_bits(), Relaxed);
     }
 
     /// The status of the samples that are being played.
-    pub(super) fn status(&mut self, now: Micros) -> VoiceStatus {
-        while let Ok(&(due, status)) = self.statuses.peek()
-            && due <= now
-        {
-            self.status = status;
-            _ = self.statuses.pop();
+    pub(super) fn status(&self) -> VoiceStatus {
+        VoiceStatus {
+            level: f32::from_bits(self.state.level_bits.load(Relaxed)),
+            is_speaking: self.state.is_speaking.load(Relaxed),
+            fault: None,
         }
-        self.status
-    }
-
-    /// Replaces `buffer` with the samples for a generator that still holds `queued` ones.
-    pub(super) fn read(&mut self, now: Micros, queued: usize, buffer: &mut PackedVector2Array) {
-        let transfer = self.timeline.advance(now, queued, self.samples.slots());
-        self.origin.store(self.timeline.origin().0, Relaxed);
-        if let Ok(dropped) = self.samples.read_chunk(transfer.dropped) {
-            dropped.commit_all();
-        }
-        buffer.resize(transfer.silence + transfer.played);
-        let (silence, played) = buffer.as_mut_slice().split_at_mut(transfer.silence);
-        silence.fill(Vector2::ZERO);
-        _ = self.samples.pop_entire_slice(played);
     }
 }

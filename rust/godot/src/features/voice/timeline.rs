@@ -1,64 +1,67 @@
 //! When a stream's samples are due, and how far ahead of that they must be decoded.
 //!
-//! Each sample keeps its due time through a long frame: those that have missed it are dropped. The
-//! delay therefore does not grow, and the jitter buffer never notices.
+//! Each sample keeps its due time through a stall: those that have missed it are dropped. The
+//! delay therefore does not grow, up to [`LEAD_MAX`]. The jitter buffer catches up the rest.
 
 use synced_protocol::time::Micros;
 use synced_voice::SAMPLE_RATE;
 
 /// The interval at which the voice thread decodes.
-pub(super) const TICK: Micros = Micros::from_millis(4);
-/// The most that is decoded ahead. Below about 11 frames per second, speech has gaps.
-pub(super) const LEAD_MAX: Micros = Micros::from_millis(100);
-/// Covers the scheduling of the voice thread.
+pub(super) const TICK: Micros = Micros::from_millis(3);
+/// The most that is decoded ahead.
+pub(super) const LEAD_MAX: Micros = Micros::from_millis(50);
+/// Covers the time that decoding takes.
 const LEAD_MARGIN: Micros = Micros::from_millis(2);
 /// The most that waits in a generator: the lead, and the largest block that a driver mixes at once.
-pub(super) const QUEUE_MAX: Micros = Micros(LEAD_MAX.0 + 50_000);
+pub(super) const QUEUE_MAX: Micros = Micros(LEAD_MAX.0 + 100_000);
 /// How long the earliest mix is remembered.
 const WINDOW: Micros = Micros::from_secs(1);
-/// The number of frames whose length determines the lead.
-const FRAMES: usize = 64;
+/// The lead follows the longest ticks in this many periods.
+const PERIODS: usize = 16;
+const PERIOD: Micros = Micros::from_millis(500);
 
 pub(super) const fn samples(time: Micros) -> usize {
     (time.0 * SAMPLE_RATE as u64 / 1_000_000) as usize
 }
 
-pub(super) const fn duration(samples: usize) -> Micros {
+const fn duration(samples: usize) -> Micros {
     Micros(samples as u64 * 1_000_000 / SAMPLE_RATE as u64)
 }
 
-/// The lengths of the latest frames.
-#[derive(Debug)]
-pub(super) struct FramePace {
-    lengths: [Micros; FRAMES],
-    next: usize,
+/// How regularly the voice thread gets to run.
+#[derive(Debug, Default)]
+pub(super) struct TickPace {
+    /// The longest tick of each period, newest first.
+    lengths: [Micros; PERIODS],
+    period_end: Micros,
+    ticked_at: Option<Micros>,
 }
 
-impl Default for FramePace {
-    fn default() -> Self {
-        Self {
-            lengths: [Micros::from_millis(17); FRAMES],
-            next: 0,
-        }
+impl TickPace {
+    /// Leaves out the time until the next tick, because the thread sleeps on purpose.
+    pub(super) const fn pause(&mut self) {
+        self.ticked_at = None;
     }
-}
 
-impl FramePace {
-    /// Records a frame. Returns how far ahead samples must be decoded to last until the next one.
-    pub(super) fn lead(&mut self, length: Micros) -> Micros {
-        self.lengths[self.next] = length;
-        self.next = (self.next + 1) % FRAMES;
-        // The longest frame is left out, because one hitch does not predict another.
+    /// Records a tick. Returns how far ahead samples must be decoded to last until the next one.
+    pub(super) fn lead(&mut self, now: Micros) -> Micros {
+        if now >= self.period_end {
+            self.lengths.rotate_right(1);
+            (self.lengths[0], self.period_end) = (Micros::ZERO, now + PERIOD);
+        }
+        let length = now.since(self.ticked_at.replace(now).unwrap_or(now));
+        self.lengths[0] = self.lengths[0].max(length);
+        // The longest tick is left out, because one hitch does not predict another.
         let (mut longest, mut second) = (Micros::ZERO, Micros::ZERO);
         for length in self.lengths {
             second = second.max(length.min(longest));
             longest = longest.max(length);
         }
-        (second + TICK + LEAD_MARGIN).min(LEAD_MAX)
+        (second.max(TICK + TICK) + LEAD_MARGIN).min(LEAD_MAX)
     }
 }
 
-/// What one frame does with the decoded samples, in this order.
+/// What one tick does with the decoded samples, in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Transfer {
     /// Zeros to play, because the first sample is not due yet.
@@ -90,15 +93,16 @@ impl Timeline {
         }
     }
 
-    pub(super) const fn origin(&self) -> Micros {
-        self.origin
+    /// When the next sample must be in the generator.
+    pub(super) fn due(&self) -> Micros {
+        self.origin + duration(self.taken)
     }
 
-    /// Plans a frame in which the generator holds `queued` samples, and `decoded` ones are new.
+    /// Plans a tick in which the generator holds `queued` samples, and `decoded` ones are new.
     pub(super) fn advance(&mut self, now: Micros, queued: usize, decoded: usize) -> Transfer {
         let (mut silence, mut late) = (0, 0);
         if queued == 0 {
-            let due = self.origin + duration(self.taken);
+            let due = self.due();
             silence = samples(due.since(now).min(LEAD_MAX));
             late = samples(now.since(due)).min(decoded);
             self.origin = now + duration(silence) - duration(self.taken + late);
@@ -128,16 +132,13 @@ mod tests {
 
     const START: Micros = Micros::from_secs(100);
 
-    /// A game, a voice thread and an audio device, in steps of 100 µs.
+    /// A voice thread and an audio device, in steps of 100 µs.
     struct Playback {
         now: Micros,
         timeline: Timeline,
-        pace: FramePace,
-        lead: Micros,
-        frame_at: Micros,
+        pace: TickPace,
+        tick_at: Micros,
         mix_at: Micros,
-        written: usize,
-        decoded: usize,
         queued: usize,
         gaps: u32,
         queued_max: usize,
@@ -148,12 +149,9 @@ mod tests {
             Self {
                 now: START,
                 timeline: Timeline::new(START + Micros::from_millis(23)),
-                pace: FramePace::default(),
-                lead: Micros::from_millis(23),
-                frame_at: START,
+                pace: TickPace::default(),
+                tick_at: START,
                 mix_at: START,
-                written: 0,
-                decoded: 0,
                 queued: 0,
                 gaps: 0,
                 queued_max: 0,
@@ -161,19 +159,14 @@ mod tests {
         }
 
         /// The device mixes 512 samples in each `block`.
-        fn run(&mut self, span: Micros, frame: Micros, block: Micros) {
+        fn run(&mut self, span: Micros, tick: Micros, block: Micros) {
             (self.gaps, self.queued_max) = (0, 0);
             for _ in 0..span.0 / 100 {
                 self.now = self.now + Micros(100);
-                if self.now.0.is_multiple_of(TICK.0) {
-                    let due = self.timeline.origin() + duration(self.written);
-                    let count = samples((self.now + self.lead).since(due));
-                    (self.written, self.decoded) = (self.written + count, self.decoded + count);
-                }
-                if self.now >= self.frame_at + frame {
-                    self.lead = self.pace.lead(self.now - self.frame_at);
-                    self.frame_at = self.now;
-                    let decoded = std::mem::take(&mut self.decoded);
+                if self.now >= self.tick_at + tick {
+                    self.tick_at = self.now;
+                    let horizon = self.now + self.pace.lead(self.now);
+                    let decoded = samples(horizon.since(self.timeline.due()).min(LEAD_MAX));
                     let transfer = self.timeline.advance(self.now, self.queued, decoded);
                     self.queued += transfer.silence + transfer.played;
                     self.queued_max = self.queued_max.max(self.queued);
@@ -188,34 +181,34 @@ mod tests {
     }
 
     #[test]
-    fn a_drifting_device_gets_no_gaps_and_a_short_queue_at_any_frame_rate() {
-        for (fps, block) in [(60, 10_660), (72, 10_673), (90, 10_660), (90, 10_673)] {
-            let (frame, block) = (Micros(1_000_000 / fps), Micros(block));
+    fn a_drifting_device_gets_no_gaps_and_a_short_queue_on_a_busy_machine_too() {
+        for (ms, block) in [(3, 10_660), (3, 10_673), (14, 10_660), (25, 10_673)] {
+            let (tick, block) = (Micros::from_millis(ms), Micros(block));
             let mut playback = Playback::new();
-            playback.run(Micros::from_secs(2), frame, block);
-            playback.run(Micros::from_secs(120), frame, block);
-            assert_eq!(playback.gaps, 0, "{fps} fps");
-            assert!(duration(playback.queued_max) < frame + block + Micros::from_millis(8));
+            playback.run(Micros::from_secs(2), tick, block);
+            playback.run(Micros::from_secs(120), tick, block);
+            assert_eq!(playback.gaps, 0, "{ms} ms");
+            assert!(duration(playback.queued_max) < tick + block + Micros::from_millis(8));
         }
     }
 
     #[test]
-    fn a_long_frame_does_not_delay_later_samples() {
-        let (frame, block) = (Micros(11_111), Micros(10_667));
+    fn a_short_stall_does_not_delay_later_samples() {
+        let (tick, block) = (TICK, Micros(10_667));
         let mut playback = Playback::new();
-        playback.run(Micros::from_secs(3), frame, block);
-        let origin = playback.timeline.origin();
-        playback.run(Micros::from_millis(200), Micros::from_secs(1), block);
-        playback.run(Micros::from_millis(300), frame, block);
-        assert!(playback.timeline.origin() <= origin + Micros::from_millis(1));
-        playback.run(Micros::from_secs(2), frame, block);
+        playback.run(Micros::from_secs(3), tick, block);
+        let origin = playback.timeline.origin;
+        playback.run(Micros::from_millis(40), Micros::from_secs(1), block);
+        playback.run(Micros::from_millis(300), tick, block);
+        assert!(playback.timeline.origin <= origin + Micros::from_millis(1));
+        playback.run(Micros::from_secs(2), tick, block);
         assert_eq!(playback.gaps, 0);
     }
 
     #[test]
     fn a_generator_that_is_not_mixed_holds_a_bounded_queue() {
         let mut playback = Playback::new();
-        playback.run(Micros::from_secs(9), Micros(11_111), Micros::from_secs(10));
+        playback.run(Micros::from_secs(9), TICK, Micros::from_secs(10));
         assert!(playback.queued_max <= samples(QUEUE_MAX));
     }
 }

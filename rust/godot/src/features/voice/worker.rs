@@ -22,15 +22,15 @@ use synced_transport::clock;
 use synced_voice::{Playout, Sender, SenderSettings, VoiceError};
 
 use super::{
-    stream::{self, BLOCK_SAMPLES, StreamReader, StreamWriter},
-    timeline::TICK,
+    stream::{self, BLOCK_SAMPLES, StreamControl, StreamWriter},
+    timeline::{TICK, TickPace},
     voices::VoiceStatus,
 };
 
 /// The most speakers that have a decoder. Others replace those who have fallen silent.
 const DECODERS_MAX: usize = 2 * MAX_SPEAKERS as usize;
-/// How long a silent speaker's audio player keeps running. Longer than any delay of playback.
-const STREAM_LINGER: Micros = Micros::from_secs(3);
+/// How long a silent speaker's audio player keeps running. Starting one delays the first words.
+const STREAM_LINGER: Micros = Micros::from_secs(10);
 /// Keeps a speaker from restarting the audio player with each frame, by changing the scope.
 const STREAM_AGE_MIN: Micros = Micros::from_millis(500);
 /// Without samples for this long, this player no longer counts as speaking.
@@ -68,14 +68,13 @@ enum Command {
 #[derive(Debug)]
 pub(super) enum Event {
     /// A speaker has begun. The stream replaces any earlier one of that speaker.
-    Opened(StreamReader),
+    Opened(StreamControl),
     Failed(VoiceError),
 }
 
 /// Values of which only the latest matters.
 #[derive(Debug, Default)]
 struct Gauges {
-    lead_us: AtomicU64,
     encoded_at_us: AtomicU64,
     level_bits: AtomicU32,
     is_speaking: AtomicBool,
@@ -109,6 +108,7 @@ impl Worker {
                 sender: None,
                 block: Vec::new(),
                 decoders: Vec::new(),
+                pace: TickPace::default(),
                 has_failed: false,
             }
             .run();
@@ -157,11 +157,6 @@ impl Worker {
             speaking,
         };
         self.send(samples, command);
-    }
-
-    /// Sets how far ahead speech is decoded.
-    pub(super) fn set_lead(&self, lead: Micros) {
-        self.gauges.lead_us.store(lead.0, Relaxed);
     }
 
     /// The status of this player's speech.
@@ -215,6 +210,7 @@ struct VoiceThread {
     /// The samples of the present command.
     block: Vec<[f32; 2]>,
     decoders: Vec<Decoder>,
+    pace: TickPace,
     has_failed: bool,
 }
 
@@ -222,7 +218,6 @@ struct Decoder {
     speaker: PlayerId,
     playout: Playout,
     heard_at: Micros,
-    opened_at: Micros,
     stream: Option<StreamWriter>,
 }
 
@@ -245,6 +240,7 @@ impl VoiceThread {
             } else if self.decoders.iter().any(|it| it.stream.is_some()) {
                 thread::park_timeout(Duration::from_micros(TICK.0));
             } else {
+                self.pace.pause();
                 thread::park();
             }
         }
@@ -291,6 +287,7 @@ impl VoiceThread {
         };
         sender.set_sample_rate(rate)?;
         sender.set_settings(speaking.settings);
+        sender.report_loss(port.loss());
         sender.capture(&self.block, time, |frame| {
             port.speak(Spoken {
                 scope: speaking.scope,
@@ -313,14 +310,13 @@ impl VoiceThread {
         decoder.playout.receive(&heard.frame, heard.received_at);
         let is_radio = heard.scope != Scope::Room;
         let is_outdated = decoder.stream.as_ref().is_none_or(|stream| {
-            stream.is_radio() != is_radio && now.since(decoder.opened_at) >= STREAM_AGE_MIN
+            stream.is_radio() != is_radio && now.since(stream.opened_at()) >= STREAM_AGE_MIN
         });
         decoder.heard_at = now;
         if is_outdated && !self.events.is_full() {
-            let origin = now + Micros(self.gauges.lead_us.load(Relaxed));
-            let (writer, reader) = stream::open(heard.speaker, is_radio, origin);
-            (decoder.stream, decoder.opened_at) = (Some(writer), now);
-            _ = self.events.push(Event::Opened(reader));
+            let (writer, control) = stream::open(heard.speaker, is_radio, now);
+            decoder.stream = Some(writer);
+            _ = self.events.push(Event::Opened(control));
         }
         Ok(())
     }
@@ -342,19 +338,19 @@ impl VoiceThread {
             speaker,
             playout: Playout::new()?,
             heard_at: Micros::ZERO,
-            opened_at: Micros::ZERO,
             stream: None,
         });
         Ok(Some(self.decoders.len() - 1))
     }
 
     fn decode(&mut self, block: &mut [f32; BLOCK_SAMPLES]) {
-        let (now, lead) = (clock::now(), Micros(self.gauges.lead_us.load(Relaxed)));
+        let now = clock::now();
+        let lead = self.pace.lead(now);
         for decoder in &mut self.decoders {
             if now.since(decoder.heard_at) >= STREAM_LINGER {
                 decoder.stream = None;
             } else if let Some(stream) = &mut decoder.stream {
-                stream.fill(&mut decoder.playout, now, lead, block);
+                stream.fill(&mut decoder.playout, lead, block);
             }
         }
     }

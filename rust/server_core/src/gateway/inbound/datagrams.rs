@@ -109,7 +109,10 @@ impl Gateway<'_> {
             }
             Datagram::Ack(ack) => return Ok(Some(ClientDatagram::Ack(ack))),
             Datagram::Check(check) => ClientDatagram::Check(player, check),
-            Datagram::Speech(speech) => ClientDatagram::Speech(speech),
+            Datagram::Speech(speech) => {
+                client.loss.on_speech(now, &speech.frame);
+                ClientDatagram::Speech(speech)
+            }
             Datagram::Positions(report) if report.player == player => {
                 ClientDatagram::Positions(report)
             }

@@ -26,14 +26,14 @@ use self::{
     listener::{Candidate, Listener},
     speaker::Speaker,
 };
-use super::{io::RoomIo, views::Views};
+use super::{io::RoomIo, live::history::History, views::Views};
 use crate::timers::earliest;
 
 /// With more listeners, a frame waits at most one [`FRAME_DURATION`] to share a packet with the
 /// listener's next trackers or with other frames. An overloaded server may double that.
 const UNBATCHED_LISTENERS_MAX: usize = 24;
 /// The bytes per second that a speaker takes at the default bitrate.
-const SPEAKER_RATE: f32 = 5_000.0;
+const SPEAKER_RATE: f32 = 7_000.0;
 
 #[derive(Debug, Default)]
 pub(super) struct VoiceRelay {
@@ -64,6 +64,7 @@ impl VoiceRelay {
         speech: &Speech,
         world: &World,
         views: &Views,
+        history: &mut History,
         io: &mut RoomIo<'_>,
     ) {
         let Some(own) = self.listeners.get(&id) else {
@@ -72,7 +73,7 @@ impl VoiceRelay {
         let speaker = own.player();
         self.blocked.clear();
         self.blocked.extend(own.blocked());
-        if self.forward(speaker, speech, world, views, io) {
+        if self.forward(speaker, speech, world, views, history, io) {
             speech.encode_relayed(speaker, &self.blocked, &mut self.buffer);
             io.cluster.relay_copy(&self.buffer);
             self.buffer.clear();
@@ -84,11 +85,19 @@ impl VoiceRelay {
         relayed: &RelayedSpeech<'_>,
         world: &World,
         views: &Views,
+        history: &mut History,
         io: &mut RoomIo<'_>,
     ) -> Result<(), DecodeError> {
         self.blocked.clear();
         self.blocked.extend(relayed.blocked());
-        self.forward(relayed.speaker, &relayed.speech()?, world, views, io);
+        self.forward(
+            relayed.speaker,
+            &relayed.speech()?,
+            world,
+            views,
+            history,
+            io,
+        );
         Ok(())
     }
 
@@ -99,6 +108,7 @@ impl VoiceRelay {
         speech: &Speech,
         world: &World,
         views: &Views,
+        history: &mut History,
         io: &mut RoomIo<'_>,
     ) -> bool {
         let now = io.now;
@@ -119,6 +129,9 @@ impl VoiceRelay {
         let Some((source, level)) = speaker.accept(now, speech) else {
             return false;
         };
+        if io.config.voice_in_reports.contains(&io.game().name) {
+            history.on_speech(now, player, &speech.frame);
+        }
         reserve_shared(&mut self.buffer, 2 * MAX_DATAGRAM_BYTES);
         speech.encode_for_listeners(player, &mut self.buffer);
         let datagram = self.buffer.split().freeze();

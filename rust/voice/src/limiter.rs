@@ -12,16 +12,16 @@ const RECOVERY: f32 = 1.05;
 /// Bounds what a decoder's output can do to the arithmetic and to the time of recovery.
 const MAX_INPUT: f32 = 4.0;
 
-pub(super) struct Limiter {
+pub(crate) struct Limiter {
     gain: f32,
 }
 
 impl Limiter {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { gain: 1.0 }
     }
 
-    pub(super) fn apply(&mut self, samples: &mut [f32]) {
+    pub(crate) fn apply(&mut self, samples: &mut [f32]) {
         for sample in samples.iter_mut() {
             *sample = if sample.is_nan() {
                 0.0
