@@ -30,7 +30,7 @@ pub const AUDIT_TARGET: &str = "audit";
 
 /// The lists that monitoring and the dashboard request every second, and the thousands of reads of
 /// one backup, whose start has its own line.
-const POLLED_PATHS: [&str; 7] = [
+const POLLED_PATHS: [&str; 8] = [
     COPIES_PATH,
     "/metrics",
     "/v1/server",
@@ -38,6 +38,7 @@ const POLLED_PATHS: [&str; 7] = [
     "/v1/rooms",
     "/v1/players",
     "/v1/bans",
+    "/v1/reports",
 ];
 /// How often a client's polling of one path is logged.
 const POLL_INTERVAL: Micros = Micros::from_secs(3_600);

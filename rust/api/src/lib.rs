@@ -24,6 +24,7 @@ mod feed;
 mod guard;
 pub mod limits;
 mod monitoring;
+mod ogg_opus;
 mod openapi;
 mod proxy;
 mod router;
@@ -43,6 +44,7 @@ pub use self::{
     routes::{
         internal::{ApiTokens, GetTokens},
         players::{Kicked, PlayerList, Unban},
+        reports::ReportVoice,
         servers::DrainServer,
         stored_data::{Assign, IdentityAction, IdentityPage, RoomFailure, SearchIdentity},
         worlds::BackUp,

@@ -32,6 +32,7 @@ fn guarded() -> OpenApiRouter<ApiState> {
         .merge(routes::events::routes())
         .merge(routes::recording::routes())
         .merge(routes::players::routes())
+        .merge(routes::reports::routes())
         .merge(routes::stored_data::routes())
         .merge(routes::internal::routes())
 }

@@ -3,9 +3,10 @@
 use std::sync::mpsc::Sender;
 
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PropertyId},
+    id::{ClientSeq, NodeId, PlayerId, PropertyId},
     identity::SignedToken,
     mutation::Transaction,
+    player_report::{ReportOutcome, ReportReason},
     time::Micros,
     value::Value,
     view::Observers,
@@ -88,6 +89,15 @@ pub enum SessionCommand {
     SetVoice(Box<VoiceSettings>),
     /// Report whether the player is away from the game. An away player hands over the host role.
     SetAway(bool),
+    /// Report another player to the operator.
+    ReportPlayer {
+        /// The reported player, who may have left recently.
+        player: PlayerId,
+        /// The text that the operator is shown.
+        reason: Box<ReportReason>,
+        /// Receives the outcome. It is closed instead if the session has already ended.
+        answer: Sender<ReportOutcome>,
+    },
     /// Set the positions from which the player looks. This may be sent every frame.
     Observe(Observers),
     /// Replace the player's token, for later connections and later transactions between rooms.

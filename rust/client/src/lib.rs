@@ -37,6 +37,7 @@ pub mod limits;
 pub mod messages;
 mod observers;
 pub mod physics;
+mod player_reports;
 pub mod playout;
 mod presence;
 mod proposals;

@@ -8,10 +8,11 @@ use std::{collections::VecDeque, fmt, sync::Arc};
 use rtrb::{Consumer, Producer, PushError, RingBuffer};
 use synced_protocol::{
     hlc::HlcTimestamp,
-    id::{ClientSeq, NodeId, PropertyId},
+    id::{ClientSeq, NodeId, PlayerId, PropertyId},
     identity::SignedToken,
     link::{Event, Logic, Output},
     mutation::Transaction,
+    player_report::{ReportOutcome, ReportReason},
     time::Micros,
     value::Value,
     view::Observers,
@@ -207,6 +208,22 @@ impl SessionChannel {
     /// Reports whether the player is away from the game. An away player hands over the host role.
     pub fn set_away(&mut self, is_away: bool) {
         self.push(SessionCommand::SetAway(is_away));
+    }
+
+    /// [Reports a player](SessionCommand::ReportPlayer), and returns the channel of the outcome.
+    pub fn report_player(
+        &mut self,
+        player: PlayerId,
+        reason: &str,
+    ) -> std::sync::mpsc::Receiver<ReportOutcome> {
+        let (answer, outcome) = std::sync::mpsc::channel();
+        let reason = Box::new(ReportReason::new(reason));
+        self.push(SessionCommand::ReportPlayer {
+            player,
+            reason,
+            answer,
+        });
+        outcome
     }
 
     /// Starts or stops the [reports for a debugger](SessionEvent::Inspection). Does nothing if that

@@ -15,6 +15,7 @@ use crate::{
     maintenance::Maintenance,
     memory,
     mutation::{Rejection, Transaction},
+    player_report::{PlayerReport, ReportOutcome},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
     sketch::{Correction, Epsilon, Occasion, SketchCells, SketchRequest},
     time::Micros,
@@ -100,6 +101,9 @@ pub enum ClientMessage {
     },
     /// Tells whom the player wants to hear. The client resends this on each new connection.
     Voice(VoiceSettings),
+    /// Reports another player to the operator. The client resends this on each new connection until
+    /// it is [answered](ServerMessage::Reported).
+    Report(Box<PlayerReport>),
 }
 
 /// A request for the list of public rooms.
@@ -244,6 +248,13 @@ pub enum ServerMessage {
     },
     /// The operator's latest announcement. It is sent when it changes, and after each welcome.
     Maintenance(Maintenance),
+    /// The response to [`ClientMessage::Report`].
+    Reported {
+        /// The number that the client has given to the report.
+        number: u32,
+        /// Whether the report is stored, or why not.
+        outcome: ReportOutcome,
+    },
 }
 
 /// The leader and the voters of a room. A server that holds no replica of the room sends the

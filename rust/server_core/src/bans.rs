@@ -19,6 +19,12 @@ pub(crate) enum BanTarget {
 }
 
 impl BanTarget {
+    /// Returns the player's account or, without one, the player's network.
+    pub(crate) fn of(player: &Player) -> Self {
+        let account = player.admission().map(|it| it.account);
+        account.map_or(Self::Network(player.network()), Self::Account)
+    }
+
     /// Returns what a player can be banned by, the account first.
     pub(crate) fn all_of(player: &Player) -> impl Iterator<Item = Self> + use<> {
         Self::all(player.admission().map(|it| it.account), player.network())
@@ -96,11 +102,22 @@ impl BanList {
     ) -> Option<&Ban> {
         targets
             .filter_map(|target| self.0.get(&target))
-            .find(|ban| ban.until > now)
+            .filter(|ban| ban.until > now)
+            .max_by_key(|ban| ban.until)
     }
 
+    /// Whether the target is banned for at least as long.
+    pub(crate) fn covers(&self, ban: &Ban) -> bool {
+        self.0
+            .get(&ban.target)
+            .is_some_and(|it| it.until >= ban.until)
+    }
+
+    /// A ban never shortens another one, which must be lifted first.
     pub(crate) fn insert(&mut self, ban: Ban) {
-        self.0.insert(ban.target, ban);
+        if !self.covers(&ban) {
+            self.0.insert(ban.target, ban);
+        }
     }
 
     /// Lifts exactly this ban, so that a repeated entry cannot lift a later one.

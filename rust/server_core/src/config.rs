@@ -264,6 +264,8 @@ pub struct ServerConfig {
     pub watches_all_rooms: bool,
     /// The games whose rooms have a game server as their host.
     pub game_servers: Vec<(Game, GameServerMode)>,
+    /// The names of the games whose reports include the reported player's voice.
+    pub voice_in_reports: Vec<String>,
     /// The Unix time at which the driver's clock was zero.
     pub epoch_offset: Micros,
     /// How long a client may take from connecting to its first frame.
@@ -297,6 +299,7 @@ impl ServerConfig {
             trusts_localhost: true,
             watches_all_rooms: false,
             game_servers: Vec::new(),
+            voice_in_reports: Vec::new(),
             epoch_offset: Micros::ZERO,
             handshake_timeout: HANDSHAKE_TIMEOUT,
             resume_grace: RESUME_GRACE,
@@ -306,6 +309,11 @@ impl ServerConfig {
             clock_offset_max: CLOCK_OFFSET_MAX,
             limits: Limits::DEFAULT,
         }
+    }
+
+    /// A hosting game has no operator, so it takes no reports and records nothing for them.
+    pub(crate) const fn takes_reports(&self) -> bool {
+        self.host_token.is_none()
     }
 
     /// Returns `None` if the rooms of a game have no game server.

@@ -6,7 +6,7 @@
 //!
 //! - `gateway`: client connections, rate limits, the ledger of each address, and tokens;
 //! - [`cluster`]: Raft, the other servers, and the clock;
-//! - `directory`: the replicated lists of servers, rooms and bans, and the placement of rooms;
+//! - `directory`: the replicated lists of servers, rooms, bans and `reports`, and placement;
 //! - `lobby`: finds or creates the room that a new connection asks for;
 //! - `room_table`: opens, schedules, unloads and deletes this server's replicas of rooms;
 //! - `room`: one world with its players, rules, log and live values;
@@ -48,6 +48,7 @@ mod latency_schema;
 mod lobby;
 mod rate_limit;
 pub mod recovery;
+mod reports;
 pub mod requests;
 mod room;
 mod room_table;

@@ -8,8 +8,8 @@ use axum::{
 
 /// The page may load nothing from elsewhere, may not be framed, and cannot turn text into markup.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
-    connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
-    require-trusted-types-for 'script'; trusted-types 'none'";
+    connect-src 'self'; media-src blob:; base-uri 'none'; form-action 'none'; \
+    frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
 macro_rules! files {
     ($($name:literal),+) => {
@@ -30,11 +30,13 @@ const FILES: &[(&str, &str)] = &files![
     "cluster.js",
     "dialog.js",
     "dom.js",
+    "evidence.js",
     "format.js",
     "icon.svg",
     "main.js",
     "overview.js",
     "players.js",
+    "reports.js",
     "room.js",
     "rooms.js",
     "style.css",

@@ -10,8 +10,8 @@ use futures_util::{StreamExt as _, stream};
 use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use synced_server_core::requests::{
-    Assigned, Assignment, Empty, EraseIdentity, FindIdentity, GetRoom, IdentityData, IdentityText,
-    ListCurrentRooms, ListRooms, RoomRef, SetValue,
+    Assigned, Assignment, Empty, EraseIdentity, FindIdentity, ForgetReporter, GetRoom,
+    IdentityData, IdentityText, ListCurrentRooms, ListRooms, RoomRef, SetValue,
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -75,6 +75,10 @@ pub struct IdentityPage {
     pub rooms: Vec<IdentityData>,
     /// The rooms that may hold further data.
     pub failures: Vec<RoomFailure>,
+    /// The ids of the reports about the player, which a deletion keeps and names on its first page.
+    /// Do not pass them on to the player.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept_reports: Vec<String>,
     /// The `from` of the next page, or null on the last page.
     pub next: Option<u32>,
 }
@@ -148,6 +152,8 @@ async fn export_identity(
 }
 
 /// Deletes the dictionary entries whose key contains an identity, in loaded and saved rooms.
+///
+/// The reports that the player has made lose their reporter.
 #[utoipa::path(post, path = "/v1/identities/{identity}/delete", tag = "stored data",
     params(
         ("identity" = String, Path, description = "32 hexadecimal digits"),
@@ -201,6 +207,10 @@ async fn search(state: &ApiState, request: &SearchIdentity) -> Result<IdentityPa
         next: listed.next,
         ..IdentityPage::default()
     };
+    if request.action == IdentityAction::Delete && request.from == 0 {
+        let identity = request.identity.clone();
+        page.kept_reports = cluster::ask_leader(state, ForgetReporter { identity }).await?;
+    }
     while let Some((result, room)) = results.next().await {
         match result {
             Ok(found) if found.is_empty() => {}

@@ -116,6 +116,7 @@ impl Session {
     pub(super) fn leave(&mut self) {
         if let Phase::Up { connection } = self.phase {
             self.send_proposals(connection);
+            self.send_player_reports(connection);
             self.send_chunks(connection);
             if self.messenger.linger(self.now) {
                 return;
@@ -136,6 +137,7 @@ impl Session {
             return;
         }
         self.phase = Phase::Ended;
+        self.player_reports.abandon();
         self.save_room();
         self.send_world_copy();
         self.close_all_but(None);

@@ -44,6 +44,9 @@ impl Session {
                 }
                 Ok(ServerMessage::Refused(refusal)) => self.refused(refusal),
                 Ok(ServerMessage::Maintenance(latest)) => self.handle_maintenance(latest),
+                Ok(ServerMessage::Reported { number, outcome }) => {
+                    self.player_reports.on_outcome(number, outcome)
+                }
                 Ok(message) => self.handle_transfer(connection, message),
                 Err(_) => self.protocol_error(),
             },
@@ -63,6 +66,9 @@ impl Session {
                     self.check_view(connection, digest, occasion)
                 }
                 Ok(ServerMessage::Maintenance(latest)) => self.handle_maintenance(latest),
+                Ok(ServerMessage::Reported { number, outcome }) => {
+                    self.player_reports.on_outcome(number, outcome)
+                }
                 Ok(message) if self.repairs.is_requested() => {
                     self.handle_transfer(connection, message)
                 }
@@ -260,6 +266,11 @@ impl Session {
         }
         self.emit_server_changed(&welcome.leader);
         let resumed = self.has_joined();
+        if resumed {
+            self.player_reports.resumed();
+        } else {
+            self.player_reports.abandon();
+        }
         let search = self.discovery.finish(self.now);
         let quiet = search.filter(|search| resumed && !search.is_reported);
         let after = if quiet.is_some() {

@@ -27,6 +27,7 @@ mod inspection;
 mod live_lane;
 mod maintenance;
 mod messages;
+mod player_reports;
 mod predicted_rules;
 mod prediction;
 mod room;
@@ -63,6 +64,7 @@ use crate::{
     interests::Interests,
     messages::Messenger,
     observers::ObserverReports,
+    player_reports::PlayerReports,
     presence::Presence,
     proposals::Proposals,
     repairs::Repairs,
@@ -125,6 +127,7 @@ pub struct Session {
     voice: VoiceLane,
     interests: Interests,
     presence: Presence,
+    player_reports: PlayerReports,
     maintenance: Option<Maintenance>,
     observers: ObserverReports,
     losses: LossReport,
@@ -238,6 +241,7 @@ impl Session {
             voice: VoiceLane::default(),
             interests: Interests::default(),
             presence: Presence::default(),
+            player_reports: PlayerReports::default(),
             maintenance: None,
             losses: LossReport::default(),
             meter: SessionMeter::default(),
@@ -285,6 +289,11 @@ impl Session {
             SessionCommand::AttachVoice(feed) => self.voice.attach(feed),
             SessionCommand::SetVoice(settings) => self.voice.set_settings(*settings),
             SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
+            SessionCommand::ReportPlayer {
+                player,
+                reason,
+                answer,
+            } => self.report_player(player, &reason, answer),
             SessionCommand::Observe(observers) => self.observers.set(observers),
             SessionCommand::SetToken(token) => self.config.token = token,
             SessionCommand::Inspect(is_inspecting) => self.set_inspecting(is_inspecting),
@@ -358,6 +367,7 @@ impl Session {
             self.leave();
         }
         self.send_world_copy();
+        self.player_reports.expire(self.now);
         self.report_loss();
         if self.suspected_until.is_some_and(|until| until <= self.now) {
             self.abandon_server();
@@ -377,6 +387,7 @@ impl Session {
                 let connection = *connection;
                 self.send_proposals(connection);
                 self.send_interests(connection);
+                self.send_player_reports(connection);
                 if let Some(frame) = self.presence.poll_frame(self.now) {
                     self.send_frame(connection, frame);
                 }

@@ -13,6 +13,7 @@ pub(crate) mod playout;
 mod prefetch;
 pub(crate) mod reparent_limit;
 mod replay;
+pub(crate) mod reports;
 pub(crate) mod room_lists;
 pub(crate) mod rpc_call;
 mod script_free;

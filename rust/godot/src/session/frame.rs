@@ -8,7 +8,7 @@ use super::{retry::RetryPass, room_change, saved_world, server_log};
 use crate::{
     engine::{game_server::Heartbeats, heap::allocations},
     features::{
-        Features,
+        Features, blocking,
         grab::GrabPass,
         held::{GripDetector, HeldDisplay},
         inherited::InheritedPass,
@@ -20,8 +20,11 @@ use crate::{
         view::ViewPass,
         voice::VoicePass,
         xr_tools::XrToolsPass,
+        xr_trackers::XrTrackerPass,
     },
-    receive::{apply, messages, playout::PlayoutPass, reparent_limit::ReparentLimit, room_lists},
+    receive::{
+        apply, messages, playout::PlayoutPass, reparent_limit::ReparentLimit, reports, room_lists,
+    },
     scene::{
         arrival, authored,
         binding::{self, BindingTime},
@@ -42,6 +45,7 @@ pub(crate) struct EarlyFrame {
     heartbeats: Heartbeats,
     reparents: ReparentLimit,
     playout: PlayoutPass,
+    xr_trackers: XrTrackerPass,
     physics: PhysicsPass,
     outcomes: OutcomePass,
 }
@@ -50,6 +54,7 @@ pub(crate) struct EarlyFrame {
 #[derive(Debug, Default)]
 pub(crate) struct LateFrame {
     tracking: TrackingPass,
+    xr_trackers: XrTrackerPass,
     grabs: GrabPass,
     xr_tools: XrToolsPass,
     inherited: InheritedPass,
@@ -76,6 +81,7 @@ impl EarlyFrame {
         );
         authored::restore_if_due(session);
         room_lists::run(session);
+        reports::run(session);
         session.with(|state| state.connection.release_retired());
         session.with(|state| {
             state
@@ -85,6 +91,7 @@ impl EarlyFrame {
         saved_world::report_finished(session);
         if session.with(|state| state.connection.is_idle()) {
             features.held.with(HeldDisplay::clear);
+            self.xr_trackers.show_others(session, &features.blocks);
             session.with(SessionState::begin_frame);
             return;
         }
@@ -96,7 +103,12 @@ impl EarlyFrame {
         session.with(SessionState::begin_frame);
         follow_world_root(session, features);
         self.playout.run(session);
-        session.with(|state| features.held.with(|held| held.update(state)));
+        self.xr_trackers.show_others(session, &features.blocks);
+        session.with(|state| {
+            features
+                .held
+                .with(|held| held.update(state, &features.blocks.borrow()))
+        });
         features.held.with(|held| held.show(session));
         session.with(|state| state.frame_stats.early_done(meter.cost(updates)));
     }
@@ -189,8 +201,13 @@ impl LateFrame {
     }
 
     fn run_voice(&mut self, session: &SessionHandle, features: &Features) {
-        self.voice
-            .run(session, &features.voices, &features.listening);
+        blocking::run(session, &features.blocks);
+        self.voice.run(
+            session,
+            &features.voices,
+            &features.listening,
+            &features.blocks,
+        );
     }
 
     fn run_features(&mut self, session: &SessionHandle, features: &Features) {
@@ -200,6 +217,7 @@ impl LateFrame {
             &features.device_events,
             &features.jumps,
         );
+        self.xr_trackers.show_own(session, &features.blocks);
         room_change::run(session, features);
         lan::run(session, &features.lan);
         self.grabs.run(session, &features.grabs, &features.jumps);

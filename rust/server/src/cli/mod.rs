@@ -5,6 +5,7 @@ mod backup;
 mod cluster;
 mod maintenance;
 mod recording;
+mod reports;
 mod rooms;
 mod serve;
 mod stored_data;
@@ -25,6 +26,7 @@ pub(crate) use self::{
     },
     maintenance::{Maintenance, MaintenanceCommand},
     recording::{Record, RecordedTime, State},
+    reports::{ReportId, Reports, ReportsCommand},
     rooms::{CreateRoom, MoveRoom, RecoverRooms, RestoreRoom, Rooms, RoomsCommand},
     serve::Serve,
     stored_data::{Identity, IdentityCommand, Set},
@@ -87,8 +89,8 @@ pub(crate) enum Command {
     Despawn(Despawn),
     /// Save the whole service as it is at one instant, without interrupting players.
     ///
-    /// The file has all rooms with their names, settings and password hashes, and the bans. The
-    /// secret keys are written to a second file, the authority. A restore needs both.
+    /// The file has all rooms with their names, settings and password hashes, the bans and the
+    /// reports. The secret keys are written to a second file, the authority. A restore needs both.
     #[command(after_help = exit::HELP)]
     Backup(Backup),
     /// Create a cluster or a standalone server from a backup, at any addresses.
@@ -113,7 +115,7 @@ pub(crate) enum Command {
     /// Set a saved value with the rights of the server, and wait until that is confirmed.
     #[command(after_help = exit::HELP)]
     Set(Set),
-    /// Export or delete what all rooms store under a player's identity.
+    /// Review the reports about players, or export or delete the data of a player's identity.
     #[command(subcommand, after_help = exit::HELP)]
     Identity(IdentityCommand),
     /// Show what a new version of the game would change in saved worlds. Changes nothing.

@@ -3,7 +3,10 @@
 use clap::{Args, Subcommand};
 use synced_server_core::requests::IdentityText;
 
-use super::admin::{RoomSelector, TargetDirectory};
+use super::{
+    admin::{RoomSelector, TargetDirectory},
+    reports::Reports,
+};
 
 #[derive(Debug, Args)]
 pub(crate) struct Set {
@@ -32,8 +35,11 @@ pub(crate) enum IdentityCommand {
     /// Delete the dictionary entries whose key contains an identity, in all rooms.
     ///
     /// Other texts with the identity are listed and kept. Backups and recordings keep the entries,
-    /// and so do the logs on disk until they are compacted.
+    /// and so do the logs on disk until they are compacted. The player's own reports lose their
+    /// reporter, and reports about the player are listed and kept.
     Delete(Identity),
+    /// List the players' reports of other players, or show one, ban its player or dismiss it.
+    Reports(Reports),
 }
 
 #[derive(Debug, Args)]

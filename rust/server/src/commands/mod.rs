@@ -12,6 +12,7 @@ pub(crate) mod players;
 pub(crate) mod recording;
 mod recovery_report;
 pub(crate) mod repair;
+mod reports;
 mod room_health;
 mod room_list;
 mod room_recovery;

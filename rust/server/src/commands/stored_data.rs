@@ -5,7 +5,7 @@ use synced_api::{Assign, IdentityAction, IdentityPage, SearchIdentity};
 use synced_protocol::hexadecimal;
 use synced_server_core::requests::{Assignment, IdentityData};
 
-use super::target::Target;
+use super::{reports, target::Target};
 use crate::{
     auth::random_secret::random_secret,
     cli::{Identity, IdentityCommand, Set},
@@ -46,18 +46,27 @@ pub(crate) fn identity(command: IdentityCommand) -> Result<(), Failure> {
     let (action, options) = match command {
         IdentityCommand::Export(options) => (IdentityAction::Export, options),
         IdentityCommand::Delete(options) => (IdentityAction::Delete, options),
+        IdentityCommand::Reports(options) => return reports::run(options),
     };
     let IdentityPage {
-        rooms, failures, ..
+        rooms,
+        failures,
+        kept_reports,
+        ..
     } = search(action, &options)?;
     let text = match action {
         IdentityAction::Export => {
             serde_json::to_string_pretty(&rooms).map_err(Failure::internal)?
         }
-        IdentityAction::Delete if rooms.is_empty() => "nothing was deleted".to_owned(),
+        IdentityAction::Delete if rooms.is_empty() => "nothing was deleted in any room".to_owned(),
         IdentityAction::Delete => Vec::from_iter(rooms.iter().flat_map(deletion_lines)).join("\n"),
     };
     output::print(&format!("{text}\n"))?;
+    for id in kept_reports {
+        output::print(&format!(
+            "kept a report about the player; `synced identity reports dismiss {id}` deletes it\n"
+        ))?;
+    }
     if failures.is_empty() {
         return Ok(());
     }
@@ -83,6 +92,7 @@ fn search(action: IdentityAction, options: &Identity) -> Result<IdentityPage, Fa
         })?;
         all.rooms.extend(page.rooms);
         all.failures.extend(page.failures);
+        all.kept_reports.extend(page.kept_reports);
         next = page.next;
     }
     Ok(all)

@@ -65,6 +65,8 @@ pub(crate) struct Settings {
     player_bandwidth: BoundedInt<8_000, 1_000_000_000>,
     resume_grace_ms: Millis<0, HOUR_MS>,
     pub(crate) host_rights: bool,
+    #[serde(default)]
+    voice_in_reports: Vec<String>,
     handshake_timeout_ms: Millis<100, HOUR_MS>,
     local_delta_max_count: BoundedInt<1, 16_384>,
     local_delta_max_age_ms: Millis<0, 100>,
@@ -142,6 +144,18 @@ impl Settings {
         layers::merge(&[Layer::defaults(), Layer::file(path)?])
     }
 
+    /// A misspelled name would otherwise be noticed only when a report lacks its voice.
+    fn voice_in_reports(&self) -> Result<Vec<String>, Failure> {
+        let games = self.games()?;
+        let is_carried = |name: &str| games.iter().any(|it| it.game().name == name);
+        match self.voice_in_reports.iter().find(|name| !is_carried(name)) {
+            None => Ok(self.voice_in_reports.clone()),
+            Some(name) => Err(Failure::configuration(format_args!(
+                "voice_in_reports: this server has no game {name:?}; use the value of `game`"
+            ))),
+        }
+    }
+
     /// Returns the configuration for `server_core`.
     ///
     /// # Errors
@@ -172,6 +186,7 @@ impl Settings {
             epoch_offset: clock::unix_now() - clock::now(),
             resume_grace: self.resume_grace_ms.0,
             host_rights: self.host_rights,
+            voice_in_reports: self.voice_in_reports()?,
             trusts_localhost: self.trust_localhost,
             watches_all_rooms: self.export.is_enabled(),
             game_servers: self

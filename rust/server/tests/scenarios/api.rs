@@ -43,6 +43,7 @@ fn operations(description: &Value) -> BTreeSet<(String, String)> {
 fn example(path: &str) -> String {
     path.replace("{room}", "default")
         .replace("{server}", "1")
+        .replace("{report}", "0")
         .replace("{identity}", &"a".repeat(32))
 }
 
@@ -199,10 +200,13 @@ fn a_repeated_key_finds_its_room_and_a_request_without_one_creates_another() {
 fn real_requests_and_responses_match_the_openapi_description() {
     let (server, api) = Api::start(&folder("api_description"), &["--game-server", "external"]);
     let description = api.get("/v1/openapi.json");
+    crate::reports::make_report(server.invitation());
+    let report = api.get("/v1/reports")["reports"][0]["id"].clone();
     let mut unchecked = operations(&description);
     let mut call = |request: &str, body: Value, expected: u16| {
         let (method, target) = request.split_once(' ').unwrap();
         let path = target.split('?').next().unwrap();
+        let target = target.replace("{report}", report.as_str().unwrap());
         let target = example(&target.replace("{room}", "BBBBBB"));
         let text = if body.is_null() {
             String::new()
@@ -292,6 +296,11 @@ fn real_requests_and_responses_match_the_openapi_description() {
     call("DELETE /v1/bans?who=192.0.2.1", none(), 200);
     call("DELETE /v1/bans?who=192.0.2.1", none(), 404);
     call("GET /v1/players", none(), 200);
+    call("GET /v1/reports", none(), 200);
+    call("GET /v1/reports/{report}", none(), 200);
+    call("POST /v1/reports/{report}/voice", none(), 404);
+    call("POST /v1/reports/{report}/ban", json!({"ban_s": 60}), 422);
+    call("DELETE /v1/reports/{report}", none(), 200);
 
     // Other operations need no more than a path.
     for (method, path) in unchecked {

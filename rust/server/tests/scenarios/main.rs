@@ -14,6 +14,7 @@ mod hostile_text;
 mod mods;
 mod operating;
 mod recovering;
+mod reports;
 mod rooms;
 mod serving;
 mod stored_data;

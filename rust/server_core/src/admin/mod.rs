@@ -7,6 +7,7 @@ mod players;
 mod recent;
 mod recovery;
 mod repair;
+mod reports;
 mod rooms;
 mod servers;
 pub(crate) mod status;
@@ -116,6 +117,14 @@ impl Admin {
             Request::Bans(it) => answer(it, |it| players::find_bans(&it.who, io)),
             Request::Ban(it) => answer(it, |it| players::add_ban(it.ban, io)),
             Request::Unban(it) => answer(it, |it| players::lift_ban(it.ban, io)),
+            Request::Reports(it) => answer(it, |_| Ok(reports::list(io))),
+            Request::Report(it) => answer(it, |it| reports::details(&it.report, io)),
+            Request::ReportVoice(it) => answer(it, |it| reports::voice(&it.report, io)),
+            Request::BanReported(it) => answer(it, |it| reports::ban(&it, io)),
+            Request::DismissReport(it) => answer(it, |it| reports::dismiss(it.report, io)),
+            Request::ForgetReporter(it) => {
+                answer(it, |it| reports::forget_reporter(&it.identity, io))
+            }
             Request::Rooms(it) => answer(it, |it| Ok(rooms::list(it.from, io))),
             Request::Room(it) => answer(it, |it| Ok(rooms::entry(rooms::find(&it.room, io)?, io))),
             Request::Led(it) => answer(it, |it| Ok(rooms::led(it.rooms, held, io))),

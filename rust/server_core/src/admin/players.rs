@@ -121,10 +121,7 @@ fn requested_ban(
             address.to_string(),
             BanTarget::Network(io.port.network_hash(*address)),
         ),
-        (_, Some(known)) => (
-            known.name().to_owned(),
-            account_of(known).map_or(BanTarget::Network(known.network()), BanTarget::Account),
-        ),
+        (_, Some(known)) => (known.name().to_owned(), BanTarget::of(known)),
         (_, None) => return Ok(None),
     };
     let until = io.cluster.session_time(io.now) + Micros::from_secs(request.ban_s.into());
@@ -158,7 +155,7 @@ pub(super) fn find_bans(who: &str, io: &ServerIo<'_>) -> Result<Vec<Ban>, Reques
 }
 
 pub(super) fn add_ban(ban: Ban, io: &mut ServerIo<'_>) -> Result<Empty, RequestError> {
-    if io.directory.state().bans().contains(&ban) {
+    if io.directory.state().bans().covers(&ban) {
         return Ok(Empty {});
     }
     Err(submit(DirectoryChange::Ban(Box::new(ban)), io))

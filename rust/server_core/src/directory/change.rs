@@ -14,7 +14,10 @@ use super::{
     record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
     versions::GameReach,
 };
-use crate::bans::Ban;
+use crate::{
+    bans::Ban,
+    reports::{ReportChange, ReportPart},
+};
 
 /// A change to the directory. Any server can submit one, and repeats it until it takes effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -23,7 +26,7 @@ pub(crate) enum DirectoryChange {
     SetServers(Vec<ServerRecord>),
     ForgetServer(ServerId),
     Open(Box<OpenRequest>),
-    /// Adds a ban, in place of any other on the same account or network.
+    /// Adds a ban, in place of a shorter one on the same account or network.
     Ban(Box<Ban>),
     Unban(Box<Ban>),
     /// Records the session time of a visit that no report of players has shown.
@@ -66,6 +69,7 @@ pub(crate) enum DirectoryChange {
         only_if_empty: bool,
     },
     Report(GroupId, RoomStatus),
+    PlayerReports(ReportChange),
 }
 
 /// A request to find or create a room. It contains all that the decision depends on, so every
@@ -114,6 +118,7 @@ pub(crate) enum DirectoryPart {
     },
     Rooms(Vec<RoomRecord>),
     Bans(Vec<Ban>),
+    Reports(Vec<ReportPart>),
 }
 
 impl Message for DirectoryChange {}

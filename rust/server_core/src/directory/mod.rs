@@ -1,4 +1,4 @@
-//! The directory: the Raft group that lists a cluster's servers, rooms and bans.
+//! The directory: the Raft group that lists a cluster's servers, rooms, bans and reports.
 //!
 //! Every server is a member, and answers lookups from its own copy. Only changes need the leader,
 //! so running rooms do not depend on one. No change is acknowledged: its submitter compares the
@@ -289,7 +289,7 @@ impl Directory {
         }
         match applied {
             Applied::Maintenance => self.events.push(DirectoryEvent::Maintenance),
-            Applied::Servers => {}
+            Applied::Servers | Applied::Reports => {}
             Applied::Bans => self.events.push(DirectoryEvent::Bans),
             Applied::Room(id) => self.events.push(DirectoryEvent::Room { id, is_recent }),
             Applied::Open(request, opened) => {

@@ -21,7 +21,7 @@ use super::{
     record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
     versions::GameReach,
 };
-use crate::{bans::BanList, gateway::attempts::Requester};
+use crate::{bans::BanList, gateway::attempts::Requester, reports::ReportList};
 
 /// The number of closed rooms whose codes are remembered, to tell them from mistyped codes.
 const CLOSED_CODES_MAX: usize = 4_096;
@@ -45,6 +45,7 @@ pub(super) enum Applied {
     Maintenance,
     Servers,
     Bans,
+    Reports,
     Room(GroupId),
     Open(JoinKeyHash, Opened),
 }
@@ -66,6 +67,7 @@ pub(crate) struct DirectoryState {
     maintenance: Option<Maintenance>,
     closed: VecDeque<RoomCode>,
     bans: BanList,
+    reports: ReportList,
     index: RoomIndex,
     loads: BTreeMap<ServerId, RoomLoad>,
 }
@@ -119,6 +121,10 @@ impl DirectoryState {
 
     pub(crate) const fn bans(&self) -> &BanList {
         &self.bans
+    }
+
+    pub(crate) const fn reports(&self) -> &ReportList {
+        &self.reports
     }
 
     pub(crate) fn room(&self, id: GroupId) -> Option<&RoomRecord> {
@@ -226,6 +232,7 @@ impl DirectoryState {
             maintenance: None,
             closed: VecDeque::new(),
             bans: BanList::default(),
+            reports: ReportList::default(),
             index: RoomIndex::default(),
             loads: BTreeMap::new(),
         };
@@ -235,7 +242,12 @@ impl DirectoryState {
 
     /// Applies a change that was appended at session time `now`.
     pub(super) fn apply(&mut self, now: Micros, change: DirectoryChange) -> Applied {
+        self.reports.drop_abandoned(now);
         match change {
+            DirectoryChange::PlayerReports(change) => {
+                self.reports.apply(change);
+                Applied::Reports
+            }
             DirectoryChange::SetServers(servers) => {
                 self.set_servers(servers);
                 Applied::Servers
@@ -393,7 +405,7 @@ impl DirectoryState {
         let mut seed = u128::from_le_bytes(settings.request.0) as u64;
         while self.by_code(settings.info.code).is_some() {
             seed = mix(seed.wrapping_add(1));
-            settings.info.code = RoomCode::from(seed as u32);
+            settings.info.code = RoomCode::generate(seed);
         }
         let is_remote = |server| !self.is_in_region(server, &settings.info.region);
         // Ties are broken differently for each room, so that servers do not form fixed teams.
@@ -502,7 +514,15 @@ impl DirectoryState {
             .chunks(PART_BANS)
             .map(|part| DirectoryPart::Bans(part.to_vec()))
             .collect();
-        std::iter::once(head).chain(rooms).chain(bans)
+        let reports = self
+            .reports
+            .snapshot()
+            .into_iter()
+            .map(DirectoryPart::Reports);
+        std::iter::once(head)
+            .chain(rooms)
+            .chain(bans)
+            .chain(reports)
     }
 
     /// Adds a part of a snapshot to a new directory.
@@ -521,6 +541,7 @@ impl DirectoryState {
                 self.set_servers(servers);
             }
             DirectoryPart::Rooms(rooms) => rooms.into_iter().for_each(|room| self.insert(room)),
+            DirectoryPart::Reports(parts) => parts.into_iter().for_each(|it| self.reports.add(it)),
             DirectoryPart::Bans(bans) => bans.into_iter().for_each(|ban| self.bans.insert(ban)),
         }
     }

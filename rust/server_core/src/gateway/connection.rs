@@ -205,6 +205,10 @@ impl Connection {
                 self.limits.charge_subscription(now)?;
                 Ok(Some(ClientEvent::Voice(id, player, settings)))
             }
+            ClientMessage::Report(report) => {
+                self.limits.charge_subscription(now)?;
+                Ok(Some(ClientEvent::Report(id, player, report)))
+            }
             ClientMessage::Interest { node, wanted } => {
                 self.limits.charge_subscription(now)?;
                 let is_resumed = wanted && self.unsubscribed.contains(node);

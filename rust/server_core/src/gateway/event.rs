@@ -9,6 +9,7 @@ use synced_protocol::{
     message::{Hello, JoinKeyHash, RoomQuery},
     messaging::Packets,
     mutation::{Rejection, Transaction},
+    player_report::PlayerReport,
     push::{Ack, ValueCheck, ValuesDatagram},
     room::RoomCode,
     sketch::{Occasion, SketchCells},
@@ -67,6 +68,7 @@ pub(crate) enum ClientEvent {
     Repair(ConnectionId, Occasion),
     /// The player has new settings for voice, which are valid.
     Voice(ConnectionId, PlayerId, VoiceSettings),
+    Report(ConnectionId, PlayerId, Box<PlayerReport>),
     Proposal(Proposal),
 }
 

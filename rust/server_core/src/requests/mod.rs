@@ -13,6 +13,7 @@ mod copies;
 mod field;
 mod maintenance;
 mod players;
+mod reports;
 mod request;
 mod response;
 mod room_ref;
@@ -23,6 +24,6 @@ mod stored_data;
 mod worlds;
 
 pub use self::{
-    copies::*, maintenance::*, players::*, request::*, response::*, room_ref::*, rooms::*,
-    servers::*, status::*, stored_data::*, worlds::*,
+    copies::*, maintenance::*, players::*, reports::*, request::*, response::*, room_ref::*,
+    rooms::*, servers::*, status::*, stored_data::*, worlds::*,
 };

@@ -10,6 +10,10 @@ use super::{
     },
     maintenance::{Announcement, CancelMaintenance, GetMaintenance, MaintenanceStatus},
     players::{AddBan, Ban, FindBans, Kick, LiftBan, ListPlayers, Player, Removal},
+    reports::{
+        BanReported, DismissReport, ForgetReporter, GetReport, GetReportVoice, ListReports,
+        ReportDetails, Reports,
+    },
     response::{Empty, RequestError},
     room_ref::InRoom,
     rooms::{
@@ -67,6 +71,12 @@ requests! {
     Bans(FindBans) -> Vec<Ban>,
     Ban(AddBan) -> Empty,
     Unban(LiftBan) -> Empty,
+    Reports(ListReports) -> Reports,
+    Report(GetReport) -> ReportDetails,
+    ReportVoice(GetReportVoice) -> Vec<String>,
+    BanReported(BanReported) -> Ban,
+    DismissReport(DismissReport) -> Empty,
+    ForgetReporter(ForgetReporter) -> Vec<String>,
     Set(SetValue) -> Assigned,
     CurrentRooms(ListCurrentRooms) -> RoomPage,
     FindIdentity(FindIdentity) -> IdentityData,
@@ -94,6 +104,7 @@ requests! {
 }
 
 const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, set, \
+    reports, report, report_voice, ban_reported, dismiss_report, forget_reporter, \
     current_rooms, find_identity, erase_identity, respawn, despawn, \
     service, secret, hold_cut, copies, copy_parts, release_cut, recover_room, \
     backup, restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, \

@@ -6,6 +6,7 @@
 mod agreement;
 mod context;
 pub(crate) mod io;
+mod kicks;
 mod leader;
 mod leader_link;
 mod live;
@@ -15,6 +16,7 @@ mod messages;
 mod players;
 mod proposals;
 mod publish;
+mod reports;
 pub(crate) mod rules;
 mod start;
 pub(crate) mod tally;
@@ -73,6 +75,7 @@ use self::{
         join_snapshot::JoinSnapshots,
         publisher::Publisher,
     },
+    reports::ReportDesk,
     rules::{
         ActiveRules, Trigger,
         game_rules::RuleSet,
@@ -122,6 +125,7 @@ pub(crate) struct Room {
     live: LiveLane,
     messages: MessageRelay,
     voice: VoiceRelay,
+    reports: ReportDesk,
     tally: Tally,
     /// Whether this replica has stopped applying the log, because it would diverge if it continued.
     has_failed: bool,
@@ -149,6 +153,7 @@ impl Room {
             live: LiveLane::new(),
             messages: MessageRelay::default(),
             voice: VoiceRelay::default(),
+            reports: ReportDesk::new(secret),
             tally: Tally::default(),
             has_failed: false,
         }
@@ -284,6 +289,8 @@ impl Room {
             self.live.values_deadline(),
             self.live.trackers_deadline(),
             self.voice.deadline(),
+            self.reports.deadline(),
+            self.live.history().deadline(),
             self.tally.deadline(&self.world),
         ])
     }
@@ -321,6 +328,8 @@ impl Room {
         self.live.flush_trackers(&self.views, io);
         self.voice.flush_to(self.live.take_served(), io);
         self.log.continue_snapshot(io);
+        self.reports.tick(io);
+        self.live.history_mut().expire(io.now);
         if let Some(repaired) = self.agreement.tick(&self.world, io) {
             self.send_players_to(None, io);
             self.replace_world(repaired, io.timestamp().max(self.log.stamp()), io);
@@ -405,7 +414,12 @@ impl Room {
             ClientEvent::Observed(id) => self.views.on_observed(io.now, id),
             ClientEvent::Cached(id, key, claims) => self.views.on_cached(id, key, claims),
             ClientEvent::Voice(id, player, settings) => {
+                self.live.on_blocked(id, &settings.blocked);
                 self.voice.on_settings(id, player, settings)
+            }
+            ClientEvent::Report(id, player, report) => {
+                self.reports
+                    .on_report((id, player), &report, &self.world, self.live.history(), io)
             }
             ClientEvent::Leave(id) => {
                 self.leave(id, io);
@@ -468,8 +482,14 @@ impl Room {
     }
 
     pub(crate) fn on_speech(&mut self, id: ConnectionId, speech: &Speech, io: &mut RoomIo<'_>) {
-        self.voice
-            .on_speech(id, speech, &self.world, &self.views, io);
+        self.voice.on_speech(
+            id,
+            speech,
+            &self.world,
+            &self.views,
+            self.live.history_mut(),
+            io,
+        );
     }
 
     pub(crate) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
@@ -520,6 +540,8 @@ impl Room {
         let (bans, now) = (io.directory.state().bans(), io.cluster.session_time(io.now));
         if let Some(ban) = bans.find_any(now, BanTarget::all_of(known).chain(network)) {
             self.kick(player, &ban.refusal(now), io);
+        } else if let Some(refusal) = kicks::refusal(&known.marks(), &self.world, io) {
+            self.kick(player, &refusal, io);
         }
     }
 
@@ -767,10 +789,13 @@ impl Room {
                     .agreement
                     .on_message(from, *message, bytes, &self.world, io);
             }
-            RoomMessage::Speech(relayed) => {
-                self.voice
-                    .on_relayed(&relayed, &self.world, &self.views, io)
-            }
+            RoomMessage::Speech(relayed) => self.voice.on_relayed(
+                &relayed,
+                &self.world,
+                &self.views,
+                self.live.history_mut(),
+                io,
+            ),
             RoomMessage::Demand(demand) => self.live.on_demand(io.now, &demand),
             RoomMessage::Positions(report) => self.live.on_positions(&report, &self.world),
             RoomMessage::Values(values) => {
@@ -1131,6 +1156,13 @@ impl Room {
         if !matches!(commit.entry.change, Change::Restore { .. }) {
             self.backup.abandon();
         }
+        if let Change::PlayerLeft { player } = commit.entry.change
+            && io.config.takes_reports()
+        {
+            self.live
+                .history_mut()
+                .on_leaving(io.now, player, &self.world);
+        }
         self.effects.clear();
         let (bill, effort) = (
             self.bill(&commit.entry.change, proposal, io),
@@ -1277,7 +1309,7 @@ impl Room {
     fn on_applied(&mut self, mut commit: Commit, edits: CommitEdits, io: &mut RoomIo<'_>) {
         self.log.count_commit();
         let mut joined = None;
-        let kicked = players::kicked_by(&commit.entry.change);
+        let kicked = kicks::kicked_by(&commit.entry, &self.world, io);
         match &mut commit.entry.change {
             Change::Transaction { .. } if self.log.reacts_on_append(io) => {}
             Change::Transaction {

@@ -87,7 +87,10 @@ impl Tally {
             // Raft keeps a snapshot, and a log of the same size.
             ledger.hold(now, room, None, Holding::of_memory(2 * world.bytes()));
         }
-        for (site, bytes) in live.bytes_by_site() {
+        for (site, bytes) in live
+            .bytes_by_site()
+            .chain(live.history().bytes_by_network(world))
+        {
             ledger.hold(
                 now,
                 room,

@@ -247,6 +247,7 @@ impl Player {
             ServerMessage::Patch(_)
             | ServerMessage::Digest { .. }
             | ServerMessage::Maintenance(_)
+            | ServerMessage::Reported { .. }
             | ServerMessage::Update(_)
             | ServerMessage::Refused(_)
             | ServerMessage::Decided { .. }

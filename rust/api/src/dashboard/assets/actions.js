@@ -5,6 +5,7 @@ import { checkField, choiceField, confirmAction, textField } from "./dialog.js";
 import { plural } from "./format.js";
 
 const BAN_SECONDS = [[3600, "1 hour"], [600, "10 minutes"], [86400, "1 day"], [604800, "7 days"], [31536000, "1 year"]];
+const BAN_REACH = "The ban applies to the player's account. Without an account, it applies to everyone at the player's address.";
 const reasonField = () => textField("Reason, shown to the player", "reason");
 /** The marks keep a name's writing direction from reordering the sentence around it. */
 const quoted = (name) => `“\u2068${name}\u2069”`;
@@ -69,15 +70,40 @@ export function ban(player) {
   ];
   confirmAction({
     title: player ? `Ban ${quoted(player.name)}?` : "Ban an account or an address",
-    text: player
-      ? "The ban applies to the player's account. Without an account, it applies to everyone at the player's address."
-      : "Matching players are removed from all rooms.",
+    text: player ? BAN_REACH : "Matching players are removed from all rooms.",
     fields: [...(player ? [] : target), choiceField("Duration", "seconds", BAN_SECONDS), reasonField()],
     verb: "Ban",
     async run({ kind, who, seconds, reason }) {
       const selection = player ? { who: { player: player.player }, room: player.room } : { who: { [kind]: who.trim() } };
       await request("POST", "kick", { ...selection, ban_s: Number(seconds), reason });
       return `Banned ${quoted(player?.name ?? who)}.`;
+    },
+  });
+}
+
+export function banReported({ id, reported }) {
+  confirmAction({
+    title: `Ban ${quoted(reported.name)}?`,
+    text: `${BAN_REACH} The report is kept until you dismiss it.`,
+    fields: [choiceField("Duration", "seconds", BAN_SECONDS), reasonField()],
+    verb: "Ban",
+    async run({ seconds, reason }) {
+      await request("POST", `reports/${id}/ban`, { ban_s: Number(seconds), reason });
+      location.hash = "#/reports";
+      return `Banned ${quoted(reported.name)}.`;
+    },
+  });
+}
+
+export function dismissReport(id) {
+  confirmAction({
+    title: "Dismiss this report?",
+    text: "This deletes the report and its evidence. A ban stays in force.",
+    verb: "Dismiss",
+    async run() {
+      await request("DELETE", `reports/${id}`);
+      location.hash = "#/reports";
+      return "Dismissed the report.";
     },
   });
 }

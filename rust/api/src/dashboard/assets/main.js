@@ -5,6 +5,7 @@ import { Cluster } from "./cluster.js";
 import { badge, setChildren, setText } from "./dom.js";
 import { overviewPage } from "./overview.js";
 import { playersPage } from "./players.js";
+import { reportPage, reportsPage } from "./reports.js";
 import { roomPage } from "./room.js";
 import { roomsPage } from "./rooms.js";
 
@@ -32,6 +33,7 @@ function showPage() {
   const [, section = "", code] = location.hash.split("/");
   closePage();
   if (section === "rooms") page = code ? roomPage(code.replace(/[^\w-]/g, "")) : roomsPage();
+  else if (section === "reports") page = code ? reportPage(code.replace(/\W/g, "")) : reportsPage();
   else page = section === "players" ? playersPage() : overviewPage();
   for (const link of nav.children) link.ariaCurrent = link.hash === `#/${section}` ? "page" : null;
   main.append(page.element);

@@ -8,14 +8,15 @@ mod lan;
 mod levels;
 mod messages;
 mod methods;
+mod moderation;
 mod network_conditions;
 mod players;
 mod replay;
+mod reports;
 mod rooms;
 mod single_player;
 mod start;
 mod view;
-mod voice_chat;
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{id::PlayerId, time::Micros, voice::MAX_SPEAKERS};
@@ -339,6 +340,11 @@ impl SyncedSession {
     /// [method set_player_muted].
     #[signal]
     pub(crate) fn player_muted_changed(player_id: i64, muted: bool);
+
+    /// Emitted at the end of the frame in which this player has blocked or unblocked a player of
+    /// the session, or has met a player who was blocked earlier. See [method set_player_blocked].
+    #[signal]
+    fn player_blocked_changed(player_id: i64, blocked: bool);
 
     /// Emitted when one of this player's transactions between rooms is certain to be applied in all
     /// of its rooms. [signal mutation_confirmed] follows once its changes are visible in this room.

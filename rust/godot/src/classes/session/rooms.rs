@@ -370,7 +370,7 @@ impl SyncedSession {
 
     /// Returns a signal for a result that is already known. It is deferred, because the script has
     /// yet to await it.
-    fn answer_soon(mut this: Gd<Self>, result: &Variant) -> Signal {
+    pub(super) fn answer_soon(mut this: Gd<Self>, result: &Variant) -> Signal {
         let answer = RoomAnswer::new();
         this.call_deferred("_give_answer", &[answer.to_variant(), result.clone()]);
         answer.signal()

@@ -1,8 +1,10 @@
-//! The requests for rooms that scripts are awaiting.
+//! The requests for rooms, and the reports, that scripts are awaiting.
+
+use std::sync::mpsc::{Receiver, TryRecvError};
 
 use godot::prelude::*;
 use synced_client::{RoomBrowser, event::EndReason};
-use synced_protocol::{link::CloseReason, room::RoomInfo};
+use synced_protocol::{link::CloseReason, player_report::ReportOutcome, room::RoomInfo};
 use synced_transport::DriverHandle;
 
 use super::room_change::{ChangeStage, RoomChange};
@@ -40,6 +42,7 @@ pub(crate) struct RoomRequests {
     entry: Option<RoomAnswer>,
     change: Option<(RoomAnswer, RoomChange)>,
     lists: Vec<(RoomAnswer, DriverHandle<RoomBrowser>)>,
+    reports: Vec<(RoomAnswer, Receiver<ReportOutcome>)>,
 }
 
 impl RoomRequests {
@@ -91,6 +94,20 @@ impl RoomRequests {
             .join()
             .map_err(|error| EndReason::Closed(CloseReason::Broken(error.to_string())));
         Some((answer, browser.and_then(RoomBrowser::into_result)))
+    }
+
+    pub(crate) fn begin_report(&mut self, answer: RoomAnswer, outcome: Receiver<ReportOutcome>) {
+        self.reports.push((answer, outcome));
+    }
+
+    /// Takes a report that has an outcome, or whose session is gone.
+    pub(crate) fn take_report(&mut self) -> Option<(RoomAnswer, ReportOutcome)> {
+        let mut reports = self.reports.iter().enumerate();
+        let (index, outcome) = reports.find_map(|(index, (_, it))| match it.try_recv() {
+            Err(TryRecvError::Empty) => None,
+            received => Some((index, received.unwrap_or(ReportOutcome::Unavailable))),
+        })?;
+        Some((self.reports.remove(index).0, outcome))
     }
 
     /// Stops and joins all threads. Only for use when the game exits.

@@ -96,6 +96,7 @@ impl Gateway<'_> {
                 | ClientMessage::Away(_)
                 | ClientMessage::Observe(_)
                 | ClientMessage::Voice(_)
+                | ClientMessage::Report(_)
                 | ClientMessage::Cached { .. }
                 | ClientMessage::Sketch(_)
                 | ClientMessage::Repair { .. },

@@ -27,6 +27,10 @@ use crate::config::{
 const HISTORY_BYTES_MIN: usize = 64 * 1024;
 /// The time between two steps of bulk work while an address has little work to spare.
 const BULK_PAUSE: Micros = Micros::from_millis(100);
+/// The seconds after which an address can make one more report of a player.
+const REPORT_INTERVAL_S: u32 = 120;
+/// An address can make ten reports at once. A token is one second.
+const REPORTS: RateLimit = RateLimit::new(1, 10 * REPORT_INTERVAL_S);
 
 /// Whom something is charged to. `None` is the operator, who is limited only by the totals.
 pub(crate) type Payer = Option<Requester>;
@@ -134,6 +138,7 @@ struct Account {
     work: TokenBucket,
     work_charged: u64,
     traffic: [TokenBucket; 3],
+    reports: TokenBucket,
     held: Holding,
 }
 
@@ -146,13 +151,14 @@ impl Account {
             work: TokenBucket::new(NETWORK_WORK, now),
             work_charged: 0,
             traffic: Traffic::QUOTAS.map(bucket),
+            reports: TokenBucket::new(REPORTS, now),
             held: Holding::NONE,
         }
     }
 
     /// Whether a new account would allow the same.
     fn is_idle(&self, now: Micros) -> bool {
-        let mut buckets = self.traffic.iter().chain([&self.work]);
+        let mut buckets = self.traffic.iter().chain([&self.work, &self.reports]);
         self.held == Holding::NONE && buckets.all(|bucket| bucket.percent(now) == 100)
     }
 }
@@ -278,6 +284,12 @@ impl Ledger {
             }
             _ => now,
         }
+    }
+
+    /// Counts a report of a player. Returns `false` if the network has made too many.
+    pub(crate) fn take_report(&mut self, now: Micros, network: NetworkHash) -> bool {
+        self.open(now, Requester::site_of(network))
+            .is_none_or(|account| account.reports.take(now, REPORT_INTERVAL_S as usize))
     }
 
     /// Returns a network's quota for all rooms together, or `None` if it has no limit.

@@ -12,6 +12,8 @@ pub(crate) const DATAGRAM: usize = 2;
 pub(crate) const SKETCH_STEP: usize = 200;
 /// The token, the records and the messages of a transaction between rooms.
 pub(crate) const COORDINATION: usize = 500;
+/// Looking up a report of a player. Storing one has a limit of its own.
+pub(crate) const REPORT: usize = 20;
 
 /// Encoding or decoding a frame.
 pub(crate) const fn frame(bytes: usize) -> usize {

@@ -4,6 +4,7 @@
 pub(super) mod catch_up;
 mod fanout;
 mod final_values;
+pub(super) mod history;
 mod peer_sync;
 mod positions;
 mod push;
@@ -33,12 +34,13 @@ use synced_world::{Effect, Node, World};
 use self::{
     catch_up::LiveCatchUp,
     fanout::{Fanout, Surroundings},
+    history::{History, Poses},
     peer_sync::PeerSync,
     positions::NodePositions,
     push::{Recipients, ValuePush},
     relay::RelayWriter,
     trackers::{InputArrival, Trackers},
-    validation::{InputViolation, check_aim, check_joints, check_value},
+    validation::{InputViolation, check_aim, check_detail, check_value},
     values::LiveValues,
 };
 use super::{
@@ -57,6 +59,7 @@ pub(super) struct LiveLane {
     positions: NodePositions,
     push: ValuePush,
     fanout: Fanout,
+    history: History,
     writer: RelayWriter,
     peer_sync: PeerSync,
     /// The highest [`LiveSnapshot::required_index`] of the stored values.
@@ -76,6 +79,7 @@ impl LiveLane {
             positions: NodePositions::default(),
             push: ValuePush::default(),
             fanout: Fanout::default(),
+            history: History::default(),
             writer: RelayWriter::default(),
             peer_sync: PeerSync::default(),
             required_index: LogIndex::ZERO,
@@ -117,6 +121,7 @@ impl LiveLane {
             }
             self.blocks_relayed += 1;
             self.add_block(io.now, player, node, &block, world);
+            self.record(player, &block, world, io);
         }
         if let Some(datagram) = self.writer.finish() {
             io.cluster.relay(&datagram);
@@ -144,6 +149,7 @@ impl LiveLane {
                     self.trackers.decode(batch, live.sent_at)?;
                 }
                 self.add_block(io.now, player, node, &block, world);
+                self.record(player, &block, world, io);
             }
         }
         if let Some(datagram) = self.writer.finish() {
@@ -177,6 +183,7 @@ impl LiveLane {
         let payer = Requester::site_of(site);
         let (free_bytes, mut grown_bytes) = (io.gateway.ledger().free_memory(payer), 0);
         let mut recorded = io.is_recorded_live().then(Vec::new);
+        let has_history = io.config.takes_reports();
         let admit = |ValueName {
                          node,
                          property,
@@ -188,13 +195,13 @@ impl LiveLane {
                 is_ahead = true;
                 return false;
             }
-            if !world
+            let Some(streamed) = world
                 .node(node)
-                .is_some_and(|node| world.may_stream_value(player, node, property))
-            {
+                .filter(|node| world.may_stream_value(player, node, property))
+            else {
                 self.rejections.authority += u64::from(is_local);
                 return false;
-            }
+            };
             if let Err(violation) = check_value(world, node, property, &value) {
                 if is_local {
                     violation.count(&mut self.rejections);
@@ -221,6 +228,10 @@ impl LiveLane {
                 })
             } else {
                 self.values.insert_replicated(entry)
+            }
+            if has_history {
+                let poses = Poses::new(player, world, &self.values);
+                self.history.on_value(now, streamed, property, poses);
             }
             !is_superseded
         };
@@ -267,6 +278,12 @@ impl LiveLane {
     /// Drops the baselines of a connection that no longer has a player.
     pub(super) fn on_released(&mut self, id: ConnectionId) {
         self.push.remove_link(id);
+        self.fanout.on_blocked(id, &[]);
+    }
+
+    /// Sets the players whose trackers a connection does not receive.
+    pub(super) fn on_blocked(&mut self, id: ConnectionId, players: &[PlayerId]) {
+        self.fanout.on_blocked(id, players);
     }
 
     /// The time of the next [`Self::flush_values`].
@@ -303,6 +320,25 @@ impl LiveLane {
             self.trackers.decoded(),
             world,
         );
+    }
+
+    /// Adds the block that was decoded last to the player's history.
+    fn record(&mut self, player: PlayerId, block: &Block<'_>, world: &World, io: &RoomIo<'_>) {
+        if matches!(block.kind, BlockKind::Input { .. })
+            && io.config.takes_reports()
+            && let Some(newest) = self.trackers.decoded().last()
+        {
+            let poses = Poses::new(player, world, &self.values);
+            self.history.on_tracker(io.now, block.node, newest, poses);
+        }
+    }
+
+    pub(super) const fn history(&self) -> &History {
+        &self.history
+    }
+
+    pub(super) const fn history_mut(&mut self) -> &mut History {
+        &mut self.history
     }
 
     fn relay(
@@ -407,7 +443,7 @@ impl LiveLane {
                 )
             }
             BlockKind::Aim { aim, .. } => Ok(check_aim(limits, aim)),
-            BlockKind::Joints { packed, .. } => check_joints(limits, packed),
+            BlockKind::Detail { packed, .. } => check_detail(packed).map(Ok),
         }
     }
 
@@ -501,6 +537,7 @@ impl LiveLane {
         self.positions.retain(exists);
         self.push.retain(exists);
         self.fanout.retain_existing(world);
+        self.history.retain_existing(world);
     }
 
     /// Returns the next values and poses for a join snapshot, at most `bytes_max` bytes.
@@ -558,6 +595,7 @@ impl LiveLane {
         self.writer = RelayWriter::default();
         self.push.release_buffers();
         self.fanout = Fanout::default();
+        self.history = History::default();
     }
 
     pub(super) fn remove_peer(&mut self, server: ServerId) {

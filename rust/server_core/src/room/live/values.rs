@@ -130,6 +130,11 @@ impl LiveValues {
             .is_some_and(|slot| slot.value.is_none() && slot.stamp >= stamp)
     }
 
+    /// Returns `None` if the committed value is the newest.
+    pub(crate) fn get(&self, key: PropertyKey) -> Option<&Value> {
+        self.slots.get(&key)?.value.as_ref()
+    }
+
     /// Returns the newest state of a moving body, with its session time.
     pub(crate) fn body_state(&self, node: NodeId) -> Option<(Micros, &BodyState)> {
         let mut slots = self.slots.range(keys_of(node));

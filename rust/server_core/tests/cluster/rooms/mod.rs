@@ -9,6 +9,8 @@ mod lifecycle;
 mod placement;
 mod recovery;
 mod releases;
+mod reports;
+mod room_bans;
 mod stored_data;
 mod transactions;
 

@@ -187,6 +187,7 @@ impl Client {
                 reason,
             } => self.rejected.push((seq, log_index, reason)),
             ServerMessage::Maintenance(_) => panic!("no maintenance was announced"),
+            ServerMessage::Reported { .. } => panic!("no player was reported"),
             ServerMessage::Rooms(rooms) => self.rooms = rooms,
             ServerMessage::Decided { .. } | ServerMessage::Outcome { .. } => {
                 panic!("these clients have only one room")

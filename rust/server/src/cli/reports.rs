@@ -1,0 +1,65 @@
+//! The flags of `synced identity reports`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use synced_protocol::limits::MAX_REASON_BYTES;
+
+use super::admin::TargetDirectory;
+use crate::{
+    config::values::{HumanDuration, Text},
+    exit,
+};
+
+#[derive(Debug, Args)]
+pub(crate) struct Reports {
+    #[command(subcommand)]
+    pub(crate) command: Option<ReportsCommand>,
+    #[command(flatten)]
+    pub(crate) target_dir: TargetDirectory,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ReportsCommand {
+    /// Print a report with its movement as JSON. The dashboard plays the movement
+    #[command(after_help = exit::HELP)]
+    Show(ReportId),
+    /// Save the reported player's voice as an Ogg Opus file
+    #[command(after_help = exit::HELP)]
+    Voice {
+        #[command(flatten)]
+        id: ReportId,
+        /// The file to write, such as voice.opus
+        #[arg(value_name = "FILE")]
+        file: PathBuf,
+    },
+    /// Ban the reported player's account, or the IP address if there is no account
+    #[command(after_help = exit::HELP)]
+    Ban {
+        #[command(flatten)]
+        id: ReportId,
+        /// The duration of the ban, such as 30m, 12h or 7d
+        #[arg(value_name = "TIME")]
+        duration: HumanDuration<3_650>,
+        /// The message shown to the player
+        #[arg(long, value_name = "TEXT", default_value = "")]
+        reason: Text<MAX_REASON_BYTES>,
+    },
+    /// Delete a report and its evidence. A ban stays in force
+    #[command(after_help = exit::HELP)]
+    Dismiss(ReportId),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ReportId {
+    /// The id that `synced identity reports` lists
+    #[arg(value_name = "REPORT", value_parser = report_id)]
+    pub(crate) report: String,
+}
+
+fn report_id(text: &str) -> Result<String, &'static str> {
+    let is_valid = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_valid
+        .then(|| text.to_ascii_lowercase())
+        .ok_or("use an id that `synced identity reports` lists")
+}

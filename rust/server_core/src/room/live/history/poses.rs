@@ -1,0 +1,142 @@
+//! Derives poses in shared space from synced properties. A transform that is not synced counts as
+//! the identity, because servers have no scenes.
+
+use glam::{Affine3A, EulerRot, Mat3A, Quat, Vec3, Vec3A};
+use synced_protocol::{
+    id::{NodeId, PlayerId, PropertyId},
+    value::Value,
+};
+use synced_world::{Node, Property, World};
+
+use crate::room::live::values::LiveValues;
+
+/// The maximum number of ancestors whose poses are applied.
+const ANCESTORS_MAX: usize = 4;
+const PIXELS_PER_M: f32 = 100.0;
+
+/// The present poses of one player's nodes.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::room::live) struct Poses<'a> {
+    pub(super) player: PlayerId,
+    pub(super) world: &'a World,
+    values: &'a LiveValues,
+}
+
+impl<'a> Poses<'a> {
+    pub(in crate::room::live) const fn new(
+        player: PlayerId,
+        world: &'a World,
+        values: &'a LiveValues,
+    ) -> Self {
+        Self {
+            player,
+            world,
+            values,
+        }
+    }
+
+    /// Returns a node while the player is the one who moves it.
+    pub(super) fn streamed(self, node: NodeId) -> Option<&'a Node> {
+        let node = self.world.node(node)?;
+        self.world.may_stream(self.player, node).then_some(node)
+    }
+
+    /// Converts a pose from the space of a node's parent.
+    pub(super) fn beside(self, node: &Node, mut pose: Affine3A) -> Affine3A {
+        let mut parent = node.parent();
+        for _ in 0..ANCESTORS_MAX {
+            let Some(anchor) = self.world.node(parent.anchor) else {
+                break;
+            };
+            if self.apply_from(anchor, &parent.path, &mut pose) {
+                break;
+            }
+            parent = anchor.parent();
+        }
+        pose
+    }
+
+    /// Returns the pose of the node at the path `target` below a synced node.
+    pub(super) fn of(self, node: &Node, target: &str) -> Affine3A {
+        let mut pose = Affine3A::IDENTITY;
+        if self.apply_from(node, target, &mut pose) {
+            return pose;
+        }
+        self.beside(node, pose)
+    }
+
+    /// Applies the transforms of `target` and of its synced node. Returns whether one was global.
+    fn apply_from(self, node: &Node, target: &str, pose: &mut Affine3A) -> bool {
+        !target.is_empty() && self.apply(node, target, pose) || self.apply(node, "", pose)
+    }
+
+    fn apply(self, node: &Node, target: &str, pose: &mut Affine3A) -> bool {
+        let (mut transform, mut is_global) = (Affine3A::IDENTITY, false);
+        // A node can have a pose from its spawn, which its live properties then replace.
+        for is_live in [false, true] {
+            for (index, property) in node.properties().iter().enumerate() {
+                if property.lane().is_live() == is_live
+                    && let Some(name) = name_in(property, target)
+                {
+                    let live = self.values.get((node.id(), PropertyId(index as _)));
+                    let value = live.unwrap_or(property.value());
+                    let local_name = name.strip_prefix("global_");
+                    if set(&mut transform, local_name.unwrap_or(name), value) {
+                        is_global = local_name.is_some() || node.is_body() && target.is_empty();
+                    }
+                }
+            }
+        }
+        *pose = transform * *pose;
+        is_global
+    }
+}
+
+/// Returns the path of the node that a property moves or turns. It is empty for the root.
+pub(super) fn moved_by(property: &Property) -> Option<&str> {
+    let (target, name) = split(property);
+    let name = name.strip_prefix("global_").unwrap_or(name);
+    matches!(
+        name,
+        "transform" | "position" | "basis" | "quaternion" | "rotation"
+    )
+    .then_some(target)
+}
+
+fn name_in<'a>(property: &'a Property, target: &str) -> Option<&'a str> {
+    let (own_target, name) = split(property);
+    (own_target == target).then_some(name)
+}
+
+fn split(property: &Property) -> (&str, &str) {
+    match property.path().split_once(':') {
+        Some((".", name)) => ("", name),
+        parts => parts.unwrap_or(("", property.path())),
+    }
+}
+
+/// Applies a property to a transform. Returns whether it has set the position.
+fn set(transform: &mut Affine3A, name: &str, value: &Value) -> bool {
+    let euler = |[x, y, z]: [f32; 3]| Mat3A::from_euler(EulerRot::YXZ, y, x, z);
+    let rotation = |parts| Mat3A::from_quat(Quat::from_array(parts).normalize());
+    let flat = |x, y| Vec3A::from(Vec3::new(x, 0.0, y) / PIXELS_PER_M);
+    let (basis, position) = match (name, value) {
+        (_, Value::Body(body)) => (Some(rotation(body.rotation)), Some(body.position.into())),
+        ("transform", Value::Transform3D(parts)) => {
+            let whole = Affine3A::from_cols_array(parts);
+            (Some(whole.matrix3), Some(whole.translation))
+        }
+        ("position", &Value::Vector3(position)) => (None, Some(position.into())),
+        ("position", &Value::Vector2([x, y])) | ("transform", &Value::Transform2D([.., x, y])) => {
+            (None, Some(flat(x, y)))
+        }
+        ("basis", Value::Basis(parts)) => (Some(Mat3A::from_cols_array(parts)), None),
+        ("quaternion", &Value::Quaternion(parts)) => (Some(rotation(parts)), None),
+        ("rotation", &Value::Vector3(angles)) => (Some(euler(angles)), None),
+        ("rotation:y", &Value::Float(angle)) => (Some(euler([0.0, angle as f32, 0.0])), None),
+        _ => return false,
+    };
+    transform.matrix3 = basis.unwrap_or(transform.matrix3);
+    transform.translation = position.unwrap_or(transform.translation);
+    position.is_some()
+}
