@@ -4,8 +4,10 @@ extends Node3D
 
 signal _player_changed
 
-const _NAME_TAG_HEIGHT := 0.25
-const _MOUTH_STRETCH_MAX := 5.0
+const _Humanoid := preload("humanoid/humanoid.gd")
+const _NAME_TAG_GAP := 0.12
+## Limits the work that a player causes by changing models.
+const _MODEL_INTERVAL_MSEC := 500
 ## The range that XRServer accepts.
 const _SCALE_MIN := 0.01
 const _SCALE_MAX := 1000.0
@@ -19,21 +21,22 @@ var player_id := 0
 var color := Color.WHITE:
 	set(value):
 		color = value
-		_paint.albedo_color = value
+		if humanoid != null:
+			humanoid.color = value
 ## The player's voice, or [code]null[/code] without [member SyncedAvatar.voice_enabled].
 var voice: SyncedVoice
-## The player's [member XROrigin3D.world_scale], or [code]1[/code] without a headset. The models and
+## The player's [member XROrigin3D.world_scale], or [code]1[/code] without a headset. The model and
 ## the name tag grow with it.
 var world_scale := 1.0
+## The player's [member SyncedAvatar.model_index]. It comes from the network, and can be any number.
+var model_index := 0
+## The visible body. [code]null[/code] until [signal SyncedAvatar.avatar_added].
+var humanoid: _Humanoid
 
 var _shown_scale := 1.0
-var _paint := StandardMaterial3D.new()
-## The nodes that bend with the grip, by the SyncedNode of their hand.
-var _fingers: Dictionary[SyncedNode, Node3D] = {}
-var _mouth: Node3D
-var _closed_mouth_height := 1.0
-## The index of the mouth's blend shape in each part of the head that has it.
-var _mouth_shapes: Dictionary[MeshInstance3D, int] = {}
+var _shown_index := 0
+var _next_model_msec := 0
+var _models: Array[PackedScene] = []
 
 ## The node that replicates the avatar's transform.
 @onready var synced: SyncedNode = $SyncedNode
@@ -58,7 +61,8 @@ func _notification(what: int) -> void:
 			return
 		if synced.get_owner_id() != player_id:
 			_set_player(synced.get_owner_id())
-		_animate()
+		if humanoid != null:
+			_animate()
 
 
 ## Returns [code]true[/code] for the avatar of the player at this machine.
@@ -71,46 +75,29 @@ func _is_whole() -> bool:
 	return is_instance_valid(head) and is_instance_valid(left_hand) and is_instance_valid(right_hand)
 
 
-## Replaces the models that are not null, and paints all of them.
-func _dress(head_model: Resource, hand_model: Resource, show_hands: bool, mouth_shape: StringName) -> void:
-	hide()
-	_paint.roughness = 0.55
-	_fit($Head/Model, head_model)
-	_find_mouth($Head/Model, mouth_shape)
-	for hand: Node3D in [left_hand, right_hand]:
-		var model: Node3D = hand.get_node(^"Model")
-		model.visible = show_hands
-		_fit(model, hand_model)
-		var fingers := model.find_child("Fingers", true, false) as Node3D
-		if fingers != null and hand_model == null:
-			_fingers[hand.get_node(^"SyncedNode") as SyncedNode] = fingers
+func _dress(models: Array[PackedScene], show_hands: bool) -> void:
+	if humanoid == null:
+		humanoid = _Humanoid.new()
+		humanoid.name = "Humanoid"
+		humanoid.head = head
+		humanoid.left_hand = left_hand
+		humanoid.right_hand = right_hand
+		humanoid.visible = not SyncedSession.is_game_server()
+	humanoid.color = color
+	humanoid.first_person = is_local()
+	humanoid.show_hands = show_hands
+	humanoid.tracker_prefix = "/synced/%d" % player_id
+	_models = models
+	_show_model()
+	if humanoid.get_parent() == null:
+		add_child(humanoid)
 
 
-func _fit(model: Node3D, replacement: Resource) -> void:
-	if replacement != null:
-		for child in model.get_children():
-			child.free()
-	if replacement is PackedScene:
-		model.add_child(replacement.instantiate())
-	elif replacement is Mesh:
-		var part := MeshInstance3D.new()
-		part.mesh = replacement
-		model.add_child(part)
-	for part: MeshInstance3D in model.find_children("*", "MeshInstance3D", true, false):
-		for surface in part.get_surface_override_material_count():
-			if part.get_active_material(surface) == null:
-				part.set_surface_override_material(surface, _paint)
-
-
-func _find_mouth(model: Node3D, shape: StringName) -> void:
-	for part: MeshInstance3D in model.find_children("*", "MeshInstance3D", true, false):
-		var index := part.find_blend_shape_by_name(shape) if part.mesh != null else -1
-		if index >= 0:
-			_mouth_shapes[part] = index
-	if _mouth_shapes.is_empty():
-		_mouth = model.find_child("Mouth", true, false) as Node3D
-	if _mouth != null:
-		_closed_mouth_height = _mouth.scale.y
+func _show_model() -> void:
+	_shown_index = model_index
+	_next_model_msec = Time.get_ticks_msec() + _MODEL_INTERVAL_MSEC
+	var index := model_index if model_index >= 0 and model_index < _models.size() else 0
+	humanoid.model = _models[index] if _models else null
 
 
 func _add_voice(settings: Dictionary[StringName, Variant]) -> void:
@@ -130,8 +117,6 @@ func _set_player(id: int) -> void:
 	var player_name: String = SyncedSession.get_players().get(id, "")
 	name_tag.text = "Player %d" % id if player_name == "Player" else player_name
 	name_tag.visible = not is_local()
-	if is_instance_valid(head):
-		head.get_node(^"Model").visible = not is_local()
 	hide()
 	_player_changed.emit()
 
@@ -140,21 +125,16 @@ func _resize() -> void:
 	var size := clampf(world_scale, _SCALE_MIN, _SCALE_MAX) if is_finite(world_scale) else 1.0
 	if size == _shown_scale:
 		return
-	for part: Node3D in [head, left_hand, right_hand]:
-		var model: Node3D = part.get_node(^"Model")
-		model.position *= size / _shown_scale
-		model.scale *= size / _shown_scale
+	humanoid.world_scale = size
 	name_tag.scale *= size / _shown_scale
 	_shown_scale = size
 
 
 func _animate() -> void:
-	_resize()
-	name_tag.position = head.position + Vector3.UP * _NAME_TAG_HEIGHT * _shown_scale
-	for hand in _fingers:
-		_fingers[hand].rotation.z = lerpf(-0.15, -1.5, hand.get_controls().get("grip", 0.0))
-	var level := voice.get_level() if voice != null else 0.0
-	if _mouth != null:
-		_mouth.scale.y = _closed_mouth_height * lerpf(1.0, _MOUTH_STRETCH_MAX, level)
-	for part in _mouth_shapes:
-		part.set_blend_shape_value(_mouth_shapes[part], level)
+	if world_scale != _shown_scale:
+		_resize()
+	if model_index != _shown_index and Time.get_ticks_msec() >= _next_model_msec:
+		_show_model()
+	name_tag.position = head.position + Vector3.UP * (humanoid._crown + _NAME_TAG_GAP) * _shown_scale
+	if voice != null:
+		humanoid.mouth_opening = voice.get_level()

@@ -8,8 +8,9 @@ const WAVE_SECONDS := 1.6
 const RAISE_SECONDS := 0.25
 const SWINGS_PER_SECOND := 2.5
 ## The positions of the right hand relative to the eyes, without a headset.
-const RESTING := Vector3(0.24, -0.3, -0.34)
-const ELBOW := Vector3(0.32, -0.25, -0.4)
+const HANGING := Vector3(0.21, -0.75, -0.05)
+const CARRYING := Vector3(0.24, -0.3, -0.34)
+const ELBOW := Vector3(0.32, -0.25, -0.25)
 const FOREARM := Vector3(0.0, 0.22, 0.0)
 
 ## The XROrigin3D, or a camera without one.
@@ -25,6 +26,8 @@ var _wave_seconds_left := 0.0
 ## From 0 for a resting hand to 1 for a waving one.
 var _raised := 0.0
 var _swing := 0.0
+## For the left and the right hand, from 0 if it hangs down to 1 if it carries something.
+var _lifted: Array[float] = [0.0, 0.0]
 
 
 ## Finds the nodes for [member SyncedAvatar.follow], or for the viewport of [param spawner] if that is
@@ -83,16 +86,28 @@ func move(avatar: Node3D, delta: float, animate_hands: bool) -> void:
 	var eyes := Vector3.UP * EYE_HEIGHT
 	var gaze := _get_shown(_camera).basis.orthonormalized()
 	avatar.head.transform = Transform3D(_heading(gaze).inverse() * gaze, eyes)
+	var left := _rest(0, avatar.left_hand, delta)
+	var resting := _rest(1, avatar.right_hand, delta)
 	if not animate_hands:
 		return
-	var resting := Transform3D(Basis.from_euler(Vector3(1.9, 0.0, 0.0)) * Basis(Vector3.UP, 0.9), eyes + RESTING)
-	avatar.left_hand.transform = Transform3D.FLIP_X * resting * Transform3D.FLIP_X
+	avatar.left_hand.transform = Transform3D.FLIP_X * left * Transform3D.FLIP_X
 	_wave_seconds_left = maxf(_wave_seconds_left - delta, 0.0)
 	_raised = move_toward(_raised, signf(_wave_seconds_left), delta / RAISE_SECONDS)
 	_swing = fmod(_swing + delta * SWINGS_PER_SECOND * TAU, TAU)
 	var arm := Transform3D(Basis(Vector3.BACK, sin(_swing) * 0.35), eyes + ELBOW)
-	var waving := arm * Transform3D(Basis(Vector3.BACK, Vector3.DOWN, Vector3.RIGHT), FOREARM)
+	var waving := arm * Transform3D(Basis(Vector3.BACK, Vector3.DOWN, Vector3.RIGHT) * Basis(Vector3.LEFT, PI / 6.0), FOREARM)
 	avatar.right_hand.transform = resting.interpolate_with(waving, smoothstep(0.0, 1.0, _raised)) if _raised > 0.0 else resting
+
+
+## Returns the pose of a hand that does not wave, as if it were the right one.
+func _rest(side: int, hand: Node3D, delta: float) -> Transform3D:
+	var last := hand.get_child(-1) as Node3D if hand.get_child_count() > 1 else null
+	var synced := hand.get_node_or_null(^"SyncedNode") as SyncedNode
+	var is_carrying := (last != null and last.visible) or (synced != null and SyncedGrab._is_holding(synced))
+	_lifted[side] = move_toward(_lifted[side], float(is_carrying), delta / RAISE_SECONDS)
+	var weight := smoothstep(0.0, 1.0, _lifted[side])
+	var basis := Basis(Vector3.RIGHT, lerpf(-0.2, PI / 2.0, weight))
+	return Transform3D(basis, Vector3.UP * EYE_HEIGHT + HANGING.slerp(CARRYING, weight))
 
 
 func _is_shifted() -> bool:

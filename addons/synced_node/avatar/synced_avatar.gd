@@ -2,7 +2,7 @@
 @icon("res://addons/synced_node/icons/synced_avatar.svg")
 class_name SyncedAvatar
 extends SyncedSpawner
-## Gives every player a head, hands, a name tag and a voice.
+## Gives every player a humanoid body, a name tag and a voice.
 ##
 ## Add one to a 3D scene. It spawns this player's avatar in every session, and also without one. The
 ## avatar follows the headset and the controllers, or else the camera. A game server has no avatar.
@@ -13,7 +13,10 @@ signal avatar_added(avatar: Body)
 
 ## One player's avatar.
 const Body := preload("body.gd")
+## The visible part of an avatar.
+const Humanoid := preload("humanoid/humanoid.gd")
 const _Rig := preload("rig.gd")
+const _PersonalSpace := preload("../safety/personal_space.gd")
 const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 
 ## The [XROrigin3D] or [Camera3D] that this player's avatar follows. If empty, it follows the
@@ -26,22 +29,35 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 @export_range(0.0, 10.0, 0.1, "or_greater", "suffix:m") var circle_radius := 0.0
 ## The key that calls [method wave].
 @export var wave_key := KEY_Q
-## Without a headset, the hands rest in front of the player, and wave. Disable this while your own
-## script moves the avatar's [code]left_hand[/code] and [code]right_hand[/code].
+## Without a headset, the hands hang down, rise while they hold something, and wave. Disable this while
+## your own script moves the avatar's [code]left_hand[/code] and [code]right_hand[/code].
 @export var animate_hands := true
+## Another player fades out on this machine while their head or body is within this distance of this
+## player's head or torso, or a hand within half of it. It grows with this player's
+## [member XROrigin3D.world_scale]. [code]0[/code] disables it. See [code]docs/safety.md[/code].
+@export_range(0.0, 2.0, 0.05, "or_greater", "suffix:m") var personal_space := 0.45
 
 @export_group("Appearance")
-## A [Mesh] or a scene that replaces the head. Its origin is between the eyes, and it faces -Z.
-## Surfaces without a material get the player's color.
-@export_custom(PROPERTY_HINT_RESOURCE_TYPE, "Mesh,PackedScene") var head_model: Resource
-## A [Mesh] or a scene that replaces the right hand, and is mirrored for the left one. Its origin is
-## the controller's grip pose: the fingers point along -Y, and the thumb along -Z.
-@export_custom(PROPERTY_HINT_RESOURCE_TYPE, "Mesh,PackedScene") var hand_model: Resource
-## The blend shape of [member head_model] that opens with the voice. Without it, a node named Mouth
-## in the model is stretched along its Y axis, up to five times.
-@export var mouth_blend_shape := &"jawOpen"
-## Disable this if the game draws the hands in another way. They are still tracked.
-@export var show_hands := true
+## The scenes with a humanoid skeleton among which players choose. An empty list or entry stands for
+## the default model. Surfaces without a material get the player's color.
+## See [code]docs/customizing_avatars.md[/code].
+@export var models: Array[PackedScene] = []:
+	set(value):
+		models = value
+		update_configuration_warnings()
+		_dress_all()
+## This player's choice among the [member models], which all players see. It can change at any time.
+## A number outside the list shows the first model.
+@export var model_index := 0:
+	set(value):
+		model_index = value
+		if _is_alive(_own):
+			_own.model_index = value
+## Disable this if the game draws the hands in another way. The arms then end at the wrists.
+@export var show_hands := true:
+	set(value):
+		show_hands = value
+		_dress_all()
 ## The scene of each avatar. To add nodes or synced properties, inherit from the default scene.
 @export_file("*.tscn", "*.scn") var body_scene := _DEFAULT_SCENE:
 	set(value):
@@ -84,6 +100,7 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 ## The properties of [SyncedVoice] that have been set on this node.
 var _voice_settings: Dictionary[StringName, Variant] = {}
 var _rig := _Rig.new()
+var _space := _PersonalSpace.new()
 var _avatars: Dictionary[int, Body] = {}
 ## This player's avatar, also before the server has confirmed it.
 var _own: Body
@@ -110,13 +127,16 @@ func _ready() -> void:
 		return
 	if follow != null and not (follow is XROrigin3D or follow is Camera3D):
 		push_error("SyncedAvatar at %s: Follow must be an XROrigin3D or a Camera3D. The current camera is used." % get_path())
+	_dress_all()
 	# A session that starts before the first frame needs to know where the player is.
 	_rig.find(follow, self)
 	# After the scripts that move the camera.
 	process_priority = maxi(process_priority, 1000)
 	SyncedSession.session_joined.connect(_on_session_joined)
 	SyncedSession.session_left.connect(_request_spawn)
-	SyncedSession.player_level_changed.connect(_on_player_level_changed)
+	SyncedSession.player_level_changed.connect(_update_presence.unbind(1))
+	SyncedSession.player_blocked_changed.connect(_update_presence.unbind(1))
+	tree_exiting.connect(_space.withdraw)
 	SyncedSession.session_failed.connect(_request_spawn.unbind(2))
 
 
@@ -125,6 +145,7 @@ func _process(delta: float) -> void:
 		_spawn_own()
 	if _is_alive(_own) and _own._is_whole() and _own.synced.is_ownership_accepted() and _rig.find(follow, self):
 		_rig.move(_own, delta, animate_hands)
+	_space.update(personal_space, _own if _is_alive(_own) else null, _avatars, delta)
 
 
 func _unhandled_key_input(event: InputEvent) -> void:
@@ -138,9 +159,14 @@ func _validate_property(property: Dictionary) -> void:
 
 
 func _get_configuration_warnings() -> PackedStringArray:
+	var warnings := PackedStringArray()
+	for model in models:
+		var problem := Humanoid._check(model) if model != null else ""
+		if problem:
+			warnings.append(problem)
 	if voice_enabled and not ProjectSettings.get_setting("audio/driver/enable_input"):
-		return ["Audio input is disabled, so no player can speak. Enable audio/driver/enable_input in the project settings, or disable Voice Enabled."]
-	return []
+		warnings.append("Audio input is disabled, so no player can speak. Enable audio/driver/enable_input in the project settings, or disable Voice Enabled.")
+	return warnings
 
 
 ## Returns a player's avatar, or [code]null[/code] if it has not appeared yet. A [param player_id]
@@ -152,8 +178,8 @@ func get_avatar(player_id := 0) -> Body:
 	return avatar if is_other or _is_alive(avatar) else null
 
 
-## Returns the avatars of all players, including this player's own. Those of players in other
-## levels are hidden and disabled.
+## Returns the avatars of all players, including this player's own. Those of blocked players and of
+## players in other levels are hidden and disabled.
 func get_avatars() -> Array[Body]:
 	var avatars: Array[Body] = []
 	avatars.assign(_avatars.values().filter(_is_alive))
@@ -163,6 +189,17 @@ func get_avatars() -> Array[Body]:
 ## Waves this player's right hand for a moment. Has no effect in a headset.
 func wave() -> void:
 	_rig.wave()
+
+
+func _dress_all() -> void:
+	if Engine.is_editor_hint() or not is_inside_tree():
+		return
+	# Now, so that no frame is delayed when a player chooses a model.
+	for model in models:
+		if model != null:
+			Humanoid._prepare(model, self)
+	for avatar in get_avatars():
+		avatar._dress(models, show_hands)
 
 
 func _set_on_voices(property: StringName, value: Variant) -> void:
@@ -193,7 +230,10 @@ func _spawn_own() -> void:
 	var has_rig := _place_rig()
 	# After a restart of the game, or if it was carried to this room, the avatar already exists.
 	if not has_own_instance():
-		_own = spawn(body_scene, {global_transform = _rig.get_floor()} if has_rig else {}) as Body
+		var properties := {global_transform = _rig.get_floor()} if has_rig else {}
+		if model_index != 0:
+			properties.model_index = model_index
+		_own = spawn(body_scene, properties) as Body
 
 
 ## Returns false if there is no camera.
@@ -216,7 +256,7 @@ func _on_spawned(node: Node) -> void:
 	if avatar == null:
 		push_error("SyncedAvatar at %s: Body Scene must inherit from %s." % [get_path(), _DEFAULT_SCENE])
 		return
-	avatar._dress(head_model, hand_model, show_hands, mouth_blend_shape)
+	avatar.hide()
 	avatar._player_changed.connect(_on_player_changed.bind(avatar))
 	avatar.tree_exiting.connect(_on_avatar_exiting.bind(avatar))
 
@@ -230,16 +270,19 @@ func _on_player_changed(avatar: Body) -> void:
 			_unwanted.append(avatar)
 			_request_spawn()
 		return
+	_space.forget(avatar.player_id)
 	_avatars[avatar.player_id] = avatar
 	if avatar.is_local():
 		_own = avatar
+		_own.model_index = model_index
+	avatar._dress(models, show_hands)
 	if voice_enabled:
 		avatar._add_voice(_voice_settings)
 	_show_in_level(avatar)
 	avatar_added.emit(avatar)
 
 
-func _on_player_level_changed(player_id: int, _level: String) -> void:
+func _update_presence(player_id: int) -> void:
 	for avatar in get_avatars():
 		if not avatar.is_local() and player_id in [avatar.player_id, SyncedSession.get_player_id()]:
 			_show_in_level(avatar)
@@ -248,6 +291,7 @@ func _on_player_level_changed(player_id: int, _level: String) -> void:
 # This node may be outside the levels. Disabling an avatar also takes its colliders out of physics.
 func _show_in_level(avatar: Body) -> void:
 	var is_here := SyncedSession.is_game_server() or SyncedSession.is_in_same_level(avatar.player_id)
+	is_here = is_here and not SyncedSession.is_player_blocked(avatar.player_id)
 	avatar.visible = is_here
 	if not is_here and not avatar.has_meta(&"_process_mode"):
 		avatar.set_meta(&"_process_mode", avatar.process_mode)
@@ -268,6 +312,7 @@ func _forget(avatar: Body) -> void:
 	if player_id == null:
 		return
 	_avatars.erase(player_id)
+	_space.forget(player_id)
 	if avatar == _own:
 		_own = null
 		_request_spawn()

@@ -12,6 +12,7 @@ from xml.etree import ElementTree
 # The public scripts that have no class_name.
 SCRIPTS = {
     '"addons/synced_node/avatar/body.gd"': "SyncedAvatar.Body",
+    '"addons/synced_node/avatar/humanoid/humanoid.gd"': "SyncedAvatar.Humanoid",
     '"addons/synced_node/lobby/lobby.gd"': "lobby.gd",
     '"addons/synced_node/lobby/lobby_3d.gd"': "lobby_3d.gd",
     '"addons/synced_node/testing/player_test.gd"': "player_test.gd",

@@ -15,6 +15,7 @@ mod handles;
 pub(crate) mod node;
 mod optional;
 mod peer;
+mod poser;
 mod samples;
 pub(crate) mod session;
 mod snap_zone;

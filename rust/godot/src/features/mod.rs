@@ -1,8 +1,10 @@
 //! Optional features on top of replication. Each feature owns its state.
 
+pub(crate) mod blocking;
 pub(crate) mod debugger;
 pub(crate) mod grab;
 pub(crate) mod held;
+pub(crate) mod humanoid;
 pub(crate) mod inherited;
 pub(crate) mod jumps;
 pub(crate) mod lan;
@@ -13,6 +15,7 @@ pub(crate) mod tracking;
 pub(crate) mod view;
 pub(crate) mod voice;
 pub(crate) mod xr_tools;
+pub(crate) mod xr_trackers;
 
 use self::{grab::Grabs, lan::LanDiscovery, xr_tools::XrTools};
 use crate::{state::Shared, tracker::DeviceEvents};
@@ -20,6 +23,7 @@ use crate::{state::Shared, tracker::DeviceEvents};
 /// The state of the features that outlasts a frame. Clones share the state.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Features {
+    pub blocks: Shared<blocking::Blocks>,
     pub grabs: Shared<Grabs>,
     pub carried: Shared<grab::CarriedHolds>,
     pub jumps: Shared<jumps::Jumps>,

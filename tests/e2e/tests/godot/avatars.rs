@@ -63,6 +63,16 @@ fn first_script() -> Outcome<String> {
         .replace("quick_start()", &start))
 }
 
+/// Returns the expression for a new node that follows a bone of an avatar.
+fn attach(player: &mut Player, avatar: &str, bone: &str) -> Outcome<String> {
+    let skeleton = format!("{avatar}.humanoid.skeleton");
+    player.run(&format!(
+        "var it := BoneAttachment3D.new()\nit.name = '{bone}'\nit.bone_name = '{bone}'\n\
+         {skeleton}.add_child(it)\nawait {skeleton}.skeleton_updated"
+    ))?;
+    Ok(format!("{skeleton}.get_node('{bone}')"))
+}
+
 fn assert_wave_is_seen(waver: &mut Player, watcher: &mut Player) -> Outcome {
     let is_raised = format!("{OTHER}.right_hand.global_position.y > 1.5");
     watcher.until(&format!("not {is_raised}"))?;
@@ -85,7 +95,8 @@ fn assert_throw_is_seen(thrower: &mut Player, watcher: &mut Player) -> Outcome {
     thrower.until("synced(\"Cup\").get_owner_id() == 0")?;
     thrower.run("press(\"ui_accept\")")?;
     watcher.until(&format!(
-        "synced(\"Cup\").get_owner_id() == {OTHER}.player_id and {distance} < 0.01"
+        "synced(\"Cup\").get_owner_id() == {OTHER}.player_id and {distance} < 0.01 and \
+         {cup}.y > 1.29"
     ))?;
     thrower.run(
         "var event := InputEventAction.new()\nevent.action = \"ui_accept\"\n\
@@ -107,11 +118,14 @@ fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
     for player in [&mut ann, &mut ben] {
         sees(player, &["ann", "ben"])?;
         player.until(&format!(
-            "not {OWN}.head.get_node(\"Model\").visible and \
-             {OTHER}.head.get_node(\"Model\").visible and {OWN}.color != {OTHER}.color and \
+            "{OWN}.color != {OTHER}.color and \
              {OWN}.head.to_local({OTHER}.head.global_position).distance_to(Vector3(0, 0, -2)) < \
              0.01"
         ))?;
+        for (avatar, is_shown) in [(OWN, false), (OTHER, true)] {
+            let head = attach(player, avatar, "Head")?;
+            player.until(&format!("({head}.scale.y > 0.01) == {is_shown}"))?;
+        }
     }
     assert_wave_is_seen(&mut ann, &mut ben)?;
     assert_wave_is_seen(&mut ben, &mut ann)?;
@@ -133,18 +147,18 @@ fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outc
     };
     let (mut ann, mut ben) = (start("ann")?, start("ben")?);
     let _speech = sound.speak(Duration::from_secs(180))?;
-    let mouth = format!("{OTHER}.head.find_child(\"Mouth\", true, false).scale.y");
+    let mouth = format!("{OTHER}.humanoid.skeleton.get_node('Face').get('blend_shapes/JawOpen')");
     for player in [&mut ann, &mut ben] {
         sees(player, &["ann", "ben"])?;
         player.until(&format!(
-            "{mouth} > 2 and AudioServer.get_bus_peak_volume_left_db(0, 0) > -40"
+            "{mouth} > 0.25 and AudioServer.get_bus_peak_volume_left_db(0, 0) > -40"
         ))?;
     }
     let mute =
         CodeBlock::find(CUSTOMIZING_PAGE, "_on_mute_toggled")?.script("res://docs/context.gd");
     ben.run(&format!("scripted(world, {mute:?})._on_mute_toggled(true)"))?;
     assert!(ben.get::<bool>(&format!("{OWN}.voice.microphone_muted"))?);
-    ann.until(&format!("{mouth} < 1.01"))?;
+    ann.until(&format!("{mouth} < 0.0025"))?;
     ben.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
     sees(&mut ben, &["ben"])?;
     assert!(ben.get::<bool>(&format!("{OWN}.voice.microphone_muted"))?);
@@ -199,20 +213,22 @@ fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outco
     let mut ann = session.open("ann", "avatars")?;
     let hats = CodeBlock::find(CUSTOMIZING_PAGE, "add_hat")?.code;
     ann.run(&format!(
-        "{AVATARS}.head_model = BoxMesh.new()\n\
-         {AVATARS}.hand_model = load(\"res://things/nothing.tscn\")\n\
+        "{AVATARS}.models.assign([null, load('res://acts/puppet.gd').variant('mixamo')])\n\
          scripted(world, {hats:?})._ready()"
     ))?;
     session.connect(&mut ann)?;
-    let mut ben = session.join("ben", "avatars")?;
+    let mut ben = session.open("ben", "avatars")?;
+    ben.run(&format!("{AVATARS}.model_index = 1"))?;
+    session.connect(&mut ben)?;
     sees(&mut ann, &["ann", "ben"])?;
-    ann.until(&format!(
-        "{OTHER}.head.get_child(-1) is CSGCylinder3D and \
-         {OTHER}.left_hand.has_node(\"Model/Nothing\") and \
-         {OTHER}.head.get_node(\"Model\").get_child(0).mesh is BoxMesh and \
-         {OTHER}.head.get_node(\"Model\").get_child(0).get_active_material(0).albedo_color == \
-         {OTHER}.color"
-    ))?;
+    for (chosen, shown) in [(1, 1), (-1, 0), (1, 1), (i64::MAX, 0)] {
+        ben.run(&format!("{AVATARS}.model_index = {chosen}"))?;
+        ann.until(&format!(
+            "{OTHER}.humanoid.model == {AVATARS}.models[{shown}] and \
+             {OTHER}.head.get_child(-1) is CSGCylinder3D and {OTHER}.color == \
+             {OTHER}.humanoid.skeleton.get_node('Body').get_active_material(0).albedo_color"
+        ))?;
+    }
 
     let is_at = |part: &str, position: &str| {
         format!("{OTHER}.{part}.global_position.distance_to(Vector3({position})) < 0.02")
@@ -241,6 +257,11 @@ fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outco
     )?;
     ann.until(&is_at("head", "-2.5, 1.2, 0"))?;
     ann.until(&is_at("left_hand", "-2.5, 0.7, 0"))?;
+    let wrist = attach(&mut ann, OTHER, "LeftHand")?;
+    ann.until(&format!(
+        "{OTHER}.left_hand.to_local({wrist}.global_position).distance_to(\
+         Vector3(-0.03, 0.065, 0.0375)) < 0.01"
+    ))?;
     session.end([ann, ben])
 }
 

@@ -150,7 +150,7 @@ world.add_child(spectator)",
     ann.until(r#"world.get_node("SyncedAvatar").get_avatar(2) != null"#)?;
     ann.until(&is_at(head, "0.9, 4.8, 0"))?;
     ann.until(&format!(
-        r#"{head}.get_node("Model").scale.is_equal_approx(Vector3.ONE * 3)"#
+        r#"absf({head}.owner.humanoid.skeleton.global_basis.y.length() - 3) < 0.1"#
     ))?;
     session.end([ann, ben])
 }

@@ -40,6 +40,8 @@ const REVIEWED: &[(&str, &str)] = &[
     ("xr_tools/hand.gd", "load(local_path)"),
     // The path is from `hand_resources`, or from a folder of XR Tools.
     ("xr_tools/hand_model.gd", "load(local_path)"),
+    // The path is from an `#include` in a shader of the game.
+    ("safety/dither.gd", "load(local_path)"),
     // The script is a base of the node's own script, or none.
     ("xr_tools/hand_model.gd", "root.set_script(base)"),
     ("xr_tools/hand_model.gd", "node.set_script(null)"),
@@ -52,6 +54,19 @@ const REVIEWED: &[(&str, &str)] = &[
     // The names are literals in the setters of `SyncedAvatar`.
     ("avatar/body.gd", "voice.set(property)"),
     ("avatar/synced_avatar.gd", "voice.set(property)"),
+    // The paths are within one of the game's own models.
+    (
+        "avatar/humanoid/expressions.gd",
+        "player.get_node_or_null(path)",
+    ),
+    (
+        "avatar/humanoid/retargeting.gd",
+        "root.get_node(_skeleton_path)",
+    ),
+    (
+        "avatar/humanoid/retargeting.gd",
+        "mesh.get_node_or_null(mesh.skeleton)",
+    ),
     // The extension supplies the ids of local objects.
     ("debugger/overlay.gd", "instance_from_id(id)"),
     ("debugger/overlay.gd", "instance_from_id(id)"),

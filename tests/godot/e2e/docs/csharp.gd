@@ -10,20 +10,21 @@ using Godot.Collections;
 using Array = Godot.Collections.Array;
 """
 ## Classes that games do not use directly.
-const INTERNAL: Array[String] = ["SyncedDebugSource", "SyncedDriver", "SyncedOpenXrExtension", "SyncedPeerHost", "SyncedSnapZone"]
+const INTERNAL: Array[String] = ["SyncedDebugSource", "SyncedDriver", "SyncedOpenXrExtension", "SyncedPeerHost", "SyncedPoser", "SyncedSnapZone"]
 ## The C# name of each script that games use.
 const SCRIPTS := {
+	"SyncedAvatarHumanoid": "avatar/humanoid/humanoid.gd",
 	"SyncedAvatar": "avatar/synced_avatar.gd", "SyncedAvatarBody": "avatar/body.gd", "SyncedLobby": "lobby/lobby.gd",
 	"SyncedLobby3D": "lobby/lobby_3d.gd", "SyncedPortMapping": "port_mapping/port_mapping.gd",
 }
 ## The other scripts and folders. A C# class cannot extend the base class of tests.
 const INTERNAL_SCRIPTS: Array[String] = [
-	"avatar/rig.gd", "debugger", "editor", "lobby/keyboard.gd", "port_mapping/lease.gd", "testing", "xr_tools",
+	"avatar/humanoid", "avatar/rig.gd", "debugger", "editor", "lobby/keyboard.gd", "port_mapping/lease.gd", "testing", "xr_tools",
 ]
 ## The scripts that need no scene and no factory method.
-const CONSTRUCTED: Array[String] = ["SyncedAvatar"]
+const CONSTRUCTED: Array[String] = ["SyncedAvatar", "SyncedAvatarHumanoid"]
 ## The members whose type is a script without a class name, which Godot reports as its base class.
-const SCRIPT_TYPES := {"get_avatar": "SyncedAvatarBody", "get_avatars": "SyncedAvatarBody", "lobby": "SyncedLobby"}
+const SCRIPT_TYPES := {"get_avatar": "SyncedAvatarBody", "get_avatars": "SyncedAvatarBody", "humanoid": "SyncedAvatarHumanoid", "lobby": "SyncedLobby"}
 ## The types whose C# name differs from Godot's.
 const TYPES := {
 	TYPE_NIL: "Variant", TYPE_BOOL: "bool", TYPE_INT: "long", TYPE_FLOAT: "double", TYPE_STRING: "string",

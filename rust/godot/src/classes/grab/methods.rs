@@ -11,6 +11,13 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedGrab {
+    /// Returns `true` if a hand of this player holds a node.
+    #[func(rename = _is_holding)]
+    fn is_holding(hand: Gd<SyncedNode>) -> bool {
+        let grabs = context::features().grabs;
+        grabs.with(|it| it.is_holding(hand.instance_id()))
+    }
+
     /// Attaches the node to one of this player's hands, at its current offset from the hand. If
     /// another hand is holding it, both hold it, and it follows the new hand. Returns `false` if
     /// the node was not grabbed. If another player owns it, [signal grab_denied] is emitted.

@@ -19,6 +19,12 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedSpawner {
+    /// For `SyncedAvatar`, since a script cannot instantiate an internal class.
+    #[func(rename = _create_poser)]
+    fn create_poser() -> Gd<Node> {
+        crate::classes::poser::SyncedPoser::new_alloc().upcast()
+    }
+
     /// Spawns one of the [member spawnable_scenes] for every player. Returns the instance, which is
     /// added to the tree immediately. Returns `null` while connecting, or if the scene cannot be
     /// spawned. If `owned` is `true`, this player owns the instance; otherwise it is unowned.

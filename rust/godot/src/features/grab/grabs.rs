@@ -65,6 +65,12 @@ impl Grabs {
         hold.map(Hold::hand)
     }
 
+    /// Whether a node follows the hand with this `SyncedNode`.
+    pub(crate) fn is_holding(&self, hand: InstanceId) -> bool {
+        let mut holds = self.holds.iter();
+        holds.any(|hold| hold.hand().instance_id_unchecked() == hand)
+    }
+
     /// The id of the hand that holds the root of `synced`.
     pub(crate) fn hand_holding(&self, synced: &NodeHandle) -> Option<NodeId> {
         let hold = self
