@@ -92,10 +92,18 @@ impl RoomChoice {
     }
 
     /// Opens the choice again if another room would satisfy the request, and returns whether it
-    /// did. A room can fill up or close between the server's choice and the join.
+    /// did. A room can fill up or close between the server's choice and the join, and only the
+    /// room knows whom it has banned.
     pub(crate) fn start_over(&mut self, refusal: &Refusal) -> bool {
         let is_closed = *refusal == Refusal::Room(RoomRefusal::Closed);
         let may_help = match self.request {
+            RoomRequest::QuickMatch { ref mut filter, .. }
+                if let Refusal::Banned { room, .. } = *refusal =>
+            {
+                filter.except.rotate_right(1);
+                filter.except[0] = room;
+                true
+            }
             RoomRequest::QuickMatch { .. } => is_closed || matches!(refusal, Refusal::Full { .. }),
             RoomRequest::JoinOrCreate(_) => is_closed,
             RoomRequest::Default | RoomRequest::Code { .. } | RoomRequest::Create(_) => false,

@@ -144,14 +144,24 @@ pub struct RemotePart {
     pub index: u8,
     /// The player's permissions as a visitor.
     pub rights: Rights,
-    /// The player's identity, if the room is its destination.
-    pub follower: Option<PlayerIdentity>,
+    /// The player's identity, by which the room may have banned it.
+    pub identity: Option<PlayerIdentity>,
+    /// Whether the player is moving to the room.
+    pub is_destination: bool,
     /// The guards and steps.
     #[serde(deserialize_with = "bounded::list")]
     pub operations: Vec<Operation>,
     /// The transferred scenes.
     #[serde(deserialize_with = "bounded::list")]
     pub scenes: Vec<ExportedScene>,
+}
+
+impl RemotePart {
+    /// The player's identity, if the room is its destination.
+    #[must_use]
+    pub fn follower(&self) -> Option<PlayerIdentity> {
+        self.identity.filter(|_| self.is_destination)
+    }
 }
 
 /// A transferred scene with its descendants, as it is in the home.

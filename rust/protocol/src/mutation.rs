@@ -114,21 +114,24 @@ pub enum Mutation {
         nodes: Vec<(NodeId, Location)>,
     },
     /// Mutes or unmutes a player's voice. The server, a host with host rights and a
-    /// [moderator](crate::voice::MODERATOR_ROLE) may do this, but only a hosting game may unmute
-    /// itself.
+    /// [moderator](crate::moderation::MODERATOR_ROLE) may do this, but only a hosting game may
+    /// unmute itself.
     SetMuted {
         /// The player to mute or unmute.
         player: PlayerId,
         /// Whether servers drop the player's voice.
         is_muted: bool,
     },
-    /// Makes the servers remove a player, who may join again. The server and a host with host
-    /// rights may do this. The player's departure is a later entry of the log.
+    /// Makes the servers remove a player. The player's departure is a later entry of the log. A
+    /// transaction has at most one such step.
     Kick {
-        /// The player to remove, who must be neither a hosting game nor a game server.
+        /// The player to remove, whose [rank](crate::moderation::Rank) is below the proposer's.
         player: PlayerId,
         /// What the player is told, which may be empty.
         reason: Reason,
+        /// For how many seconds the room refuses the player. The time is cut to
+        /// [`MAX_BAN_S`](crate::moderation::MAX_BAN_S).
+        ban_s: u32,
     },
     /// Reports the proposing player's level. It must be the transaction's only step.
     SetWhereabouts(Box<Whereabouts>),

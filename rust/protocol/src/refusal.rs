@@ -4,7 +4,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{bounded, id::mix, room::RoomRefusal, short_text::Reason};
+use crate::{
+    bounded,
+    id::mix,
+    room::{RoomCode, RoomRefusal},
+    short_text::Reason,
+};
 
 /// Why a handshake failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +39,7 @@ pub enum Refusal {
     Token(TokenFault),
     /// Too many players are connected from the same IP address.
     NetworkFull,
-    /// The server's operator has kicked or banned the player, or the host has kicked it.
+    /// The server's operator has kicked or banned the player, or another player has kicked it.
     Removed {
         /// The reason that was given, which may be empty.
         reason: Reason,
@@ -43,6 +48,15 @@ pub enum Refusal {
     },
     /// The client cannot enter, create or list rooms.
     Room(RoomRefusal),
+    /// The host or a moderator has banned the player from one room.
+    Banned {
+        /// The reason that was given, which may be empty.
+        reason: Reason,
+        /// The number of minutes until the player may join again.
+        minutes: u32,
+        /// The room, or `None` for the default room.
+        room: Option<RoomCode>,
+    },
 }
 
 /// The reason why a player's signed token was not accepted.
@@ -105,7 +119,10 @@ impl fmt::Display for Refusal {
             Self::NameTooLong => f.write_str("the player name or the game name is too long"),
             Self::Token(fault) => fault.fmt(f),
             Self::Room(refusal) => refusal.fmt(f),
-            Self::Removed { reason, minutes } => {
+            Self::Removed { reason, minutes }
+            | Self::Banned {
+                reason, minutes, ..
+            } => {
                 f.write_str("this player was kicked")?;
                 if *minutes > 0 {
                     write!(f, " (banned for {minutes} more minutes)")?;

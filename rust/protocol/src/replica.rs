@@ -15,6 +15,7 @@ use crate::{
     identity::PlayerIdentity,
     intent::{StoredIntent, TransactionMessage},
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
+    moderation::RoomBan,
     mutation::{Rejection, Transaction},
     refusal::GameId,
     short_text::Role,
@@ -56,6 +57,8 @@ pub enum ReplicaPart {
     Intents(#[serde(deserialize_with = "bounded::list")] Vec<StoredIntent>),
     /// The nodes that were put into a spawned scene by a player who has no right to that scene.
     Uninvited(#[serde(deserialize_with = "bounded::list")] Vec<NodeId>),
+    /// All clients that the room keeps out.
+    Bans(#[serde(deserialize_with = "bounded::list")] Vec<RoomBan>),
 }
 
 /// The per-player state that servers use to deduplicate retries and enforce rate limits. It is not

@@ -6,9 +6,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
+    id::mix,
     limits::{MAX_REGION_BYTES, MAX_ROOM_NAME_BYTES, MAX_ROOM_PROPERTIES, MAX_ROOM_PROPERTY_BYTES},
     network::Resource,
 };
+
+/// Consonants that read as a slur, an obscenity or a symbol of hate, mostly in English. A `V` can
+/// stand for a `U`, and an `X` for any vowel.
+const OFFENSIVE_GROUPS: &str = "BCH BDSM BJ BTCH CCK CHNK CNT CVM CVN CXCK CXN DCK DLD DMN DXCK \
+    FCK FCN FDP FFS FGG FGS FGT FK FML FQ FVC FVK FXC FXG FXK GTF HDP HH HTLR JZM JZZ KKK KMS KNT \
+    KRW KVN KZ LSD MLF NGG NGR NGZ NSDP NTM NXG NZ PHC PHK PNS PQP PRN PTN RPST RTRD SCK SHT SHXT \
+    SLT SLVT SPC SS STF SX TRNN TTS TWT VGN VSF WHR WNK WTF XXX";
 
 /// The invitation to a room: six consonants, such as `KWDMXB`.
 ///
@@ -25,6 +33,19 @@ impl RoomCode {
     pub const LENGTH: usize = 6;
     const BASE: u32 = Self::ALPHABET.len() as u32;
     const COUNT: u32 = Self::BASE.pow(Self::LENGTH as u32);
+
+    /// Derives a code without offensive letter groups from a random number.
+    #[must_use]
+    pub fn generate(mut seed: u64) -> Self {
+        loop {
+            let code = Self((mix(seed) % u64::from(Self::COUNT)) as u32);
+            let text = code.to_string();
+            if !OFFENSIVE_GROUPS.split(' ').any(|it| text.contains(it)) {
+                return code;
+            }
+            seed = seed.wrapping_add(1);
+        }
+    }
 }
 
 /// Reduces any number to a code.
@@ -274,6 +295,8 @@ pub struct RoomFilter {
     pub properties: Vec<RoomProperty>,
     /// Whether full rooms are left out.
     pub has_space: bool,
+    /// Rooms that are left out, because they have banned the player.
+    pub except: [Option<RoomCode>; 3],
 }
 
 impl RoomFilter {
@@ -290,6 +313,7 @@ impl RoomFilter {
     pub fn matches(&self, room: &RoomInfo) -> bool {
         (!self.has_space || room.players < room.players_max)
             && (self.region.is_empty() || self.region == room.region)
+            && !self.except.contains(&Some(room.code))
             && room.name.contains(&self.name)
             && self
                 .properties

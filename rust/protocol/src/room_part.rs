@@ -205,7 +205,7 @@ pub enum RoomFault {
     #[error("{0}")]
     Token(TokenFault),
     /// The player is banned.
-    #[error("the server's operator has banned this player")]
+    #[error("this player is banned")]
     Banned,
     /// The room runs another version of the game.
     #[error("the room runs another version of the game")]

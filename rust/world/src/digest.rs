@@ -12,6 +12,7 @@
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, mix},
     message::{NetworkHash, PlayerEntry},
+    moderation::RoomBan,
     mutation::{Access, Lane, Origin, ParentRef, Policy, Transfer},
     replica::PlayerRecord,
     short_text::Role,
@@ -172,6 +173,19 @@ pub(crate) fn hash_intents(summary: [u64; 8]) -> u64 {
     hasher.0
 }
 
+/// Returns 0 for a room without bans.
+pub(crate) fn hash_bans(bans: &[RoomBan]) -> u64 {
+    bans.iter().fold(0, |earlier, ban| {
+        let (mut hasher, target) = (Hasher::new(Domain::Bans), &ban.target);
+        let rank = ban.by.map_or(0, |rank| rank as u64 + 1);
+        hasher.numbers([earlier, rank, ban.until.0, target.network.0]);
+        hasher.bytes(target.key_hash.as_ref().map_or(&[], |it| &it.0));
+        hasher.bytes(target.identity.as_ref().map_or(&[], |it| &it.0));
+        hasher.bytes(ban.reason.as_str().as_bytes());
+        hasher.0
+    })
+}
+
 /// Separates the hashes of different kinds of items.
 #[derive(Clone, Copy)]
 enum Domain {
@@ -183,6 +197,7 @@ enum Domain {
     Shares = 6,
     Host = 7,
     Intents = 8,
+    Bans = 9,
 }
 
 struct Hasher(u64);

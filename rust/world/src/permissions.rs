@@ -6,10 +6,10 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     intent::Rights,
     message::NetworkHash,
+    moderation::Rank,
     mutation::{Access, Origin, Policy, Rejection, Transfer},
     short_text::Role,
     view::{Sight, Team},
-    voice::is_moderator,
 };
 
 use crate::{despawn::Fate, node::Node, player::Player};
@@ -158,9 +158,13 @@ impl<'a> Proposer<'a> {
         self.acts_as_server && policy.required_roles().all(|role| self.has_role(role))
     }
 
+    pub(crate) fn rank(self) -> Rank {
+        Rank::of(self.hosts, self.acts_as_server, self.roles)
+    }
+
     /// A muted player could otherwise become the host and unmute itself.
     pub(crate) fn may_set_muted(self, player: PlayerId, is_muted: bool) -> bool {
-        let may_mute = self.acts_as_server || is_moderator(self.roles);
+        let may_mute = self.rank() > Rank::Player;
         self.hosts || (may_mute && (is_muted || player != self.player))
     }
 

@@ -4,6 +4,7 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     identity::PlayerIdentity,
     message::{Admission, JoinKeyHash, NetworkHash, PlayerEntry},
+    moderation::ClientMarks,
     short_text::Role,
     view::Team,
     whereabouts::Whereabouts,
@@ -90,6 +91,16 @@ impl Player {
     #[must_use]
     pub const fn hosts(&self) -> bool {
         self.hosts
+    }
+
+    /// What a ban recognizes a present player by. The ban of a network stops only new players.
+    #[must_use]
+    pub const fn marks(&self) -> ClientMarks {
+        ClientMarks {
+            key_hash: Some(self.key_hash),
+            identity: self.identity,
+            network: NetworkHash::UNKNOWN,
+        }
     }
 
     /// The identity, or `None` if the player has neither an account nor a device key.

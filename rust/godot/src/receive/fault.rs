@@ -25,7 +25,7 @@ pub(super) const fn end_code(reason: &EndReason) -> &'static str {
         }
         EndReason::Refused(Refusal::Token(fault)) => token_code(*fault),
         EndReason::Refused(Refusal::Removed { minutes: 0, .. }) => "kicked",
-        EndReason::Refused(Refusal::Removed { .. }) => "banned",
+        EndReason::Refused(Refusal::Removed { .. } | Refusal::Banned { .. }) => "banned",
         EndReason::Closed(reason) => close_code(reason),
         EndReason::Expired => "expired",
         EndReason::OutOfMemory => "out_of_memory",
@@ -76,6 +76,9 @@ pub(super) const fn close_code(reason: &CloseReason) -> &'static str {
 pub(super) fn describe(reason: &EndReason) -> String {
     match reason {
         EndReason::Left => "the player left".to_owned(),
+        EndReason::Refused(it @ (Refusal::Removed { .. } | Refusal::Banned { .. })) => {
+            it.to_string()
+        }
         EndReason::Refused(refusal) => format!("refused: {refusal}"),
         EndReason::Closed(reason) => reason.to_string(),
         EndReason::Unplayable(reason) => format!("cannot play the recording: {reason}"),

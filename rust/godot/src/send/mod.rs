@@ -4,6 +4,7 @@ pub(crate) mod call;
 pub(crate) mod change_detection;
 mod jumps;
 pub(crate) mod message;
+pub(crate) mod moderation;
 pub(crate) mod positions;
 pub(crate) mod propose;
 pub(crate) mod room_parts;

@@ -1,10 +1,9 @@
-//! Checks and proposes changes of visibility, of teams and of who is muted.
+//! Checks and proposes changes of visibility and of teams.
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Mutation,
     view::{Team, VisibilityChange},
-    voice::is_moderator,
 };
 
 use super::{call, propose, written};
@@ -106,28 +105,8 @@ pub(crate) fn set_team(session: &SessionHandle, player_id: i64, team: i64) -> Re
     })
 }
 
-/// Proposes to mute or unmute a player, and returns the proposal's sequence number.
-///
-/// # Errors
-/// Returns a message if the player is unknown, or this player is neither host nor moderator.
-pub(crate) fn set_muted(
-    session: &SessionHandle,
-    player_id: i64,
-    is_muted: bool,
-) -> Result<i64, String> {
-    change_player(session, player_id, |state, player| {
-        let (roster, me) = (&state.roster, state.connection.me());
-        if !roster.acts_as_server(me) && !is_moderator(roster.roles(me)) {
-            return Err(
-                "only the host and players with the role \"moderator\" can mute a player for \
-                 everyone. To stop hearing a player, call mute_voice()",
-            );
-        }
-        Ok(Mutation::SetMuted { player, is_muted })
-    })
-}
-
-fn change_player(
+/// Proposes a step about a player who is in the session.
+pub(super) fn change_player(
     session: &SessionHandle,
     player_id: i64,
     mutation: impl FnOnce(&SessionState, PlayerId) -> Result<Mutation, &'static str>,

@@ -8,14 +8,14 @@ use std::{
     env,
     fs::{self, File, TryLockError},
     io::{self, Read as _, Seek as _, Write as _},
-    path::Path,
+    path::{Path, PathBuf},
     sync::OnceLock,
 };
 
 use godot::prelude::*;
 use ring::hmac;
 use synced_client::config::DeviceKeySource;
-use synced_protocol::message::DeviceKey;
+use synced_protocol::{hexadecimal, message::DeviceKey};
 use synced_transport::{FirstContact, ServerAddress, Trust};
 
 use super::options::Options;
@@ -35,15 +35,8 @@ static SLOT: OnceLock<(u32, File)> = OnceLock::new();
 /// # Errors
 /// Returns a message if the option has the wrong type.
 pub(crate) fn of_profile(options: &Options, folder: &Path) -> Result<Option<DeviceKey>, String> {
-    let name = match options
-        .value("identity")
-        .map_or(Ok(true), |value| value.try_to::<bool>())
-    {
-        Ok(false) => return Ok(None),
-        Ok(true) => env::var(PROFILE_VARIABLE).unwrap_or_default(),
-        Err(_) => options
-            .text("identity", "")
-            .map_err(|_| "option \"identity\" must be a bool or a String")?,
+    let Some(name) = chosen_name(Some(options))? else {
+        return Ok(None);
     };
     let key = load(folder, &name).inspect_err(|error| {
         godot_warn!(
@@ -53,6 +46,28 @@ pub(crate) fn of_profile(options: &Options, folder: &Path) -> Result<Option<Devi
         )
     });
     Ok(key.ok())
+}
+
+/// Returns the file with the blocks of the profile that the options select. It does not depend on
+/// the device's key, and all players without a profile share one.
+pub(crate) fn block_file(options: Option<&Options>, folder: &Path) -> PathBuf {
+    let name = chosen_name(options).ok().flatten();
+    let profile = name.and_then(|name| profile(folder, &name).ok());
+    let hash = derive(b"blocks", &profile.unwrap_or_default());
+    folder.join(format!("blocked_{}.txt", hexadecimal::encode(&hash.0[..8])))
+}
+
+/// Returns the name of the profile, which is empty for this instance's own.
+fn chosen_name(options: Option<&Options>) -> Result<Option<String>, &'static str> {
+    let given = options.and_then(|it| Some((it, it.value("identity")?.try_to::<bool>())));
+    match given {
+        Some((_, Ok(false))) => Ok(None),
+        None | Some((_, Ok(true))) => Ok(Some(env::var(PROFILE_VARIABLE).unwrap_or_default())),
+        Some((options, Err(_))) => options
+            .text("identity", "")
+            .map(Some)
+            .map_err(|_| "option \"identity\" must be a bool or a String"),
+    }
 }
 
 /// Derives the key for one server from that of a profile.
@@ -71,16 +86,20 @@ impl DeviceKeySource for ServerKey {
     }
 }
 
-fn load(folder: &Path, name: &str) -> io::Result<DeviceKey> {
+fn profile(folder: &Path, name: &str) -> io::Result<String> {
     fs::create_dir_all(folder)?;
-    let profile = match (name, SLOT.get()) {
+    Ok(match (name, SLOT.get()) {
         ("", Some((slot, _))) => format!("slot {slot}"),
         ("", None) => {
             let slot = take_slot(folder)?;
             format!("slot {}", SLOT.get_or_init(|| slot).0)
         }
         (name, _) => format!("name {name}"),
-    };
+    })
+}
+
+fn load(folder: &Path, name: &str) -> io::Result<DeviceKey> {
+    let profile = profile(folder, name)?;
     Ok(derive(
         &read_or_create(&folder.join("device_key"))?,
         &profile,

@@ -217,6 +217,7 @@ fn embedded_server(
         .transpose()?;
     let is_loaded = saved.is_some();
     let despawned = saved.iter().flat_map(World::despawned).collect();
+    let bans = saved.iter().flat_map(World::bans).copied().collect();
     let host_token = ResumeToken(random()?);
     let mut config = server_config(&session.game, &options);
     config.host_token = Some(host_token);
@@ -240,6 +241,7 @@ fn embedded_server(
             game,
             is_loaded,
             despawned,
+            bans,
         },
     ))
 }

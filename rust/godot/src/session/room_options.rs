@@ -63,6 +63,7 @@ pub(crate) fn filter(given: &VarDictionary) -> Result<RoomFilter, String> {
             region: options.text("region", "")?,
             properties: properties(&options)?,
             has_space: options.boolean("has_space")?,
+            ..RoomFilter::default()
         };
         filter.check().map_err(|fault| fault.to_string())?;
         Ok(filter)

@@ -1,12 +1,6 @@
 //! Saves the world of a hosting game to a file, and loads it again.
 
-use std::{
-    fs::{self, File},
-    io::{self, Write as _},
-    path::{Path, PathBuf},
-    sync::mpsc,
-    thread,
-};
+use std::{path::PathBuf, sync::mpsc, thread};
 
 use godot::{
     classes::{FileAccess, ProjectSettings},
@@ -21,10 +15,11 @@ use synced_protocol::{
     mutation::Mutation,
 };
 use synced_server_core::{BackupFile, without_players, write_snapshot};
+use synced_transport::clock;
 use synced_world::World;
 
 use crate::{
-    engine::variant,
+    engine::{file, variant},
     send::written,
     state::{SessionHandle, SyncedProperty},
 };
@@ -55,14 +50,14 @@ pub(crate) fn load(path: &str, game: &str) -> Result<World, String> {
 
 /// Starts a thread that saves the world with all changes that this player has made so far.
 pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, String)> {
-    let game = session.with(|state| {
+    let hosted = session.with(|state| {
         let world = state.connection.hosted_world()?;
         state
             .connection
             .is_joined_explicitly()
-            .then(|| world.game.clone())
+            .then(|| (world.game.clone(), world.bans.clone()))
     });
-    let game = game.ok_or_else(|| {
+    let (game, bans) = hosted.ok_or_else(|| {
         let message = "this game does not host a session. Call host() or play_offline(), and \
             wait for session_joined. A dedicated server saves its world with --world-dir";
         (Error::ERR_UNAVAILABLE, message.to_owned())
@@ -88,11 +83,14 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
             for step in live_values {
                 apply_if_valid(&mut world, step);
             }
+            for ban in bans {
+                world.add_ban(clock::unix_now(), ban);
+            }
             // A dedicated server that restores the file must not wait for this host to return.
             let saved = write_snapshot(world).and_then(|parts| without_players(&parts));
             let saved = saved.and_then(|world| BackupFile::of(game, world));
             let text = saved.map_err(|fault| fault.to_string())?.to_json();
-            replace_file(&file, &text).map_err(|fault| fault.to_string())
+            file::replace(&file, &text).map_err(|fault| fault.to_string())
         });
     let thread = thread.map_err(|fault| {
         (
@@ -159,17 +157,4 @@ fn apply_if_valid(world: &mut World, step: Mutation) {
         change,
     };
     let _ = world.apply(world.log_index().next(), &entry, &mut Vec::new());
-}
-
-/// Replaces a file so that a crash or a power loss leaves either the old or the new content.
-fn replace_file(path: &Path, text: &str) -> io::Result<()> {
-    let mut draft = path.as_os_str().to_owned();
-    draft.push(".draft");
-    let written = File::create(&draft).and_then(|mut file| {
-        file.write_all(text.as_bytes())?;
-        file.sync_all()
-    });
-    written
-        .and_then(|()| fs::rename(&draft, path))
-        .inspect_err(|_| _ = fs::remove_file(&draft))
 }

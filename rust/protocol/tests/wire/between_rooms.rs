@@ -102,7 +102,8 @@ fn remote_part() -> RemotePart {
         game: GameId(12),
         index: 1,
         rights: rights(),
-        follower: Some(PlayerIdentity([0x1d; 16])),
+        identity: Some(PlayerIdentity([0x1d; 16])),
+        is_destination: true,
         operations: vec![operation(Action::Despawn)],
         scenes: vec![ExportedScene {
             parent: "p".to_owned(),
@@ -113,7 +114,8 @@ fn remote_part() -> RemotePart {
 }
 
 fn remote_part_bytes() -> String {
-    let lists = "01  01 61  05        # operations
+    let lists = "01                   # is destination
+                 01  01 61  05        # operations
                  01  01 70  01 73  01 # scenes: parent, spawner scene, nodes\n";
     [
         "09 0c 01 # room, game, index\n",

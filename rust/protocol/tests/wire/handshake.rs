@@ -223,6 +223,12 @@ fn each_refusal_matches_golden_bytes() {
     }
     assert_no_tag::<ServerMessage>("01 04 06");
     assert_frame(&refused(Refusal::NetworkFull), "01 05");
+    let banned = Refusal::Banned {
+        reason: Default::default(),
+        minutes: 2,
+        room: Some(5.into()),
+    };
+    assert_frame(&refused(banned), "01 08 00 02 01 05");
     let removed = Refusal::Removed {
         reason: Reason::new("bye"),
         minutes: 30,

@@ -11,6 +11,7 @@ use synced_protocol::{
         AccountHash, Admission, Change, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash,
         SnapshotPart,
     },
+    moderation::{ClientMarks, Rank, RoomBan},
     replica::{
         self, AgreementMessage, ExchangeStep, LiveSnapshot, PlayerRecord, ReplicaError,
         ReplicaPart, WantedState,
@@ -159,6 +160,19 @@ fn each_replica_part_matches_golden_bytes() {
     let creators = vec![(NodeId(5), NetworkHash(8))];
     assert_replica(&ReplicaPart::Creators { creators }, "03  03  01  05 08");
     assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "03  05  01  05");
+    let ban = RoomBan {
+        target: ClientMarks {
+            network: NetworkHash(8),
+            ..ClientMarks::default()
+        },
+        by: Some(Rank::Moderator),
+        until: Micros(9),
+        reason: Default::default(),
+    };
+    assert_replica(
+        &ReplicaPart::Bans(vec![ban]),
+        "03  06  01  00 00 08  01 02  09 00",
+    );
 }
 
 #[test]

@@ -41,6 +41,7 @@ const FILTER: &str = "
     02 6575     # region
     01  01 6b  00 01  # properties
     01          # has space
+    01 05 00 00 # rooms to leave out
 ";
 
 fn code() -> RoomCode {
@@ -86,6 +87,7 @@ fn filter() -> RoomFilter {
         region: "eu".to_owned(),
         properties: vec![property(RoomValue::Bool(true))],
         has_space: true,
+        except: [Some(5.into()), None, None],
     }
 }
 
@@ -235,4 +237,15 @@ fn the_longest_list_fits_in_a_frame() {
         control::decode_first(&frame),
         Ok(control::FirstFrame::SameVersion(list))
     );
+}
+
+#[test]
+fn generated_codes_avoid_offensive_letter_groups() {
+    let codes: std::collections::BTreeSet<_> = (0..50_000)
+        .map(|seed| RoomCode::generate(seed << 32).to_string())
+        .collect();
+    assert!(codes.len() > 49_900);
+    for group in ["FCK", "KKK", "NGR", "CNT", "FGT", "SS", "XXX"] {
+        assert_eq!(codes.iter().find(|code| code.contains(group)), None);
+    }
 }

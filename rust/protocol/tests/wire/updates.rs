@@ -266,8 +266,9 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
             Mutation::Kick {
                 player: PLAYER,
                 reason: synced_protocol::short_text::Reason::new("a"),
+                ban_s: 60,
             },
-            "0e 07 01 61",
+            "0e 07 01 61 3c",
         ),
         (
             Mutation::Locate {

@@ -104,8 +104,8 @@ impl PlayerPort {
 
     /// Returns the code for the room that a request creates. Only servers can predict it.
     pub(crate) fn room_code(&self, request: JoinKeyHash) -> RoomCode {
-        let [b0, b1, b2, b3, ..] = self.secret.hash("code", &request.0);
-        u32::from_le_bytes([b0, b1, b2, b3]).into()
+        let hash = self.secret.hash("code", &request.0);
+        RoomCode::generate(u64::from_le_bytes(std::array::from_fn(|index| hash[index])))
     }
 
     /// Returns the room of a connection, or `None` if it is in the lobby or closed.

@@ -26,6 +26,7 @@ fn only_the_host_can_kick_and_the_player_is_told_why() {
         let [kick_host, kick_guest] = [host, guest].map(|it| Mutation::Kick {
             player: net.client(it).id(),
             reason,
+            ban_s: 0,
         });
         let refused = Some(Rejection::ServerOnly(NodeId::ROOT));
         assert_eq!(try_to(&mut net, guest, kick_host), refused);

@@ -15,6 +15,7 @@ use synced_protocol::{
     mutation::Mutation,
     time::Micros,
     view::{Observers, VisibilityChange},
+    voice::VoiceSettings,
 };
 
 use crate::net::{Net, client_config, server};
@@ -376,6 +377,49 @@ fn hidden_trackers_are_not_sent_and_arrive_when_shown_even_if_they_have_paused()
 
     show(&mut scene, true);
     scene.net.run(Micros::from_millis(100));
+    scene.show();
+    for mover in &scene.movers {
+        assert!(mover.trajectory.newest().unwrap().position.distance(last) < 0.002);
+    }
+}
+
+#[test]
+fn blocked_trackers_are_sent_by_no_server_and_arrive_when_unblocked_even_if_they_have_paused() {
+    let mut scene = Scene::new(3, 2_000_000, &[0.6, 3.0]);
+    let block = |scene: &mut Scene, count| {
+        let movers = scene.movers.iter().take(count);
+        let settings = Box::new(VoiceSettings {
+            blocked: movers.map(|it| scene.net.client(it.player).id()).collect(),
+            ..VoiceSettings::default()
+        });
+        crate::views::command(
+            &mut scene.net,
+            scene.viewer,
+            SessionCommand::SetVoice(settings),
+        );
+    };
+    let count = |scene: &Scene| {
+        let received = scene.net.received(scene.viewer);
+        received.relayed + received.bundles
+    };
+    block(&mut scene, 1);
+    scene.net.run(Micros::from_millis(100));
+    let (seen, _) = scene.play(2_000, 0.0);
+    assert!(seen[0].samples == 0 && seen[1].samples > 0, "{seen:#?}");
+    block(&mut scene, 2);
+    for next in [2, 3, 1] {
+        scene.play(200, 0.0);
+        let before = count(&scene);
+        scene.play(500, 0.0);
+        assert_eq!(count(&scene), before);
+        scene.net.move_to(scene.viewer, server(next));
+    }
+
+    scene.play(700, 0.0);
+    let last = hand_at(scene.net.now()).position;
+    scene.net.run(Micros::from_secs(3));
+    block(&mut scene, 0);
+    scene.net.run(Micros::from_millis(300));
     scene.show();
     for mover in &scene.movers {
         assert!(mover.trajectory.newest().unwrap().position.distance(last) < 0.002);

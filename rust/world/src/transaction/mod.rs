@@ -31,6 +31,7 @@ use crate::{
 pub(crate) struct TransactionExecutor<'a> {
     tree: &'a mut Tree,
     players: &'a BTreeMap<PlayerId, Player>,
+    host: PlayerId,
     proposer: Proposer<'a>,
     /// The counter of the last node that the proposer spawned.
     spawn_counter: u32,
@@ -44,6 +45,7 @@ impl<'a> TransactionExecutor<'a> {
     pub(crate) const fn new(
         tree: &'a mut Tree,
         players: &'a BTreeMap<PlayerId, Player>,
+        host: PlayerId,
         proposer: Proposer<'a>,
         spawn_counter: u32,
         version: LogIndex,
@@ -52,6 +54,7 @@ impl<'a> TransactionExecutor<'a> {
         Self {
             tree,
             players,
+            host,
             proposer,
             spawn_counter,
             version,
@@ -81,6 +84,11 @@ impl<'a> TransactionExecutor<'a> {
         // Each of many short reports would publish the last one, which may be long.
         let is_report = |step: &Mutation| matches!(step, Mutation::SetWhereabouts(_));
         if steps.len() > 1 && steps.iter().any(is_report) {
+            return Err(Rejection::TooLarge(Limit::Steps));
+        }
+        // Each kick rewrites the list of bans, which the price of a step does not cover.
+        let is_kick = |step: &&Mutation| matches!(step, Mutation::Kick { .. });
+        if steps.iter().filter(is_kick).count() > 1 {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
         for (index, guard) in (0..).zip(guards) {
@@ -176,7 +184,7 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::SetVisibility { node, change } => self.set_visibility(*node, *change),
             Mutation::SetTeam { player, team } => self.check_team(*player, *team),
             Mutation::SetMuted { player, .. } => self.check_muted(*player),
-            Mutation::Kick { player, .. } => self.check_kicked(*player),
+            Mutation::Kick { player, .. } => self.check_player(*player),
             Mutation::SetWhereabouts(_) => self.check_whereabouts(),
             Mutation::Locate { nodes } => self.locate(nodes),
             // No player is authorized for these steps.
@@ -374,14 +382,6 @@ impl<'a> TransactionExecutor<'a> {
         self.check_player(player)?;
         self.effects.push(Effect::WhereaboutsChanged { player });
         Ok(())
-    }
-
-    /// The servers remove the player. A room cannot go on without one who hosts.
-    fn check_kicked(&self, player: PlayerId) -> Result<(), Rejection> {
-        match self.players.get(&player) {
-            Some(known) if known.hosts() => Err(Rejection::ServerOnly(NodeId::ROOT)),
-            _ => self.check_player(player),
-        }
     }
 
     /// An intent cannot name a player, who could leave before the outcome.

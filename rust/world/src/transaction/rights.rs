@@ -56,8 +56,13 @@ impl TransactionExecutor<'_> {
                 proposer.may_despawn(self.get(node)?)
             }),
             Mutation::SetWhereabouts(_) => Ok(()),
-            Mutation::SetTeam { .. } | Mutation::Kick { .. } => {
-                proposer.may_use(Access::Server, NodeId::ROOT)
+            Mutation::SetTeam { .. } => proposer.may_use(Access::Server, NodeId::ROOT),
+            Mutation::Kick { player, .. } => {
+                match Proposer::find(self.players, self.host, player) {
+                    Some(target) if proposer.rank() > target.rank() => Ok(()),
+                    Some(_) => Err(Rejection::ServerOnly(NodeId::ROOT)),
+                    None => Err(Rejection::PlayerMissing(player)),
+                }
             }
             Mutation::SetMuted { player, is_muted } if proposer.may_set_muted(player, is_muted) => {
                 Ok(())

@@ -278,6 +278,7 @@ impl World {
         let result = TransactionExecutor::new(
             &mut self.tree,
             &self.players,
+            self.host,
             proposer,
             0,
             self.log_index,
@@ -423,6 +424,7 @@ impl World {
         let result = TransactionExecutor::new(
             &mut self.tree,
             &self.players,
+            self.host,
             proposer,
             counter,
             self.log_index,

@@ -1,5 +1,6 @@
 //! The replicated state and how log entries change it.
 
+mod bans;
 mod between_rooms;
 mod host_role;
 mod patch;
@@ -9,12 +10,13 @@ mod returning;
 mod snapshot_reader;
 mod view;
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc};
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_PLAYERS, MAX_ROLES},
     message::{Admission, Change, FinalValue, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
+    moderation::RoomBan,
     mutation::{
         Access, Lane, Limit, Mutation, OnOwnerLeft, Origin, Policy, Rejection, Transaction,
     },
@@ -55,6 +57,7 @@ pub struct World {
     shared_touched: TouchBucket,
     players_digest: u64,
     intents: Intents,
+    bans: Arc<[RoomBan]>,
 }
 
 impl World {
@@ -560,6 +563,7 @@ impl World {
         let executor = TransactionExecutor::new(
             &mut self.tree,
             &self.players,
+            self.host,
             proposer,
             spawn_counter,
             self.log_index,
@@ -580,6 +584,11 @@ impl World {
                 Mutation::SetTeam { player, team } => {
                     self.change_player(player, |known| known.team = team)
                 }
+                Mutation::Kick {
+                    player,
+                    reason,
+                    ban_s,
+                } => self.record_kick(now, author, player, reason, ban_s),
                 Mutation::SetMuted { player, is_muted } => {
                     self.change_player(player, |known| known.is_muted = is_muted)
                 }

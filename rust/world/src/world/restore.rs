@@ -128,7 +128,7 @@ impl World {
 
     /// Returns the nodes of this world as the continuation of `previous`, another room's world or
     /// an earlier state. The players leave, and every value gets the version of `previous`'s last
-    /// entry.
+    /// entry. The bans of both worlds apply.
     ///
     /// # Errors
     /// Returns a [`SnapshotError`] if the world exceeds a limit.
@@ -142,7 +142,7 @@ impl World {
             previous.log_index,
         );
         let creators = self.creators(NodeId::ROOT, usize::MAX);
-        let uninvited = self.uninvited();
+        let (uninvited, bans) = (self.uninvited(), std::mem::take(&mut self.bans));
         let mut reader = SnapshotReader::default();
         for mut part in SnapshotWriter::new(self, HlcTimestamp::default(), MAX_FRAME_BYTES / 2) {
             part.log_index = log_index;
@@ -158,6 +158,10 @@ impl World {
         world.restore_uninvited(&uninvited);
         world.last_player = last_player;
         world.intents = previous.intents.clone();
+        world.bans = bans;
+        for ban in previous.bans() {
+            world.add_ban(Micros::ZERO, *ban);
+        }
         Ok(world)
     }
 
@@ -186,6 +190,7 @@ impl World {
         let digest = self.digest().wrapping_add(records);
         digest
             .wrapping_add(shares)
+            .wrapping_add(digest::hash_bans(&self.bans))
             .wrapping_add(digest::hash_intents(self.intents.summary()))
     }
 }

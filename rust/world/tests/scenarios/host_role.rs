@@ -5,10 +5,11 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
     message::{Change, JoinKeyHash, NetworkHash, PlayerEntry},
+    moderation::{ClientMarks, MAX_BAN_S, MAX_ROOM_BANS, MODERATOR_ROLE, Rank, RoomBan},
     mutation::{Access, Mutation, Policy, Rejection, Transfer},
-    short_text::Role,
+    short_text::{Reason, Role},
+    time::Micros,
     value::Value,
-    voice::MODERATOR_ROLE,
 };
 use synced_world::{
     ApplyOutcome::{Applied, Duplicate},
@@ -155,4 +156,61 @@ fn the_host_and_moderators_can_mute_anyone_but_cannot_unmute_themselves() {
             "{proposer} sets {player}"
         );
     }
+}
+
+#[test]
+fn only_a_higher_rank_can_kick_and_for_a_limited_time() {
+    let mut session = with_host_rights();
+    let [first, second] = [8, 9].map(PlayerId);
+    for moderator in [first, second] {
+        session
+            .join_as(moderator, vec![Role::new(MODERATOR_ROLE)])
+            .unwrap();
+    }
+    let allowed = [(A, B), (first, A), (first, B)];
+    for proposer in [A, B, first] {
+        for player in [A, B, first, second] {
+            let (reason, ban_s) = (Reason::default(), u32::MAX);
+            let result = session.propose(
+                proposer,
+                Mutation::Kick {
+                    player,
+                    reason,
+                    ban_s,
+                },
+            );
+            assert_eq!(result.is_ok(), allowed.contains(&(proposer, player)));
+        }
+    }
+    let marks = session.world.player(B).unwrap().marks();
+    let restored = World::new().continuing(&session.world).unwrap();
+    let is_banned = |at: u32| {
+        restored
+            .ban_of(Micros::from_secs(at.into()), &marks)
+            .is_some()
+    };
+    assert!(is_banned(MAX_BAN_S - 1) && !is_banned(MAX_BAN_S + 60));
+}
+
+#[test]
+fn a_host_can_neither_shorten_nor_displace_a_moderators_ban() {
+    let ban = |network, rank, until| RoomBan {
+        target: ClientMarks {
+            network: NetworkHash(network),
+            ..ClientMarks::default()
+        },
+        by: Some(rank),
+        until: Micros(until),
+        reason: Reason::default(),
+    };
+    let (mut world, kept) = (World::new(), ban(1, Rank::Moderator, 5));
+    let shorter = [kept, ban(1, Rank::Moderator, 2), ban(1, Rank::Host, 2)];
+    for ban in shorter
+        .into_iter()
+        .chain((2..600).map(|it| ban(it, Rank::Host, 9)))
+    {
+        world.add_ban(Micros::ZERO, ban);
+    }
+    assert_eq!(world.bans().len(), MAX_ROOM_BANS);
+    assert_eq!(world.ban_of(Micros(1), &kept.target), Some(&kept));
 }

@@ -396,7 +396,7 @@ const RELEASED: &str =
     "journal.of_grab(grab(\"Cup\"), \"released\")[-1].map(func(it): return as_numbers([it])[0])";
 
 /// Spawns a player's hand, which moves in a circle.
-fn spawn_hand(player: &mut Player) -> Outcome {
+pub(crate) fn spawn_hand(player: &mut Player) -> Outcome {
     player.run(
         "Circle.write_trace(\"user://circle.trace\"); \
          spawner().spawn(\"res://things/circling_hand.tscn\", {label = \"hand of %d\" % me})",

@@ -178,3 +178,24 @@ pub(crate) fn signed(folder: &Path, command: &str) -> Outcome<String> {
         .trim_end()
         .to_owned())
 }
+
+#[test]
+fn a_moderator_bans_the_host_of_a_room_who_cannot_kick_back() -> Outcome {
+    let server = GuardedServer::start("moderator")?;
+    let sign = command("synced token")?.replace("anna", "ben");
+    let token = signed(&server.folder, &sign.replace("admin", "moderator"))?;
+    let [mut ann, mut ben] = server.players()?;
+    let [anns, bens] = [&server.token, &token]
+        .map(|it| format!("{{server_url = {:?}, token = {it:?}}}", server.url));
+    let code: String = ann.get(&format!("await SyncedSession.create_room({anns})"))?;
+    ben.run(&format!("await SyncedSession.join_room({code:?}, {bens})"))?;
+    ann.until("SyncedSession.is_host() and SyncedSession.get_players().size() == 2")?;
+    assert!(!ann.get::<bool>("SyncedSession.can_kick_player(2)")?);
+    ben.run("SyncedSession.kick_player(1, \"Be kind.\", 600)")?;
+    crate::moderation::is_told(&mut ann, "banned")?;
+    ann.run(&format!("SyncedSession.join_room({code:?}, {anns})"))?;
+    crate::moderation::is_told(&mut ann, "banned")?;
+    ann.run(&format!("SyncedSession.create_room({anns})"))?;
+    ann.until("SyncedSession.is_joined()")?;
+    server.end([ann, ben])
+}

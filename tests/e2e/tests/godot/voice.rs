@@ -29,14 +29,18 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ben.until(HEARS_ANN)?;
     ben.until("world.heard.slice(0, 2) == [true, false]")?;
 
-    ben.run("SyncedSession.mute_voice(1)")?;
-    assert!(ben.get::<bool>("SyncedSession.is_voice_muted(1)")?);
+    ben.run("SyncedSession.set_player_volume(1, 0.001)")?;
+    ben.until("world.voice(1).is_speaking() and not world.is_audible()")?;
+    ben.run(
+        "await seconds(1)\nfor i in 20:\n\tawait seconds(0.05)\n\tassert(not world.is_audible())",
+    )?;
+    ben.run("SyncedSession.set_player_volume(1, 0.0)")?;
     hears_nothing(&mut ben, &mut ann)?;
     ben.run(
         "player.process_mode = Node.PROCESS_MODE_ALWAYS; world.process_mode = \
          Node.PROCESS_MODE_PAUSABLE",
     )?;
-    ben.run("SyncedSession.mute_voice(1, false); player.get_tree().paused = true")?;
+    ben.run("SyncedSession.set_player_volume(1, 1.0); player.get_tree().paused = true")?;
     ben.until(HEARS_ANN)?;
 
     ben.run("look_from(5000.0)")?;
@@ -51,11 +55,15 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
         "{HEARS_ANN} and world.voice(1).get_child(0).playing"
     ))?;
 
-    // The ids of the next session belong to other players.
-    ben.run("look_from(0.0); SyncedSession.block_voice(1); await world.leave()")?;
+    // The ids of the next session belong to other players, but identities stay.
+    ben.run("SyncedSession.set_player_volume(1, 0.0)")?;
+    ben.run("look_from(0.0); SyncedSession.set_player_blocked(1); await world.leave()")?;
     ben.until("SyncedSession.get_state() == SyncedSession.STATE_OFFLINE")?;
     session.connect(&mut ben)?;
-    assert!(!ben.get::<bool>("SyncedSession.is_voice_blocked(1)")?);
+    assert!(ben.get::<bool>("SyncedSession.get_player_volume(1) == 1.0")?);
+    ben.until("world.voice(1) != null")?;
+    hears_nothing(&mut ben, &mut ann)?;
+    ben.run("SyncedSession.set_player_blocked(1, false)")?;
     // The newer voice takes over, and has the default scope.
     ben.run("SyncedSession.voice_channels = 0")?;
     ann.run("world.add_voice().echo_cancellation = true")?;

@@ -7,6 +7,7 @@ const SESSION: Array[StringName] = [
 	&"player_joined", &"player_left", &"mutation_confirmed", &"mutation_rejected", &"capture_started", &"capture_lost",
 	&"changes_skipped", &"host_changed", &"player_returned", &"transaction_decided", &"player_team_changed",
 	&"player_muted_changed", &"replay_seeked", &"replay_finished", &"replay_cut", &"level_failed",
+	&"player_blocked_changed",
 ]
 const NODE: Array[StringName] = [
 	&"ownership_changed", &"ownership_denied", &"property_confirmed", &"write_rejected", &"despawned",

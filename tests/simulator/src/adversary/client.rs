@@ -1,11 +1,16 @@
 //! A session that proposes whatever it is given, and records what it receives.
 
 use bytes::Bytes;
-use synced_client::{Session, command::SessionCommand, event::SessionEvent};
+use synced_client::{
+    Session,
+    command::SessionCommand,
+    event::{EndReason, SessionEvent},
+};
 use synced_protocol::{
     id::{ClientSeq, NodeId},
     intent::Outcome,
     link::{Event, Logic, Output},
+    message::Refusal,
     mutation::{Mutation, Transaction},
     time::Micros,
 };
@@ -86,6 +91,9 @@ impl Logic for Client {
                     Outcome::Committed { .. } => "transferred",
                     Outcome::Aborted(abort) => abort.reason.code(),
                 }),
+                SessionEvent::Ended(EndReason::Refused(
+                    Refusal::Removed { .. } | Refusal::Banned { .. },
+                )) => self.answers.push("kicked"),
                 _ => {}
             }
         }

@@ -6,6 +6,7 @@ use synced_protocol::{
     control::PROTOCOL_VERSION,
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
     message::{AccountHash, Game},
+    moderation::MODERATOR_ROLE,
     mutation::{Access, Lane, Origin, ParentRef, Policy, Spawn},
     room::RoomCode,
     short_text::Role,
@@ -222,7 +223,10 @@ impl TokenVerifier for RoleTokens {
         TokenVerdict::Valid(Box::new(Grant {
             subject: String::new(),
             name: None,
-            roles: vec![Role::new(token)],
+            roles: match token {
+                DEALER => vec![Role::new(DEALER), Role::new(MODERATOR_ROLE)],
+                _ => vec![Role::new(token)],
+            },
             rooms: None,
             may_create_rooms: true,
             admission: None,

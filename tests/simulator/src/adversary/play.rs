@@ -229,6 +229,7 @@ impl<'a> Play<'a> {
                     return client.command(now, command);
                 }
                 (_, 25..30) => requests.filling(),
+                (_, 30..35) => vec![requests.kick().into()],
                 _ => vec![requests.arbitrary()],
             };
             proposals.into_iter().for_each(|it| client.propose(now, it));

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synced_protocol::{
     id::{LogIndex, PlayerId},
+    identity::PlayerIdentity,
     intent::{Record, RoomRole},
     message::{Change, LogEntry},
     mutation::{Access, Mutation, Origin},
@@ -15,7 +16,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_server_core::{Statement, config::NETWORK_WORK};
-use synced_world::{Effect, Node, Property, World};
+use synced_world::{Effect, Node, Player, Property, World};
 
 use super::game::{ADVERSARY, COINS, DEALER, FIRST_COINS, Kind, SERIAL, declaration, rules_of};
 use crate::checker::{Invariant, Violation, ensure};
@@ -37,6 +38,8 @@ pub(super) struct Referee {
     items: BTreeSet<i64>,
     /// The same for the number of coins.
     coins: i128,
+    /// The id that each banned player had, and the end of its ban.
+    bans: BTreeMap<(RoomCode, Option<PlayerIdentity>), (PlayerId, Micros)>,
     period: Period,
 }
 
@@ -108,6 +111,40 @@ impl Referee {
                     self.coins += number(new, COINS).map_or(0, |_| FIRST_COINS.into());
                 }
                 _ => {}
+            }
+        }
+        applied.map_or(Ok(()), |_| self.check_kicks(room, actor, &before, entry))
+    }
+
+    /// Checks that only the host kicks, that dealers are safe as moderators, and that bans hold.
+    fn check_kicks(
+        &mut self,
+        room: RoomCode,
+        actor: Actor,
+        world: &World,
+        entry: &LogEntry,
+    ) -> Result<(), Violation> {
+        let Change::Transaction { transaction, .. } = &entry.change else {
+            return Ok(());
+        };
+        let key = |player| (room, world.player(player).and_then(Player::identity));
+        let (now, ban) = (entry.hlc.physical(), self.bans.get(&key(actor.player)));
+        ensure!(
+            ban.is_none_or(|&(id, until)| id == actor.player || until <= now),
+            Authorization,
+            "{actor:?} has come back during a ban"
+        );
+        for step in &transaction.steps {
+            if let Mutation::Kick { player, ban_s, .. } = *step {
+                let roles = world.player(player).map_or(&[][..], Player::roles);
+                let is_dealer = roles.iter().any(|role| role.as_str() == DEALER);
+                ensure!(
+                    actor.has_host_rights && !is_dealer && player != actor.player,
+                    Authorization,
+                    "{actor:?} has kicked {player}"
+                );
+                let until = now + Micros::from_secs(ban_s.into());
+                self.bans.insert(key(player), (player, until));
             }
         }
         Ok(())

@@ -13,6 +13,7 @@ use synced_protocol::{
     },
     room::RoomCode,
     room_part::{Action, Comparison, Operation, PartPath, RoomPart, SceneTransfer},
+    short_text::Reason,
     time::Micros,
     value::Value,
     view::{Location, Team, Visibility, VisibilityChange},
@@ -103,6 +104,15 @@ impl<'a> Requests<'a> {
                     }),
                 )
             }
+        }
+    }
+
+    /// Returns a kick of any player. A long ban would leave no honest player to attack.
+    pub(super) fn kick(&mut self) -> Mutation {
+        Mutation::Kick {
+            player: self.player(),
+            reason: Reason::default(),
+            ban_s: self.random.chance(0.3).into(),
         }
     }
 
@@ -243,7 +253,7 @@ impl<'a> Requests<'a> {
                     change: self.random.pick(&changes),
                 }
             }
-            16 => match self.random.below(5) {
+            16 => match self.random.below(6) {
                 0 => Mutation::EndScene { nodes: vec![node] },
                 1 => Mutation::Reshape(Reshape {
                     node,
@@ -258,6 +268,7 @@ impl<'a> Requests<'a> {
                     player: self.player(),
                     is_muted: true,
                 },
+                4 => self.kick(),
                 _ => Mutation::Locate {
                     nodes: vec![(node, Location::With(self.node()))],
                 },

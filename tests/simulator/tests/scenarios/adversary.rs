@@ -29,6 +29,7 @@ fn the_adversary_reaches_every_check_and_gains_nothing() {
             "no {answer} in {seen:?}"
         );
     }
+    assert!(seen.contains("honest requests: kicked"), "{seen:?}");
     assert!(seen.contains("floods into debt"), "{seen:?}");
     assert!(seen.contains("honest requests: transferred"), "{seen:?}");
 }

@@ -37,8 +37,8 @@ impl SyncedSession {
     /// The codes are `host_left`, `server_stopping`, `timed_out`, `unreachable`, `untrusted`,
     /// `other_version` (of the game or the addon), `full`, `name_too_long`, `expired` (this player
     /// was disconnected for too long), `superseded` (by another connection of this player),
-    /// `kicked` (by an operator or host, or for sending too much or reading too slowly), `banned`
-    /// (temporarily, by the operator), `out_of_memory` and `failed`. A server that requires signed
+    /// `kicked` (by an operator, by [method kick_player], or for sending too much or reading too
+    /// slowly), `banned` (for a time), `out_of_memory` and `failed`. A server that requires signed
     /// tokens can also refuse a player with `token_missing`, `token_expired`, `token_too_early`,
     /// `token_other_session`, `token_unknown_key` or `token_invalid`.
     ///

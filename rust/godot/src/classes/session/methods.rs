@@ -123,6 +123,7 @@ impl SyncedSession {
         Self::begin(this, "host", |session, streams| {
             let options = Options::new(&options, &HOST_OPTIONS)?;
             let config = session.config(&options, streams)?;
+            session.open_blocks(Some(&options));
             network::host(
                 host_options(&options, &session.state.borrow())?,
                 &identity_dir(),
@@ -171,6 +172,7 @@ impl SyncedSession {
         Self::begin(this, "quick_start", |session, streams| {
             let options = Options::new(&options, &HOST_OPTIONS)?;
             let config = session.config(&options, streams)?;
+            session.open_blocks(Some(&options));
             network::host_or_join(
                 host_options(&options, &session.state.borrow())?,
                 &identity_dir(),
@@ -268,6 +270,7 @@ impl SyncedSession {
         connection.finish();
         room_requests.finish();
         features.lan.with(std::mem::take).finish();
+        features.blocks.with(std::mem::take);
         room_cache::finish();
     }
 }

@@ -151,6 +151,7 @@ impl SyncedSession {
     ) -> Result<Route, StartFault> {
         let (address, timeout) = (address(url)?, timeout(options)?);
         let mut config = self.config(options, streams)?;
+        self.open_blocks(Some(options));
         config.retry.first_connect = options.boolean("retry")?;
         config.token = token(options)?;
         config.room = room;

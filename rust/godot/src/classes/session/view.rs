@@ -1,4 +1,4 @@
-//! `SyncedSession`: observers, teams, moderation and the cache.
+//! `SyncedSession`: observers, teams and the cache.
 
 use godot::{
     classes::{Camera3D, Node},
@@ -69,26 +69,6 @@ impl SyncedSession {
     #[func]
     fn get_player_team(&self, #[opt(default = 0)] player_id: i64) -> i64 {
         self.read_player(player_id, |player| player.team.0.into())
-    }
-
-    /// Mutes or unmutes a player's voice for everyone, so that the server no longer forwards it.
-    /// Only the host and players whose token has the role `"moderator"` can call this. Nobody but a
-    /// hosting game can unmute themselves. A mute lasts while the player stays in the room. Returns
-    /// the proposal's sequence number, and [signal player_muted_changed] is emitted once it is
-    /// confirmed. If the call is invalid, prints an error and returns `0`.
-    #[func(gd_self)]
-    fn set_player_muted(_this: Gd<Self>, player_id: i64, muted: bool) -> i64 {
-        visibility::set_muted(&context::session(), player_id, muted).unwrap_or_else(|fault| {
-            godot_error!("SyncedSession.set_player_muted: {fault}");
-            0
-        })
-    }
-
-    /// Returns `true` if a player was muted with [method set_player_muted]. A `player_id` of `0`
-    /// means this player.
-    #[func]
-    fn is_player_muted(&self, #[opt(default = 0)] player_id: i64) -> bool {
-        self.read_player(player_id, |player| player.is_muted)
     }
 
     /// Deletes all rooms from the cache on this device, in the background. A running session stores

@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     engine::{math, physics_interpolation, pose},
+    features::blocking::Blocks,
     state::{BodyRole, SceneNode, SessionHandle, SessionState, SharedBody},
 };
 
@@ -58,14 +59,16 @@ struct HeldObject {
 
 impl HeldDisplay {
     /// Attaches and detaches objects. Runs once per frame, after playout.
-    pub(crate) fn update(&mut self, state: &SessionState) {
+    pub(crate) fn update(&mut self, state: &SessionState, blocks: &Blocks) {
+        // The hands of a blocked player stand still, so the object follows its own stream.
+        let wanted = |id| reported(state, id).filter(|it| !blocks.present().contains(&it.player));
         for id in state.replicated.in_hands() {
-            if reported(state, id).is_some() && followed(state, id).is_some() {
+            if wanted(id).is_some() && followed(state, id).is_some() {
                 self.objects.entry(id).or_default();
             }
         }
         self.objects.retain(|id, object| {
-            followed(state, *id).is_some_and(|root| object.update(state, *id, &root))
+            followed(state, *id).is_some_and(|root| object.update(state, *id, &root, wanted(*id)))
         });
     }
 
@@ -118,8 +121,14 @@ impl HeldDisplay {
 
 impl HeldObject {
     /// Follows the reported attachment. Returns whether the object is still of concern.
-    fn update(&mut self, state: &SessionState, id: NodeId, root: &Gd<Node3D>) -> bool {
-        let (now, wanted) = (state.clock.now(), reported(state, id));
+    fn update(
+        &mut self,
+        state: &SessionState,
+        id: NodeId,
+        root: &Gd<Node3D>,
+        wanted: Option<Attachment>,
+    ) -> bool {
+        let now = state.clock.now();
         let changing = self
             .attachment
             .or(wanted)

@@ -1,4 +1,6 @@
-//! Whom this player wants to hear.
+//! Whom this player wants to hear, and how loud.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use synced_protocol::{
     id::PlayerId,
@@ -7,90 +9,91 @@ use synced_protocol::{
 
 use crate::state::SessionState;
 
-/// A way to silence another player.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Silencing {
-    /// This player does not hear the other.
-    Mute,
-    /// Neither hears the other.
-    Block,
+/// This player's settings as a listener.
+#[derive(Debug)]
+pub(crate) struct Listening {
+    channels: u32,
+    speakers_max: u8,
+    /// The session to which the fields below belong.
+    session: u64,
+    volumes: BTreeMap<PlayerId, f32>,
+    /// The settings that the session has been told.
+    reported: Option<VoiceSettings>,
 }
 
-/// This player's settings as a listener.
-#[derive(Debug, Default)]
-pub(crate) struct Listening {
-    settings: VoiceSettings,
-    /// The session to which the ids in the settings belong.
-    session: u64,
+impl Default for Listening {
+    fn default() -> Self {
+        let defaults = VoiceSettings::default();
+        Self {
+            channels: defaults.channels,
+            speakers_max: defaults.speakers_max,
+            session: 0,
+            volumes: BTreeMap::new(),
+            reported: None,
+        }
+    }
 }
 
 impl Listening {
     pub(crate) const fn channels(&self) -> u32 {
-        self.settings.channels
+        self.channels
     }
 
     pub(crate) const fn set_channels(&mut self, channels: u32) {
-        self.settings.channels = channels;
+        self.channels = channels;
     }
 
     pub(crate) const fn speakers_max(&self) -> u8 {
-        self.settings.speakers_max
+        self.speakers_max
     }
 
     pub(crate) const fn set_speakers_max(&mut self, speakers_max: u8) {
-        self.settings.speakers_max = speakers_max;
+        self.speakers_max = speakers_max;
     }
 
-    pub(crate) fn is_silenced(
-        &mut self,
-        state: &SessionState,
-        how: Silencing,
-        player: PlayerId,
-    ) -> bool {
-        self.list(state, how).contains(&player)
+    /// The factor for a player's samples.
+    pub(crate) fn volume(&mut self, state: &SessionState, player: PlayerId) -> f32 {
+        self.follow_session(state);
+        self.volumes.get(&player).copied().unwrap_or(1.0)
     }
 
-    /// Silences a player, or ends that.
-    ///
-    /// # Errors
-    /// Fails if the player is not another player of the session, or if the list is full.
-    pub(crate) fn set_silenced(
-        &mut self,
-        state: &SessionState,
-        how: Silencing,
-        player: PlayerId,
-        is_silenced: bool,
-    ) -> Result<(), String> {
+    pub(crate) fn set_volume(&mut self, state: &SessionState, player: PlayerId, volume: f32) {
+        self.follow_session(state);
         let players = state.roster.players();
-        let list = self.list(state, how);
-        list.retain(|other| *other != player && players.contains_key(other));
-        if !is_silenced {
-            return Ok(());
-        }
-        if state.connection.is_mine(player) {
-            return Err("this is the local player. Use SyncedVoice.microphone_muted".to_owned());
-        }
-        if !players.contains_key(&player) {
-            return Err(format!("player {} is not in the session", player.0));
-        }
-        if list.len() == MAX_SILENCED {
-            return Err(format!("the list is full, with {MAX_SILENCED} players"));
-        }
-        list.push(player);
-        Ok(())
+        self.volumes.retain(|id, _| players.contains_key(id));
+        self.volumes.insert(player, volume);
     }
 
-    /// The settings for the present session.
-    pub(super) fn settings(&mut self, state: &SessionState) -> &VoiceSettings {
+    /// Tells the server of any change. A game without any voice has nowhere to play speech, so it
+    /// asks for none. Players beyond the limit of a list are silenced only on this device.
+    pub(super) fn report(
+        &mut self,
+        state: &mut SessionState,
+        blocked: &BTreeSet<PlayerId>,
+        has_voices: bool,
+    ) {
         self.follow_session(state);
-        &self.settings
-    }
-
-    fn list(&mut self, state: &SessionState, how: Silencing) -> &mut Vec<PlayerId> {
-        self.follow_session(state);
-        match how {
-            Silencing::Mute => &mut self.settings.muted,
-            Silencing::Block => &mut self.settings.blocked,
+        let speakers_max = if has_voices { self.speakers_max } else { 0 };
+        let muted = self.volumes.iter().filter(|(_, volume)| **volume == 0.0);
+        let muted = muted.map(|(id, _)| id).take(MAX_SILENCED);
+        let blocked = blocked.iter().take(MAX_SILENCED);
+        let is_known = match &self.reported {
+            Some(it) => {
+                (it.speakers_max, it.channels) == (speakers_max, self.channels)
+                    && muted.clone().eq(&it.muted)
+                    && blocked.clone().eq(&it.blocked)
+            }
+            None => !has_voices && blocked.len() == 0,
+        };
+        if !is_known && let Some(channel) = state.connection.channel() {
+            let settings = VoiceSettings {
+                speakers_max,
+                channels: self.channels,
+                muted: muted.copied().collect(),
+                blocked: blocked.copied().collect(),
+            };
+            channel.set_voice_settings(settings.clone());
+            self.reported = Some(settings);
         }
     }
 
@@ -98,8 +101,8 @@ impl Listening {
     fn follow_session(&mut self, state: &SessionState) {
         let session = state.connection.session_number();
         if std::mem::replace(&mut self.session, session) != session {
-            self.settings.muted.clear();
-            self.settings.blocked.clear();
+            self.volumes.clear();
+            self.reported = None;
         }
     }
 }

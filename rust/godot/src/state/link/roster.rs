@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     id::{PlayerId, ServerId},
     message::{PlayerEntry, ServerEntry},
+    moderation::Rank,
     mutation::Policy,
     short_text::Role,
     view::Team,
@@ -94,6 +95,11 @@ impl SessionRoster {
     pub(crate) fn acts_as_server(&self, player: PlayerId) -> bool {
         let entry = self.players.get(&player);
         entry.is_some_and(|entry| entry.hosts || (entry.host_rights && player == self.host))
+    }
+
+    pub(crate) fn rank(&self, player: PlayerId) -> Rank {
+        let hosts = self.players.get(&player).is_some_and(|entry| entry.hosts);
+        Rank::of(hosts, self.acts_as_server(player), self.roles(player))
     }
 
     /// The host if it streams unowned nodes, and otherwise [`PlayerId::SERVER`].

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use synced_client::session_channel::{NetworkSession, SessionChannel};
-use synced_protocol::{hlc::HlcTimestamp, message::SignedToken, time::Micros};
+use synced_protocol::{hlc::HlcTimestamp, message::SignedToken, moderation::RoomBan, time::Micros};
 use synced_server_core::Server;
 use synced_transport::{ServerAddress, TransportStats, clock, lan::Announcer};
 
@@ -104,6 +104,13 @@ impl NetworkThreads {
 
     pub(crate) fn hosted_world(&self) -> Option<&HostedWorld> {
         self.host.as_ref().map(|host| &host.world)
+    }
+
+    /// Keeps a ban for the saved world, if this game hosts.
+    pub(crate) fn keep_ban(&mut self, ban: RoomBan) {
+        if let Some(host) = &mut self.host {
+            host.world.bans.push(ban);
+        }
     }
 
     /// The address that other players connect to.

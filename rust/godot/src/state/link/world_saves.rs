@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, thread::JoinHandle};
 
-use synced_protocol::id::NodeId;
+use synced_protocol::{id::NodeId, moderation::RoomBan};
 
 /// What a hosting game knows about its world beyond the session's events.
 #[derive(Debug)]
@@ -13,6 +13,8 @@ pub(crate) struct HostedWorld {
     pub is_loaded: bool,
     /// The scene nodes that were already despawned in the saved world.
     pub despawned: BTreeSet<NodeId>,
+    /// The bans of the saved world and of this game, which the client's copy of the world lacks.
+    pub bans: Vec<RoomBan>,
 }
 
 /// The save in progress, if any. It may outlast its session.

@@ -528,13 +528,13 @@ impl LeaderState {
     ) -> Result<(), Option<Blocker>> {
         let (id, part) = (request.id, &request.part);
         let is_present = part
-            .follower
+            .follower()
             .is_some_and(|identity| self.registry.find_identity(identity).is_some());
-        let seats_left = self.seats_left(part.follower, context).checked_sub(1);
+        let seats_left = self.seats_left(part.follower(), context).checked_sub(1);
         let has_slot = is_present
             || seats_left.is_some_and(|left| {
-                part.follower.is_none()
-                    || self.is_fair(part.rights.network, part.follower, left, context)
+                part.follower().is_none()
+                    || self.is_fair(part.rights.network, part.follower(), left, context)
             });
         let reason =
             match participant::prepare(request, has_slot, self.waiting.contested(), context) {

@@ -36,6 +36,7 @@ use self::{
 use super::{
     context::{LeaderContext, append, network_of},
     io::RoomIo,
+    kicks,
     tally::reserve_growth,
     transactions::coordinator::Coordinator,
 };
@@ -439,6 +440,9 @@ impl LeaderState {
         );
         let network = network_of(context.world, player);
         let is_persistent = context.io.info().is_none_or(|info| info.is_persistent);
+        if is_persistent {
+            kicks::limit_bans(world, player, &mut transaction);
+        }
         let (now, rules) = (context.io.now, &mut *context.rules);
         let checked = rules.check_request(world, player, &transaction);
         match checked

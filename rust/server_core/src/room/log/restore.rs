@@ -130,6 +130,7 @@ impl SnapshotContent {
     pub(crate) fn patched(mut world: World, hlc: HlcTimestamp) -> Self {
         world.abandon_intents();
         world.forget_uninvited();
+        world.restore_bans(&[]);
         Self {
             world: Some(world),
             hlc,
@@ -170,6 +171,10 @@ impl SnapshotContent {
             ReplicaPart::Uninvited(nodes) => {
                 let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
                 world.restore_uninvited(&nodes);
+            }
+            ReplicaPart::Bans(bans) => {
+                let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
+                world.restore_bans(&bans);
             }
             ReplicaPart::End {
                 last_player,

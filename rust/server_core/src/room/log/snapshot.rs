@@ -82,7 +82,7 @@ impl Iterator for ReplicaParts {
     }
 }
 
-/// Returns the player records, the intents, the uninvited nodes and the final part.
+/// Returns the player records, the intents, the uninvited nodes, the bans and the final part.
 pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let ledger: Vec<PlayerRecord> = world.player_records().collect();
     let ledgers = ledger.chunks(LEDGER_PART_PLAYERS).map(|players| {
@@ -109,6 +109,7 @@ pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let parts: Vec<_> = ledgers
         .chain(intents)
         .chain(uninvited)
+        .chain((!world.bans().is_empty()).then(|| ReplicaPart::Bans(world.bans().to_vec())))
         .chain([end])
         .collect();
     parts.into_iter()

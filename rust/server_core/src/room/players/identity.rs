@@ -11,13 +11,17 @@ use crate::gateway::admission::Grant;
 
 /// Returns the identity of a client that joins.
 pub(super) fn of_client(hello: &Hello, grant: &Grant, hosts: bool) -> Option<PlayerIdentity> {
+    // A client that fails to resume is about to give up. It must not displace a game that was
+    // started on the same device in the meantime.
+    claimed(hello, grant).filter(|_| grant.admission.is_some() || hello.resume.is_none() || hosts)
+}
+
+/// Returns the identity of a client's account, or else of its device.
+pub(super) fn claimed(hello: &Hello, grant: &Grant) -> Option<PlayerIdentity> {
     if grant.admission.is_some() {
         return Some(hash("account:", grant.subject.as_bytes()));
     }
-    // A client that fails to resume is about to give up. It must not displace a game that was
-    // started on the same device in the meantime.
-    let device = hello.device.filter(|_| hello.resume.is_none() || hosts);
-    device.map(|DeviceKey(key)| hash("device:", &key))
+    hello.device.map(|DeviceKey(key)| hash("device:", &key))
 }
 
 fn hash(prefix: &str, secret: &[u8]) -> PlayerIdentity {

@@ -15,10 +15,10 @@ use synced_protocol::{
     limits::MAX_NAME_BYTES,
     link::{CloseCode, ConnectionId},
     message::{
-        Change, Hello, JoinKeyHash, Leader, NetworkHash, Refusal, Resume, ResumeToken,
-        ServerMessage, TokenFault, Welcome,
+        Hello, JoinKeyHash, Leader, NetworkHash, Refusal, Resume, ResumeToken, ServerMessage,
+        TokenFault, Welcome,
     },
-    mutation::Mutation,
+    moderation::ClientMarks,
     replica::LeaderRequest,
     room::{RoomInfo, RoomRefusal},
     time::Micros,
@@ -30,7 +30,7 @@ use self::{
     resume_tokens::hash_join_key,
     sessions::{Departure, JoinRequest, Sessions},
 };
-use super::{io::RoomIo, leader_link::LeaderLink, maintenance, start::Start};
+use super::{io::RoomIo, kicks, leader_link::LeaderLink, maintenance, start::Start};
 use crate::{
     config::{CATCH_UP_MAX, RETRY_WHEN_BEHIND},
     directory::versions::check_carried,
@@ -228,6 +228,15 @@ impl Players {
                 .refuse(io.now, id, Refusal::Token(TokenFault::Invalid), detail);
             return None;
         }
+        // This precedes the token's check, so that a player who has missed its kick learns of it.
+        let session = ClientMarks {
+            key_hash: Some(hash_join_key(hello.key)),
+            ..ClientMarks::default()
+        };
+        if let Some(refusal) = kicks::refusal(&known.map_or(session, Player::marks), world, io) {
+            io.gateway.refuse(io.now, id, refusal, "");
+            return None;
+        }
         let session_time = io.cluster.session_time(io.now);
         let admission = known.and_then(Player::admission);
         let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
@@ -273,6 +282,21 @@ impl Players {
             .find(session_time, account, network)
         {
             let refusal = ban.refusal(session_time);
+            io.gateway.refuse(io.now, id, refusal, "");
+            return None;
+        }
+        let newcomer = ClientMarks {
+            identity: identity::claimed(hello, &grant),
+            network,
+            ..session
+        };
+        let hosts = hello
+            .resume
+            .is_some_and(|it| Some(it.token) == io.config.host_token);
+        if known.is_none()
+            && !hosts
+            && let Some(refusal) = kicks::refusal(&newcomer, world, io)
+        {
             io.gateway.refuse(io.now, id, refusal, "");
             return None;
         }
@@ -744,20 +768,6 @@ impl Players {
         stats.counters.players_resumed += self.resumed;
         stats.counters.players_left += self.left;
     }
-}
-
-/// Returns the players whom an applied change kicks, and what each of them is told.
-pub(super) fn kicked_by(change: &Change) -> Vec<(PlayerId, Refusal)> {
-    let Change::Transaction { transaction, .. } = change else {
-        return Vec::new();
-    };
-    let kicked = transaction.steps.iter().filter_map(|step| match *step {
-        Mutation::Kick { player, reason } => {
-            Some((player, Refusal::Removed { reason, minutes: 0 }))
-        }
-        _ => None,
-    });
-    kicked.collect()
 }
 
 /// Returns the key with which a client claims to be the game server. [`Players::admit`] checks it.

@@ -9,6 +9,7 @@ use synced_protocol::{
         Abort, Intent, IntentCopy, LocalPart, MessageBody, Outcome, Record, RemotePart,
         Reservation, RoomRole, TransactionId, Vote,
     },
+    moderation::ClientMarks,
     mutation::{Limit, Rejection, Transaction},
     room_part::RoomFault,
     time::Micros,
@@ -62,6 +63,18 @@ pub(in crate::room) fn prepare(
     if !context.io.has_rules() {
         return Err(Rejection::Room(RoomFault::OtherVersion).into());
     }
+    let visitor = ClientMarks {
+        key_hash: None,
+        identity: request.part.identity,
+        network: request.part.rights.network,
+    };
+    if context
+        .latest()
+        .ban_of(context.session_time(), &visitor)
+        .is_some()
+    {
+        return Err(Rejection::Room(RoomFault::Banned).into());
+    }
     if !has_slot {
         return Err(Rejection::Room(RoomFault::Full).into());
     }
@@ -96,7 +109,6 @@ fn intent_for(
 ) -> Result<Intent, Obstacle<Rejection>> {
     let RemotePart {
         rights,
-        follower,
         operations,
         scenes,
         ..
@@ -136,7 +148,7 @@ fn intent_for(
             )
         })?;
     }
-    let reservation = follower.map(|identity| Reservation {
+    let reservation = request.part.follower().map(|identity| Reservation {
         identity,
         network: rights.network,
         nodes: arrivals.owned,

@@ -131,13 +131,13 @@ pub(in crate::room) fn intent_for(
     let mut parts = Vec::with_capacity(addressed.len());
     for Addressed { index, room, part } in addressed {
         let scenes = export(world, &rights, index, part, &mut transaction)?;
-        let follower = known.identity().filter(|_| part.is_destination);
         parts.push(RemotePart {
             room,
             game: context.io.game().id(),
             index,
             rights: visitor.clone(),
-            follower,
+            identity: known.identity(),
+            is_destination: part.is_destination,
             operations: part.operations.clone(),
             scenes,
         });

@@ -89,3 +89,14 @@ fn a_ban_catches_a_player_at_every_stage_of_its_join_and_ends_in_time() {
     let player = net.enter("Mallory", RoomRequest::Default);
     assert_eq!(net.client(player).world().players().len(), 1);
 }
+
+#[test]
+fn a_second_ban_can_lengthen_the_first_but_not_shorten_it() {
+    let mut net = cluster(3, |_| ());
+    for seconds in [1, 600, 1] {
+        let request = ban_request(&mut net, ADDRESS[3], seconds);
+        net.operate(&request);
+    }
+    net.run(Micros::from_secs(2));
+    assert_eq!(count_bans(&mut net, server(2)), 1);
+}

@@ -19,6 +19,7 @@ use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::Refusal,
     messaging::{Channel, Delivery, Recipients, Service},
+    moderation::Rank,
     mutation::Mutation,
     services::PeerControl,
     short_text::Reason,
@@ -313,6 +314,12 @@ impl<'a> Peer<'a> {
             }
             PeerControl::Kick(number) if guest_link == Some(number) => {
                 self.end_link(from);
+                // Peer 1 cannot remove a moderator from the room unless it could kick one.
+                let rank = self.roster.rank(self.connection.me());
+                if rank >= self.roster.rank(from).max(Rank::Moderator) {
+                    self.state.tie = Tie::Loose;
+                    return;
+                }
                 let (reason, minutes) = (Reason::new(""), 0);
                 self.state.fault = Some(EndReason::Refused(Refusal::Removed { reason, minutes }));
                 self.leave();
@@ -432,7 +439,11 @@ impl<'a> Peer<'a> {
     pub(crate) fn next_removal(&mut self) -> Option<Mutation> {
         let mut overdue = self.state.kicks.extract_if(.., |_, at| *at <= clock::now());
         let (player, reason) = (overdue.next()?.0, Reason::new(""));
-        Some(Mutation::Kick { player, reason })
+        Some(Mutation::Kick {
+            player,
+            reason,
+            ban_s: 0,
+        })
     }
 
     /// Returns the argument of a `peer_connected` that is due.

@@ -8,6 +8,7 @@
 //!
 //! All trackers of a player have the same level, because they share a playout delay.
 
+mod blocks;
 mod link;
 mod partners;
 mod plan;
@@ -32,6 +33,7 @@ use synced_protocol::{
 use synced_world::World;
 
 use self::{
+    blocks::Blocks,
     link::Link,
     partners::Partners,
     plan::Candidate,
@@ -70,6 +72,7 @@ pub(super) struct Fanout {
     /// The sender of each tracked node.
     nodes: BTreeMap<NodeId, PlayerId>,
     receivers: Vec<Receiver>,
+    blocks: Blocks,
     /// The [`Gateway::joined_changes`] that `receivers` reflects.
     joined_changes: Option<u64>,
     /// `None` while all senders are idle.
@@ -135,7 +138,10 @@ impl Fanout {
         }
         let sender = self.senders.entry(player).or_insert_with(|| {
             let link = |receiver: &Receiver| {
-                if receiver.is_short || receiver.player == player {
+                if receiver.is_short
+                    || receiver.player == player
+                    || self.blocks.contains(receiver.connection, player)
+                {
                     Link::default()
                 } else {
                     Link::exact()
@@ -234,6 +240,26 @@ impl Fanout {
             receiver.entered.insert(node, ENTRY_REPEATS);
             receiver.plan_at = Micros::ZERO;
             self.tick_at.get_or_insert(Micros::ZERO);
+        }
+    }
+
+    /// Sets the players whose trackers a connection does not receive.
+    pub(super) fn on_blocked(&mut self, id: ConnectionId, players: &[PlayerId]) {
+        let changed = self.blocks.set(id, players);
+        let Some(index) = self.receivers.iter().position(|it| it.connection == id) else {
+            return;
+        };
+        for player in changed {
+            let Some(sender) = self.senders.get_mut(&player) else {
+                continue;
+            };
+            if self.blocks.contains(id, player) {
+                sender.links_mut()[index].close();
+            } else {
+                let entered = sender.tracks().iter().map(|it| (it.node(), ENTRY_REPEATS));
+                self.receivers[index].entered.extend(entered);
+                self.tick_at.get_or_insert(Micros::ZERO);
+            }
         }
     }
 
@@ -409,7 +435,7 @@ impl Fanout {
                     distance_m = distance_m.into_iter().chain(distance).reduce(f32::min);
                 }
             }
-            if !is_shown {
+            if !is_shown || self.blocks.contains(id, player) {
                 sender.links_mut()[index].close();
             } else if wanted > 0 {
                 let is_active = now.since(sender.heard_at()) < IDLE;
@@ -461,6 +487,7 @@ impl Fanout {
             let sender = self
                 .nodes
                 .get(node)
+                .filter(|player| !self.blocks.contains(id, **player))
                 .and_then(|player| self.senders.get(player));
             if let Some(update) =
                 sender.and_then(|it| it.encode_paused(now, *node, &mut self.encoder))

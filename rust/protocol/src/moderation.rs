@@ -1,0 +1,99 @@
+//! Who may kick whom, and what a room remembers of a kick.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    identity::PlayerIdentity,
+    message::{JoinKeyHash, NetworkHash, Refusal},
+    room::RoomCode,
+    short_text::{Reason, Role},
+    time::Micros,
+};
+
+/// The token role that may mute, kick and ban other players.
+pub const MODERATOR_ROLE: &str = "moderator";
+/// The longest ban from a room, in seconds: 30 days.
+pub const MAX_BAN_S: u32 = 30 * 24 * 3_600;
+/// The longest ban by a player of [`Rank::Host`] from a persistent or default room, in seconds.
+pub const MAX_HOST_BAN_S: u32 = 3_600;
+/// The maximum number of [`RoomBan`]s in one room.
+pub const MAX_ROOM_BANS: usize = 256;
+
+/// A player's standing. A player may kick those of a lower rank.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Rank {
+    /// A player without special rights.
+    Player,
+    /// A host with host rights. Any player can get that role.
+    Host,
+    /// A player with [`MODERATOR_ROLE`].
+    Moderator,
+    /// The server, a hosting game or a game server.
+    Server,
+}
+
+impl Rank {
+    /// Returns the highest rank that applies to a player.
+    #[must_use]
+    pub fn of(hosts: bool, acts_as_server: bool, roles: &[Role]) -> Self {
+        if hosts {
+            Self::Server
+        } else if roles.iter().any(|role| role.as_str() == MODERATOR_ROLE) {
+            Self::Moderator
+        } else if acts_as_server {
+            Self::Host
+        } else {
+            Self::Player
+        }
+    }
+}
+
+/// The marks by which a room recognizes a client. Any one of them suffices.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClientMarks {
+    /// The session, which a client keeps when it resumes.
+    pub key_hash: Option<JoinKeyHash>,
+    /// The account or device.
+    pub identity: Option<PlayerIdentity>,
+    /// The network. [`NetworkHash::UNKNOWN`] matches nothing.
+    pub network: NetworkHash,
+}
+
+impl ClientMarks {
+    /// Whether both have a mark in common.
+    #[must_use]
+    pub fn matches(&self, other: &Self) -> bool {
+        self.key_hash.is_some() && self.key_hash == other.key_hash
+            || self.identity.is_some() && self.identity == other.identity
+            || self.network != NetworkHash::UNKNOWN && self.network == other.network
+    }
+}
+
+/// Keeps a client out of one room. Only servers know it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomBan {
+    /// The client to refuse.
+    pub target: ClientMarks,
+    /// The rank of the player who has banned, or `None` for a kick, which bars only the session.
+    pub by: Option<Rank>,
+    /// The end, in session time.
+    pub until: Micros,
+    /// What the client is told.
+    pub reason: Reason,
+}
+
+impl RoomBan {
+    /// Returns the answer of `room` to the client, at the session time `now`.
+    #[must_use]
+    pub fn refusal(&self, now: Micros, room: Option<RoomCode>) -> Refusal {
+        let (reason, minutes) = (self.reason, self.until.since(now).0.div_ceil(60_000_000));
+        match self.by {
+            None => Refusal::Removed { reason, minutes: 0 },
+            Some(_) => Refusal::Banned {
+                reason,
+                minutes: minutes.try_into().unwrap_or(u32::MAX),
+                room,
+            },
+        }
+    }
+}
