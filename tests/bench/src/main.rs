@@ -14,6 +14,7 @@
 //! | [`vr_crowd`], [`voice`], [`apply`] | crowds in VR; speech; the main thread's time |
 //! | [`synchronizer`], [`hands`], [`physics`], [`rpc`] | comparisons with Godot's own classes |
 //! | [`rally`] | table tennis and catch, beside an offline game and Godot's own classes |
+//! | [`mocap`] | the posture of humanoid avatars, compared with motion capture |
 //! | [`headless`], [`etcd`] | comparisons with renet and with etcd |
 //! | [`hand_motion`] | the workload of [`hands`] and [`vr_crowd`] |
 //! | [`moving_objects`] | the workload of [`synchronizer`] and [`headless`] |
@@ -32,6 +33,7 @@ mod hand_motion;
 mod hands;
 mod headless;
 mod instructions;
+mod mocap;
 mod moving_objects;
 mod physics;
 mod push;
@@ -58,6 +60,7 @@ use crate::{
     anti_entropy::AntiEntropyOptions,
     crowd::CrowdOptions,
     instructions::InstructionsOptions,
+    mocap::MocapOptions,
     rally::RallyOptions,
     report::{
         command::ReportOptions,
@@ -123,6 +126,11 @@ enum Command {
     /// Needs the repository, the built extension and GODOT4_BIN. Does not fail if a target is
     /// missed. The players' logs in target/runs list every point.
     Rally(RallyOptions),
+    /// Compare the bones of a humanoid avatar in Godot with motion capture.
+    ///
+    /// Needs the repository, the built extension and GODOT4_BIN. Does not fail if a target is
+    /// missed.
+    Mocap(MocapOptions),
     /// Run all measurements and comparisons, and write a report with charts and raw data.
     ///
     /// Needs the repository. scripts/bench installs the tools and builds the programs for it.
@@ -172,6 +180,7 @@ fn run(options: Options) -> Outcome<ExitCode> {
             print(anti_entropy::measure(setup, &it)?, &anti_entropy::TARGETS)
         }
         Command::Rally(it) => print(rally::measure(&it)?, &rally::TARGETS),
+        Command::Mocap(it) => print(mocap::measure(&it)?, &mocap::TARGETS),
         Command::Report(_) | Command::Consistency | Command::Instructions(_)
             if options.json || *setup != Setup::default() =>
         {

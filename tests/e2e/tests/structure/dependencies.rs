@@ -67,11 +67,13 @@ const IMPORTS: &[(&str, &[&str])] = &[
         &["synced-client", "synced-transport", "synced-protocol"],
     ),
     ("synced-voice", &["synced-protocol"]),
+    ("synced-posture", &[]),
     (
         "synced-godot",
         &[
             "synced-events",
             "synced-voice",
+            "synced-posture",
             "synced-capture",
             "synced-client",
             "synced-transport",

@@ -1,0 +1,156 @@
+//! Places shoulders and elbows, and hands that are not tracked.
+
+use std::f32::consts::{FRAC_PI_2, PI};
+
+use glam::{Quat, Vec3};
+
+use crate::{
+    math::{Pose, SIDES, arc, ease, ramp},
+    proportions::{Proportions, bones, length, within_reach},
+    solution::Limb,
+    stance::Stance,
+    torso::Torso,
+};
+
+/// How far a collarbone turns toward a hand that is otherwise out of reach.
+const COLLARBONE_ANGLE_MAX: f32 = 0.7;
+/// No human wrist is farther from its shoulder.
+const HUMAN_REACH_MAX: f32 = 0.68;
+/// The time that a lost hand takes to sink.
+const SINK_SECONDS: f32 = 0.6;
+/// The time that a hand takes to return to its tracker.
+const RETURN_SECONDS: f32 = 0.15;
+
+/// Moves a hand between its tracker and its resting place.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Hand {
+    /// The last tracked pose, relative to the chest.
+    last: Pose,
+    /// From 0 at rest to 1 at the tracker.
+    tracked: f32,
+}
+
+impl Hand {
+    pub(crate) fn wrist(
+        &mut self,
+        tracker: Option<Pose>,
+        chest: Pose,
+        delta: f32,
+        resting: impl FnOnce() -> Pose,
+    ) -> Pose {
+        let wrist = if let Some(tracker) = tracker {
+            self.last = tracker.relative_to(chest);
+            self.tracked = (self.tracked + delta / RETURN_SECONDS).min(1.0);
+            tracker
+        } else {
+            self.tracked = (self.tracked - delta / SINK_SECONDS).max(0.0);
+            Pose::new(
+                chest.transform(self.last.position),
+                chest.rotation * self.last.rotation,
+            )
+        };
+        if self.tracked < 1.0 {
+            resting().lerp(wrist, ease(self.tracked))
+        } else {
+            wrist
+        }
+    }
+}
+
+/// The wrist of a relaxed arm. `stride` is how far the left foot is ahead of the right one.
+pub(crate) fn resting_wrist(
+    body: &Proportions,
+    torso: &Torso,
+    stance: &Stance,
+    side: usize,
+    stride: f32,
+) -> Pose {
+    let shoulder = torso.chest.transform(body.arms[side][0] - body.spine[2]);
+    let swing = 0.1 + 0.6 * SIDES[side] * stride.clamp(-0.8, 0.8) + 0.55 * stance.seated;
+    let length = length(body.arms[side]) * (0.96 - 0.1 * stance.seated);
+    let above_floor = ((shoulder.y - 0.12) / length).clamp(0.0, 1.0).acos();
+    let arm = stance.heading() * Quat::from_rotation_x(swing + above_floor);
+    let hanging = Vec3::new(0.14 * SIDES[side] * (1.0 - stance.seated), -1.0, 0.0);
+    let palm_inward = Quat::from_rotation_y(SIDES[side] * FRAC_PI_2) * Quat::from_rotation_x(PI);
+    Pose::new(shoulder + arm * hanging * length, arm * palm_inward)
+}
+
+/// A solved arm.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Arm {
+    pub(crate) collarbone: Quat,
+    pub(crate) limb: Limb,
+    /// The distance to the wrist in lengths of the model's arm, or 0 if no human reaches that far.
+    pub(crate) extension: f32,
+}
+
+impl Arm {
+    pub(crate) fn new(
+        body: &Proportions,
+        chest: Pose,
+        side: usize,
+        wrist: Pose,
+        scale: f32,
+    ) -> Self {
+        let local = wrist.relative_to(chest);
+        let root = body.shoulders[side] - body.spine[2];
+        let collarbone = body.arms[side][0] - body.shoulders[side];
+        let bones = bones(body.arms[side]).map(|it| it * scale);
+        let (length, target) = (bones[0] + bones[1], local.position - root);
+
+        let reach = ((target - collarbone) / length).clamp_length_max(1.0);
+        let shrug = Vec3::new(0.0, -0.12 * reach.z, 0.33 * ramp(reach.y, -0.1, 1.0));
+        let relaxed = Quat::from_scaled_axis(shrug * SIDES[side]);
+        let turn = reach_out(relaxed * collarbone, target, 0.99 * length) * relaxed;
+
+        let shoulder = root + turn * collarbone;
+        let distance = local.position.distance(shoulder);
+        let offset = within_reach(local.position - shoulder, bones);
+        let bend = elbow_direction(offset / length, local.rotation, SIDES[side]);
+        Self {
+            collarbone: chest.rotation * turn,
+            limb: Limb {
+                target: Pose::new(chest.transform(shoulder + offset), wrist.rotation),
+                pole: chest.transform(shoulder + 0.5 * offset + bend * length),
+            },
+            extension: if distance < HUMAN_REACH_MAX {
+                distance * scale / length
+            } else {
+                0.0
+            },
+        }
+    }
+}
+
+/// Turns a collarbone until its end is within `length` of the target.
+fn reach_out(collarbone: Vec3, target: Vec3, length: f32) -> Quat {
+    let product = collarbone.length() * target.length();
+    if target.distance(collarbone) <= length || product < 1e-4 {
+        return Quat::IDENTITY;
+    }
+    let squares = collarbone.length_squared() + target.length_squared() - length * length;
+    let allowed = (squares / (2.0 * product)).clamp(-1.0, 1.0).acos();
+    let angle = (collarbone.angle_between(target) - allowed).clamp(0.0, COLLARBONE_ANGLE_MAX);
+    Quat::from_scaled_axis(collarbone.cross(target).normalize_or_zero() * angle)
+}
+
+/// The direction in which the elbow points, in the chest's frame. `reach` leads from the shoulder
+/// to the wrist, in arm lengths.
+///
+/// Every such rule flips the elbow for some direction of the arm. Carrying the elbow along from a
+/// central direction leaves only the opposite one, which lies behind the other shoulder.
+fn elbow_direction(reach: Vec3, hand: Quat, sign: f32) -> Vec3 {
+    let mirror = Vec3::new(sign, 1.0, 1.0);
+    let reach = reach * mirror;
+    let down = arc(Vec3::new(0.6, 0.0, -0.8), reach) * Vec3::NEG_Y;
+    let out = down.cross(reach.normalize_or_zero());
+    let turned = |angle: f32| {
+        let (sin, cos) = angle.sin_cos();
+        [down * cos + out * sin, out * cos - down * sin]
+    };
+    let swivel = 0.31 - 0.23 * reach.x;
+    // The elbow gives way to keep the wrist straight, and rises as the thumb turns down.
+    let [_, rising] = turned(swivel);
+    let by_hand = hand * Vec3::new(-0.52 * sign, -0.59, -0.21);
+    turned(swivel + rising.dot(by_hand * mirror))[0] * mirror
+}

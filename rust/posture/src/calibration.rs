@@ -1,0 +1,225 @@
+//! Learns a player's height, reach and tracker mounts during play, without a calibration pose.
+
+use glam::Vec3;
+
+use crate::{
+    math::{Pose, facing, follow, ramp},
+    proportions::EYE_HEIGHT,
+    tracking::Tracking,
+};
+
+/// The point around which a human head turns, relative to the eyes, in real meters.
+const EYES_TO_SKULL: Vec3 = Vec3::new(0.0, -0.075, 0.08);
+/// Eyes below this height, in real meters, may belong to a seated adult.
+const STANDING_MIN: f32 = 1.29;
+/// No seated player has their eyes above this height, in real meters.
+const SEATED_MAX: f32 = 1.48;
+/// The eye heights of players, in real meters.
+const HEIGHTS: [f32; 2] = [0.9, 2.3];
+/// A player who keeps up this speed, in m/s, for [`WALK_SECONDS`] is not seated.
+const WALK_SPEED: f32 = 0.35;
+const WALK_SECONDS: f32 = 1.5;
+/// The factors by which a model's arms may be resized.
+const ARM_SCALES: [f32; 2] = [0.9, 1.2];
+/// A value counts once it has been held for this long, which is longer than a jump.
+const HOLD_SECONDS: f32 = 0.6;
+/// A value that varies by less than this share counts with its top: a walking head reaches its
+/// standing height only once per step.
+const RIPPLE: f32 = 0.04;
+/// A peak is replaced after it has not been reached for one to two times this long.
+const MEMORY_SECONDS: f32 = 20.0;
+
+/// The largest value that a measurement has held recently.
+#[derive(Debug, Clone, Copy)]
+struct Peak {
+    /// The peaks of the previous and the current period.
+    periods: [f32; 2],
+    period_seconds: f32,
+    /// The smallest and the largest value of the current hold.
+    held: [f32; 2],
+    held_seconds: f32,
+}
+
+impl Peak {
+    const fn new(value: f32) -> Self {
+        Self {
+            periods: [value, 0.0],
+            period_seconds: 0.0,
+            held: [f32::MAX, 0.0],
+            held_seconds: 0.0,
+        }
+    }
+
+    fn value(&self) -> f32 {
+        self.periods[0].max(self.periods[1])
+    }
+
+    /// Without a measurement, the peak does not age.
+    fn observe(&mut self, measured: Option<f32>, delta: f32) {
+        if let Some(measured) = measured {
+            self.held = [self.held[0].min(measured), self.held[1].max(measured)];
+            self.held_seconds += delta;
+            if self.held_seconds < HOLD_SECONDS {
+                return;
+            }
+            let [least, most] = self.held;
+            let held = if most < least * (1.0 + RIPPLE) {
+                most
+            } else {
+                least
+            };
+            self.periods[1] = self.periods[1].max(held);
+            self.period_seconds += self.held_seconds;
+            if self.period_seconds > MEMORY_SECONDS {
+                *self = Self::new(self.periods[1]);
+            }
+        }
+        (self.held, self.held_seconds) = ([f32::MAX, 0.0], 0.0);
+    }
+}
+
+/// The height of the player's eyes when standing, in real meters.
+#[derive(Debug, Clone)]
+pub(crate) struct Height {
+    /// Zero until the player has been seen standing.
+    peak: Peak,
+    shown: f32,
+    is_new: bool,
+    walk_seconds: f32,
+}
+
+impl Height {
+    /// A model of a human size keeps that size until its player stands.
+    pub(crate) fn new(model: f32) -> Self {
+        let is_human = (STANDING_MIN..1.8).contains(&model);
+        Self {
+            peak: Peak::new(0.0),
+            shown: if is_human { model } else { EYE_HEIGHT },
+            is_new: true,
+            walk_seconds: 0.0,
+        }
+    }
+
+    /// The size of the body, relative to [`EYE_HEIGHT`].
+    pub(crate) fn size(&self) -> f32 {
+        // The margin keeps the knees from locking, and the feet on the floor as the head sways.
+        self.shown * 1.01 / EYE_HEIGHT
+    }
+
+    /// The eye height that the player would have with a level head and a straight back.
+    fn upright_eyes(&self, tracking: &Tracking, speed: f32) -> f32 {
+        let skull = tracking.head.transform(EYES_TO_SKULL);
+        let mut level = skull.y - EYES_TO_SKULL.y;
+        if self.peak.value() > 0.0 {
+            // A desktop camera tilts without a neck, which seems to raise the skull.
+            level = level.min(self.peak.value().max(tracking.head.position.y + 0.03));
+        }
+        let stoop = tracking.hips.map_or(0.0, |hips| {
+            let trunk = skull - hips.position;
+            (trunk.length() - trunk.y - 0.02).clamp(0.0, 0.1)
+        });
+        let bent_knees = 0.04 * ramp(speed, 1.6, 2.4);
+        level + stoop + bent_knees
+    }
+
+    /// `tracking` is in real meters, and `speed` is the player's within the play area.
+    pub(crate) fn observe(&mut self, tracking: &Tracking, speed: f32, delta: f32) {
+        let (known, eyes) = (self.peak.value(), self.upright_eyes(tracking, speed));
+        self.walk_seconds = if speed > WALK_SPEED {
+            self.walk_seconds + delta
+        } else {
+            0.0
+        };
+        // The headset may pass to a shorter player, but sitting must not shrink anyone.
+        let lowest = if known > 0.0 {
+            SEATED_MAX.min(0.92 * known)
+        } else {
+            STANDING_MIN
+        };
+        let may_stand = eyes > lowest || self.walk_seconds > WALK_SECONDS;
+        let measured = (may_stand && (HEIGHTS[0]..HEIGHTS[1]).contains(&eyes)).then_some(eyes);
+        if self.is_new && eyes > HEIGHTS[0] {
+            (self.shown, self.is_new) = (measured.unwrap_or(self.shown), false);
+        }
+        self.peak.observe(measured, delta);
+        if known > 0.0 {
+            self.shown += (known - self.shown) * follow(delta, 0.25);
+        }
+    }
+}
+
+/// The length of the player's arms, relative to the model's.
+#[derive(Debug, Clone)]
+pub(crate) struct Reach {
+    peak: Peak,
+    shown: f32,
+}
+
+impl Reach {
+    pub(crate) const fn new() -> Self {
+        Self {
+            peak: Peak::new(1.0),
+            shown: 1.0,
+        }
+    }
+
+    pub(crate) const fn scale(&self) -> f32 {
+        self.shown
+    }
+
+    /// `extension` is the distance from a shoulder to its wrist, in lengths of the model's arm.
+    pub(crate) fn observe(&mut self, extension: f32, delta: f32) {
+        let measured = (extension > ARM_SCALES[0]).then_some(extension.min(ARM_SCALES[1]));
+        self.peak.observe(measured, delta);
+        self.shown += (self.peak.value() - self.shown) * follow(delta, 0.25);
+    }
+}
+
+/// How a tracker sits on the hips or on a foot.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Mount {
+    /// The joint in the tracker's space, once it is known.
+    joint: Option<Pose>,
+    /// Whether the tracker has had the axes of a joint at any time.
+    is_plausible: bool,
+    still_seconds: f32,
+}
+
+impl Mount {
+    /// Returns the pose of the joint, which is at `standing` if the player `stands` still.
+    pub(crate) fn joint(
+        &mut self,
+        tracker: Pose,
+        standing: Pose,
+        stands: bool,
+        delta: f32,
+    ) -> Pose {
+        if let Some(joint) = self.joint {
+            return Pose::new(
+                tracker.transform(joint.position),
+                tracker.rotation * joint.rotation,
+            );
+        }
+        // Body tracking reports the joint itself, more exactly than it can be estimated.
+        let is_joint = (tracker.rotation * Vec3::Y).y > 0.7
+            && facing(tracker.rotation).dot(facing(standing.rotation)) > 0.2;
+        self.is_plausible |= is_joint;
+        self.still_seconds = if stands {
+            self.still_seconds + delta
+        } else {
+            0.0
+        };
+        if self.still_seconds > HOLD_SECONDS {
+            self.joint = Some(if is_joint {
+                Pose::IDENTITY
+            } else {
+                standing.relative_to(tracker)
+            });
+        }
+        if self.is_plausible {
+            tracker
+        } else {
+            Pose::new(tracker.position, standing.rotation)
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! Steps. A foot is either fixed to the ground or in the air, so it never slides.
+
+use std::f32::consts::{PI, TAU};
+
+use glam::{Quat, Vec2, Vec3};
+
+use crate::{
+    math::{Pose, SIDES, ease, facing, flat, follow, other_side, ramp, wrap, yaw_of},
+    motion::Motion,
+    proportions::{Proportions, length},
+    stance::Stance,
+};
+
+/// The share at each end of a step in which the foot moves only vertically.
+const VERTICAL_SHARE: f32 = 0.1;
+
+/// A place on the floor.
+#[derive(Debug, Clone, Copy, Default)]
+struct Footprint {
+    position: Vec3,
+    yaw: f32,
+}
+
+/// Where the feet would stand if the body stopped as it is.
+fn footprints(
+    body: &Proportions,
+    motion: &Motion,
+    stance: &Stance,
+    hips: [Vec3; 2],
+) -> [Footprint; 2] {
+    let (pelvis, legs) = (hips[0].midpoint(hips[1]), body.leg_ratio());
+    let lying = ramp(motion.skull.position.y, 0.55, 0.3);
+    let balancing = (1.0 - stance.seated) * (1.0 - lying);
+    let squatting = ramp(pelvis.y / legs, 0.7, 0.35);
+    let center = flat(pelvis.lerp(motion.skull.position, (0.6 + 0.5 * squatting) * balancing));
+    let on_seat = 0.3 + 0.1 * ramp(pelvis.y, 0.8, 0.6) + 0.3 * ramp(pelvis.y, 0.4, 0.15);
+    let back =
+        legs * (0.037 * balancing * (1.0 - squatting) - on_seat * stance.seated + 0.84 * lying);
+    let standing = ramp((motion.drift + motion.travel).length(), 0.55, 0.2);
+    let braced = ramp(motion.drop, 0.02, 0.16) * balancing;
+    let center = center - motion.lunge() * balancing * (0.11 + 0.43 * braced);
+    let spread = standing * (0.045 + 0.03 * braced);
+    let width = 0.34 * hips[0].distance(hips[1]) + legs * (spread + 0.05 * stance.swerve.abs());
+    let yaw = stance.yaw + stance.swerve;
+    let heading = Quat::from_rotation_y(yaw);
+    // In a braced stance, the foot on the side of the leading hand is ahead.
+    let hands = motion
+        .hands
+        .map_or(0.0, |[left, right]| (heading.inverse() * (right - left)).z);
+    let stagger = legs * standing * braced * 0.29 * hands;
+    SIDES.map(|sign| Footprint {
+        position: center + heading * Vec3::new(sign * width, 0.0, back + sign * stagger),
+        yaw: yaw - sign * (0.04 + 0.7 * spread),
+    })
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Foot {
+    place: Footprint,
+    /// The progress of the current step from 0 to 1, or `None` on the ground.
+    step: Option<f32>,
+    /// The height of the sole above the floor.
+    lift: f32,
+}
+
+impl Foot {
+    /// Takes the foot along once its leg has pulled it well off the ground.
+    fn tow(&mut self, hip: Vec3, leg: [Vec3; 3]) {
+        let height = (hip.y - leg[2].y - 0.06).max(0.0);
+        let radius = other_side(length(leg), height).max(0.3 * length(leg));
+        let offset = flat(self.place.position - hip);
+        if offset.length() > radius {
+            self.place.position = flat(hip) + offset.clamp_length_max(radius);
+        }
+    }
+
+    /// Advances the current step by the share `advance`. The goal may change on the way.
+    fn swing(&mut self, goal: Footprint, advance: f32, height: f32) {
+        let Some(before) = self.step else { return };
+        let now = (before + advance).min(1.0);
+        let remaining = |step| {
+            let share = ramp(step, VERTICAL_SHARE, 1.0 - VERTICAL_SHARE);
+            1.0 - share.midpoint(ease(share))
+        };
+        if remaining(before) > 0.0 {
+            let share = 1.0 - remaining(now) / remaining(before);
+            self.place.position = self.place.position.lerp(goal.position, share);
+            self.place.yaw += wrap(goal.yaw - self.place.yaw) * share;
+        }
+        let clear = ramp(now.min(1.0 - now), 0.0, VERTICAL_SHARE);
+        self.lift = 0.03 * clear + height * (PI * now).sin().max(0.0) * 2.0 * (1.0 - now);
+        self.step = (now < 1.0).then_some(now);
+    }
+}
+
+/// Reads the player's own steps from the swing of the arms and the sway of the head.
+#[derive(Debug, Clone, Copy, Default)]
+struct Rhythm {
+    /// How far the right hand is ahead of the left one, smoothed over a moment and over a stride.
+    swing: [f32; 2],
+}
+
+impl Rhythm {
+    /// Returns a vector whose angle is the phase of the gait, and whose length is the confidence.
+    fn observe(&mut self, motion: &Motion, stance: &Stance) -> Vec2 {
+        let to_body = stance.heading().inverse();
+        let swing = motion
+            .hands
+            .map_or(0.0, |[left, right]| (to_body * (left - right)).z);
+        let change = (swing - self.swing[0]) * follow(motion.delta, 0.05);
+        self.swing[0] += change;
+        self.swing[1] += (swing - self.swing[1]) * follow(motion.delta, 3.1);
+        let sway = (to_body * (motion.sway - motion.drift)).x;
+        let forward = (-2.0 * (to_body * motion.velocity()).z).clamp(-1.0, 1.0);
+        let by_arms = Vec2::new(-0.7, 6.0) * (swing - self.swing[1])
+            + Vec2::new(1.26, 0.91) * change / motion.delta;
+        (by_arms * forward + Vec2::new(-8.3, -7.6) * sway).clamp_length_max(1.0)
+    }
+}
+
+/// Both feet, and the cycle in which they take turns.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Gait {
+    feet: [Foot; 2],
+    /// The foot that lifted last.
+    leading: usize,
+    /// The cycles since then. The other foot's turn comes at one half. `None` while standing.
+    phase: Option<f32>,
+    rhythm: Rhythm,
+    /// How long the feet have stood slightly out of place, in seconds.
+    unsettled: f32,
+}
+
+impl Gait {
+    pub(crate) fn standing(
+        body: &Proportions,
+        motion: &Motion,
+        stance: &Stance,
+        hips: [Vec3; 2],
+    ) -> Self {
+        let places = footprints(body, motion, stance, hips);
+        Self {
+            feet: places.map(|place| Foot {
+                place,
+                ..Foot::default()
+            }),
+            ..Self::default()
+        }
+    }
+
+    /// The point on the floor between the feet.
+    pub(crate) fn support(&self) -> Vec3 {
+        self.feet[0]
+            .place
+            .position
+            .midpoint(self.feet[1].place.position)
+    }
+
+    pub(crate) fn sole(&self, side: usize) -> Pose {
+        let Foot { place, lift, .. } = self.feet[side];
+        Pose::new(
+            place.position.with_y(lift),
+            Quat::from_rotation_y(place.yaw),
+        )
+    }
+
+    /// Keeps the feet on their spots while the unit changes by `factor` and the play area moves.
+    pub(crate) fn hold(&mut self, factor: f32, ground: Pose) {
+        let turn = yaw_of(facing(ground.rotation));
+        for Foot { place, .. } in &mut self.feet {
+            place.position = flat(ground.transform(place.position * factor));
+            place.yaw = wrap(place.yaw + turn);
+        }
+    }
+
+    /// Puts a foot below its tracker, from where it steps on if the tracker is lost.
+    pub(crate) fn track(&mut self, side: usize, ankle: Pose) {
+        let place = Footprint {
+            position: flat(ankle.position),
+            yaw: yaw_of(facing(ankle.rotation)),
+        };
+        self.feet[side] = Foot {
+            place,
+            ..Foot::default()
+        };
+    }
+
+    pub(crate) fn update(
+        &mut self,
+        body: &Proportions,
+        motion: &Motion,
+        stance: &Stance,
+        hips: [Vec3; 2],
+    ) {
+        let homes = footprints(body, motion, stance, hips);
+        let legs = body.leg_ratio();
+        // A head that moves slowly, or down and up, is more likely to lean than to walk.
+        let walking = ramp(
+            motion.drift.lerp(flat(motion.sway), 0.49).length() - 1.9 * motion.drop.clamp(0.0, 0.3),
+            0.0,
+            0.93,
+        );
+        let velocity = flat(motion.sway) * walking + motion.travel;
+        let speed = velocity.length() / legs;
+        let running = ramp(speed, 1.78, 2.4);
+        let to_body = stance.heading().inverse();
+        // Steps to the side are short and quick.
+        let sideways = (to_body * velocity).x.abs() / legs;
+        let cadence = (0.74 + 0.29 * speed + 0.42 * sideways).min(2.2);
+        let airborne = 0.45 + 0.16 * running;
+        let cue = self.rhythm.observe(motion, stance);
+
+        let strains = [0, 1].map(|side| {
+            let (place, home) = (self.feet[side].place, homes[side]);
+            let distance = place.position.distance(home.position + 0.32 * velocity);
+            let tolerance = legs * (0.15 + 0.36 * motion.drop.clamp(0.0, 0.4));
+            (distance / tolerance).max(wrap(home.yaw - place.yaw).abs() / 0.95)
+        });
+        let advance = cadence * motion.delta * self.pace(motion, cue, homes, velocity, legs);
+        // Nobody shuffles their feet for comfort in a squat.
+        if motion.drop > 0.15 && stance.seated < 0.5 {
+            self.unsettled = 0.0;
+        }
+        self.take_turns(strains, cue, advance, motion.delta);
+
+        let lead = (velocity * 0.51 * (1.0 - airborne) / cadence).clamp_length_max(0.27 * legs);
+        let height = legs * (0.015 + 0.03 * speed.min(1.5) + 0.14 * running);
+        for (side, (foot, home)) in self.feet.iter_mut().zip(homes).enumerate() {
+            let remaining = (1.0 - foot.step.unwrap_or(1.0) - advance / airborne).max(0.0);
+            let position = home.position + lead + velocity * remaining * airborne / cadence;
+            foot.swing(Footprint { position, ..home }, advance / airborne, height);
+            foot.tow(hips[side], body.legs[side]);
+        }
+    }
+
+    /// The factor on the cadence that brings the cycle into step with the player.
+    fn pace(
+        &self,
+        motion: &Motion,
+        cue: Vec2,
+        homes: [Footprint; 2],
+        velocity: Vec3,
+        legs: f32,
+    ) -> f32 {
+        let start = if self.leading == 0 { 0.0 } else { 0.5 };
+        let phase = Vec2::from_angle(TAU * (start + self.phase.unwrap_or(0.0)));
+        // The arms of a player who moves with a stick do not swing in time.
+        let on_foot = ramp(motion.travel.length(), 0.5, 0.0);
+        let other = 1 - self.leading;
+        let behind = (homes[other].position - self.feet[other].place.position)
+            .dot(velocity.normalize_or_zero());
+        let hurry = 0.6 * ramp(behind / legs, 0.45, 0.6);
+        (1.0 + on_foot * 0.91 * phase.perp_dot(cue)).clamp(0.4, 1.9) + hurry
+    }
+
+    /// Lifts a foot if it is due. A strain of 1 is enough to start from standing.
+    fn take_turns(&mut self, strains: [f32; 2], cue: Vec2, advance: f32, delta: f32) {
+        let (next, phase) = if let Some(phase) = &mut self.phase {
+            *phase += advance;
+            let next = 1 - self.leading;
+            if *phase < 0.5 || self.feet[next].step.is_some() {
+                return;
+            }
+            if strains[next] < 0.87 {
+                self.phase = self.feet[self.leading].step.and(Some(0.5));
+                return;
+            }
+            (next, (*phase - 0.5).min(advance))
+        } else {
+            let strain = strains[0].max(strains[1]);
+            self.unsettled = if strain > 0.63 {
+                self.unsettled + delta
+            } else {
+                0.0
+            };
+            if strain < 1.0 && self.unsettled < 1.2 {
+                return;
+            }
+            let prefers_left = (strains[0] - strains[1]) * 0.7 + cue.dot(Vec2::new(0.42, 1.05));
+            (usize::from(prefers_left < 0.0), 0.0)
+        };
+        self.feet[next].step = Some(0.0);
+        (self.leading, self.phase, self.unsettled) = (next, Some(phase), 0.0);
+    }
+}

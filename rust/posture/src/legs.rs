@@ -1,0 +1,118 @@
+//! Places ankles and knees.
+
+use glam::{Quat, Vec3};
+
+use crate::{
+    math::{Pose, SIDES, flat, follow, other_side, ramp},
+    proportions::{Proportions, bones, length, within_reach},
+    solution::Limb,
+};
+
+/// The height of a knee joint that rests on the floor.
+const KNEE_HEIGHT_MIN: f32 = 0.05;
+/// A foot stays level until it is this far above the floor, so that its toes do not scrape.
+const CLEARANCE: f32 = 0.025;
+/// A knee that straightens fully snaps.
+const EXTENSION_MAX: f32 = 0.995;
+
+/// Holds a tracked foot still on the floor, and lifts it when its tracker moves away.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct TrackedFoot {
+    shown: Pose,
+    is_moving: bool,
+    lift: f32,
+}
+
+impl TrackedFoot {
+    pub(crate) fn ankle(
+        &mut self,
+        body: &Proportions,
+        side: usize,
+        hip: Vec3,
+        tracker: Pose,
+        delta: f32,
+    ) -> Pose {
+        let (ankle, toes) = (body.legs[side][2], body.toes[side]);
+        let standing = |foot: Pose| ankle.y.max(toes.y - (foot.rotation * (toes - ankle)).y);
+        let turn = (tracker.rotation * Vec3::Z).distance(self.shown.rotation * Vec3::Z);
+        let gap = flat(tracker.position - self.shown.position)
+            .length()
+            .max(0.12 * turn);
+        self.is_moving = gap
+            > if self.is_moving {
+                0.002 + 0.2 * delta
+            } else {
+                0.03
+            };
+        let rise = if self.is_moving { 0.8 } else { -0.5 };
+        self.lift = (self.lift + rise * delta).clamp(0.0, CLEARANCE);
+        let lift = self.lift.max(tracker.position.y - standing(tracker));
+        let freedom = ramp(lift, 0.6 * CLEARANCE, CLEARANCE);
+        self.shown = self.shown.lerp(tracker, freedom * follow(delta, 0.01));
+        let offset = flat(self.shown.position - hip).length();
+        let lowest = hip.y - other_side(length(body.legs[side]), offset);
+        let floor = standing(self.shown);
+        self.shown.position.y = floor + lift.max((lowest - floor).min(CLEARANCE));
+        self.shown
+    }
+
+    /// Keeps the foot on its spot while the unit changes.
+    pub(crate) fn rescale(&mut self, factor: f32) {
+        self.shown.position *= factor;
+    }
+
+    /// Moves the foot without a step.
+    pub(crate) fn place(&mut self, ankle: Pose) {
+        self.shown = ankle;
+    }
+}
+
+/// The ankle above a sole. If the leg is too short, the foot rises instead of sliding.
+pub(crate) fn ankle_above(body: &Proportions, side: usize, hip: Vec3, sole: Pose) -> Pose {
+    let (leg, offset) = (body.legs[side], flat(sole.position - hip));
+    let lowest = hip.y - other_side(EXTENSION_MAX * length(leg), offset.length());
+    // A trailing leg bends and points its foot down. A leading one lands straight and level.
+    let trailing = ramp((sole.rotation * Vec3::Z).dot(offset), -0.25, 0.15);
+    let bend = trailing * sole.position.y * ramp(sole.position.y, 0.0, 0.1);
+    let lift = sole.position.y.max(lowest - leg[2].y + bend);
+    let foot = body.toes[side].distance(leg[2]).max(0.14);
+    let pitch = ((lift - CLEARANCE) / foot).clamp(0.0, 0.9) * trailing;
+    Pose::new(
+        sole.position.with_y(leg[2].y + lift),
+        sole.rotation * Quat::from_rotation_x(-pitch),
+    )
+}
+
+/// The rotation of the toes, which bend where they would enter the floor.
+pub(crate) fn toes(body: &Proportions, side: usize, ankle: Pose) -> Quat {
+    let rest = body.toes[side];
+    let lift = ankle.transform(rest - body.legs[side][2]).y - rest.y;
+    let pitch = (ankle.rotation * Vec3::Z).y.max(0.0);
+    ankle.rotation * Quat::from_rotation_x(pitch * ramp(lift, 0.08, 0.0))
+}
+
+pub(crate) fn leg(body: &Proportions, side: usize, hips: Pose, ankle: Pose) -> Limb {
+    let hip = hips.transform(body.legs[side][0] - body.hips);
+    let [upper, lower] = bones(body.legs[side]);
+    let offset = within_reach(ankle.position - hip, [upper, lower]);
+    let (axis, distance) = (offset.normalize(), offset.length());
+    let hinge = (hips.rotation * Vec3::X).lerp(ankle.rotation * Vec3::X, 0.49);
+    let mut bend = hinge
+        .cross(axis)
+        .try_normalize()
+        .unwrap_or_else(|| axis.any_orthonormal_vector());
+
+    // The knee lies on a circle around the axis, and turns outward along it to clear the floor.
+    let along = (distance * distance + upper * upper - lower * lower) / (2.0 * distance);
+    let (center, radius) = (hip + axis * along, other_side(upper, along));
+    let up = Vec3::Y.reject_from_normalized(axis).normalize_or_zero();
+    if center.y + bend.y * radius < KNEE_HEIGHT_MIN && up.y * radius > 1e-3 {
+        let rise = ((KNEE_HEIGHT_MIN - center.y) / (up.y * radius)).clamp(-1.0, 1.0);
+        let across = axis.cross(up);
+        bend = up * rise + across * other_side(1.0, rise).copysign(across.dot(hinge) * SIDES[side]);
+    }
+    Limb {
+        target: Pose::new(hip + offset, ankle.rotation),
+        pole: center + bend * (upper + lower),
+    }
+}

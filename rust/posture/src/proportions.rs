@@ -1,0 +1,91 @@
+//! The measurements of a model.
+
+use glam::Vec3;
+
+/// The eye height to which every body is scaled internally, in meters.
+pub(crate) const EYE_HEIGHT: f32 = 1.6;
+
+/// The rest positions of a model's joints, in any unit. The model stands in a T pose or an A pose,
+/// faces -Z, and has its soles at Y = 0. A missing bone takes the position of its child.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Proportions {
+    /// The point between the eyes.
+    pub eyes: Vec3,
+    /// The root of the spine and the legs.
+    pub hips: Vec3,
+    /// Spine, chest and upper chest.
+    pub spine: [Vec3; 3],
+    /// The base of the neck.
+    pub neck: Vec3,
+    /// The base of the skull.
+    pub head: Vec3,
+    /// The inner ends of the collarbones.
+    pub shoulders: [Vec3; 2],
+    /// Upper arm, lower arm and hand.
+    pub arms: [[Vec3; 3]; 2],
+    /// Upper leg, lower leg and foot.
+    pub legs: [[Vec3; 3]; 2],
+    /// The balls of the feet, or the ankles if the model has no toes.
+    pub toes: [Vec3; 2],
+}
+
+impl Proportions {
+    /// The height of the eyes with both legs vertical, since some models rest with them spread.
+    pub(crate) fn eye_height(&self) -> f32 {
+        let [hip, _, ankle] = self.legs[0];
+        self.eyes.y + hip.distance(ankle) - (hip.y - ankle.y)
+    }
+
+    /// Scales to [`EYE_HEIGHT`]. Returns `None` unless the joints form an upright body.
+    pub(crate) fn normalized(&self) -> Option<Self> {
+        let factor = EYE_HEIGHT / self.eye_height();
+        let mut is_bounded = factor > 0.0;
+        let mut scale = |joint: Vec3| {
+            is_bounded &= joint.distance(self.hips) * factor < 10.0 * EYE_HEIGHT;
+            joint * factor
+        };
+        let body = Self {
+            eyes: scale(self.eyes),
+            hips: scale(self.hips),
+            spine: self.spine.map(&mut scale),
+            neck: scale(self.neck),
+            head: scale(self.head),
+            shoulders: self.shoulders.map(&mut scale),
+            arms: self.arms.map(|it| it.map(&mut scale)),
+            legs: self.legs.map(|it| it.map(&mut scale)),
+            toes: self.toes.map(&mut scale),
+        };
+        let limbs = body.arms.into_iter().chain(body.legs);
+        let has_limbs = limbs.flat_map(bones).all(|length| length > 0.01);
+        (is_bounded && has_limbs && body.head.y > body.pelvis().y + 0.01).then_some(body)
+    }
+
+    /// The point between the hip joints. Rigs disagree about where the hips bone is.
+    pub(crate) fn pelvis(&self) -> Vec3 {
+        self.legs[0][0].midpoint(self.legs[1][0])
+    }
+
+    /// The length of a leg, relative to that of a typical human.
+    pub(crate) fn leg_ratio(&self) -> f32 {
+        length(self.legs[0]) / 0.88
+    }
+}
+
+/// The lengths of a limb's two bones.
+pub(crate) fn bones([root, middle, end]: [Vec3; 3]) -> [f32; 2] {
+    [root.distance(middle), middle.distance(end)]
+}
+
+/// The length of a straight limb.
+pub(crate) fn length(limb: [Vec3; 3]) -> f32 {
+    bones(limb).iter().sum()
+}
+
+/// Limits the offset from a limb's root to its end to what its two bones can span.
+pub(crate) fn within_reach(offset: Vec3, [upper, lower]: [f32; 2]) -> Vec3 {
+    let distance = offset
+        .length()
+        .max((upper - lower).abs() + 0.001)
+        .min(upper + lower);
+    offset.normalize_or(Vec3::NEG_Y) * distance
+}

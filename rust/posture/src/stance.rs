@@ -1,0 +1,142 @@
+//! Decides where the body faces, how far it leans, and whether it sits.
+
+use std::f32::consts::FRAC_PI_2;
+
+use glam::{Quat, Vec3};
+
+use crate::{
+    math::{facing, flat, follow, ramp, wrap, yaw_of},
+    motion::Motion,
+    proportions::Proportions,
+    tracking::Tracking,
+};
+
+/// How far the head turns before the body must follow.
+const TWIST_MAX: f32 = 1.3;
+/// The head of a seated player is at least this far below its standing height.
+const SEATED_DROP_MIN: f32 = 0.15;
+/// Hardly anybody holds a half squat for this long.
+const SQUAT_SECONDS_MAX: f32 = 8.0;
+/// The height of the hip joints when sitting or lying on the floor.
+const PELVIS_HEIGHT_MIN: f32 = 0.13;
+
+/// The attitude of the trunk.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Stance {
+    /// The heading of the trunk.
+    pub(crate) yaw: f32,
+    /// How far the hips and legs turn from there into a sideways course, so as not to collide.
+    pub(crate) swerve: f32,
+    /// The horizontal direction in which the trunk leans, times its angle from the vertical.
+    pub(crate) lean: Vec3,
+    /// From 0 with the weight on the feet to 1 with the weight on a seat.
+    pub(crate) seated: f32,
+    /// How long the player has been low and upright. Infinite once they are known to sit.
+    pub(crate) low_seconds: f32,
+}
+
+impl Stance {
+    /// A player who appears with a low head is taken to sit.
+    pub(crate) const fn new() -> Self {
+        Self {
+            yaw: 0.0,
+            swerve: 0.0,
+            lean: Vec3::ZERO,
+            seated: 0.0,
+            low_seconds: f32::INFINITY,
+        }
+    }
+
+    pub(crate) fn heading(&self) -> Quat {
+        Quat::from_rotation_y(self.yaw)
+    }
+
+    /// `support` is the point between the feet, once they are placed.
+    pub(crate) fn update(
+        &mut self,
+        body: &Proportions,
+        tracking: &Tracking,
+        motion: &Motion,
+        support: Option<Vec3>,
+    ) {
+        match tracking.hips {
+            Some(hips) => self.yaw = yaw_of(facing(hips.rotation)),
+            None => self.turn(motion),
+        }
+        let heading = self.heading();
+        let course = heading.inverse() * motion.travel.clamp_length_max(1.0);
+        let swerve = 0.8 * course.x * (2.0 * ramp(course.z, 0.2, 0.5) - 1.0);
+        self.swerve += (swerve - self.swerve) * follow(motion.delta, 0.2);
+        let overhang = support.map(|it| heading.inverse() * flat(motion.skull.position - it));
+        self.sit(motion);
+        let overhang = overhang.unwrap_or(Vec3::Z * 0.37 * self.seated);
+        let lean = heading * self.likely_lean(motion, heading.inverse(), overhang);
+
+        // The head is fixed, so leaning raises the hips. They must stay above the floor, and
+        // within the legs' reach of it.
+        let trunk = body.head.y - body.pelvis().y;
+        let angle_at = |height: f32| (height / trunk).clamp(-0.5, 1.0).acos();
+        let least = angle_at(motion.skull.position.y - PELVIS_HEIGHT_MIN).min(FRAC_PI_2);
+        let most = angle_at(trunk - 0.9 * motion.drop.max(0.004));
+        let lean = lean + heading * Vec3::NEG_Z * (least - lean.length()).max(0.0);
+        let lean = lean.clamp_length_max(most.max(least));
+        self.lean = self.lean.lerp(lean, follow(motion.delta, 0.04));
+    }
+
+    fn turn(&mut self, motion: &Motion) {
+        let gaze = facing(motion.skull.rotation);
+        let mut forward = gaze;
+        if let Some([left, right]) = motion.hands {
+            let across = Vec3::Y.cross(right - left);
+            let between = flat(left + right);
+            // Crossed arms and hands behind the back must not turn the body around.
+            forward += 1.2 * across * ramp(across.dot(gaze), -0.15, 0.1);
+            forward += 0.6 * between * ramp(between.dot(gaze), 0.0, 0.4);
+        }
+        let course = motion.drift.clamp_length_max(1.5);
+        forward += 2.0 * course * ramp(course.dot(gaze), 0.0, 1.0);
+        let seconds = if motion.hands.is_some() { 0.13 } else { 0.3 } + self.seated;
+        let yaw = self.yaw + wrap(yaw_of(forward) - self.yaw) * follow(motion.delta, seconds);
+        let gaze = yaw_of(gaze);
+        self.yaw = gaze + wrap(yaw - gaze).clamp(-TWIST_MAX, TWIST_MAX);
+    }
+
+    /// A squat keeps the head above the feet. Sitting down takes it backward.
+    fn sit(&mut self, motion: &Motion) {
+        let behind = (self.heading().inverse() * motion.excursion).z;
+        let is_moving = motion.drift.length() > 0.7;
+        // A head on the floor itself is not tracked yet.
+        let lies = (0.0..0.55).contains(&motion.skull.position.y);
+        if motion.drop < SEATED_DROP_MIN - 0.04 * self.seated || lies || is_moving {
+            self.low_seconds = 0.0;
+        } else if (motion.skull.rotation * Vec3::Y).y > 0.8 {
+            self.low_seconds += if behind > 0.09 { 30.0 } else { 1.0 } * motion.delta;
+        }
+        let sits = self.low_seconds > SQUAT_SECONDS_MAX && motion.travel.length() < 0.3;
+        self.seated += (f32::from(sits) - self.seated) * follow(motion.delta, 0.25);
+    }
+
+    /// Returns the lean in the body's frame. `overhang` is the head's offset from the feet.
+    fn likely_lean(&self, motion: &Motion, to_body: Quat, overhang: Vec3) -> Vec3 {
+        let crown = to_body * (motion.skull.rotation * Vec3::Y);
+        let hanging = [Vec3::new(0.0, -0.6, -0.1); 2];
+        let [left, right] = motion
+            .hands
+            .map_or(hanging, |it| it.map(|hand| to_body * hand));
+        let hands = left.midpoint(right);
+        let velocity = to_body * motion.velocity();
+        let lunge = to_body * motion.lunge();
+        let low = ramp(motion.drop, 0.02, 0.16);
+        // Walking feet say nothing about balance.
+        let planted = ramp((motion.drift + motion.travel).length(), 1.23, 0.1);
+        let overhang = overhang.clamp_length_max(0.5) * planted;
+
+        let upright = -0.01 * crown.z + 0.09 * hands.z - 0.022 * velocity.z - 0.52 * overhang.z;
+        let crouched = 0.26 - 0.42 * crown.z + 0.75 * hands.z - 0.66 * lunge.z - 0.26 * overhang.z;
+        let deep = 0.15 - 0.51 * crown.z.min(0.0);
+        let forward = upright + low * crouched + deep * ramp(motion.drop, 0.15, 0.5);
+        let on_seat = (0.35 - 0.8 * overhang.z - 0.2 * crown.z).max(-0.1);
+        let sideways = low * crown.x + 0.12 * (left.y - right.y) + 0.75 * overhang.x;
+        Vec3::new(sideways, 0.0, -forward - (on_seat - forward) * self.seated)
+    }
+}
