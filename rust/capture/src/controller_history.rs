@@ -2,13 +2,11 @@
 
 use synced_client::playout::{PoseSmoother, Trajectory};
 use synced_protocol::{
-    input::{HandJoints, InputFrame, Pose},
+    input::{InputFrame, Pose},
     time::Micros,
 };
 
-use super::joints::JointsBuffer;
-
-/// One controller's samples from the last two seconds, with its aim pose and joints.
+/// One controller's samples from the last two seconds, with its aim pose.
 ///
 /// Timestamps are in local time while this player's controller is captured, otherwise in session
 /// time.
@@ -17,7 +15,6 @@ pub struct ControllerHistory {
     trajectory: Trajectory,
     smoother: PoseSmoother,
     predictor: PoseSmoother,
-    joints: JointsBuffer,
     /// The aim pose, relative to the grip pose.
     aim: Option<Pose>,
     /// The time up to which jumps have been reported.
@@ -30,11 +27,6 @@ impl ControllerHistory {
         self.trajectory.insert(frame);
     }
 
-    /// Adds a measurement of the hand joints.
-    pub fn insert_joints(&mut self, joints: &HandJoints) {
-        self.joints.insert(joints);
-    }
-
     /// Sets the aim pose, relative to the grip pose.
     pub const fn set_aim(&mut self, aim: Pose) {
         self.aim = Some(aim);
@@ -45,7 +37,6 @@ impl ControllerHistory {
         self.trajectory.clear();
         self.smoother.clear();
         self.predictor.clear();
-        self.joints.clear();
         self.aim = None;
         self.jumps_until = Micros::ZERO;
     }
@@ -101,10 +92,5 @@ impl ControllerHistory {
     /// Returns the aim pose, relative to the grip pose.
     pub const fn aim(&self) -> Option<Pose> {
         self.aim
-    }
-
-    /// The history of the hand's joints.
-    pub const fn joints(&self) -> &JointsBuffer {
-        &self.joints
     }
 }

@@ -10,8 +10,8 @@
 pub mod buttons;
 mod capture_thread;
 mod controller_history;
+pub mod details;
 mod histogram;
-mod joints;
 mod monotonic_clock;
 pub mod openxr;
 mod pace_meter;
@@ -24,7 +24,6 @@ mod trace;
 
 pub use capture_thread::{CaptureThread, SampleSource, join_all};
 pub use controller_history::ControllerHistory;
-pub use joints::JointsBuffer;
 pub use rings::{SampleReader, SampleWriter, sample_rings};
 pub use sampling_rate::SamplingRate;
 pub use synthetic::Synthetic;

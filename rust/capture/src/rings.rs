@@ -8,14 +8,14 @@ use std::sync::{
 use rtrb::{Consumer, Producer, RingBuffer};
 use serde_json::{Value, json};
 use synced_client::{TrackerFeed, playout::Curve};
-use synced_protocol::input::{HandJoints, InputFrame, Pose, Precision};
+use synced_protocol::input::{InputFrame, Pose};
 
 /// The capacity of the ring buffer to the network thread: a quarter of a second at 1 kHz.
 const NETWORK_SAMPLES: usize = 256;
 /// The capacity of the ring buffer to the main thread, which reads once per frame. No samples are
 /// lost unless a frame takes more than four seconds.
 const HISTORY_SAMPLES: usize = 4_096;
-/// The capacity of the ring buffers for aim poses and joints, which are infrequent.
+/// The capacity of the ring buffers for aim poses, which are infrequent.
 const RARE: usize = 16;
 
 /// The counters of one controller. Any thread may read them.
@@ -53,7 +53,6 @@ pub struct SampleWriter {
 struct RingProducers {
     samples: Producer<InputFrame>,
     aim: Producer<Pose>,
-    joints: Producer<HandJoints>,
 }
 
 /// Reads samples on the main thread.
@@ -61,7 +60,6 @@ struct RingProducers {
 pub struct SampleReader {
     samples: Consumer<InputFrame>,
     aim: Consumer<Pose>,
-    joints: Consumer<HandJoints>,
     /// The number of dropped samples already reported by [`Self::take_missed`].
     missed_taken: u64,
     is_next_jump: Arc<AtomicBool>,
@@ -72,38 +70,28 @@ pub struct SampleReader {
 pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
     let (network, network_samples) = RingBuffer::new(NETWORK_SAMPLES);
     let (network_aim, network_aims) = RingBuffer::new(RARE);
-    let (network_joints, network_hands) = RingBuffer::new(RARE);
     let (main, samples) = RingBuffer::new(HISTORY_SAMPLES);
     let (aim, aims) = RingBuffer::new(RARE);
-    let (joints, hands) = RingBuffer::new(RARE);
     let counters = Arc::new(RingCounters::default());
     let is_next_jump = Arc::new(AtomicBool::new(false));
     let writer = SampleWriter {
         network: RingProducers {
             samples: network,
             aim: network_aim,
-            joints: network_joints,
         },
-        main: RingProducers {
-            samples: main,
-            aim,
-            joints,
-        },
+        main: RingProducers { samples: main, aim },
         last: None,
         is_jump_unsent: false,
         is_next_jump: is_next_jump.clone(),
         counters: counters.clone(),
     };
     let feed = TrackerFeed {
-        samples: network_samples,
         aim: network_aims,
-        joints: network_hands,
-        precision: Precision::default(),
+        ..TrackerFeed::new(network_samples)
     };
     let reader = SampleReader {
         samples,
         aim: aims,
-        joints: hands,
         missed_taken: 0,
         is_next_jump,
         counters,
@@ -148,13 +136,6 @@ impl SampleWriter {
         let mut ends = [&mut self.network, &mut self.main].into_iter();
         ends.all(|ends| ends.aim.is_abandoned() || ends.aim.push(aim).is_ok())
     }
-
-    /// Writes a hand's joints. They may be dropped, because the next measurement replaces them.
-    pub fn joints(&mut self, hand: HandJoints) {
-        for ends in [&mut self.network, &mut self.main] {
-            let _ = ends.joints.push(hand);
-        }
-    }
 }
 
 impl SampleReader {
@@ -171,11 +152,6 @@ impl SampleReader {
     /// The newest aim pose since the last call.
     pub fn newest_aim(&mut self) -> Option<Pose> {
         std::iter::from_fn(|| self.aim.pop().ok()).last()
-    }
-
-    /// Takes the joint measurements since the last call, oldest first.
-    pub fn drain_joints(&mut self) -> impl Iterator<Item = HandJoints> {
-        std::iter::from_fn(|| self.joints.pop().ok())
     }
 
     /// The fill level of the ring buffer to the network thread, from 0 to 1.

@@ -3,7 +3,7 @@
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
-    input::{HandJoints, InputFrame, Pose},
+    input::{Detail, InputFrame, Pose},
     intent::Outcome,
     link::CloseReason,
     message::{NodeEntry, PlayerEntry, Refusal, ServerEntry},
@@ -249,12 +249,12 @@ pub enum SessionEvent {
         /// The newest aim pose.
         aim: Pose,
     },
-    /// The joints of another player's hand.
-    Joints {
+    /// Another player's fingers, body, face or gaze.
+    Detail {
         /// The node that shows the hand.
         node: NodeId,
-        /// The newest joints.
-        joints: Box<HandJoints>,
+        /// The newest measurement of its kind.
+        detail: Box<Detail>,
     },
     /// The playout delay for another player's live data changed noticeably. The game shows that
     /// player's data this far in the past, so that most of it arrives in time.

@@ -130,7 +130,7 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
                 .map(|it| size_of_val(it) + it.bytes());
             size_of_val(&**room) + room.name.len() + room.region.len() + each.sum::<usize>()
         }
-        SessionEvent::Joints { joints, .. } => size_of_val(&**joints),
+        SessionEvent::Detail { detail, .. } => size_of_val(&**detail),
         SessionEvent::Outcome { outcome, .. } => match &**outcome {
             Outcome::Committed { arrived } => {
                 size_of::<Outcome>() + size_of_val(arrived.as_slice())

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use rtrb::{Consumer, RingBuffer};
-use synced_protocol::input::{HandJoints, InputFrame, Pose, Precision};
+use synced_protocol::input::{Detail, InputFrame, Pose, Precision};
 
 /// The consumer ends of a capture thread's ring buffers. All timestamps are in local time.
 ///
@@ -13,8 +13,8 @@ pub struct TrackerFeed {
     pub samples: Consumer<InputFrame>,
     /// Aim poses relative to the grip pose. Only the newest pose is used.
     pub aim: Consumer<Pose>,
-    /// Hand joints. Only the newest set is used.
-    pub joints: Consumer<HandJoints>,
+    /// Fingers, body, face and gaze. Only the newest of each kind is used.
+    pub details: Consumer<Detail>,
     /// The precision of the samples on the wire.
     pub precision: Precision,
 }
@@ -26,7 +26,7 @@ impl TrackerFeed {
         Self {
             samples,
             aim: RingBuffer::new(0).1,
-            joints: RingBuffer::new(0).1,
+            details: RingBuffer::new(0).1,
             precision: Precision::default(),
         }
     }

@@ -83,8 +83,10 @@ pub const INTERESTS_PER_SECOND_MAX: u32 = 500;
 pub const INTEREST_BURST_MAX: u32 = MAX_UNSUBSCRIBED_NODES as u32;
 /// An unchanged aim is sent again after this time.
 pub const AIM_RESEND_INTERVAL: Micros = Micros::from_millis(250);
-/// The minimum interval between two messages with a hand's joints.
-pub const JOINTS_INTERVAL_MIN: Micros = Micros::from_millis(33);
+/// How long a detail waits for a datagram with samples before it gets its own.
+pub const DETAIL_WAIT_MAX: Micros = Micros::from_millis(20);
+/// A received detail is dropped if it follows the previous one of its kind more closely.
+pub const DETAIL_SPACING_MIN: Micros = Micros::from_millis(5);
 /// The maximum number of live values per player. Further values are dropped and counted.
 pub const LIVE_VALUES_MAX: usize = synced_protocol::push::MAX_ALIASES;
 /// The maximum number of unsent samples per tracker. Beyond this, the oldest samples are dropped

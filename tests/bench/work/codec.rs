@@ -67,7 +67,7 @@ fn read_datagram(bytes: &[u8]) -> usize {
                 let read = decode_batch(batch, live.sent_at, |_| found += 1);
                 assert_eq!(read, Ok(()));
             }
-            BlockKind::Aim { .. } | BlockKind::Joints { .. } => {
+            BlockKind::Aim { .. } | BlockKind::Detail { .. } => {
                 found += 1;
             }
         }

@@ -3,7 +3,7 @@
 use glam::Vec3;
 use synced_client::playout::VelocityEstimator;
 use synced_protocol::{
-    input::{Controls, HandJoints, InputFrame, JOINTS, Joint, Pose},
+    input::{Controls, InputFrame, Pose},
     time::Micros,
 };
 
@@ -12,7 +12,7 @@ use super::{
     space_mapping::{SpaceMapping, angle_between},
     spaces::ChannelHandles,
 };
-use crate::rings::SampleWriter;
+use crate::{details::relative, rings::SampleWriter};
 
 /// An aim pose is written only if it has moved or rotated by more than these thresholds.
 const AIM_M: f32 = 2e-4;
@@ -88,20 +88,8 @@ impl ControllerChannel {
         (frame.linear_velocity, frame.angular_velocity) = self.velocities(frame, found);
         self.writer.sample(mapping.sample(&frame));
         if let Some(aim) = aim.pose {
-            self.aim(mapping.relative(relative_to(pose, aim)));
+            self.aim(mapping.relative(relative(pose, aim)));
         }
-    }
-
-    pub(super) fn joints(
-        &mut self,
-        now: Micros,
-        found: [(Pose, f32); JOINTS],
-        mapping: &SpaceMapping,
-    ) {
-        self.writer.joints(mapping.joints(HandJoints {
-            sampled_at: now,
-            joints: found.map(|(pose, radius)| Joint { pose, radius }),
-        }));
     }
 
     fn lose(&mut self) {
@@ -135,15 +123,6 @@ impl ControllerChannel {
     }
 }
 
-/// Expresses `pose` relative to `from`.
-fn relative_to(from: Pose, pose: Pose) -> Pose {
-    let back = from.orientation.inverse();
-    Pose {
-        position: back * (pose.position - from.position),
-        orientation: (back * pose.orientation).normalize(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use glam::Quat;
@@ -169,7 +148,6 @@ mod tests {
         let handles = ChannelHandles {
             space: Space::NULL,
             aim: None,
-            joints: None,
             actions: None,
         };
         ControllerChannel::new(1, handles, writer)

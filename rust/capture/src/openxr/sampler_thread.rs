@@ -33,8 +33,6 @@ const COMMANDS: usize = 64;
 /// If the runtime needs one call per space, aim poses are located only once in this many ticks (125
 /// Hz).
 const TICKS_PER_AIM: u64 = 8;
-/// Joints are located once in this many ticks (30 Hz).
-const TICKS_PER_HAND: u64 = 33;
 
 /// A command from the main thread to the sampling thread.
 #[derive(Debug)]
@@ -227,16 +225,6 @@ impl Sampler {
         let now = self.clock.local(moment);
         for ((channel, found), aim) in self.channels.iter_mut().zip(&found).zip(&aims) {
             channel.sample(now, found, aim, &self.mapping);
-        }
-        if self.ticks.is_multiple_of(TICKS_PER_HAND) {
-            for channel in &mut self.channels {
-                let tracker = channel.handles().joints.zip(self.functions.hands);
-                if let Some((tracker, hands)) = tracker
-                    && let Some(joints) = hands.joints(tracker, self.base, time)
-                {
-                    channel.joints(now, joints, &self.mapping);
-                }
-            }
         }
         Ok(())
     }

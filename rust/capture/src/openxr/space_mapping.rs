@@ -2,7 +2,7 @@
 //! tracked node's parent.
 
 use glam::{Quat, Vec3};
-use synced_protocol::input::{HandJoints, InputFrame, Pose};
+use synced_protocol::input::{InputFrame, Pose};
 
 /// Smaller changes are the runtime's rounding errors, and are ignored.
 const NOISE_M: f32 = 5e-5;
@@ -96,14 +96,6 @@ impl SpaceMapping {
             position: pose.position * self.scale,
             ..pose
         }
-    }
-
-    pub(crate) fn joints(&self, mut hand: HandJoints) -> HandJoints {
-        for joint in &mut hand.joints {
-            joint.pose = self.pose(joint.pose);
-            joint.radius *= self.scale;
-        }
-        hand
     }
 }
 

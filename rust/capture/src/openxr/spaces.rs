@@ -60,7 +60,6 @@ impl HandPose {
 pub(super) struct ChannelHandles {
     pub space: xr::Space,
     pub aim: Option<xr::Space>,
-    pub joints: Option<xr::HandTrackerEXT>,
     /// `None` unless buttons and axes are sampled too.
     pub actions: Option<Actions>,
 }
@@ -80,7 +79,6 @@ pub(super) struct Spaces {
 struct HandSpaces {
     /// In the order of [`HandPose::ALL`].
     poses: [Option<xr::Space>; 4],
-    tracker: Option<xr::HandTrackerEXT>,
     actions: Option<Actions>,
 }
 
@@ -105,18 +103,16 @@ impl Spaces {
             hands: Default::default(),
         };
         spaces.view = functions.reference_space(xr::ReferenceSpaceType::VIEW)?;
-        let hands = [
-            (c"/user/hand/left", xr::HandEXT::LEFT),
-            (c"/user/hand/right", xr::HandEXT::RIGHT),
-        ];
-        for (index, (path, hand)) in hands.into_iter().enumerate() {
+        for (index, path) in [c"/user/hand/left", c"/user/hand/right"]
+            .into_iter()
+            .enumerate()
+        {
             let path = functions.path(path)?;
             let made = &mut spaces.hands[index];
             for (pose, space) in HandPose::ALL.into_iter().zip(&mut made.poses) {
                 let action = action(api, pose.action());
                 *space = action.and_then(|action| functions.action_space(action, path).ok());
             }
-            made.tracker = functions.hands.and_then(|hands| hands.create_tracker(hand));
             made.actions = layer::can_repeat(functions.session())
                 .then(|| Actions::new(path, |name| action(api, name)));
         }
@@ -130,7 +126,6 @@ impl Spaces {
                 return Some(ChannelHandles {
                     space: self.view,
                     aim: None,
-                    joints: None,
                     actions: None,
                 });
             }
@@ -144,7 +139,6 @@ impl Spaces {
         Some(ChannelHandles {
             space: space_of(pose)?,
             aim: space_of(HandPose::Aim),
-            joints: hand.tracker,
             actions: hand.actions,
         })
     }
@@ -166,10 +160,6 @@ impl Drop for Spaces {
         let all = of_hands.chain([self.view, self.base]);
         all.filter(|space| *space != xr::Space::NULL)
             .for_each(|space| self.functions.destroy_space(space));
-        if let Some(functions) = self.functions.hands {
-            let trackers = self.hands.iter().filter_map(|hand| hand.tracker);
-            trackers.for_each(|tracker| functions.destroy_tracker(tracker));
-        }
     }
 }
 

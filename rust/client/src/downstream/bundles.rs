@@ -58,9 +58,9 @@ impl Downstream {
             if let Some(aim) = record.aim {
                 self.trackers.receive_aim(node, time, aim, &mut emit);
             }
-            if let Some((stamp, packed)) = record.joints {
+            if let Some((stamp, packed)) = record.detail {
                 self.trackers
-                    .receive_joints(node, stamp, packed, &mut emit)?;
+                    .receive_detail(node, stamp, packed, &mut emit)?;
             }
             // The records of paused trackers have no level.
             if level != Level::EXACT && newest > before {

@@ -1,11 +1,11 @@
-//! Receives the samples, aims and joints of other players' controllers.
+//! Receives the samples, aims and details of other players' controllers.
 
 use std::collections::BTreeMap;
 
 use synced_protocol::{
     error::DecodeError,
     id::NodeId,
-    input::{InputFrame, Pose, decode_batch, decode_joints},
+    input::{DetailKind, InputFrame, Pose, decode_batch, decode_detail},
     time::Micros,
 };
 use synced_world::World;
@@ -14,14 +14,19 @@ use super::{
     continuity::{BatchTimes, Continuity},
     sample_dedup::{SampleDedup, SampleOrder},
 };
-use crate::{event::SessionEvent, limits::REMOTE_TRACKERS_MAX, stats::Counters};
+use crate::{
+    event::SessionEvent,
+    limits::{DETAIL_SPACING_MIN, REMOTE_TRACKERS_MAX},
+    stats::Counters,
+};
 
 /// The progress of each controller's streams.
 #[derive(Debug, Default)]
 pub(super) struct TrackerStreams {
     samples: BTreeMap<NodeId, SampleStream>,
     aims: BTreeMap<NodeId, Micros>,
-    joints: BTreeMap<NodeId, Micros>,
+    /// The earliest time of the next detail of each kind.
+    details: BTreeMap<NodeId, [Micros; DetailKind::COUNT]>,
 }
 
 #[derive(Debug, Default)]
@@ -119,19 +124,19 @@ impl TrackerStreams {
         }
     }
 
-    /// Emits joints if they are newer than the previous joints.
-    pub(super) fn receive_joints(
+    /// Emits a detail if it is sufficiently newer than the previous one of its kind.
+    pub(super) fn receive_detail(
         &mut self,
         node: NodeId,
         stamp: Micros,
         packed: &[u8],
         emit: &mut impl FnMut(SessionEvent),
     ) -> Result<(), DecodeError> {
-        let is_newer = self.joints.get(&node).is_none_or(|newest| *newest < stamp);
-        if is_newer {
-            let joints = Box::new(decode_joints(packed, stamp)?);
-            self.joints.insert(node, stamp);
-            emit(SessionEvent::Joints { node, joints });
+        let next = &mut self.details.entry(node).or_default()[DetailKind::of(packed)? as usize];
+        if stamp >= *next {
+            let detail = Box::new(decode_detail(packed, stamp)?);
+            *next = stamp + DETAIL_SPACING_MIN;
+            emit(SessionEvent::Detail { node, detail });
         }
         Ok(())
     }
@@ -140,19 +145,19 @@ impl TrackerStreams {
     pub(super) fn forget(&mut self, node: NodeId) {
         self.samples.remove(&node);
         self.aims.remove(&node);
-        self.joints.remove(&node);
+        self.details.remove(&node);
     }
 
     /// Keeps only the nodes that exist in `world`.
     pub(super) fn retain(&mut self, world: &World) {
         self.samples.retain(|node, _| world.node(*node).is_some());
         self.aims.retain(|node, _| world.node(*node).is_some());
-        self.joints.retain(|node, _| world.node(*node).is_some());
+        self.details.retain(|node, _| world.node(*node).is_some());
     }
 
     #[cfg(test)]
     pub(super) fn is_empty(&self) -> bool {
-        self.samples.is_empty() && self.aims.is_empty() && self.joints.is_empty()
+        self.samples.is_empty() && self.aims.is_empty() && self.details.is_empty()
     }
 }
 

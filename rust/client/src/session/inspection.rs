@@ -39,7 +39,7 @@ pub(super) fn record_datagram<'a>(
             SessionEvent::LiveValue { node, value, .. } => inspector.add_value(*node, value),
             SessionEvent::Input { node, .. }
             | SessionEvent::Aim { node, .. }
-            | SessionEvent::Joints { node, .. } => inspector.add_block(*node, 0),
+            | SessionEvent::Detail { node, .. } => inspector.add_block(*node, 0),
             _ => {}
         }
     }

@@ -1,4 +1,4 @@
-//! Sends only the newest value from a source, with a minimum and a maximum interval.
+//! Sends only the newest value from a source, and repeats it.
 
 use rtrb::Consumer;
 use synced_protocol::time::Micros;
@@ -11,16 +11,8 @@ pub(super) struct LatestValue<T> {
     /// The earliest local time at which the value may be sent.
     waiting_since: Option<Micros>,
     sent_at: Option<Micros>,
-    interval: SendInterval,
-}
-
-/// How often a value is sent.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct SendInterval {
-    /// The minimum time between two sends.
-    pub(super) min: Micros,
     /// An unchanged value is sent again after this time.
-    pub(super) repeat: Option<Micros>,
+    interval: Micros,
 }
 
 /// A value with the session time of its measurement.
@@ -31,7 +23,7 @@ pub(super) struct Stamped<T> {
 }
 
 impl<T> LatestValue<T> {
-    pub(super) const fn new(source: Consumer<T>, interval: SendInterval) -> Self {
+    pub(super) const fn new(source: Consumer<T>, interval: Micros) -> Self {
         Self {
             source,
             current: None,
@@ -56,14 +48,12 @@ impl<T> LatestValue<T> {
         let current = self.current.as_ref().map(|current| &current.value);
         if let Some(changed) = newest.and_then(|newest| take(newest, current)) {
             self.current = Some(changed);
-            self.schedule(self.earliest_send(now));
+            self.schedule(now);
         }
-        let can_resend = self
-            .interval
-            .repeat
-            .zip(self.sent_at)
-            .zip(self.current.as_ref());
-        if can_resend.is_some_and(|((repeat, sent_at), _)| now.since(sent_at) >= repeat) {
+        if self
+            .sent_at
+            .is_some_and(|at| now.since(at) >= self.interval)
+        {
             self.schedule(now);
         }
     }
@@ -88,19 +78,6 @@ impl<T> LatestValue<T> {
         self.sent_at = None;
     }
 
-    /// Drops the current value and all values queued in the source.
-    pub(super) fn clear(&mut self) {
-        while self.source.pop().is_ok() {}
-        self.current = None;
-        self.waiting_since = None;
-        self.sent_at = None;
-    }
-
-    fn earliest_send(&self, now: Micros) -> Micros {
-        self.sent_at
-            .map_or(now, |sent_at| now.max(sent_at + self.interval.min))
-    }
-
     fn schedule(&mut self, since: Micros) {
         self.waiting_since.get_or_insert(since);
     }
@@ -113,10 +90,7 @@ mod tests {
     use super::*;
 
     const START: Micros = Micros::from_secs(5);
-    const INTERVAL: SendInterval = SendInterval {
-        min: Micros::from_millis(33),
-        repeat: Some(Micros::from_millis(250)),
-    };
+    const INTERVAL: Micros = Micros::from_millis(250);
 
     fn latest() -> (Producer<u64>, LatestValue<u64>) {
         let (producer, source) = RingBuffer::new(8);
@@ -148,37 +122,25 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_value_is_sent_between_the_minimum_and_maximum_interval() {
+    fn the_newest_value_is_sent_at_once_and_then_repeated() {
         let (producer, mut latest) = latest();
         let numbers = [(0, 1), (0, 2), (10, 3), (20, 4), (100, 4), (200, 5)];
         let sent = sent(&mut latest, producer, &numbers, 700);
-        assert_eq!(sent, [(0, 2), (33, 4), (200, 5), (450, 5)]);
+        assert_eq!(sent, [(0, 2), (10, 3), (20, 4), (200, 5), (450, 5)]);
     }
 
-    /// Sends 1, puts 2 in the source and runs `happens`. Returns the values sent afterward.
-    fn sent_after(happens: impl FnOnce(&mut LatestValue<u64>)) -> Vec<(u64, u64)> {
+    #[test]
+    fn a_resend_is_immediate() {
         let (mut producer, mut latest) = latest();
-        let take = |value, _: Option<&u64>| {
+        producer.push(1).unwrap();
+        latest.read(START, |value, _| {
             Some(Stamped {
                 stamp: START,
                 value,
             })
-        };
-        producer.push(1).unwrap();
-        latest.read(START, take);
+        });
         latest.sent(START);
-        producer.push(2).unwrap();
-        happens(&mut latest);
-        sent(&mut latest, producer, &[], 300)
-    }
-
-    #[test]
-    fn a_cleared_value_is_not_sent_again_and_a_resend_is_immediate() {
-        assert!(sent_after(LatestValue::clear).is_empty());
-        assert_eq!(
-            sent_after(|latest| latest.resend(START)),
-            [(0, 2), (250, 2)]
-        );
-        assert_eq!(sent_after(|_| ()), [(33, 2), (283, 2)]);
+        latest.resend(START);
+        assert_eq!(sent(&mut latest, producer, &[], 300), [(0, 1), (250, 1)]);
     }
 }

@@ -6,6 +6,7 @@
 //! proposal. The oldest data is written first, so nothing starves under the rate limit.
 
 mod demand;
+mod details;
 mod last_jump;
 mod latest_value;
 mod node_names;
@@ -432,12 +433,13 @@ impl Upstream {
 
     /// Returns the tracker's stream that has waited longest, and since when.
     fn next(&self, now: Micros) -> Option<(Micros, usize, TrackerStream)> {
+        let is_begun = self.trackers.iter().any(TrackerSender::is_in_datagram);
         let waiting = self
             .trackers
             .iter()
             .enumerate()
             .filter_map(|(index, tracker)| {
-                let (since, stream) = tracker.oldest(now)?;
+                let (since, stream) = tracker.oldest(now, is_begun)?;
                 Some((since, index, stream))
             });
         waiting.min()

@@ -1,24 +1,21 @@
-//! Sends the samples, aim and joints of one tracked controller.
+//! Sends the samples, aim and details of one tracked controller.
 
 use synced_protocol::{
     id::NodeId,
-    input::{HandJoints, InputFrame, Level, MAX_BATCH_FRAMES, Pose},
+    input::{InputFrame, Level, MAX_BATCH_FRAMES, Pose},
     live::{Fit, LiveWriter},
     time::Micros,
 };
 
 use super::{
-    latest_value::{LatestValue, SendInterval, Stamped},
+    details::DetailQueue,
+    latest_value::{LatestValue, Stamped},
     resend_buffer::{ResendBuffer, SendOptions},
     sample_source::SampleSource,
 };
 use crate::{
-    clock::ClockSync,
-    feed::TrackerFeed,
-    limits::{AIM_RESEND_INTERVAL, JOINTS_INTERVAL_MIN},
-    playout::angle_between,
-    server_discovery::Interruption,
-    stats::SessionMeter,
+    clock::ClockSync, feed::TrackerFeed, limits::AIM_RESEND_INTERVAL, playout::angle_between,
+    server_discovery::Interruption, stats::SessionMeter,
 };
 
 /// The last batches are repeated only after this many flushes without a new sample, so that a slow
@@ -38,13 +35,13 @@ pub(super) struct TrackerSender {
     samples: SampleSource,
     buffer: ResendBuffer,
     aim: LatestValue<Pose>,
-    joints: LatestValue<HandJoints>,
+    details: DetailQueue,
     /// The local time at which new or repeated samples started waiting to be sent.
     waiting_since: Option<Micros>,
     sent_at: Micros,
     is_finishing: bool,
-    /// Whether the current datagram already has a batch. Two batches in one datagram would be lost
-    /// together.
+    /// Whether the current datagram already has a batch or a detail. Two batches in one datagram
+    /// would be lost together.
     is_in_datagram: bool,
 }
 
@@ -53,7 +50,7 @@ pub(super) struct TrackerSender {
 pub(super) enum TrackerStream {
     Samples,
     Aim,
-    Joints,
+    Details,
 }
 
 /// The current time and redundancy for writing samples.
@@ -67,20 +64,12 @@ pub(super) struct WriteContext {
 
 impl TrackerSender {
     pub(super) fn new(node: NodeId, feed: TrackerFeed) -> Self {
-        let aim = SendInterval {
-            min: Micros::ZERO,
-            repeat: Some(AIM_RESEND_INTERVAL),
-        };
-        let joints = SendInterval {
-            min: JOINTS_INTERVAL_MIN,
-            repeat: None,
-        };
         Self {
             node,
             samples: SampleSource::new(feed.samples, feed.precision),
             buffer: ResendBuffer::default(),
-            aim: LatestValue::new(feed.aim, aim),
-            joints: LatestValue::new(feed.joints, joints),
+            aim: LatestValue::new(feed.aim, AIM_RESEND_INTERVAL),
+            details: DetailQueue::new(feed.details),
             waiting_since: None,
             sent_at: Micros::ZERO,
             is_finishing: false,
@@ -100,7 +89,7 @@ impl TrackerSender {
     pub(super) fn replace(&mut self, feed: TrackerFeed) {
         self.samples.replace(feed.samples, feed.precision);
         self.aim.replace(feed.aim);
-        self.joints.replace(feed.joints);
+        self.details = DetailQueue::new(feed.details);
         self.is_finishing = false;
     }
 
@@ -115,7 +104,7 @@ impl TrackerSender {
     }
 
     /// Handles a new connection. The aim is resent, because it may never change. After a long
-    /// interruption, old samples and joints are dropped.
+    /// interruption, old samples and details are dropped.
     pub(super) fn connected(&mut self, now: Micros, after: Interruption) {
         self.aim.resend(now);
         if after == Interruption::Short {
@@ -123,7 +112,7 @@ impl TrackerSender {
         }
         self.samples.clear();
         self.buffer.clear();
-        self.joints.clear();
+        self.details.clear();
         self.waiting_since = None;
     }
 
@@ -150,16 +139,11 @@ impl TrackerSender {
         self.aim.read(now, |aim, current| {
             changed_aim(aim, current, clock.session_time(now))
         });
-        self.joints.read(now, |joints, _| {
-            let stamp = clock.session_time(joints.sampled_at.min(now));
-            Some(Stamped {
-                stamp,
-                value: HandJoints {
-                    sampled_at: stamp,
-                    ..joints
-                },
-            })
-        });
+        self.details.read(now, clock);
+    }
+
+    pub(super) const fn is_in_datagram(&self) -> bool {
+        self.is_in_datagram
     }
 
     /// Starts a new datagram.
@@ -168,18 +152,21 @@ impl TrackerSender {
     }
 
     /// Returns the stream that has waited longest, and the time at which it started waiting.
-    pub(super) fn oldest(&self, now: Micros) -> Option<(Micros, TrackerStream)> {
+    pub(super) fn oldest(
+        &self,
+        now: Micros,
+        is_datagram_begun: bool,
+    ) -> Option<(Micros, TrackerStream)> {
         let samples = self.waiting_since.filter(|_| !self.is_in_datagram);
         let samples = samples.map(|since| (since, TrackerStream::Samples));
         let aim = self
             .aim
             .oldest(now)
             .map(|since| (since, TrackerStream::Aim));
-        let joints = self
-            .joints
-            .oldest(now)
-            .map(|since| (since, TrackerStream::Joints));
-        [samples, aim, joints].into_iter().flatten().min()
+        // Details count as the newest data, so that they never displace a sample.
+        let is_due = self.details.is_due(now, is_datagram_begun);
+        let details = is_due.then_some((now + Micros(1), TrackerStream::Details));
+        [samples, aim, details].into_iter().flatten().min()
     }
 
     pub(super) fn write(
@@ -198,10 +185,10 @@ impl TrackerSender {
                     .map(|aim| writer.aim(self.node, aim.stamp, &aim.value));
                 written(fit, || self.aim.sent(context.now))
             }
-            TrackerStream::Joints => {
-                let current = self.joints.current();
-                let fit = current.map(|joints| writer.joints(self.node, &joints.value));
-                written(fit, || self.joints.sent(context.now))
+            TrackerStream::Details => {
+                let fit = self.details.first().map(|it| writer.detail(self.node, it));
+                self.is_in_datagram |= fit == Some(Fit::Written);
+                written(fit, || self.details.sent())
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Tests aim poses, joints and interest management between players.
+//! Tests aim poses, details and interest management between players.
 
 use crate::common::{
     POSE, cup, game, hand, ms,
@@ -10,7 +10,7 @@ use rtrb::{Producer, RingBuffer};
 use synced_client::{SessionConfig, TrackerFeed};
 use synced_protocol::{
     id::{LogIndex, NodeId},
-    input::{HandJoints, InputFrame, Pose, Precision, encode_batch},
+    input::{Detail, DetailKind, InputFrame, Pose, Precision, encode_batch},
     link::Event,
     message::{LivePose, NodeEntry, ServerMessage, SnapshotPart},
     mutation::Mutation,
@@ -26,7 +26,7 @@ struct Hand {
     node: NodeId,
     samples: Producer<InputFrame>,
     aim: Producer<Pose>,
-    joints: Producer<HandJoints>,
+    details: Producer<Detail>,
 }
 
 fn with_hand(path: NetworkConditions, seed: u64) -> (Network, Hand) {
@@ -35,13 +35,13 @@ fn with_hand(path: NetworkConditions, seed: u64) -> (Network, Hand) {
     let node = NodeId::spawned(ann, 1);
     let (samples, samples_out) = RingBuffer::new(256);
     let (aim, aim_out) = RingBuffer::new(16);
-    let (joints, joints_out) = RingBuffer::new(16);
+    let (details, details_out) = RingBuffer::new(16);
     let channel = &mut net.client_mut(ANN).channel;
     channel.propose(Mutation::Spawn(cup(node, ann)));
     let feed = TrackerFeed {
         samples: samples_out,
         aim: aim_out,
-        joints: joints_out,
+        details: details_out,
         precision: Precision::Fine,
     };
     channel.attach_tracker(node, feed);
@@ -50,7 +50,7 @@ fn with_hand(path: NetworkConditions, seed: u64) -> (Network, Hand) {
         node,
         samples,
         aim,
-        joints,
+        details,
     };
     (net, hand)
 }
@@ -127,22 +127,21 @@ fn an_aim_pose_set_before_a_reconnect_reaches_late_joiners() {
 }
 
 #[test]
-fn the_newest_joints_reach_others() {
+fn the_newest_details_reach_others() {
     let (mut net, mut hand) = with_hand(GOOD, 2);
-    for index in 0..30_u16 {
-        let mut joints = HandJoints {
-            sampled_at: net.client_time(ANN),
-            ..HandJoints::default()
-        };
-        joints.joints[4].pose.position = Vec3::Y * 1e-2 * f32::from(index);
-        hand.joints.push(joints).unwrap();
-        hand.swing(&mut net, 40);
+    for index in 0..30 {
+        for kind in DetailKind::ALL {
+            let detail = Detail::new(kind, net.client_time(ANN), [index; 4]);
+            hand.details.push(detail).unwrap();
+        }
+        hand.swing(&mut net, 100);
     }
-    let received = &net.client(BOB).game.joints[&hand.node];
-    let there = received.joints[4].pose.position;
-    assert!(there.distance(Vec3::Y * 0.29) < 2e-3, "{there}");
-    let sent = net.now() - ms(40) + crate::common::network::EPOCH_OFFSET;
-    assert!(received.sampled_at.offset_from(sent).abs() < 1_000);
+    let sent = net.now() - ms(100) + crate::common::network::EPOCH_OFFSET;
+    for kind in DetailKind::ALL {
+        let received = &net.client(BOB).game.details[&(hand.node, kind)];
+        assert_eq!(received.numbers(), [29; 4]);
+        assert!(received.sampled_at().offset_from(sent).abs() < 1_000);
+    }
 }
 
 #[test]

@@ -31,7 +31,7 @@ pub struct RoomState {
     time: Micros,
     world: World,
     values: BTreeMap<(NodeId, PropertyId), LiveEntry>,
-    /// The last datagram with each tracker's samples, aim and joints, and its time.
+    /// The last datagram with each tracker's samples, aim and detail, and its time.
     hands: BTreeMap<(NodeId, u8), (Micros, Bytes)>,
     live_bytes: usize,
 }
@@ -126,7 +126,7 @@ impl RoomState {
             let key = match block.kind {
                 BlockKind::Input { .. } => (block.node, 0),
                 BlockKind::Aim { .. } => (block.node, 1),
-                BlockKind::Joints { .. } => (block.node, 2),
+                BlockKind::Detail { .. } => (block.node, 2),
             };
             let more = DATAGRAM_BYTES * usize::from(!self.hands.contains_key(&key));
             if self.world.node(block.node).is_some() && self.live_bytes + more <= LIVE_MEMORY_MAX {

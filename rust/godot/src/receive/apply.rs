@@ -328,7 +328,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::Inspection(_)
         | SessionEvent::Input { .. }
         | SessionEvent::Aim { .. }
-        | SessionEvent::Joints { .. }
+        | SessionEvent::Detail { .. }
         | SessionEvent::PlayoutDelay { .. }
         | SessionEvent::SimulatorChanged { .. }
         | SessionEvent::LiveValue { .. }

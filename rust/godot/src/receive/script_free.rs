@@ -37,9 +37,9 @@ pub(super) fn apply(
                 tracker.received_aim(aim);
             }
         }
-        SessionEvent::Joints { node, joints } => {
+        SessionEvent::Detail { node, detail } => {
             if let Some(tracker) = tracker(state, node) {
-                tracker.received_joints(&joints);
+                tracker.received_detail(&detail);
             }
         }
         SessionEvent::PlayoutDelay { player, delay } => {

@@ -115,7 +115,9 @@ impl ActiveSource {
     /// Whether the source must be restarted, because it has ended or a better source is available.
     pub(super) fn is_outdated(&self) -> bool {
         match self {
-            Self::OpenXr(_, subscription) => !subscription.is_alive(),
+            Self::OpenXr(tracker, subscription) => {
+                !subscription.is_alive() || tracker.is_bare_hand()
+            }
             Self::EachFrame { tracker, .. } => tracker.available_pose().is_some(),
             Self::Off | Self::Seen { .. } | Self::EachEvent(..) | Self::Thread(_) => false,
         }
@@ -215,8 +217,11 @@ impl ActiveSource {
 
 /// Follows an XR tracker: at 1 kHz while the OpenXR session can be sampled, otherwise once per
 /// frame.
-fn follow(tracker: XrTrackerReader, may_follow_root: bool) -> StartedCapture {
-    if let Some(pose) = tracker.available_pose() {
+fn follow(mut tracker: XrTrackerReader, may_follow_root: bool) -> StartedCapture {
+    if let Some(pose) = tracker
+        .available_pose()
+        .filter(|_| !tracker.has_only_joints())
+    {
         let (writer, network, reader) = sample_rings();
         if let Some(subscription) = OpenXrSubscription::new(tracker.target(), pose, writer) {
             return StartedCapture {

@@ -7,15 +7,19 @@ use godot::{
 use synced_capture::{
     ControllerHistory, FinishedRecording, Recording, SampleReader, SamplingRate, TrackerSource,
     TrackerTarget,
+    details::{DetailPlayout, Details},
 };
 use synced_client::TrackerFeed;
 use synced_protocol::{
-    input::{HandJoints, InputFrame, JOINTS, Pose, Precision},
+    input::{Detail, InputFrame, Pose, Precision},
     time::Micros,
 };
 use synced_transport::clock;
 
-use super::{active_source::ActiveSource, device::DeviceEvent, xr_tracker::RootPose};
+use super::{
+    active_source::ActiveSource, device::DeviceEvent, points::TrackedPoints, root_motion,
+    xr_details::DetailCapture, xr_tracker::RootPose,
+};
 use crate::engine::tick_stamp::FrameTime;
 
 /// The time span of the recent samples. Longer than the velocity window of any throw.
@@ -37,6 +41,12 @@ pub(crate) struct Tracker {
     latest: InputFrame,
     /// Another player's predicted pose in this frame, if it differs from `latest`.
     predicted: Option<InputFrame>,
+    /// The root's pose in this frame, local or remote. `None` before the first sample.
+    displayed: Option<InputFrame>,
+    /// Reads this player's details while an XR source is captured.
+    own_details: Option<Box<DetailCapture>>,
+    /// Another player's details, from the first one that arrives.
+    remote_details: Option<Box<DetailPlayout>>,
     /// Records this player's samples to a file.
     recording: Option<Recording>,
     /// Whether the samples are sent to the session.
@@ -69,6 +79,9 @@ impl Tracker {
             history: ControllerHistory::default(),
             latest: InputFrame::default(),
             predicted: None,
+            displayed: None,
+            own_details: None,
+            remote_details: None,
             recording: None,
             is_streaming: false,
             is_next_jump: false,
@@ -138,17 +151,20 @@ impl Tracker {
         is_streaming: bool,
     ) -> Result<TrackerFeed, String> {
         if !self.is_capturing() {
-            self.history.clear();
+            self.clear();
         }
         self.predicted = None;
         self.is_streaming = is_streaming;
         let started = ActiveSource::start(self.target, &self.source, root, seen)?;
         self.active = started.source;
         self.reader = Some(started.reader);
-        Ok(TrackerFeed {
-            precision: self.precision,
-            ..started.network
-        })
+        let mut feed = started.network;
+        feed.precision = self.precision;
+        if matches!(self.source, TrackerSource::Auto | TrackerSource::Xr) {
+            let new = || Box::new(DetailCapture::new(self.target));
+            self.own_details.get_or_insert_with(new).connect(&mut feed);
+        }
+        Ok(feed)
     }
 
     /// Marks this player's next sample as a jump.
@@ -170,7 +186,7 @@ impl Tracker {
     pub(crate) fn stop(&mut self) {
         self.active = ActiveSource::Off;
         self.reader = None;
-        self.history.clear();
+        self.clear();
     }
 
     /// Reads this player's samples, once per frame. Returns the pose for the root, unless the root
@@ -188,11 +204,28 @@ impl Tracker {
         let (shown, is_regained) = self.active.frame(root, events, time, is_jump);
         self.has_jumped = is_jump || is_regained;
         self.read_samples();
-        match shown {
+        let moved = match shown {
             RootPose::Unchanged => None,
             RootPose::Newest => Some(self.latest),
             RootPose::At(sample) => Some(sample),
+        };
+        if self.is_capturing() {
+            self.displayed = moved.or_else(|| {
+                let Pose {
+                    position,
+                    orientation,
+                } = root_motion::own_pose(&root.clone().try_cast().ok()?);
+                Some(InputFrame {
+                    position,
+                    orientation,
+                    ..self.latest
+                })
+            });
         }
+        if let Some((details, root)) = self.own_details.as_mut().zip(self.displayed.as_ref()) {
+            details.capture(time.now, root);
+        }
+        moved
     }
 
     /// The tracker's name in Godot's `XRServer`, and its sample counters. `None` while not
@@ -228,7 +261,7 @@ impl Tracker {
     pub(crate) fn forget_remote(&mut self) {
         self.predicted = None;
         if !self.is_capturing() {
-            self.history.clear();
+            self.clear();
         }
     }
 
@@ -246,10 +279,11 @@ impl Tracker {
         }
     }
 
-    /// Stores the joints of another player's hand.
-    pub(crate) fn received_joints(&mut self, joints: &HandJoints) {
+    /// Stores a measurement of another player's fingers, body, face or gaze.
+    pub(crate) fn received_detail(&mut self, detail: &Detail) {
         if !self.is_capturing() {
-            self.history.insert_joints(joints);
+            let new = || Box::new(DetailPlayout::new(self.target));
+            self.remote_details.get_or_insert_with(new).insert(detail);
         }
     }
 
@@ -263,6 +297,10 @@ impl Tracker {
         let predicted = self.history.predict(shown_at, predicted_at);
         self.latest = self.history.show(shown_at)?;
         self.predicted = predicted.filter(|predicted| *predicted != self.latest);
+        self.displayed = predicted;
+        if let Some(details) = &mut self.remote_details {
+            details.advance(shown_at, self.latest.position);
+        }
         predicted
     }
 
@@ -313,11 +351,26 @@ impl Tracker {
         self.history.aim()
     }
 
-    /// The joints of the hand at a session time.
-    pub(crate) fn joints_at(&self, at: Micros, clock_offset_us: i64) -> Option<[Pose; JOINTS]> {
-        self.history
-            .joints()
-            .sample_at(self.sample_time(at, clock_offset_us))
+    /// The root's pose in this frame. `None` before the first sample.
+    pub(crate) const fn displayed(&self) -> Option<&InputFrame> {
+        self.displayed.as_ref()
+    }
+
+    /// The fingers, body, face and gaze in this frame.
+    pub(crate) fn details(&self) -> &Details {
+        match (&self.own_details, &self.remote_details) {
+            (Some(own), _) => own.details(),
+            (_, Some(remote)) => remote.details(),
+            _ => &Details::NONE,
+        }
+    }
+
+    /// What a humanoid needs of the [details](Self::details).
+    pub(crate) fn points(&self) -> TrackedPoints {
+        match self.displayed {
+            Some(_) => TrackedPoints::of(self.target, self.details()),
+            None => TrackedPoints::default(),
+        }
     }
 
     /// The rate at which this player's controller is sampled; `None` for another player's.
@@ -359,9 +412,11 @@ impl Tracker {
         if let Some(aim) = reader.newest_aim() {
             self.history.set_aim(aim);
         }
-        for joints in reader.drain_joints() {
-            self.history.insert_joints(&joints);
-        }
+    }
+
+    fn clear(&mut self) {
+        self.history.clear();
+        (self.displayed, self.own_details, self.remote_details) = (None, None, None);
     }
 
     /// Converts a session time to the time base of the stored samples.

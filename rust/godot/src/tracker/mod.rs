@@ -6,13 +6,16 @@ mod controller;
 mod device;
 mod follower_jump;
 pub(crate) mod openxr;
+mod points;
 mod root_motion;
 mod tracker_settings;
+mod xr_details;
 mod xr_tracker;
 
 pub(crate) use controller::{CaptureMode, Tracker};
 pub(crate) use device::{DeviceEvent, DeviceEvents};
 pub(crate) use follower_jump::FollowerJump;
+pub(crate) use points::TrackedPoints;
 pub(crate) use synced_capture::{
     FinishedRecording, Recording, SamplingRate, TrackerSource, TrackerTarget,
 };

@@ -5,12 +5,13 @@ use godot::{
     prelude::*,
 };
 use synced_capture::{TrackerTarget, buttons::BUTTONS, openxr::HandPose};
+use synced_client::playout::VelocityEstimator;
 use synced_protocol::{
     input::{Controls, InputFrame, Pose},
     time::Micros,
 };
 
-use super::openxr;
+use super::{openxr, xr_details::HandReader};
 use crate::engine::math::{self, vec3};
 
 /// Pose names in order of preference: the first for hands, the second for the head.
@@ -40,6 +41,10 @@ pub(super) struct XrTrackerReader {
     inputs: Option<Inputs>,
     /// The index of the pose that was tracked in the last frame.
     tracked: Option<usize>,
+    /// Stands in for a missing controller. Many runtimes give a bare hand joints, but no grip pose.
+    hand: Option<HandReader>,
+    /// The motion of that hand, while it is followed.
+    bare_hand: Option<Box<VelocityEstimator>>,
 }
 
 /// The names of a hand's buttons and axes.
@@ -70,6 +75,8 @@ impl XrTrackerReader {
             moves_by_itself: moving.is_some() || is_camera,
             inputs: (target != TrackerTarget::Head).then(Inputs::new),
             tracked: None,
+            hand: HandReader::new(target).filter(|_| moving.is_none()),
+            bare_hand: None,
         }
     }
 
@@ -80,7 +87,7 @@ impl XrTrackerReader {
     /// The first of the root's candidate poses that can be sampled from the OpenXR session.
     pub(super) fn available_pose(&self) -> Option<HandPose> {
         let mut poses = self.hand_poses.iter().copied();
-        poses.find(|pose| openxr::can_sample(self.target, *pose))
+        poses.find(|pose| !self.is_bare_hand() && openxr::can_sample(self.target, *pose))
     }
 
     /// The pose for the root, given Godot's tracker `sample`, which is predicted for display time.
@@ -91,12 +98,46 @@ impl XrTrackerReader {
 
     /// Whether the last call of [`Self::sample`] returned a sample.
     pub(super) const fn is_tracked(&self) -> bool {
-        self.tracked.is_some()
+        self.tracked.is_some() || self.is_bare_hand()
+    }
+
+    /// Whether the first sample will come from a bare hand.
+    pub(super) fn has_only_joints(&mut self) -> bool {
+        self.sample(Micros::ZERO);
+        self.tracked = None;
+        self.bare_hand.take().is_some()
+    }
+
+    /// Whether the last sample came from the joints of a hand without a controller pose.
+    pub(super) const fn is_bare_hand(&self) -> bool {
+        self.bare_hand.is_some()
     }
 
     /// The controller's state as Godot last received it from the XR runtime, relative to the root's
     /// parent. `None` while it is not tracked. Regained tracking is a jump.
     pub(super) fn sample(&mut self, now: Micros) -> Option<InputFrame> {
+        let motion = self.bare_hand.take();
+        self.sample_controller(now).or_else(|| {
+            let Pose {
+                position,
+                orientation,
+            } = self.hand.as_ref()?.bare_grip()?;
+            let frame = InputFrame {
+                sampled_at: now,
+                position,
+                orientation,
+                is_jump: motion.is_none(),
+                ..InputFrame::default()
+            };
+            Some(
+                self.bare_hand
+                    .insert(motion.unwrap_or_default())
+                    .complete(frame),
+            )
+        })
+    }
+
+    fn sample_controller(&mut self, now: Micros) -> Option<InputFrame> {
         let tracked_before = self.tracked.take();
         if openxr::is_lost() {
             return None;

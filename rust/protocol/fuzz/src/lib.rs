@@ -8,11 +8,11 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::PlayerId,
     input::{
-        InputFrame, JOINT_POSITION_ERROR_M_MAX, MAX_BATCH_FRAMES, Pose, Precision, decode_batch,
-        decode_joints, encode_batch, encode_joints,
+        InputFrame, MAX_BATCH_FRAMES, Pose, Precision, decode_batch, decode_detail, encode_batch,
+        encode_detail,
     },
     limits::MAX_VALUE_DEPTH,
-    live::{BlockKind, Datagram, BundleItem, LiveDatagram, encode_ping, encode_pong, relay_header},
+    live::{BlockKind, BundleItem, Datagram, LiveDatagram, encode_ping, encode_pong, relay_header},
     time::Micros,
     value::Value,
 };
@@ -117,7 +117,7 @@ fn walk(live: &LiveDatagram<'_>) {
                 let _ = decode_batch(batch, live.sent_at, |frame| assert_sound(&frame));
             }
             BlockKind::Aim { aim, .. } => assert_sound_pose(&aim),
-            BlockKind::Joints { packed, .. } => joints(packed),
+            BlockKind::Detail { packed, .. } => detail(packed),
         }
     }
 }
@@ -166,25 +166,14 @@ fn decode(batch: &[u8], sent_at: Micros) -> Result<Vec<InputFrame>, DecodeError>
     Ok(frames)
 }
 
-/// Checks that decoded hand joints are valid and re-encode within the error bound.
-pub fn joints(bytes: &[u8]) {
-    let Ok(hand) = decode_joints(bytes, Micros::ZERO) else {
+/// Checks that a decoded detail re-encodes without loss.
+pub fn detail(bytes: &[u8]) {
+    let Ok(detail) = decode_detail(bytes, Micros::ZERO) else {
         return;
     };
     let mut encoded = Vec::new();
-    encode_joints(&hand, &mut encoded);
-    let again = decode_joints(&encoded, Micros::ZERO).expect("re-encoded bytes must decode");
-    for (joint, same) in hand.joints.iter().zip(&again.joints) {
-        assert_sound_pose(&joint.pose);
-        assert_sound_pose(&same.pose);
-        let [here, there] = [joint, same].map(|joint| joint.pose.position);
-        if here.abs().max_element() < 1e3 {
-            assert!(
-                here.distance(there) <= JOINT_POSITION_ERROR_M_MAX,
-                "{joint:?} {same:?}"
-            );
-        }
-    }
+    encode_detail(&detail, &mut encoded);
+    assert_eq!(decode_detail(&encoded, Micros::ZERO), Ok(detail));
 }
 
 fn assert_sound_pose(pose: &Pose) {

@@ -9,11 +9,11 @@ mod age;
 mod batch_codes;
 mod controls;
 mod decode;
+mod detail;
 mod encode;
 mod flags;
 mod frame;
 mod interval;
-mod joints;
 mod keyframe;
 mod level;
 mod model;
@@ -33,11 +33,8 @@ mod vector_predictor;
 
 use crate::{bits::BitWriter, error::DecodeError, time::Micros};
 
+pub use detail::{Detail, DetailKind, MAX_DETAIL_BYTES, decode_detail, encode_detail};
 pub use frame::{Controls, InputFrame, MAX_BATCH_FRAMES, MAX_FRAME_AGE};
-pub use joints::{
-    HandJoints, JOINT_ORIENTATION_ERROR_RAD_MAX, JOINT_POSITION_ERROR_M_MAX, JOINTS, Joint,
-    MAX_JOINTS_BYTES, decode_joints, encode_joints,
-};
 pub use level::{Level, PIXEL_ERROR_PER_M};
 pub use pose::Pose;
 pub use precision::Precision;

@@ -41,22 +41,6 @@ pub(super) fn rotation_from_half_angle(half_angle: [f64; 3]) -> [f64; 3] {
     [a * longer, b * longer, c * longer]
 }
 
-/// Rotates a vector by a unit quaternion.
-pub(super) fn rotate_vector([x, y, z]: [f64; 3], orientation: [f64; 4]) -> [f64; 3] {
-    let [a, b, c, w] = orientation;
-    let [i, j, k] = [b * z - c * y, c * x - a * z, a * y - b * x];
-    [
-        x + 2.0 * (w * i + b * k - c * j),
-        y + 2.0 * (w * j + c * i - a * k),
-        z + 2.0 * (w * k + a * j - b * i),
-    ]
-}
-
-/// Rotates a vector by the inverse of a unit quaternion.
-pub(super) fn rotate_vector_back(vector: [f64; 3], [x, y, z, w]: [f64; 4]) -> [f64; 3] {
-    rotate_vector(vector, [-x, -y, -z, w])
-}
-
 /// Replaces an invalid orientation by the identity.
 pub(super) fn valid_or_identity(orientation: Quat) -> [f64; 4] {
     if orientation.is_finite() && orientation.to_array() != [0.0; 4] {
@@ -100,19 +84,6 @@ mod tests {
             let rotation = rotation_between(from.to_array(), to.to_array());
             let there = normalized(apply_rotation(from.to_array(), rotation));
             prop_assert!(radians_between(DQuat::from_array(there), to) < 1e-9);
-        }
-
-        #[test]
-        fn the_inverse_rotation_restores_a_vector(
-            rotation in any_rotation(),
-            vector in prop::array::uniform3(-9.0..9.0_f64),
-        ) {
-            let there = rotate_vector(vector, rotation.to_array());
-            prop_assert!(
-                DVec3::from_array(there).abs_diff_eq(rotation * DVec3::from_array(vector), 1e-9)
-            );
-            let back = rotate_vector_back(there, rotation.to_array());
-            prop_assert!(DVec3::from_array(back).abs_diff_eq(DVec3::from_array(vector), 1e-9));
         }
 
         #[test]

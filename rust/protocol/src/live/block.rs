@@ -28,11 +28,11 @@ pub enum BlockKind<'a> {
         /// The aim pose, relative to the grip pose in the samples.
         aim: Pose,
     },
-    /// The joints of a tracked hand.
-    Joints {
-        /// The time at which the joints were measured, in session time.
+    /// Fingers, the body, the face or the gaze.
+    Detail {
+        /// The time at which the detail was measured, in session time.
         stamp: Micros,
-        /// The encoded joints, for [`decode_joints`](crate::input::decode_joints).
+        /// The encoded detail, for [`decode_detail`](crate::input::decode_detail).
         packed: &'a [u8],
     },
 }

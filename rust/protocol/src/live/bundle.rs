@@ -11,7 +11,7 @@ use crate::{
     bytes_io::{Reader, put_varint, put_varint_u32},
     error::DecodeError,
     id::PlayerId,
-    input::{InputFrame, Level, MAX_JOINTS_BYTES, Pose, ReducedCodec},
+    input::{InputFrame, Level, MAX_DETAIL_BYTES, Pose, ReducedCodec},
     time::Micros,
 };
 
@@ -21,7 +21,7 @@ pub const MAX_RECORD_FRAMES: usize = 16;
 const GROUP_RECORDS_MAX: u8 = 15;
 /// The bits of a record's first byte, above the form of its node reference.
 const HAS_AIM: u8 = 1 << FORM_BITS;
-const HAS_JOINTS: u8 = 2 << FORM_BITS;
+const HAS_DETAIL: u8 = 2 << FORM_BITS;
 /// The position of a count within the first byte of a record, and the second field of a header.
 const COUNT_SHIFT: u32 = 4;
 
@@ -32,7 +32,7 @@ pub struct Group {
     pub player: PlayerId,
     /// The level of the records.
     pub level: Level,
-    /// A whole millisecond of session time. No sample or joints of the records are newer.
+    /// A whole millisecond of session time. No sample or detail of the records is newer.
     pub time: Micros,
 }
 
@@ -45,9 +45,9 @@ pub struct Record<'a> {
     pub frames: &'a [InputFrame],
     /// The aim pose at the group's time, relative to the grip pose.
     pub aim: Option<Pose>,
-    /// The session time of the joints, and their bytes for
-    /// [`decode_joints`](crate::input::decode_joints).
-    pub joints: Option<(Micros, &'a [u8])>,
+    /// The session time of the detail, and its bytes for
+    /// [`decode_detail`](crate::input::decode_detail).
+    pub detail: Option<(Micros, &'a [u8])>,
 }
 
 impl Record<'_> {
@@ -58,13 +58,13 @@ impl Record<'_> {
         let Some(more) = frames.len().checked_sub(1) else {
             return;
         };
-        let flags = self.aim.map_or(0, |_| HAS_AIM) | self.joints.map_or(0, |_| HAS_JOINTS);
+        let flags = self.aim.map_or(0, |_| HAS_AIM) | self.detail.map_or(0, |_| HAS_DETAIL);
         out.push(self.node.form() | flags | (more as u8) << COUNT_SHIFT);
         self.node.put(out);
         if let Some(pose) = &self.aim {
             aim::put(pose, out);
         }
-        if let Some((stamp, packed)) = self.joints {
+        if let Some((stamp, packed)) = self.detail {
             put_varint(out, group.time.since(stamp).min(MAX_VALUE_AGE).0 as usize);
             put_varint(out, packed.len());
             out.extend_from_slice(packed);
@@ -145,11 +145,11 @@ fn take_record<'a: 'b, 'b>(
     let aim = (first & HAS_AIM != 0)
         .then(|| aim::take(reader))
         .transpose()?;
-    let mut joints = None;
-    if first & HAS_JOINTS != 0 {
-        let age = reader.varint("age of joints", MAX_VALUE_AGE.0 as usize)?;
-        let length = reader.varint("joints", MAX_JOINTS_BYTES)?;
-        joints = Some((group.time - Micros(age as u64), reader.take(length)?));
+    let mut detail = None;
+    if first & HAS_DETAIL != 0 {
+        let age = reader.varint("age of a detail", MAX_VALUE_AGE.0 as usize)?;
+        let length = reader.varint("detail", MAX_DETAIL_BYTES)?;
+        detail = Some((group.time - Micros(age as u64), reader.take(length)?));
     }
     let (mut bits, mut count) = (BitReader::new(reader.rest()), 0);
     ReducedCodec::of(group.level).take(
@@ -166,7 +166,7 @@ fn take_record<'a: 'b, 'b>(
         node,
         frames: &frames[..count],
         aim,
-        joints,
+        detail,
     })
 }
 

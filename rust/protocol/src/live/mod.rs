@@ -31,7 +31,7 @@ pub use write::{Fit, LiveWriter, encode_ping, encode_pong, relay_header};
 
 use crate::time::Micros;
 
-/// The maximum age of a live value, an aim or a hand's joints when its datagram is sent.
+/// The maximum age of a live value, an aim or a detail when its datagram is sent.
 pub const MAX_VALUE_AGE: Micros = Micros((1 << 21) - 1);
 /// The number of bytes that a server adds to a datagram when relaying it.
 pub const RELAY_OVERHEAD_BYTES: usize = 12;
@@ -52,4 +52,4 @@ const KIND_DEMAND: u8 = 7;
 const BLOCK_INPUT: u8 = 1;
 
 const BLOCK_AIM: u8 = 3;
-const BLOCK_JOINTS: u8 = 4;
+const BLOCK_DETAIL: u8 = 4;

@@ -1,7 +1,7 @@
 //! Reads datagrams without copying them.
 
 use super::{
-    BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, Block, BlockKind, Demand, KIND_BUNDLE, KIND_DEMAND,
+    BLOCK_AIM, BLOCK_DETAIL, BLOCK_INPUT, Block, BlockKind, Demand, KIND_BUNDLE, KIND_DEMAND,
     KIND_DOWN, KIND_PING, KIND_PONG, KIND_POSITIONS, KIND_UP, Loss, MAX_UP_DATAGRAM_BYTES,
     MAX_VALUE_AGE, Positions, TrackerBundle, aim,
 };
@@ -235,18 +235,18 @@ impl<'a> Blocks<'a> {
                 stamp: self.take_stamp("age of an aim")?,
                 aim: aim::take(&mut self.reader)?,
             },
-            BLOCK_JOINTS => self.take_joints()?,
+            BLOCK_DETAIL => self.take_detail()?,
             tag => return Err(DecodeError::BadTag { what: "block", tag }),
         };
         let raw = self.since(start);
         Ok(Some(Block { node, kind, raw }))
     }
 
-    fn take_joints(&mut self) -> Result<BlockKind<'a>, DecodeError> {
-        let stamp = self.take_stamp("age of joints")?;
-        let count = self.reader.varint("joints", MAX_DATAGRAM_BYTES)?;
+    fn take_detail(&mut self) -> Result<BlockKind<'a>, DecodeError> {
+        let stamp = self.take_stamp("age of a detail")?;
+        let count = self.reader.varint("detail", MAX_DATAGRAM_BYTES)?;
         let packed = self.reader.take(count)?;
-        Ok(BlockKind::Joints { stamp, packed })
+        Ok(BlockKind::Detail { stamp, packed })
     }
 
     /// The bytes that were read since `start`.

@@ -1,14 +1,14 @@
 //! Writes datagrams into a reused buffer.
 
 use super::{
-    BLOCK_AIM, BLOCK_INPUT, BLOCK_JOINTS, KIND_DOWN, KIND_PING, KIND_PONG, KIND_UP, Loss,
+    BLOCK_AIM, BLOCK_DETAIL, BLOCK_INPUT, KIND_DOWN, KIND_PING, KIND_PONG, KIND_UP, Loss,
     MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE, Pong, RELAY_OVERHEAD_BYTES, aim,
 };
 use crate::{
     bytes_io::put_varint,
     hlc::HlcTimestamp,
     id::{NodeId, PlayerId},
-    input::{HandJoints, InputFrame, Pose, Precision, encode_batch, encode_joints},
+    input::{Detail, InputFrame, Pose, Precision, encode_batch, encode_detail},
     limits::MAX_DATAGRAM_BYTES,
     time::Micros,
 };
@@ -79,12 +79,12 @@ impl LiveWriter {
         })
     }
 
-    /// Adds the joints of a tracked hand.
-    pub fn joints(&mut self, node: NodeId, hand: &HandJoints) -> Fit {
-        let age = self.age(hand.sampled_at);
+    /// Adds a tracker's detail.
+    pub fn detail(&mut self, node: NodeId, detail: &Detail) -> Fit {
+        let age = self.age(detail.sampled_at());
         self.scratch.clear();
-        encode_joints(hand, &mut self.scratch);
-        self.block(BLOCK_JOINTS, node, |out, packed| {
+        encode_detail(detail, &mut self.scratch);
+        self.block(BLOCK_DETAIL, node, |out, packed| {
             put_varint(out, age);
             put_varint(out, packed.len());
             out.extend_from_slice(packed);

@@ -3,7 +3,7 @@
 use allocation_counter::measure;
 use synced_protocol::{
     id::NodeId,
-    input::{HandJoints, InputFrame, Pose, Precision, decode_batch, decode_joints},
+    input::{Detail, DetailKind, InputFrame, Pose, Precision, decode_batch, decode_detail},
     live::{BlockKind, Datagram, Fit, LiveWriter},
     time::Micros,
     value::Value,
@@ -16,8 +16,11 @@ fn write(writer: &mut LiveWriter, samples: &[InputFrame]) {
     let input = writer.input(NodeId(1), samples, Precision::Fine);
 
     let aim = writer.aim(NodeId(1), SENT_AT, &Pose::default());
-    let joints = writer.joints(NodeId(1), &HandJoints::default());
-    assert_eq!([input, aim, joints], [Fit::Written; 3]);
+    let detail = writer.detail(
+        NodeId(1),
+        &Detail::new(DetailKind::Fingers, Micros::ZERO, 0..81),
+    );
+    assert_eq!([input, aim, detail], [Fit::Written; 3]);
 }
 
 /// Returns the number of samples and of other items.
@@ -32,8 +35,8 @@ fn read(datagram: &[u8]) -> (usize, usize) {
                 assert_eq!(decode_batch(batch, live.sent_at, |_| samples += 1), Ok(()));
             }
             BlockKind::Aim { .. } => others += 1,
-            BlockKind::Joints { stamp, packed } => {
-                assert!(decode_joints(packed, stamp).is_ok());
+            BlockKind::Detail { stamp, packed } => {
+                assert!(decode_detail(packed, stamp).is_ok());
                 others += 1;
             }
         }

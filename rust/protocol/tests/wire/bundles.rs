@@ -98,7 +98,7 @@ fn a_bundle_with_two_records_and_a_notice() {
         node: NodeRef::Own(9),
         frames: &[frame],
         aim: None,
-        joints: None,
+        detail: None,
     };
     // The bits of a sample: the width and value of the age, the width and steps of the position,
     // the largest component, three ratios of 0 as digits of base 31, and 9 zero bits.
@@ -125,7 +125,7 @@ fn records_keep_the_error_of_their_level_and_everything_else_exactly() {
         },
         is_jump: index == 1,
     });
-    let (aim, joints) = (
+    let (aim, detail) = (
         Some(Pose::default()),
         Some((Micros(9_999_123), &[1, 2, 3][..])),
     );
@@ -139,7 +139,7 @@ fn records_keep_the_error_of_their_level_and_everything_else_exactly() {
             node: NodeRef::Prefix(0xab_cdef),
             frames: &frames,
             aim,
-            joints,
+            detail,
         };
         let bytes = bundle(group, &record, Micros(9_900_001));
         let Ok(Datagram::TrackerBundle(bundle)) = Datagram::decode(&bytes) else {
@@ -151,8 +151,8 @@ fn records_keep_the_error_of_their_level_and_everything_else_exactly() {
                 return Ok(());
             };
             assert_eq!(
-                (found, decoded.node, decoded.aim, decoded.joints),
-                (group, record.node, aim, joints)
+                (found, decoded.node, decoded.aim, decoded.detail),
+                (group, record.node, aim, detail)
             );
             for (a, b) in decoded.frames.iter().zip(&frames) {
                 assert_eq!(

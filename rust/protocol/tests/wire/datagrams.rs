@@ -34,8 +34,8 @@ const AIM_BLOCK: &str = "
     0000003e 00000000 000080be          # position
     00000000 0000003f 00000000 d7b35d3f # orientation
 ";
-const JOINTS_BLOCK: &str = "
-    04                  # joints
+const DETAIL_BLOCK: &str = "
+    04                  # detail
     0200000001000000    # node
     ac02                # age
     02 1234             # bytes
@@ -81,12 +81,12 @@ fn a_players_datagram_matches_golden_bytes() {
 }
 
 #[test]
-fn an_aim_pose_and_hand_joints_match_golden_bytes() {
-    let datagram = golden(&["01", HEADER, AIM_BLOCK, JOINTS_BLOCK]);
+fn an_aim_pose_and_a_detail_match_golden_bytes() {
+    let datagram = golden(&["01", HEADER, AIM_BLOCK, DETAIL_BLOCK]);
     let live = up(&datagram);
     let blocks: Vec<_> = live.blocks().map(Result::unwrap).collect();
     assert_eq!(blocks[0].raw, hex(AIM_BLOCK));
-    assert_eq!(blocks[1].raw, hex(JOINTS_BLOCK));
+    assert_eq!(blocks[1].raw, hex(DETAIL_BLOCK));
     let (node, at) = (NodeId(0x1_0000_0002), SENT_AT - Micros(300));
     let BlockKind::Aim { stamp, aim } = blocks[0].kind else {
         panic!("no aim");
@@ -95,8 +95,8 @@ fn an_aim_pose_and_hand_joints_match_golden_bytes() {
     assert_eq!(aim.position, Vec3::new(0.125, 0.0, -0.25));
     let turn = Quat::from_rotation_y(60_f32.to_radians());
     assert!(aim.orientation.abs_diff_eq(turn, 1e-6), "{aim:?}");
-    let BlockKind::Joints { stamp, packed } = blocks[1].kind else {
-        panic!("no joints");
+    let BlockKind::Detail { stamp, packed } = blocks[1].kind else {
+        panic!("no detail");
     };
     assert_eq!(
         (blocks[1].node, stamp, packed),

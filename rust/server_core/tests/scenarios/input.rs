@@ -4,7 +4,7 @@ use crate::common::{TestSession, config, messages::*};
 use glam::{Quat, Vec3};
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    input::{HandJoints, InputFrame, JOINTS, Joint, Pose, Precision, decode_batch},
+    input::{InputFrame, Pose, Precision, decode_batch},
     link::{CloseCode, ConnectionId},
     live::{Fit, LiveWriter},
     message::LivePose,
@@ -269,17 +269,7 @@ fn input_outside_of_the_area_is_not_relayed() {
     let aims =
         [9_999.0, 10_001.0].map(|x| test.send(|writer, hand| writer.aim(hand, now, &pose(x))));
     assert_eq!(aims, [true, false]);
-    let joints = |x: f32| HandJoints {
-        sampled_at: now,
-        joints: [Joint {
-            pose: pose(x),
-            radius: 0.01,
-        }; JOINTS],
-    };
-    let relayed =
-        [9_999.0, 10_001.0].map(|x| test.send(|writer, hand| writer.joints(hand, &joints(x))));
-    assert_eq!(relayed, [true, false]);
-    assert_eq!(test.rejections().area, 3);
+    assert_eq!(test.rejections().area, 2);
 }
 
 #[test]

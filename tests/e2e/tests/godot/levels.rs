@@ -67,7 +67,8 @@ fn shows(level: &str, label: &str, spawned: usize) -> String {
 fn sees_avatars(count: usize) -> String {
     format!(
         "world.get_node(\"SyncedAvatar\").get_avatars().filter(func(it): return \
-         it.visible).size() == {count}"
+         it.visible).size() == {count} and \
+         XRServer.get_trackers(XRServer.TRACKER_HAND).size() == 2 * {count}"
     )
 }
 

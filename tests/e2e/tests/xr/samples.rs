@@ -111,6 +111,22 @@ fn buttons_and_finger_joints_are_seen_by_others() -> Outcome {
         },
     );
     ben.until(&format!("{REACH} < {}", 0.8 * open))?;
+    let fingers = |name: &str| {
+        format!(
+            "range(26).map(func(it): return (XRServer.get_tracker({name}).\
+             get_hand_joint_transform(1).inverse() * XRServer.get_tracker({name}).\
+             get_hand_joint_transform(it)).basis.get_rotation_quaternion())"
+        )
+    };
+    let own = fingers("\"/user/hand_tracker/right\"");
+    let own: String = ann.get(&format!("var_to_str({own})"))?;
+    let seen = fingers(&format!(
+        "\"/synced/%d/right_hand\" % {RIGHT}.get_owner_id()"
+    ));
+    ben.until(&format!(
+        "range(26).all(func(joint): return {seen}[joint].angle_to(str_to_var({own:?})[joint]) < \
+         deg_to_rad(2))"
+    ))?;
     ben.quit()?;
     ann.quit()
 }

@@ -7,7 +7,6 @@
 
 mod actions;
 mod call;
-mod hands;
 
 use std::ptr;
 
@@ -16,7 +15,6 @@ use openxr_sys::{self as xr, Handle, pfn};
 use super::convert::{self, Located};
 use crate::monotonic_clock::Nanos;
 use call::{check, find};
-use hands::HandFunctions;
 
 pub(super) use actions::ActionFunctions;
 pub use call::Runtime;
@@ -38,8 +36,6 @@ pub(super) struct Functions {
     locate_spaces: Option<pfn::LocateSpaces>,
     time_of: TimeOf,
     pub actions: ActionFunctions,
-    /// `None` if the runtime does not support hand tracking.
-    pub hands: Option<HandFunctions>,
 }
 
 #[cfg(unix)]
@@ -64,8 +60,6 @@ const TIME_FUNCTION: &str = "xrConvertWin32PerformanceCounterToTimeKHR";
 pub struct Enabled {
     /// The extension named by [`TIME_EXTENSION`].
     pub time: bool,
-    /// `XR_EXT_hand_tracking`.
-    pub hands: bool,
 }
 
 impl Functions {
@@ -98,11 +92,6 @@ impl Functions {
             },
             time_of: find!(api, TIME_FUNCTION, TimeOf)?,
             actions: ActionFunctions::load(api)?,
-            hands: if enabled.hands {
-                HandFunctions::load(api).ok()
-            } else {
-                None
-            },
         })
     }
 

@@ -1,6 +1,6 @@
 //! Tests the sending side of the live lane, with a decoder as receiver.
 
-mod aim_and_joints;
+mod aim_and_details;
 mod samples;
 mod send_rate;
 
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use rtrb::{Producer, RingBuffer};
 use synced_protocol::{
-    input::{HandJoints, InputFrame, Pose, decode_batch},
+    input::{Detail, DetailKind, InputFrame, Pose, decode_batch},
     live::{BlockKind, Datagram},
     push::ValueReceiver,
     sketch::Epsilon,
@@ -107,7 +107,7 @@ struct Content {
     samples: BTreeMap<NodeId, Vec<Micros>>,
     values: Vec<(NodeId, i64)>,
     aims: Vec<(Micros, Pose)>,
-    joints: Vec<Micros>,
+    details: Vec<Micros>,
 }
 
 fn content(bytes: &[u8]) -> Content {
@@ -141,7 +141,7 @@ fn content(bytes: &[u8]) -> Content {
                 decode_batch(batch, live.sent_at, |frame| times.push(frame.sampled_at)).unwrap();
             }
             BlockKind::Aim { stamp, aim } => content.aims.push((stamp, aim)),
-            BlockKind::Joints { stamp, .. } => content.joints.push(stamp),
+            BlockKind::Detail { stamp, .. } => content.details.push(stamp),
         }
     }
     content

@@ -8,7 +8,7 @@ use synced_client::{
 };
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
-    input::{HandJoints, InputFrame, Pose},
+    input::{Detail, DetailKind, InputFrame, Pose},
     intent::Outcome,
     message::ServerEntry,
     mutation::{ParentRef, Rejection},
@@ -30,7 +30,7 @@ pub struct Mirror {
     /// The same samples in arrival order.
     pub arrivals: Vec<(NodeId, InputFrame)>,
     pub aims: BTreeMap<NodeId, Vec<Pose>>,
-    pub joints: BTreeMap<NodeId, HandJoints>,
+    pub details: BTreeMap<(NodeId, DetailKind), Detail>,
     pub delays: BTreeMap<PlayerId, Micros>,
     pub joins: Vec<Joined>,
     pub decisions: BTreeMap<ClientSeq, Decision>,
@@ -140,10 +140,10 @@ impl Mirror {
                 assert!(self.nodes.contains_key(&node));
                 self.aims.entry(node).or_default().push(aim);
             }
-            SessionEvent::Joints { node, joints } => {
+            SessionEvent::Detail { node, detail } => {
                 assert!(self.nodes.contains_key(&node));
-                let before = self.joints.insert(node, *joints);
-                assert!(before.is_none_or(|before| before.sampled_at < joints.sampled_at));
+                let before = self.details.insert((node, detail.kind()), *detail);
+                assert!(before.is_none_or(|before| before.sampled_at() < detail.sampled_at()));
             }
             SessionEvent::PlayoutDelay { player, delay } => {
                 assert!(self.players.contains_key(&player));

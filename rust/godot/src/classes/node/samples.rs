@@ -8,7 +8,7 @@ use crate::{
     classes::{context, samples, trajectory::SyncedTrajectory},
     engine::math,
     state::{SceneNode, SessionState},
-    tracker::Tracker,
+    tracker::{TrackedPoints, Tracker},
 };
 
 #[godot_api(secondary)]
@@ -91,21 +91,32 @@ impl SyncedNode {
 
     /// Returns the 26 joints of a tracked hand as currently shown, relative to the root's parent.
     /// They are in OpenXR order: palm, wrist, then each finger from base to tip, starting with the
-    /// thumb. Returns an empty array while the hand is not tracked.
+    /// thumb. The axes are those of [XRHandTracker]. Returns an empty array while the hand is not
+    /// tracked.
     #[func]
     fn get_hand_joints(&self) -> Array<Transform3D> {
-        let joints = self.read_tracker(|state, node, tracker| {
-            let joints = tracker.joints_at(state.shown_at(node), state.clock.offset_us())?;
-            let pose = |frame: &InputFrame| math::transform(frame.position, frame.orientation);
-            let prediction = match tracker.predicted() {
-                Some(predicted) if !Engine::singleton().is_in_physics_frame() => {
-                    pose(predicted) * pose(tracker.latest()).affine_inverse()
-                }
-                _ => Transform3D::IDENTITY,
+        let joints = self.read_tracker(|_, _, tracker| {
+            let is_measured = Engine::singleton().is_in_physics_frame() && !tracker.is_capturing();
+            let root = if is_measured {
+                tracker.latest()
+            } else {
+                tracker.displayed()?
             };
-            Some(joints.map(|it| prediction * math::transform(it.position, it.orientation)))
+            let root = math::transform(root.position, root.orientation);
+            let details = tracker.details();
+            let joints = details.hand.as_ref()?.joints;
+            Some(
+                joints
+                    .map(|it| root * math::transform(it.position * details.scale, it.orientation)),
+            )
         });
         joints.into_iter().flatten().collect()
+    }
+
+    /// The points that are tracked besides the root, in this frame.
+    pub(crate) fn tracked_points(&self) -> TrackedPoints {
+        self.read_tracker(|_, _, tracker| Some(tracker.points()))
+            .unwrap_or_default()
     }
 
     fn read_node<R>(&self, read: impl FnOnce(&SessionState, &SceneNode) -> Option<R>) -> Option<R> {

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use godot::{
-    classes::{IOpenXrExtensionWrapper, OpenXrExtensionWrapper, ProjectSettings, XrServer},
+    classes::{IOpenXrExtensionWrapper, OpenXrExtensionWrapper, XrServer},
     obj::{NewAlloc, Singleton},
     prelude::*,
 };
@@ -14,13 +14,8 @@ use synced_capture::{
 
 use super::{capture_manager, headset, layer_setup};
 
-const HANDS_EXTENSION: &str = "XR_EXT_hand_tracking";
-/// The project setting that makes Godot request hand tracking.
-const HANDS_SETTING: &str = "xr/openxr/extensions/hand_tracking";
-
-/// Godot sets these flags if the instance has the corresponding extension.
+/// Godot sets this flag if the instance has the extension.
 static HAS_TIME: AtomicBool = AtomicBool::new(false);
-static HAS_HANDS: AtomicBool = AtomicBool::new(false);
 
 /// Tracks the lifecycle of Godot's OpenXR session. Godot frees this object.
 #[derive(GodotClass)]
@@ -71,10 +66,6 @@ impl IOpenXrExtensionWrapper for SyncedOpenXrExtension {
     fn get_requested_extensions(&mut self, _xr_version: u64) -> AnyDictionary {
         let mut wanted = VarDictionary::new();
         wanted.set(TIME_EXTENSION, address_of(&HAS_TIME));
-        let has_setting = ProjectSettings::singleton().get_setting(HANDS_SETTING);
-        if has_setting.try_to::<bool>().unwrap_or(false) {
-            wanted.set(HANDS_EXTENSION, address_of(&HAS_HANDS));
-        }
         wanted.upcast_any_dictionary()
     }
 
@@ -123,7 +114,6 @@ impl IOpenXrExtensionWrapper for SyncedOpenXrExtension {
         };
         let enabled = Enabled {
             time: HAS_TIME.load(Relaxed),
-            hands: HAS_HANDS.load(Relaxed),
         };
         capture_manager::with(|manager| manager.synced(api, enabled));
     }

@@ -6,7 +6,7 @@ use glam::Vec3;
 use synced_protocol::{
     error::DecodeError,
     id::{NodeId, PropertyId},
-    input::{InputFrame, Pose, decode_batch, decode_joints},
+    input::{InputFrame, Pose, decode_batch, decode_detail},
     time::Micros,
     value::Value,
 };
@@ -151,14 +151,9 @@ pub(crate) fn check_aim(limits: &InputLimits, aim: &Pose) -> Result<(), InputVio
     within_area(limits, iter::once(aim.position))
 }
 
-/// Decodes a hand's joints and checks that they are within the area.
-pub(crate) fn check_joints(
-    limits: &InputLimits,
-    packed: &[u8],
-) -> Result<Result<(), InputViolation>, DecodeError> {
-    let hand = decode_joints(packed, Micros::ZERO)?;
-    let positions = hand.joints.iter().map(|joint| joint.pose.position);
-    Ok(within_area(limits, positions))
+/// Checks that a detail is well formed. Receivers keep what it describes near its tracker.
+pub(crate) fn check_detail(packed: &[u8]) -> Result<(), DecodeError> {
+    decode_detail(packed, Micros::ZERO).map(drop)
 }
 
 /// Checks samples that are sorted by time. A batch without samples is invalid.

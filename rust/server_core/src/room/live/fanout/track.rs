@@ -6,8 +6,8 @@ use glam::{Quat, Vec4};
 use synced_protocol::{
     curve::Curve,
     id::NodeId,
-    input::{InputFrame, Level, MAX_JOINTS_BYTES, Pose, ReducedCodec},
-    live::{BlockKind, Group, MAX_RECORD_FRAMES, NodeRef, Record},
+    input::{DetailKind, InputFrame, Level, Pose, ReducedCodec},
+    live::{BlockKind, Group, MAX_RECORD_FRAMES, MAX_VALUE_AGE, NodeRef, Record},
     time::Micros,
 };
 
@@ -46,8 +46,8 @@ pub(super) struct Track {
     /// The latest samples at which a button changed or the tracker jumped.
     events: VecDeque<InputFrame>,
     aim: Option<(Micros, Pose)>,
-    joints_stamp: Micros,
-    joints: Vec<u8>,
+    /// The newest detail of each kind, and its time.
+    details: [(Micros, Vec<u8>); DetailKind::COUNT],
     cursors: [Cursor; Level::COUNT],
 }
 
@@ -59,7 +59,7 @@ struct Cursor {
     repeats: u8,
     aim: Option<Pose>,
     aim_sent_at: Micros,
-    joints_stamp: Micros,
+    detail_stamps: [Micros; DetailKind::COUNT],
 }
 
 /// The buffers that all tracks share.
@@ -81,8 +81,7 @@ impl Track {
             newest: Micros::ZERO,
             events: VecDeque::new(),
             aim: None,
-            joints_stamp: Micros::ZERO,
-            joints: Vec::new(),
+            details: Default::default(),
             cursors: Default::default(),
         }
     }
@@ -109,11 +108,14 @@ impl Track {
             BlockKind::Aim { stamp, aim } if self.aim.is_none_or(|(newest, _)| newest < stamp) => {
                 self.aim = Some((stamp, aim))
             }
-            BlockKind::Joints { stamp, packed }
-                if self.joints_stamp < stamp && packed.len() <= MAX_JOINTS_BYTES =>
-            {
-                self.joints_stamp = stamp;
-                packed.clone_into(&mut self.joints);
+            BlockKind::Detail { stamp, packed } => {
+                if let Ok(kind) = DetailKind::of(packed)
+                    && let (newest, bytes) = &mut self.details[kind as usize]
+                    && *newest < stamp
+                {
+                    *newest = stamp;
+                    packed.clone_into(bytes);
+                }
             }
             _ => {}
         }
@@ -186,7 +188,7 @@ impl Track {
             .frames
             .partition_point(|frame| frame.sampled_at <= sent_until)..];
 
-        // Fingers move much less than hands, and their joints are much larger.
+        // Details matter less than poses, and are much larger.
         let slow_interval = Micros(interval.0 * (level.index() as u64).saturating_sub(3).max(1));
         let aim = self.aim.map(|(_, aim)| aim).filter(|aim| {
             let wait = if cursor.aim == Some(*aim) {
@@ -196,15 +198,23 @@ impl Track {
             };
             group.time.since(cursor.aim_sent_at) >= wait
         });
-        let has_new_joints = self.joints_stamp > cursor.joints_stamp + (slow_interval - interval);
-        if new.is_empty() && cursor.repeats == 0 && !has_new_joints {
+        // A record has one detail, so the kinds take turns.
+        let details = self.details.iter().zip(&mut cursor.detail_stamps);
+        let detail = details
+            .filter(|((stamp, _), sent)| {
+                *stamp > **sent && group.time + interval > **sent + slow_interval
+            })
+            .filter(|((stamp, _), _)| group.time.since(*stamp) < MAX_VALUE_AGE)
+            .min_by_key(|(_, sent)| **sent)
+            .map(|((stamp, bytes), sent)| {
+                *sent = *stamp;
+                (*stamp, &bytes[..])
+            });
+        if new.is_empty() && cursor.repeats == 0 && detail.is_none() {
             return None;
         }
         if aim.is_some() {
             (cursor.aim, cursor.aim_sent_at) = (aim, group.time);
-        }
-        if has_new_joints {
-            cursor.joints_stamp = self.joints_stamp;
         }
         cursor.repeats = if new.is_empty() {
             cursor.repeats.saturating_sub(1)
@@ -234,15 +244,15 @@ impl Track {
         if new.is_empty() {
             reducer.frames.extend(cursor.anchor);
         }
-        let joints = has_new_joints.then_some((self.joints_stamp, &self.joints[..]));
         let has_event = self
             .events
             .back()
             .is_some_and(|event| event.sampled_at > sent_until);
-        Some((reducer.finish(self.name, aim, joints, group), has_event))
+        Some((reducer.finish(self.name, aim, detail, group), has_event))
     }
 
-    /// Encodes the newest state for a receiver that knows nothing about the tracker.
+    /// Encodes the newest state for a receiver that knows nothing about the tracker. Details
+    /// follow by themselves, because their sender repeats them.
     pub(super) fn encode_whole<'a>(
         &self,
         group: Group,
@@ -250,8 +260,7 @@ impl Track {
     ) -> Option<&'a [u8]> {
         reducer.frames.clear();
         reducer.frames.push(*self.frames.last()?);
-        let joints = (!self.joints.is_empty()).then_some((self.joints_stamp, &self.joints[..]));
-        Some(reducer.finish(self.name, self.aim.map(|(_, aim)| aim), joints, group))
+        Some(reducer.finish(self.name, self.aim.map(|(_, aim)| aim), None, group))
     }
 
     /// The time of the newest sample.
@@ -305,7 +314,7 @@ impl Reducer {
         &mut self,
         node: NodeRef,
         aim: Option<Pose>,
-        joints: Option<(Micros, &[u8])>,
+        detail: Option<(Micros, &[u8])>,
         group: Group,
     ) -> &[u8] {
         self.record.clear();
@@ -313,7 +322,7 @@ impl Reducer {
             node,
             frames: &self.frames,
             aim,
-            joints,
+            detail,
         }
         .encode(group, &mut self.record);
         &self.record

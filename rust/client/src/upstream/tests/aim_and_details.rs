@@ -1,27 +1,25 @@
-//! Tests how aim poses and joints are sent.
+//! Tests how aim poses and details are sent.
 
 use super::*;
 
-/// A controller with aim and joints.
-fn whole_hand(
-    test: &mut UpstreamTest,
-) -> (Producer<InputFrame>, Producer<Pose>, Producer<HandJoints>) {
+/// A controller with aim and details.
+fn whole_hand(test: &mut UpstreamTest) -> (Producer<InputFrame>, Producer<Pose>, Producer<Detail>) {
     let (samples, samples_out) = RingBuffer::new(1_024);
     let (aim, aim_out) = RingBuffer::new(16);
-    let (joints, joints_out) = RingBuffer::new(16);
+    let (details, details_out) = RingBuffer::new(16);
     let feed = TrackerFeed {
         aim: aim_out,
-        joints: joints_out,
+        details: details_out,
         ..TrackerFeed::new(samples_out)
     };
     assert!(test.upstream.attach(HAND, feed));
-    (samples, aim, joints)
+    (samples, aim, details)
 }
 
 #[test]
 fn an_aim_pose_is_sent_on_change_and_four_times_a_second_at_rest() {
     let mut test = UpstreamTest::new(LiveConfig::default());
-    let (_samples, mut aim, _joints) = whole_hand(&mut test);
+    let (_samples, mut aim, _details) = whole_hand(&mut test);
     let pose = |metres: f32| Pose {
         position: glam::Vec3::X * metres,
         ..Pose::default()
@@ -45,27 +43,19 @@ fn an_aim_pose_is_sent_on_change_and_four_times_a_second_at_rest() {
 }
 
 #[test]
-fn only_the_newest_joints_are_sent_at_most_thirty_times_a_second() {
+fn only_the_newest_detail_of_each_kind_is_sent() {
     let mut test = UpstreamTest::new(LiveConfig::default());
-    let (_samples, _aim, mut joints) = whole_hand(&mut test);
+    let (_samples, _aim, mut details) = whole_hand(&mut test);
     test.run_for(Micros::from_millis(10));
-    for _ in 0..100 {
-        test.run_for(Micros::from_millis(10));
-        let sampled_at = test.now;
-        joints
-            .push(HandJoints {
-                sampled_at,
-                ..HandJoints::default()
-            })
-            .unwrap();
+    let times = [3, 2, 1].map(|ms| test.now - Micros::from_millis(ms));
+    for (kind, at) in [DetailKind::Face, DetailKind::Face, DetailKind::Gaze]
+        .into_iter()
+        .zip(times)
+    {
+        details.push(Detail::new(kind, at, [1])).unwrap();
     }
     test.run_for(Micros::from_millis(100));
-    let stamps: Vec<_> = test
-        .sent
-        .iter()
-        .flat_map(|(_, bytes)| content(bytes).joints)
-        .collect();
-    assert!((28..=31).contains(&stamps.len()), "{}", stamps.len());
-    let last = test.clock.session_time(test.now - Micros::from_millis(100));
-    assert_eq!(stamps.last(), Some(&last));
+    let sent = test.sent.iter();
+    let stamps: Vec<_> = sent.flat_map(|(_, bytes)| content(bytes).details).collect();
+    assert_eq!(stamps, times.map(|at| test.clock.session_time(at))[1..]);
 }
