@@ -10,7 +10,7 @@ const THROW_METERS_PER_SEC := 11.0
 const LOOK_RADIANS_PER_PIXEL := 0.0022
 const PITCH_MAX := 1.4
 ## The pose of a hand that holds something, relative to the eyes.
-const HOLDING := Transform3D(Basis(Vector3.RIGHT, 0.9), Vector3(0.28, -0.24, -0.5))
+const HOLDING := Transform3D(Basis(Vector3.RIGHT, 0.9), Vector3(0.26, -0.22, -0.45))
 
 var _target: Node3D
 

@@ -15,7 +15,7 @@ const SLOW_SEC := 0.55
 const FAST_SEC := 0.36
 const FULL_SWING_METERS_PER_SEC := 4.0
 ## Where [method guide] holds the blade relative to the eyes, and how far and fast it reaches out.
-const READY := Vector3(0.15, -0.42, -0.6)
+const READY := Vector3(0.15, -0.38, -0.42)
 const REACH_METERS := 0.5
 const REACH_METERS_PER_SEC := 5.0
 ## The greatest distance from the net for a serve.

@@ -4,12 +4,14 @@ extends Node
 
 const WALK_METERS_PER_SEC := 4.5
 const EASE_PER_SEC := 12.0
-const ARM_METERS := 0.8
-const SHOULDER := Vector3(0.2, 1.4, 0.0)
+const ARM_METERS := 0.6
+const SHOULDER := Vector3(0.17, 1.37, 0.1)
 ## The right hand's resting position, relative to the floor below the head.
-const REST := Vector3(0.27, 1.14, -0.3)
+const REST := Vector3(0.22, 1.08, -0.25)
+## The direction of the outstretched fingers in a grip pose.
+const FINGERS := Vector3(0.0, -0.866025, -0.5)
 ## Turns a hand so that its fingers point forward.
-const FORWARD := Basis(Vector3.RIGHT, 1.7)
+const FORWARD := Basis(Vector3.RIGHT, 1.0)
 
 ## The global point that the head turns to.
 var gaze := Vector3.UP
@@ -46,8 +48,8 @@ func _process(delta: float) -> void:
 	if paddle != null and is_returning:
 		paddle.guide(hand, _player.camera, delta)
 	else:
-		hand.transform = hand.transform.interpolate_with(Transform3D(raised * Basis(Vector3.DOWN, 0.9), _goal + sway), weight)
-	_player.avatar.left_hand.transform = Transform3D(FORWARD * Basis(Vector3.UP, 0.5), REST * Vector3(-1.0, 1.0, 1.0) - sway)
+		hand.transform = hand.transform.interpolate_with(Transform3D(raised * Basis(FINGERS, -0.9), _goal + sway), weight)
+	_player.avatar.left_hand.transform = Transform3D(FORWARD * Basis(FINGERS, 0.5), REST * Vector3(-1.0, 1.0, 1.0) - sway)
 
 
 func walk_to(place: Vector3, looking_at: Vector3) -> void:

@@ -73,7 +73,7 @@ func play_cards() -> void:
 func play_table_tennis() -> void:
 	var table := _bot.world.table_tennis
 	var paddle := table.paddles[_bot.number - 1] if _bot.number <= table.paddles.size() else null
-	var place := Vector3(signf(paddle.position.x) * 2.4, 0.0, 0.0) if paddle else Vector3(0.6 * (_bot.number - 4), 0.0, -2.0)
+	var place := Vector3(signf(paddle.position.x) * 2.22, 0.0, 0.0) if paddle else Vector3(0.6 * (_bot.number - 4), 0.0, -2.0)
 	await _body.walk_to(table.to_global(place), table.global_position + Vector3.UP)
 	if paddle != null:
 		paddle.put_into(_body.hand)
@@ -86,7 +86,7 @@ func play_table_tennis() -> void:
 			paddle.serve()
 		await _bot.wait(RALLY_SEC)
 		_body.is_returning = false
-		await _body.pose(Vector3(0.6, 0.9, 0.0), PAUSE_SEC)
+		await _body.pose(Vector3(0.45, 0.9, 0.0), PAUSE_SEC)
 	_body.relax()
 	if paddle != null:
 		paddle.throw(Vector3.ZERO)
@@ -102,8 +102,8 @@ func throw_at_tower() -> void:
 		if ball > 0:
 			await _bot.wait(maxf(_bot.players * TURN_SEC - 0.6, 0.1))
 		_bot.world.balls.put_into(_body.hand)
-		await _body.pose(Vector3(0.42, 1.65, 0.1), 0.5)
-		await _body.pose(Vector3(0.2, 1.55, -0.75), 0.1)
+		await _body.pose(Vector3(0.42, 1.68, 0.08), 0.5)
+		await _body.pose(Vector3(0.2, 1.55, -0.46), 0.1)
 		var held := Throwable.held_by(_body.hand)
 		held.throw(_launch_velocity(tower + Vector3.UP * lerpf(1.3, 0.4, ball / (BALLS - 1.0)) - held.global_position))
 		_body.relax()

@@ -10,9 +10,8 @@ const FRAMES_PER_SEC := 20.0
 const FILM_SIZE := Vector2i(800, 450)
 const PICTURE_SIZE := Vector2i(1280, 720)
 ## Each shot has the camera's position, the point that it looks at, and its field of view.
-const TABLE_SHOT := [Vector3(0.1, 1.6, 1.62), Vector3(-0.36, 1.2, 0.0), 52.0]
+const TABLE_SHOT := [Vector3(1.55, 1.7, 1.35), Vector3(-0.3, 1.2, 0.1), 42.0]
 const TOWER_SHOT := [Vector3(3.5, 1.5, 9.0), Vector3(0.0, 1.25, 7.35), 48.0]
-const FIRST_PLAYER_LAYER := 2
 
 var _game: Main = GAME.instantiate()
 var _viewport := SubViewport.new()
@@ -37,10 +36,6 @@ func _ready() -> void:
 	SyncedSession.replay_paused = true
 	var table := _game.player.world.card_table
 	var dealt := await _find(0.0, func() -> bool: return table.turn != CardTable.NONE)
-	var first := _game.player.avatars.get_avatar(table.seats[0].synced.get_owner_id())
-	for part: VisualInstance3D in first.find_children("*", "VisualInstance3D", true, false):
-		if not first.left_hand.is_ancestor_of(part) and not first.right_hand.is_ancestor_of(part):
-			part.layers = 1 << (FIRST_PLAYER_LAYER - 1)
 	if Arguments.has("--picture"):
 		await _aim(TABLE_SHOT, dealt + 0.8, PICTURE_SIZE)
 		var file := Arguments.value("--picture")
@@ -81,8 +76,6 @@ func _aim(shot: Array, seconds: float, size: Vector2i) -> void:
 	_viewport.size = size
 	_camera.look_at_from_position(shot[0], shot[1])
 	_camera.fov = shot[2]
-	# The table is seen from the first player's place.
-	_camera.set_cull_mask_value(FIRST_PLAYER_LAYER, shot != TABLE_SHOT)
 	for frame in range(-45, 1):
 		await _seek(seconds + frame / FRAMES_PER_SEC)
 
