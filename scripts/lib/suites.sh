@@ -88,7 +88,7 @@ may_capture_packets() {
 # each prerequisite reports a failure later.
 suites_fetch() {
   local tool
-  for tool in qemu manual mods network upnp prometheus browser redis; do
+  for tool in qemu manual mods network upnp prometheus browser redis node; do
     scripts/setup "$tool" || true
   done >/dev/null 2>&1 &
 }
@@ -113,8 +113,8 @@ suites_find_end_to_end() {
   suites_need "a display and an OpenXR runtime (scripts/setup display)" \
     "binary_id(synced-e2e::xr) or ($hands and test(/^headset::/)) or ($godot and test(/^(first_guide::|personal_space::the_fade)/))" \
     scripts/setup display
-  suites_need "Node.js and OpenSSL" "$godot and test(/^quest_guide::a_stores/)" \
-    available hash node openssl
+  suites_need "Node.js and OpenSSL (scripts/setup node)" "$godot and test(/^quest_guide::a_stores/)" \
+    scripts/setup node
   suites_need "a sound server (scripts/setup audio)" \
     "$godot and test(/^(voice::|avatars::talking|reports::the_operator)/)" scripts/setup audio
   suites_need "a compiler for mods (scripts/setup mods)" \

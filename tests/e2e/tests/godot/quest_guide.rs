@@ -8,6 +8,7 @@ use synced_harness::{
     folder,
     game_session::{GameSession, game_server},
     process::Process,
+    setup,
     terminal::shell,
 };
 
@@ -52,7 +53,9 @@ fn a_stores_proof_becomes_a_token_and_a_forged_one_does_not() -> Outcome {
     let code = CodeBlock::in_language(PAGE, "js", "createServer")?.code + STORES;
     fs::write(folder.join("sign_in.mjs"), code).map_err(Failure::of("sign_in.mjs"))?;
     let start = CodeBlock::in_language(PAGE, "sh", "genpkey")?.code;
-    let mut command = shell(&folder, &(start + "PORT=0 exec node sign_in.mjs"))?;
+    let start = format!("PATH=$TOOLS:$PATH\n{start}PORT=0 exec node sign_in.mjs");
+    let mut command = shell(&folder, &start)?;
+    command.env("TOOLS", setup::path("node")?);
     let mut service = Process::spawn("sign-in", &mut command, &folder.join("service.log"))?;
     let url = format!("http://127.0.0.1:{}", service.printed("port ")?);
 
