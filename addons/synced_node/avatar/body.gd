@@ -115,7 +115,7 @@ func _set_player(id: int) -> void:
 	color = Color.from_ok_hsl(fposmod(id * _GOLDEN_RATIO, 1.0), 0.85, 0.68)
 	# The session's name, since a synced property would let a player change it at will.
 	var player_name: String = SyncedSession.get_players().get(id, "")
-	name_tag.text = "Player %d" % id if player_name == "Player" else player_name
+	name_tag.text = "Player %d" % id if player_name == "Player" else player_name.strip_escapes()
 	name_tag.visible = not is_local()
 	hide()
 	_player_changed.emit()

@@ -33,7 +33,7 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 ## your own script moves the avatar's [code]left_hand[/code] and [code]right_hand[/code].
 @export var animate_hands := true
 ## Another player fades out on this machine while their head or body is within this distance of this
-## player's head or torso, or a hand within half of it. It grows with this player's
+## player's head or torso, or an arm within half of it. It grows with this player's
 ## [member XROrigin3D.world_scale]. [code]0[/code] disables it. See [code]docs/safety.md[/code].
 @export_range(0.0, 2.0, 0.05, "or_greater", "suffix:m") var personal_space := 0.45
 

@@ -81,6 +81,7 @@ func _ready() -> void:
 	%Players.report_requested.connect(%ReasonForm.ask.bind(false))
 	%Players.kick_requested.connect(%ReasonForm.ask.bind(true))
 	%ReasonForm.status_changed.connect(_status.set_text)
+	%ReasonForm.banned.connect(%Players.offer_unban)
 	%Dismiss.pressed.connect(%Notice.hide)
 	for page: Control in [%ReasonForm, %Notice]:
 		page.visibility_changed.connect(_show_page)
@@ -285,6 +286,7 @@ func _on_session_failed(code: String, message: String) -> void:
 		# The message has the reason, which does not fit into the status line.
 		_status.text = ""
 		%NoticeTitle.text = MESSAGES[code]
+		message = RegEx.create_from_string("^this player was").sub(message, "you were")
 		%NoticeText.text = message.left(1).to_upper() + message.substr(1)
 		%Notice.show()
 	else:

@@ -10,6 +10,9 @@ enum _PointerEvent { ENTERED, EXITED, PRESSED, RELEASED, MOVED }
 const _NOWHERE := Vector2(-1, -1)
 const _SCROLL_PIXELS_PER_SECOND := 900.0
 const _SCROLL_DEAD_ZONE := 0.2
+## Where [method popup] has the player's head, relative to the panel, and how far it may move.
+const _POPUP_HEAD := Vector3(0.0, 0.0, 0.8)
+const _POPUP_LEEWAY := 0.5
 
 ## The controllers that point along their -Z axis. Leave this empty if you use XR Tools' pointer.
 @export var controllers: Array[XRController3D] = []
@@ -22,9 +25,17 @@ const _SCROLL_DEAD_ZONE := 0.2
 var _controller: XRController3D
 var _pixel := _NOWHERE
 var _is_pressed := false
+var _is_popup := false:
+	set(value):
+		_is_popup = value
+		$Screen.no_depth_test = value
+		$Screen.render_priority = int(value)
 
 ## The lobby on the panel, with its options and signals.
-@onready var lobby: Lobby = $Viewport/Lobby
+var lobby: Lobby:
+	get:
+		return $Viewport/Lobby
+
 @onready var _viewport: SubViewport = $Viewport
 @onready var _screen: Sprite3D = $Screen
 @onready var _ray: Node3D = $Ray
@@ -42,6 +53,9 @@ func _ready() -> void:
 
 
 func _process(delta: float) -> void:
+	var camera := get_viewport().get_camera_3d()
+	if _is_popup and camera and to_local(camera.global_position).distance_to(_POPUP_HEAD) > _POPUP_LEEWAY:
+		popup()
 	var hit: Variant = _controller_hit()
 	if hit != null or _ray.visible:
 		_move(hit)
@@ -66,6 +80,18 @@ func _unhandled_input(event: InputEvent) -> void:
 				get_viewport().set_input_as_handled()
 
 
+## Shows the panel in front of the camera, at the player's world scale. Until it is hidden, it
+## follows a player who moves away, and neither a wall nor another player can cover it.
+func popup() -> void:
+	var camera := get_viewport().get_camera_3d()
+	if camera:
+		var head := camera.global_transform.orthonormalized()
+		global_transform = head.scaled_local(Vector3.ONE * XRServer.world_scale).translated_local(-_POPUP_HEAD)
+		reset_physics_interpolation()
+	_is_popup = true
+	show()
+
+
 ## Called by the pointer of Godot XR Tools.
 func pointer_event(event: Object) -> void:
 	_move(null if event.event_type == _PointerEvent.EXITED else event.position)
@@ -85,6 +111,8 @@ func _on_visibility_changed() -> void:
 	if _is_pressed and not is_shown:
 		_pixel = _NOWHERE
 		_click(false)
+	if _is_popup and not visible:
+		_is_popup = false
 	lobby.visible = is_shown
 	set_process(is_shown)
 	set_process_unhandled_input(is_shown)
@@ -134,6 +162,9 @@ func _move(point: Variant) -> void:
 	motion.relative = pixel - _pixel
 	motion.button_mask = MOUSE_BUTTON_MASK_LEFT if _is_pressed else 0
 	_pixel = pixel
+	# A popup covers the laser of XR Tools.
+	$Viewport/Cursor.position = pixel
+	$Viewport/Cursor.visible = point != null
 	_viewport.push_input(motion)
 
 

@@ -26,6 +26,13 @@ func _ready() -> void:
 	_queue_update()
 
 
+## Lets this player undo a ban, once the banned player has left.
+func offer_unban(player_id: int) -> void:
+	for row: _Row in get_children():
+		if row.player_id == player_id:
+			row.is_banned = true
+
+
 ## Player ids mean nothing in the next session.
 func _clear() -> void:
 	for row: _Row in get_children():
@@ -77,7 +84,7 @@ func _add(player_id: int, identity: String, player_name: String) -> _Row:
 	row.player_name = "Player %d" % player_id if player_name == "Player" and player_id != 0 else player_name
 	row.report_pressed.connect(report_requested.emit.bind(player_id, row.player_name))
 	row.kick_pressed.connect(kick_requested.emit.bind(player_id, row.player_name))
-	row.block_changed.connect(_queue_update)
+	row.changed.connect(_queue_update)
 	add_child(row)
 	return row
 

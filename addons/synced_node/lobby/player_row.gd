@@ -3,12 +3,14 @@ extends HBoxContainer
 
 signal report_pressed
 signal kick_pressed
-signal block_changed
+signal changed
 
 ## [code]0[/code] for a blocked player who has not been in this session.
 var player_id := 0
 var identity := ""
 var player_name := ""
+## Whether the player was banned from this list.
+var is_banned := false
 
 var _is_present := false
 
@@ -18,7 +20,7 @@ func _ready() -> void:
 	$Volume.value_changed.connect(_on_volume_changed)
 	$Block.toggled.connect(_on_block_toggled)
 	$Report.pressed.connect(report_pressed.emit)
-	$Kick.pressed.connect(kick_pressed.emit)
+	$Kick.pressed.connect(_on_kick_pressed)
 
 
 func update(is_present: bool, is_identity_blocked: bool) -> void:
@@ -38,7 +40,8 @@ func update(is_present: bool, is_identity_blocked: bool) -> void:
 	$Block.text = "Unblock" if is_blocked else "Block"
 	$Block.disabled = not is_present and identity.is_empty()
 	$Report.disabled = player_id == 0
-	$Kick.disabled = not is_present or not SyncedSession.can_kick_player(player_id)
+	$Kick.text = "Unban" if is_banned and not is_present else "Kick"
+	$Kick.disabled = not (SyncedSession.can_kick_player(player_id) if is_present else is_banned)
 
 
 func _show_volume() -> void:
@@ -55,4 +58,13 @@ func _on_block_toggled(is_blocked: bool) -> void:
 		SyncedSession.set_player_blocked(player_id, is_blocked)
 	else:
 		SyncedSession.set_player_blocked(identity, is_blocked)
-	block_changed.emit()
+	changed.emit()
+
+
+func _on_kick_pressed() -> void:
+	if _is_present:
+		kick_pressed.emit()
+	else:
+		SyncedSession.unban_player(player_id)
+		is_banned = false
+		changed.emit()

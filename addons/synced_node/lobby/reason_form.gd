@@ -3,10 +3,15 @@ extends VBoxContainer
 
 ## Emitted with a text for the player.
 signal status_changed(text: String)
+## Emitted when a kick with a ban has been sent.
+signal banned(player_id: int)
 
 const REASONS: Array[String] = ["Harassment", "Hate speech", "Sexual content", "Cheating", "Other"]
 ## The duration that the check box names. In some rooms, a host cannot ban for longer.
 const BAN_SECONDS := 3600
+## What remains of a kick's 95 bytes after the longest of the [constant REASONS].
+const _DETAILS_LENGTH_OF_KICK := 79
+const _DETAILS_LENGTH_OF_REPORT := 120
 ## What the player reads for each result of [method SyncedSession.report_player].
 const OUTCOMES: Dictionary[String, String] = {
 	"stored": "Your report has been sent. The player is not told.",
@@ -43,6 +48,7 @@ func ask(player_id: int, player_name: String, is_kick: bool) -> void:
 	%Question.text = tr(question) % player_name.strip_escapes()
 	%Reasons.get_child(-1).button_pressed = true
 	%Details.clear()
+	%Details.max_length = _DETAILS_LENGTH_OF_KICK if is_kick else _DETAILS_LENGTH_OF_REPORT
 	%Ban.visible = is_kick
 	%Ban.button_pressed = false
 	%Send.text = "Kick" if is_kick else "Send report"
@@ -66,5 +72,7 @@ func _send() -> void:
 			status_changed.emit(OUTCOMES[outcome])
 	elif SyncedSession.can_kick_player(_player_id):
 		SyncedSession.kick_player(_player_id, reason, BAN_SECONDS if %Ban.button_pressed else 0)
+		if %Ban.button_pressed:
+			banned.emit(_player_id)
 	else:
 		status_changed.emit("You can no longer kick this player.")

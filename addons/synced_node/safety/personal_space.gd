@@ -17,8 +17,11 @@ const TORSO_HEIGHT := 0.7
 ## probably leans over something, for which the others may reach.
 const HIPS_BEHIND := 0.1
 const HIPS_BEHIND_LEANING := 0.45
-## A controller that is farther from the head has been put down, and the arm does not reach it.
+## A controller that is farther from the head has been put down, and the arm only points at it.
 const REACH := 1.2
+const ARM_LENGTH := 0.8
+## The wrist of a hand that holds a controller is within this distance of it.
+const WRIST_GAP := 0.12
 
 ## The space of the [SyncedAvatar] in the tree, if any, for hands that are not part of an avatar.
 static var current: RefCounted
@@ -106,13 +109,26 @@ func _is_entered_by(avatar: Body, is_out: bool) -> bool:
 	var feet := head - up * clampf(avatar.head.position.y, 0.0, BODY_HEIGHT * avatar._shown_scale)
 	return (
 		Geometry3D.get_closest_point_to_segment(_eyes, head, feet).distance_to(_eyes) < limit
-		or _is_reached(avatar.left_hand.global_position, head, size, limit)
-		or _is_reached(avatar.right_hand.global_position, head, size, limit)
+		or _is_reached(_shown_hand(avatar, avatar.left_hand, size), head, size, limit)
+		or _is_reached(_shown_hand(avatar, avatar.right_hand, size), head, size, limit)
 	)
 
 
+## A player can send a wrist that is far from the hand's node, and the arm follows the wrist.
+func _shown_hand(avatar: Body, hand: Node3D, size: float) -> Vector3:
+	var grip := hand.global_position
+	if avatar.humanoid == null or avatar.humanoid._poser == null:
+		return grip
+	var wrist: Vector3 = avatar.humanoid._poser.get_wrist(hand == avatar.right_hand, grip)
+	return grip if wrist.distance_to(grip) < WRIST_GAP * size else wrist
+
+
 func _is_reached(hand: Vector3, head: Vector3, size: float, limit: float) -> bool:
-	return hand.distance_to(head) < REACH * size and _distance_to(hand) < limit * HAND_FRACTION
+	if hand.distance_to(head) > REACH * size:
+		hand = head.move_toward(hand, ARM_LENGTH * size)
+	# The whole arm counts, or a hand could be pushed through this player and out of the space.
+	var nearest := Geometry3D.get_closest_points_between_segments(head, hand, _eyes, _hips)
+	return nearest[0].distance_to(nearest[1]) < limit * HAND_FRACTION
 
 
 ## Returns the distance that a head of this world scale must keep. A giant's face arrives earlier.

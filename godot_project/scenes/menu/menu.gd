@@ -81,6 +81,9 @@ func _open(is_open: bool) -> void:
 	visible = is_open
 	if is_open:
 		Input.mouse_mode = Input.MOUSE_MODE_VISIBLE
-	if _panel != null:
-		_panel.visible = is_open
-		_panel.transform = Transform3D(Basis(Vector3.UP, player.camera.rotation.y), player.camera.position).translated_local(PANEL_OFFSET)
+	if _panel == null:
+		return
+	if is_open:
+		_panel.popup()
+	else:
+		_panel.hide()

@@ -3,7 +3,8 @@
 use synced_harness::{
     Outcome,
     bot::Bot,
-    game_session::{GAME_NAME, GAME_VERSION, GameSession},
+    code_blocks::CodeBlock,
+    game_session::{GAME_NAME, GAME_VERSION, GameSession, game_server},
     player::Player,
 };
 
@@ -19,7 +20,8 @@ fn click_in_row(player: &mut Player, name: &str, button: &str) -> Outcome {
 
 #[test]
 fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report() -> Outcome {
-    let session = GameSession::begin_dedicated("lobby-players")?;
+    let options = game_server().set("host_rights", true);
+    let session = GameSession::begin_with("lobby-players", &options)?;
     let mut ann = session.join("ann", "lobby")?;
     let mut bots = Vec::new();
     for number in 0..12 {
@@ -59,12 +61,18 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
         ))?;
     }
 
+    // The manual's script hides the panel, and must bring it back with the reason.
+    let menu = CodeBlock::find("addons/synced_node/docs/safety.md", "func toggle")?.code;
+    let menu = menu.replace("Lobby3D", "Panel");
+    bob.run(&format!("world.add_child(scripted(Node.new(), {menu:?}))"))?;
     click_in_row(&mut ann, "bob", "Kick")?;
     click(&mut ann, &["Cheating", "N", "O", "Ban", "Send"])?;
     bob.until(
         "SyncedSession.get_fault() == 'banned' and world.part('NoticeText').is_visible_in_tree() \
          and world.part('NoticeText').text.ends_with('Cheating: no')",
     )?;
+    bob.run("world.get_node('Camera').position.x = 1")?;
+    bob.until("world.get_node('Panel').position.is_equal_approx(Vector3(1, 0, -0.8))")?;
     click(&mut bob, &["Dismiss"])?;
     bob.until("world.part('Menu').visible")?;
 
@@ -73,6 +81,7 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     click(&mut ann, &["Harassment", "Send"])?;
     ann.until("'has been sent' in world.part('Status').text")?;
     click_in_row(&mut ann, "bob", "Block")?;
+    click_in_row(&mut ann, "bob", "Kick")?; // Now labeled Unban.
 
     for bot in bots {
         bot.leave()?;
@@ -83,5 +92,6 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     ann.until("world.listed() == ['ann', 'bob']")?;
     click_in_row(&mut ann, "bob", "Block")?;
     ann.until("SyncedSession.get_blocked_players().is_empty()")?;
+    session.connect(&mut bob)?;
     session.end([ann, bob])
 }

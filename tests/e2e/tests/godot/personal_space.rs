@@ -31,6 +31,8 @@ fn heads_bodies_and_hands_intrude_but_a_handshake_does_not() -> Outcome {
         ("a high five", "0, 1.6, -0.7", "0.2, 1.8, -0.25", 1),
         ("standing over her", "0, 2.6, -0.3", "0, 2.6, -0.6", 0),
         ("a conversation", "0, 1.6, -1", "0, 1, -1", 1),
+        ("an arm through her head", "0, 1.6, -0.6", "0, 1.6, 0.9", 0),
+        ("a step back", "0, 1.6, -1", "0, 1, -1", 1),
     ] {
         ben.run(&format!(
             "world.get_node('Camera').position = Vector3({head})\n\
@@ -46,6 +48,21 @@ fn heads_bodies_and_hands_intrude_but_a_handshake_does_not() -> Outcome {
             "{what}"
         );
     }
+
+    // Ben's controller stays at his side, while the joints of his hand reach for her face.
+    ben.run(&format!(
+        "var xr: Node = load('res://acts/xr_devices.gd').new()\nxr.name = 'Xr'\n\
+         player.add_child(xr)\nxr.set_process(false)\nxr.wear_headset()\nxr.track_hands()\n\
+         xr.get_node('Origin').transform = Transform3D(Basis(), Vector3(0, 0, -0.8))\n\
+         {AVATARS}.follow = xr.get_node('Origin')\n\
+         xr._pose_hand(xr.devices['/user/hand_tracker/right'], \
+         Transform3D(Basis(), Vector3(0, 1.6, 0.7)), 0)"
+    ))?;
+    ann.until(&format!(
+        "{opacity} == 0 and {other}.right_hand.global_position.z < -0.7"
+    ))?;
+    ben.run("act('Xr').unplug('/user/hand_tracker/right')")?;
+    ann.until(&format!("{opacity} == 1"))?;
 
     // With a headset, Ann grows until her space reaches Ben.
     ann.run(&format!(
