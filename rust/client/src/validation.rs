@@ -42,6 +42,7 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::SetWhereabouts(_)
         | Mutation::SetMuted { .. }
         | Mutation::Kick { .. }
+        | Mutation::Unban { .. }
         | Mutation::Locate { .. }
         | Mutation::EndScene { .. } => Ok(()),
     })?;

@@ -57,6 +57,7 @@ pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
             | Mutation::SetWhereabouts(_)
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
+            | Mutation::Unban { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
     )
@@ -91,6 +92,7 @@ impl Message {
             | Mutation::SetWhereabouts(_)
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
+            | Mutation::Unban { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
             | Mutation::Add(_)

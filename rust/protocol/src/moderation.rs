@@ -3,10 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    id::PlayerId,
     identity::PlayerIdentity,
     message::{JoinKeyHash, NetworkHash, Refusal},
     room::RoomCode,
-    short_text::{Reason, Role},
+    short_text::{Reason, Role, ShortText},
     time::Micros,
 };
 
@@ -80,9 +81,19 @@ pub struct RoomBan {
     pub until: Micros,
     /// What the client is told.
     pub reason: Reason,
+    /// The id that the player had, by which the ban is lifted.
+    pub player: PlayerId,
+    /// The start of the player's name, by which the operator finds the ban.
+    pub name: ShortText<32>,
 }
 
 impl RoomBan {
+    /// Whether an [`Unban`](crate::mutation::Mutation::Unban) by a player of `rank` ends this ban.
+    #[must_use]
+    pub fn is_lifted_by(&self, rank: Rank, player: Option<PlayerId>) -> bool {
+        self.by.is_some_and(|by| by <= rank) && player.is_none_or(|it| it == self.player)
+    }
+
     /// Returns the answer of `room` to the client, at the session time `now`.
     #[must_use]
     pub fn refusal(&self, now: Micros, room: Option<RoomCode>) -> Refusal {

@@ -138,6 +138,12 @@ pub enum Mutation {
     /// Adds to a number. The leader replaces this step with a write of the sum, so it is never in
     /// the log.
     Add(Addition),
+    /// Lifts bans from the room, except those by a higher rank than the proposer's. It counts as
+    /// the transaction's one [kick](Self::Kick).
+    Unban {
+        /// The id that the banned player had, or `None` for all bans.
+        player: Option<PlayerId>,
+    },
 }
 
 /// An amount to add to whatever value a property has when the transaction takes effect.
@@ -504,7 +510,10 @@ impl Transaction {
             | Mutation::SetVisibility { node, .. }
             | Mutation::Call { node, .. } => Some(*node),
             Mutation::Locate { nodes } => nodes.first().map(|(node, _)| *node),
-            Mutation::SetTeam { .. } | Mutation::SetMuted { .. } | Mutation::Kick { .. } => None,
+            Mutation::SetTeam { .. }
+            | Mutation::SetMuted { .. }
+            | Mutation::Kick { .. }
+            | Mutation::Unban { .. } => None,
             Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
                 nodes.first().copied()
             }
@@ -544,6 +553,7 @@ impl Mutation {
             | Self::SetVisibility { .. }
             | Self::SetTeam { .. }
             | Self::Kick { .. }
+            | Self::Unban { .. }
             | Self::SetMuted { .. } => 0,
             Self::SetWhereabouts(_) => Whereabouts::BYTES_MAX,
             Self::Locate { nodes } => nodes.len() * memory::ITEM_BYTES,

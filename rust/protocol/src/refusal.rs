@@ -129,7 +129,8 @@ impl fmt::Display for Refusal {
                 }
                 match reason.as_str() {
                     "" => Ok(()),
-                    reason => write!(f, ": {reason}"),
+                    // Another player wrote it, and games print it to terminals and logs.
+                    reason => write!(f, ": {}", reason.replace(char::is_control, " ")),
                 }
             }
         }

@@ -182,6 +182,8 @@ pub(crate) fn hash_bans(bans: &[RoomBan]) -> u64 {
         hasher.bytes(target.key_hash.as_ref().map_or(&[], |it| &it.0));
         hasher.bytes(target.identity.as_ref().map_or(&[], |it| &it.0));
         hasher.bytes(ban.reason.as_str().as_bytes());
+        hasher.numbers([u64::from(ban.player.0)]);
+        hasher.bytes(ban.name.as_str().as_bytes());
         hasher.0
     })
 }

@@ -4,14 +4,16 @@ use axum::{
     Json,
     extract::{Query, State},
 };
+use http::HeaderMap;
 use serde::{Deserialize, Serialize};
 use synced_server_core::requests::{
-    ActiveBan, AddBan, DEFAULT_ROOM, Empty, FindBans, GetStatus, Kick, LiftBan, ListPlayers,
-    Player, RemovedPlayer,
+    ActiveBan, AddBan, DEFAULT_ROOM, Empty, FindBans, GetStatus, Kick, LiftBan, LiftRoomBan,
+    ListPlayers, Player, RemovedPlayer,
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+use super::stored_data::edit_key;
 use crate::{
     body::JsonBody,
     cluster::{self, ServerFailure},
@@ -53,10 +55,13 @@ struct BanList {
 }
 
 /// Lifts the bans with a name or on an address.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Unban {
-    /// The `who` of the ban, or an IP address.
+    /// The `who` of the ban, or an IP address. In a room, a player's former id, identity or name.
     pub who: String,
+    /// The code of the room whose host or moderator has banned the player, or `default`.
+    pub room: Option<String>,
 }
 
 /// Lists the connected players.
@@ -151,14 +156,24 @@ async fn list_bans(State(state): State<ApiState>) -> Result<Json<BanList>, ApiEr
 
 /// Lifts a ban.
 #[utoipa::path(delete, path = "/v1/bans", tag = "players",
-    params(("who" = String, Query, description = "The `who` of the ban, or an IP address")),
+    params(
+        ("who" = String, Query, description = "The `who` of the ban, or an IP address. With \
+            `room`, the player's former id, identity or name"),
+        ("room" = Option<String>, Query,
+            description = "For a ban by a host or a moderator: the room's code, or `default`"),
+    ),
     responses((status = 200, description = "The ban is lifted", body = Empty)),
 )]
 async fn lift_ban(
     State(state): State<ApiState>,
-    Query(request): Query<FindBans>,
+    Query(Unban { who, room }): Query<Unban>,
 ) -> Result<Json<Empty>, ApiError> {
-    for ban in cluster::ask_leader(&state, request).await? {
+    if let Some(room) = room {
+        let (room, key) = (room.into(), edit_key(&HeaderMap::new())?);
+        let request = LiftRoomBan { room, key, who };
+        return cluster::ask_leader(&state, request).await.map(Json);
+    }
+    for ban in cluster::ask_leader(&state, FindBans { who }).await? {
         cluster::ask_leader(&state, LiftBan { ban }).await?;
     }
     Ok(Json(Empty {}))
@@ -168,11 +183,11 @@ impl Endpoint for Unban {
     type Answer = Empty;
 
     fn call(&self) -> Call {
-        let who: String = self
-            .who
-            .bytes()
-            .map(|byte| format!("%{byte:02x}"))
-            .collect();
-        Call::delete(format!("/v1/bans?who={who}"))
+        let escaped = |text: &str| String::from_iter(text.bytes().map(|it| format!("%{it:02x}")));
+        let who = escaped(&self.who);
+        Call::delete(match &self.room {
+            Some(room) => format!("/v1/bans?who={who}&room={}", escaped(room)),
+            None => format!("/v1/bans?who={who}"),
+        })
     }
 }

@@ -259,7 +259,7 @@ async fn search_room(
     Ok(found)
 }
 
-fn edit_key(headers: &HeaderMap) -> Result<NonZeroU64, ApiError> {
+pub(super) fn edit_key(headers: &HeaderMap) -> Result<NonZeroU64, ApiError> {
     let bytes = request_key(headers)?.first_chunk().copied();
     Ok(NonZeroU64::MIN | u64::from_le_bytes(bytes.unwrap_or_default()))
 }

@@ -1,16 +1,16 @@
 //! Checks and proposes mutes, kicks and bans.
 
 use synced_protocol::{
-    id::PlayerId,
+    id::{NodeId, PlayerId},
     moderation::{ClientMarks, MAX_BAN_S, Rank, RoomBan},
     mutation::Mutation,
-    short_text::Reason,
+    short_text::{Reason, ShortText},
     time::Micros,
 };
 use synced_transport::clock;
 
 use super::visibility::change_player;
-use crate::state::{SessionHandle, SessionState};
+use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
 
 /// Proposes to mute or unmute a player, and returns the proposal's sequence number.
 ///
@@ -50,7 +50,7 @@ pub(crate) fn kick(
         .ok()
         .filter(|it| *it <= MAX_BAN_S)
         .ok_or_else(|| format!("ban_seconds is {ban_seconds}: choose 0 to {MAX_BAN_S}"))?;
-    let mut target = ClientMarks::default();
+    let mut ban = None;
     let sequence = change_player(session, player_id, |state, player| {
         if !may_kick(state, player) {
             return Err(
@@ -59,25 +59,53 @@ pub(crate) fn kick(
             );
         }
         let entry = state.roster.players().get(&player);
-        target.identity = entry.and_then(|it| it.identity);
+        ban = entry
+            .filter(|it| ban_s > 0 && it.identity.is_some())
+            .map(|it| RoomBan {
+                target: ClientMarks {
+                    identity: it.identity,
+                    ..ClientMarks::default()
+                },
+                by: Some(Rank::Server),
+                until: clock::unix_now() + Micros::from_secs(ban_s.into()),
+                reason,
+                player,
+                name: ShortText::new(&it.name),
+            });
         Ok(Mutation::Kick {
             player,
             reason,
             ban_s,
         })
     })?;
-    session.with(|state| {
-        if let Some(threads) = state.connection.threads_mut()
-            && ban_s > 0
-            && target.identity.is_some()
-        {
-            threads.keep_ban(RoomBan {
-                target,
-                by: Some(Rank::Server),
-                until: clock::unix_now() + Micros::from_secs(ban_s.into()),
-                reason,
-            });
-        }
-    });
+    session.with(|state| change_saved_bans(state, |bans| bans.extend(ban)));
     Ok(sequence)
+}
+
+/// Proposes to lift the bans of a former player, or all for the id 0. Returns the proposal's
+/// sequence number.
+///
+/// # Errors
+/// Returns a message if the id is invalid, or this player is neither host nor moderator.
+pub(crate) fn unban(session: &SessionHandle, player_id: i64) -> Result<i64, String> {
+    let id = u32::try_from(player_id).map_err(|_| format!("{player_id} is not a player id"))?;
+    let player = (id != 0).then_some(PlayerId(id));
+    session.with(|state| {
+        let rank = state.roster.rank(state.connection.me());
+        if rank == Rank::Player {
+            return Err("only the host and moderators can lift a ban".to_owned());
+        }
+        change_saved_bans(state, |bans| {
+            bans.retain(|it| !it.is_lifted_by(rank, player))
+        });
+        let change = OptimisticChange::Visibility(NodeId::ROOT);
+        let sequence = state.propose(Proposal::new(Mutation::Unban { player }, change));
+        Ok(sequence.map_or(0, |sequence| sequence.0.cast_signed()))
+    })
+}
+
+fn change_saved_bans(state: &mut SessionState, change: impl FnOnce(&mut Vec<RoomBan>)) {
+    if let Some(bans) = state.connection.threads_mut().and_then(|it| it.bans_mut()) {
+        change(bans);
+    }
 }

@@ -271,6 +271,12 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
             "0e 07 01 61 3c",
         ),
         (
+            Mutation::Unban {
+                player: Some(PLAYER),
+            },
+            "11 01 07",
+        ),
+        (
             Mutation::Locate {
                 nodes: vec![(NODE, Location::With(NodeId(2)))],
             },

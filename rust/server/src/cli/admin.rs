@@ -92,6 +92,10 @@ pub(crate) struct Unban {
     /// The name or account that `synced status` lists, or the banned address
     #[arg(value_name = "WHO")]
     pub(crate) who: String,
+    /// Lift a ban by the host or a moderator of the room with this code, or of `default`. WHO is
+    /// then the player's former id, identity or name
+    #[arg(long, value_name = "CODE")]
+    pub(crate) room: Option<String>,
     #[command(flatten)]
     pub(crate) target_dir: TargetDirectory,
 }

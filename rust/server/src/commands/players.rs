@@ -51,7 +51,8 @@ pub(super) fn selected(selector: &PlayerSelector) -> Result<Who, Failure> {
 /// Fails if there is no such ban, or if the directory has no leader.
 pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
     let (target, who) = (Target::find(&options.target_dir)?, options.who.clone());
-    target.client().ask(&synced_api::Unban { who })?;
+    let room = options.room.clone();
+    target.client().ask(&synced_api::Unban { who, room })?;
     output::print(&format!("{} is no longer banned\n", options.who))
 }
 

@@ -26,7 +26,10 @@ pub(super) fn run(options: Reports) -> Result<(), Failure> {
             reports => Vec::from_iter(reports.iter().map(describe)).join("\n\n"),
         },
         Some(ReportsCommand::Show(ReportId { report })) => {
-            serde_json::to_string(&client.ask(&GetReport { report })?).map_err(Failure::internal)?
+            let json = serde_json::to_string(&client.ask(&GetReport { report })?);
+            // JSON escapes only the control characters below U+0020, and terminals obey others too.
+            json.map_err(Failure::internal)?
+                .replace(char::is_control, "\u{fffd}")
         }
         Some(ReportsCommand::Voice { id, file }) => {
             let voice = client.ask(&GetReportVoice { report: id.report })?;
@@ -87,7 +90,7 @@ fn describe(report: &Report) -> String {
         (false, false) => "none",
     };
     format!(
-        "report {id} at {time} in room {room} of {game}\n  reported  {reported}{ban}\n  \
+        "report {id} at {time} in room {room} of {game:?}\n  reported  {reported}{ban}\n  \
          reporter  {reporter}\n  reason    {reason:?}\n  evidence  {evidence}"
     )
 }

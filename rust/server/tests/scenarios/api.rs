@@ -141,7 +141,10 @@ fn the_policy_of_the_dashboard_allows_only_its_own_files_and_no_markup_from_text
         .iter()
         .filter(|(_, value)| !["'none'", "'self'"].contains(value));
     assert!(
-        others.eq(&[("require-trusted-types-for", "'script'")]),
+        others.eq(&[
+            ("media-src", "blob:"),
+            ("require-trusted-types-for", "'script'")
+        ]),
         "{policy}"
     );
     Api::stop(server);

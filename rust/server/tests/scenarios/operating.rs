@@ -124,6 +124,7 @@ fn failed_admin_commands_explain_the_reason() {
         (&["kick", "Ann", "--ban", "1h"], "omit --ban"),
         (&["kick", "--account", "ann"], "requires no tokens"),
         (&["unban", "Ann"], "is not banned"),
+        (&["unban", "Ann", "--room", "default"], "has no bans"),
     ] {
         let (text, code) = ask(&folder, arguments);
         assert!(text.contains(reason), "{text}");

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Lets one player report another.
-pub fn make_report(invitation: &str) {
+pub(crate) fn make_report(invitation: &str) {
     let [mut reporter, reported] = [1, 2].map(|key| {
         let device = Some(DeviceKey([key; 16]));
         join(invitation, SessionConfig { device, ..ann() }).unwrap()
@@ -32,6 +32,9 @@ pub fn make_report(invitation: &str) {
         outcome.recv_timeout(STOP_TIME_MAX),
         Ok(ReportOutcome::Stored)
     );
+    for bot in [reporter, reported] {
+        bot.leave().unwrap();
+    }
 }
 
 #[test]

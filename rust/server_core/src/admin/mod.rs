@@ -117,6 +117,11 @@ impl Admin {
             Request::Bans(it) => answer(it, |it| players::find_bans(&it.who, io)),
             Request::Ban(it) => answer(it, |it| players::add_ban(it.ban, io)),
             Request::Unban(it) => answer(it, |it| players::lift_ban(it.ban, io)),
+            Request::UnbanInRoom(it) => answer(it, |it| {
+                as_leader(&it.room, Lease::Required, held, io, |room, io| {
+                    players::lift_room_ban(&it, room, io)
+                })
+            }),
             Request::Reports(it) => answer(it, |_| Ok(reports::list(io))),
             Request::Report(it) => answer(it, |it| reports::details(&it.report, io)),
             Request::ReportVoice(it) => answer(it, |it| reports::voice(&it.report, io)),
@@ -322,7 +327,7 @@ fn drain(held: &mut Rooms, io: &mut ServerIo<'_>) -> Result<Empty, RequestError>
         .loaded_ids()
         .into_iter()
         .filter_map(|id| held.world(id))
-        .any(|world| world.players().len() > 0);
+        .any(|world| world.player_count() > 0);
     if has_players && !io.cluster.any_peer_accepts_players(io.now) {
         return Err(NO_OTHER_SERVER.into());
     }

@@ -3,21 +3,27 @@
 use synced_protocol::{
     id::{GroupId, PlayerId},
     message::{AccountHash, NetworkHash, Refusal},
-    short_text::{Reason, Role},
+    moderation::RoomBan,
+    short_text::{Reason, Role, ShortText},
     time::Micros,
 };
 use synced_world::{Player, World};
 
-use super::rooms::{require_current, submit};
+use super::{
+    rooms::{require_current, submit},
+    stored_data::edit_once,
+};
 use crate::{
     bans::{Ban, BanTarget},
     directory::change::DirectoryChange,
     gateway::{event::ConnectionState, port::PlayerPort},
     requests::{
-        self, Empty, ErrorKind, Kick, PlayerConnection, Removal, RemovedPlayer, RequestError, Who,
+        self, Empty, ErrorKind, Kick, LiftRoomBan, PlayerConnection, Removal, RemovedPlayer,
+        RequestError, Who,
     },
     room::{Room, io::RoomIo},
     room_table::{Rooms, io::ServerIo},
+    stored_data::OperatorEdit,
 };
 
 /// Lists the players of a room who are connected to this server.
@@ -149,7 +155,9 @@ pub(super) fn find_bans(who: &str, io: &ServerIo<'_>) -> Result<Vec<Ban>, Reques
         .cloned()
         .collect();
     if found.is_empty() {
-        return Err(not_found(format!("{who:?} is not banned")));
+        return Err(not_found(format!(
+            "{who:?} is not banned from all rooms: for a ban by a host or a moderator, add --room"
+        )));
     }
     Ok(found)
 }
@@ -166,6 +174,41 @@ pub(super) fn lift_ban(ban: Ban, io: &mut ServerIo<'_>) -> Result<Empty, Request
         return Ok(Empty {});
     }
     Err(submit(DirectoryChange::Unban(Box::new(ban)), io))
+}
+
+pub(super) fn lift_room_ban(
+    request: &LiftRoomBan,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<Empty, RequestError> {
+    let now = io.cluster.session_time(io.now);
+    let plan = |world: &World| find_banned(&request.who, now, world).map(OperatorEdit::Unban);
+    edit_once(request.key, plan, room, io).map(|_| Empty {})
+}
+
+/// Ids and identities come first, because a player can choose another's as a name.
+fn find_banned(who: &str, now: Micros, world: &World) -> Result<PlayerId, RequestError> {
+    let active = || {
+        world
+            .bans()
+            .iter()
+            .filter(|it| it.by.is_some() && it.until > now)
+    };
+    let is_identified = |it: &&RoomBan| {
+        who.parse() == Ok(it.player.0) || it.target.identity.is_some_and(|it| it.to_string() == who)
+    };
+    let mut named = active().filter(|it| it.name == ShortText::new(who));
+    let only_named = named
+        .next()
+        .filter(|first| named.all(|it| it.player == first.player));
+    if let Some(ban) = active().find(is_identified).or(only_named) {
+        return Ok(ban.player);
+    }
+    let listed = Vec::from_iter(active().map(|it| format!("{} ({:?})", it.player.0, it.name)));
+    Err(not_found(match listed.join(", ").as_str() {
+        "" => "the room has no bans".to_owned(),
+        ids => format!("{who:?} does not name one banned player: use one of the ids {ids}"),
+    }))
 }
 
 /// Returns the players that match a target.

@@ -1,6 +1,8 @@
 //! Sets saved values, and finds and deletes those of an identity. A request that changes the world
 //! gets a temporary error until the change is committed.
 
+use std::num::NonZeroU64;
+
 use synced_consensus::GroupPresence;
 use synced_protocol::{
     id::ClientSeq,
@@ -8,6 +10,7 @@ use synced_protocol::{
     mutation::Rejection,
     room::{RoomInfo, RoomValue},
 };
+use synced_world::World;
 
 use super::rooms;
 use crate::{
@@ -28,16 +31,27 @@ pub(super) fn set(
     room: &mut Room,
     io: &mut RoomIo<'_>,
 ) -> Result<Assigned, RequestError> {
-    let key = ClientSeq(request.key.get());
+    let plan = |world: &World| {
+        let edit = OperatorEdit::Set(request.assignment.clone());
+        edit.plan(world)?;
+        Ok(edit)
+    };
+    edit_once(request.key, plan, room, io)
+}
+
+/// Submits an edit, and succeeds when it is repeated with the same key after the commit.
+pub(super) fn edit_once(
+    key: NonZeroU64,
+    plan: impl FnOnce(&World) -> Result<OperatorEdit, RequestError>,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<Assigned, RequestError> {
+    let key = ClientSeq(key.get());
     match room.edit_receipt(key) {
         Some(EditReceipt::Applied(index)) => return Ok(Assigned { log_index: index.0 }),
         Some(EditReceipt::Rejected(reason)) => return Err(rejected(reason)),
         Some(EditReceipt::Pending) => {}
-        None => {
-            let edit = OperatorEdit::Set(request.assignment.clone());
-            edit.plan(room.world())?;
-            room.submit_edit(key, edit, io);
-        }
+        None => room.submit_edit(key, plan(room.world())?, io),
     }
     Err(RequestError::temporary(NOT_COMMITTED))
 }

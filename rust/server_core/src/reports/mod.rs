@@ -66,7 +66,7 @@ pub(crate) enum Evidence {
 
 impl Evidence {
     /// An upper bound of the size in memory and in the log, in bytes.
-    fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         let of_track = |it: &Track| size_of::<Track>() + it.name.len() + size_of_val(&*it.samples);
         match self {
             Self::Movement(tracks) => tracks.iter().map(of_track).sum(),

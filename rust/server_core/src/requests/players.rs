@@ -1,10 +1,10 @@
 //! Requests that list, kick and ban players. Each server has its own players.
 
-use std::{fmt, net::IpAddr};
+use std::{fmt, net::IpAddr, num::NonZeroU64};
 
 use serde::{Deserialize, Serialize};
 
-use super::field::present;
+use super::{field::present, room_ref::RoomRef};
 pub use crate::bans::Ban;
 
 /// Selects players.
@@ -152,7 +152,7 @@ pub struct FindBans {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AddBan {
-    /// The ban of a [`Removal`]. It replaces any other on the same account or network.
+    /// The ban of a [`Removal`]. It replaces a shorter one on the same account or network.
     pub ban: Ban,
 }
 
@@ -162,4 +162,16 @@ pub struct AddBan {
 pub struct LiftBan {
     /// A result of [`FindBans`].
     pub ban: Ban,
+}
+
+/// Lifts a ban by a room's host or moderator, and succeeds when it is repeated after the commit.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LiftRoomBan {
+    /// The room, which need not be loaded.
+    pub room: RoomRef,
+    /// Identifies the request when it is repeated.
+    pub key: NonZeroU64,
+    /// The banned player's former id, identity or name.
+    pub who: String,
 }

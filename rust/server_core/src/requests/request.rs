@@ -9,7 +9,7 @@ use super::{
         RecoverRoom, ReleaseCut, Service,
     },
     maintenance::{Announcement, CancelMaintenance, GetMaintenance, MaintenanceStatus},
-    players::{AddBan, Ban, FindBans, Kick, LiftBan, ListPlayers, Player, Removal},
+    players::{AddBan, Ban, FindBans, Kick, LiftBan, LiftRoomBan, ListPlayers, Player, Removal},
     reports::{
         BanReported, DismissReport, ForgetReporter, GetReport, GetReportVoice, ListReports,
         ReportDetails, Reports,
@@ -71,6 +71,7 @@ requests! {
     Bans(FindBans) -> Vec<Ban>,
     Ban(AddBan) -> Empty,
     Unban(LiftBan) -> Empty,
+    UnbanInRoom(LiftRoomBan) -> Empty,
     Reports(ListReports) -> Reports,
     Report(GetReport) -> ReportDetails,
     ReportVoice(GetReportVoice) -> Vec<String>,
@@ -105,7 +106,7 @@ requests! {
 
 const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, set, \
     reports, report, report_voice, ban_reported, dismiss_report, forget_reporter, \
-    current_rooms, find_identity, erase_identity, respawn, despawn, \
+    unban_in_room, current_rooms, find_identity, erase_identity, respawn, despawn, \
     service, secret, hold_cut, copies, copy_parts, release_cut, recover_room, \
     backup, restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, \
     maintenance, announce, cancel_maintenance, drain, add or remove";

@@ -5,7 +5,10 @@ mod assignment;
 pub(crate) mod identity;
 mod json_value;
 
-use synced_protocol::mutation::Transaction;
+use synced_protocol::{
+    id::PlayerId,
+    mutation::{Mutation, Transaction},
+};
 use synced_world::World;
 
 use crate::requests::{Assignment, IdentityText};
@@ -15,6 +18,7 @@ use crate::requests::{Assignment, IdentityText};
 pub(crate) enum OperatorEdit {
     Set(Assignment),
     Erase(IdentityText),
+    Unban(PlayerId),
 }
 
 impl OperatorEdit {
@@ -24,6 +28,7 @@ impl OperatorEdit {
         match self {
             Self::Set(assignment) => Ok(vec![assignment::plan(assignment, world)?]),
             Self::Erase(identity) => Ok(identity::plan_erasure(identity, world)),
+            Self::Unban(id) => Ok(vec![Mutation::Unban { player: Some(*id) }.into()]),
         }
     }
 }

@@ -252,11 +252,11 @@ impl Playout {
             Source::Concealment => &[],
         };
         self.sound.resize(FRAME_SAMPLES, 0.0);
-        if self
+        // Nobody may hear a frame of another length, because a report's recording leaves it out.
+        let decoded = self
             .decoder
-            .decode_float(payload, &mut self.sound, is_previous)
-            .is_err()
-        {
+            .decode_float(payload, &mut self.sound, is_previous);
+        if decoded.ok() != Some(FRAME_SAMPLES) {
             self.sound.fill(0.0);
         }
     }

@@ -44,6 +44,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             | Mutation::SetWhereabouts(_)
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
+            | Mutation::Unban { .. }
             | Mutation::EndScene { .. }
             | Mutation::InRoom(_) => {}
         }

@@ -87,7 +87,8 @@ impl<'a> TransactionExecutor<'a> {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
         // Each kick rewrites the list of bans, which the price of a step does not cover.
-        let is_kick = |step: &&Mutation| matches!(step, Mutation::Kick { .. });
+        let is_kick =
+            |step: &&Mutation| matches!(step, Mutation::Kick { .. } | Mutation::Unban { .. });
         if steps.iter().filter(is_kick).count() > 1 {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
@@ -185,6 +186,7 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::SetTeam { player, team } => self.check_team(*player, *team),
             Mutation::SetMuted { player, .. } => self.check_muted(*player),
             Mutation::Kick { player, .. } => self.check_player(*player),
+            Mutation::Unban { .. } => Ok(()),
             Mutation::SetWhereabouts(_) => self.check_whereabouts(),
             Mutation::Locate { nodes } => self.locate(nodes),
             // No player is authorized for these steps.

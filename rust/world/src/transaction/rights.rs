@@ -7,6 +7,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     limits::SPAWN_LIMITS_OF_ABSENT_PLAYERS,
     message::NetworkHash,
+    moderation::Rank,
     mutation::{Access, Lane, Limit, Mutation, Origin, Rejection, Spawn},
     value::Value,
     view::Sight,
@@ -67,7 +68,10 @@ impl TransactionExecutor<'_> {
             Mutation::SetMuted { player, is_muted } if proposer.may_set_muted(player, is_muted) => {
                 Ok(())
             }
-            Mutation::SetMuted { .. } => Err(Rejection::ServerOnly(NodeId::ROOT)),
+            Mutation::Unban { .. } if proposer.rank() > Rank::Player => Ok(()),
+            Mutation::SetMuted { .. } | Mutation::Unban { .. } => {
+                Err(Rejection::ServerOnly(NodeId::ROOT))
+            }
             // These steps skip each node that fails `may_simulate` or `may_locate`.
             Mutation::Simulate { .. } | Mutation::Locate { .. } => Ok(()),
             // The leader replaces these steps before a transaction enters the log.

@@ -3,7 +3,7 @@
 use synced_protocol::{
     id::PlayerId,
     moderation::{ClientMarks, MAX_BAN_S, MAX_ROOM_BANS, Rank, RoomBan},
-    short_text::Reason,
+    short_text::{Reason, ShortText},
     time::Micros,
 };
 
@@ -61,6 +61,13 @@ impl World {
         self.bans = bans.into();
     }
 
+    /// Lifts the bans of one player or of all, as far as the rank of `author` allows.
+    pub(super) fn lift_bans(&mut self, author: PlayerId, player: Option<PlayerId>) {
+        let rank = self.proposer(author).unwrap_or(Proposer::SERVER).rank();
+        let kept = self.bans.iter().filter(|it| !it.is_lifted_by(rank, player));
+        self.bans = kept.copied().collect();
+    }
+
     /// Records a kick that has passed the check of rights.
     pub(super) fn record_kick(
         &mut self,
@@ -81,13 +88,15 @@ impl World {
             by: None,
             until: now + KICK_TIME,
             reason,
+            player,
+            name: ShortText::new(known.name()),
         };
         let author = self.proposer(author).unwrap_or(Proposer::SERVER);
         let mut ban = RoomBan {
             target: known.marks(),
             by: Some(author.rank()),
             until: now + Micros::from_secs(ban_s.min(MAX_BAN_S).into()),
-            reason,
+            ..kick
         };
         // A device key costs nothing, unlike an account. Nobody should lock themselves out.
         if known.admission.is_none() && known.network != author.network {

@@ -589,6 +589,7 @@ impl World {
                     reason,
                     ban_s,
                 } => self.record_kick(now, author, player, reason, ban_s),
+                Mutation::Unban { player } => self.lift_bans(author, player),
                 Mutation::SetMuted { player, is_muted } => {
                     self.change_player(player, |known| known.is_muted = is_muted)
                 }

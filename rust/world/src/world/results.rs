@@ -175,6 +175,7 @@ impl StatedChanges {
                 | Mutation::SetWhereabouts(_)
                 | Mutation::SetMuted { .. }
                 | Mutation::Kick { .. }
+                | Mutation::Unban { .. }
                 | Mutation::Locate { .. } => continue,
             });
         }

@@ -163,7 +163,7 @@ fn only_a_higher_rank_can_kick_and_for_a_limited_time() {
     let mut session = with_host_rights();
     let [first, second] = [8, 9].map(PlayerId);
     for moderator in [first, second] {
-        session
+        let _ = session
             .join_as(moderator, vec![Role::new(MODERATOR_ROLE)])
             .unwrap();
     }
@@ -190,6 +190,18 @@ fn only_a_higher_rank_can_kick_and_for_a_limited_time() {
             .is_some()
     };
     assert!(is_banned(MAX_BAN_S - 1) && !is_banned(MAX_BAN_S + 60));
+
+    assert!(
+        session
+            .propose(B, Mutation::Unban { player: None })
+            .is_err()
+    );
+    // These players have the same marks, so each rank has one ban, which is that of B.
+    for (proposer, player, left) in [(A, None, 1), (second, Some(A), 1), (second, Some(B), 0)] {
+        let result = session.propose(proposer, Mutation::Unban { player });
+        assert_eq!(result, Ok(Applied));
+        assert_eq!(session.world.bans().len(), left);
+    }
 }
 
 #[test]
@@ -202,6 +214,8 @@ fn a_host_can_neither_shorten_nor_displace_a_moderators_ban() {
         by: Some(rank),
         until: Micros(until),
         reason: Reason::default(),
+        player: B,
+        name: Default::default(),
     };
     let (mut world, kept) = (World::new(), ban(1, Rank::Moderator, 5));
     let shorter = [kept, ban(1, Rank::Moderator, 2), ban(1, Rank::Host, 2)];

@@ -78,6 +78,11 @@ fn a_hosting_game_kicks_and_bans_and_its_saved_world_keeps_the_ban() -> Outcome 
         ben.run(&format!("SyncedSession.connect_to_server({url:?})"))?;
         is_told(&mut ben, "banned")?;
     }
+    ann.run("SyncedSession.unban_player(3)")?;
+    ann.run("SyncedSession.save_world(\"user://w\"); await SyncedSession.world_saved")?;
+    let url: String = ann.get("SyncedSession.get_invite_url()")?;
+    ben.run(&format!("SyncedSession.connect_to_server({url:?})"))?;
+    ben.until("SyncedSession.is_joined()")?;
     ben.quit_expecting(&["only the host and moderators can kick"])?;
     session.end([ann])
 }

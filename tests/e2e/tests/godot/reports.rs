@@ -111,6 +111,12 @@ fn the_operator_sees_and_hears_a_blocked_player_and_bans_them() -> Outcome {
 
     let picture = "document.querySelector('canvas').toDataURL()";
     browser.get::<()>(&format!("void (window.first = {picture})"))?;
+    browser.get::<bool>(
+        "Object.assign(document.querySelector('.evidence select'), {value: 'RightHand'})\
+         .dispatchEvent(new Event('change'))",
+    )?;
+    browser.until(&format!("{picture} !== window.first"))?;
+    browser.get::<()>(&format!("void (window.first = {picture})"))?;
     browser.click(".play")?;
     browser.until("document.querySelector('audio').played.length > 0")?;
     browser.get::<bool>(

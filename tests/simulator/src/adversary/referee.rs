@@ -135,6 +135,14 @@ impl Referee {
             "{actor:?} has come back during a ban"
         );
         for step in &transaction.steps {
+            if matches!(step, Mutation::Unban { .. }) {
+                ensure!(
+                    actor.has_host_rights,
+                    Authorization,
+                    "{actor:?} has lifted a ban"
+                );
+                self.bans.retain(|(of, _), _| *of != room);
+            }
             if let Mutation::Kick { player, ban_s, .. } = *step {
                 let roles = world.player(player).map_or(&[][..], Player::roles);
                 let is_dealer = roles.iter().any(|role| role.as_str() == DEALER);

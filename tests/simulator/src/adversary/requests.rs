@@ -109,8 +109,9 @@ impl<'a> Requests<'a> {
 
     /// Returns a kick of any player. A long ban would leave no honest player to attack.
     pub(super) fn kick(&mut self) -> Mutation {
+        let players = Vec::from_iter(self.view.players().map(|(id, _)| id));
         Mutation::Kick {
-            player: self.player(),
+            player: self.random.choose(&players).copied().unwrap_or_default(),
             reason: Reason::default(),
             ban_s: self.random.chance(0.3).into(),
         }
@@ -268,6 +269,7 @@ impl<'a> Requests<'a> {
                     player: self.player(),
                     is_muted: true,
                 },
+                4 if self.random.chance(0.5) => Mutation::Unban { player: None },
                 4 => self.kick(),
                 _ => Mutation::Locate {
                     nodes: vec![(node, Location::With(self.node()))],

@@ -69,8 +69,21 @@ export function evidencePlayer(tracks, fetchVoice) {
   return { element: element("div", { class: "evidence" }, views?.element, element("div", { class: "transport" }, toggle, slider, clock, error, audio)), close };
 }
 
+/** The operator can follow any track, because a player can name a distant decoy "Head". */
 function movementViews(tracks, redraw) {
-  const head = tracks.find((track) => /head|camera/i.test(track.name)) ?? tracks[0];
+  const choice = element("select", { change: follow }, ...tracks.map((track) => element("option", {}, shortened(track.name, 24))));
+  choice.selectedIndex = Math.max(0, tracks.findIndex((track) => /head|camera/i.test(track.name)));
+  let views = viewsAround(tracks[choice.selectedIndex], tracks, redraw);
+  function follow() {
+    const previous = views;
+    views = viewsAround(tracks[choice.selectedIndex], tracks, redraw);
+    previous.element.replaceWith(views.element);
+    redraw();
+  }
+  return { element: element("div", {}, element("p", {}, element("label", {}, "Follow ", choice)), views.element), draw: (time) => views.draw(time) };
+}
+
+function viewsAround(head, tracks, redraw) {
   const [closeUp, map] = ["Close-up", "From above"].map((name) => element("canvas", { width: WIDTH, height: HEIGHT, role: "img", "aria-label": name }));
   const turn = element("input", { type: "range", min: -180, max: 180, value: 25, "aria-label": "Direction of the close-up", input: redraw });
   const figure = (canvas, ...caption) => element("figure", {}, canvas, element("figcaption", {}, ...caption));

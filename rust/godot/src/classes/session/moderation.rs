@@ -119,6 +119,18 @@ impl SyncedSession {
         })
     }
 
+    /// Lifts the room's ban of the player who had `player_id`, or all of its bans if that is `0`.
+    /// Bans by a player of a higher rank stay (see [method can_kick_player]). Returns the
+    /// proposal's sequence number. Prints an error and returns `0` if this player is neither the
+    /// host nor a moderator.
+    #[func(gd_self)]
+    fn unban_player(_this: Gd<Self>, player_id: i64) -> i64 {
+        moderation::unban(&context::session(), player_id).unwrap_or_else(|fault| {
+            godot_error!("SyncedSession.unban_player: {fault}");
+            0
+        })
+    }
+
     /// Returns `true` if the player is in the session and has a lower rank than this player. From
     /// the highest, the ranks are: a hosting game or a game server, a player whose token has the
     /// role `"moderator"`, a host with host rights, and any other player.

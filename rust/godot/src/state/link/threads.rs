@@ -106,11 +106,9 @@ impl NetworkThreads {
         self.host.as_ref().map(|host| &host.world)
     }
 
-    /// Keeps a ban for the saved world, if this game hosts.
-    pub(crate) fn keep_ban(&mut self, ban: RoomBan) {
-        if let Some(host) = &mut self.host {
-            host.world.bans.push(ban);
-        }
+    /// The bans for the saved world, if this game hosts.
+    pub(crate) fn bans_mut(&mut self) -> Option<&mut Vec<RoomBan>> {
+        Some(&mut self.host.as_mut()?.world.bans)
     }
 
     /// The address that other players connect to.

@@ -217,6 +217,7 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         } => write!(text, "mutes {player}"),
         Mutation::SetMuted { player, .. } => write!(text, "unmutes {player}"),
         Mutation::Kick { player, .. } => write!(text, "kicks {player}"),
+        Mutation::Unban { .. } => write!(text, "lifts bans"),
         Mutation::SetTeam { player, team } => write!(text, "puts {player} in team {}", team.0),
         Mutation::Locate { .. } => write!(text, "reports locations"),
         Mutation::SetWhereabouts(_) => write!(text, "reports its level"),

@@ -119,9 +119,12 @@ impl LiveLane {
                 self.reject(io.now, player, node, violation);
                 continue;
             }
+            if !self.record(player, &block, world, io) {
+                self.reject(io.now, player, node, InputViolation::Trackers);
+                continue;
+            }
             self.blocks_relayed += 1;
             self.add_block(io.now, player, node, &block, world);
-            self.record(player, &block, world, io);
         }
         if let Some(datagram) = self.writer.finish() {
             io.cluster.relay(&datagram);
@@ -148,8 +151,9 @@ impl LiveLane {
                 if let BlockKind::Input { batch } = block.kind {
                     self.trackers.decode(batch, live.sent_at)?;
                 }
-                self.add_block(io.now, player, node, &block, world);
-                self.record(player, &block, world, io);
+                if self.record(player, &block, world, io) {
+                    self.add_block(io.now, player, node, &block, world);
+                }
             }
         }
         if let Some(datagram) = self.writer.finish() {
@@ -322,15 +326,24 @@ impl LiveLane {
         );
     }
 
-    /// Adds the block that was decoded last to the player's history.
-    fn record(&mut self, player: PlayerId, block: &Block<'_>, world: &World, io: &RoomIo<'_>) {
+    /// Adds the block that was decoded last to the player's history. Returns `false` if that has no
+    /// space for the tracker, which nobody may then see, because no report could show it.
+    fn record(
+        &mut self,
+        player: PlayerId,
+        block: &Block<'_>,
+        world: &World,
+        io: &RoomIo<'_>,
+    ) -> bool {
         if matches!(block.kind, BlockKind::Input { .. })
             && io.config.takes_reports()
             && let Some(newest) = self.trackers.decoded().last()
         {
             let poses = Poses::new(player, world, &self.values);
-            self.history.on_tracker(io.now, block.node, newest, poses);
+            return self.history.on_tracker(io.now, block.node, newest, poses)
+                || world.game_server() == Some(player);
         }
+        true
     }
 
     pub(super) const fn history(&self) -> &History {

@@ -30,6 +30,8 @@ pub(crate) enum InputViolation {
     Age,
     /// The rate of new samples is too high.
     Samples,
+    /// The history of the player has no space for another tracker.
+    Trackers,
 }
 
 impl InputViolation {
@@ -39,7 +41,7 @@ impl InputViolation {
             Self::AngularSpeed => rejections.angular_speed += 1,
             Self::Area => rejections.area += 1,
             Self::Age => rejections.age += 1,
-            Self::Samples => rejections.samples += 1,
+            Self::Samples | Self::Trackers => rejections.samples += 1,
         }
     }
 }
@@ -52,6 +54,7 @@ impl fmt::Display for InputViolation {
             Self::Area => "the position is too far from the origin",
             Self::Age => "the samples are too old",
             Self::Samples => "the sample rate exceeds the limit",
+            Self::Trackers => "the player has streamed too many trackers within 30 seconds",
         })
     }
 }

@@ -181,6 +181,7 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
             | Mutation::SetWhereabouts(_)
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
+            | Mutation::Unban { .. }
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_) => {
                 return Err(Rejection::TooLarge(Limit::Steps));

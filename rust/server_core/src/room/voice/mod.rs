@@ -129,7 +129,8 @@ impl VoiceRelay {
         let Some((source, level)) = speaker.accept(now, speech) else {
             return false;
         };
-        if io.config.voice_in_reports.contains(&io.game().name) {
+        let mut recorded_games = io.config.voice_in_reports.iter();
+        if recorded_games.any(|name| *name == io.game().name) {
             history.on_speech(now, player, &speech.frame);
         }
         reserve_shared(&mut self.buffer, 2 * MAX_DATAGRAM_BYTES);

@@ -1,13 +1,17 @@
 //! The players' reports of other players, with the real client on three servers.
 
-use std::sync::{
-    Arc,
-    mpsc::{Receiver, channel},
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        mpsc::{Receiver, channel},
+    },
 };
 
 use serde_json::{Value as Json, json};
 use synced_client::{
     command::SessionCommand,
+    event::SessionEvent,
     voice::{Spoken, voice_channel},
 };
 use synced_protocol::{
@@ -64,7 +68,7 @@ fn list(net: &mut Net) -> Vec<Json> {
     answer["reports"].as_array().unwrap().clone()
 }
 
-/// Lets a player talk, and walk at 1 m/s with more trackers than are recorded.
+/// Lets a player talk, and walk at 1 m/s with eight trackers.
 fn misbehave(net: &mut Net, player: usize, seconds: u16) {
     let (id, body) = (net.client(player).id(), net.own(player, 1));
     let properties = vec![property("position", Lane::Live, Value::Vector3([0.0; 3]))];
@@ -75,7 +79,7 @@ fn misbehave(net: &mut Net, player: usize, seconds: u16) {
             ..scene_instance(body, id)
         }),
     );
-    let trackers = Vec::from_iter((2..12).map(|counter| net.own(player, counter)));
+    let trackers = Vec::from_iter((2..10).map(|counter| net.own(player, counter)));
     for &node in &trackers {
         net.propose(
             player,
@@ -165,6 +169,49 @@ fn the_evidence_of_a_blocked_player_who_has_left_another_server_outlasts_every_d
     let spoken =
         (0..1_495).map(|age| format!("{:02x}", (1_800 - age) as u8).repeat(MAX_FRAME_BYTES));
     assert!(packets.map(|it| it.as_str().unwrap()).eq(spoken));
+}
+
+#[test]
+fn decoys_keep_no_visible_tracker_out_of_the_evidence_and_do_not_enlarge_it() {
+    let mut net = cluster(3, |_| ());
+    let (mallory, ann) = (
+        net.join_at("Mallory", server(2)),
+        net.join_at("Ann", server(3)),
+    );
+    let id = net.client(mallory).id();
+    let nodes = Vec::from_iter((1..=140).map(|counter| net.own(mallory, counter)));
+    for &node in &nodes {
+        let name = node.0.to_string();
+        net.propose(
+            mallory,
+            Mutation::Spawn(Spawn {
+                name,
+                ..scene_instance(node, id)
+            }),
+        );
+    }
+    net.run(SECOND);
+    for (sequence, some) in (1..700).zip(nodes.chunks(10).cycle()) {
+        net.send_datagram(
+            mallory,
+            samples(sequence, net.session_time(server(1)), some),
+        );
+        net.run(Micros::from_millis(50));
+    }
+    assert_eq!(report(&mut net, ann, id), ReportOutcome::Stored);
+    let id = list(&mut net)[0]["id"].clone();
+    let details = net.operate(&json!({"do": "report", "report": id}));
+    let recorded = details["movement"].as_array().unwrap().iter().map(|track| {
+        let count = track["samples"].as_array().unwrap().len();
+        assert!((17..=19).contains(&count), "{count}");
+        track["name"].as_str().unwrap().parse().unwrap()
+    });
+    let seen = net.received(ann).streams.iter().filter_map(|it| match it {
+        SessionEvent::Input { node, .. } => Some(node.0),
+        _ => None,
+    });
+    let seen = BTreeSet::from_iter(seen);
+    assert_eq!((seen.len(), seen), (128, recorded.collect()));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Bans by a room's host, which only that room knows.
 
+use serde_json::json;
 use synced_client::{SessionConfig, event::EndReason};
 use synced_protocol::{
     intent::Outcome,
@@ -88,6 +89,11 @@ fn a_ban_keeps_a_device_and_its_address_out_of_one_room_even_on_new_disks() {
     assert!(
         matches!(outcome, Outcome::Aborted(it) if it.reason == Rejection::Room(RoomFault::Banned))
     );
+
+    let (room, who) = (bank.code.to_string(), format!("Guest {mallory}"));
+    net.operate(&json!({"do": "unban_in_room", "room": room, "key": 1, "who": who}));
+    let player = net.knock(1, 1, by_code(bank.code));
+    assert_eq!(net.sentence(player), None);
 }
 
 #[test]

@@ -131,7 +131,8 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         | Mutation::SetTeam { .. }
         | Mutation::SetWhereabouts(_)
         | Mutation::SetMuted { .. }
-        | Mutation::Kick { .. } => {}
+        | Mutation::Kick { .. }
+        | Mutation::Unban { .. } => {}
     }
 }
 

@@ -6,6 +6,8 @@
 mod movement;
 mod poses;
 mod speech;
+#[cfg(test)]
+mod tests;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -50,15 +52,16 @@ struct Departed {
 }
 
 impl History {
+    /// Returns whether the tracker is recorded.
     pub(super) fn on_tracker(
         &mut self,
         now: Micros,
         node: NodeId,
         newest: &InputFrame,
         poses: Poses<'_>,
-    ) {
+    ) -> bool {
         let record = self.active(now, poses.player);
-        record.movement.on_tracker(now, node, newest, poses);
+        record.movement.on_tracker(now, node, newest, poses)
     }
 
     /// Handles a live value that is already stored.
@@ -138,9 +141,9 @@ impl History {
     }
 
     /// Returns the memory of each player's history, with the player's network.
-    pub(in crate::room) fn bytes_by_network(
-        &self,
-        world: &World,
+    pub(in crate::room) fn bytes_by_network<'a>(
+        &'a self,
+        world: &'a World,
     ) -> impl Iterator<Item = (NetworkHash, usize)> {
         let present = self.present.iter();
         present

@@ -3,26 +3,23 @@
 use std::collections::VecDeque;
 
 use glam::{Affine3A, Quat, Vec3};
-use synced_protocol::{id::NodeId, input::InputFrame, time::Micros};
+use synced_protocol::{id::NodeId, input::InputFrame, short_text::ShortText, time::Micros};
 use synced_world::Node;
 
 use super::poses::Poses;
 use crate::reports::{EVIDENCE_SPAN, Evidence, PackedPose, Track, TrackSample, evidence_offset};
 
 const SAMPLE_INTERVAL: Micros = Micros::from_millis(100);
-const SAMPLES_MAX: usize = (EVIDENCE_SPAN.0 / SAMPLE_INTERVAL.0) as usize + 1;
-/// The maximum number of a player's trackers that are recorded.
-const TRACKERS_MAX: usize = 8;
-/// The same for other nodes. They have their own limit, so that no thrown thing displaces a hand.
-const NODES_MAX: usize = 4;
-const TRACKS_PER_PIECE: usize = 6;
+const ROUNDS_MAX: usize = (EVIDENCE_SPAN.0 / SAMPLE_INTERVAL.0) as usize + 1;
+/// A piece of evidence takes no further track at this size, so that it fits into a log entry.
+const PIECE_BYTES: usize = 32 * 1024;
 
 #[derive(Debug, Default)]
 pub(super) struct Movement {
-    trackers: Vec<Ring<TrackerPose>>,
-    /// Each with the path from its synced node to the node that moves.
-    nodes: Vec<Ring<String>>,
-    sample_at: Micros,
+    trackers: Recorder<TrackerPose, 8, 128>,
+    /// Each with the path from its synced node to the node that moves. They have their own limits,
+    /// so that no thrown thing takes samples from a hand.
+    nodes: Recorder<String, 4, 16>,
 }
 
 /// The newest sample of a tracker, in the space of its node's parent.
@@ -33,168 +30,201 @@ struct TrackerPose {
     orientation: Quat,
 }
 
+/// Records up to `MAX` nodes. More than `FULL_RATE` are sampled less often, so that they take no
+/// more time and memory, and none can displace another.
+#[derive(Debug, Default)]
+struct Recorder<S, const FULL_RATE: usize, const MAX: usize> {
+    slots: Vec<Slot<S>>,
+    samples: VecDeque<Sample>,
+    sample_at: Micros,
+    /// The earliest time of another search for a slot, after one has failed.
+    search_at: Micros,
+}
+
 #[derive(Debug)]
-struct Ring<S> {
+struct Slot<S> {
     node: NodeId,
-    name: String,
+    name: ShortText<31>,
     source: S,
+    /// Earlier samples with this slot's index are of another node.
+    since: Micros,
     active_at: Micros,
-    samples: VecDeque<(Micros, PackedPose)>,
+}
+
+#[derive(Debug)]
+struct Sample {
+    at: Micros,
+    slot: usize,
+    pose: PackedPose,
 }
 
 impl Movement {
+    /// Returns whether the tracker is recorded.
     pub(super) fn on_tracker(
         &mut self,
         now: Micros,
         node: NodeId,
         newest: &InputFrame,
         poses: Poses<'_>,
-    ) {
-        let rings = &mut self.trackers;
-        let index = rings.iter().position(|it| it.node == node).or_else(|| {
-            let node = poses.world.node(node)?;
-            claim(rings, TRACKERS_MAX, now, (node, node.name()), poses)
-        });
-        if let Some(ring) = index.map(|index| &mut rings[index])
-            && ring.source.sampled_at <= newest.sampled_at
-        {
-            ring.active_at = now;
-            ring.source = TrackerPose {
+    ) -> bool {
+        let recorder = &mut self.trackers;
+        let known = recorder.slots.iter().position(|it| it.node == node);
+        let claim = || recorder.claim(now, node, poses.world.node(node)?.name(), poses);
+        let Some(index) = known.or_else(claim) else {
+            return false;
+        };
+        let slot = &mut recorder.slots[index];
+        slot.active_at = now;
+        if slot.source.sampled_at <= newest.sampled_at {
+            slot.source = TrackerPose {
                 sampled_at: newest.sampled_at,
                 position: newest.position,
                 orientation: newest.orientation,
             };
         }
         self.sample_if_due(now, poses);
+        true
     }
 
     pub(super) fn on_value(&mut self, now: Micros, node: &Node, target: &str, poses: Poses<'_>) {
-        let rings = &mut self.nodes;
-        let is_same = |it: &Ring<String>| it.node == node.id() && it.source == target;
-        let index = rings.iter().position(is_same).or_else(|| {
-            let name = if target.is_empty() {
-                node.name()
-            } else {
-                target
-            };
-            let index = claim(rings, NODES_MAX, now, (node, name), poses)?;
-            target.clone_into(&mut rings[index].source);
-            Some(index)
-        });
-        if let Some(index) = index {
-            rings[index].active_at = now;
+        let recorder = &mut self.nodes;
+        let is_same = |it: &&mut Slot<String>| it.node == node.id() && it.source == target;
+        let name = if target.is_empty() {
+            node.name()
+        } else {
+            target
+        };
+        if let Some(slot) = recorder.slots.iter_mut().find(is_same) {
+            slot.active_at = now;
+        } else if let Some(index) = recorder.claim(now, node.id(), name, poses) {
+            target.clone_into(&mut recorder.slots[index].source);
         }
         self.sample_if_due(now, poses);
     }
 
-    /// Samples all nodes together, because a resting hand moves with its body.
+    /// Samples all nodes, because a resting hand moves with its body.
     fn sample_if_due(&mut self, now: Micros, poses: Poses<'_>) {
-        if now < self.sample_at {
-            return;
-        }
-        self.sample_at = now + SAMPLE_INTERVAL;
-        for ring in &mut self.trackers {
-            ring.sample(now, poses, |node, it| {
+        if self.trackers.sample_at <= now {
+            self.trackers.sample(now, poses, |node, it| {
                 poses.beside(
                     node,
                     Affine3A::from_rotation_translation(it.orientation, it.position),
                 )
             });
         }
-        for ring in &mut self.nodes {
-            ring.sample(now, poses, |node, target| poses.of(node, target));
+        if self.nodes.sample_at <= now {
+            self.nodes
+                .sample(now, poses, |node, target| poses.of(node, target));
         }
     }
 
     pub(super) fn evidence(&self, until: Micros) -> Vec<Evidence> {
-        let trackers = self.trackers.iter().filter_map(|it| it.track(until));
-        let tracks: Vec<_> = trackers
-            .chain(self.nodes.iter().filter_map(|it| it.track(until)))
-            .collect();
-        let pieces = tracks.chunks(TRACKS_PER_PIECE);
-        pieces.map(|it| Evidence::Movement(it.to_vec())).collect()
+        let mut pieces = Vec::<Evidence>::new();
+        for track in self.trackers.tracks(until).chain(self.nodes.tracks(until)) {
+            match pieces.last_mut().filter(|it| it.bytes() < PIECE_BYTES) {
+                Some(Evidence::Movement(tracks)) => tracks.push(track),
+                _ => pieces.push(Evidence::Movement(vec![track])),
+            }
+        }
+        pieces
     }
 
     pub(super) fn shrink(&mut self) {
-        self.trackers
-            .iter_mut()
-            .for_each(|it| it.samples.shrink_to_fit());
-        self.nodes
-            .iter_mut()
-            .for_each(|it| it.samples.shrink_to_fit());
+        self.trackers.samples.shrink_to_fit();
+        self.nodes.samples.shrink_to_fit();
     }
 
     pub(super) fn bytes(&self) -> usize {
-        let trackers = self.trackers.iter().map(Ring::bytes);
-        trackers.chain(self.nodes.iter().map(Ring::bytes)).sum()
+        self.trackers.bytes() + self.nodes.bytes()
     }
 }
 
-/// Finds a ring for a node. A respawned avatar continues in the rings of the previous one, and
-/// no other ring is reused while it holds evidence.
-fn claim<S: Default>(
-    rings: &mut Vec<Ring<S>>,
-    rings_max: usize,
-    now: Micros,
-    (node, name): (&Node, &str),
-    poses: Poses<'_>,
-) -> Option<usize> {
-    let is_predecessor = |it: &Ring<S>| {
-        now.since(it.active_at) > SAMPLE_INTERVAL
-            && it.name == name
-            && poses.world.node(it.node).is_none()
-    };
-    if let Some(index) = rings.iter().position(is_predecessor) {
-        (rings[index].node, rings[index].source) = (node.id(), S::default());
-        return Some(index);
-    }
-    if rings.len() == rings_max {
-        let idle = rings
-            .iter()
-            .position(|it| now.since(it.active_at) > EVIDENCE_SPAN)?;
-        rings.remove(idle);
-    }
-    rings.push(Ring {
-        node: node.id(),
-        name: name.to_owned(),
-        source: S::default(),
-        active_at: now,
-        samples: VecDeque::with_capacity(SAMPLES_MAX),
-    });
-    Some(rings.len() - 1)
-}
-
-impl<S> Ring<S> {
-    fn sample(&mut self, now: Micros, poses: Poses<'_>, pose: impl Fn(&Node, &S) -> Affine3A) {
-        // What another player does with a node is no evidence against its former owner.
-        let Some(node) = poses.streamed(self.node) else {
-            return;
+impl<S: Default, const FULL_RATE: usize, const MAX: usize> Recorder<S, FULL_RATE, MAX> {
+    /// Finds a slot for a node. A respawned avatar continues in the slots of the previous one, and
+    /// no other slot is reused while it holds evidence.
+    fn claim(&mut self, now: Micros, node: NodeId, name: &str, poses: Poses<'_>) -> Option<usize> {
+        if now < self.search_at {
+            return None;
+        }
+        let mut slot = Slot {
+            node,
+            name: ShortText::new(name),
+            source: S::default(),
+            since: now,
+            active_at: now,
         };
-        let (_, rotation, position) = pose(node, &self.source).to_scale_rotation_translation();
-        if position.is_finite() {
-            if self.samples.len() == SAMPLES_MAX {
+        let (is_full, slots) = (self.slots.len() == MAX, &mut self.slots);
+        let is_predecessor = |it: &Slot<S>| {
+            now.since(it.active_at) > SAMPLE_INTERVAL
+                && it.name == slot.name
+                && poses.world.node(it.node).is_none()
+        };
+        let is_idle = |it: &Slot<S>| is_full && now.since(it.active_at) > EVIDENCE_SPAN;
+        let predecessor = slots.iter().position(is_predecessor);
+        if let Some(index) = predecessor.or_else(|| slots.iter().position(is_idle)) {
+            slot.since = predecessor.map_or(now, |it| slots[it].since);
+            slots[index] = slot;
+            return Some(index);
+        }
+        if is_full {
+            self.search_at = now + SAMPLE_INTERVAL;
+            return None;
+        }
+        slots.push(slot);
+        let capacity = match slots.len() {
+            count if count <= FULL_RATE => count * ROUNDS_MAX,
+            _ => FULL_RATE * ROUNDS_MAX + MAX,
+        };
+        self.samples
+            .reserve_exact(capacity.saturating_sub(self.samples.len()));
+        Some(slots.len() - 1)
+    }
+
+    fn sample(&mut self, now: Micros, poses: Poses<'_>, pose: impl Fn(&Node, &S) -> Affine3A) {
+        let mut count = 0;
+        for (index, slot) in self.slots.iter().enumerate() {
+            // What another player does with a node is no evidence against its former owner.
+            let Some(node) = poses.streamed(slot.node) else {
+                continue;
+            };
+            count += 1;
+            if self.samples.len() == self.samples.capacity() {
                 self.samples.pop_front();
             }
+            let (_, rotation, position) = pose(node, &slot.source).to_scale_rotation_translation();
             let pose = PackedPose {
                 position: position.into(),
                 rotation: rotation
                     .to_array()
                     .map(|it| (it * f32::from(i8::MAX)).round() as i8),
             };
-            self.samples.push_back((now, pose));
+            self.samples.push_back(Sample {
+                at: now,
+                slot: index,
+                pose,
+            });
         }
+        let interval = SAMPLE_INTERVAL.0 * count / FULL_RATE as u64;
+        self.sample_at = now + SAMPLE_INTERVAL.max(Micros(interval));
     }
 
-    fn track(&self, until: Micros) -> Option<Track> {
-        let samples = self.samples.iter().filter_map(|&(at, pose)| {
-            let time_ms = (evidence_offset(at, until)?.0 / 1_000) as u16;
-            Some(TrackSample { time_ms, pose })
-        });
-        let (name, samples) = (self.name.clone(), Vec::from_iter(samples));
-        (!samples.is_empty()).then_some(Track { name, samples })
+    fn tracks(&self, until: Micros) -> impl Iterator<Item = Track> {
+        let mut tracks = Vec::from_iter(self.slots.iter().map(|it| Track {
+            name: it.name.to_string(),
+            samples: Vec::new(),
+        }));
+        for &Sample { at, slot, pose } in &self.samples {
+            if let Some(offset) = evidence_offset(at, until)
+                && self.slots[slot].since <= at
+            {
+                let time_ms = (offset.0 / 1_000) as u16;
+                tracks[slot].samples.push(TrackSample { time_ms, pose });
+            }
+        }
+        tracks.into_iter().filter(|it| !it.samples.is_empty())
     }
 
     fn bytes(&self) -> usize {
-        size_of::<Self>() + self.samples.capacity() * size_of::<(Micros, PackedPose)>()
+        size_of_val(&*self.slots) + self.samples.capacity() * size_of::<Sample>()
     }
 }

@@ -4,6 +4,7 @@
 use glam::{Affine3A, EulerRot, Mat3A, Quat, Vec3, Vec3A};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
+    mutation::Lane,
     value::Value,
 };
 use synced_world::{Node, Property, World};
@@ -13,6 +14,8 @@ use crate::room::live::values::LiveValues;
 /// The maximum number of ancestors whose poses are applied.
 const ANCESTORS_MAX: usize = 4;
 const PIXELS_PER_M: f32 = 100.0;
+const SCALE_MIN: f32 = 1e-3;
+const DISTANCE_MAX_M: f32 = 1e6;
 
 /// The present poses of one player's nodes.
 #[derive(Debug, Clone, Copy)]
@@ -87,32 +90,43 @@ impl<'a> Poses<'a> {
                 }
             }
         }
-        *pose = transform * *pose;
+        // A transform that collapses its children, or throws them far away, would hide gestures.
+        let moved = transform * *pose;
+        if moved.is_finite()
+            && moved.matrix3.determinant().abs() > SCALE_MIN.powi(3)
+            && moved.translation.length_squared() < DISTANCE_MAX_M.powi(2)
+        {
+            *pose = moved;
+        }
         is_global
     }
 }
 
 /// Returns the path of the node that a property moves or turns. It is empty for the root.
 pub(super) fn moved_by(property: &Property) -> Option<&str> {
-    let (target, name) = split(property);
-    let name = name.strip_prefix("global_").unwrap_or(name);
-    matches!(
-        name,
-        "transform" | "position" | "basis" | "quaternion" | "rotation"
-    )
-    .then_some(target)
-}
-
-fn name_in<'a>(property: &'a Property, target: &str) -> Option<&'a str> {
-    let (own_target, name) = split(property);
-    (own_target == target).then_some(name)
-}
-
-fn split(property: &Property) -> (&str, &str) {
-    match property.path().split_once(':') {
+    let (target, name) = match property.path().split_once(':') {
         Some((".", name)) => ("", name),
         parts => parts.unwrap_or(("", property.path())),
-    }
+    };
+    is_pose(name).then_some(target)
+}
+
+/// Returns the name of a property that is part of the pose of `target`. It reads only the start of
+/// other paths, of which a player can declare many long ones.
+fn name_in<'a>(property: &'a Property, target: &str) -> Option<&'a str> {
+    let path = property.path();
+    let name = match target {
+        "" => path.strip_prefix(".:").unwrap_or(path),
+        _ => path.strip_prefix(target)?.strip_prefix(':')?,
+    };
+    (is_pose(name) || property.lane() == Lane::Body).then_some(name)
+}
+
+fn is_pose(name: &str) -> bool {
+    matches!(
+        name.strip_prefix("global_").unwrap_or(name),
+        "transform" | "position" | "basis" | "quaternion" | "rotation" | "rotation:y"
+    )
 }
 
 /// Applies a property to a transform. Returns whether it has set the position.
