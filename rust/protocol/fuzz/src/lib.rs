@@ -1,8 +1,10 @@
 //! Properties that every decoder must satisfy for arbitrary input. `scripts/fuzz` runs them.
+//! The protocol's tests include this file, so that it keeps compiling.
 
 use std::fmt::Debug;
 
 use synced_protocol::{
+    bytes_io::Reader,
     control::{self, FirstFrame, Message},
     error::DecodeError,
     hlc::HlcTimestamp,
@@ -13,8 +15,10 @@ use synced_protocol::{
     },
     limits::MAX_VALUE_DEPTH,
     live::{BlockKind, BundleItem, Datagram, LiveDatagram, encode_ping, encode_pong, relay_header},
+    messaging::Chunk,
     time::Micros,
     value::Value,
+    voice::Speech,
 };
 
 /// Checks that a decoded frame re-encodes to no more bytes, and then decodes to the same message.
@@ -99,6 +103,7 @@ pub fn datagram(bytes: &[u8]) {
             let _ = bundle.read(|item| {
                 if let BundleItem::Record(_, record, _) = item {
                     record.frames.iter().for_each(assert_sound);
+                    record.detail.iter().for_each(|(_, packed)| detail(packed));
                 }
                 Ok(())
             });
@@ -107,7 +112,23 @@ pub fn datagram(bytes: &[u8]) {
             walk(&live);
             relay(bytes, &live);
         }
+        Ok(Datagram::Messages(packets)) => packets.iter().for_each(|it| walk_chunks(it.chunks)),
+        Ok(Datagram::Forwarded { chunks, .. }) => walk_chunks(chunks),
+        Ok(Datagram::Speech(speech)) => relay_speech(&speech),
+        Ok(Datagram::RelayedSpeech(relayed)) => relayed.speech().iter().for_each(relay_speech),
+        Ok(Datagram::Voice(voice)) => _ = voice.age(Micros::ZERO),
     }
+}
+
+fn walk_chunks(bytes: &[u8]) {
+    let mut reader = Reader::new(bytes);
+    while Chunk::take(&mut reader).is_ok() {}
+}
+
+fn relay_speech(speech: &Speech) {
+    let mut bytes = Vec::new();
+    speech.encode_for_listeners(PlayerId(7), &mut bytes);
+    assert!(matches!(Datagram::decode(&bytes), Ok(Datagram::Voice(_))));
 }
 
 fn walk(live: &LiveDatagram<'_>) {

@@ -12,6 +12,7 @@ mod bundles;
 mod datagrams;
 mod details;
 mod document;
+mod fuzzing;
 mod golden;
 mod handshake;
 mod hostile;
