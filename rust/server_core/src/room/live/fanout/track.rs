@@ -6,11 +6,14 @@ use glam::{Quat, Vec4};
 use synced_protocol::{
     curve::Curve,
     id::NodeId,
-    input::{DetailKind, InputFrame, Level, Pose, ReducedCodec},
+    input::{DetailKind, InputFrame, Level, MAX_DETAIL_BYTES, Pose, ReducedCodec},
+    limits::MAX_DATAGRAM_BYTES,
     live::{BlockKind, Group, MAX_RECORD_FRAMES, MAX_VALUE_AGE, NodeRef, Record},
     time::Micros,
 };
 
+/// Leaves room for the headers. A record that fits in no bundle would block a receiver's queue.
+const RECORD_BYTES_MAX: usize = MAX_DATAGRAM_BYTES - 64;
 /// The maximum number of samples, which covers the longest interval at 1 kHz.
 const HISTORY_MAX: usize = 512;
 /// The number of button changes and jumps that a record repeats at most.
@@ -112,6 +115,7 @@ impl Track {
                 if let Ok(kind) = DetailKind::of(packed)
                     && let (newest, bytes) = &mut self.details[kind as usize]
                     && *newest < stamp
+                    && packed.len() <= MAX_DETAIL_BYTES
                 {
                     *newest = stamp;
                     packed.clone_into(bytes);
@@ -325,6 +329,9 @@ impl Reducer {
             detail,
         }
         .encode(group, &mut self.record);
+        if detail.is_some() && self.record.len() > RECORD_BYTES_MAX {
+            return self.finish(node, aim, None, group);
+        }
         &self.record
     }
 }
@@ -376,4 +383,41 @@ fn worst(
 /// Rounds up, so that a button never changes earlier than at the exact level.
 pub(super) const fn whole_millisecond(time: Micros) -> Micros {
     Micros(time.0.div_ceil(1_000).saturating_mul(1_000))
+}
+
+#[cfg(test)]
+mod tests {
+    use glam::Vec3;
+    use synced_protocol::{id::PlayerId, input::Controls, live::BundleWriter};
+
+    use super::*;
+
+    #[test]
+    fn the_largest_record_fits_in_a_bundle() {
+        let mut reducer = Reducer::default();
+        for sign in [1.0, -1.0].repeat(MAX_RECORD_FRAMES) {
+            reducer.frames.push(InputFrame {
+                position: Vec3::MAX * sign,
+                linear_velocity: Vec3::MAX,
+                angular_velocity: Vec3::MAX,
+                controls: Controls {
+                    buttons: sign as u16,
+                    trigger: sign,
+                    grip: sign,
+                    stick: [sign; 2],
+                },
+                ..InputFrame::default()
+            });
+        }
+        let group = Group {
+            player: PlayerId(u32::MAX),
+            level: Level::FINEST_REDUCED,
+            time: Micros::from_secs(1_000_000),
+        };
+        let detail = Some((Micros::ZERO, &[0; MAX_DETAIL_BYTES][..]));
+        let record = reducer.finish(NodeRef::Own(u32::MAX), Some(Pose::default()), detail, group);
+        let mut writer = BundleWriter::default();
+        writer.begin(Micros::ZERO);
+        assert!(writer.add(group, record, Micros::ZERO, MAX_DATAGRAM_BYTES));
+    }
 }
