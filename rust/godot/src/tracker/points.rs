@@ -22,7 +22,6 @@ pub(crate) struct TrackedPoints {
     pub feet: [Option<Transform3D>; 2],
     /// Relative to a head's root.
     pub gaze: Option<Quaternion>,
-    pub has_face: bool,
 }
 
 impl TrackedPoints {
@@ -57,7 +56,6 @@ impl TrackedPoints {
             hips: point(0),
             feet: [point(1), point(2)],
             gaze: details.gaze.map(math::quaternion),
-            has_face: details.face.is_some(),
         }
     }
 }

@@ -132,7 +132,10 @@ impl HandReader {
     /// The grip pose of an imaginary controller in a bare hand, in the game's units.
     pub(super) fn bare_grip(&self) -> Option<Pose> {
         let tracker = self.tracker().filter(|it| {
-            it.get_hand_tracking_source() != HandTrackingSource::CONTROLLER && !openxr::is_lost()
+            let flags = it.get_hand_joint_flags(HandJoint::WRIST);
+            flags.is_set(HandJointFlags::POSITION_VALID)
+                && it.get_hand_tracking_source() != HandTrackingSource::CONTROLLER
+                && !openxr::is_lost()
         })?;
         let (area, scale) = play_area();
         let wrist = Self::joint(&tracker, WRIST, area)?;

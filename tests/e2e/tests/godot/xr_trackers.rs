@@ -10,8 +10,6 @@ use synced_transport::NetworkConditions;
 const PAGE: &str = "addons/synced_node/docs/xr_trackers.md";
 const AVATARS: &str = "world.get_node(\"SyncedAvatar\")";
 const XR: &str = "act(\"Xr\")";
-/// The test's body has only one leg.
-const MISSING_BONE: &str = "Couldn't obtain bone";
 
 fn open(session: &GameSession, name: &str) -> Outcome<Player> {
     let mut player = session.open(name, "avatars")?;
@@ -69,12 +67,22 @@ fn godots_nodes_show_another_player_as_they_show_the_local_one() -> Outcome {
     assert_shown_alike(&mut ann, &mut ben)?;
     let jaw = format!("{XR}.face.get_blend_shape_value(0)");
     ben.until(&format!("absf({jaw} - 0.7) < 0.01"))?;
+    ben.until(&format!(
+        "absf({XR}.index_reach_of_body({id}) - {XR}.reach(\"Index\")) < 0.001"
+    ))?;
     // Ben's own avatar has not picked up Ann's trackers.
     assert!(ben.get::<bool>(&format!(
         "{XR}.count(SyncedSession.get_player_id()) == 2 and \
          XRServer.get_trackers(XRServer.TRACKER_CONTROLLER | XRServer.TRACKER_HEAD).is_empty()"
     ))?);
 
+    // The same nodes follow trackers that are registered again.
+    for is_blocked in [true, false] {
+        ben.run(&format!(
+            "SyncedSession.set_player_blocked({id}, {is_blocked})"
+        ))?;
+        ben.until(&format!("{XR}.nodes.body.get_is_active() != {is_blocked}"))?;
+    }
     ben.run("XRServer.world_scale = 0.5")?;
     ann.run(&format!(
         "XRServer.world_scale = 2.0\n{XR}.track_body_and_face()\n{XR}.unplug(\"right_hand\")"
@@ -106,9 +114,7 @@ fn godots_nodes_show_another_player_as_they_show_the_local_one() -> Outcome {
             "{XR}.reach({curled:?}) < 0.1 and {XR}.reach({straight:?}) > 0.15"
         ))?;
     }
-    ben.quit_expecting(&[MISSING_BONE])?;
-    ann.quit_expecting(&[MISSING_BONE])?;
-    session.end([])
+    session.end([ben, ann])
 }
 
 #[test]

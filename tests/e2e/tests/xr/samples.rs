@@ -136,9 +136,16 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
     let fixture = XrFixture::begin("xr-tracking", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     let controllers = "SyncedSession.get_stats().capture.trackers";
+    // A tracked hand would stand in for the controller.
+    let held = HandControls {
+        is_hand_tracked: false,
+        ..HandControls::default()
+    };
+    fixture.feeder.set_controls(Hand::Right, held);
+    ann.until(&format!("{RIGHT}.get_hand_joints().is_empty()"))?;
     let lost = HandControls {
         is_active: false,
-        ..HandControls::default()
+        ..held
     };
     fixture.feeder.set_controls(Hand::Right, lost);
     ann.until(&format!("{controllers}.right_hand.losses == 1"))?;
@@ -149,9 +156,7 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
         ann.get::<i64>(&format!("{controllers}.right_hand.samples"))?,
         missing
     );
-    fixture
-        .feeder
-        .set_controls(Hand::Right, HandControls::default());
+    fixture.feeder.set_controls(Hand::Right, held);
     ann.until(&format!(
         "{controllers}.right_hand.samples > {}",
         missing + 500
@@ -160,6 +165,37 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
         ann.get::<i64>(&format!("{controllers}.right_hand.losses"))?,
         1
     );
+    ann.quit()
+}
+
+#[test]
+fn a_bare_hand_stands_in_for_its_controller_until_that_returns() -> Outcome {
+    let fixture = XrFixture::begin("xr-bare-hand", Motions::circles(600.0))?;
+    let mut ann = fixture.host("ann")?;
+    let samples = |side| format!("SyncedSession.get_stats().capture.trackers.{side}_hand.samples");
+    let (left, right) = (samples("left"), samples("right"));
+    for is_active in [false, true] {
+        let controls = HandControls {
+            is_active,
+            ..HandControls::default()
+        };
+        fixture.feeder.set_controls(Hand::Right, controls);
+        ann.until(&format!(
+            "XRServer.get_tracker(\"right_hand\").get_pose(\"grip\").has_tracking_data == \
+             {is_active}"
+        ))?;
+        ann.run("for frame in 5:\n\tawait player.get_tree().process_frame")?;
+        let counts = format!("[{left}, {right}, Engine.get_process_frames()]");
+        let before: [i64; 3] = ann.get(&counts)?;
+        ann.until(&format!("Engine.get_process_frames() > {}", before[2] + 20))?;
+        let after: [i64; 3] = ann.get(&counts)?;
+        let [ticks, taken, frames] = [0, 1, 2].map(|it| after[it] - before[it]);
+        let expected = if is_active { ticks } else { frames };
+        assert!(
+            (taken - expected).abs() <= 2 + expected / 10,
+            "{before:?} {after:?}"
+        );
+    }
     ann.quit()
 }
 

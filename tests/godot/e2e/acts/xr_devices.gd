@@ -136,9 +136,16 @@ func reach(finger: String) -> float:
 	return bones.RightHand.origin.distance_to(bones["Right%sTip" % finger].origin) if bones.has("RightHand") else NAN
 
 
+func index_reach_of_body(player_id: int) -> float:
+	var body: XRBodyTracker = XRServer.get_tracker("/synced/%d/body" % player_id)
+	var tip := body.get_joint_transform(XRBodyTracker.JOINT_RIGHT_INDEX_FINGER_TIP)
+	return tip.origin.distance_to(body.get_joint_transform(XRBodyTracker.JOINT_RIGHT_HAND).origin)
+
+
 func count(player_id: int) -> int:
-	var names := XRServer.get_trackers(XRServer.TRACKER_ANY).keys()
-	return names.filter(func(it: StringName) -> bool: return it.begins_with("/synced/%d/" % player_id)).size()
+	# XRServer.get_trackers() omits faces.
+	return ["left_hand", "right_hand", "body", "face", "eyes"].filter(func(part: String) -> bool:
+		return XRServer.get_tracker("/synced/%d/%s" % [player_id, part]) != null).size()
 
 
 func _pose_hand(tracker: XRHandTracker, grip: Transform3D, curl: float) -> void:
