@@ -68,7 +68,7 @@ pub(crate) fn resting_wrist(
     let shoulder = torso.chest.transform(body.arms[side][0] - body.spine[2]);
     let swing = 0.1 + 0.6 * SIDES[side] * stride.clamp(-0.8, 0.8) + 0.55 * stance.seated;
     let length = length(body.arms[side]) * (0.96 - 0.1 * stance.seated);
-    let above_floor = ((shoulder.y - 0.12) / length).clamp(0.0, 1.0).acos();
+    let above_floor = ((shoulder.y - 0.2) / length).clamp(0.0, 1.0).acos();
     let arm = stance.heading() * Quat::from_rotation_x(swing + above_floor);
     let hanging = Vec3::new(0.14 * SIDES[side] * (1.0 - stance.seated), -1.0, 0.0);
     let palm_inward = Quat::from_rotation_y(SIDES[side] * FRAC_PI_2) * Quat::from_rotation_x(PI);

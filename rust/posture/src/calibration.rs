@@ -19,6 +19,10 @@ const HEIGHTS: [f32; 2] = [0.9, 2.3];
 /// A player who keeps up this speed, in m/s, for [`WALK_SECONDS`] is not seated.
 const WALK_SPEED: f32 = 0.35;
 const WALK_SECONDS: f32 = 1.5;
+/// The share by which the body is taller than its player, which keeps the feet on the floor as the
+/// head sways. More would visibly bend the knees at rest, so strides get an addition.
+const STANDING_MARGIN: f32 = 0.005;
+const WALKING_MARGIN: f32 = 0.012;
 /// The factors by which a model's arms may be resized.
 const ARM_SCALES: [f32; 2] = [0.9, 1.2];
 /// A value counts once it has been held for this long, which is longer than a jump.
@@ -84,6 +88,7 @@ pub(crate) struct Height {
     /// Zero until the player has been seen standing.
     peak: Peak,
     shown: f32,
+    margin: f32,
     is_new: bool,
     walk_seconds: f32,
 }
@@ -95,6 +100,7 @@ impl Height {
         Self {
             peak: Peak::new(0.0),
             shown: if is_human { model } else { EYE_HEIGHT },
+            margin: STANDING_MARGIN,
             is_new: true,
             walk_seconds: 0.0,
         }
@@ -102,16 +108,17 @@ impl Height {
 
     /// The size of the body, relative to [`EYE_HEIGHT`].
     pub(crate) fn size(&self) -> f32 {
-        // The margin keeps the knees from locking, and the feet on the floor as the head sways.
-        self.shown * 1.01 / EYE_HEIGHT
+        self.shown * (1.0 + self.margin) / EYE_HEIGHT
     }
 
     /// The eye height that the player would have with a level head and a straight back.
     fn upright_eyes(&self, tracking: &Tracking, speed: f32) -> f32 {
         let skull = tracking.head.transform(EYES_TO_SKULL);
         let mut level = skull.y - EYES_TO_SKULL.y;
-        if self.peak.value() > 0.0 {
-            // A desktop camera tilts without a neck, which seems to raise the skull.
+        if tracking.is_camera() {
+            level = tracking.head.position.y;
+        } else if self.peak.value() > 0.0 {
+            // A simulated headset also tilts without a neck, which seems to raise the skull.
             level = level.min(self.peak.value().max(tracking.head.position.y + 0.03));
         }
         let stoop = tracking.hips.map_or(0.0, |hips| {
@@ -130,6 +137,8 @@ impl Height {
         } else {
             0.0
         };
+        let margin = STANDING_MARGIN + WALKING_MARGIN * ramp(speed, 0.2, 1.0);
+        self.margin += (margin - self.margin) * follow(delta, 0.25);
         // The headset may pass to a shorter player, but sitting must not shrink anyone.
         let lowest = if known > 0.0 {
             SEATED_MAX.min(0.92 * known)

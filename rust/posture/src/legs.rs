@@ -97,8 +97,9 @@ pub(crate) fn leg(body: &Proportions, side: usize, hips: Pose, ankle: Pose) -> L
     let offset = within_reach(ankle.position - hip, [upper, lower]);
     let (axis, distance) = (offset.normalize(), offset.length());
     let hinge = (hips.rotation * Vec3::X).lerp(ankle.rotation * Vec3::X, 0.49);
-    let mut bend = hinge
-        .cross(axis)
+    // A folded leg turns outward, or its knee would enter the chest.
+    let splay = SIDES[side] * 0.35 * ramp(distance / (upper + lower), 0.6, 0.3);
+    let mut bend = (hinge.cross(axis) + splay * hinge.reject_from_normalized(axis))
         .try_normalize()
         .unwrap_or_else(|| axis.any_orthonormal_vector());
 

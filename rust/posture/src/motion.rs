@@ -42,7 +42,8 @@ impl Motion {
         let mut skull = tracking.head.transform(to_skull);
         // A desktop camera tilts without a neck. That must not lift the body off the floor.
         let level = skull.y - to_skull.y;
-        let by_tilt = level - tracking.head.position.y - 0.04;
+        let slack = if tracking.is_camera() { 0.0 } else { 0.04 };
+        let by_tilt = level - tracking.head.position.y - slack;
         skull.y -= 1.25 * by_tilt.min(level - EYE_HEIGHT).max(0.0);
         let [left, right] = tracking.wrists.map(|wrist| {
             Some(wrist?.position - skull).filter(|it| it.length() < HAND_DISTANCE_MAX)

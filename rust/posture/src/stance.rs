@@ -19,6 +19,8 @@ const SEATED_DROP_MIN: f32 = 0.15;
 const SQUAT_SECONDS_MAX: f32 = 8.0;
 /// The height of the hip joints when sitting or lying on the floor.
 const PELVIS_HEIGHT_MIN: f32 = 0.13;
+/// How much higher they stay in a squat, where the heels are below them.
+const HEELS_HEIGHT: f32 = 0.17;
 
 /// The attitude of the trunk.
 #[derive(Debug, Clone, Copy)]
@@ -76,7 +78,9 @@ impl Stance {
         // within the legs' reach of it.
         let trunk = body.head.y - body.pelvis().y;
         let angle_at = |height: f32| (height / trunk).clamp(-0.5, 1.0).acos();
-        let least = angle_at(motion.skull.position.y - PELVIS_HEIGHT_MIN).min(FRAC_PI_2);
+        let on_heels = (1.0 - self.seated) * ramp(motion.skull.position.y, 0.35, 0.65);
+        let lowest = PELVIS_HEIGHT_MIN + HEELS_HEIGHT * body.leg_ratio() * on_heels;
+        let least = angle_at(motion.skull.position.y - lowest).min(FRAC_PI_2);
         let most = angle_at(trunk - 0.9 * motion.drop.max(0.004));
         let lean = lean + heading * Vec3::NEG_Z * (least - lean.length()).max(0.0);
         let lean = lean.clamp_length_max(most.max(least));

@@ -30,6 +30,12 @@ pub struct Tracking {
 }
 
 impl Tracking {
+    /// Whether the head is a desktop camera, which tilts without a neck. Only a camera stays
+    /// exactly above the origin. A headset that passes there is not affected at its usual height.
+    pub(crate) fn is_camera(&self) -> bool {
+        self.head.position.with_y(0.0).length() < 0.001
+    }
+
     /// A player of whom only the head is known, in a play area at the origin.
     #[must_use]
     pub const fn of_head(head: Pose) -> Self {

@@ -10,6 +10,7 @@ signal model_changed
 
 const _BoneFinder := preload("bone_finder.gd")
 const _Expressions := preload("expressions.gd")
+const _FirstPerson := preload("first_person.gd")
 const _Retargeting := preload("retargeting.gd")
 const _DEFAULT_MODEL := preload("../default_model.scn")
 const _SEARCH_INTERVAL := 0.25
@@ -67,7 +68,8 @@ var world_scale := 1.0:
 	set(value):
 		world_scale = value
 		_configure()
-## Hides the head, and whatever is attached to its bone.
+## Hides the head, and whatever is attached to its bone, from a camera at [member head]. Other cameras,
+## mirrors and shadows still show it.
 var first_person := false:
 	set(value):
 		first_person = value
@@ -105,6 +107,7 @@ var _crown := 0.0
 var _stand: Node3D
 ## The extension's [code]SyncedPoser[/code].
 var _poser: SkeletonModifier3D
+var _first_person: _FirstPerson
 var _hands: Array[XRHandModifier3D] = []
 var _faces: Array[XRFaceModifier3D] = []
 ## The weights that the author gave each mesh's blend shapes.
@@ -124,6 +127,7 @@ func _init() -> void:
 	timer.process_callback = Timer.TIMER_PROCESS_PHYSICS
 	timer.timeout.connect(_find_ground)
 	timer.timeout.connect(_find_wrists)
+	timer.timeout.connect(_hide_head)
 	timer.wait_time = _SEARCH_INTERVAL
 	timer.autostart = true
 	add_child(timer, false, INTERNAL_MODE_BACK)
@@ -162,6 +166,7 @@ func _build() -> void:
 	if _stand != null:
 		remove_child(_stand)
 		_stand.queue_free()
+		_first_person = null
 	var scene := model if model != null and _prepare(model, self) != null else _DEFAULT_MODEL
 	var root: Node3D = scene.instantiate()
 	skeleton = _prepare(scene, self).apply(root)
@@ -183,6 +188,8 @@ func _build() -> void:
 	_configure()
 	_name_trackers()
 	model_changed.emit()
+	# The handlers may have attached a hat.
+	_hide_head.call_deferred()
 
 
 ## Returns false if the skeleton cannot be posed.
@@ -226,7 +233,21 @@ func _configure() -> void:
 		var has_wrists := _wrists.all(is_instance_valid)
 		var hands := _wrists if has_wrists else [left_hand, right_hand]
 		_poser.follow([head] + hands + [hips, left_foot, right_foot], hands_are_wrists or has_wrists, world_scale)
-		_poser.show_parts(not first_person, show_hands)
+		_poser.show_hands(show_hands)
+		_hide_head()
+
+
+func _hide_head() -> void:
+	if not is_inside_tree():
+		return
+	if first_person:
+		if _first_person == null:
+			_first_person = _FirstPerson.new()
+			skeleton.add_child(_first_person, false, INTERNAL_MODE_BACK)
+		_first_person.eyes = head if is_instance_valid(head) else null
+		_first_person.search(_stand)
+	elif _first_person != null:
+		_first_person.restore()
 
 
 func _name_trackers() -> void:

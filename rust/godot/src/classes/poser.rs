@@ -30,7 +30,6 @@ pub(crate) struct SyncedPoser {
     schedule: Schedule,
     face_tracker: StringName,
     mouth: f32,
-    shows_head: bool,
     shows_hands: bool,
     base: Base<SkeletonModifier3D>,
 }
@@ -64,10 +63,8 @@ impl ISkeletonModifier3D for SyncedPoser {
         if let Some(model) = &mut self.model
             && model.play_area.is_instance_valid()
             && model.play_area.is_visible_in_tree()
-            && let Some(head) = self.sources.head.global()
-            && let Some(elapsed) = self
-                .schedule
-                .poll(head.origin, self.sources.world_scale, delta)
+            && let Some(points) = self.sources.positions()
+            && let Some(elapsed) = self.schedule.poll(points, self.sources.world_scale, delta)
         {
             model.figure.request_update(elapsed);
         }
@@ -123,6 +120,14 @@ impl SyncedPoser {
         };
     }
 
+    /// Returns the global point for which an arm reaches, or `otherwise` if it follows no node.
+    #[func]
+    fn get_wrist(&self, is_right: bool, otherwise: Vector3) -> Vector3 {
+        let (sources, side) = (&self.sources, usize::from(is_right));
+        let hand = sources.hands[side].global();
+        hand.map_or(otherwise, |it| it * sources.wrist_offset(side).origin)
+    }
+
     #[func]
     fn follow_face(&mut self, tracker: StringName) {
         self.face_tracker = tracker;
@@ -147,8 +152,8 @@ impl SyncedPoser {
     }
 
     #[func]
-    fn show_parts(&mut self, head: bool, hands: bool) {
-        (self.shows_head, self.shows_hands) = (head, hands);
+    fn show_hands(&mut self, are_shown: bool) {
+        self.shows_hands = are_shown;
     }
 
     #[func]
@@ -160,7 +165,7 @@ impl SyncedPoser {
 
     fn finish(&mut self) {
         if let Some(model) = &mut self.model {
-            model.figure.finish(self.shows_head, self.shows_hands);
+            model.figure.finish(self.shows_hands);
         }
     }
 
@@ -171,6 +176,13 @@ impl SyncedPoser {
 }
 
 impl Sources {
+    /// The global positions of the head and the hands.
+    fn positions(&self) -> Option<[Vector3; 3]> {
+        let head = self.head.global()?.origin;
+        let hand = |side: usize| self.hands[side].global().map_or(head, |it| it.origin);
+        Some([head, hand(0), hand(1)])
+    }
+
     /// `points` are those of the head.
     fn read(
         &self,

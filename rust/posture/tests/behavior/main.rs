@@ -110,10 +110,14 @@ fn the_feet_ignore_a_glance_and_follow_a_turn() {
 #[test]
 fn a_camera_that_looks_down_without_a_neck_keeps_the_body_on_the_floor() {
     let mut player = Player::standing();
-    player.move_head(Vec3::Y * 1.6, -1.5);
-    let frame = player.wait(3.0);
-    assert!(frame.stands());
-    assert_near(frame.solution.scale, 1.0, 0.03);
+    let scale = player.wait(1.0).solution.scale;
+    for pitch in [-0.2, -0.35, -0.7, -1.5, 0.0] {
+        player.move_head(Vec3::Y * 1.6, pitch);
+        let frame = player.wait(3.0);
+        assert!(frame.stands(), "at {pitch}");
+        // A body that has grown would stand with bent knees.
+        assert_near(frame.solution.scale, scale, 0.002);
+    }
 }
 
 #[test]
@@ -137,6 +141,8 @@ fn the_path_of_the_head_tells_squatting_bending_sitting_and_lying_apart() {
     };
     let [hip, knee, ankle] = end(vec3(0.0, 1.0, -0.1), 0.0);
     assert!(hip.y < 0.5 && knee.z < ankle.z && ankle.z < hip.z);
+    let [hip, knee, _] = end(vec3(0.0, 0.8, -0.1), 0.0);
+    assert!(hip.y > 0.22 && knee.x < hip.x - 0.1, "{hip}, {knee}");
     let [hip, ..] = end(vec3(0.0, 1.1, -0.45), -1.3);
     assert!(hip.y > 0.7);
     let [hip, knee, ankle] = end(vec3(0.0, 1.2, 0.35), 0.0);

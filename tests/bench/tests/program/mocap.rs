@@ -63,7 +63,7 @@ fn the_skeleton_in_godot_walks_in_step_with_an_actor() {
     for (figure, at_most) in [
         ("three points", 10.0),
         ("relative to doll", 1.0),
-        ("six points", 3.0),
+        ("six points", 4.0),
         ("wrist in reach max", 1.0),
         ("wrists over 1 cm", 1.0),
         ("planted foot slides", 2.0),

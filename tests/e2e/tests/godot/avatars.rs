@@ -91,7 +91,8 @@ fn assert_wave_is_seen(waver: &mut Player, watcher: &mut Player) -> Outcome {
 
 fn assert_throw_is_seen(thrower: &mut Player, watcher: &mut Player) -> Outcome {
     let cup = "world.get_node(\"Cup\").global_position";
-    let distance = format!("{cup}.distance_to({OTHER}.right_hand.global_position)");
+    let in_hand = "world.get_node(\"Cup\").IN_HAND.origin";
+    let distance = format!("{cup}.distance_to({OTHER}.right_hand.to_global({in_hand}))");
     thrower.until("synced(\"Cup\").get_owner_id() == 0")?;
     thrower.run("press(\"ui_accept\")")?;
     watcher.until(&format!(
@@ -123,8 +124,11 @@ fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
              0.01"
         ))?;
         for (avatar, is_shown) in [(OWN, false), (OTHER, true)] {
-            let head = attach(player, avatar, "Head")?;
-            player.until(&format!("({head}.scale.y > 0.01) == {is_shown}"))?;
+            let mesh = format!("{avatar}.humanoid.skeleton.get_node('Face')");
+            player.until(&format!(
+                "({mesh}.to_global({mesh}.custom_aabb.get_center()).distance_to(\
+                 {avatar}.head.global_position) >= {mesh}.visibility_range_begin) == {is_shown}"
+            ))?;
         }
     }
     assert_wave_is_seen(&mut ann, &mut ben)?;

@@ -51,7 +51,9 @@ fn a_model_looks_the_same_with_any_names_axes_units_and_rest_pose() -> Outcome {
     }
     add(&mut ann, &format!("{PUPPET}.one_legged()"))?;
     assert!(ann.get::<bool>(&format!("{LAST}.has_node('Model/DefaultModel')"))?);
-    ann.quit_expecting(&["Missing bones: LeftLowerLeg, LeftFoot."])
+    ann.wait_for_log("Missing bones: LeftLowerLeg, LeftFoot.")?;
+    assert_eq!(ann.count_in_log("the default avatar is shown"), 1);
+    ann.quit()
 }
 
 #[test]
@@ -66,7 +68,7 @@ var far = {LAST}
 var tree := player.get_tree()
 var vehicle = world
 near.add_child(Camera3D.new())
-far.position.z = -40
+far.position.z = -50
 tree.physics_interpolation = true
 for tick in 30: await tree.physics_frame
 tree.physics_frame.connect(func(): vehicle.position.x += 0.02)
@@ -81,8 +83,17 @@ for frame in 60:
 world.set_meta('seen', [near.updates, far.updates, near.wrist_error, lift])"
     ))?;
     let seen: (u32, u32, f64, f64) = ann.get("world.get_meta('seen')")?;
-    assert!(seen.0 >= 60 && (10..60).contains(&seen.1), "{seen:?}");
+    assert!(seen.0 >= 60 && (7..60).contains(&seen.1), "{seen:?}");
     assert!(seen.2 < 0.003 && seen.3 < 0.01, "{seen:?}");
+
+    // A player with longer arms than the model's.
+    ann.run(&format!(
+        "{FIRST}.right_hand.position = Vector3(0.8, 1.4, 0.1)"
+    ))?;
+    ann.until(&format!(
+        "{FIRST}.solved.RightLowerArm.basis.y.length() > 1.1 and \
+         absf({FIRST}.solved.RightHand.origin.x - {FIRST}.solved.Head.origin.x - 0.8) < 0.003"
+    ))?;
 
     for place in ["0, -5, 0", "1e30, 0, 0", "0.3, 1.35, -0.2", "1.5, 1.6, 0"] {
         ann.run(&format!(

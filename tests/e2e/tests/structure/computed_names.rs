@@ -67,6 +67,10 @@ const REVIEWED: &[(&str, &str)] = &[
         "avatar/humanoid/retargeting.gd",
         "mesh.get_node_or_null(mesh.skeleton)",
     ),
+    (
+        "avatar/humanoid/first_person.gd",
+        "part.get_node_or_null(part.skeleton)",
+    ),
     // The extension supplies the ids of local objects.
     ("debugger/overlay.gd", "instance_from_id(id)"),
     ("debugger/overlay.gd", "instance_from_id(id)"),

@@ -113,15 +113,13 @@ impl Figure {
     }
 
     /// Completes the pose after the limbs have been bent.
-    pub(crate) fn finish(&mut self, shows_head: bool, shows_hands: bool) {
+    pub(crate) fn finish(&mut self, shows_hands: bool) {
         for limb in self.arms.iter().chain(&self.legs) {
             limb.finish(&mut self.skeleton);
         }
-        if !shows_head {
-            self.head.hide(&mut self.skeleton);
-        }
-        if !shows_hands {
-            for arm in &self.arms {
+        for arm in &self.arms {
+            arm.resize_mesh(&mut self.skeleton, self.arm_scale);
+            if !shows_hands {
                 arm.end_bone().hide(&mut self.skeleton);
             }
         }

@@ -100,6 +100,14 @@ impl Limb {
         }
     }
 
+    /// Replaces the longer offsets, which the modifier needs, with a scale, which also resizes the
+    /// mesh. Otherwise the joints would open. The end bone keeps its size.
+    pub(super) fn resize_mesh(&self, skeleton: &mut Gd<Skeleton3D>, factor: f32) {
+        self.resize_pose(skeleton, 1.0);
+        skeleton.set_bone_pose_scale(self.bones[0].index, Vector3::splat(factor));
+        skeleton.set_bone_pose_scale(self.bones[2].index, Vector3::splat(factor.recip()));
+    }
+
     /// Points the straight limb at its target, with the elbow or knee toward the pole. The modifier
     /// keeps that roll, so the joint bends like a hinge. All arguments are in the play area.
     pub(super) fn aim(

@@ -1,6 +1,6 @@
 //! Decides in which frames a humanoid is solved.
 
-use std::cell::RefCell;
+use std::{cell::RefCell, cmp::Reverse, mem};
 
 use godot::{classes::Engine, prelude::*};
 
@@ -9,21 +9,28 @@ use crate::engine::{hierarchy, viewpoint};
 /// Within this many meters, a humanoid is solved in every frame. Each further such distance adds a
 /// frame, so that the delay of a hand subtends about the same angle.
 const NEAR: f32 = 5.0;
-/// In a crowd, only this many are solved in every frame, and each further group adds a frame.
-const NEAREST: usize = 8;
-const GROUP: usize = 4;
-/// A humanoid behind the viewer ranks as if it were this many times farther away.
-const BEHIND_FACTOR: f32 = 3.0;
-const PERIOD_MAX: usize = 6;
+/// In a crowd, this many are chosen in each frame: those whose delay would be the most visible.
+const TURNS: usize = 10;
+/// Besides, every humanoid is solved once in this many frames.
+const PERIOD_MAX: u64 = 8;
 /// At a low frame rate, no pose is kept for longer than this, in seconds.
-const AGE_MAX: f64 = 0.1;
+const AGE_MAX: f64 = 0.15;
+/// The range of the movement that counts in one frame, in meters. Fingers and lips also move while
+/// the trackers rest, and a teleport is no reason to be first.
+const STEPS: [f32; 2] = [0.002, 0.1];
+/// The cosine of half a field of view, with a margin for the arms.
+const VIEW_COSINE: f32 = 0.3;
+/// Within this many meters, an arm reaches into view from any direction.
+const REACH: f32 = 1.0;
+/// The weight of a delay outside the view, where only mirrors and shadows show it.
+const UNSEEN_WEIGHT: f32 = 0.1;
 
 thread_local! {
     static CROWD: RefCell<Crowd> = RefCell::default();
 }
 
-/// A weighted distance in centimeters, and a humanoid's number to break ties.
-type Place = (u32, u64);
+/// The angle by which a humanoid would lag, in microradians, and its number to break ties.
+type Claim = (Reverse<u32>, u64);
 
 #[derive(Debug, Default)]
 struct Crowd {
@@ -31,79 +38,111 @@ struct Crowd {
     created: u64,
     /// The player's head and the window's camera.
     viewers: [Option<Transform3D>; 2],
-    places: Vec<Place>,
-    /// The sorted places of the previous frame.
-    ranking: Vec<Place>,
+    /// The claims for the next frame.
+    claims: Vec<Claim>,
+    /// The sorted claims for this frame.
+    ranking: Vec<Claim>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Schedule {
-    place: Place,
+    number: u64,
+    claim: Option<Claim>,
+    points: [Vector3; 3],
+    /// The frame of the last turn, and the seconds and the meters of movement since then.
+    solved: Option<u64>,
     age: f64,
+    lag: f32,
 }
 
 impl Default for Schedule {
     fn default() -> Self {
-        CROWD.with_borrow_mut(|crowd| {
-            crowd.created += 1;
-            Self {
-                place: (0, crowd.created),
-                age: 0.0,
-            }
-        })
+        Self {
+            number: CROWD.with_borrow_mut(|crowd| {
+                crowd.created += 1;
+                crowd.created
+            }),
+            claim: None,
+            points: Default::default(),
+            solved: None,
+            age: 0.0,
+            lag: 0.0,
+        }
     }
 }
 
 impl Schedule {
-    /// Returns the seconds since the last turn, if a humanoid with this global head position and
-    /// world scale is due.
-    pub(crate) fn poll(&mut self, head: Vector3, scale: f32, delta: f64) -> Option<f64> {
+    /// Returns the seconds since the last turn, if a humanoid is due. `points` are the global
+    /// positions of its head and hands, and `scale` is its world scale.
+    pub(crate) fn poll(&mut self, points: [Vector3; 3], scale: f32, delta: f64) -> Option<f64> {
         let frame = Engine::singleton().get_process_frames();
-        let period = CROWD.with_borrow_mut(|crowd| {
-            crowd.begin(frame);
-            let (distance, is_behind) = crowd.sight(head)?;
-            let rank = crowd.ranking.partition_point(|it| *it < self.place);
-            self.place.0 = (100.0 * distance * if is_behind { BEHIND_FACTOR } else { 1.0 }) as u32;
-            crowd.places.push(self.place);
-            Some(period(distance / scale.max(1.0), rank))
-        });
         self.age += delta;
+        let is_due = CROWD.with_borrow_mut(|crowd| {
+            if crowd.frame != frame {
+                crowd.begin(frame, viewers());
+            }
+            self.take_turn(crowd, points, scale.max(1.0))
+        });
+        is_due.then(|| mem::take(&mut self.age))
+    }
+
+    fn take_turn(&mut self, crowd: &mut Crowd, points: [Vector3; 3], scale: f32) -> bool {
+        let before = mem::replace(&mut self.points, points);
+        let steps = (0..3).map(|it| (points[it] - before[it]).length() / scale);
+        let step = steps.fold(STEPS[0], f32::max).min(STEPS[1]);
+        let waited = self.solved.map_or(u64::MAX, |it| crowd.frame - it);
         // The number spreads the humanoids over the frames.
-        let is_due = period.is_none_or(|it| (frame + self.place.1).is_multiple_of(it as u64));
-        (is_due || self.age >= AGE_MAX).then(|| std::mem::take(&mut self.age))
+        let is_due = (crowd.frame + self.number).is_multiple_of(PERIOD_MAX)
+            || waited > PERIOD_MAX
+            || self.age >= AGE_MAX
+            || self.claim.is_some_and(|it| crowd.grants(it));
+        if is_due {
+            (self.solved, self.lag) = (Some(crowd.frame), 0.0);
+        } else {
+            self.lag += step;
+        }
+
+        let (distance, weight) = crowd.sight(points[0], scale);
+        let period = if is_due { 1 } else { waited + 1 };
+        let angle = weight * (self.lag + step) / distance;
+        self.claim = (distance <= NEAR * period as f32)
+            .then_some((Reverse((angle * 1e6) as u32), self.number));
+        crowd.claims.extend(self.claim);
+        is_due
     }
 }
 
 impl Crowd {
-    fn begin(&mut self, frame: u64) {
-        if std::mem::replace(&mut self.frame, frame) == frame {
-            return;
-        }
-        let head = viewpoint::head(None);
-        let window = hierarchy::tree_root().and_then(|it| it.get_viewport()?.get_camera_3d());
-        let window = window.filter(|it| Some(it) != head.as_ref());
-        self.viewers = [head, window].map(|it| Some(it?.get_global_transform()));
-        std::mem::swap(&mut self.places, &mut self.ranking);
-        self.places.clear();
+    fn begin(&mut self, frame: u64, viewers: [Option<Transform3D>; 2]) {
+        (self.frame, self.viewers) = (frame, viewers);
+        mem::swap(&mut self.claims, &mut self.ranking);
+        self.claims.clear();
         self.ranking.sort_unstable();
     }
 
-    /// The distance from the nearest viewer, and whether the point is behind all viewers.
-    fn sight(&self, point: Vector3) -> Option<(f32, bool)> {
+    fn grants(&self, claim: Claim) -> bool {
+        self.ranking.get(TURNS).is_none_or(|it| claim < *it)
+    }
+
+    /// The distance from the nearest viewer in units of `scale`, and the weight of a delay there.
+    fn sight(&self, point: Vector3, scale: f32) -> (f32, f32) {
         let sights = self.viewers.iter().flatten().map(|viewer| {
-            let offset = point - viewer.origin;
-            (offset.length(), offset.dot(viewer.basis.col_c()) > 0.0)
+            let offset = (point - viewer.origin) / scale;
+            let (distance, back) = (offset.length(), viewer.basis.col_c());
+            let is_seen =
+                distance < REACH || -offset.dot(back) > VIEW_COSINE * distance * back.length();
+            (distance, if is_seen { 1.0 } else { UNSEEN_WEIGHT })
         });
-        sights.reduce(|a, b| (a.0.min(b.0), a.1 && b.1))
+        let nearest = sights.reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)));
+        nearest.unwrap_or((REACH, 1.0))
     }
 }
 
-/// The number of frames from one solution to the next.
-fn period(distance: f32, rank: usize) -> usize {
-    let by_rank = rank.checked_sub(NEAREST).map_or(1, |it| 2 + it / GROUP);
-    by_rank
-        .max((distance / NEAR).ceil() as usize)
-        .min(PERIOD_MAX)
+fn viewers() -> [Option<Transform3D>; 2] {
+    let head = viewpoint::head(None);
+    let window = hierarchy::tree_root().and_then(|it| it.get_viewport()?.get_camera_3d());
+    let window = window.filter(|it| Some(it) != head.as_ref());
+    [head, window].map(|it| Some(it?.get_global_transform()))
 }
 
 #[cfg(test)]
@@ -111,9 +150,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_dense_crowd_costs_half_and_its_nearest_members_are_never_late() {
-        let load: f32 = (0..30).map(|rank| 1.0 / period(1.0, rank) as f32).sum();
-        assert!(load < 15.0, "{load}");
-        assert_eq!([4.9, 5.1, f32::INFINITY].map(|it| period(it, 7)), [1, 2, 6]);
+    fn a_dense_crowd_costs_half_and_neither_the_player_nor_a_moving_hand_is_late() {
+        let mut crowd = Crowd::default();
+        let mut members: [(Schedule, u32); 30] = Default::default();
+        for frame in 0..100 {
+            crowd.begin(frame, [Some(Transform3D::IDENTITY), None]);
+            for (index, (schedule, turns)) in members.iter_mut().enumerate() {
+                let head = Vector3::FORWARD * (index as f32).sqrt() * 0.9;
+                let swing = if index < 26 { 0.0 } else { 0.02 * frame as f32 };
+                let points = [head, head, head + Vector3::UP * swing];
+                *turns += u32::from(schedule.take_turn(&mut crowd, points, 1.0) && frame >= 20);
+            }
+        }
+        let turns = members.map(|it| it.1);
+        assert_eq!([turns[0], turns[26], turns[29]], [80; 3], "{turns:?}");
+        assert!(turns.iter().all(|it| *it >= 10), "{turns:?}");
+        assert!(turns.iter().sum::<u32>() < 14 * 80, "{turns:?}");
     }
 }
