@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
+    identity::PlayerIdentity,
     limits::MAX_NAME_BYTES,
     message::{AccountHash, NetworkHash, Refusal},
     short_text::Reason,
@@ -16,6 +17,7 @@ use synced_world::Player;
 pub(crate) enum BanTarget {
     Account(AccountHash),
     Network(NetworkHash),
+    Device(PlayerIdentity),
 }
 
 impl BanTarget {
@@ -25,12 +27,25 @@ impl BanTarget {
         account.map_or(Self::Network(player.network()), Self::Account)
     }
 
+    /// Like [`Self::of`], but returns the device of a player on the server's own machine, whose
+    /// network cannot be banned.
+    pub(crate) fn of_reported(player: &Player) -> Self {
+        match (Self::of(player), player.identity()) {
+            (Self::Network(NetworkHash::UNKNOWN), Some(identity)) => Self::Device(identity),
+            (target, _) => target,
+        }
+    }
+
     /// Returns what a player can be banned by, the account first.
     pub(crate) fn all_of(player: &Player) -> impl Iterator<Item = Self> + use<> {
         Self::all(player.admission().map(|it| it.account), player.network())
+            .chain(player.identity().map(Self::Device))
     }
 
-    fn all(account: Option<AccountHash>, network: NetworkHash) -> impl Iterator<Item = Self> {
+    pub(crate) fn all(
+        account: Option<AccountHash>,
+        network: NetworkHash,
+    ) -> impl Iterator<Item = Self> {
         account
             .map(Self::Account)
             .into_iter()

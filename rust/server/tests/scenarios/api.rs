@@ -302,7 +302,7 @@ fn real_requests_and_responses_match_the_openapi_description() {
     call("GET /v1/reports", none(), 200);
     call("GET /v1/reports/{report}", none(), 200);
     call("POST /v1/reports/{report}/voice", none(), 404);
-    call("POST /v1/reports/{report}/ban", json!({"ban_s": 60}), 422);
+    call("POST /v1/reports/{report}/ban", json!({"ban_s": 60}), 200);
     call("DELETE /v1/reports/{report}", none(), 200);
 
     // Other operations need no more than a path.

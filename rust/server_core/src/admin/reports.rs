@@ -63,7 +63,7 @@ pub(super) fn ban(request: &BanReported, io: &ServerIo<'_>) -> Result<Ban, Reque
         Reason::new(&terms.reason),
     )
     .ok_or_else(|| {
-        "the player was on the server's own machine and has no account, so a ban is not possible"
+        "the player was on the server's own machine and has no identity, so a ban is not possible"
             .into()
     })
 }

@@ -142,7 +142,7 @@ impl ReportDesk {
             reporter: Some(reporter.into()),
             site: Requester::site_of(network),
             reported: reported.into(),
-            ban_target: BanTarget::of(reported),
+            ban_target: BanTarget::of_reported(reported),
             reason: report.reason,
         };
         self.filings.push(Filing {

@@ -38,7 +38,6 @@ fn a_hosted_game_has_no_operator() -> Outcome {
 fn the_operator_sees_and_hears_a_blocked_player_and_bans_them() -> Outcome {
     let options = game_server()
         .flag("--dashboard")
-        .set("trust_localhost", false)
         .set("voice_in_reports", GAME_NAME);
     let mut session = GameSession::begin_with("reports", &options)?;
     let link = session.server_mut().process().printed("dashboard ")?;

@@ -32,6 +32,7 @@ use self::{
 };
 use super::{io::RoomIo, kicks, leader_link::LeaderLink, maintenance, start::Start};
 use crate::{
+    bans::BanTarget,
     config::{CATCH_UP_MAX, RETRY_WHEN_BEHIND},
     directory::versions::check_carried,
     gateway::{
@@ -275,18 +276,15 @@ impl Players {
             .or(admission)
             .map(|admission| admission.account);
         let (_, network) = io.gateway.address(id)?;
-        if let Some(ban) = io
-            .directory
-            .state()
-            .bans()
-            .find(session_time, account, network)
-        {
+        let identity = identity::claimed(hello, &grant);
+        let targets = BanTarget::all(account, network).chain(identity.map(BanTarget::Device));
+        if let Some(ban) = io.directory.state().bans().find_any(session_time, targets) {
             let refusal = ban.refusal(session_time);
             io.gateway.refuse(io.now, id, refusal, "");
             return None;
         }
         let newcomer = ClientMarks {
-            identity: identity::claimed(hello, &grant),
+            identity,
             network,
             ..session
         };
