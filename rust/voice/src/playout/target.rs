@@ -12,7 +12,7 @@ const RECENT_PERIODS: usize = 15;
 const HITCH_MAX: Micros = Micros::from_millis(25);
 /// The number of slowest periods that are ignored.
 const OUTLIERS: usize = 2;
-const MARGIN_US: i64 = 3_000;
+const MARGIN_US: i64 = 2_000;
 /// A lost frame is restored from the next one, which arrives 20 ms later.
 const MARGIN_WITH_LOSS_US: i64 = 21_000;
 /// For how many frames after a loss the larger margin applies: 5 s of speech.

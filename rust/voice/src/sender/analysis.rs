@@ -38,8 +38,17 @@ const LASTING_PRESENCE: f32 = 0.85;
 /// The share by which the noise follows each block, in a pause and during speech.
 const NOISE_RATE: f32 = 0.1;
 const NOISE_RATE_IN_SPEECH: f32 = 0.04;
+/// The mean noise follows the blocks that are unlikely to have a voice, each up to this multiple of
+/// the steady noise.
+const MEAN_RATIO_MAX: f32 = 4.0;
+const MEAN_RATE: f32 = 0.02;
+const UNVOICED_PROBABILITY: f32 = 0.3;
+/// The probability of a voice falls at most by this factor per block, to cover the ends of words.
+const VOICE_RELEASE: f32 = 0.8;
 /// The blocks that are taken for noise at first.
 const FIRST_BLOCKS: u32 = 6;
+/// A microphone may fade in, so the noise follows all that is no voice for this many blocks.
+const EARLY_BLOCKS: u32 = 50;
 
 /// How much a band must exceed the noise to stand out, in decibels. Wide bands fluctuate less.
 const ONSET_DB: [f32; 4] = [5.5, 4.5, 4.0, 3.5];
@@ -86,6 +95,9 @@ pub(super) struct Analysis {
     blocks: u32,
     power: Spectrum,
     noise: Spectrum,
+    /// Unlike the steady `noise`, this includes noise that fluctuates, such as a crowd's.
+    mean_noise: Spectrum,
+    voice_probability: f32,
     /// The recent probability that each bin contains speech.
     presence: [f32; BINS],
     floor: NoiseFloor,
@@ -110,6 +122,8 @@ impl Analysis {
             blocks: 0,
             power: [POWER_MIN; BINS],
             noise: [POWER_MIN; BINS],
+            mean_noise: [POWER_MIN; BINS],
+            voice_probability: 0.0,
             presence: [0.0; BINS],
             floor: NoiseFloor::new(),
             speech_power: 0.0,
@@ -128,6 +142,8 @@ impl Analysis {
         }
         let probability = self.detector.analyze(&block.map(|it| it * DETECTOR_SCALE));
         self.follow_noise(probability);
+        self.voice_probability = probability.max(VOICE_RELEASE * self.voice_probability);
+        self.follow_mean_noise();
         let rumble = RUMBLE_WEIGHT * sum(&self.power, RUMBLE_HZ);
         self.floor
             .hear(rumble + sum(&self.power, HISS_HZ), probability);
@@ -140,7 +156,7 @@ impl Analysis {
         if probability < VOICE_PROBABILITY || !exceeds(VOICE_DB) {
             return Content::Sound;
         }
-        if probability >= CERTAIN_PROBABILITY && exceeds(CERTAIN_DB) {
+        if probability >= CERTAIN_PROBABILITY && exceeds(CERTAIN_DB) && excess_db >= VOICE_DB {
             self.follow_speech(power);
         }
         Content::Voice
@@ -155,8 +171,12 @@ impl Analysis {
         &self.power
     }
 
-    pub(super) const fn noise(&self) -> &Spectrum {
-        &self.noise
+    pub(super) fn noise(&self) -> Spectrum {
+        array::from_fn(|i| self.noise[i].max(self.mean_noise[i]))
+    }
+
+    pub(super) const fn voice_probability(&self) -> f32 {
+        self.voice_probability
     }
 
     pub(super) fn floor_dbfs(&self) -> f32 {
@@ -196,8 +216,21 @@ impl Analysis {
         self.speech_power += weight * (power - self.speech_power) / self.voiced_blocks;
     }
 
+    fn follow_mean_noise(&mut self) {
+        for ((mean, noise), power) in self.mean_noise.iter_mut().zip(&self.noise).zip(&self.power) {
+            let most = MEAN_RATIO_MAX * noise;
+            if self.voice_probability < UNVOICED_PROBABILITY {
+                *mean += MEAN_RATE * (power.min(most) - *mean);
+            }
+            *mean = mean.min(most);
+        }
+    }
+
     fn follow_noise(&mut self, voice_probability: f32) {
         let rate = NOISE_RATE + (NOISE_RATE_IN_SPEECH - NOISE_RATE) * voice_probability;
+        let is_early_noise = self.blocks <= EARLY_BLOCKS
+            && self.floor.is_known()
+            && voice_probability.max(self.voice_probability) < 0.5;
         let bins = self.noise.iter_mut().zip(&mut self.presence);
         for ((noise, recent), power) in bins.zip(&self.power) {
             if self.blocks <= FIRST_BLOCKS {
@@ -211,7 +244,7 @@ impl Analysis {
             if *recent > 0.99 {
                 presence = presence.min(0.99);
             }
-            if self.floor.is_pause() && *recent > LASTING_PRESENCE {
+            if is_early_noise || (self.floor.is_pause() && *recent > LASTING_PRESENCE) {
                 presence = presence.min(0.5);
             }
             *noise += rate * (1.0 - presence) * (power - *noise);

@@ -14,8 +14,10 @@ const VOICE_HANGOVER_FRAMES: u8 = 20;
 const SOUND_HANGOVER_FRAMES: u8 = 12;
 /// Sends what the encoder still holds as the key is released.
 const KEY_HANGOVER_FRAMES: u8 = 3;
-/// After 1.6 s of sounds without a voice, such as typing or rain, only a voice opens the gate.
+/// After 1.6 s of sounds without a voice, such as typing or rain, soft ones are ignored.
 const CLATTER_LIMIT: i32 = 320;
+/// A sound that is still this loud after the filters may be a word that the detector has missed.
+const LOUD_DBFS: f32 = -46.0;
 /// What a frame of sound and one with a voice add to the clatter. A quiet frame subtracts 1.
 const SOUND_CLATTER: i32 = 4;
 const VOICE_CLATTER: i32 = -16;
@@ -26,6 +28,7 @@ const AUDIBLE_DBFS: f32 = -50.0;
 pub(super) struct Gate {
     voice_frames: u8,
     sound_frames: u8,
+    word_frames: u8,
     key_frames: u8,
     clatter: i32,
 }
@@ -47,6 +50,8 @@ impl Gate {
         let is_sound = content == Content::Sound;
         let has_voice = hold(&mut self.voice_frames, is_voice, VOICE_HANGOVER_FRAMES);
         let has_sound = hold(&mut self.sound_frames, is_sound, SOUND_HANGOVER_FRAMES);
+        let may_be_word = is_sound && (self.clatter < CLATTER_LIMIT || dbfs > LOUD_DBFS);
+        let has_word = hold(&mut self.word_frames, may_be_word, SOUND_HANGOVER_FRAMES);
         let has_key = hold(
             &mut self.key_frames,
             settings.is_talking,
@@ -59,7 +64,7 @@ impl Gate {
         };
         self.clatter = (self.clatter + change).clamp(0, CLATTER_LIMIT + CLATTER_LIMIT / 4);
         match settings.activation {
-            Activation::Voice => has_voice || (has_sound && self.clatter < CLATTER_LIMIT),
+            Activation::Voice => has_voice || has_word,
             Activation::PushToTalk => has_key && (has_voice || has_sound),
             Activation::Always => has_voice || has_sound,
         }

@@ -1,6 +1,7 @@
 //! The sending side: resampling, echo and noise removal, gain control, activation and encoding.
 
 mod analysis;
+mod clicks;
 mod echo;
 mod encoder;
 mod floor;
@@ -19,6 +20,7 @@ use synced_protocol::{
 
 use self::{
     analysis::{Analysis, Content},
+    clicks::ClickLimiter,
     echo::Canceller,
     encoder::Encoder,
     gain::GainControl,
@@ -44,6 +46,7 @@ pub struct Sender {
     reference: Input,
     /// It exists only while it is enabled.
     canceller: Option<Canceller>,
+    clicks: ClickLimiter,
     analysis: Box<Analysis>,
     suppressor: Box<Suppressor>,
     gain: GainControl,
@@ -68,6 +71,7 @@ impl Sender {
             microphone: Input::new(sample_rate)?,
             reference: Input::new(SAMPLE_RATE)?,
             canceller: None,
+            clicks: ClickLimiter::default(),
             analysis: Box::new(Analysis::new()),
             suppressor: Box::new(Suppressor::new()),
             gain: GainControl::new(),
@@ -198,6 +202,10 @@ impl Sender {
         // The estimates of the room and the voice are kept for when the player returns.
         if self.settings.is_muted {
             return Content::Background;
+        }
+        if self.settings.noise_suppression {
+            self.clicks
+                .apply(block, suppressor::severity(&self.analysis));
         }
         let content = self.analysis.hear(block);
         if self.settings.noise_suppression {

@@ -239,6 +239,25 @@ fn quiet_and_loud_microphones_come_out_alike_and_noise_alone_is_not_amplified() 
 }
 
 #[test]
+fn soft_clatter_is_ignored_after_a_while_but_the_consonant_after_it_is_sent() {
+    let mut microphone = Microphone::new(unfiltered());
+    let clatter = [silence(180), noise(20, 0.004)].concat().repeat(15);
+    assert!(!microphone.hear(&clatter).is_empty());
+    assert!(microphone.hear(&clatter).is_empty());
+    assert!(microphone.hear(&noise(100, 0.05)).len() >= 4);
+}
+
+#[test]
+fn a_hum_that_is_there_as_the_microphone_opens_is_not_taken_for_a_voice() {
+    let hum: Vec<f32> = (0..2 * SAMPLE_RATE)
+        .map(|i| 0.04 * ((i % 400) as f32 / 400.0 - 0.5))
+        .collect();
+    let heard = decoded(&Microphone::new(SenderSettings::default()).hear(&hum), 2100);
+    let change_db = dbfs(&heard[400 * SAMPLES_PER_MS..]) - dbfs(&hum);
+    assert!(change_db < -15.0, "{change_db}");
+}
+
+#[test]
 fn a_steady_tone_is_sent_without_voice_activation() {
     let tone: Vec<f32> = (0..SAMPLE_RATE)
         .map(|i| 0.3 * (std::f32::consts::TAU * (i % 120) as f32 / 120.0).sin())

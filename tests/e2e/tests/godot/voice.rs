@@ -28,6 +28,9 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ann.until("world.voice().is_speaking() and world.voice().get_level() > 0.1")?;
     ben.until(HEARS_ANN)?;
     ben.until("world.heard.slice(0, 2) == [true, false]")?;
+    // The voice thread keeps writing to a freed audio player's buffer until the next frame.
+    ben.run("world.voice(1).get_child(0, true).free(); OS.delay_msec(200)")?;
+    ben.until(HEARS_ANN)?;
 
     ben.run("SyncedSession.set_player_volume(1, 0.001)")?;
     ben.until("world.voice(1).is_speaking() and not world.is_audible()")?;
