@@ -10,7 +10,7 @@ const FRAMES_PER_SEC := 20.0
 const FILM_SIZE := Vector2i(800, 450)
 const PICTURE_SIZE := Vector2i(1280, 720)
 ## Each shot has the camera's position, the point that it looks at, and its field of view.
-const TABLE_SHOT := [Vector3(1.55, 1.7, 1.35), Vector3(-0.3, 1.2, 0.1), 42.0]
+const TABLE_SHOT := [Vector3(1.6, 1.7, 1.4), Vector3(-0.35, 1.22, 0.2), 42.0]
 const TOWER_SHOT := [Vector3(3.5, 1.5, 9.0), Vector3(0.0, 1.25, 7.35), 48.0]
 
 var _game: Main = GAME.instantiate()
@@ -76,6 +76,8 @@ func _aim(shot: Array, seconds: float, size: Vector2i) -> void:
 	_viewport.size = size
 	_camera.look_at_from_position(shot[0], shot[1])
 	_camera.fov = shot[2]
+	# Avatars that are far from the window's camera are posed less often.
+	_game.player.camera.global_transform = _camera.global_transform
 	for frame in range(-45, 1):
 		await _seek(seconds + frame / FRAMES_PER_SEC)
 
