@@ -234,5 +234,5 @@ fn each_refusal_matches_golden_bytes() {
         minutes: 30,
     };
     assert_frame(&refused(removed), "01 06  03 62 79 65  1e");
-    assert_no_tag::<ServerMessage>("01 08");
+    assert_no_tag::<ServerMessage>("01 09");
 }

@@ -130,7 +130,9 @@ fn each_mutation_matches_golden_bytes() {
         Mutation::Reshape(reshape),
         "08 05  00 01 00 00  02  01 61 01 00  01 62 00 01 01 00",
     );
-    assert_no_tag::<ClientMessage>(&[PROPOSE, "11"].concat());
+    let player = Some(PlayerId(7));
+    assert_mutation(Mutation::Unban { player }, "11 01 07");
+    assert_no_tag::<ClientMessage>(&[PROPOSE, "12"].concat());
 }
 
 /// Returns [`CUP`] with one line replaced by `bytes`. `comment` selects the line.
