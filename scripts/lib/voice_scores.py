@@ -28,6 +28,9 @@ NOISES = [
     ("coffee-shop", 15, 2.08),
     ("city", 15, 2.21),
     ("train", 15, 1.92),
+    ("coffee-shop", 5, 1.42),
+    ("city", 5, 1.52),
+    ("fireplace", 5, 1.47),
 ]
 
 def read(file):

@@ -61,7 +61,7 @@ const TALKING_CROWD: Scenario = Scenario {
     name: "talking crowd",
     talker_step: Some(20),
     // Voice counts toward the budget, and a listener hears four speakers.
-    player_bandwidth: Some(56_000 + 13_000),
+    player_bandwidth: Some(56_000 + 21_000),
     ..CROWD
 };
 const CLUSTER: Scenario = Scenario {

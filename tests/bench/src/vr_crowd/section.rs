@@ -65,7 +65,7 @@ pub(crate) const TARGETS: [Limit; 26] = [
     Limit::new("rooms", "machine busy", "%", BUSY_PERCENT_MAX),
     Limit::new("crowd", "received max", "IP kB/s", 56.0),
     Limit::new("crowd", "not shown", "%", 0.0),
-    Limit::new("talking crowd", "received max", "IP kB/s", 69.0),
+    Limit::new("talking crowd", "received max", "IP kB/s", 77.0),
     Limit::new("talking crowd: four nearest", "age p99", "ms", 25.0),
     Limit::new("talking crowd: up to 2 m", "age p99", "ms", 80.0),
     Limit::new("talking crowd: 2 to 5 m", "age p99", "ms", 80.0),
@@ -97,7 +97,7 @@ with a `player_bandwidth` of 56 kB/s, and *hall* is half of it. An overloaded se
 that budget. These run on one server process, which shares this machine with all players. \
 *cluster* has 500 players at the same density and budget on five servers. It runs in virtual time \
 with a round trip of 20 ms, so its packet headers are estimated, without QUIC's acknowledgments. \
-In *talking crowd*, ten players of the crowd talk at 32 kbit/s, and the budget is 13 kB/s larger.
+In *talking crowd*, ten players of the crowd talk at 32 kbit/s, and the budget is 21 kB/s larger.
 
 In *world*, 20 players stand in a world of 10,000 changing nodes that have a visibility radius. \
 *seen nodes* is the same without the nodes that nobody sees. In *slow link*, one of 40 players has \
