@@ -12,9 +12,9 @@ public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
     public double CircleRadius { get => Native.Get("circle_radius").As<double>(); set => Native.Set("circle_radius", value); }
     public Key WaveKey { get => Native.Get("wave_key").As<Key>(); set => Native.Set("wave_key", (long)value); }
     public bool AnimateHands { get => Native.Get("animate_hands").As<bool>(); set => Native.Set("animate_hands", value); }
-    public Resource HeadModel { get => Native.Get("head_model").As<Resource>(); set => Native.Set("head_model", value); }
-    public Resource HandModel { get => Native.Get("hand_model").As<Resource>(); set => Native.Set("hand_model", value); }
-    public StringName MouthBlendShape { get => Native.Get("mouth_blend_shape").As<StringName>(); set => Native.Set("mouth_blend_shape", value); }
+    public double PersonalSpace { get => Native.Get("personal_space").As<double>(); set => Native.Set("personal_space", value); }
+    public Array<PackedScene> Models { get => Native.Get("models").As<Array<PackedScene>>(); set => Native.Set("models", value); }
+    public long ModelIndex { get => Native.Get("model_index").As<long>(); set => Native.Set("model_index", value); }
     public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
     public string BodyScene { get => Native.Get("body_scene").As<string>(); set => Native.Set("body_scene", value); }
     public bool VoiceEnabled { get => Native.Get("voice_enabled").As<bool>(); set => Native.Set("voice_enabled", value); }
@@ -35,12 +35,35 @@ public record SyncedAvatarBody(Node3D Native)
     public Color Color { get => Native.Get("color").As<Color>(); set => Native.Set("color", value); }
     public SyncedVoice Voice { get => Native.Get("voice").As<Node3D>() is { } native ? new(native) : null; set => Native.Set("voice", value?.Native); }
     public double WorldScale { get => Native.Get("world_scale").As<double>(); set => Native.Set("world_scale", value); }
+    public long ModelIndex { get => Native.Get("model_index").As<long>(); set => Native.Set("model_index", value); }
+    public SyncedAvatarHumanoid Humanoid { get => Native.Get("humanoid").As<Node3D>() is { } native ? new(native) : null; set => Native.Set("humanoid", value?.Native); }
     public SyncedNode Synced { get => Native.Get("synced").As<Node>() is { } native ? new(native) : null; set => Native.Set("synced", value?.Native); }
     public Node3D Head { get => Native.Get("head").As<Node3D>(); set => Native.Set("head", value); }
     public Node3D LeftHand { get => Native.Get("left_hand").As<Node3D>(); set => Native.Set("left_hand", value); }
     public Node3D RightHand { get => Native.Get("right_hand").As<Node3D>(); set => Native.Set("right_hand", value); }
     public Label3D NameTag { get => Native.Get("name_tag").As<Label3D>(); set => Native.Set("name_tag", value); }
     public bool IsLocal() => Native.Call("is_local").As<bool>();
+}
+
+public record SyncedAvatarHumanoid(Node3D Native)
+{
+    public SyncedAvatarHumanoid() : this(GD.Load<GDScript>("res://addons/synced_node/avatar/humanoid/humanoid.gd").New().As<Node3D>()) { }
+    public PackedScene Model { get => Native.Get("model").As<PackedScene>(); set => Native.Set("model", value); }
+    public Node3D Head { get => Native.Get("head").As<Node3D>(); set => Native.Set("head", value); }
+    public Node3D LeftHand { get => Native.Get("left_hand").As<Node3D>(); set => Native.Set("left_hand", value); }
+    public Node3D RightHand { get => Native.Get("right_hand").As<Node3D>(); set => Native.Set("right_hand", value); }
+    public Node3D Hips { get => Native.Get("hips").As<Node3D>(); set => Native.Set("hips", value); }
+    public Node3D LeftFoot { get => Native.Get("left_foot").As<Node3D>(); set => Native.Set("left_foot", value); }
+    public Node3D RightFoot { get => Native.Get("right_foot").As<Node3D>(); set => Native.Set("right_foot", value); }
+    public bool HandsAreWrists { get => Native.Get("hands_are_wrists").As<bool>(); set => Native.Set("hands_are_wrists", value); }
+    public double WorldScale { get => Native.Get("world_scale").As<double>(); set => Native.Set("world_scale", value); }
+    public bool FirstPerson { get => Native.Get("first_person").As<bool>(); set => Native.Set("first_person", value); }
+    public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
+    public string TrackerPrefix { get => Native.Get("tracker_prefix").As<string>(); set => Native.Set("tracker_prefix", value); }
+    public double MouthOpening { get => Native.Get("mouth_opening").As<double>(); set => Native.Set("mouth_opening", value); }
+    public Color Color { get => Native.Get("color").As<Color>(); set => Native.Set("color", value); }
+    public Skeleton3D Skeleton { get => Native.Get("skeleton").As<Skeleton3D>(); set => Native.Set("skeleton", value); }
+    public event System.Action ModelChanged { add => Native.Connect("model_changed", Callable.From(value)); remove => Native.Disconnect("model_changed", Callable.From(value)); }
 }
 
 public record SyncedGrab(Node Native)
@@ -84,8 +107,10 @@ public record SyncedLobby3D(StaticBody3D Native)
 {
     public Array<XRController3D> Controllers { get => Native.Get("controllers").As<Array<XRController3D>>(); set => Native.Set("controllers", value); }
     public StringName ClickAction { get => Native.Get("click_action").As<StringName>(); set => Native.Set("click_action", value); }
+    public StringName ScrollAction { get => Native.Get("scroll_action").As<StringName>(); set => Native.Set("scroll_action", value); }
     public SyncedLobby Lobby { get => Native.Get("lobby").As<PanelContainer>() is { } native ? new(native) : null; set => Native.Set("lobby", value?.Native); }
     public void PointerEvent(GodotObject @event) => Native.Call("pointer_event", @event);
+    public void Popup() => Native.Call("popup");
 }
 
 public record SyncedMultiplayerPeer(MultiplayerPeerExtension Native)
@@ -226,12 +251,13 @@ public static class SyncedSession
     public static long VoiceSpeakersMax { get => Native.Get("voice_speakers_max").As<long>(); set => Native.Set("voice_speakers_max", value); }
     public static bool ReplayPaused { get => Native.Get("replay_paused").As<bool>(); set => Native.Set("replay_paused", value); }
     public static double ReplaySpeed { get => Native.Get("replay_speed").As<double>(); set => Native.Set("replay_speed", value); }
-    public static void BlockVoice(long playerId, bool blocked = true) => Native.Call("block_voice", playerId, blocked);
+    public static bool CanKickPlayer(long playerId) => Native.Call("can_kick_player", playerId).As<bool>();
     public static Error ChangeLevel(string scenePath) => Native.Call("change_level", scenePath).As<Error>();
     public static Signal ChangeRoom(string room, Array carriedNodes = null, Dictionary options = null) => Native.Call("change_room", room, carriedNodes ?? new(), options ?? new()).As<Signal>();
     public static void ClearCache() => Native.Call("clear_cache");
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
     public static Signal CreateRoom(Dictionary options = null) => Native.Call("create_room", options ?? new()).As<Signal>();
+    public static Dictionary GetBlockedPlayers() => Native.Call("get_blocked_players").As<Dictionary>();
     public static long GetDigest() => Native.Call("get_digest").As<long>();
     public static string GetFault() => Native.Call("get_fault").As<string>();
     public static long GetHostId() => Native.Call("get_host_id").As<long>();
@@ -245,6 +271,7 @@ public static class SyncedSession
     public static string GetPlayerLevel(long playerId = 0) => Native.Call("get_player_level", playerId).As<string>();
     public static string[] GetPlayerRoles(long playerId = 0) => Native.Call("get_player_roles", playerId).As<string[]>();
     public static long GetPlayerTeam(long playerId = 0) => Native.Call("get_player_team", playerId).As<long>();
+    public static double GetPlayerVolume(long playerId) => Native.Call("get_player_volume", playerId).As<double>();
     public static Dictionary GetPlayers() => Native.Call("get_players").As<Dictionary>();
     public static long GetRemoteSenderId() => Native.Call("get_remote_sender_id").As<long>();
     public static double GetReplayLength() => Native.Call("get_replay_length").As<double>();
@@ -268,19 +295,19 @@ public static class SyncedSession
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsInSameLevel(long playerId) => Native.Call("is_in_same_level", playerId).As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
+    public static bool IsPlayerBlocked(long playerId) => Native.Call("is_player_blocked", playerId).As<bool>();
     public static bool IsPlayerMuted(long playerId = 0) => Native.Call("is_player_muted", playerId).As<bool>();
     public static bool IsReplaying() => Native.Call("is_replaying").As<bool>();
-    public static bool IsVoiceBlocked(long playerId) => Native.Call("is_voice_blocked", playerId).As<bool>();
-    public static bool IsVoiceMuted(long playerId) => Native.Call("is_voice_muted", playerId).As<bool>();
     public static Signal JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Signal>();
     public static Signal JoinRoom(string code, Dictionary options = null) => Native.Call("join_room", code, options ?? new()).As<Signal>();
+    public static long KickPlayer(long playerId, string reason = "", long banSeconds = 0) => Native.Call("kick_player", playerId, reason, banSeconds).As<long>();
     public static void Leave() => Native.Call("leave");
     public static Signal ListRooms(Dictionary filter = null, Dictionary options = null) => Native.Call("list_rooms", filter ?? new(), options ?? new()).As<Signal>();
-    public static void MuteVoice(long playerId, bool muted = true) => Native.Call("mute_voice", playerId, muted);
     public static Error PlayOffline(Dictionary options = null) => Native.Call("play_offline", options ?? new()).As<Error>();
     public static Error PlayRecording(string path) => Native.Call("play_recording", path).As<Error>();
     public static Signal QuickMatch(Dictionary filter = null, Dictionary options = null) => Native.Call("quick_match", filter ?? new(), options ?? new()).As<Signal>();
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
+    public static Signal ReportPlayer(long playerId, string reason = "") => Native.Call("report_player", playerId, reason).As<Signal>();
     public static long ResetWorld() => Native.Call("reset_world").As<long>();
     public static Error SaveWorld(string path) => Native.Call("save_world", path).As<Error>();
     public static void SeekReplay(double position) => Native.Call("seek_replay", position);
@@ -289,12 +316,15 @@ public static class SyncedSession
     public static void SetAway(bool away) => Native.Call("set_away", away);
     public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
     public static void SetObservers(Array nodes) => Native.Call("set_observers", nodes);
+    public static void SetPlayerBlocked(Variant player, bool blocked = true) => Native.Call("set_player_blocked", player, blocked);
     public static long SetPlayerMuted(long playerId, bool muted) => Native.Call("set_player_muted", playerId, muted).As<long>();
     public static long SetPlayerTeam(long playerId, long team) => Native.Call("set_player_team", playerId, team).As<long>();
+    public static void SetPlayerVolume(long playerId, double volume) => Native.Call("set_player_volume", playerId, volume);
     public static void SetToken(string token) => Native.Call("set_token", token);
     public static Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
     public static void StartLanDiscovery() => Native.Call("start_lan_discovery");
     public static void StopLanDiscovery() => Native.Call("stop_lan_discovery");
+    public static long UnbanPlayer(long playerId) => Native.Call("unban_player", playerId).As<long>();
     public static event System.Action<long> SessionJoined { add => Native.Connect("session_joined", Callable.From(value)); remove => Native.Disconnect("session_joined", Callable.From(value)); }
     public static event System.Action<string, string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
     public static event System.Action<string, string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
@@ -317,6 +347,7 @@ public static class SyncedSession
     public static event System.Action<long, string> PlayerLevelChanged { add => Native.Connect("player_level_changed", Callable.From(value)); remove => Native.Disconnect("player_level_changed", Callable.From(value)); }
     public static event System.Action<string, string, string> LevelFailed { add => Native.Connect("level_failed", Callable.From(value)); remove => Native.Disconnect("level_failed", Callable.From(value)); }
     public static event System.Action<long, bool> PlayerMutedChanged { add => Native.Connect("player_muted_changed", Callable.From(value)); remove => Native.Disconnect("player_muted_changed", Callable.From(value)); }
+    public static event System.Action<long, bool> PlayerBlockedChanged { add => Native.Connect("player_blocked_changed", Callable.From(value)); remove => Native.Disconnect("player_blocked_changed", Callable.From(value)); }
     public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }
     public static event System.Action<long, string, string> MutationRejected { add => Native.Connect("mutation_rejected", Callable.From(value)); remove => Native.Disconnect("mutation_rejected", Callable.From(value)); }

@@ -180,7 +180,7 @@ mod tests {
             ban_target: BanTarget::Network(NetworkHash(u64::MAX)),
             reason: ReportReason::new(&"r".repeat(300)),
         });
-        let evidence = vec![Arc::new(Evidence::Speech(vec![at as u8; 20_000])); 2];
+        let evidence = [(); 2].map(|()| Arc::new(Evidence::Speech(vec![at as u8; 20_000])));
         [0, 1].map(|index| ReportPart::new(&head, &evidence, index))
     }
 
