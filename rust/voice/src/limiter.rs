@@ -44,10 +44,7 @@ impl Limiter {
 }
 
 fn allowed_gain(samples: &[f32]) -> f32 {
-    let peak = samples
-        .iter()
-        .fold(0.0, |peak, sample| sample.abs().max(peak));
-    (MAX_PEAK / peak)
+    (MAX_PEAK / loudness::peak(samples))
         .min(MAX_RMS / loudness::rms(samples))
         .min(1.0)
 }

@@ -3,11 +3,33 @@
 /// The loudness at which a mouth is closed, and at which it is fully open.
 const MOUTH_DBFS: [f32; 2] = [-55.0, -15.0];
 const SILENCE_DBFS: f32 = -127.0;
+const LANES: usize = 16;
 
 /// The root mean square of samples.
 pub(crate) fn rms(samples: &[f32]) -> f32 {
-    let energy: f32 = samples.iter().map(|sample| sample * sample).sum();
+    let energies = fold_lanes(samples, |energy, sample| energy + sample * sample);
+    let energy: f32 = energies.into_iter().sum();
     (energy / samples.len().max(1) as f32).sqrt()
+}
+
+/// The largest magnitude of samples.
+pub(crate) fn peak(samples: &[f32]) -> f32 {
+    let peaks = fold_lanes(samples, |peak, sample| sample.abs().max(peak));
+    peaks.into_iter().fold(0.0, f32::max)
+}
+
+/// Folds samples into independent results, which lets the compiler use vector instructions.
+fn fold_lanes(samples: &[f32], fold: impl Fn(f32, f32) -> f32) -> [f32; LANES] {
+    let mut lanes = [0.0; LANES];
+    let mut add = |chunk: &[f32]| {
+        for (lane, sample) in lanes.iter_mut().zip(chunk) {
+            *lane = fold(*lane, *sample);
+        }
+    };
+    let (chunks, rest) = samples.as_chunks::<LANES>();
+    chunks.iter().for_each(|chunk| add(chunk));
+    add(rest);
+    lanes
 }
 
 /// The loudness of samples, in decibels relative to full scale.

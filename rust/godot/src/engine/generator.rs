@@ -6,18 +6,25 @@
 #![allow(unsafe_code)]
 
 use std::{
-    ptr,
+    iter, ptr,
     sync::{Arc, Mutex, PoisonError},
 };
 
-use godot::{classes::AudioStreamGeneratorPlayback, prelude::*, sys};
+use godot::{
+    classes::AudioStreamGeneratorPlayback,
+    prelude::*,
+    sys::{self, GodotFfi as _},
+};
 
 use super::raw::{find_method, interface};
 
 const CLASS: &str = "AudioStreamGeneratorPlayback";
 /// The signature hashes, which identify the methods in all engine versions.
-const PUSH_FRAME: i64 = 3_975_407_249;
+const PUSH_BUFFER: i64 = 1_361_156_557;
 const GET_FRAMES_AVAILABLE: i64 = 3_905_245_786;
+/// `push_buffer` takes a whole array, and resizing one allocates. Samples are therefore split among
+/// arrays of these lengths. One call for each sample would add a third to the thread's time.
+const CHUNK_LENGTHS: [usize; 4] = [64, 16, 4, 1];
 
 /// Where the main thread puts a generator for the feeding thread. The main thread locks it only to
 /// start or stop a playback, and the feeding thread never waits for it.
@@ -29,33 +36,52 @@ pub(crate) struct GeneratorSlot(Arc<Mutex<Option<Generator>>>);
 pub(crate) struct GeneratorLease {
     slot: GeneratorSlot,
     _playback: Gd<AudioStreamGeneratorPlayback>,
+    _arrays: Vec<PackedVector2Array>,
 }
 
 /// A playback, as the feeding thread sees it.
 #[derive(Debug)]
 pub(crate) struct Generator {
     object: sys::GDExtensionObjectPtr,
-    push_frame: sys::GDExtensionMethodBindPtr,
+    push_buffer: sys::GDExtensionMethodBindPtr,
     get_frames_available: sys::GDExtensionMethodBindPtr,
     capacity: i64,
+    chunks: Vec<Chunk>,
 }
 
-// SAFETY: both methods touch only the playback's ring buffer, and the slot admits one writer.
+/// One of the lease's arrays, and its elements.
+#[derive(Debug)]
+struct Chunk {
+    array: sys::GDExtensionConstTypePtr,
+    frames: *mut [Vector2],
+}
+
+// SAFETY: both methods touch only the ring buffer and a chunk, and the slot admits one writer.
 unsafe impl Send for Generator {}
 
 impl GeneratorSlot {
     /// Puts an empty playback into the slot, until the result is dropped.
     pub(crate) fn lend(&self, playback: Gd<AudioStreamGeneratorPlayback>) -> GeneratorLease {
+        let mut arrays: Vec<PackedVector2Array> = CHUNK_LENGTHS
+            .iter()
+            .map(|&length| iter::repeat_n(Vector2::ZERO, length).collect())
+            .collect();
+        let chunks = arrays.iter_mut().map(|array| Chunk {
+            frames: array.as_mut_slice(),
+            array: array.sys(),
+        });
         self.set(Some(Generator {
             object: playback.obj_sys(),
-            push_frame: find_method(CLASS, "push_frame", PUSH_FRAME).0,
+            push_buffer: find_method(CLASS, "push_buffer", PUSH_BUFFER).0,
             get_frames_available: find_method(CLASS, "get_frames_available", GET_FRAMES_AVAILABLE)
                 .0,
             capacity: playback.get_frames_available().into(),
+            chunks: chunks.collect(),
         }));
         GeneratorLease {
             slot: self.clone(),
             _playback: playback,
+            _arrays: arrays,
         }
     }
 
@@ -94,22 +120,26 @@ impl Generator {
         usize::try_from(self.capacity - available).unwrap_or(0)
     }
 
-    /// Appends mono samples, and drops those that do not fit. `push_buffer` would need an array of
-    /// the engine, which allocates.
-    pub(crate) fn push(&self, samples: &[f32], volume: f32) {
-        let call = interface().object_method_bind_ptrcall;
+    /// Appends mono samples, and drops those that do not fit.
+    pub(crate) fn push(&self, mut samples: &[f32], volume: f32) {
         let mut has_fit = sys::GDExtensionBool::default();
-        for sample in samples {
-            let frame = Vector2::splat(sample * volume);
-            let argument = (&raw const frame).cast();
-            // SAFETY: as above, and so does the type of the one argument.
-            unsafe {
-                call(
-                    self.push_frame,
-                    self.object,
-                    &raw const argument,
-                    (&raw mut has_fit).cast(),
-                );
+        for chunk in &self.chunks {
+            while let Some(part) = samples.split_off(..chunk.frames.len()) {
+                // SAFETY: the lease keeps the array alive and never touches it. The engine keeps
+                // no reference to it between calls.
+                let frames = unsafe { &mut *chunk.frames };
+                for (frame, sample) in frames.iter_mut().zip(part) {
+                    *frame = Vector2::splat(sample * volume);
+                }
+                // SAFETY: as in `queued`, and the argument's type also matches the signature hash.
+                unsafe {
+                    (interface().object_method_bind_ptrcall)(
+                        self.push_buffer,
+                        self.object,
+                        &raw const chunk.array,
+                        (&raw mut has_fit).cast(),
+                    );
+                }
             }
         }
     }
