@@ -8,19 +8,34 @@ const Lobby := preload("lobby.gd")
 enum _PointerEvent { ENTERED, EXITED, PRESSED, RELEASED, MOVED }
 ## A position outside the lobby, for a pointer that misses the panel.
 const _NOWHERE := Vector2(-1, -1)
+const _SCROLL_PIXELS_PER_SECOND := 900.0
+const _SCROLL_DEAD_ZONE := 0.2
+## Where [method popup] has the player's head, relative to the panel, and how far it may move.
+const _POPUP_HEAD := Vector3(0.0, 0.0, 0.8)
+const _POPUP_LEEWAY := 0.5
 
 ## The controllers that point along their -Z axis. Leave this empty if you use XR Tools' pointer.
 @export var controllers: Array[XRController3D] = []
 ## The action that clicks.
 @export var click_action := &"trigger_click"
+## The thumbstick that scrolls the list at which its controller points.
+@export var scroll_action := &"primary"
 
 ## The controller that points. A click with another controller makes that one point.
 var _controller: XRController3D
 var _pixel := _NOWHERE
 var _is_pressed := false
+var _is_popup := false:
+	set(value):
+		_is_popup = value
+		$Screen.no_depth_test = value
+		$Screen.render_priority = int(value)
 
 ## The lobby on the panel, with its options and signals.
-@onready var lobby: Lobby = $Viewport/Lobby
+var lobby: Lobby:
+	get:
+		return $Viewport/Lobby
+
 @onready var _viewport: SubViewport = $Viewport
 @onready var _screen: Sprite3D = $Screen
 @onready var _ray: Node3D = $Ray
@@ -37,7 +52,10 @@ func _ready() -> void:
 	_on_visibility_changed()
 
 
-func _process(_delta: float) -> void:
+func _process(delta: float) -> void:
+	var camera := get_viewport().get_camera_3d()
+	if _is_popup and camera and to_local(camera.global_position).distance_to(_POPUP_HEAD) > _POPUP_LEEWAY:
+		popup()
 	var hit: Variant = _controller_hit()
 	if hit != null or _ray.visible:
 		_move(hit)
@@ -45,6 +63,7 @@ func _process(_delta: float) -> void:
 	if hit != null:
 		var from := _controller.global_transform.orthonormalized()
 		_ray.global_transform = from.scaled_local(Vector3(1, 1, maxf(from.origin.distance_to(hit), 0.001)))
+		_scroll(_controller.get_vector2(scroll_action).y, delta)
 
 
 func _unhandled_input(event: InputEvent) -> void:
@@ -59,6 +78,18 @@ func _unhandled_input(event: InputEvent) -> void:
 			_click(event.pressed, event.button_index)
 			if _pixel != _NOWHERE:
 				get_viewport().set_input_as_handled()
+
+
+## Shows the panel in front of the camera, at the player's world scale. Until it is hidden, it
+## follows a player who moves away, and neither a wall nor another player can cover it.
+func popup() -> void:
+	var camera := get_viewport().get_camera_3d()
+	if camera:
+		var head := camera.global_transform.orthonormalized()
+		global_transform = head.scaled_local(Vector3.ONE * XRServer.world_scale).translated_local(-_POPUP_HEAD)
+		reset_physics_interpolation()
+	_is_popup = true
+	show()
 
 
 ## Called by the pointer of Godot XR Tools.
@@ -77,9 +108,25 @@ func _on_button(action: String, controller: XRController3D, is_pressed: bool) ->
 
 func _on_visibility_changed() -> void:
 	var is_shown := is_visible_in_tree()
+	if _is_pressed and not is_shown:
+		_pixel = _NOWHERE
+		_click(false)
+	if _is_popup and not visible:
+		_is_popup = false
+	lobby.visible = is_shown
 	set_process(is_shown)
 	set_process_unhandled_input(is_shown)
 	$Shape.set_deferred("disabled", not is_shown)
+
+
+func _scroll(tilt: float, delta: float) -> void:
+	if absf(tilt) < _SCROLL_DEAD_ZONE:
+		return
+	var control := _viewport.gui_get_hovered_control()
+	while control != null and control is not ScrollContainer:
+		control = control.get_parent_control()
+	if control != null:
+		control.scroll_vertical -= roundi(tilt * _SCROLL_PIXELS_PER_SECOND * delta)
 
 
 func _controller_hit() -> Variant:
@@ -88,11 +135,14 @@ func _controller_hit() -> Variant:
 	return _hit(_controller.global_position, -_controller.global_basis.z)
 
 
-## Returns the global point at which a ray hits the front of the panel, or null.
+## Returns the global point at which a ray hits the front of the panel, or null. A drag continues
+## beyond the edges.
 func _hit(from: Vector3, direction: Vector3) -> Variant:
 	var plane := Plane(_screen.global_basis.z.normalized(), _screen.global_position)
 	var point: Variant = plane.intersects_ray(from, direction) if plane.is_point_over(from) else null
-	return point if point != null and Rect2(Vector2.ZERO, _viewport.size).has_point(_to_pixel(point)) else null
+	if point == null or _is_pressed:
+		return point
+	return point if Rect2(Vector2.ZERO, _viewport.size).has_point(_to_pixel(point)) else null
 
 
 func _to_pixel(point: Vector3) -> Vector2:
@@ -103,7 +153,8 @@ func _to_pixel(point: Vector3) -> Vector2:
 ## Moves the lobby's mouse to a global point, or off the panel if [param point] is null.
 func _move(point: Variant) -> void:
 	var pixel := _NOWHERE if point == null else _to_pixel(point)
-	if pixel == _pixel:
+	# A dragged slider would jump to its start.
+	if pixel == _pixel or (point == null and _is_pressed):
 		return
 	var motion := InputEventMouseMotion.new()
 	motion.position = pixel
@@ -111,12 +162,15 @@ func _move(point: Variant) -> void:
 	motion.relative = pixel - _pixel
 	motion.button_mask = MOUSE_BUTTON_MASK_LEFT if _is_pressed else 0
 	_pixel = pixel
+	# A popup covers the laser of XR Tools.
+	$Viewport/Cursor.position = pixel
+	$Viewport/Cursor.visible = point != null
 	_viewport.push_input(motion)
 
 
 func _click(is_pressed: bool, button := MOUSE_BUTTON_LEFT) -> void:
 	if button == MOUSE_BUTTON_LEFT:
-		_is_pressed = is_pressed
+		_is_pressed = is_pressed and _pixel != _NOWHERE
 	var click := InputEventMouseButton.new()
 	click.position = _pixel
 	click.global_position = _pixel

@@ -114,27 +114,36 @@ pub enum Mutation {
         nodes: Vec<(NodeId, Location)>,
     },
     /// Mutes or unmutes a player's voice. The server, a host with host rights and a
-    /// [moderator](crate::voice::MODERATOR_ROLE) may do this, but only a hosting game may unmute
-    /// itself.
+    /// [moderator](crate::moderation::MODERATOR_ROLE) may do this, but only a hosting game may
+    /// unmute itself.
     SetMuted {
         /// The player to mute or unmute.
         player: PlayerId,
         /// Whether servers drop the player's voice.
         is_muted: bool,
     },
-    /// Makes the servers remove a player, who may join again. The server and a host with host
-    /// rights may do this. The player's departure is a later entry of the log.
+    /// Makes the servers remove a player. The player's departure is a later entry of the log. A
+    /// transaction has at most one such step.
     Kick {
-        /// The player to remove, who must be neither a hosting game nor a game server.
+        /// The player to remove, whose [rank](crate::moderation::Rank) is below the proposer's.
         player: PlayerId,
         /// What the player is told, which may be empty.
         reason: Reason,
+        /// For how many seconds the room refuses the player. The time is cut to
+        /// [`MAX_BAN_S`](crate::moderation::MAX_BAN_S).
+        ban_s: u32,
     },
     /// Reports the proposing player's level. It must be the transaction's only step.
     SetWhereabouts(Box<Whereabouts>),
     /// Adds to a number. The leader replaces this step with a write of the sum, so it is never in
     /// the log.
     Add(Addition),
+    /// Lifts bans from the room, except those by a higher rank than the proposer's. It counts as
+    /// the transaction's one [kick](Self::Kick).
+    Unban {
+        /// The id that the banned player had, or `None` for all bans.
+        player: Option<PlayerId>,
+    },
 }
 
 /// An amount to add to whatever value a property has when the transaction takes effect.
@@ -501,7 +510,10 @@ impl Transaction {
             | Mutation::SetVisibility { node, .. }
             | Mutation::Call { node, .. } => Some(*node),
             Mutation::Locate { nodes } => nodes.first().map(|(node, _)| *node),
-            Mutation::SetTeam { .. } | Mutation::SetMuted { .. } | Mutation::Kick { .. } => None,
+            Mutation::SetTeam { .. }
+            | Mutation::SetMuted { .. }
+            | Mutation::Kick { .. }
+            | Mutation::Unban { .. } => None,
             Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
                 nodes.first().copied()
             }
@@ -541,6 +553,7 @@ impl Mutation {
             | Self::SetVisibility { .. }
             | Self::SetTeam { .. }
             | Self::Kick { .. }
+            | Self::Unban { .. }
             | Self::SetMuted { .. } => 0,
             Self::SetWhereabouts(_) => Whereabouts::BYTES_MAX,
             Self::Locate { nodes } => nodes.len() * memory::ITEM_BYTES,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
+    identity::PlayerIdentity,
     limits::MAX_NAME_BYTES,
     message::{AccountHash, NetworkHash, Refusal},
     short_text::Reason,
@@ -16,15 +17,35 @@ use synced_world::Player;
 pub(crate) enum BanTarget {
     Account(AccountHash),
     Network(NetworkHash),
+    Device(PlayerIdentity),
 }
 
 impl BanTarget {
+    /// Returns the player's account or, without one, the player's network.
+    pub(crate) fn of(player: &Player) -> Self {
+        let account = player.admission().map(|it| it.account);
+        account.map_or(Self::Network(player.network()), Self::Account)
+    }
+
+    /// Like [`Self::of`], but returns the device of a player on the server's own machine, whose
+    /// network cannot be banned.
+    pub(crate) fn of_reported(player: &Player) -> Self {
+        match (Self::of(player), player.identity()) {
+            (Self::Network(NetworkHash::UNKNOWN), Some(identity)) => Self::Device(identity),
+            (target, _) => target,
+        }
+    }
+
     /// Returns what a player can be banned by, the account first.
     pub(crate) fn all_of(player: &Player) -> impl Iterator<Item = Self> + use<> {
         Self::all(player.admission().map(|it| it.account), player.network())
+            .chain(player.identity().map(Self::Device))
     }
 
-    fn all(account: Option<AccountHash>, network: NetworkHash) -> impl Iterator<Item = Self> {
+    pub(crate) fn all(
+        account: Option<AccountHash>,
+        network: NetworkHash,
+    ) -> impl Iterator<Item = Self> {
         account
             .map(Self::Account)
             .into_iter()
@@ -96,11 +117,22 @@ impl BanList {
     ) -> Option<&Ban> {
         targets
             .filter_map(|target| self.0.get(&target))
-            .find(|ban| ban.until > now)
+            .filter(|ban| ban.until > now)
+            .max_by_key(|ban| ban.until)
     }
 
+    /// Whether the target is banned for at least as long.
+    pub(crate) fn covers(&self, ban: &Ban) -> bool {
+        self.0
+            .get(&ban.target)
+            .is_some_and(|it| it.until >= ban.until)
+    }
+
+    /// A ban never shortens another one, which must be lifted first.
     pub(crate) fn insert(&mut self, ban: Ban) {
-        self.0.insert(ban.target, ban);
+        if !self.covers(&ban) {
+            self.0.insert(ban.target, ban);
+        }
     }
 
     /// Lifts exactly this ban, so that a repeated entry cannot lift a later one.

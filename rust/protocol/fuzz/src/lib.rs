@@ -1,20 +1,24 @@
 //! Properties that every decoder must satisfy for arbitrary input. `scripts/fuzz` runs them.
+//! The protocol's tests include this file, so that it keeps compiling.
 
 use std::fmt::Debug;
 
 use synced_protocol::{
+    bytes_io::Reader,
     control::{self, FirstFrame, Message},
     error::DecodeError,
     hlc::HlcTimestamp,
     id::PlayerId,
     input::{
-        InputFrame, JOINT_POSITION_ERROR_M_MAX, MAX_BATCH_FRAMES, Pose, Precision, decode_batch,
-        decode_joints, encode_batch, encode_joints,
+        InputFrame, MAX_BATCH_FRAMES, Pose, Precision, decode_batch, decode_detail, encode_batch,
+        encode_detail,
     },
     limits::MAX_VALUE_DEPTH,
-    live::{BlockKind, Datagram, BundleItem, LiveDatagram, encode_ping, encode_pong, relay_header},
+    live::{BlockKind, BundleItem, Datagram, LiveDatagram, encode_ping, encode_pong, relay_header},
+    messaging::Chunk,
     time::Micros,
     value::Value,
+    voice::Speech,
 };
 
 /// Checks that a decoded frame re-encodes to no more bytes, and then decodes to the same message.
@@ -99,6 +103,7 @@ pub fn datagram(bytes: &[u8]) {
             let _ = bundle.read(|item| {
                 if let BundleItem::Record(_, record, _) = item {
                     record.frames.iter().for_each(assert_sound);
+                    record.detail.iter().for_each(|(_, packed)| detail(packed));
                 }
                 Ok(())
             });
@@ -107,7 +112,23 @@ pub fn datagram(bytes: &[u8]) {
             walk(&live);
             relay(bytes, &live);
         }
+        Ok(Datagram::Messages(packets)) => packets.iter().for_each(|it| walk_chunks(it.chunks)),
+        Ok(Datagram::Forwarded { chunks, .. }) => walk_chunks(chunks),
+        Ok(Datagram::Speech(speech)) => relay_speech(&speech),
+        Ok(Datagram::RelayedSpeech(relayed)) => relayed.speech().iter().for_each(relay_speech),
+        Ok(Datagram::Voice(voice)) => _ = voice.age(Micros::ZERO),
     }
+}
+
+fn walk_chunks(bytes: &[u8]) {
+    let mut reader = Reader::new(bytes);
+    while Chunk::take(&mut reader).is_ok() {}
+}
+
+fn relay_speech(speech: &Speech) {
+    let mut bytes = Vec::new();
+    speech.encode_for_listeners(PlayerId(7), &mut bytes);
+    assert!(matches!(Datagram::decode(&bytes), Ok(Datagram::Voice(_))));
 }
 
 fn walk(live: &LiveDatagram<'_>) {
@@ -117,7 +138,7 @@ fn walk(live: &LiveDatagram<'_>) {
                 let _ = decode_batch(batch, live.sent_at, |frame| assert_sound(&frame));
             }
             BlockKind::Aim { aim, .. } => assert_sound_pose(&aim),
-            BlockKind::Joints { packed, .. } => joints(packed),
+            BlockKind::Detail { packed, .. } => detail(packed),
         }
     }
 }
@@ -166,25 +187,14 @@ fn decode(batch: &[u8], sent_at: Micros) -> Result<Vec<InputFrame>, DecodeError>
     Ok(frames)
 }
 
-/// Checks that decoded hand joints are valid and re-encode within the error bound.
-pub fn joints(bytes: &[u8]) {
-    let Ok(hand) = decode_joints(bytes, Micros::ZERO) else {
+/// Checks that a decoded detail re-encodes without loss.
+pub fn detail(bytes: &[u8]) {
+    let Ok(detail) = decode_detail(bytes, Micros::ZERO) else {
         return;
     };
     let mut encoded = Vec::new();
-    encode_joints(&hand, &mut encoded);
-    let again = decode_joints(&encoded, Micros::ZERO).expect("re-encoded bytes must decode");
-    for (joint, same) in hand.joints.iter().zip(&again.joints) {
-        assert_sound_pose(&joint.pose);
-        assert_sound_pose(&same.pose);
-        let [here, there] = [joint, same].map(|joint| joint.pose.position);
-        if here.abs().max_element() < 1e3 {
-            assert!(
-                here.distance(there) <= JOINT_POSITION_ERROR_M_MAX,
-                "{joint:?} {same:?}"
-            );
-        }
-    }
+    encode_detail(&detail, &mut encoded);
+    assert_eq!(decode_detail(&encoded, Micros::ZERO), Ok(detail));
 }
 
 fn assert_sound_pose(pose: &Pose) {

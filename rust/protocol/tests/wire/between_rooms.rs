@@ -102,7 +102,8 @@ fn remote_part() -> RemotePart {
         game: GameId(12),
         index: 1,
         rights: rights(),
-        follower: Some(PlayerIdentity([0x1d; 16])),
+        identity: Some(PlayerIdentity([0x1d; 16])),
+        is_destination: true,
         operations: vec![operation(Action::Despawn)],
         scenes: vec![ExportedScene {
             parent: "p".to_owned(),
@@ -113,7 +114,8 @@ fn remote_part() -> RemotePart {
 }
 
 fn remote_part_bytes() -> String {
-    let lists = "01  01 61  05        # operations
+    let lists = "01                   # is destination
+                 01  01 61  05        # operations
                  01  01 70  01 73  01 # scenes: parent, spawner scene, nodes\n";
     [
         "09 0c 01 # room, game, index\n",
@@ -271,7 +273,7 @@ fn each_record_matches_golden_bytes() {
             hlc: HlcTimestamp(6),
             change: Change::BetweenRooms(Box::new(record)),
         };
-        assert_replica(&entry, &["03 06 08", &golden.concat()].concat());
+        assert_replica(&entry, &["04 06 08", &golden.concat()].concat());
     }
 }
 
@@ -329,7 +331,7 @@ fn each_stored_intent_matches_golden_bytes() {
     for (item, golden) in items {
         assert_replica(
             &ReplicaPart::Intents(vec![item]),
-            &["03 04 01", &golden.concat()].concat(),
+            &["04 04 01", &golden.concat()].concat(),
         );
     }
 }
@@ -371,6 +373,6 @@ fn each_message_between_rooms_matches_golden_bytes() {
             reply_to: ServerId(5),
             body,
         };
-        assert_replica(&message, &["03", ID, "04 05", golden].concat());
+        assert_replica(&message, &["04", ID, "04 05", golden].concat());
     }
 }

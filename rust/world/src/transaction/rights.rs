@@ -7,6 +7,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     limits::SPAWN_LIMITS_OF_ABSENT_PLAYERS,
     message::NetworkHash,
+    moderation::Rank,
     mutation::{Access, Lane, Limit, Mutation, Origin, Rejection, Spawn},
     value::Value,
     view::Sight,
@@ -56,13 +57,21 @@ impl TransactionExecutor<'_> {
                 proposer.may_despawn(self.get(node)?)
             }),
             Mutation::SetWhereabouts(_) => Ok(()),
-            Mutation::SetTeam { .. } | Mutation::Kick { .. } => {
-                proposer.may_use(Access::Server, NodeId::ROOT)
+            Mutation::SetTeam { .. } => proposer.may_use(Access::Server, NodeId::ROOT),
+            Mutation::Kick { player, .. } => {
+                match Proposer::find(self.players, self.host, player) {
+                    Some(target) if proposer.rank() > target.rank() => Ok(()),
+                    Some(_) => Err(Rejection::ServerOnly(NodeId::ROOT)),
+                    None => Err(Rejection::PlayerMissing(player)),
+                }
             }
             Mutation::SetMuted { player, is_muted } if proposer.may_set_muted(player, is_muted) => {
                 Ok(())
             }
-            Mutation::SetMuted { .. } => Err(Rejection::ServerOnly(NodeId::ROOT)),
+            Mutation::Unban { .. } if proposer.rank() > Rank::Player => Ok(()),
+            Mutation::SetMuted { .. } | Mutation::Unban { .. } => {
+                Err(Rejection::ServerOnly(NodeId::ROOT))
+            }
             // These steps skip each node that fails `may_simulate` or `may_locate`.
             Mutation::Simulate { .. } | Mutation::Locate { .. } => Ok(()),
             // The leader replaces these steps before a transaction enters the log.

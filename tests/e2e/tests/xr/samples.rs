@@ -111,6 +111,22 @@ fn buttons_and_finger_joints_are_seen_by_others() -> Outcome {
         },
     );
     ben.until(&format!("{REACH} < {}", 0.8 * open))?;
+    let fingers = |name: &str| {
+        format!(
+            "range(26).map(func(it): return (XRServer.get_tracker({name}).\
+             get_hand_joint_transform(1).inverse() * XRServer.get_tracker({name}).\
+             get_hand_joint_transform(it)).basis.get_rotation_quaternion())"
+        )
+    };
+    let own = fingers("\"/user/hand_tracker/right\"");
+    let own: String = ann.get(&format!("var_to_str({own})"))?;
+    let seen = fingers(&format!(
+        "\"/synced/%d/right_hand\" % {RIGHT}.get_owner_id()"
+    ));
+    ben.until(&format!(
+        "range(26).all(func(joint): return {seen}[joint].angle_to(str_to_var({own:?})[joint]) < \
+         deg_to_rad(2))"
+    ))?;
     ben.quit()?;
     ann.quit()
 }
@@ -120,9 +136,16 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
     let fixture = XrFixture::begin("xr-tracking", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
     let controllers = "SyncedSession.get_stats().capture.trackers";
+    // A tracked hand would stand in for the controller.
+    let held = HandControls {
+        is_hand_tracked: false,
+        ..HandControls::default()
+    };
+    fixture.feeder.set_controls(Hand::Right, held);
+    ann.until(&format!("{RIGHT}.get_hand_joints().is_empty()"))?;
     let lost = HandControls {
         is_active: false,
-        ..HandControls::default()
+        ..held
     };
     fixture.feeder.set_controls(Hand::Right, lost);
     ann.until(&format!("{controllers}.right_hand.losses == 1"))?;
@@ -133,9 +156,7 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
         ann.get::<i64>(&format!("{controllers}.right_hand.samples"))?,
         missing
     );
-    fixture
-        .feeder
-        .set_controls(Hand::Right, HandControls::default());
+    fixture.feeder.set_controls(Hand::Right, held);
     ann.until(&format!(
         "{controllers}.right_hand.samples > {}",
         missing + 500
@@ -144,6 +165,37 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
         ann.get::<i64>(&format!("{controllers}.right_hand.losses"))?,
         1
     );
+    ann.quit()
+}
+
+#[test]
+fn a_bare_hand_stands_in_for_its_controller_until_that_returns() -> Outcome {
+    let fixture = XrFixture::begin("xr-bare-hand", Motions::circles(600.0))?;
+    let mut ann = fixture.host("ann")?;
+    let samples = |side| format!("SyncedSession.get_stats().capture.trackers.{side}_hand.samples");
+    let (left, right) = (samples("left"), samples("right"));
+    for is_active in [false, true] {
+        let controls = HandControls {
+            is_active,
+            ..HandControls::default()
+        };
+        fixture.feeder.set_controls(Hand::Right, controls);
+        ann.until(&format!(
+            "XRServer.get_tracker(\"right_hand\").get_pose(\"grip\").has_tracking_data == \
+             {is_active}"
+        ))?;
+        ann.run("for frame in 5:\n\tawait player.get_tree().process_frame")?;
+        let counts = format!("[{left}, {right}, Engine.get_process_frames()]");
+        let before: [i64; 3] = ann.get(&counts)?;
+        ann.until(&format!("Engine.get_process_frames() > {}", before[2] + 20))?;
+        let after: [i64; 3] = ann.get(&counts)?;
+        let [ticks, taken, frames] = [0, 1, 2].map(|it| after[it] - before[it]);
+        let expected = if is_active { ticks } else { frames };
+        assert!(
+            (taken - expected).abs() <= 2 + expected / 10,
+            "{before:?} {after:?}"
+        );
+    }
     ann.quit()
 }
 
