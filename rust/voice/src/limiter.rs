@@ -21,7 +21,18 @@ impl Limiter {
         Self { gain: 1.0 }
     }
 
-    pub(crate) fn apply(&mut self, samples: &mut [f32]) {
+    /// Limits the samples, and returns the root mean square of the result.
+    pub(crate) fn apply(&mut self, samples: &mut [f32]) -> f32 {
+        let level = loudness::rms(samples);
+        // Speech rarely needs the limiter. This comparison fails for samples that are not finite.
+        if self.gain >= 1.0 && level <= MAX_RMS && loudness::peak(samples) <= MAX_PEAK {
+            return level;
+        }
+        self.limit(samples);
+        loudness::rms(samples)
+    }
+
+    fn limit(&mut self, samples: &mut [f32]) {
         for sample in samples.iter_mut() {
             *sample = if sample.is_nan() {
                 0.0

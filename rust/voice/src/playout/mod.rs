@@ -172,8 +172,8 @@ impl Playout {
                 *sample *= i as f32 / FADE_SAMPLES as f32;
             }
         }
-        self.limiter.apply(&mut self.sound);
-        self.level = loudness::to_level(loudness::dbfs(&self.sound));
+        let rms = self.limiter.apply(&mut self.sound);
+        self.level = loudness::to_level(loudness::decibels(rms * rms));
     }
 
     fn skip_stale_frames(&mut self, now: Micros) {

@@ -111,7 +111,7 @@ impl VoicePass {
             }
         });
         if let Some(worker) = self.worker.as_ref().filter(|_| me.is_some()) {
-            worker.wake();
+            worker.flush();
         }
         voices.with(|voices| voices.update(&self.active, &mut self.changed));
         for (voice, status) in self.changed.drain(..) {

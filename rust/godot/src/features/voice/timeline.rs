@@ -7,7 +7,7 @@ use synced_protocol::time::Micros;
 use synced_voice::SAMPLE_RATE;
 
 /// The interval at which the voice thread decodes.
-pub(super) const TICK: Micros = Micros::from_millis(3);
+pub(super) const TICK: Micros = Micros::from_millis(4);
 /// The most that is decoded ahead.
 pub(super) const LEAD_MAX: Micros = Micros::from_millis(50);
 /// Covers the time that decoding takes.
@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn a_drifting_device_gets_no_gaps_and_a_short_queue_on_a_busy_machine_too() {
-        for (ms, block) in [(3, 10_660), (3, 10_673), (14, 10_660), (25, 10_673)] {
+        for (ms, block) in [(4, 10_660), (4, 10_673), (14, 10_660), (25, 10_673)] {
             let (tick, block) = (Micros::from_millis(ms), Micros(block));
             let mut playback = Playback::new();
             playback.run(Micros::from_secs(2), tick, block);

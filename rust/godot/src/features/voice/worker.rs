@@ -78,6 +78,8 @@ struct Gauges {
     encoded_at_us: AtomicU64,
     level_bits: AtomicU32,
     is_speaking: AtomicBool,
+    /// Whether the thread wakes by itself, because a stream plays.
+    is_ticking: AtomicBool,
     is_stopping: AtomicBool,
 }
 
@@ -175,8 +177,15 @@ impl Worker {
         self.events.pop().ok()
     }
 
-    /// While nobody is heard, the thread runs only after this call.
-    pub(super) fn wake(&self) {
+    /// Wakes the thread if it has a command, or would otherwise not notice a new speaker. Call it
+    /// once per frame.
+    pub(super) fn flush(&self) {
+        if self.commands.slots() < COMMANDS_MAX || !self.gauges.is_ticking.load(Relaxed) {
+            self.wake();
+        }
+    }
+
+    fn wake(&self) {
         if let Some(thread) = &self.thread {
             thread.thread().unpark();
         }
@@ -234,10 +243,12 @@ impl VoiceThread {
                 self.report(outcome);
             }
             self.decode(&mut block);
+            let is_ticking = self.decoders.iter().any(|it| it.stream.is_some());
+            self.gauges.is_ticking.store(is_ticking, Relaxed);
             if let Ok(command) = self.commands.pop() {
                 let outcome = self.handle(command);
                 self.report(outcome);
-            } else if self.decoders.iter().any(|it| it.stream.is_some()) {
+            } else if is_ticking {
                 thread::park_timeout(Duration::from_micros(TICK.0));
             } else {
                 self.pace.pause();
