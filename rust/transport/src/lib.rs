@@ -74,9 +74,9 @@
 //!   already queued are delivered first, within
 //!   [`CLOSE_FLUSH_TIMEOUT`](limits::CLOSE_FLUSH_TIMEOUT).
 //! - Sending never blocks. A peer is disconnected with `TooSlow` if its send queue exceeds
-//!   [`SEND_QUEUE_BYTES_MAX`](limits::SEND_QUEUE_BYTES_MAX), or if it accepts no data for
-//!   [`SEND_STALL_TIMEOUT`](limits::SEND_STALL_TIMEOUT). When the datagram send buffer is full, the
-//!   oldest datagrams are dropped.
+//!   [`SEND_QUEUE_BYTES_MAX`](limits::SEND_QUEUE_BYTES_MAX), and a client also if it accepts no
+//!   data for [`SEND_STALL_TIMEOUT`](limits::SEND_STALL_TIMEOUT). When the datagram send buffer is
+//!   full, the oldest datagrams are dropped.
 //!
 //! For connections between the servers of a cluster:
 //! - `Up` and `Down` alternate for each server. Both sides accept the connection before either side

@@ -42,7 +42,7 @@ pub const SEND_WINDOW_BYTES: u64 = 512 * 1024;
 /// The capacity of a player connection's send queue. If the queue overflows, the connection is
 /// closed. The queue holds the changes that build a whole world.
 pub const SEND_QUEUE_BYTES_MAX: usize = MAX_WORLD_BYTES + 4 * 1024 * 1024;
-/// How long a peer may accept no queued data before it is disconnected.
+/// How long a client may accept no queued data before it is disconnected.
 pub const SEND_STALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The size of a connection's datagram send buffer. On overflow, the oldest datagrams are dropped.
 pub const DATAGRAM_SEND_BUFFER_BYTES: usize = 64 * 1024;
@@ -66,10 +66,14 @@ pub const LOAD_INTERVAL: Micros = Micros::from_millis(100);
 /// The requested size of a socket's send buffer and of its receive buffer, in bytes; the system may
 /// grant less.
 pub const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
+/// How long a connection waits before it retries a socket whose send buffer was full.
+pub const SOCKET_RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The maximum number of frames and connection events that are queued for the logic, over all
 /// connections. When the queue is full, flow control slows the senders down.
 pub const CONNECTION_EVENTS_MAX: usize = 64;
+/// How many frames one connection adds to that queue before the others get their turn.
+pub const FRAMES_PER_TURN: usize = 8;
 /// The maximum number of datagrams that are queued for the logic, over all connections. Further
 /// datagrams wait in their connection's receive buffer.
 pub const DATAGRAMS_MAX: usize = 1024;

@@ -22,6 +22,9 @@ pub(crate) struct ConnectionPolicy {
     /// Whether a full send queue is logged as a warning. Slow players are routine.
     pub(crate) warns_on_full_queue: bool,
     pub(crate) stall_timeout: Duration,
+    /// Whether the connecting side applies the stall timeout too. A busy server slows its players
+    /// down on purpose, and their reconnections would add to its load.
+    pub(crate) client_detects_stalls: bool,
     pub(crate) flush_timeout: Duration,
     pub(crate) idle_timeout: Duration,
     pub(crate) keep_alive_interval: Duration,
@@ -58,6 +61,7 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     closes_on_invalid_frame: true,
     warns_on_full_queue: false,
     stall_timeout: limits::SEND_STALL_TIMEOUT,
+    client_detects_stalls: false,
     flush_timeout: limits::CLOSE_FLUSH_TIMEOUT,
     idle_timeout: limits::IDLE_TIMEOUT,
     keep_alive_interval: limits::KEEP_ALIVE_INTERVAL,
@@ -86,6 +90,7 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     closes_on_invalid_frame: false,
     warns_on_full_queue: true,
     stall_timeout: limits::PEER_STALL_TIMEOUT,
+    client_detects_stalls: true,
     flush_timeout: limits::PEER_FLUSH_TIMEOUT,
     idle_timeout: limits::PEER_IDLE_TIMEOUT,
     keep_alive_interval: limits::PEER_KEEP_ALIVE_INTERVAL,

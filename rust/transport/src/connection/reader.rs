@@ -1,11 +1,13 @@
 //! Reads frames from a stream.
 
+use std::{future::poll_fn, mem, task::Poll};
+
+use bytes::Bytes;
 use quinn::{ConnectionError, ReadError, RecvStream};
 use tokio::sync::mpsc;
 
-use bytes::Bytes;
-
 use super::framing::FrameDecoder;
+use crate::limits::FRAMES_PER_TURN;
 
 /// The reason why a stream has no more frames.
 #[derive(Debug)]
@@ -36,11 +38,60 @@ pub(crate) async fn read_frames<T>(
         };
         while !chunk.is_empty() {
             match reader.next(&mut chunk) {
-                // Fails only when the driver has ended.
-                Ok(Some(frame)) => drop(sender.send(wrap(frame)).await),
+                Ok(Some(frame)) => send_in_turn(sender, wrap(frame)).await,
                 Ok(None) => {}
                 Err(error) => return StreamEnd::Malformed(error.to_string()),
             }
+        }
+    }
+}
+
+/// Sends to a channel that all connections share. Without turns, the first reader to wake would
+/// refill the whole channel, and the others would get one frame through for each of its batches.
+async fn send_in_turn<T>(sender: &mpsc::Sender<T>, item: T) {
+    // Fails only when the driver has ended.
+    let _ = sender.send(item).await;
+    let queued = sender.max_capacity() - sender.capacity();
+    let mut must_yield = queued.is_multiple_of(FRAMES_PER_TURN);
+    // `yield_now` would also wait for the runtime to poll its sockets.
+    poll_fn(|cx| {
+        if mem::take(&mut must_yield) {
+            cx.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+        Poll::Ready(())
+    })
+    .await;
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::task;
+
+    use super::*;
+    use crate::limits::CONNECTION_EVENTS_MAX;
+
+    #[tokio::test]
+    async fn two_busy_readers_share_each_batch() {
+        let (sender, mut receiver) = mpsc::channel(CONNECTION_EVENTS_MAX);
+        for reader in 0..2 {
+            let sender = sender.clone();
+            task::spawn(async move {
+                loop {
+                    send_in_turn(&sender, reader).await;
+                }
+            });
+        }
+        for _ in 0..10 {
+            while receiver.len() < CONNECTION_EVENTS_MAX {
+                task::yield_now().await;
+            }
+            let mut counts = [0; 2];
+            while let Ok(reader) = receiver.try_recv() {
+                counts[reader] += 1;
+            }
+            let fair = CONNECTION_EVENTS_MAX / 2 - FRAMES_PER_TURN;
+            assert!(counts.iter().all(|count| *count >= fair), "{counts:?}");
         }
     }
 }

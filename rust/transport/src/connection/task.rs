@@ -246,7 +246,9 @@ impl<I: Copy + Send + Sync + 'static, C: Send + 'static> ConnectionTask<I, C> {
 
     async fn write(&self, stream: Stream, send: Option<SendStream>) -> Result<(), FrameWriteError> {
         let Some(send) = send else { return Ok(()) };
-        let (queue, timeout) = (self.handle.queue(stream), self.context.policy.stall_timeout);
+        let (queue, policy) = (self.handle.queue(stream), self.context.policy);
+        let is_server = self.handle.connection().side() == Side::Server;
+        let timeout = (is_server || policy.client_detects_stalls).then_some(policy.stall_timeout);
         FrameWriter::new(queue, send, timeout).run().await
     }
 

@@ -24,7 +24,7 @@ pub(crate) enum FrameWriteError {
 pub(crate) struct FrameWriter<'a> {
     queue: &'a SendQueue,
     stream: SendStream,
-    stall_timeout: Duration,
+    stall_timeout: Option<Duration>,
     batch: VecDeque<Bytes>,
     prefixes: BytesMut,
     /// Length prefixes and frames, alternating.
@@ -34,7 +34,11 @@ pub(crate) struct FrameWriter<'a> {
 
 impl<'a> FrameWriter<'a> {
     /// Writing fails if the peer accepts no data for `stall_timeout`.
-    pub(crate) fn new(queue: &'a SendQueue, stream: SendStream, stall_timeout: Duration) -> Self {
+    pub(crate) fn new(
+        queue: &'a SendQueue,
+        stream: SendStream,
+        stall_timeout: Option<Duration>,
+    ) -> Self {
         Self {
             queue,
             stream,
@@ -90,7 +94,11 @@ impl<'a> FrameWriter<'a> {
     /// written chunks.
     async fn write_some(&mut self, from: usize) -> Result<usize, FrameWriteError> {
         let writing = self.stream.write_chunks(&mut self.chunks[from..]);
-        match time::timeout(self.stall_timeout, writing).await {
+        let written = match self.stall_timeout {
+            Some(timeout) => time::timeout(timeout, writing).await,
+            None => Ok(writing.await),
+        };
+        match written {
             Ok(Ok(written)) => Ok(written.chunks),
             Ok(Err(WriteError::Stopped(_))) => Err(FrameWriteError::Stopped),
             Ok(Err(_)) => Err(FrameWriteError::ConnectionLost),

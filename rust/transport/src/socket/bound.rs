@@ -6,13 +6,12 @@ use std::{
     sync::Arc,
 };
 
-use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, TokioRuntime};
+use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, Side, TokioRuntime};
 use socket2::{Domain, Protocol, Socket, Type};
 
-use super::{
-    non_gro, plain,
-    simulated::{PacketNetwork, PacketSocket, QuicPacketSocket},
-};
+#[cfg(target_os = "linux")]
+use super::linux::wrap;
+use super::simulated::{PacketNetwork, PacketSocket, QuicPacketSocket};
 use crate::limits::SOCKET_BUFFER_BYTES;
 
 /// A bound UDP socket of the system or of a simulated network.
@@ -63,7 +62,7 @@ impl BoundSocket {
         layer: impl FnOnce(Arc<dyn AsyncUdpSocket>) -> io::Result<Arc<dyn AsyncUdpSocket>>,
     ) -> io::Result<Endpoint> {
         self.endpoint(config, Some(server), |socket| {
-            layer(plain::wrap(socket, &TokioRuntime)?)
+            layer(wrap(socket, Side::Server)?)
         })
     }
 
@@ -79,9 +78,7 @@ impl BoundSocket {
         config: EndpointConfig,
         layer: impl FnOnce(Arc<dyn AsyncUdpSocket>) -> Arc<dyn AsyncUdpSocket>,
     ) -> io::Result<Endpoint> {
-        self.endpoint(config, None, |socket| {
-            non_gro::wrap(socket, &TokioRuntime).map(layer)
-        })
+        self.endpoint(config, None, |socket| wrap(socket, Side::Client).map(layer))
     }
 
     fn endpoint(
@@ -99,6 +96,11 @@ impl BoundSocket {
         };
         Endpoint::new_with_abstract_socket(config, server, socket, Arc::new(TokioRuntime))
     }
+}
+
+#[cfg(not(target_os = "linux"))]
+fn wrap(socket: UdpSocket, _: Side) -> io::Result<Arc<dyn AsyncUdpSocket>> {
+    super::plain::wrap(socket, &TokioRuntime)
 }
 
 /// Binds a socket to `address`. The unspecified IPv6 address receives IPv4 as well, if the system

@@ -1,6 +1,7 @@
 //! The UDP sockets below QUIC.
 
 pub(crate) mod bound;
-pub(crate) mod non_gro;
+#[cfg(target_os = "linux")]
+mod linux;
 pub(crate) mod plain;
 pub(crate) mod simulated;

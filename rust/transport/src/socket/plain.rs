@@ -14,7 +14,7 @@ use std::{
 };
 
 use quinn::{
-    AsyncUdpSocket, Runtime, UdpPoller,
+    AsyncUdpSocket, UdpPoller,
     udp::{RecvMeta, Transmit},
 };
 use tokio::{io::ReadBuf, net::UdpSocket};
@@ -25,18 +25,21 @@ const PACKET_TOO_LARGE: i32 = 10040;
 
 /// Registers a socket with the runtime. Falls back to a plain socket if the system lacks quinn's
 /// socket options.
+#[cfg(any(test, not(target_os = "linux")))]
 pub(crate) fn wrap(
     socket: std::net::UdpSocket,
-    runtime: &impl Runtime,
+    runtime: &impl quinn::Runtime,
 ) -> io::Result<Arc<dyn AsyncUdpSocket>> {
     let same = socket.try_clone()?;
-    runtime.wrap_udp_socket(socket).or_else(|error| {
-        tracing::debug!("falling back to a plain UDP socket: {error}");
-        wrap_plain(same)
-    })
+    (runtime.wrap_udp_socket(socket)).or_else(|error| fall_back(same, &error))
 }
 
-fn wrap_plain(socket: std::net::UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
+/// Registers a socket whose options could not be set, because of `error`.
+pub(super) fn fall_back(
+    socket: std::net::UdpSocket,
+    error: &io::Error,
+) -> io::Result<Arc<dyn AsyncUdpSocket>> {
+    tracing::debug!("falling back to a plain UDP socket: {error}");
     Ok(Arc::new(PlainSocket(UdpSocket::from_std(socket)?)))
 }
 
@@ -122,7 +125,7 @@ impl UdpPoller for WritablePoller {
 mod tests {
     use std::{net::Ipv4Addr, time::Instant};
 
-    use quinn::{AsyncTimer, Endpoint, TokioRuntime};
+    use quinn::{AsyncTimer, Endpoint, Runtime, TokioRuntime};
 
     use super::*;
     use crate::{
