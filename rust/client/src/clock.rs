@@ -63,6 +63,8 @@ pub struct ClockSync {
     next_ping_at: Micros,
     /// The time of the most recent round trip with jitter.
     jitter_seen_at: Option<Micros>,
+    /// The shortest recent round trip when the last pong arrived.
+    round_trip: Option<Micros>,
     last_reported: Option<ClockEstimate>,
 }
 
@@ -90,6 +92,7 @@ impl ClockSync {
             may_jump: true,
             next_ping_at: now,
             jitter_seen_at: None,
+            round_trip: None,
             last_reported: None,
         }
     }
@@ -99,7 +102,7 @@ impl ClockSync {
     /// [`JUMP_MIN`].
     pub fn restart(&mut self, now: Micros, session_time: Micros) {
         let offset_us = session_time.offset_from(now);
-        self.samples = Ring::default();
+        (self.samples, self.round_trip) = (Ring::default(), None);
         self.pings = Ring::default();
         self.drift = DriftEstimator::default();
         self.started_at = now;
@@ -143,6 +146,7 @@ impl ClockSync {
         }
         self.samples.push(sample);
         if let Some(best) = self.best(now) {
+            self.round_trip = Some(best.round_trip());
             if sample.round_trip() > best.round_trip() + JITTER_MIN {
                 self.jitter_seen_at = Some(now);
             }
@@ -156,16 +160,15 @@ impl ClockSync {
     }
 
     /// Returns the shortest recent time from here to the server, as session time measures it.
-    pub(crate) fn uplink(&self, now: Micros) -> Micros {
-        self.best(now)
-            .map_or(Micros::ZERO, |best| Micros(best.round_trip().0 / 2))
+    pub(crate) fn uplink(&self) -> Micros {
+        Micros(self.round_trip.unwrap_or_default().0 / 2)
     }
 
     /// Returns the estimate if it has changed significantly since it was last reported.
     pub fn poll_estimate(&mut self, now: Micros) -> Option<ClockEstimate> {
         let estimate = ClockEstimate {
             offset_us: self.slew.offset_at(now),
-            round_trip: self.best(now)?.round_trip(),
+            round_trip: self.round_trip?,
         };
         if self
             .last_reported

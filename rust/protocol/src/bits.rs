@@ -106,6 +106,8 @@ impl<'a> BitWriter<'a> {
 /// Unpacks numbers from bits.
 #[derive(Debug)]
 pub struct BitReader<'a> {
+    input: &'a [u8],
+    /// The part of the input that has not been moved to `pending`.
     bytes: &'a [u8],
     pending: u64,
     count: u32,
@@ -116,6 +118,7 @@ impl<'a> BitReader<'a> {
     #[must_use]
     pub const fn new(bytes: &'a [u8]) -> Self {
         Self {
+            input: bytes,
             bytes,
             pending: 0,
             count: 0,
@@ -193,9 +196,12 @@ impl<'a> BitReader<'a> {
         self.bytes.len() + self.count as usize / 8
     }
 
-    /// Skips the rest of the current byte.
-    pub(crate) const fn align(&mut self) {
-        self.skip(self.count % 8);
+    /// Skips the rest of the current byte, and reads whole bytes.
+    pub(crate) fn take_bytes(&mut self, length: usize) -> Result<&'a [u8], DecodeError> {
+        let unread = &self.input[self.input.len() - self.unread_bytes()..];
+        let (bytes, rest) = (unread.split_at_checked(length)).ok_or(DecodeError::Truncated)?;
+        *self = Self::new(rest);
+        Ok(bytes)
     }
 
     /// Checks that only the padding of the last byte is left.

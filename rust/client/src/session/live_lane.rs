@@ -289,7 +289,7 @@ impl Session {
                     {
                         let phase = Micros::from_millis(demand.phase_ms.into());
                         self.upstream
-                            .set_demand(self.now, level, phase, clock.uplink(self.now));
+                            .set_demand(self.now, level, phase, clock.uplink());
                     }
                 }
                 Ok(())

@@ -46,7 +46,8 @@ use crate::{
     config::LiveConfig,
     feed::TrackerFeed,
     limits::{
-        LIVE_BURST_BYTES_MAX, LIVE_BURST_DATAGRAMS_MAX, LIVE_DATAGRAMS_PER_SECOND_MAX, TRACKERS_MAX,
+        LIVE_BURST_BYTES_MAX, LIVE_BURST_DATAGRAMS_MAX, LIVE_DATAGRAMS_PER_SECOND_MAX,
+        PROPOSAL_HEAD_START, TRACKERS_MAX,
     },
     server_discovery::Interruption,
     stats::SessionMeter,
@@ -149,8 +150,13 @@ impl Upstream {
         }
         let is_tick_near =
             !self.trackers.is_empty() && self.tick_at <= now + self.config.push.local_delta_max_age;
-        if !has_proposal && !is_tick_near {
-            self.values.end_frame();
+        if !is_tick_near {
+            let wait = if has_proposal {
+                PROPOSAL_HEAD_START
+            } else {
+                Micros::ZERO
+            };
+            self.values.complete_at(now + wait);
         }
     }
 

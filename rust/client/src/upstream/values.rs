@@ -35,8 +35,9 @@ pub(super) struct OwnValues {
     scratch: Vec<u8>,
     /// The interval between two values that is short enough for every receiver.
     interval: Micros,
-    /// Whether the game's frame has ended since the last change.
-    has_frame_ended: bool,
+    /// The time from which the changes count as complete, if the game's frame has ended since the
+    /// last one.
+    complete_at: Option<Micros>,
 }
 
 #[derive(Debug)]
@@ -57,7 +58,7 @@ impl OwnValues {
             writer: ValueWriter::default(),
             scratch: Vec::new(),
             interval: Micros::ZERO,
-            has_frame_ended: false,
+            complete_at: None,
         }
     }
 
@@ -87,7 +88,7 @@ impl OwnValues {
         };
         self.sender
             .changed(now, name(key), Detail { level: 0, interval });
-        self.has_frame_ended = false;
+        self.complete_at = None;
         true
     }
 
@@ -139,8 +140,9 @@ impl OwnValues {
         }
     }
 
-    pub(super) const fn end_frame(&mut self) {
-        self.has_frame_ended = true;
+    /// Lets the values leave at `at`, without waiting for further changes.
+    pub(super) fn complete_at(&mut self, at: Micros) {
+        self.complete_at.get_or_insert(at);
     }
 
     pub(super) fn on_ack(&mut self, now: Micros, ack: Ack) {
@@ -185,11 +187,12 @@ impl OwnValues {
 
     /// The time at which the waiting values must be sent.
     pub(super) fn flush_at(&self) -> Option<Micros> {
-        self.sender.flush_at(if self.has_frame_ended {
-            Batch::Complete
-        } else {
-            Batch::Open
-        })
+        let latest = self.sender.flush_at(Batch::Open)?;
+        let Some(complete_at) = self.complete_at else {
+            return Some(latest);
+        };
+        let earliest = self.sender.flush_at(Batch::Complete)?;
+        Some(earliest.max(complete_at).min(latest))
     }
 
     /// Returns the next datagram of values that are due.

@@ -4,7 +4,10 @@ use crate::common::{
     paint,
     scripted::{ME, ScriptedServer},
 };
-use synced_client::{command::SessionCommand, config::LiveConfig, teleport::TeleportMark};
+use synced_client::{
+    command::SessionCommand, config::LiveConfig, limits::PROPOSAL_HEAD_START,
+    teleport::TeleportMark,
+};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PropertyId},
     link::{Event, Output},
@@ -65,7 +68,7 @@ fn live_values_are_sent_at_once_unless_their_frame_has_an_earlier_proposal() {
     script.now = script.now + age + age;
     frame(&mut script, true);
     assert_eq!((script.proposed(), live(&script)), (vec![1], 0));
-    script.now = script.now + age - Micros(1);
+    script.now = script.now + PROPOSAL_HEAD_START - Micros(1);
     script.event(Event::Woken);
     assert_eq!(live(&script), 0);
     script.now = script.now + Micros(1);

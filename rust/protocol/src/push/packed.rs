@@ -96,12 +96,7 @@ impl Packed {
         if length > limit {
             return Err(DecodeError::TooLong { what, limit });
         }
-        bits.align();
-        let mut bytes = vec![0; length];
-        for byte in &mut bytes {
-            *byte = bits.take(8)? as u8;
-        }
-        Ok(Self(Content::Bytes(bytes)))
+        Ok(Self(Content::Bytes(bits.take_bytes(length)?.to_vec())))
     }
 }
 
