@@ -17,7 +17,7 @@
 //! - **Quiescence**: an established group runs no ticks and sends no heartbeats, even while it
 //!   commits. One ping per pair of servers renews the leases and detects failures for all their
 //!   groups, at the fastest [`Pace`] among them.
-//! - **Proposals** are sent at once if nothing is in flight, otherwise together as a batch.
+//! - **Proposals** are sent at once if nothing is in flight, otherwise as a batch within 4 ms.
 //! - **Snapshots** are sent in chunks alongside other messages, and resume after a lost connection.
 //!   A state machine may [build an offered snapshot](Consensus::report_offers) by itself.
 //! - **Membership**: new servers join as learners first. A server that has lost its store is

@@ -10,6 +10,7 @@ use synced_protocol::{
 };
 
 use crate::{
+    MAX_HEARTBEAT_BYTES,
     codec::{Header, Heartbeat, Message, PeerHello, PeerVersions},
     outbox::{FrameBatch, HeartbeatDatagram},
     output::{PeerLane, RaftOutput},
@@ -24,10 +25,10 @@ pub(crate) struct PeerTable {
     own: ReplicaId,
     versions: PeerVersions,
     peers: BTreeMap<ServerId, PeerState>,
-    /// Sent first, so that heartbeats never wait for other messages.
-    datagrams: VecDeque<RaftOutput>,
     /// These messages are sent before the writes, because they do not depend on them.
     sends: VecDeque<RaftOutput>,
+    /// They overtake large frames, so that heartbeats never wait for other messages.
+    datagrams: VecDeque<RaftOutput>,
     writes: VecDeque<StoreWrite>,
     /// Whether the store has failed, so that writes are dropped.
     has_store_failed: bool,
@@ -43,6 +44,8 @@ struct PeerState {
     incarnation: Option<u32>,
     /// The protocol versions that the peer supports, once its hello has arrived.
     versions: Option<PeerVersions>,
+    /// Whether a packet is about to leave for the peer, so that `frame` costs no further one.
+    is_frame_due: bool,
     frame: FrameBatch,
     bulk: FrameBatch,
     heartbeats: HeartbeatDatagram,
@@ -62,6 +65,7 @@ impl PeerState {
             is_connected: false,
             incarnation,
             versions: None,
+            is_frame_due: false,
             frame: FrameBatch::new(PeerLane::Frame),
             bulk: FrameBatch::new(PeerLane::Bulk),
             heartbeats: HeartbeatDatagram::of_heartbeats(),
@@ -187,6 +191,22 @@ impl PeerTable {
     /// Sends a message to a replica if its server is connected and it is that server's latest
     /// incarnation.
     pub(crate) fn send(&mut self, to: ReplicaId, lane: PeerLane, message: &Message) {
+        self.queue(to, lane, message);
+        self.flush_frame(to.server());
+    }
+
+    /// Like [`send`](Self::send), but the frame waits for the next message to that server.
+    pub(crate) fn send_later(&mut self, to: ReplicaId, message: &Message) {
+        self.queue(to, PeerLane::Frame, message);
+    }
+
+    fn flush_frame(&mut self, to: ServerId) {
+        if let Some(peer) = self.peers.get_mut(&to) {
+            (peer.is_frame_due, self.has_unpacked) = (true, true);
+        }
+    }
+
+    fn queue(&mut self, to: ReplicaId, lane: PeerLane, message: &Message) {
         let (own, versions) = (self.own, self.versions);
         let Some(peer) = self.peers.get_mut(&to.server()) else {
             return;
@@ -200,7 +220,6 @@ impl PeerTable {
             &mut peer.frame
         };
         frame.add(to.server(), header, message, &mut self.sends);
-        self.has_unpacked = true;
     }
 
     /// Sends a ping or a pong to a server's latest incarnation, if it is connected.
@@ -221,6 +240,7 @@ impl PeerTable {
                 lane: PeerLane::Datagram,
                 bytes: bytes.into(),
             });
+            self.flush_frame(to);
         }
     }
 
@@ -276,7 +296,7 @@ impl PeerTable {
             heartbeat,
             &mut self.datagrams,
         );
-        self.has_unpacked = true;
+        self.flush_frame(to.server());
     }
 
     pub(crate) fn connect(&mut self, peers: Vec<PeerAddress>) {
@@ -294,20 +314,27 @@ impl PeerTable {
         self.has_store_failed = true;
     }
 
-    /// The next output: heartbeats, then other messages, then writes. Messages that depend on a
-    /// write are not queued before it is stored.
+    /// The next output: datagrams, then frames, then writes. Messages that depend on a write are
+    /// not queued before it is stored.
     pub(crate) fn poll(&mut self) -> Option<RaftOutput> {
         if std::mem::take(&mut self.has_unpacked) {
             self.pack();
         }
-        self.datagrams
-            .pop_front()
+        // A small frame precedes the datagrams, because QUIC then puts both into one packet.
+        self.sends
+            .pop_front_if(|output| {
+                matches!(output, RaftOutput::Send { bytes, .. } if bytes.len() <= MAX_HEARTBEAT_BYTES)
+            })
+            .or_else(|| self.datagrams.pop_front())
             .or_else(|| self.sends.pop_front())
             .or_else(|| self.writes.pop_front().map(RaftOutput::Store))
     }
 
     fn pack(&mut self) {
         for (server, peer) in &mut self.peers {
+            if !std::mem::take(&mut peer.is_frame_due) {
+                continue;
+            }
             for datagram in [&mut peer.heartbeats, &mut peer.heartbeat_responses] {
                 datagram.pack(*server, &mut self.datagrams);
             }

@@ -277,6 +277,13 @@ impl Consensus {
         self.with_group(group, |group, io| group.set_pace(io, pace));
     }
 
+    /// Names the only followers whose state machines must learn of each commit at once. The others
+    /// are told with the next packet to their server, if a ping is due within 10 ms. That saves a
+    /// third of a commit's packets.
+    pub fn set_awaited_followers(&mut self, group: GroupId, servers: Vec<ServerId>) {
+        (self.groups).update(group, |it| it.set_awaited_followers(servers));
+    }
+
     /// Whether a group is running and needs no ticks, because the pings between its servers stand
     /// in for its heartbeats. A quiescent group still commits entries.
     #[must_use]
@@ -307,7 +314,7 @@ impl Consensus {
     }
 
     /// Replicates a group's proposals at once, instead of batching them until the entries in flight
-    /// are committed. This saves up to one round trip, and costs additional messages.
+    /// are committed. This saves up to a few milliseconds, and costs additional messages.
     pub fn expedite(&mut self, group: GroupId) {
         self.groups.update(group, Group::expedite);
     }

@@ -21,6 +21,13 @@ impl Group {
 
     /// Runs the timers, once the [deadline](Self::deadline) has passed.
     pub(crate) fn advance(&mut self, io: &mut GroupIo<'_>) {
+        let is_due = |deadline: Option<Micros>| deadline.is_some_and(|at| at <= io.now);
+        if is_due(self.proposals.deadline()) {
+            self.expedite();
+        }
+        if !is_due(self.timer_deadline()) {
+            return;
+        }
         if self.fortification.is_quiescent() {
             return self.run_watchdog(io);
         }
@@ -32,6 +39,11 @@ impl Group {
     }
 
     pub(crate) fn deadline(&self) -> Option<Micros> {
+        let deadlines = [self.timer_deadline(), self.proposals.deadline()];
+        deadlines.into_iter().flatten().min()
+    }
+
+    fn timer_deadline(&self) -> Option<Micros> {
         if self.needs_ticks() {
             Some(self.election.next_tick())
         } else {

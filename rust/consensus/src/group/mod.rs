@@ -66,6 +66,8 @@ pub(crate) struct Group {
     applied: u64,
     /// The last commit index that this replica has announced to its followers as leader.
     announced: u64,
+    /// The followers that learn of each commit at once, or `None` for all of them.
+    awaited_followers: Option<Vec<ServerId>>,
     unstored: VecDeque<UnstoredReady>,
     election: ElectionTimer,
     lease: LeaderLease,

@@ -4,9 +4,13 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use raft::eraftpb::Entry;
+use synced_protocol::time::Micros;
 
 /// A batch of this many bytes is proposed even if others are in flight.
 const BATCH_BYTES: usize = 64 * 1024;
+/// A batch follows the previous one after this time even if that is in flight. Between distant
+/// servers, a commit would otherwise take up to two round trips.
+const BATCH_INTERVAL_MAX: Micros = Micros::from_millis(4);
 
 /// Proposals that are not committed yet.
 #[derive(Debug, Default)]
@@ -18,6 +22,8 @@ pub(super) struct ProposalQueue {
     in_flight_bytes: usize,
     /// Index of the last proposal.
     last: u64,
+    /// The time at which the last batch was proposed.
+    proposed_at: Micros,
     /// Whether the queued proposals must not wait for those in flight.
     is_expedited: bool,
 }
@@ -73,8 +79,14 @@ impl ProposalQueue {
         committed >= self.last
     }
 
-    /// Records the log index of the last entry that was proposed to raft-rs.
-    pub(super) const fn set_last(&mut self, index: u64) {
-        self.last = index;
+    /// The time at which the queued batch must be [expedited](Self::expedite).
+    pub(super) fn deadline(&self) -> Option<Micros> {
+        let is_waiting = !self.queued.is_empty() && !self.is_expedited;
+        is_waiting.then(|| self.proposed_at + BATCH_INTERVAL_MAX)
+    }
+
+    /// Records that a batch was proposed to raft-rs, and the log index of its last entry.
+    pub(super) const fn record_batch(&mut self, now: Micros, last: u64) {
+        (self.proposed_at, self.last) = (now, last);
     }
 }

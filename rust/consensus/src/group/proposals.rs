@@ -1,5 +1,5 @@
 //! Batches proposals. A proposal is appended immediately if nothing is in flight. Otherwise
-//! proposals are queued until the entries in flight are committed.
+//! proposals are queued until the entries in flight are committed, or for a few milliseconds.
 
 use bytes::Bytes;
 use raft::eraftpb::{Message, MessageType};
@@ -60,7 +60,7 @@ impl Group {
         // raft-rs drops proposals during a leader transfer, but none are queued then.
         let _ = self.engine.raft.step(message);
         self.proposals
-            .set_last(self.engine.raft.raft_log.last_index());
+            .record_batch(io.now, self.engine.raft.raft_log.last_index());
         self.start_watchdog(io);
         self.process_ready(io);
     }

@@ -30,9 +30,8 @@ impl Group {
         self.update_role(io);
     }
 
-    /// Sends the commit index to the followers immediately, because they also publish commits to
-    /// their players. A follower that has not acknowledged the entries yet is notified when it
-    /// does.
+    /// Sends the commit index to the followers, because they also publish commits to their players.
+    /// A follower that has not acknowledged the entries yet is notified when it does.
     fn announce_commit(&mut self, io: &mut GroupIo<'_>) {
         let committed = self.engine.raft.raft_log.committed;
         if !self.is_leader() || committed <= self.announced {

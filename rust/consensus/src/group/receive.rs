@@ -5,16 +5,20 @@ use raft::{
     eraftpb::{Message as EngineMessage, MessageType},
 };
 use synced_protocol::{
-    id::{LogIndex, ReplicaId},
+    id::{LogIndex, ReplicaId, ServerId},
     time::Micros,
 };
 
 use super::{Group, GroupIo};
 use crate::{
     adaptive_timeout::promise_end,
-    codec::{GroupMessage, Heartbeat, INDEX_LIMIT},
+    codec::{GroupMessage, Heartbeat, INDEX_LIMIT, Message},
     engine::message_into,
 };
+
+/// The longest time for which a follower without players is not told of a commit. A player who
+/// resumes there has to wait for it.
+const ANNOUNCEMENT_DELAY_MAX: Micros = Micros::from_millis(10);
 
 impl Group {
     pub(crate) fn receive(&mut self, io: &mut GroupIo<'_>, from: ReplicaId, message: GroupMessage) {
@@ -61,7 +65,23 @@ impl Group {
             term: self.term(),
             index: self.announced.min(self.matched(follower)),
         };
-        self.send_frame(io, follower, committed);
+        if self.may_announce_later(io, follower) {
+            (io.peers).send_later(follower, &Message::Group(self.id, committed));
+        } else {
+            self.send_frame(io, follower, committed);
+        }
+    }
+
+    /// Whether nobody waits for a follower's commits, and its next ping is near.
+    fn may_announce_later(&self, io: &GroupIo<'_>, follower: ReplicaId) -> bool {
+        let is_awaited = |servers: &Vec<ServerId>| servers.contains(&follower.server());
+        let pinger = self.fortification.supporter(io.liveness, follower);
+        !self.awaited_followers.as_ref().is_none_or(is_awaited)
+            && pinger.is_some_and(|it| it.tick() <= ANNOUNCEMENT_DELAY_MAX)
+    }
+
+    pub(crate) fn set_awaited_followers(&mut self, servers: Vec<ServerId>) {
+        self.awaited_followers = Some(servers);
     }
 
     fn learn_commit(&mut self, io: &GroupIo<'_>, from: ReplicaId, term: u64, index: u64) {
@@ -244,11 +264,7 @@ impl Group {
     }
 
     /// Handles a lost or new connection to a server. All messages in flight are lost.
-    pub(crate) fn reset_peer(
-        &mut self,
-        io: &mut GroupIo<'_>,
-        server: synced_protocol::id::ServerId,
-    ) {
+    pub(crate) fn reset_peer(&mut self, io: &mut GroupIo<'_>, server: ServerId) {
         self.forget_leader(io, server);
         if !self.is_leader() {
             return;

@@ -73,6 +73,7 @@ impl Group {
             history: vec![(snapshot.index.0, snapshot.members.clone())],
             applied: snapshot.index.0,
             announced: 0,
+            awaited_followers: None,
             unstored: std::collections::VecDeque::new(),
             election: ElectionTimer::new(io, id, no_votes_until),
             lease: LeaderLease::default(),

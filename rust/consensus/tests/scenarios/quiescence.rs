@@ -68,6 +68,31 @@ fn groups_commit_and_hold_their_leases_with_one_ping_per_pair() {
 }
 
 #[test]
+fn only_awaited_followers_learn_of_a_commit_before_the_next_ping() {
+    let mut cluster = quiescent(5, 1, Pace::Active);
+    let leader = cluster.leader().unwrap();
+    let awaited = server(leader.0 % 5 + 1);
+    cluster.act(leader, |consensus, _| {
+        consensus.set_awaited_followers(GROUP, vec![awaited])
+    });
+    let mut informed_min = usize::MAX;
+    // Each round meets the pings at another phase.
+    for _ in 0..4 {
+        let index = cluster.propose(leader, GROUP, "x").unwrap();
+        let informed = |cluster: &TestCluster| {
+            let servers = cluster.alive().into_iter();
+            Vec::from_iter(servers.filter(|id| cluster.state(*id).last() == index))
+        };
+        cluster.run_ms(1);
+        assert!(informed(&cluster).contains(&awaited));
+        informed_min = informed_min.min(informed(&cluster).len());
+        cluster.run_ms(4);
+        assert_eq!(informed(&cluster).len(), 5);
+    }
+    assert_eq!(informed_min, 2);
+}
+
+#[test]
 fn a_killed_server_costs_only_its_own_groups_an_election_within_30_ms() {
     for seed in 0..3 {
         let mut cluster = quiescent(seed, 20, Pace::Active);

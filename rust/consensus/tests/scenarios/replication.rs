@@ -54,12 +54,12 @@ fn proposals_are_batched_while_others_are_in_flight() {
     let mut cluster = TestCluster::new(3, 12);
     let leader = cluster.elect();
     cluster.run_ms(10);
-    cluster.set_delay_us([3_000, 3_000]);
+    cluster.set_delay_us([1_500, 1_500]);
     cluster.shared().sent.clear();
     for _ in 0..100 {
         cluster.propose(leader, GROUP, "x").unwrap();
     }
-    cluster.run(Micros(6_500));
+    cluster.run(Micros(3_500));
     // Expect frames for the first entry, its responses and its commit, then one batch with the
     // other 99 entries.
     assert!(
@@ -69,6 +69,25 @@ fn proposals_are_batched_while_others_are_in_flight() {
     );
     cluster.converge(Micros::from_millis(200));
     assert_eq!(cluster.state(leader).entries.len(), 100);
+}
+
+#[test]
+fn a_busy_leader_commits_each_entry_about_one_round_trip_later_between_distant_servers() {
+    let round_trip = Micros::from_millis(40);
+    let mut cluster = TestCluster::with(5, 15, &[GROUP], |it| it.tick = Micros::from_millis(20));
+    cluster.run_until(Micros::from_secs(5), |it| it.leader().is_some());
+    let leader = cluster.leader().unwrap();
+    cluster.set_delay_us([round_trip.0 / 2; 2]);
+    let mut proposed = Vec::new();
+    for _ in 0..200 {
+        let index = cluster.propose(leader, GROUP, "x").unwrap();
+        proposed.push((cluster.now(), index));
+        cluster.run_ms(1);
+        let due = cluster.now() - round_trip - Micros::from_millis(6);
+        if let Some((_, index)) = proposed.iter().rfind(|(at, _)| *at <= due) {
+            assert!(cluster.state(leader).last() >= *index, "{index} is late");
+        }
+    }
 }
 
 #[test]

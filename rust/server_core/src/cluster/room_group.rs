@@ -259,6 +259,9 @@ impl RoomCluster<'_> {
         } else {
             self.group.presence.remove(&server);
         }
+        // Other replicas only store the room, so their commits can wait for the next ping.
+        let servers = self.group.presence.keys().copied().collect();
+        (self.cluster.consensus).set_awaited_followers(self.group.id, servers);
     }
 
     pub(crate) const fn announced_players(&self) -> u32 {

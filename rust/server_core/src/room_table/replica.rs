@@ -83,7 +83,9 @@ impl Replica {
             },
             span: code.map_or_else(Span::none, |code| tracing::error_span!("room", %code)),
         };
-        io.cluster.consensus_mut().report_offers(record.id);
+        let consensus = io.cluster.consensus_mut();
+        consensus.report_offers(record.id);
+        consensus.set_awaited_followers(record.id, Vec::new());
         replica.apply_game(latencies, io);
         replica
     }

@@ -224,6 +224,7 @@ fn an_early_rejection_waits_for_the_proposals_before_it() {
     let before = session.client(ann).commits[1].log_index;
     let rejections = [(refused, before, Rejection::TooMany)];
     assert_eq!(session.client(ann).rejected, rejections);
+    session.commit(1);
     let node = session.world_of(ann).node(cup).unwrap();
     assert_eq!(node.property(CONFIRMED).unwrap().value(), &Value::Int(3));
 }
