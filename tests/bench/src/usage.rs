@@ -106,7 +106,7 @@ impl ClusterUsage {
         self.0.get(&self.leader_number()?)
     }
 
-    fn leader_number(&self) -> Option<u16> {
+    pub(crate) fn leader_number(&self) -> Option<u16> {
         let claims = self
             .0
             .iter()

@@ -10,6 +10,7 @@ mod placement;
 pub(crate) mod record;
 pub(crate) mod state;
 pub(crate) mod stored;
+mod team;
 pub(crate) mod versions;
 
 use std::{fmt, mem};

@@ -19,6 +19,7 @@ use synced_protocol::{
 use super::{
     change::{DirectoryChange, DirectoryPart, OpenRequest, RoomSearch},
     record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
+    team,
     versions::GameReach,
 };
 use crate::{bans::BanList, gateway::attempts::Requester, reports::ReportList};
@@ -379,7 +380,7 @@ impl DirectoryState {
     fn create(&mut self, now: Micros, request: OpenRequest) -> Opened {
         let OpenRequest {
             mut settings,
-            mut servers,
+            servers,
             ..
         } = request;
         let is_persistent = settings.info.is_persistent;
@@ -407,24 +408,7 @@ impl DirectoryState {
             seed = mix(seed.wrapping_add(1));
             settings.info.code = RoomCode::generate(seed);
         }
-        let is_remote = |server| !self.is_in_region(server, &settings.info.region);
-        // Ties are broken differently for each room, so that servers do not form fixed teams.
-        let shuffled = |server: ServerId| mix(u64::from(id.0) << 16 | u64::from(server.0));
-        servers.sort_by_cached_key(|replica| {
-            let server = replica.server();
-            (
-                is_remote(server),
-                self.load(server).replicas,
-                shuffled(server),
-            )
-        });
-        servers.truncate(settings.replicas.max(1).into());
-        servers.sort_by_key(|replica| {
-            (
-                is_remote(replica.server()),
-                self.load(replica.server()).leaders,
-            )
-        });
+        let servers = team::choose(self, id, &settings, servers);
         self.insert(RoomRecord {
             created_at: Some(now),
             ..RoomRecord::new(id, Some(Arc::new(settings)), servers)

@@ -68,6 +68,15 @@ pub(crate) fn measure(setup: &Setup, options: &RoomsOptions) -> Outcome<Vec<Samp
     Ok(samples)
 }
 
+/// The CPU load of all servers that does not depend on the number of rooms, in cores.
+#[derive(Debug, Clone, Copy)]
+struct FixedCores {
+    /// The load without any room. A server's share of it grows with the number of its peers.
+    for_all_peers: f64,
+    /// The rest, which is the pings of rooms in play. Only neighbors share such rooms.
+    for_neighbors: f64,
+}
+
 struct Run<'a> {
     options: &'a RoomsOptions,
     players: RoomPlayers,
@@ -140,24 +149,29 @@ impl Run<'_> {
 
     fn play(&mut self) -> Outcome<Vec<Sample>> {
         let rooms = self.options.playing as usize;
+        thread::sleep(SETTLING_TIME);
+        let (for_all_peers, _) = self.measure()?;
         let (few_cores, _) = self.add_rooms(rooms / 4)?;
         let (cores, calm) = self.add_rooms(rooms - rooms / 4)?;
         let room_cores = (cores - few_cores) / (rooms - rooms / 4) as f64;
-        let fixed_cores = (cores - room_cores * rooms as f64).max(0.0);
+        let fixed = FixedCores {
+            for_all_peers,
+            for_neighbors: (cores - room_cores * rooms as f64 - for_all_peers).max(0.0),
+        };
         let samples = [
             vec![Sample::new("rooms in play", "CPU", "cores", cores)],
             Sample::counted_times("rooms in play", &calm),
-            self.capacities(fixed_cores, room_cores),
+            self.capacities(fixed, room_cores),
             self.flood(&calm)?,
             self.kill_servers()?,
         ];
         Ok(samples.concat())
     }
 
-    fn capacities(&self, fixed_cores: f64, room_cores: f64) -> Vec<Sample> {
+    fn capacities(&self, fixed: FixedCores, room_cores: f64) -> Vec<Sample> {
         let servers = f64::from(self.servers);
         let [small, large] =
-            [1.0, GROWTH].map(|growth| capacity(servers, growth, fixed_cores, room_cores));
+            [1.0, GROWTH].map(|growth| capacity(servers, growth, fixed, room_cores));
         let estimate = |subject, rooms| Sample::new(subject, "estimated capacity", "rooms", rooms);
         let ratio = "these servers / three times the servers";
         vec![
@@ -233,11 +247,11 @@ impl Run<'_> {
 }
 
 /// Estimates the rooms that `growth` times as many servers carry with one core each, from the CPU
-/// load of all `servers` that does not depend on the rooms, and their load per room. The fixed load
-/// is attributed to the pings, so a server's share of it grows with the number of its peers.
-fn capacity(servers: f64, growth: f64, fixed_cores: f64, room_cores: f64) -> f64 {
+/// load of all `servers` and their load per room.
+fn capacity(servers: f64, growth: f64, fixed: FixedCores, room_cores: f64) -> f64 {
     let peers_growth = (servers * growth - 1.0) / (servers - 1.0).max(1.0);
-    let free_cores = growth * (servers - fixed_cores * peers_growth.max(1.0));
+    let used_cores = fixed.for_all_peers * peers_growth.max(1.0) + fixed.for_neighbors;
+    let free_cores = growth * (servers - used_cores);
     if room_cores > 0.0 && free_cores > 0.0 {
         free_cores / room_cores
     } else {
@@ -251,8 +265,12 @@ mod tests {
 
     #[test]
     fn capacity_grows_with_the_servers_less_the_cost_of_their_pairs() {
-        assert_eq!(capacity(5.0, 1.0, 0.5, 0.25), 18.0);
-        assert_eq!(capacity(5.0, 3.0, 0.5, 0.25), 39.0);
-        assert!(capacity(5.0, 3.0, 0.5, -0.25).is_nan());
+        let fixed = FixedCores {
+            for_all_peers: 0.5,
+            for_neighbors: 1.0,
+        };
+        assert_eq!(capacity(5.0, 1.0, fixed, 0.25), 14.0);
+        assert_eq!(capacity(5.0, 3.0, fixed, 0.25), 27.0);
+        assert!(capacity(5.0, 3.0, fixed, -0.25).is_nan());
     }
 }

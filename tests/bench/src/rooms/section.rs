@@ -57,9 +57,9 @@ per second each, and the ratio compares the p99 of the other rooms. For a *pause
 write at the instant at which a server is killed, so it includes the time to work off that burst.
 
 Fifteen servers are not run, because they would compete for this machine's cores. The *estimated \
-capacity* is computed from the CPU time that five servers need for a quarter of the rooms and for \
-all of them. It assumes one core per server, evenly spread rooms, and that all CPU time that does \
-not depend on the rooms grows with the number of a server's peers.";
+capacity* is computed from the CPU time that five servers need without rooms, for a quarter of \
+the rooms and for all of them. It assumes one core per server, evenly spread rooms, and that the \
+CPU time without rooms grows with the number of a server's peers.";
 
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let (stored, playing, kills, seconds) =

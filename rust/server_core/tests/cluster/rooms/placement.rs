@@ -1,5 +1,7 @@
 //! Spreading, moving and repairing the replicas of rooms.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde_json::json;
 use synced_protocol::{id::NodeId, room::RoomOptions, time::Micros, value::Value};
 
@@ -35,6 +37,22 @@ fn rooms_and_their_leaders_are_spread_evenly() {
             "{id}: {rooms:?}"
         );
     }
+}
+
+#[test]
+fn a_server_of_a_large_cluster_follows_and_leads_only_its_neighbors() {
+    let mut net = cluster(9, |_| ());
+    let mut partners = BTreeMap::<_, BTreeSet<_>>::new();
+    for (player, _) in open_rooms(&mut net, 27) {
+        let code = net.code(player);
+        let leader = net.room_leader(code).unwrap();
+        for follower in net.holders(code).into_iter().filter(|it| *it != leader) {
+            partners.entry(leader).or_default().insert(follower);
+            partners.entry(follower).or_default().insert(leader);
+        }
+    }
+    assert_eq!(partners.len(), 9);
+    assert!(partners.values().all(|it| it.len() == 2), "{partners:?}");
 }
 
 #[test]
