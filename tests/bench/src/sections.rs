@@ -7,11 +7,12 @@ use crate::{
 };
 
 /// All sections.
-pub(crate) const ALL: [Section; 19] = [
+pub(crate) const ALL: [Section; 20] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
     failover::SECTION,
+    crowd::regions::SECTION,
     etcd::SECTION,
     rooms::SECTION,
     transactions::SECTION,

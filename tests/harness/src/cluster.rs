@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     env, fs,
+    net::SocketAddr,
     path::{Path, PathBuf},
     process::Command,
     thread,
@@ -399,6 +400,20 @@ impl SyncedCluster {
             Failure::new(format!("{} does not list server {server}", self.invite))
         })?;
         Ok(format!("synced://{address}#{pin}"))
+    }
+
+    /// Returns the address under which the other servers know a server.
+    ///
+    /// # Errors
+    /// Fails if the server's configuration file does not have one.
+    pub fn peer_address(&self, server: u16) -> Outcome<SocketAddr> {
+        let file = self.folder(server).join("server.toml");
+        let text = fs::read_to_string(&file).map_err(Failure::of(file.display()))?;
+        let address = text.lines().find_map(|line| {
+            let quoted = line.strip_prefix("peer_listen = ")?;
+            quoted.trim_matches('"').parse().ok()
+        });
+        address.ok_or_else(|| Failure::new(format!("{} has no peer_listen", file.display())))
     }
 
     /// Waits for a leader that serves players, and returns its number.

@@ -15,6 +15,7 @@ mod options;
 mod player;
 mod processes;
 mod progress;
+pub(crate) mod regions;
 mod result;
 mod run;
 mod section;

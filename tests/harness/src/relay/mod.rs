@@ -3,6 +3,7 @@
 
 mod counts;
 mod direction;
+mod mesh;
 
 use std::{
     io,
@@ -19,6 +20,7 @@ use synced_transport::NetworkConditions;
 use crate::{Failure, Outcome};
 
 pub use counts::{PacketCounts, Traffic};
+pub use mesh::{Mesh, MeshServer};
 
 use direction::{Direction, POLL};
 
