@@ -15,9 +15,10 @@ instructions() {
   esac
 }
 
+# Builds exactly what scripts/test builds. With fewer targets, cargo compiles several crates again.
 instructions_build() {
-  cargo build --quiet --release --locked --package synced-bench --target-dir "$TARGET" \
-    --bin synced-bench --example counted --example allocations
+  CARGO_INCREMENTAL=0 cargo build --quiet --workspace --locked --target-dir "$TARGET" \
+    --lib --bins --tests --example counted --example allocations
 }
 
 # Describes the toolchain, which also affects instruction counts.
@@ -33,7 +34,7 @@ instructions_count() {
   local valgrind
   valgrind=$(valgrind_path) || valgrind=
   instructions_build
-  "$TARGET/release/synced-bench" instructions --made-with "$(instructions_made_with)" ${valgrind:+--valgrind "$valgrind"} "$@"
+  "$TARGET/debug/synced-bench" instructions --made-with "$(instructions_made_with)" ${valgrind:+--valgrind "$valgrind"} "$@"
 }
 
 instructions_explain() {
@@ -44,9 +45,9 @@ instructions_explain() {
   out=$(mktemp "${TMPDIR:-/tmp}/synced-node-callgrind.XXXXXX")
   # shellcheck disable=SC2064
   trap "rm -f '$out'" EXIT
-  (cd "$TARGET/release/examples" && env -i "$valgrind" -q --tool=callgrind --callgrind-out-file="$out" --dump-line=no \
+  (cd "$TARGET/debug/examples" && env -i "$valgrind" -q --tool=callgrind --callgrind-out-file="$out" --dump-line=no \
     --toggle-collect='*only_this_is_counted*' ./counted "$1")
-  say "Inclusive instruction counts per function, over all iterations. A function is listed once per inlined source file:"
+  say "Inclusive instruction counts per function, over all iterations:"
   # Omits the harness's frames, and shortens the paths of dependencies.
   callgrind_annotate --auto=no --inclusive=yes "$out" 2>/dev/null | sed -e '1,/ file:function$/d' |
     grep -v -E 'lang_start|libc_start|libc-start|begin_short_backtrace|counted::(main|work::visit_all)|\?\?\?' |

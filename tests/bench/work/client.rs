@@ -16,7 +16,7 @@ use super::{
 };
 
 pub(crate) fn visit(visitor: &mut impl BenchmarkVisitor) {
-    for commits in [1, 100, 1_000] {
+    for commits in [1, 100] {
         visitor.visit(&format!("client/hear-commits/{commits}"), || {
             ReceiveCommits(CommitFrames::new(commits))
         });

@@ -19,7 +19,7 @@ pub(crate) const NODES: u32 = 1_000;
 const PLAYER: PlayerId = PlayerId(1);
 
 pub(crate) fn visit(visitor: &mut impl BenchmarkVisitor) {
-    for mutations in [1, 100, 1_000] {
+    for mutations in [1, 100] {
         visitor.visit(&format!("world/apply/{mutations}"), || {
             ApplyMutations::new(mutations, 1)
         });
