@@ -130,9 +130,17 @@ StepDown ==
   /\ role' = [role EXCEPT ![Its] = "follower"]
   /\ UNCHANGED <<disk, commit, quiet, beat, words, shown>>
 
+(* A joining server replays the directory, which can delete its replica and create an empty one.  *)
+(* This is allowed only for a replica that has promised nothing: it has no entry and no vote.     *)
+Recreate ==
+  /\ Now.term = 0 /\ term[Its] > 0 /\ log[Its] = <<>> /\ vote[Its] = NoOne
+  /\ term' = [term EXCEPT ![Its] = 0]
+  /\ UNCHANGED <<vote, log, memory, words, shown>>
+
 Hidden ==
   /\ Steps
-  /\ EnterTerm \/ VoteInTerm \/ TakeLead \/ ProposeMany \/ StoreOwn \/ CommitSome \/ ReceiveSome \/ OverhearSome \/ StepDown
+  /\ \/ EnterTerm \/ VoteInTerm \/ TakeLead \/ StepDown \/ Recreate
+     \/ ProposeMany \/ StoreOwn \/ CommitSome \/ ReceiveSome \/ OverhearSome
   /\ UNCHANGED <<line, seats, seatings, begun>>
 
 -----------------------------------------------------------------------------
