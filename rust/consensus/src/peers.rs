@@ -10,10 +10,9 @@ use synced_protocol::{
 };
 
 use crate::{
-    MAX_HEARTBEAT_BYTES,
     codec::{Header, Heartbeat, Message, PeerHello, PeerVersions},
     outbox::{FrameBatch, HeartbeatDatagram},
-    output::{PeerLane, RaftOutput},
+    output::{MAX_HEARTBEAT_BYTES, PeerLane, RaftOutput},
 };
 
 /// The maximum size of a ping or a pong: header 9, tag 1, time 8, and two numbers of 9.
@@ -314,16 +313,17 @@ impl PeerTable {
         self.has_store_failed = true;
     }
 
-    /// The next output: datagrams, then frames, then writes. Messages that depend on a write are
-    /// not queued before it is stored.
+    /// The next output: leading small frames, then datagrams, then other frames, then writes.
+    /// Messages that depend on a write are not queued before it is stored.
     pub(crate) fn poll(&mut self) -> Option<RaftOutput> {
         if std::mem::take(&mut self.has_unpacked) {
             self.pack();
         }
         // A small frame precedes the datagrams, because QUIC then puts both into one packet.
         self.sends
-            .pop_front_if(|output| {
-                matches!(output, RaftOutput::Send { bytes, .. } if bytes.len() <= MAX_HEARTBEAT_BYTES)
+            .pop_front_if(|output| match output {
+                RaftOutput::Send { bytes, .. } => bytes.len() <= MAX_HEARTBEAT_BYTES,
+                _ => false,
             })
             .or_else(|| self.datagrams.pop_front())
             .or_else(|| self.sends.pop_front())
