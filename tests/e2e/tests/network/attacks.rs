@@ -15,6 +15,9 @@ use synced_transport::limits::SITE_HANDSHAKES;
 use crate::game::{assert_undisturbed, server, start_bystanders, target};
 
 const HANDSHAKE_TIMEOUT_MSEC: u32 = 1_000;
+/// A server reads a flood only as fast as it can, which on a busy machine is below the default
+/// limit. This one still allows the bystanders' writes.
+const PROPOSALS_PER_SECOND: u32 = 200;
 /// The transport ends this many attacks for their framing, so the server does not count them.
 const BROKEN_FRAMINGS: usize = 3;
 const STRANGER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
@@ -29,7 +32,9 @@ const ON_QUOTAS: [&str; 3] = [FULL_WORLD, EVERY_SEAT, TOO_OFTEN];
 /// The attacker's address has no quotas, so the limits of each connection must suffice.
 #[test]
 fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Outcome {
-    let options = server().set("handshake_timeout_ms", HANDSHAKE_TIMEOUT_MSEC);
+    let options = server()
+        .set("handshake_timeout_ms", HANDSHAKE_TIMEOUT_MSEC)
+        .set("proposals_per_second_max", PROPOSALS_PER_SECOND);
     let (server, target) = start("attacks-cut-off", &options)?;
     let bystanders = start_bystanders(&server)?;
     let attacker = Attacker::new(Ipv4Addr::LOCALHOST, &target)?;

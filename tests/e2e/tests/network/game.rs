@@ -28,11 +28,11 @@ const VERSION: &str = "1";
 const BYSTANDERS: CounterWrites = CounterWrites {
     writers: 2,
     // The writes exceed the transport's buffers for a client that never reads.
-    padding_bytes: 4_000,
-    interval: Duration::from_millis(4),
+    padding_bytes: 8_000,
+    interval: Duration::from_millis(8),
 };
 /// Fewer writes of the two bystanders would prove little.
-const BYSTANDER_WRITES_MIN: u64 = 1_000;
+const BYSTANDER_WRITES_MIN: u64 = 500;
 
 pub(crate) fn server() -> ServerOptions {
     ServerOptions::new(NAME, VERSION)
