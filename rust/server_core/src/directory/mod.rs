@@ -8,9 +8,9 @@ pub(crate) mod change;
 pub(crate) mod copies;
 mod placement;
 pub(crate) mod record;
+mod ring;
 pub(crate) mod state;
 pub(crate) mod stored;
-mod team;
 pub(crate) mod versions;
 
 use std::{fmt, mem};

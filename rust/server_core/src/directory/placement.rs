@@ -1,6 +1,6 @@
 //! The directory leader's decisions: which servers vote in the directory, and which hold each room.
 
-use std::collections::BTreeMap;
+use std::{cell::LazyCell, collections::BTreeMap};
 
 use synced_consensus::TargetMembers;
 use synced_protocol::{
@@ -148,7 +148,9 @@ impl Placement {
             .partition(|(id, server)| !server.is_leaving || is_needed(*id));
         let directory = cluster.directory();
         let current: Vec<_> = directory.voters().collect();
-        let voters = self.choose(&current, DIRECTORY_VOTERS, &[], |server| server.0);
+        let voters = self.choose(&current, DIRECTORY_VOTERS, &[], |server, chosen| {
+            state.count_beside(server, chosen)
+        });
         let learners: Vec<_> = staying
             .iter()
             .map(|(id, _)| *id)
@@ -188,7 +190,7 @@ impl Placement {
     ) -> Option<Vec<ServerId>> {
         let settings = room.settings.as_deref();
         let replicas = room.replicas(config);
-        let is_fit = |server| {
+        let is_fit = |server: &ServerId| {
             self.servers
                 .get(server)
                 .is_some_and(|fitness| *fitness < Fitness::Unwanted)
@@ -204,9 +206,18 @@ impl Placement {
             return None;
         }
         let region = settings.map_or("", |settings| &settings.info.region);
-        let cost = |server| {
+        let neighbors = LazyCell::new(|| {
+            let local = self.servers.keys().filter(|it| is_fit(it));
+            let local = local.filter(|it| state.is_in_region(**it, region));
+            let ring = state.ring(local.copied());
+            let leader = room.target.iter().find(|it| is_fit(it));
+            leader.map_or_else(Vec::new, |leader| ring.team(*leader).collect())
+        });
+        let cost = |server, chosen: &[ServerId]| {
             (
                 !state.is_in_region(server, region),
+                state.count_beside(server, chosen),
+                neighbors.iter().position(|it| *it == server),
                 state.load(server).replicas,
             )
         };
@@ -215,36 +226,32 @@ impl Placement {
     }
 
     /// Returns up to `count` servers. Current servers keep their positions where possible, and the
-    /// available servers with the lowest cost fill the gaps.
+    /// available servers with the lowest cost fill the gaps. `cost` also gets the servers so far.
     fn choose<C: Ord>(
         &self,
         current: &[ServerId],
         count: usize,
         excluded: &[ServerId],
-        cost: impl Fn(ServerId) -> C,
+        cost: impl Fn(ServerId, &[ServerId]) -> C,
     ) -> Vec<ServerId> {
-        let rank = |server: ServerId, fitness| match (
+        let rank = |server: ServerId, fitness, chosen: &[ServerId]| match (
             current.iter().position(|it| *it == server),
             fitness,
         ) {
-            (Some(position), Fitness::Unwanted) => Some((2, position)),
-            (Some(position), _) => Some((0, position)),
-            (None, Fitness::Available) => Some((1, 0)),
+            (Some(position), Fitness::Unwanted) => Some((2, position, None)),
+            (Some(position), _) => Some((0, position, None)),
+            (None, Fitness::Available) => Some((1, 0, Some(cost(server, chosen)))),
             (None, _) => None,
         };
-        let candidates = self
-            .servers
-            .iter()
-            .filter(|(server, _)| !excluded.contains(server));
-        let mut ranked: Vec<_> = candidates
-            .filter_map(|(&server, &fitness)| Some((rank(server, fitness)?, cost(server), server)))
-            .collect();
-        ranked.sort();
-        let chosen: Vec<_> = ranked
-            .into_iter()
-            .take(count)
-            .map(|(.., server)| server)
-            .collect();
+        let mut chosen = Vec::new();
+        while chosen.len() < count
+            && let Some((_, server)) = (self.servers.iter())
+                .filter(|(server, _)| !excluded.contains(server) && !chosen.contains(*server))
+                .filter_map(|(&server, &fitness)| Some((rank(server, fitness, &chosen)?, server)))
+                .min()
+        {
+            chosen.push(server);
+        }
         let mut added = chosen
             .iter()
             .copied()
@@ -272,63 +279,115 @@ impl Placement {
             regions.entry(&server.region).or_default().push(id);
         }
         regions.values().find_map(|servers| {
-            let replicas = find_move(
-                state,
-                servers,
-                |server| state.load(server).replicas,
-                |room, from, to| {
-                    let replace = |server: &ServerId| if *server == from { to } else { *server };
-                    (room.target.contains(&from) && !room.target.contains(&to))
-                        .then(|| room.target.iter().map(replace).collect())
-                },
-            );
-            replicas.or_else(|| {
-                find_move(
-                    state,
-                    servers,
-                    |server| state.load(server).leaders,
-                    |room, from, to| {
-                        let position = room
-                            .target
-                            .iter()
-                            .position(|server| *server == to)
-                            .filter(|_| room.target[0] == from)?;
-                        let mut target = room.target.clone();
-                        target.swap(0, position);
-                        Some(target)
-                    },
-                )
-            })
+            let replicas = Imbalance::of(servers, |server| state.load(server).replicas);
+            let leaders = Imbalance::of(servers, |server| state.load(server).leaders);
+            replicas
+                .and_then(|it| {
+                    it.move_room(state, servers)
+                        .or_else(|| it.move_replica(state))
+                })
+                .or_else(|| leaders?.move_leader(state, servers))
         })
     }
 }
 
-/// Returns a room whose move from the most to the least loaded server is worthwhile, and the target
-/// that `retarget` gives it. Rooms with players are preferred, because they are the actual work.
-fn find_move(
-    state: &DirectoryState,
-    servers: &[ServerId],
-    load: impl Fn(ServerId) -> u32,
-    retarget: impl Fn(&RoomRecord, ServerId, ServerId) -> Option<Vec<ServerId>>,
-) -> Option<(GroupId, Vec<ServerId>)> {
-    let from = *servers.iter().max_by_key(|server| load(**server))?;
-    let to = *servers.iter().min_by_key(|server| load(**server))?;
-    let difference = load(from) - load(to);
-    if difference <= (load(from) / IMBALANCE_DIVISOR).max(2) {
-        return None;
+/// The most and the least loaded server of a region.
+#[derive(Debug, Clone, Copy)]
+struct Imbalance {
+    from: ServerId,
+    to: ServerId,
+    difference: u32,
+}
+
+impl Imbalance {
+    /// Returns `None` if the servers are even enough.
+    fn of(servers: &[ServerId], load: impl Fn(ServerId) -> u32) -> Option<Self> {
+        let from = *servers.iter().max_by_key(|server| load(**server))?;
+        let to = *servers.iter().min_by_key(|server| load(**server))?;
+        let difference = load(from) - load(to);
+        (difference > (load(from) / IMBALANCE_DIVISOR).max(2)).then_some(Self {
+            from,
+            to,
+            difference,
+        })
     }
-    [true, false].into_iter().find_map(|is_in_play| {
-        let rooms = state.rooms_from(GroupId::FIRST_ROOM).filter(|room| {
-            (room.status.players > 0) == is_in_play
-                && 2 * room.weight() < difference
-                && !room.is_pinned
-                && room.damaged.is_empty()
-                && room.has_arrived()
-        });
-        rooms
-            .into_iter()
-            .find_map(|room| Some((room.id, retarget(room, from, to)?)))
-    })
+
+    /// Moves a room to the neighbors of the least loaded server, if they have less load than its
+    /// present servers. Unlike the move of one replica, this pairs no distant servers.
+    fn move_room(
+        self,
+        state: &DirectoryState,
+        region: &[ServerId],
+    ) -> Option<(GroupId, Vec<ServerId>)> {
+        let team: Vec<_> = state.ring(region.iter().copied()).team(self.to).collect();
+        let load = |servers: &[ServerId]| -> u64 {
+            let loads = servers.iter().map(|it| state.load(*it).replicas);
+            loads.map(u64::from).sum()
+        };
+        self.find_move(state, |room| {
+            let target = team.get(..room.target.len())?;
+            let added = target.iter().filter(|it| !room.target.contains(it)).count();
+            let margin = 2 * u64::from(room.weight()) * added as u64;
+            let is_better = room.target.contains(&self.from)
+                && !target.contains(&self.from)
+                && room.target.iter().all(|it| region.contains(it))
+                && load(target) + margin < load(&room.target);
+            is_better.then(|| target.to_vec())
+        })
+    }
+
+    /// Moves one replica, unless its room would then depend more on one machine.
+    fn move_replica(self, state: &DirectoryState) -> Option<(GroupId, Vec<ServerId>)> {
+        let Self { from, to, .. } = self;
+        self.find_move(state, |room| {
+            let position = room.target.iter().position(|server| *server == from);
+            let position = position.filter(|_| !room.target.contains(&to))?;
+            let mut target = room.target.clone();
+            target[position] = to;
+            let is_spread =
+                state.count_beside(to, &target) <= state.count_beside(from, &room.target);
+            is_spread.then_some(target)
+        })
+    }
+
+    /// Passes a room to its follower with the fewest leaders. The least loaded server may be too
+    /// far away to share a room.
+    fn move_leader(
+        self,
+        state: &DirectoryState,
+        region: &[ServerId],
+    ) -> Option<(GroupId, Vec<ServerId>)> {
+        let leaders = |server| state.load(server).leaders;
+        self.find_move(state, |room| {
+            let followers = (1..room.target.len())
+                .filter(|it| room.target[0] == self.from && region.contains(&room.target[*it]));
+            let position = followers
+                .min_by_key(|it| leaders(room.target[*it]))
+                .filter(|it| leaders(room.target[*it]) + 2 * room.weight() < leaders(self.from))?;
+            let mut target = room.target.clone();
+            target.swap(0, position);
+            Some(target)
+        })
+    }
+
+    /// Returns a room whose move is worthwhile, and the target that `retarget` gives it. Rooms with
+    /// players are preferred, because they are the actual work.
+    fn find_move(
+        self,
+        state: &DirectoryState,
+        retarget: impl Fn(&RoomRecord) -> Option<Vec<ServerId>>,
+    ) -> Option<(GroupId, Vec<ServerId>)> {
+        [true, false].into_iter().find_map(|is_in_play| {
+            let mut rooms = state.rooms_from(GroupId::FIRST_ROOM).filter(|room| {
+                (room.status.players > 0) == is_in_play
+                    && 2 * room.weight() < self.difference
+                    && !room.is_pinned
+                    && room.damaged.is_empty()
+                    && room.has_arrived()
+            });
+            rooms.find_map(|room| Some((room.id, retarget(room)?)))
+        })
+    }
 }
 
 /// Returns the records of the members that are not listed yet, or whose region has changed.

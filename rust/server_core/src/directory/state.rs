@@ -7,7 +7,7 @@ use std::{
 };
 
 use synced_protocol::{
-    id::{GroupId, ServerId, mix},
+    id::{GroupId, ReplicaId, ServerId, mix},
     limits::MAX_LISTED_ROOMS,
     maintenance::Maintenance,
     message::{Game, JoinKeyHash},
@@ -19,7 +19,7 @@ use synced_protocol::{
 use super::{
     change::{DirectoryChange, DirectoryPart, OpenRequest, RoomSearch},
     record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
-    team,
+    ring::Ring,
     versions::GameReach,
 };
 use crate::{bans::BanList, gateway::attempts::Requester, reports::ReportList};
@@ -118,6 +118,23 @@ impl DirectoryState {
 
     pub(crate) fn server(&self, id: ServerId) -> Option<&ServerRecord> {
         self.servers.get(&id)
+    }
+
+    /// Returns the host of a server's peer address. Servers with the same host fail together.
+    fn machine(&self, id: ServerId) -> &str {
+        let address = self.server(id).map_or("", |it| &it.address.peer.address);
+        address.rsplit_once(':').map_or(address, |(host, _)| host)
+    }
+
+    /// Returns how many of `others` run on the machine of `server`.
+    pub(super) fn count_beside(&self, server: ServerId, others: &[ServerId]) -> usize {
+        let machine = self.machine(server);
+        let beside = others.iter().filter(|it| self.machine(**it) == machine);
+        beside.count()
+    }
+
+    pub(super) fn ring(&self, servers: impl IntoIterator<Item = ServerId>) -> Ring<'_> {
+        Ring::new(servers.into_iter().map(|it| (it, self.machine(it))))
     }
 
     pub(crate) const fn bans(&self) -> &BanList {
@@ -408,12 +425,46 @@ impl DirectoryState {
             seed = mix(seed.wrapping_add(1));
             settings.info.code = RoomCode::generate(seed);
         }
-        let servers = team::choose(self, id, &settings, servers);
+        let servers = self.place(id, &settings, servers);
         self.insert(RoomRecord {
             created_at: Some(now),
             ..RoomRecord::new(id, Some(Arc::new(settings)), servers)
         });
         Opened::Created(id)
+    }
+
+    /// Returns the replicas of a new room, the preferred leader first. Servers of other regions
+    /// only fill up a region that is too small.
+    fn place(
+        &self,
+        room: GroupId,
+        settings: &RoomSettings,
+        mut available: Vec<ReplicaId>,
+    ) -> Vec<ReplicaId> {
+        let count = usize::from(settings.replicas.max(1));
+        let all = || available.iter().map(|it| it.server());
+        let is_local = |it: &ServerId| self.is_in_region(*it, &settings.info.region);
+        let has_local = all().any(|it| is_local(&it));
+        let ring = self.ring(all().filter(|it| !has_local || is_local(it)));
+        // Ties are broken differently for each room.
+        let shuffled = |ServerId(server)| mix(u64::from(room.0) << 16 | u64::from(server));
+        let fewest = ring.servers().map(|it| self.load(it).leaders).min();
+        let team_of = |leader| ring.team(leader).take(count);
+        let leader = (ring.servers())
+            .filter(|it| Some(self.load(*it).leaders) == fewest)
+            .min_by_key(|&leader| {
+                let replicas = team_of(leader).map(|it| u64::from(self.load(it).replicas));
+                (replicas.sum::<u64>(), shuffled(leader))
+            });
+        let team: Vec<_> = leader.into_iter().flat_map(team_of).collect();
+        available.sort_by_cached_key(|replica| {
+            let server = replica.server();
+            let position = team.iter().position(|it| *it == server);
+            let load = self.load(server).replicas;
+            (position.unwrap_or(count), load, shuffled(server))
+        });
+        available.truncate(count);
+        available
     }
 
     fn close(&mut self, id: GroupId) {
