@@ -1,5 +1,7 @@
 //! The interface between the driver and a server's storage.
 
+use std::vec::Drain;
+
 use synced_protocol::{
     id::GroupId,
     peer::{PeerEvent, PeerLogic},
@@ -7,7 +9,10 @@ use synced_protocol::{
 };
 use tokio::sync::mpsc;
 
-use crate::clock;
+use crate::{
+    clock,
+    limits::{DISK_BATCH_BYTES, OUTPUTS_MAX},
+};
 
 /// Persistent storage for a server's Raft state.
 ///
@@ -16,24 +21,24 @@ pub trait Disk {
     /// Called once, before any write. Writes that complete later are reported through `reports`.
     fn begin(&mut self, reports: DiskReports);
 
-    /// Performs a write. Writes must complete in order.
+    /// Performs a batch of at least one write. Writes must complete in order.
     ///
     /// # Errors
-    /// Returns a message with the file and the system error if the write fails. The logic is then
+    /// Returns a message with the file and the system error if a write fails. The logic is then
     /// notified, and no further writes are made.
-    fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String>;
+    fn write(&mut self, writes: Drain<'_, StoreWrite>) -> Result<WriteOutcome, String>;
 
     /// Called once at shutdown, after the last write and after the last message is sent. Waits for
     /// pending writes.
     fn end(&mut self);
 }
 
-/// Whether a write has completed with the requested durability.
+/// Whether a batch has completed with the requested durability.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WriteOutcome {
-    /// The write and all earlier writes are complete.
+    /// The batch and all earlier writes are complete.
     Already,
-    /// The write is pending, and its result will be reported through [`DiskReports`].
+    /// The batch is pending, and its result will be reported through [`DiskReports`].
     Later,
 }
 
@@ -73,6 +78,9 @@ impl DiskReports {
 #[derive(Debug)]
 pub(crate) struct DiskWriter<D> {
     disk: D,
+    /// The writes of the next batch.
+    queued: Vec<StoreWrite>,
+    queued_bytes: usize,
     failed: bool,
     reports: mpsc::UnboundedReceiver<DiskReport>,
 }
@@ -84,22 +92,36 @@ impl<D: Disk> DiskWriter<D> {
         disk.begin(DiskReports(sender));
         Self {
             disk,
+            queued: Vec::new(),
+            queued_bytes: 0,
             failed: false,
             reports,
         }
     }
 
-    /// Starts a write, and notifies the logic if the write completes or fails immediately.
-    pub(crate) fn write(&mut self, logic: &mut impl PeerLogic, write: StoreWrite) {
+    /// Adds a write to the next batch, and [flushes](Self::flush) a batch that is large.
+    pub(crate) fn queue(&mut self, logic: &mut impl PeerLogic, write: StoreWrite) {
         if self.failed {
             return;
         }
-        let id = write.id;
-        match self.disk.write(write) {
+        self.queued_bytes += write.entries.iter().map(|it| it.data.len()).sum::<usize>();
+        self.queued.push(write);
+        if self.queued_bytes >= DISK_BATCH_BYTES || self.queued.len() >= OUTPUTS_MAX {
+            self.flush(logic);
+        }
+    }
+
+    /// Starts the queued writes, and notifies the logic if they complete or fail immediately.
+    /// Returns `None` if no write is queued.
+    pub(crate) fn flush(&mut self, logic: &mut impl PeerLogic) -> Option<()> {
+        let id = self.queued.last()?.id;
+        self.queued_bytes = 0;
+        match self.disk.write(self.queued.drain(..)) {
             Ok(WriteOutcome::Already) => self.notify(logic, DiskReport::Stored(id)),
             Ok(WriteOutcome::Later) => {}
             Err(reason) => self.notify(logic, DiskReport::Failed(reason)),
         }
+        Some(())
     }
 
     /// Waits for the next report. Returns `None` if no more reports can arrive. Cancel-safe.

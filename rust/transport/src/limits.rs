@@ -80,6 +80,8 @@ pub const DATAGRAMS_MAX: usize = 1024;
 
 /// How many outputs the driver performs before it yields to the connection tasks.
 pub const OUTPUTS_MAX: usize = 1024;
+/// The size of log entries at which the driver ends a batch of writes, in bytes.
+pub const DISK_BATCH_BYTES: usize = 128 * 1024;
 
 /// The idle timeout: a connection is closed when nothing was received for this long.
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(3);

@@ -157,7 +157,11 @@ impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for PeerConnections
 
     fn perform_output(&mut self, logic: &mut L) -> Option<()> {
         let manager = &mut self.manager;
-        match logic.poll_peer_output()? {
+        let Some(output) = logic.poll_peer_output() else {
+            // The writes of all rooms share their system calls, and their replies share frames.
+            return self.disk.flush(logic);
+        };
+        match output {
             PeerOutput::Connect { peers } => self.peers.replace(peers, manager),
             PeerOutput::Frame { server, bytes } => {
                 manager.send_frame(server, Stream::Ordered, bytes)
@@ -165,7 +169,7 @@ impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for PeerConnections
             PeerOutput::Bulk { server, bytes } => manager.send_frame(server, Stream::Bulk, bytes),
             PeerOutput::Datagram { server, bytes } => manager.send_datagram(server, bytes),
             PeerOutput::Respond { request, bytes } => self.requests.respond(request, bytes),
-            PeerOutput::Store(write) => self.disk.write(logic, write),
+            PeerOutput::Store(write) => self.disk.queue(logic, write),
         }
         Some(())
     }

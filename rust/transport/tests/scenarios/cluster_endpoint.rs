@@ -42,14 +42,11 @@ fn with_disk(behavior: DiskBehavior) -> (ScriptedServer, Arc<std::sync::Mutex<Di
 }
 
 #[test]
-fn writes_reach_the_disk_in_order_and_each_completion_is_reported() {
+fn writes_reach_the_disk_in_order_and_in_batches() {
     for behavior in [DiskBehavior::AtOnce, DiskBehavior::Later] {
         let (server, contents) = with_disk(behavior);
         server.outputs_all((1..=100).map(|id| PeerOutput::Store(write(id))));
-        let mut done: Vec<_> = (0..100).map(|_| stored(&server)).collect();
-        // Each write of the slow disk completes on a separate thread.
-        done.sort_unstable();
-        assert!(done.into_iter().eq(1..=100));
+        assert_eq!(stored(&server), 100);
         let writes = contents.lock().unwrap().writes.clone();
         assert!(writes.iter().map(|write| write.id.0).eq(1..=100));
     }

@@ -1,6 +1,6 @@
 //! A server with the real transport. The checker holds its disk and observes its state.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::{net::SocketAddr, sync::Arc, vec::Drain};
 
 use synced_consensus::RaftConfig;
 use synced_protocol::{
@@ -196,11 +196,10 @@ struct CheckedDisk {
 impl Disk for CheckedDisk {
     fn begin(&mut self, _: DiskReports) {}
 
-    fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String> {
+    fn write(&mut self, mut writes: Drain<'_, StoreWrite>) -> Result<WriteOutcome, String> {
         let mut state = self.checker.lock();
-        state
-            .write(self.host, write)
-            .map(|()| WriteOutcome::Already)
+        writes.try_for_each(|write| state.write(self.host, write))?;
+        Ok(WriteOutcome::Already)
     }
 
     fn end(&mut self) {}

@@ -1,7 +1,7 @@
 //! Writes to the store in order: small writes on the driver's thread, and all others on a writer
 //! thread.
 
-use std::io;
+use std::{io, vec::Drain};
 
 use synced_protocol::store::{Durability, StoreWrite};
 use synced_storage::Store;
@@ -36,23 +36,27 @@ impl DiskWriter {
         Ok(writer)
     }
 
-    pub(super) fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String> {
-        self.choose(&write);
+    pub(super) fn write(
+        &mut self,
+        mut writes: Drain<'_, StoreWrite>,
+    ) -> Result<WriteOutcome, String> {
+        self.choose(writes.as_slice());
         let Some(store) = &mut self.inline else {
-            return self.queue.push(write).map(|()| WriteOutcome::Later);
+            writes.try_for_each(|write| self.queue.push(write))?;
+            return Ok(WriteOutcome::Later);
         };
-        let written = store.write(&write);
+        let written = store.write_all(writes.as_slice());
         written.map_err(|error| error.to_string())?;
         Ok(WriteOutcome::Already)
     }
 
-    /// Chooses the thread for the next write. The driver performs only fast writes, and only while
+    /// Chooses the thread for the next batch. The driver performs only fast writes, and only while
     /// the queue is empty.
-    fn choose(&mut self, write: &StoreWrite) {
+    fn choose(&mut self, writes: &[StoreWrite]) {
         if self.in_memory && self.inline.is_none() {
             self.inline = self.queue.take_back();
         }
-        if let Some(store) = self.inline.take_if(|_| takes_long(write)) {
+        if let Some(store) = self.inline.take_if(|_| writes.iter().any(takes_long)) {
             self.queue.give(store);
         }
     }

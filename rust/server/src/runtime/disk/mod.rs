@@ -13,7 +13,7 @@ mod disk_writer;
 mod report;
 mod write_queue;
 
-use std::{io, thread::JoinHandle};
+use std::{io, thread::JoinHandle, vec::Drain};
 
 use synced_protocol::{id::GroupId, store::StoreWrite};
 use synced_storage::Store;
@@ -101,10 +101,10 @@ impl Disk for StoreDisk {
         );
     }
 
-    fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String> {
+    fn write(&mut self, writes: Drain<'_, StoreWrite>) -> Result<WriteOutcome, String> {
         match &mut self.state {
             DiskState::InMemory => Ok(WriteOutcome::Already),
-            DiskState::Begun(writer, _) => writer.write(write),
+            DiskState::Begun(writer, _) => writer.write(writes),
             DiskState::Idle(_) | DiskState::Over => {
                 Err("the store is not open for writing".to_owned())
             }

@@ -50,6 +50,10 @@ impl Folder {
     }
 }
 
+fn write(disk: &mut StoreDisk, write: StoreWrite) -> Result<WriteOutcome, String> {
+    disk.write(vec![write].drain(..))
+}
+
 fn append(index: u64, bytes: usize) -> StoreWrite {
     StoreWrite {
         id: WriteId(index),
@@ -93,7 +97,10 @@ fn memory_writes_complete_inline_and_the_store_closes_cleanly() {
     let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
     for index in 1..=50 {
-        assert_eq!(disk.write(append(index, 100)), Ok(WriteOutcome::Already));
+        assert_eq!(
+            write(&mut disk, append(index, 100)),
+            Ok(WriteOutcome::Already)
+        );
     }
     disk.end();
     assert_eq!(reported.try_iter().count(), 0);
@@ -101,23 +108,36 @@ fn memory_writes_complete_inline_and_the_store_closes_cleanly() {
 }
 
 #[test]
+fn a_batch_completes_inline_unless_one_of_its_writes_is_large() {
+    let folder = Folder::created(Durability::Memory);
+    let (mut disk, reported) = folder.begun();
+    let mut small = vec![append(1, 100), append(2, 100)];
+    assert_eq!(disk.write(small.drain(..)), Ok(WriteOutcome::Already));
+    let mut mixed = vec![append(3, 100), append(4, INLINE_BYTES_MAX), append(5, 100)];
+    assert_eq!(disk.write(mixed.drain(..)), Ok(WriteOutcome::Later));
+    while reported.recv().unwrap() != Ok(WriteId(5)) {}
+    disk.end();
+    assert_eq!(found(&folder), (5, LastStop::Orderly));
+}
+
+#[test]
 fn a_large_write_does_not_block_the_driver_and_later_ones_stay_in_order() {
     let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
-    assert_eq!(disk.write(append(1, 100)), Ok(WriteOutcome::Already));
+    assert_eq!(write(&mut disk, append(1, 100)), Ok(WriteOutcome::Already));
     assert_eq!(
-        disk.write(append(2, INLINE_BYTES_MAX)),
+        write(&mut disk, append(2, INLINE_BYTES_MAX)),
         Ok(WriteOutcome::Later)
     );
     // These writes follow the large write, on either thread.
     let mut queue = WriteId(2);
     for index in 3..=20 {
-        if disk.write(append(index, 100)) == Ok(WriteOutcome::Later) {
+        if write(&mut disk, append(index, 100)) == Ok(WriteOutcome::Later) {
             queue = WriteId(index);
         }
     }
     while reported.recv().unwrap().unwrap() != queue {}
-    assert_eq!(disk.write(append(21, 100)), Ok(WriteOutcome::Already));
+    assert_eq!(write(&mut disk, append(21, 100)), Ok(WriteOutcome::Already));
     disk.end();
     assert_eq!(found(&folder), (21, LastStop::Orderly));
 }
@@ -127,7 +147,7 @@ fn a_large_write_that_fails_is_reported_and_nothing_is_written_after_it() {
     let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
     assert_eq!(
-        disk.write(append(7, INLINE_BYTES_MAX)),
+        write(&mut disk, append(7, INLINE_BYTES_MAX)),
         Ok(WriteOutcome::Later)
     );
     assert!(
@@ -137,7 +157,7 @@ fn a_large_write_that_fails_is_reported_and_nothing_is_written_after_it() {
             .unwrap_err()
             .contains("log index 7")
     );
-    let later = disk.write(append(1, 100)).unwrap_err();
+    let later = write(&mut disk, append(1, 100)).unwrap_err();
     assert!(later.contains("log index 7"), "{later}");
     disk.end();
     assert_eq!(found(&folder), (0, LastStop::Killed));
@@ -148,11 +168,14 @@ fn compaction_does_not_block_inline_writes() {
     let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
     for index in 1..=9 {
-        assert_eq!(disk.write(append(index, 100)), Ok(WriteOutcome::Already));
+        assert_eq!(
+            write(&mut disk, append(index, 100)),
+            Ok(WriteOutcome::Already)
+        );
     }
     let shortens = compaction(8, INLINE_BYTES_MAX);
-    assert_eq!(disk.write(shortens), Ok(WriteOutcome::Already));
-    assert_eq!(disk.write(append(10, 100)), Ok(WriteOutcome::Already));
+    assert_eq!(write(&mut disk, shortens), Ok(WriteOutcome::Already));
+    assert_eq!(write(&mut disk, append(10, 100)), Ok(WriteOutcome::Already));
     disk.end();
     assert_eq!(reported.try_iter().count(), 0);
     assert_eq!(found(&folder), (2, LastStop::Orderly));
@@ -163,7 +186,10 @@ fn disk_writes_are_reported_in_order_and_flushed_on_close() {
     let folder = Folder::created(Durability::Disk);
     let (mut disk, reported) = folder.begun();
     for index in 1..=200 {
-        assert_eq!(disk.write(append(index, 100)), Ok(WriteOutcome::Later));
+        assert_eq!(
+            write(&mut disk, append(index, 100)),
+            Ok(WriteOutcome::Later)
+        );
     }
     disk.end();
     let reported: Vec<u64> = reported.iter().map(|ended| ended.unwrap().0).collect();
@@ -176,7 +202,7 @@ fn disk_writes_are_reported_in_order_and_flushed_on_close() {
 fn reported_writes_survive_a_kill() {
     let folder = Folder::created(Durability::Disk);
     let (mut disk, reported) = folder.begun();
-    disk.write(append(1, 100)).unwrap();
+    write(&mut disk, append(1, 100)).unwrap();
     assert_eq!(reported.recv().unwrap(), Ok(WriteId(1)));
     let copy = Folder(TempDir::new().unwrap());
     let replica = copy.path().join("replica-0");
@@ -194,13 +220,13 @@ fn a_write_that_fails_is_reported_and_nothing_is_written_after_it() {
     for durability in [Durability::Memory, Durability::Disk] {
         let folder = Folder::created(durability);
         let (mut disk, reported) = folder.begun();
-        let gap = disk.write(append(7, 100));
+        let gap = write(&mut disk, append(7, 100));
         let failed = match durability {
             Durability::Memory => gap.map(|_| ()),
             Durability::Disk => reported.recv().unwrap().map(|_| ()),
         };
         assert!(failed.unwrap_err().contains("log index 7"));
-        drop(disk.write(append(1, 100)));
+        drop(write(&mut disk, append(1, 100)));
         disk.end();
         assert_eq!(found(&folder), (0, LastStop::Killed));
     }
@@ -210,12 +236,12 @@ fn a_write_that_fails_is_reported_and_nothing_is_written_after_it() {
 fn a_background_failure_is_reported_without_another_write() {
     let folder = Folder::created(Durability::Memory);
     let (mut disk, reported) = folder.begun();
-    assert_eq!(disk.write(append(1, 100)), Ok(WriteOutcome::Already));
+    assert_eq!(write(&mut disk, append(1, 100)), Ok(WriteOutcome::Already));
     for number in 0..20 {
         // A folder blocks the path of the next snapshot file.
         let _ = fs::create_dir(folder.path().join(format!("replica-0/snapshot-{number}")));
     }
-    let shortens = disk.write(compaction(1, 100));
+    let shortens = write(&mut disk, compaction(1, 100));
     assert_eq!(shortens, Ok(WriteOutcome::Already));
     let reason = reported.recv().unwrap().unwrap_err();
     assert!(reason.contains("cannot create"), "{reason}");
@@ -235,7 +261,7 @@ fn queued_bytes_are_bounded() {
         |_, _| {},
     );
     let mib = 1024 * 1024;
-    let many = (1..).map(|index| disk.write(append(index, mib)));
+    let many = (1..).map(|index| write(&mut disk, append(index, mib)));
     let accepted = many.take_while(Result::is_ok).count();
     assert!(accepted >= WAITING_BYTES_MAX / mib, "{accepted}");
     assert!(accepted <= 2 * WAITING_BYTES_MAX / mib + 2, "{accepted}");

@@ -3,6 +3,7 @@
 use std::{
     sync::{Arc, Mutex},
     thread,
+    vec::Drain,
 };
 
 use synced_protocol::store::StoreWrite;
@@ -50,10 +51,11 @@ impl Disk for MemoryDisk {
         self.reports = Some(reports);
     }
 
-    fn write(&mut self, write: StoreWrite) -> Result<WriteOutcome, String> {
-        let (id, reports) = (write.id, self.reports.clone().unwrap());
+    fn write(&mut self, writes: Drain<'_, StoreWrite>) -> Result<WriteOutcome, String> {
+        let id = writes.as_slice().last().unwrap().id;
+        let reports = self.reports.clone().unwrap();
         if self.behavior != DiskBehavior::Full {
-            self.contents.lock().unwrap().writes.push(write);
+            self.contents.lock().unwrap().writes.extend(writes);
         }
         match self.behavior {
             DiskBehavior::AtOnce => return Ok(WriteOutcome::Already),
