@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use bytes::Bytes;
+use bytes::BytesMut;
 use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::{
@@ -16,8 +16,45 @@ const DATAGRAM_HEARTBEATS_MAX: usize =
 /// Bytes before the heartbeats of a datagram: header 9, tag 1, tick or leader stickiness 9, time 8,
 /// count 2.
 const DATAGRAM_HEADER_BYTES: usize = 9 + 1 + 9 + 8 + 2;
+/// The size of the buffer of a [`SendQueue`], which holds the small messages of many rounds.
+const SEND_BUFFER_BYTES: usize = 16 * 1024;
 
 const _: () = assert!(DATAGRAM_HEARTBEATS_MAX > 16 && DATAGRAM_HEARTBEATS_MAX <= MAX_HEARTBEATS);
+
+/// Finished frames or datagrams, in order. They share one buffer, which is reused without an
+/// allocation once the driver has dropped them.
+#[derive(Debug, Default)]
+pub(crate) struct SendQueue {
+    outputs: VecDeque<RaftOutput>,
+    buffer: BytesMut,
+}
+
+impl SendQueue {
+    pub(crate) fn send(&mut self, to: ServerId, lane: PeerLane, bytes: &[u8]) {
+        if !self.buffer.try_reclaim(bytes.len()) {
+            self.buffer = BytesMut::with_capacity(bytes.len().max(SEND_BUFFER_BYTES));
+        }
+        self.buffer.extend_from_slice(bytes);
+        let bytes = self.buffer.split().freeze();
+        self.push(RaftOutput::Send { to, lane, bytes });
+    }
+
+    pub(crate) fn push(&mut self, output: RaftOutput) {
+        self.outputs.push_back(output);
+    }
+
+    pub(crate) fn pop(&mut self) -> Option<RaftOutput> {
+        self.outputs.pop_front()
+    }
+
+    /// Takes the next output if it is a message that would fit into a datagram.
+    pub(crate) fn pop_small(&mut self) -> Option<RaftOutput> {
+        self.outputs.pop_front_if(|output| match output {
+            RaftOutput::Send { bytes, .. } => bytes.len() <= MAX_HEARTBEAT_BYTES,
+            _ => false,
+        })
+    }
+}
 
 /// Messages to one server on one lane that will share a frame.
 #[derive(Debug)]
@@ -43,7 +80,7 @@ impl FrameBatch {
         to: ServerId,
         header: Header,
         message: &Message,
-        out: &mut VecDeque<RaftOutput>,
+        out: &mut SendQueue,
     ) {
         if self.header != Some(header) {
             self.pack(to, out);
@@ -65,14 +102,10 @@ impl FrameBatch {
     }
 
     /// Finishes the current frame.
-    pub(crate) fn pack(&mut self, to: ServerId, out: &mut VecDeque<RaftOutput>) {
+    pub(crate) fn pack(&mut self, to: ServerId, out: &mut SendQueue) {
         if self.header.take().is_some() {
-            let bytes = Bytes::from(std::mem::take(&mut self.bytes));
-            out.push_back(RaftOutput::Send {
-                to,
-                lane: self.lane,
-                bytes,
-            });
+            out.send(to, self.lane, &self.bytes);
+            self.bytes.clear();
         }
     }
 }
@@ -116,7 +149,7 @@ impl HeartbeatDatagram {
         sent_at: Micros,
         span: Micros,
         heartbeat: Heartbeat,
-        out: &mut VecDeque<RaftOutput>,
+        out: &mut SendQueue,
     ) {
         let differs = self.header != Some(header) || (self.sent_at, self.span) != (sent_at, span);
         if differs || self.heartbeats.len() >= DATAGRAM_HEARTBEATS_MAX {
@@ -128,7 +161,7 @@ impl HeartbeatDatagram {
     }
 
     /// Finishes the current datagram.
-    pub(crate) fn pack(&mut self, to: ServerId, out: &mut VecDeque<RaftOutput>) {
+    pub(crate) fn pack(&mut self, to: ServerId, out: &mut SendQueue) {
         let Some(header) = self.header.take() else {
             return;
         };
@@ -140,16 +173,13 @@ impl HeartbeatDatagram {
             heartbeats: std::mem::take(&mut self.heartbeats),
         };
         (self.message)(self.span, batch).put(&mut bytes);
-        out.push_back(RaftOutput::Send {
-            to,
-            lane: PeerLane::Datagram,
-            bytes: bytes.into(),
-        });
+        out.send(to, PeerLane::Datagram, &bytes);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
     use synced_protocol::{
         bytes_io::Reader,
         id::{GroupId, LogIndex, Term},
@@ -177,7 +207,7 @@ mod tests {
     #[test]
     fn heartbeats_that_do_not_fit_into_one_datagram_are_split() {
         let largest = INDEX_LIMIT - 1;
-        let (mut datagram, mut out) = (HeartbeatDatagram::of_responses(), VecDeque::new());
+        let (mut datagram, mut out) = (HeartbeatDatagram::of_responses(), SendQueue::default());
         for group in 0..1_000 {
             let heartbeat = Heartbeat {
                 group: GroupId(u32::MAX - group),
@@ -188,7 +218,7 @@ mod tests {
         }
         datagram.pack(TO, &mut out);
         let mut read = 0;
-        for output in &out {
+        for output in &out.outputs {
             let bytes = bytes(output);
             assert!(bytes.len() <= MAX_HEARTBEAT_BYTES, "{}", bytes.len());
             let mut reader = Reader::new(&bytes[9..]);
@@ -203,7 +233,7 @@ mod tests {
 
     #[test]
     fn messages_share_frames_up_to_the_maximum_size() {
-        let (mut frame, mut out) = (FrameBatch::new(PeerLane::Frame), VecDeque::new());
+        let (mut frame, mut out) = (FrameBatch::new(PeerLane::Frame), SendQueue::default());
         let entry = RaftEntry {
             index: LogIndex(2),
             term: Term(1),
@@ -221,21 +251,22 @@ mod tests {
             frame.add(TO, HEADER, &message, &mut out);
         }
         frame.pack(TO, &mut out);
-        assert_eq!(out.len(), 4, "three messages per frame");
+        assert_eq!(out.outputs.len(), 4, "three messages per frame");
         assert!(
-            out.iter()
+            out.outputs
+                .iter()
                 .all(|output| bytes(output).len() <= MAX_MESSAGE_BYTES)
         );
     }
 
     #[test]
     fn messages_to_another_incarnation_get_their_own_frame() {
-        let (mut frame, mut out) = (FrameBatch::new(PeerLane::Frame), VecDeque::new());
+        let (mut frame, mut out) = (FrameBatch::new(PeerLane::Frame), SendQueue::default());
         let message = Message::Group(GroupId(0), GroupMessage::TimeoutNow { term: 1 });
         for to in [0, 0, 9] {
             frame.add(TO, Header { to, ..HEADER }, &message, &mut out);
         }
         frame.pack(TO, &mut out);
-        assert_eq!(out.len(), 2);
+        assert_eq!(out.outputs.len(), 2);
     }
 }

@@ -8,10 +8,10 @@ use crate::config::RaftConfig;
 /// Paces are ordered from fastest to slowest.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Pace {
-    /// The leader makes contact every tick.
+    /// The leader makes contact every tick, or half as often while it gets prompt answers.
     #[default]
     Fast,
-    /// Every 4 ticks.
+    /// Every 4 ticks. The group also leaves time for others, by limiting its rate of batches.
     Active,
     /// Every 20 ticks.
     Idle,

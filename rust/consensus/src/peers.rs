@@ -11,12 +11,9 @@ use synced_protocol::{
 
 use crate::{
     codec::{Header, Heartbeat, Message, PeerHello, PeerVersions},
-    outbox::{FrameBatch, HeartbeatDatagram},
-    output::{MAX_HEARTBEAT_BYTES, PeerLane, RaftOutput},
+    outbox::{FrameBatch, HeartbeatDatagram, SendQueue},
+    output::{PeerLane, RaftOutput},
 };
-
-/// The maximum size of a ping or a pong: header 9, tag 1, time 8, and two numbers of 9.
-const PING_BYTES_MAX: usize = 9 + 1 + 8 + 2 * 9;
 
 /// The state of every peer that has ever made contact, and the outputs for the driver.
 #[derive(Debug)]
@@ -25,9 +22,11 @@ pub(crate) struct PeerTable {
     versions: PeerVersions,
     peers: BTreeMap<ServerId, PeerState>,
     /// These messages are sent before the writes, because they do not depend on them.
-    sends: VecDeque<RaftOutput>,
+    sends: SendQueue,
     /// They overtake large frames, so that heartbeats never wait for other messages.
-    datagrams: VecDeque<RaftOutput>,
+    datagrams: SendQueue,
+    /// The last ping or pong; kept to reuse the allocation.
+    ping: Vec<u8>,
     writes: VecDeque<StoreWrite>,
     /// Whether the store has failed, so that writes are dropped.
     has_store_failed: bool,
@@ -74,13 +73,14 @@ impl PeerState {
 }
 
 impl PeerTable {
-    pub(crate) const fn new(own: ReplicaId, versions: PeerVersions) -> Self {
+    pub(crate) fn new(own: ReplicaId, versions: PeerVersions) -> Self {
         Self {
             own,
             versions,
             peers: BTreeMap::new(),
-            datagrams: VecDeque::new(),
-            sends: VecDeque::new(),
+            datagrams: SendQueue::default(),
+            ping: Vec::new(),
+            sends: SendQueue::default(),
             writes: VecDeque::new(),
             has_store_failed: false,
             has_unpacked: false,
@@ -158,12 +158,7 @@ impl PeerTable {
             from: self.own.incarnation(),
             wants_reply: greeting == Greeting::Opening,
         };
-        let bytes = hello.encode().into();
-        self.sends.push_back(RaftOutput::Send {
-            to: server,
-            lane: PeerLane::Frame,
-            bytes,
-        });
+        self.sends.send(server, PeerLane::Frame, &hello.encode());
     }
 
     /// Handles a hello. Returns `false` if it comes from an earlier incarnation.
@@ -190,8 +185,10 @@ impl PeerTable {
     /// Sends a message to a replica if its server is connected and it is that server's latest
     /// incarnation.
     pub(crate) fn send(&mut self, to: ReplicaId, lane: PeerLane, message: &Message) {
-        self.queue(to, lane, message);
-        self.flush_frame(to.server());
+        if let Some(peer) = self.queue(to, lane, message) {
+            peer.is_frame_due = true;
+            self.has_unpacked = true;
+        }
     }
 
     /// Like [`send`](Self::send), but the frame waits for the next message to that server.
@@ -205,20 +202,22 @@ impl PeerTable {
         }
     }
 
-    fn queue(&mut self, to: ReplicaId, lane: PeerLane, message: &Message) {
-        let (own, versions) = (self.own, self.versions);
-        let Some(peer) = self.peers.get_mut(&to.server()) else {
-            return;
-        };
-        let Some(header) = peer.header(own, versions, to) else {
-            return;
-        };
+    /// Returns the receiver's state, or `None` if the receiver is unreachable.
+    fn queue(
+        &mut self,
+        to: ReplicaId,
+        lane: PeerLane,
+        message: &Message,
+    ) -> Option<&mut PeerState> {
+        let peer = self.peers.get_mut(&to.server())?;
+        let header = peer.header(self.own, self.versions, to)?;
         let frame = if lane == PeerLane::Bulk {
             &mut peer.bulk
         } else {
             &mut peer.frame
         };
         frame.add(to.server(), header, message, &mut self.sends);
+        Some(peer)
     }
 
     /// Sends a ping or a pong to a server's latest incarnation, if it is connected.
@@ -231,14 +230,10 @@ impl PeerTable {
             )
         });
         if let Some(header) = header {
-            let mut bytes = Vec::with_capacity(PING_BYTES_MAX);
-            header.put(&mut bytes);
-            message.put(&mut bytes);
-            self.datagrams.push_back(RaftOutput::Send {
-                to,
-                lane: PeerLane::Datagram,
-                bytes: bytes.into(),
-            });
+            self.ping.clear();
+            header.put(&mut self.ping);
+            message.put(&mut self.ping);
+            self.datagrams.send(to, PeerLane::Datagram, &self.ping);
             self.flush_frame(to);
         }
     }
@@ -299,7 +294,7 @@ impl PeerTable {
     }
 
     pub(crate) fn connect(&mut self, peers: Vec<PeerAddress>) {
-        self.sends.push_back(RaftOutput::Connect { peers });
+        self.sends.push(RaftOutput::Connect { peers });
     }
 
     pub(crate) fn write(&mut self, write: StoreWrite) {
@@ -321,12 +316,9 @@ impl PeerTable {
         }
         // A small frame precedes the datagrams, because QUIC then puts both into one packet.
         self.sends
-            .pop_front_if(|output| match output {
-                RaftOutput::Send { bytes, .. } => bytes.len() <= MAX_HEARTBEAT_BYTES,
-                _ => false,
-            })
-            .or_else(|| self.datagrams.pop_front())
-            .or_else(|| self.sends.pop_front())
+            .pop_small()
+            .or_else(|| self.datagrams.pop())
+            .or_else(|| self.sends.pop())
             .or_else(|| self.writes.pop_front().map(RaftOutput::Store))
     }
 

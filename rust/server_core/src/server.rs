@@ -524,7 +524,8 @@ impl Logic for Server {
                 | Measurement::Unsent { connection, .. },
             ) => io.port.room_of(*connection),
             Event::Measured(Measurement::Load { busy_percent }) => {
-                return io.port.on_load(*busy_percent);
+                io.port.on_load(*busy_percent);
+                return io.cluster.set_overloaded(io.port.refuses_players());
             }
             Event::Connected { .. } => None,
             Event::Woken => {

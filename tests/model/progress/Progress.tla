@@ -51,16 +51,16 @@ Words(kind, from, to, t) == {[kind |-> kind, from |-> from, to |-> j, term |-> t
 Others(i) == Live \ {i}
 
 -----------------------------------------------------------------------------
-(* A leader sends one heartbeat per tick. A server that misses the last one received the previous *)
-(* one, h units after it was sent. After a partition, the timers may be in any state, but no      *)
-(* server has won a pre-vote.                                                                     *)
+(* A leader sends a heartbeat every one or two ticks. A server that misses the last one received  *)
+(* the previous one within DelayMax units. After a partition, the timers may be in any state, but *)
+(* no server has won a pre-vote.                                                                  *)
 
-HeardBefore(i) == \/ next[i] = TickUnits /\ elapsed[i] = 1
-                  \/ next[i] \in 1..DelayMax /\ elapsed[i] = 0
-LoyalStill(i) == Loyalty - TickUnits + (IF elapsed[i] = 1 THEN 0 ELSE next[i])
+HeardBefore(i) == \/ next[i] = TickUnits /\ elapsed[i] \in 1..2
+                  \/ next[i] \in 1..DelayMax /\ elapsed[i] \in 0..1
+LoyalStill(i) == Loyalty + next[i] - (elapsed[i] + 1) * TickUnits
 Anywhere(i) == elapsed[i] < Election + Stagger * Before(i)
 
-Longest == IF Healed THEN Election + Stagger * Cardinality(Servers) ELSE 1
+Longest == IF Healed THEN Election + Stagger * Cardinality(Servers) ELSE 2
 Init ==
   /\ now = 0
   /\ \E n \in [Loose -> 1..TickUnits], e \in [Loose -> 0..Longest] :
@@ -98,9 +98,12 @@ Due(i) == TicksNow(i) /\ elapsed[i] + 1 >= Timeout(i)
 (* A server skips its tick while it refuses votes. *)
 Stands(i) == Due(i) /\ loyal[i] <= 1
 
+(* A server keeps a pre-vote request while it refuses votes, and then handles it at once. *)
+Waits(m) == m.kind = "kept" /\ loyal[m.to] > 0
+
 Pass ==
   /\ ~done
-  /\ \A m \in messages : m.age < DelayMax
+  /\ \A m \in messages : m.age < DelayMax \/ Waits(m)
   /\ now' = now + 1
   /\ next' = [i \in Live |-> IF next[i] = 1 THEN TickUnits ELSE next[i] - 1]
   /\ elapsed' = [i \in Live |-> IF Stands(i) THEN 0 ELSE IF TicksNow(i) /\ ~Due(i) THEN elapsed[i] + 1 ELSE elapsed[i]]
@@ -111,7 +114,7 @@ Pass ==
   /\ led' = [i \in Live |-> led[i] /\ ~Stands(i)]
   /\ got' = [i \in Live |-> IF Stands(i) THEN {i} ELSE got[i]]
   /\ UNCHANGED <<term, vote, done>>
-  /\ UnderWay({[m EXCEPT !.age = @ + 1] : m \in messages}
+  /\ UnderWay({IF Waits(m) THEN m ELSE [m EXCEPT !.age = @ + 1] : m \in messages}
               \cup UNION {Words("may I", i, Others(i), term[i] + 1) : i \in {i \in Live : Stands(i)}})
 
 -----------------------------------------------------------------------------
@@ -132,6 +135,7 @@ Hear(i, t) ==
   /\ again' = [again EXCEPT ![i] = FALSE] /\ defeats' = [defeats EXCEPT ![i] = 0]
 
 Withheld(i) == loyal[i] > 0 \/ role[i] = "leader"
+Kept(i) == {m \in messages : m.kind = "kept" /\ m.to = i}
 (* A vote or a pre-vote for term t. *)
 MayVote(i, from, t) ==
   /\ HasAllOf(from, i)
@@ -139,7 +143,8 @@ MayVote(i, from, t) ==
 
 MayI(i, m) ==
   /\ Stay
-  /\ IF Withheld(i) THEN Answer(m, {})
+  /\ IF role[i] = "leader" \/ (Withheld(i) /\ Kept(i) # {}) THEN Answer(m, {})
+     ELSE IF Withheld(i) THEN Answer(m, {[m EXCEPT !.kind = "kept", !.age = DelayMax]})
      ELSE IF MayVote(i, m.from, m.term) THEN Answer(m, Words("you may", i, {m.from}, m.term))
      ELSE Answer(m, Words("no", i, {m.from}, term[i]))
 
@@ -149,11 +154,16 @@ YouMay(i, m) ==
   THEN Become(i, term[i], vote[i], role[i], led[i], elapsed[i], got[i] \cup {m.from}) /\ Answer(m, {})
   ELSE Become(i, m.term, i, "candidate", FALSE, 0, {i}) /\ Answer(m, Words("vote", i, Others(i), m.term))
 
+(* Of two candidates in one term, the first-ranked one campaigns again within two ticks. *)
+HasRival(i, m) == role[i] = "candidate" /\ m.term = term[i] /\ i < m.from /\ elapsed[i] + 2 < Timeout(i)
+RetrySoon(i) == Become(i, term[i], vote[i], role[i], led[i], Timeout(i) - 2, got[i])
+
 Vote(i, m) ==
   IF Withheld(i) THEN Stay /\ Answer(m, {})
   ELSE IF MayVote(i, m.from, m.term)
   THEN Become(i, m.term, m.from, "follower", FALSE, 0, {}) /\ Answer(m, Words("yes", i, {m.from}, m.term))
   ELSE IF m.term > term[i] THEN Follow(i, m.term, FALSE) /\ Answer(m, {})
+  ELSE IF HasRival(i, m) THEN RetrySoon(i) /\ Answer(m, {})
   ELSE Stay /\ Answer(m, {})
 
 Yes(i, m) ==
@@ -168,7 +178,9 @@ No(i, m) ==
 
 Entry(i, m) ==
   IF m.term < term[i] THEN Stay /\ Answer(m, Words("no", i, {m.from} \cap Live, term[i]))
-  ELSE Hear(i, m.term) /\ Answer(m, IF m.kind = "entry" THEN Words("held", i, {m.from}, m.term) ELSE {})
+  ELSE /\ Hear(i, m.term)
+       /\ UnderWay((messages \ ({m} \cup Kept(i)))
+                   \cup IF m.kind = "entry" THEN Words("held", i, {m.from}, m.term) ELSE {})
 
 Held(i, m) ==
   /\ IF role[i] = "leader" /\ m.term = term[i]
@@ -177,8 +189,8 @@ Held(i, m) ==
 
 Handle(m) ==
   LET i == m.to IN
-  /\ ~done
-  /\ CASE m.kind = "may I" -> MayI(i, m)
+  /\ ~done /\ ~Waits(m)
+  /\ CASE m.kind \in {"may I", "kept"} -> MayI(i, m)
        [] m.kind = "you may" -> YouMay(i, m)
        [] m.kind = "vote" -> Vote(i, m)
        [] m.kind = "yes" -> Yes(i, m)

@@ -10,8 +10,13 @@
 use raft::StateRole;
 use synced_protocol::{id::ReplicaId, time::Micros};
 
-use super::{Group, GroupIo};
-use crate::{codec::VoteRequest, members, pace::Pace};
+use super::{Group, GroupIo, HeldPreVote};
+use crate::{
+    codec::{GroupMessage, VoteRequest},
+    liveness::Watcher,
+    members,
+    pace::Pace,
+};
 
 impl Group {
     /// Accounts for a possible jump of the local clock from `before` to `now`.
@@ -25,7 +30,11 @@ impl Group {
         if is_due(self.proposals.deadline()) {
             self.expedite();
         }
-        if !is_due(self.timer_deadline()) {
+        let is_timer_due = is_due(self.timer_deadline());
+        if let Some(held) = self.held_pre_vote.take_if(|it| it.until <= io.now) {
+            return self.release_pre_vote(io, held);
+        }
+        if !is_timer_due {
             return;
         }
         if self.fortification.is_quiescent() {
@@ -39,7 +48,8 @@ impl Group {
     }
 
     pub(crate) fn deadline(&self) -> Option<Micros> {
-        let deadlines = [self.timer_deadline(), self.proposals.deadline()];
+        let held = self.held_pre_vote.map(|it| it.until);
+        let deadlines = [self.timer_deadline(), self.proposals.deadline(), held];
         deadlines.into_iter().flatten().min()
     }
 
@@ -97,7 +107,7 @@ impl Group {
             || !raft.promotable()
             || self.has_unstored_vote()
             || self.is_quiescent_follower()
-            || self.election.has_recent_contact(io)
+            || io.now < self.election.recent_until(io)
             || !self.may_campaign(io)
         {
             return;
@@ -140,7 +150,8 @@ impl Group {
         let timeout = self.election.election_timeout(io, &self.members, self.own);
         let raft = &mut self.engine.raft;
         raft.set_randomized_election_timeout(timeout);
-        if self.lost_leader.is_some() {
+        let is_split = raft.state == StateRole::Candidate && self.election.is_retry_due(io.now);
+        if self.lost_leader.is_some() || is_split {
             raft.election_elapsed = timeout;
         }
         let campaign_due = raft.promotable() && raft.election_elapsed + 1 >= timeout;
@@ -162,18 +173,68 @@ impl Group {
         self.counters.elections_started += 1;
     }
 
-    /// Whether this replica has promised a leader not to vote yet.
-    fn sticks_to_leader(&self, io: &GroupIo<'_>) -> bool {
-        self.election.sticks_to_leader(io)
-            || self
-                .watcher(io)
-                .is_some_and(|it| io.now < it.promised_until())
+    /// The time until which this replica has promised a leader not to vote.
+    fn sticks_until(&self, io: &GroupIo<'_>) -> Micros {
+        let promised = self.watcher(io).map(Watcher::promised_until);
+        (self.election.sticks_until(io)).max(promised.unwrap_or_default())
     }
 
-    fn has_recent_contact(&self, io: &GroupIo<'_>) -> bool {
-        match self.watcher(io).filter(|_| self.is_quiescent_follower()) {
-            Some(watcher) => watcher.has_recent_contact(io.now),
-            None => self.election.has_recent_contact(io),
+    fn sticks_to_leader(&self, io: &GroupIo<'_>) -> bool {
+        io.now < self.sticks_until(io)
+    }
+
+    /// The time until which this replica grants no pre-votes.
+    fn no_pre_votes_until(&self, io: &GroupIo<'_>) -> Micros {
+        let recent = match self.watcher(io).filter(|_| self.is_quiescent_follower()) {
+            Some(watcher) => watcher.recent_until(),
+            None => self.election.recent_until(io),
+        };
+        recent.max(self.sticks_until(io))
+    }
+
+    /// Keeps the first ignored pre-vote until it can be answered. The followers of a failed leader
+    /// have not all had its last message, and the candidate would otherwise wait for another
+    /// timeout. To Raft, this is only a delayed message.
+    pub(super) fn hold_pre_vote(
+        &mut self,
+        io: &GroupIo<'_>,
+        from: ReplicaId,
+        request: VoteRequest,
+    ) {
+        let until = self.no_pre_votes_until(io);
+        if request.pre_vote && io.now < until && !self.is_leader() {
+            let earlier = self.held_pre_vote.filter(|it| self.is_current(io, it));
+            self.held_pre_vote = Some(earlier.unwrap_or(HeldPreVote {
+                from,
+                request,
+                received_at: io.now,
+                until,
+            }));
+        }
+    }
+
+    /// Whether there has been no sign of a leader since a pre-vote arrived.
+    fn is_current(&self, io: &GroupIo<'_>, held: &HeldPreVote) -> bool {
+        let contact = self.watcher(io).map(Watcher::last_contact);
+        !self.is_leader() && contact.max(self.election.last_contact()) <= Some(held.received_at)
+    }
+
+    fn release_pre_vote(&mut self, io: &mut GroupIo<'_>, held: HeldPreVote) {
+        if self.is_current(io, &held) {
+            self.receive(io, held.from, GroupMessage::VoteRequest(held.request));
+        }
+    }
+
+    /// Handles the request of another candidate in the same term. Their votes may be split, so the
+    /// one that ranks first campaigns again without waiting for its timeout.
+    pub(super) fn notice_rival(&mut self, io: &GroupIo<'_>, from: ReplicaId, request: VoteRequest) {
+        let rank = |replica| self.election.election_rank(&self.members, replica);
+        if self.engine.raft.state == StateRole::Candidate
+            && !request.pre_vote
+            && request.term == self.term()
+            && rank(self.own) < rank(from)
+        {
+            self.election.retry_soon(io);
         }
     }
 
@@ -200,7 +261,7 @@ impl Group {
         }
 
         self.sticks_to_leader(io)
-            || (request.pre_vote && self.has_recent_contact(io))
+            || (request.pre_vote && io.now < self.no_pre_votes_until(io))
             || (self.is_leader() && self.leader_transfer.is_none())
     }
 

@@ -51,6 +51,10 @@ pub(super) struct ElectionTimer {
     campaigns: u32,
     /// Campaigns that won the pre-vote but not the election.
     failed_elections: u32,
+    /// The start of the last campaign.
+    campaigned_at: Micros,
+    /// The time from which that campaign is repeated, because its votes may be split.
+    retry_at: Option<Micros>,
     adaptive_timeout: AdaptiveTimeout,
     /// The time until which this replica has promised a leader not to vote for another candidate.
     no_votes_until: Micros,
@@ -70,6 +74,8 @@ impl ElectionTimer {
             last_leader: None,
             campaigns: 0,
             failed_elections: 0,
+            campaigned_at: Micros::ZERO,
+            retry_at: None,
             adaptive_timeout: AdaptiveTimeout::new(io.now),
             no_votes_until,
             heartbeat_sent_at: Micros::ZERO,
@@ -145,9 +151,15 @@ impl ElectionTimer {
         adaptive_timeout.record_silence(io.now, silence, io.config.tick);
     }
 
-    pub(super) fn sticks_to_leader(&self, io: &GroupIo<'_>) -> bool {
+    /// The time until which this replica grants no votes.
+    pub(super) fn sticks_until(&self, io: &GroupIo<'_>) -> Micros {
         let least = ticks_less_half(io.config.election_ticks.into(), io.config.tick);
-        io.now < self.no_votes_until || self.last_contact.is_some_and(|at| io.now < at + least)
+        let after_contact = self.last_contact.map(|at| at + least);
+        self.no_votes_until.max(after_contact.unwrap_or_default())
+    }
+
+    pub(super) const fn last_contact(&self) -> Option<Micros> {
+        self.last_contact
     }
 
     /// Promises not to vote until this replica's own election timeout is about to expire, and
@@ -193,7 +205,8 @@ impl ElectionTimer {
         base + config.stagger_ticks as usize * self.election_rank(members, own)
     }
 
-    fn election_rank(&self, members: &Members, own: ReplicaId) -> usize {
+    /// Returns a voter's position in the order of campaigns.
+    pub(super) fn election_rank(&self, members: &Members, own: ReplicaId) -> usize {
         let voters = members::all_voters(members);
         let count = voters.len().max(1);
         let place = |replica: ReplicaId| {
@@ -235,7 +248,7 @@ impl ElectionTimer {
         self.expects_heartbeats = expects_heartbeats;
         self.last_leader = Some(leader);
         self.campaigns = 0;
-        self.failed_elections = 0;
+        (self.failed_elections, self.retry_at) = (0, None);
         self.next_tick = io.now + self.tick;
     }
 
@@ -244,7 +257,7 @@ impl ElectionTimer {
         self.set_tick(io, io.config.tick);
         self.last_leader = Some(own);
         self.campaigns = 0;
-        self.failed_elections = 0;
+        (self.failed_elections, self.retry_at) = (0, None);
     }
 
     pub(super) const fn pace(&self) -> Pace {
@@ -320,10 +333,21 @@ impl ElectionTimer {
         self.no_votes_until = self.no_votes_until.max(until);
     }
 
-    /// Returns whether the last leader contact is too recent for this replica to campaign.
-    pub(super) fn has_recent_contact(&self, io: &GroupIo<'_>) -> bool {
+    /// The time until which the last leader contact is too recent for this replica to campaign.
+    pub(super) fn recent_until(&self, io: &GroupIo<'_>) -> Micros {
         self.last_contact
-            .is_some_and(|at| io.now < at + self.stickiness(io))
+            .map_or(Micros::ZERO, |at| at + self.stickiness(io))
+    }
+
+    /// Shortens the timeout of a candidate that has a rival. The remaining votes get as much time
+    /// as the campaign has taken so far, which covers a round trip at any distance.
+    pub(super) fn retry_soon(&mut self, io: &GroupIo<'_>) {
+        let wait = io.now.since(self.campaigned_at).max(self.tick);
+        self.retry_at.get_or_insert(io.now + wait);
+    }
+
+    pub(super) fn is_retry_due(&self, now: Micros) -> bool {
+        self.retry_at.is_some_and(|at| at <= now)
     }
 
     pub(super) const fn record_failed_election(&mut self) {
@@ -336,5 +360,6 @@ impl ElectionTimer {
         let tick = Micros(io.config.tick.0 << (self.campaigns / 2).min(BACKOFF_DOUBLINGS_MAX));
         self.set_tick(io, tick.min(self.pace.tick(io.config)));
         self.campaigns = self.campaigns.saturating_add(1);
+        (self.campaigned_at, self.retry_at) = (io.now, None);
     }
 }

@@ -40,7 +40,7 @@ use self::{
     stall_detector::StallDetector,
 };
 use crate::{
-    codec::{GroupMessage, Message},
+    codec::{GroupMessage, Message, VoteRequest},
     engine::RaftLog,
     event::RaftEvent,
     members::{self, TargetMembers},
@@ -74,6 +74,7 @@ pub(crate) struct Group {
     fortification: Fortification,
     support: Option<Support>,
     lost_leader: Option<LostLeader>,
+    held_pre_vote: Option<HeldPreVote>,
     stall_detector: StallDetector,
     /// Set while this replica is the leader.
     leadership: Option<Leadership>,
@@ -142,6 +143,15 @@ struct Support {
 struct LostLeader {
     term: u64,
     last_contact: Micros,
+}
+
+/// A pre-vote request that waits for the end of leader stickiness.
+#[derive(Debug, Clone, Copy)]
+struct HeldPreVote {
+    from: ReplicaId,
+    request: VoteRequest,
+    received_at: Micros,
+    until: Micros,
 }
 
 /// A term in which this replica leads, and whether it can serve requests yet.

@@ -11,6 +11,9 @@ const BATCH_BYTES: usize = 64 * 1024;
 /// A batch follows the previous one after this time even if that is in flight. Between distant
 /// servers, a commit would otherwise take up to two round trips.
 const BATCH_INTERVAL_MAX: Micros = Micros::from_millis(4);
+/// How far a group that shares its servers may get ahead of one batch per [`BATCH_INTERVAL_MAX`].
+/// A batch costs them the same wake-ups whatever its size, so a flood could take all their time.
+const BATCH_BURST: Micros = Micros(8 * BATCH_INTERVAL_MAX.0);
 
 /// Proposals that are not committed yet.
 #[derive(Debug, Default)]
@@ -24,6 +27,8 @@ pub(super) struct ProposalQueue {
     last: u64,
     /// The time at which the last batch was proposed.
     proposed_at: Micros,
+    /// The time at which the batches so far would have ended at the shared rate.
+    paid_until: Micros,
     /// Whether the queued proposals must not wait for those in flight.
     is_expedited: bool,
 }
@@ -74,6 +79,11 @@ impl ProposalQueue {
         self.is_expedited || self.queued_bytes >= BATCH_BYTES
     }
 
+    /// Returns whether the next batch must wait for its [deadline](Self::deadline).
+    pub(super) fn has_used_burst(&self) -> bool {
+        self.paid_until + BATCH_INTERVAL_MAX > self.proposed_at + BATCH_BURST
+    }
+
     /// Returns whether `committed` covers every entry that was proposed to raft-rs.
     pub(super) const fn is_idle(&self, committed: u64) -> bool {
         committed >= self.last
@@ -86,7 +96,8 @@ impl ProposalQueue {
     }
 
     /// Records that a batch was proposed to raft-rs, and the log index of its last entry.
-    pub(super) const fn record_batch(&mut self, now: Micros, last: u64) {
+    pub(super) fn record_batch(&mut self, now: Micros, last: u64) {
+        self.paid_until = (self.paid_until.max(now) + BATCH_INTERVAL_MAX).min(now + BATCH_BURST);
         (self.proposed_at, self.last) = (now, last);
     }
 }

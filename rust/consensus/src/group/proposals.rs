@@ -6,7 +6,7 @@ use raft::eraftpb::{Message, MessageType};
 use synced_protocol::{id::LogIndex, limits::MAX_FRAME_BYTES};
 
 use super::{Group, GroupIo};
-use crate::{config::RaftConfig, error::ProposeError};
+use crate::{config::RaftConfig, error::ProposeError, pace::Pace};
 
 impl Group {
     pub(crate) fn propose(
@@ -39,10 +39,12 @@ impl Group {
         self.has_batch_due() || self.proposals.is_batch_urgent()
     }
 
-    /// Whether a batch is queued and no earlier entries are in flight.
+    /// Whether a batch is queued and no earlier entries are in flight. At the active pace, other
+    /// groups are in use too, so the rate of batches is limited.
     pub(super) fn has_batch_due(&self) -> bool {
         let is_idle = self.proposals.is_idle(self.engine.raft.raft_log.committed);
-        self.proposals.queued() > 0 && is_idle && self.is_serving()
+        let is_limited = self.election.pace() == Pace::Active && self.proposals.has_used_burst();
+        self.proposals.queued() > 0 && is_idle && !is_limited && self.is_serving()
     }
 
     /// Proposes the queued batch.

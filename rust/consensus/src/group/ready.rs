@@ -124,14 +124,14 @@ impl Group {
     fn send_heartbeat_responses(
         &mut self,
         io: &mut GroupIo<'_>,
-        messages: Vec<EngineMessage>,
+        mut messages: Vec<EngineMessage>,
     ) -> Vec<EngineMessage> {
-        let is_response = |m: &EngineMessage| m.get_msg_type() == MessageType::MsgHeartbeatResponse;
-        let (responses, rest) = messages.into_iter().partition(is_response);
-        for response in responses {
+        let is_response =
+            |it: &mut EngineMessage| it.get_msg_type() == MessageType::MsgHeartbeatResponse;
+        for response in messages.extract_if(.., is_response) {
             self.send(io, response);
         }
-        rest
+        messages
     }
 
     /// Whether a vote is not stored yet.

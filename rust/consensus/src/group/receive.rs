@@ -77,7 +77,7 @@ impl Group {
         let is_awaited = |servers: &Vec<ServerId>| servers.contains(&follower.server());
         let pinger = self.fortification.supporter(io.liveness, follower);
         !self.awaited_followers.as_ref().is_none_or(is_awaited)
-            && pinger.is_some_and(|it| it.tick() <= ANNOUNCEMENT_DELAY_MAX)
+            && pinger.is_some_and(|it| it.gap_max() <= ANNOUNCEMENT_DELAY_MAX)
     }
 
     pub(crate) fn set_awaited_followers(&mut self, servers: Vec<ServerId>) {
@@ -108,8 +108,9 @@ impl Group {
             }
             GroupMessage::VoteRequest(request) if self.ignores_vote_request(io, *request) => {
                 self.counters.vote_requests_ignored += 1;
-                return;
+                return self.hold_pre_vote(io, from, *request);
             }
+            GroupMessage::VoteRequest(request) => self.notice_rival(io, from, *request),
             GroupMessage::TimeoutNow { term } if !self.accepts_timeout_now(from, *term) => return,
             _ => {}
         }

@@ -80,6 +80,7 @@ impl Group {
             fortification: Fortification::default(),
             support: None,
             lost_leader: None,
+            held_pre_vote: None,
             stall_detector: StallDetector::default(),
             leadership: None,
             reported_leader: None,

@@ -11,13 +11,21 @@ use crate::{
     pace::Pace,
 };
 
+/// A shorter election timeout leaves no time to repeat a lost ping after a skipped one.
+const SKIPPING_ELECTION_TICKS_MIN: u32 = 5;
+
 /// Pings one follower on behalf of all groups that this server leads, and tracks its promise.
+///
+/// A ping is due on every tick. A prompt answer skips the next one, which halves the cost of a
+/// healthy pair. The follower's timeout stays the same.
 #[derive(Debug, Default)]
 pub(crate) struct Pinger {
     /// The groups that need pings, fastest first.
     groups: BTreeSet<(Pace, GroupId)>,
     next_ping: Micros,
     interval: Micros,
+    /// The send time of the latest ping and the longer interval that its answer allows, if any.
+    rest: Option<(Micros, Micros)>,
     /// The interval that pings announce. If it is longer than `interval`, it takes effect once the
     /// follower has answered, because the follower would otherwise time out.
     announced: Micros,
@@ -50,7 +58,7 @@ impl Pinger {
             .first()
             .is_none_or(|(fastest, _)| group.0 < *fastest)
         {
-            self.next_ping = now;
+            (self.next_ping, self.rest) = (now, None);
         }
         self.groups.insert(group);
     }
@@ -63,9 +71,14 @@ impl Pinger {
         self.groups.iter().map(|(_, id)| *id).collect()
     }
 
-    /// The longest time until the next ping that the follower must expect.
+    /// The length of the ticks in which the follower counts its timeout.
     pub(crate) const fn tick(&self) -> Micros {
         self.announced
+    }
+
+    /// The longest time between two pings.
+    pub(crate) const fn gap_max(&self) -> Micros {
+        Micros(2 * self.announced.0)
     }
 
     pub(crate) const fn unanswered(&self) -> u32 {
@@ -120,15 +133,22 @@ impl Pinger {
         }
         let (pace, _) = self.groups.first()?;
         // Late pongs lengthen the interval, because the lease must last until they arrive.
-        let tick = pace
-            .tick(config)
-            .max(self.adaptive_timeout.tick(now, config));
+        let needed = self.adaptive_timeout.tick(now, config);
+        let tick = pace.tick(config).max(needed);
         if tick != self.announced {
             (self.announced, self.announced_at) = (tick, now);
         }
         self.interval = self.interval.min(tick);
-        // With aligned times, one wake-up serves all followers, and they time out together.
-        self.next_ping = Micros((now.0 / self.interval.0 + 1) * self.interval.0);
+        let has_margin = config.election_ticks >= SKIPPING_ELECTION_TICKS_MIN
+            && needed.0 <= (2 * config.tick.0).max(tick.0 / 2);
+        // Pairs differ in their lengthened ticks, which would each need their own wake-ups.
+        let rest = Micros(2 * pace.tick(config).min(self.interval).0);
+        self.rest = has_margin.then_some((now, rest));
+        self.next_ping = if has_margin {
+            now + self.interval
+        } else {
+            next_aligned(now, self.interval)
+        };
         self.unanswered = self.unanswered.saturating_add(1);
         Some(Message::Ping { sent_at: now, tick })
     }
@@ -165,6 +185,15 @@ impl Pinger {
         if sent_at >= self.announced_at {
             self.interval = self.announced;
         }
-        self.answered = Some((sent_at, self.interval));
+        let mut gap = self.interval;
+        if let Some((_, rest)) = self.rest.filter(|(after, _)| *after == sent_at) {
+            (gap, self.next_ping) = (rest, next_aligned(sent_at, rest));
+        }
+        self.answered = Some((sent_at, gap));
     }
+}
+
+/// With aligned times, one wake-up serves all followers, and they time out together.
+const fn next_aligned(after: Micros, interval: Micros) -> Micros {
+    Micros((after.0 / interval.0 + 1) * interval.0)
 }

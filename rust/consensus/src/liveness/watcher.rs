@@ -131,11 +131,11 @@ impl Watcher {
         self.contact == Contact::Lost
     }
 
-    /// Whether the last contact is too recent for any follower to campaign.
-    pub(crate) fn has_recent_contact(&self, now: Micros) -> bool {
+    /// The time until which the last contact is too recent for any follower to campaign.
+    pub(crate) fn recent_until(&self) -> Micros {
         match self.contact {
-            Contact::Overdue(at) => now + Micros(self.tick.0 / 2) < at,
-            _ => now < self.last_contact + ticks_less_half(self.timeout_ticks, self.tick),
+            Contact::Overdue(at) => at.since(Micros(self.tick.0 / 2)),
+            _ => self.last_contact + ticks_less_half(self.timeout_ticks, self.tick),
         }
     }
 
@@ -161,7 +161,8 @@ impl Watcher {
         if before.is_some()
             && (is_awaited || silence.0 <= OUTAGE_TIMEOUTS * self.timeout_ticks * self.tick.0)
         {
-            let late = silence.since(self.tick.since(config.tick));
+            // The leader may have skipped a ping.
+            let late = silence.since((self.tick + self.tick).since(config.tick));
             self.adaptive_timeout.record_silence(now, late, config.tick);
         }
         let is_reordered = before.is_some_and(|before| sent_at < before);

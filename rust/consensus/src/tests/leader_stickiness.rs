@@ -104,6 +104,25 @@ fn a_follower_grants_no_vote_until_leader_stickiness_ends() {
 }
 
 #[test]
+fn an_early_pre_vote_is_granted_later_unless_the_leader_makes_contact() {
+    for has_contact in [false, true] {
+        let mut replica = follower(2);
+        let early = CONTACT + TICK;
+        let request = VoteRequest {
+            term: 3,
+            ..PRE_VOTE
+        };
+        assert_eq!(request_vote(&mut replica, early, request), []);
+        if has_contact {
+            replica.receive(early + TICK, 2, &heartbeat(2, Micros(8)));
+        }
+        assert!(!grants(&replica.advance(LAST)));
+        assert_eq!(grants(&replica.advance(AFTER)), !has_contact);
+        assert!(!grants(&replica.advance(AFTER + TICK + TICK)));
+    }
+}
+
+#[test]
 fn a_higher_term_does_not_end_leader_stickiness() {
     let response = AppendResponse {
         term: 5,

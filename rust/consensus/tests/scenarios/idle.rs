@@ -42,6 +42,19 @@ fn an_idle_cluster_keeps_its_leader_and_sends_a_twentieth_of_the_heartbeats() {
 }
 
 #[test]
+fn a_follower_that_answers_at_once_gets_half_of_the_pings() {
+    let [prompt, slow] = [[50, 100], [550, 600]].map(|delay_us| {
+        let mut cluster = TestCluster::new(5, 2);
+        cluster.set_delay_us(delay_us);
+        cluster.elect();
+        cluster.run_ms(100);
+        datagrams_in_a_second(&mut cluster)
+    });
+    // Four followers each get a ping, and send a pong.
+    assert_eq!([prompt, slow], [4_000, 8_000]);
+}
+
+#[test]
 fn an_idle_leader_always_holds_its_lease() {
     for seed in 0..20 {
         let (mut cluster, leader) = idle(seed);

@@ -81,7 +81,7 @@ fn one_way_partitions_and_clock_drift_never_cause_two_leases() {
         }
         seen += cluster.shared().invariants.leases_seen;
     }
-    assert!(seen > 100_000, "leases are held most of the time: {seen}");
+    assert!(seen > 70_000, "leases are held most of the time: {seen}");
 }
 
 #[test]

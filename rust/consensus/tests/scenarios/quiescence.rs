@@ -62,9 +62,26 @@ fn groups_commit_and_hold_their_leases_with_one_ping_per_pair() {
                 .all(|(_, server, _)| server.state(group).last() == index)
         );
     }
-    // 20 pairs exchange a ping and a pong every 4 ms.
+    // 20 pairs exchange a ping and a pong every 8 ms.
     let datagrams = cluster.sent("datagrams") - before;
-    assert!((1_960..=2_040).contains(&datagrams), "{datagrams}");
+    assert!((960..=1_040).contains(&datagrams), "{datagrams}");
+}
+
+#[test]
+fn a_flood_is_sent_in_fewer_batches_at_the_active_pace() {
+    let [fast, active] = [Pace::Fast, Pace::Active].map(|pace| {
+        let mut cluster = quiescent(2, 1, pace);
+        let (leader, before) = (cluster.leader().unwrap(), cluster.sent("frames"));
+        let mut last = None;
+        for _ in 0..400 {
+            last = cluster.propose(leader, GROUP, "x").ok();
+            cluster.run(Micros(500));
+        }
+        cluster.run_ms(5);
+        assert_eq!(Some(cluster.state(leader).last()), last);
+        cluster.sent("frames") - before
+    });
+    assert!(4 * active < fast, "{active} and {fast} frames");
 }
 
 #[test]
@@ -86,7 +103,7 @@ fn only_awaited_followers_learn_of_a_commit_before_the_next_ping() {
         cluster.run_ms(1);
         assert!(informed(&cluster).contains(&awaited));
         informed_min = informed_min.min(informed(&cluster).len());
-        cluster.run_ms(4);
+        cluster.run_ms(9);
         assert_eq!(informed(&cluster).len(), 5);
     }
     assert_eq!(informed_min, 2);

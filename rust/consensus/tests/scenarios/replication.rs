@@ -209,10 +209,10 @@ fn heartbeats_of_many_groups_to_one_server_share_a_datagram() {
     }
     cluster.shared().sent.clear();
     cluster.run_ms(100);
-    // In each tick, each server sends one datagram to each of two followers, and they respond.
+    // Every other tick, each server sends one datagram to each of two followers, and they respond.
     let datagrams = cluster.shared().sent["datagrams"];
     assert!(
-        (1_140..=1_260).contains(&datagrams),
+        (570..=630).contains(&datagrams),
         "{datagrams} datagrams in 100 ticks"
     );
     assert_eq!(

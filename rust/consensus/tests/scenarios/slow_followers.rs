@@ -36,7 +36,7 @@ fn append_entries_messages_prevent_a_campaign_without_heartbeats() {
 }
 
 #[test]
-fn heartbeats_are_sent_every_tick_under_any_load() {
+fn heartbeats_are_sent_every_other_tick_under_any_load() {
     let (mut cluster, leader) = led(61);
     let conditions = *cluster.network().conditions_mut();
     let delay_max = conditions.delay + conditions.jitter;
@@ -48,7 +48,7 @@ fn heartbeats_are_sent_every_tick_under_any_load() {
         }
         for peer in cluster.status(leader).peers {
             let silence = peer.silence.unwrap();
-            assert!(silence <= Micros(1_000) + delay_max + delay_max, "{peer:?}");
+            assert!(silence <= Micros(2_000) + delay_max + delay_max, "{peer:?}");
         }
     }
     assert!(cluster.state(leader).entries.len() > 150);

@@ -8,6 +8,9 @@ pub const PEER_ENVELOPE_VERSION: u8 = 1;
 /// The length of the header.
 pub(crate) const ENVELOPE_BYTES: usize = 10;
 
+/// The size of a buffer for small messages. One message to a slow server keeps all of it allocated.
+const SHARED_BYTES: usize = 2 * 1024;
+
 /// The type of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EnvelopeKind {
@@ -47,14 +50,30 @@ pub(crate) struct Envelope {
     pub(crate) body: Bytes,
 }
 
-/// Encodes a message with its header.
-pub(crate) fn encode(kind: EnvelopeKind, hlc: HlcTimestamp, body: &[u8]) -> Bytes {
-    let mut bytes = BytesMut::with_capacity(ENVELOPE_BYTES + body.len());
-    bytes.put_u8(PEER_ENVELOPE_VERSION);
-    bytes.put_u8(kind as u8);
-    bytes.put_u64_le(hlc.0);
-    bytes.put_slice(body);
-    bytes.freeze()
+/// Encodes a message with its header. Small messages share the memory of `buffer`.
+pub(crate) fn encode(
+    buffer: &mut BytesMut,
+    kind: EnvelopeKind,
+    hlc: HlcTimestamp,
+    body: &[u8],
+) -> Bytes {
+    let length = ENVELOPE_BYTES + body.len();
+    let put = |buffer: &mut BytesMut| {
+        buffer.put_u8(PEER_ENVELOPE_VERSION);
+        buffer.put_u8(kind as u8);
+        buffer.put_u64_le(hlc.0);
+        buffer.put_slice(body);
+    };
+    if length > SHARED_BYTES / 4 {
+        let mut own = BytesMut::with_capacity(length);
+        put(&mut own);
+        return own.freeze();
+    }
+    if buffer.capacity() < length && !buffer.try_reclaim(length) {
+        *buffer = BytesMut::with_capacity(SHARED_BYTES);
+    }
+    put(buffer);
+    buffer.split().freeze()
 }
 
 /// Decodes the header; the body is not copied.
@@ -115,7 +134,7 @@ mod tests {
             EnvelopeKind::Load,
         ] {
             let hlc = HlcTimestamp(0x0807_0605_0403_0201);
-            let bytes = encode(kind, hlc, b"word");
+            let bytes = encode(&mut BytesMut::new(), kind, hlc, b"word");
             let head = [1, kind as u8, 1, 2, 3, 4, 5, 6, 7, 8];
             assert_eq!(bytes, [&head, b"word".as_slice()].concat());
             let body = Bytes::from_static(b"word");
@@ -125,7 +144,12 @@ mod tests {
 
     #[test]
     fn truncated_headers_and_unknown_versions_and_kinds_are_errors() {
-        let whole = encode(EnvelopeKind::TimeSync, HlcTimestamp::ZERO, b"");
+        let whole = encode(
+            &mut BytesMut::new(),
+            EnvelopeKind::TimeSync,
+            HlcTimestamp::ZERO,
+            b"",
+        );
         for length in 0..ENVELOPE_BYTES {
             let cut = decode(&whole.slice(..length));
             assert_eq!(cut, Err(DecodeError::Truncated));

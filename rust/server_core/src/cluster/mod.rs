@@ -33,7 +33,7 @@ pub(crate) mod stats;
 
 use std::{collections::VecDeque, mem};
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use synced_consensus::{
     ChangeError, Consensus, ConsensusError, Pace, PeerLane, ProposeError, RaftConfig, RaftEvent,
     RaftOutput, RaftRole, RecreatedLog, TargetMembers,
@@ -134,10 +134,13 @@ pub(crate) struct Cluster {
     peers: Peers,
     clock: ClusterClock,
     outputs: VecDeque<PeerOutput>,
+    /// The memory for the next messages to other servers.
+    buffer: BytesMut,
     outbox: VecDeque<OutgoingMessage>,
     counters: PeerCounters,
     log_throttle: LogThrottle,
     is_drained: bool,
+    is_overloaded: bool,
     has_store_failed: bool,
     /// Whether the content of every room's leader update may have changed.
     has_changed: bool,
@@ -247,10 +250,12 @@ impl Cluster {
             peers: Peers::default(),
             clock,
             outputs: VecDeque::new(),
+            buffer: BytesMut::new(),
             outbox: VecDeque::new(),
             counters: PeerCounters::default(),
             log_throttle: LogThrottle::default(),
             is_drained: false,
+            is_overloaded: false,
             has_store_failed: false,
             has_changed: false,
         })
@@ -287,6 +292,11 @@ impl Cluster {
         for peer in self.peers.ids().collect::<Vec<_>>() {
             self.send_load(now, peer);
         }
+    }
+
+    /// Records whether this server is too busy for new players, who should then go to another one.
+    pub(crate) const fn set_overloaded(&mut self, is_overloaded: bool) {
+        self.is_overloaded = is_overloaded;
     }
 
     /// Stops all groups. The server may still hear of their next leaders, but applies no more
@@ -404,7 +414,8 @@ impl Cluster {
     fn own_load(&self) -> ServerLoad {
         ServerLoad {
             is_drained: self.is_drained,
-            accepts_players: !self.is_drained && !self.has_store_failed && self.is_synced(),
+            accepts_players: !(self.is_drained || self.is_overloaded || self.has_store_failed)
+                && self.is_synced(),
             has_failed: self.has_failed(),
             region: self.region,
             games: self.games,
@@ -833,7 +844,8 @@ impl Cluster {
         kind: EnvelopeKind,
         body: &[u8],
     ) -> PeerOutput {
-        let bytes = envelope::encode(kind, self.stamp(now), body);
+        let hlc = self.stamp(now);
+        let bytes = envelope::encode(&mut self.buffer, kind, hlc, body);
         match lane {
             PeerLane::Frame => PeerOutput::Frame { server, bytes },
             PeerLane::Bulk => PeerOutput::Bulk { server, bytes },

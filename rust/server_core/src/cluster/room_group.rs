@@ -339,7 +339,8 @@ impl RoomCluster<'_> {
                 && is_near(leader)
                 && !is_crowded(players_at(leader), fewest.min(players))
         });
-        let server = leader.or_else(|| is_crowded(players, fewest).then_some(least_loaded))?;
+        let is_busy = self.is_overloaded || is_crowded(players, fewest);
+        let server = leader.or_else(|| is_busy.then_some(least_loaded))?;
         self.group.presence.entry(server).or_default().players += 1;
         Some(server)
     }

@@ -1,4 +1,4 @@
-//! Sends less live data while the server cannot keep up.
+//! Sends less live data while the server cannot keep up, and then admits no more players.
 //!
 //! Most of a server's time is spent per packet, whatever its size. Trackers therefore get fewer
 //! packets first. Only then do the budgets fall, which makes distant players seconds old.
@@ -18,6 +18,11 @@ const STEPS: [(Micros, u8); 3] = [
 ];
 /// The number of reports within which a step takes effect.
 const SETTLING_REPORTS: u8 = 10;
+/// The number of consecutive reports of overload after which players are refused, even if there is
+/// no live data to reduce.
+const REFUSAL_REPORTS: u8 = 100;
+/// The number of reports for which players are refused after the ceiling was lowered.
+const REFUSAL_AFTER_LOWERING_REPORTS: u16 = 300;
 /// The factor by which each report of overload lowers the ceiling.
 const DECREASE: f32 = 0.85;
 /// Each report of spare time raises the ceiling by this part per percent below [`RELIEF_PERCENT`].
@@ -37,6 +42,8 @@ pub(super) struct Overload {
     settling: u8,
     /// In bytes per second.
     ceiling: Option<f32>,
+    /// The reports until the last lowering of the ceiling no longer keeps players out.
+    refusing: u16,
     /// The bytes of live data since the last report, and the sum of their receivers' rates.
     sent: (f32, f32),
 }
@@ -56,6 +63,7 @@ impl Overload {
         self.busy_percent = busy_percent;
         let count = |reports: u8, holds: bool| if holds { reports.saturating_add(1) } else { 0 };
         self.settling = self.settling.saturating_sub(1);
+        self.refusing = self.refusing.saturating_sub(1);
         self.reports = count(self.reports, busy_percent >= OVERLOAD_PERCENT);
         let has_room = self.ceiling.is_none() && busy_percent < STEPS[self.step].1;
         self.spare_reports = count(self.spare_reports, has_room);
@@ -67,6 +75,7 @@ impl Overload {
         } else if is_overloaded {
             let lowered = DECREASE * self.ceiling.map_or(typical, |ceiling| ceiling.min(typical));
             self.ceiling = Some(lowered.max(OVERLOAD_BANDWIDTH_MIN as f32));
+            self.refusing = REFUSAL_AFTER_LOWERING_REPORTS;
         } else if let Some(spare) = RELIEF_PERCENT.checked_sub(busy_percent) {
             let factor = 1.0 + INCREASE_PER_PERCENT * f32::from(spare);
             let raised = self.ceiling.map(|ceiling| ceiling * factor);
@@ -85,6 +94,12 @@ impl Overload {
 
     pub(super) const fn is_active(&self) -> bool {
         self.step > 0
+    }
+
+    /// Whether another player would make it worse for everyone: fewer packets have not ended the
+    /// overload, or it has lasted for about ten seconds.
+    pub(super) const fn refuses_players(&self) -> bool {
+        self.ceiling.is_some() && self.refusing > 0 || self.reports >= REFUSAL_REPORTS
     }
 
     /// The shortest interval between the packets with reduced trackers, to and from one player.
@@ -146,6 +161,9 @@ mod tests {
             assert!((35_000..45_000).contains(&rate), "{rate}");
         }
         assert_eq!(run(&mut overload, 1_000, 20), OVERLOAD_BANDWIDTH_MIN);
+        assert!(overload.refuses_players());
+        (0..REFUSAL_AFTER_LOWERING_REPORTS).for_each(|_| overload.on_load(85));
+        assert!(!overload.refuses_players());
         run(&mut overload, 500_000, 20);
         assert_eq!(overload.ceiling(), None);
     }

@@ -142,6 +142,11 @@ impl PlayerPort {
         self.overload.on_load(busy_percent);
     }
 
+    /// Whether the server is too busy for new players.
+    pub(crate) const fn refuses_players(&self) -> bool {
+        self.overload.refuses_players()
+    }
+
     /// Returns the bytes per second to which the server's load limits each player's live data.
     pub(super) fn load_limit(&self) -> Option<u32> {
         self.overload.ceiling()

@@ -249,7 +249,8 @@ fn a_follower_downloads_the_snapshot_if_that_is_cheaper_or_the_leader_is_silent(
             Micros::from_millis(if is_silent { 2_500 } else { 300 }),
             |net| net.stats(late).snapshots_received == 1,
         );
-        net.run(Micros::from_millis(50));
+        // The player's paced proposals are still being committed.
+        net.run(Micros::from_millis(100));
         assert!(steps_sent(&net, late).next().is_some());
         assert_eq!(counters(&net, late).snapshots_reconciled, 0);
         net.assert_same_world();

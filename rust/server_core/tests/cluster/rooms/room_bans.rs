@@ -92,6 +92,8 @@ fn a_ban_keeps_a_device_and_its_address_out_of_one_room_even_on_new_disks() {
 
     let (room, who) = (bank.code.to_string(), format!("Guest {mallory}"));
     net.operate(&json!({"do": "unban_in_room", "room": room, "key": 1, "who": who}));
+    // Followers without players learn of the commit with their next ping.
+    net.run(Micros::from_millis(10));
     let player = net.knock(1, 1, by_code(bank.code));
     assert_eq!(net.sentence(player), None);
 }
