@@ -6,6 +6,10 @@ use crate::bytes_io::put_varint;
 const BLOCK_BYTES: usize = 8;
 /// The index has two slots for each block of the largest value.
 const INDEX_BITS: u32 = 12;
+/// The search skips one more byte for each this many bytes without a match.
+const SKIP_AFTER_BYTES: usize = 32;
+/// The longest step of the search. It still finds every shared range of 136 bytes.
+const STEP_BYTES_MAX: usize = 15;
 
 /// Returns the pieces of an [`Edit`](super::Edit), unless they exceed half of `new`.
 pub(super) fn find(base: &[u8], new: &[u8]) -> Option<Vec<u8>> {
@@ -17,7 +21,7 @@ pub(super) fn find(base: &[u8], new: &[u8]) -> Option<Vec<u8>> {
     // The ends of the last copied range, in `new` and in `base`.
     let (mut done, mut base_done) = (0, 0);
     let mut at = 0;
-    while let Some(block) = new[at..].first_chunk::<BLOCK_BYTES>() {
+    while let Some(block) = new.get(at..).and_then(<[u8]>::first_chunk::<BLOCK_BYTES>) {
         // The index keeps one position per block, which is often the wrong one in repetitive data.
         // The other two are right after a replacement, and after the last insertion or removal.
         let starts = [
@@ -41,7 +45,8 @@ pub(super) fn find(base: &[u8], new: &[u8]) -> Option<Vec<u8>> {
         } else if pieces.len() + at - done > new.len() / 2 {
             return None;
         } else {
-            at += 1;
+            // An odd step soon meets an indexed position, and the match is extended backward.
+            at += (((at - done) / SKIP_AFTER_BYTES) | 1).min(STEP_BYTES_MAX);
         }
     }
     put_new(&mut pieces, &new[done..]);
