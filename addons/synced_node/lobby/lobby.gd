@@ -32,6 +32,7 @@ const MESSAGES: Dictionary[String, String] = {
 	"kicked": "You were removed from the room.",
 	"banned": "You are banned.",
 	"full": "The room is full.",
+	"overloaded": "The server is overloaded. Try again in a minute.",
 	"other_version": "The room or the server needs another version of the game.",
 	"too_many_attempts": "Too many attempts. Try again in a minute.",
 	"too_many_rooms": "No more rooms can be created. Join a room, or try again later.",

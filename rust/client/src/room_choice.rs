@@ -104,6 +104,11 @@ impl RoomChoice {
                 filter.except[0] = room;
                 true
             }
+            RoomRequest::QuickMatch { ref mut filter, .. } if *refusal == Refusal::Overloaded => {
+                filter.except.rotate_right(1);
+                filter.except[0] = self.pinned;
+                self.pinned.is_some()
+            }
             RoomRequest::QuickMatch { .. } => is_closed || matches!(refusal, Refusal::Full { .. }),
             RoomRequest::JoinOrCreate(_) => is_closed,
             RoomRequest::Default | RoomRequest::Code { .. } | RoomRequest::Create(_) => false,

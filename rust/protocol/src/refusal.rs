@@ -57,6 +57,8 @@ pub enum Refusal {
         /// The room, or `None` for the default room.
         room: Option<RoomCode>,
     },
+    /// The server cannot keep up with the players that it already has.
+    Overloaded,
 }
 
 /// The reason why a player's signed token was not accepted.
@@ -116,6 +118,7 @@ impl fmt::Display for Refusal {
                 write!(f, "the session is full ({players_max} players)")
             }
             Self::NetworkFull => f.write_str("too many players are connected from this IP address"),
+            Self::Overloaded => f.write_str("the server is overloaded: try again in a minute"),
             Self::NameTooLong => f.write_str("the player name or the game name is too long"),
             Self::Token(fault) => fault.fmt(f),
             Self::Room(refusal) => refusal.fmt(f),

@@ -19,6 +19,7 @@ pub(super) const fn end_code(reason: &EndReason) -> &'static str {
     match reason {
         EndReason::Left => "",
         EndReason::Refused(Refusal::Full { .. } | Refusal::NetworkFull) => "full",
+        EndReason::Refused(Refusal::Overloaded) => "overloaded",
         EndReason::Refused(Refusal::NameTooLong) => "name_too_long",
         EndReason::Refused(Refusal::Game { .. } | Refusal::ProtocolVersion { .. }) => {
             "other_version"

@@ -17,7 +17,7 @@ use synced_protocol::{
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
 
-const PREFACE: &str = "53 59 4e 44  0f 00 # SYND, version 15\n";
+const PREFACE: &str = "53 59 4e 44  10 00 # SYND, version 16\n";
 const HELLO: &str = "
     00              # Hello
     03 637570       # game name
@@ -223,6 +223,7 @@ fn each_refusal_matches_golden_bytes() {
     }
     assert_no_tag::<ServerMessage>("01 04 06");
     assert_frame(&refused(Refusal::NetworkFull), "01 05");
+    assert_frame(&refused(Refusal::Overloaded), "01 09");
     let banned = Refusal::Banned {
         reason: Default::default(),
         minutes: 2,
@@ -234,5 +235,5 @@ fn each_refusal_matches_golden_bytes() {
         minutes: 30,
     };
     assert_frame(&refused(removed), "01 06  03 62 79 65  1e");
-    assert_no_tag::<ServerMessage>("01 09");
+    assert_no_tag::<ServerMessage>("01 0a");
 }

@@ -24,6 +24,7 @@ mod loss;
 mod memory;
 mod missed_frames;
 mod network_shares;
+mod overload;
 mod repair;
 mod restore;
 mod resume;

@@ -35,12 +35,12 @@ impl SyncedSession {
     /// Use it after an awaited method, such as [method join_room], has failed.
     ///
     /// The codes are `host_left`, `server_stopping`, `timed_out`, `unreachable`, `untrusted`,
-    /// `other_version` (of the game or the addon), `full`, `name_too_long`, `expired` (this player
-    /// was disconnected for too long), `superseded` (by another connection of this player),
-    /// `kicked` (by an operator, by [method kick_player], or for sending too much or reading too
-    /// slowly), `banned` (for a time), `out_of_memory` and `failed`. A server that requires signed
-    /// tokens can also refuse a player with `token_missing`, `token_expired`, `token_too_early`,
-    /// `token_other_session`, `token_unknown_key` or `token_invalid`.
+    /// `other_version` (of the game or the addon), `full`, `overloaded`, `name_too_long`, `expired`
+    /// (this player was disconnected for too long), `superseded` (by another connection of this
+    /// player), `kicked` (by an operator, by [method kick_player], or for sending too much or
+    /// reading too slowly), `banned` (for a time), `out_of_memory` and `failed`. A server that
+    /// requires signed tokens can also refuse a player with `token_missing`, `token_expired`,
+    /// `token_too_early`, `token_other_session`, `token_unknown_key` or `token_invalid`.
     ///
     /// The codes for rooms are `malformed_code`, `room_not_found`, `room_closed` (also during
     /// play), `wrong_password`, `too_many_attempts`, `too_many_rooms`, `room_not_allowed` (by the

@@ -387,6 +387,18 @@ impl Players {
             io.gateway
                 .refuse(io.now, id, Refusal::Full { players_max }, "");
             return None;
+        } else if io.gateway.port().refuses_players()
+            && returning.is_none()
+            && !hosts
+            // Load tests run on the server's own machine.
+            && network != NetworkHash::UNKNOWN
+            // A player who changes rooms has already left the previous one.
+            && !(world.intents())
+                .expected_players(io.cluster.session_time(io.now))
+                .any(|expected| Some(expected.identity) == identity)
+        {
+            io.gateway.refuse(io.now, id, Refusal::Overloaded, "");
+            return None;
         }
         // The join is charged in advance, or any number could begin before the first is committed.
         io.gateway

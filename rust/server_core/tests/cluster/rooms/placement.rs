@@ -3,7 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
-use synced_protocol::{id::NodeId, room::RoomOptions, time::Micros, value::Value};
+use synced_protocol::{
+    id::{NodeId, ServerId},
+    link::{Event, Logic as _, Measurement},
+    room::RoomOptions,
+    time::Micros,
+    value::Value,
+};
 
 use super::{SECOND, by_code, cluster, persistent, replicas};
 use crate::{
@@ -26,6 +32,20 @@ fn assert_healthy(net: &mut Net, rooms: &[(usize, NodeId)]) {
     }
 }
 
+/// Returns the servers with which each server exchanges the pings of these rooms.
+fn partners(net: &Net, rooms: &[(usize, NodeId)]) -> BTreeMap<ServerId, BTreeSet<ServerId>> {
+    let mut partners = BTreeMap::<_, BTreeSet<_>>::new();
+    for (player, _) in rooms {
+        let code = net.code(*player);
+        let leader = net.room_leader(code).unwrap();
+        for follower in net.holders(code).into_iter().filter(|it| *it != leader) {
+            partners.entry(leader).or_default().insert(follower);
+            partners.entry(follower).or_default().insert(leader);
+        }
+    }
+    partners
+}
+
 #[test]
 fn rooms_and_their_leaders_are_spread_evenly() {
     let mut net = cluster(5, |_| ());
@@ -42,17 +62,38 @@ fn rooms_and_their_leaders_are_spread_evenly() {
 #[test]
 fn a_server_of_a_large_cluster_follows_and_leads_only_its_neighbors() {
     let mut net = cluster(9, |_| ());
-    let mut partners = BTreeMap::<_, BTreeSet<_>>::new();
-    for (player, _) in open_rooms(&mut net, 27) {
-        let code = net.code(player);
-        let leader = net.room_leader(code).unwrap();
-        for follower in net.holders(code).into_iter().filter(|it| *it != leader) {
-            partners.entry(leader).or_default().insert(follower);
-            partners.entry(follower).or_default().insert(leader);
-        }
-    }
+    let rooms = open_rooms(&mut net, 27);
+    let partners = partners(&net, &rooms);
     assert_eq!(partners.len(), 9);
     assert!(partners.values().all(|it| it.len() == 2), "{partners:?}");
+}
+
+#[test]
+fn the_rooms_of_a_dead_server_stay_among_neighbors() {
+    let mut net = cluster(9, |net| net.config.rooms.replace_after = SECOND);
+    let rooms = open_rooms(&mut net, 27);
+    net.kill(server(5));
+    assert_healthy(&mut net, &rooms);
+    net.run(SETTLED);
+    let partners = partners(&net, &rooms);
+    assert!(partners.values().all(|it| it.len() <= 4), "{partners:?}");
+}
+
+#[test]
+fn a_new_player_avoids_an_overloaded_leader() {
+    let mut net = cluster(3, |_| ());
+    let (ann, _) = net.open_with_cup(replicas(3));
+    let code = net.code(ann);
+    let leader = net.room_leader(code).unwrap();
+    for _ in 0..100 {
+        let load = Event::Measured(Measurement::Load { busy_percent: 100 });
+        net.act(leader, |server, now| server.core.handle(now, load));
+    }
+    net.run(SECOND);
+    let bob = net.begin_with(super::in_room("Bob", by_code(code)), Some(leader));
+    net.run_until(SECOND, |net| net.client(bob).home().is_some());
+    assert_ne!(net.client(bob).home(), Some(leader));
+    assert_eq!(net.client(ann).home(), Some(leader));
 }
 
 #[test]
