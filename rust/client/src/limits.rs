@@ -123,6 +123,8 @@ pub const STRAY_HELLO_TIME_MAX: Micros = Micros::from_secs(5);
 pub const STANDBY_RETRY_MIN: Micros = Micros::from_millis(250);
 /// The maximum delay before a failed standby connection is retried.
 pub const STANDBY_RETRY_MAX: Micros = Micros::from_secs(8);
+/// The time over which the clients of a lost server spread their new standby connections.
+pub const STANDBY_SPREAD: Micros = Micros::from_secs(1);
 /// A failover that completes within this time is not reported as a lost connection.
 pub const FAILOVER_GRACE: Micros = Micros::from_millis(250);
 /// A server that is suspected to have failed must respond within two round trips plus this time.

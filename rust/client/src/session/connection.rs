@@ -220,6 +220,8 @@ impl Session {
     pub(super) fn lost(&mut self, reason: CloseReason) {
         if let Some((server, _)) = self.reported_server.filter(|_| self.is_served()) {
             self.cluster.lost(server);
+            let seed = u128::from_le_bytes(self.key.0) as u64;
+            self.standby_backoff.pause(self.now, seed);
         }
         // In a cluster, a refusal by one server is not final.
         let mut is_final = self.is_served() || !self.cluster.has_several_servers();

@@ -251,6 +251,8 @@ impl Session {
         connected.sort_by_key(|(id, entry)| {
             (
                 self.discovery.was_last_asked(*id),
+                // Except in the default room, the others would send a small group there.
+                !self.room.is_default() && entry.server != leader,
                 self.cluster.rank(entry.server),
             )
         });

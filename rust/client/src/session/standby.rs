@@ -41,6 +41,14 @@ impl Session {
         unconnected_servers
             .map(|server| self.standby_backoff.until(server))
             .min()
+            .map(|at| at.max(self.standby_paused_until()))
+    }
+
+    /// A session without any standby connection does not wait, because it would not notice the next
+    /// failure.
+    fn standby_paused_until(&self) -> Micros {
+        let first = self.standby_connections().next();
+        first.map_or(Micros::ZERO, |_| self.standby_backoff.paused_until())
     }
 
     pub(super) fn open(&mut self, server: Option<ServerId>, to: Target) -> ConnectionId {
@@ -234,7 +242,10 @@ impl Session {
     }
 
     fn next_standby(&self) -> Option<(ServerId, String)> {
-        if self.is_ended() || self.standby_connections().count() >= self.standby_max() {
+        if self.is_ended()
+            || self.standby_connections().count() >= self.standby_max()
+            || self.now < self.standby_paused_until()
+        {
             return None;
         }
         let server = self.reachable_servers().next()?;

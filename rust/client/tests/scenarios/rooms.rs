@@ -19,7 +19,7 @@ use crate::common::{
 const FULL: Refusal = Refusal::Full { players_max: 2 };
 const CLOSED: Refusal = Refusal::Room(RoomRefusal::Closed);
 
-fn info() -> RoomInfo {
+pub(crate) fn info() -> RoomInfo {
     RoomInfo {
         code: RoomCode::from(77),
         name: "den".to_owned(),
@@ -40,7 +40,7 @@ fn options() -> Box<RoomOptions> {
     })
 }
 
-fn by_code() -> RoomRequest {
+pub(crate) fn by_code() -> RoomRequest {
     RoomRequest::Code {
         code: info().code,
         password: options().password,

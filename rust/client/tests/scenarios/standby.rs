@@ -7,10 +7,13 @@ use crate::common::{
         welcome,
     },
 };
+use crate::rooms::{by_code, info};
 use bytes::Bytes;
 use synced_client::{
     SessionConfig,
-    limits::{FAILOVER_GRACE, STANDBY_CONNECTIONS_MAX, SUSPICION_MIN},
+    limits::{
+        FAILOVER_GRACE, STANDBY_CONNECTIONS_MAX, STANDBY_RETRY_MIN, STANDBY_SPREAD, SUSPICION_MIN,
+    },
 };
 use synced_protocol::{
     control::{decode, encode, encode_first},
@@ -55,12 +58,18 @@ impl ScriptedCluster {
     }
 
     fn up_with(config: SessionConfig) -> Self {
+        let room = (config.room == by_code()).then(info);
+        let status = |from| Leader {
+            room: room.as_ref().map(|it| it.code),
+            ..leader_message(from, 3, Some(1))
+        };
         let mut script = ScriptedServer::new(config);
         script.connect();
         let leader = script.connection();
         script.outputs.clear();
         script.send_first(&ServerMessage::Welcome(Welcome {
-            leader: leader_message(1, 3, Some(1)),
+            leader: status(1),
+            room: room.clone().map(Box::new),
             ..welcome(ME, 10)
         }));
         script.send(&ServerMessage::Snapshot(snapshot(10)));
@@ -75,7 +84,7 @@ impl ScriptedCluster {
         };
         for (index, connection) in cluster.standbys.into_iter().enumerate() {
             cluster.connected(connection);
-            let message = leader_message(index as u16 + 2, 3, Some(1));
+            let message = status(index as u16 + 2);
             cluster.send_first(connection, &ServerMessage::Leader(message));
         }
         cluster.script.outputs.clear();
@@ -209,6 +218,35 @@ fn a_standby_connection_takes_over_without_another_handshake() {
     assert_eq!((game.nodes.len(), game.joins.len()), (1, 1));
     assert_eq!(game.leaders.last(), Some(&(ServerId(2), Term(4))));
     assert_eq!(game.attempts, [] as [u32; 0]);
+}
+
+#[test]
+fn a_used_standby_connection_is_replaced_only_after_the_failover() {
+    let mut cluster = ScriptedCluster::up();
+    let [second, _] = cluster.standbys;
+    cluster.lose_leader(second, leader_message(2, 4, Some(2)));
+    cluster.send(second, &resumed_at(leader_message(2, 4, Some(2))));
+    assert_eq!(requested_connections(&cluster.script), []);
+    cluster.script.now = cluster.script.now + STANDBY_RETRY_MIN + STANDBY_SPREAD;
+    cluster.script.event(Event::Woken);
+    assert_eq!(requested_connections(&cluster.script).len(), 1);
+}
+
+#[test]
+fn a_player_of_a_room_resumes_at_the_new_leader_without_a_redirect() {
+    let mut cluster = ScriptedCluster::up_with(SessionConfig {
+        room: by_code(),
+        ..SessionConfig::new(game(), "ann")
+    });
+    let [second, third] = cluster.standbys;
+    let status = |from| Leader {
+        serves: true,
+        room: Some(info().code),
+        ..leader_message(from, 4, Some(2))
+    };
+    cluster.send(third, &ServerMessage::Leader(status(3)));
+    cluster.lose_leader(second, status(2));
+    assert!(cluster.sent_hello(second));
 }
 
 #[test]
