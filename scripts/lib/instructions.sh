@@ -49,7 +49,7 @@ instructions_explain() {
     --toggle-collect='*only_this_is_counted*' ./counted "$1")
   say "Inclusive instruction counts per function, over all iterations:"
   # Omits the harness's frames, and shortens the paths of dependencies.
-  callgrind_annotate --auto=no --inclusive=yes "$out" 2>/dev/null | sed -e '1,/ file:function$/d' |
-    grep -v -E 'lang_start|libc_start|libc-start|begin_short_backtrace|counted::(main|work::visit_all)|\?\?\?' |
+  callgrind_annotate --auto=no --inclusive=yes "$out" 2>/dev/null | sed -e '1,/ file:function$/d' -e 's/???://' |
+    grep -v -E 'lang_start|libc_start|libc-start|begin_short_backtrace|counted::(main|work::visit_all)|0x0000' |
     sed -e 's/ \[[^]]*\]$//' -e 's,/rustc/[0-9a-f]*/,,' -e 's,[^ ]*/registry/src/[^/]*/,,' -e "s,$REPOSITORY/,," -e '/^-*$/d'
 }

@@ -1,5 +1,5 @@
-//! Raft commits: from the proposal until every server knows that the entries are committed. The
-//! network and disks take no time.
+//! Raft commits: from the proposal until every server knows that the entries are committed. Also
+//! the pings between commits. The network and disks take no time.
 
 use std::collections::VecDeque;
 
@@ -28,6 +28,33 @@ pub(crate) fn visit(visitor: &mut impl BenchmarkVisitor) {
             visitor.visit(&format!("consensus/commit-{servers}/{entries}"), || {
                 CommitEntries::new(servers, entries)
             });
+        }
+    }
+    visitor.visit("consensus/pings-5", || Pings::new(5));
+}
+
+/// Runs a cluster without proposals for one round of pings.
+struct Pings(CommitEntries);
+
+impl Pings {
+    fn new(servers: u16) -> Self {
+        let mut pings = Self(CommitEntries::new(servers, 0));
+        // The group quiesces after its election.
+        (0..20).for_each(|_| pings.run(()));
+        pings
+    }
+}
+
+impl Benchmark for Pings {
+    type Input = ();
+    type Output = ();
+
+    fn input(&mut self) {}
+
+    fn run(&mut self, (): ()) {
+        for _ in 0..2 {
+            self.0.tick();
+            self.0.deliver_all();
         }
     }
 }
