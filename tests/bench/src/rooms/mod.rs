@@ -84,9 +84,10 @@ struct Run<'a> {
     servers: u16,
 }
 
-fn create(is_persistent: bool) -> RoomRequest {
+fn create(is_persistent: bool, replicas: u8) -> RoomRequest {
     RoomRequest::Create(Box::new(RoomOptions {
         is_persistent,
+        replicas,
         ..RoomOptions::default()
     }))
 }
@@ -101,7 +102,7 @@ pub(crate) fn join_or_create(name: &str) -> RoomRequest {
 impl Run<'_> {
     fn storage(&mut self) -> Outcome<Vec<Sample>> {
         let stored = self.options.stored as usize;
-        let (codes, created) = self.players.visit(vec![create(true); stored])?;
+        let (codes, created) = self.players.visit(vec![create(true, 0); stored])?;
         ClusterUsage::when(&mut self.cluster, "the empty rooms are unloaded", |usage| {
             // The default room stays.
             usage.servers().all(|it| it.replicas <= 1)
@@ -195,7 +196,8 @@ impl Run<'_> {
     }
 
     fn add_rooms(&mut self, count: usize) -> Outcome<(f64, LatencyHistogram)> {
-        self.players.join(vec![create(false); count], PLAYING)?;
+        let room = create(false, self.options.replicas);
+        self.players.join(vec![room; count], PLAYING)?;
         self.players.play(SETTLING_TIME)?;
         self.measure()
     }
@@ -236,11 +238,15 @@ impl Run<'_> {
             }
             self.cluster.launch(server.0)?;
         }
+        let added = led.quantile_ms(0.99) - calm.quantile_ms(0.99);
+        let added =
+            (led.count() > 0).then(|| Sample::new(section::ADDED_PAUSE, "p99", "ms", added));
         let samples = [
             Sample::counted_times("pause without a kill", &calm),
             Sample::counted_times("pause in rooms that the killed server led", &led),
             Sample::counted_times("pause of the killed server's other players", &connected),
             Sample::counted_times("pause in other rooms", &other),
+            Vec::from_iter(added),
         ];
         Ok(samples.concat())
     }

@@ -23,6 +23,9 @@ pub(crate) struct RoomsOptions {
     #[arg(long, value_name = "NUMBER", default_value_t = 200)]
     #[arg(value_parser = value_parser!(u32).range(4..=2_000))]
     pub(super) playing: u32,
+    /// The number of servers that hold each room in play; 0 selects the cluster's default
+    #[arg(long, value_name = "NUMBER", default_value_t = 0)]
+    pub(super) replicas: u8,
     /// The number of rooms that are created or joined per second
     #[arg(long, value_name = "NUMBER", default_value_t = JOINS_HZ)]
     #[arg(value_parser = value_parser!(u32).range(1..=10_000))]
