@@ -43,6 +43,8 @@ pub(crate) const DOWN_TIME: Duration = Duration::from_secs(1);
 const UNLOAD_NEVER_MS: u32 = 24 * 3_600_000;
 /// The size of the cluster whose capacity is estimated, as a multiple of the measured size.
 const GROWTH: f64 = 3.0;
+/// The pause in the rooms that a killed server led, minus the pause without a kill.
+const ADDED_PAUSE: &str = "pause that a kill adds";
 
 /// Takes the selected measurements.
 ///
@@ -239,8 +241,7 @@ impl Run<'_> {
             self.cluster.launch(server.0)?;
         }
         let added = led.quantile_ms(0.99) - calm.quantile_ms(0.99);
-        let added =
-            (led.count() > 0).then(|| Sample::new(section::ADDED_PAUSE, "p99", "ms", added));
+        let added = (led.count() > 0).then(|| Sample::new(ADDED_PAUSE, "p99", "ms", added));
         let samples = [
             Sample::counted_times("pause without a kill", &calm),
             Sample::counted_times("pause in rooms that the killed server led", &led),

@@ -31,14 +31,12 @@ const FIGURES: [(&str, &str); 7] = [
     ("estimated capacity", "rooms"),
     ("ratio", ""),
 ];
-/// The pause in the rooms that a killed server led, minus the pause without a kill.
-pub(super) const ADDED_PAUSE: &str = "pause that a kill adds";
 pub(crate) const TARGETS: [Limit; 7] = [
     Limit::new("empty rooms", "CPU", "cores", 0.15),
     Limit::new("a loaded replica", "memory", "kB", 100.0),
     Limit::new("ten idle players", "CPU", "cores", 0.15),
     Limit::new("create and join", "p99", "ms", 50.0),
-    Limit::new(ADDED_PAUSE, "p99", "ms", 50.0),
+    Limit::new(super::ADDED_PAUSE, "p99", "ms", 50.0),
     Limit::new("beside a flooded room / rooms in play", "ratio", "", 2.0),
     Limit::new("these servers / three times the servers", "ratio", "", 0.4),
 ];
