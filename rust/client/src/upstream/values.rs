@@ -133,7 +133,8 @@ impl OwnValues {
                 ..self.config
             },
             session_time,
-        );
+        )
+        .assuming_loss();
         (self.interval, self.epsilon) = (Micros::ZERO, epsilon);
         for key in self.values.keys() {
             self.sender.changed(now, name(*key), Detail::default());

@@ -11,6 +11,8 @@ const ROUND_TRIP_INITIAL: Micros = Micros::from_millis(100);
 const MARGIN: Micros = Micros::from_millis(15);
 /// The timeout doubles while nothing is acknowledged, up to this.
 const TIMEOUT_MAX: Micros = Micros::from_secs(2);
+/// A path counts as lossy until this many datagrams in a row have arrived.
+const LOSSY_FOR_DATAGRAMS: u16 = 256;
 
 #[derive(Debug, Default)]
 pub(super) struct InFlight {
@@ -23,6 +25,8 @@ pub(super) struct InFlight {
     /// The number of timeouts since the last acknowledgement.
     backoff: u32,
     backoff_at: Micros,
+    /// The number of datagrams that must still arrive before the path counts as free of loss.
+    lossy_for: u16,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -56,6 +60,7 @@ impl InFlight {
             end += sent.aliases;
             if !sent.is_acked && ack.contains(sent.sequence) {
                 sent.is_acked = true;
+                self.lossy_for = self.lossy_for.saturating_sub(1);
                 sample = Some(now.since(sent.at));
                 self.newest_acked = Some(sent.sequence);
                 let aliases = self.aliases.range(end - sent.aliases..end);
@@ -83,10 +88,26 @@ impl InFlight {
                 continue;
             }
             aliases.for_each(|alias| lost(sent.sequence, alias));
+            self.assume_loss();
             if !self.is_overtaken(&sent) && sent.at >= self.backoff_at {
                 (self.backoff, self.backoff_at) = ((self.backoff + 1).min(8), now);
             }
         }
+    }
+
+    pub(super) const fn assume_loss(&mut self) {
+        self.lossy_for = LOSSY_FOR_DATAGRAMS;
+    }
+
+    /// Whether a datagram was lost recently.
+    pub(super) const fn is_lossy(&self) -> bool {
+        self.lossy_for > 0
+    }
+
+    /// Whether a datagram is neither acknowledged nor lost.
+    pub(super) fn contains(&self, sequence: u32) -> bool {
+        let mut datagrams = self.datagrams.iter().rev();
+        datagrams.any(|sent| sent.sequence == sequence && !sent.is_acked)
     }
 
     /// The sequence number of the oldest datagram.

@@ -6,7 +6,7 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BinaryHeap},
+    collections::{BTreeMap, BinaryHeap, VecDeque},
 };
 
 use bytes::Bytes;
@@ -28,6 +28,12 @@ use crate::{
 
 /// A value that has waited for bandwidth for this long counts as thinned.
 const THINNED_AFTER: Micros = Micros::from_millis(50);
+/// On a lossy path, an isolated change is sent again after this time, instead of after the two round
+/// trips that it takes to notice a loss. A value that keeps changing needs no such copy, and has
+/// changed again by then.
+const COPY_DELAY: Micros = Micros::from_millis(20);
+/// The most copies that can wait at once, which bounds their bandwidth.
+const COPIES_MAX: usize = 4;
 
 /// How much of a property a receiver gets. The default is everything.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -62,6 +68,8 @@ pub struct ValueSender {
     flushed_at: Micros,
     sequence: u32,
     in_flight: InFlight,
+    /// The isolated changes that will be sent again, oldest first.
+    copies: VecDeque<PlannedCopy>,
     refresh_at: Micros,
     /// How much earlier than one interval after the first value the first refresh is due.
     refresh_lead: Micros,
@@ -95,6 +103,14 @@ struct Slot {
 }
 
 #[derive(Debug, Clone, Copy)]
+struct PlannedCopy {
+    at: Micros,
+    alias: u16,
+    /// The datagram with the original.
+    sequence: u32,
+}
+
+#[derive(Debug, Clone, Copy)]
 struct Baseline {
     sequence: u32,
     is_refresh: bool,
@@ -125,6 +141,7 @@ impl ValueSender {
             flushed_at: Micros::ZERO,
             sequence: (session_time.0 >> 8) as u32,
             in_flight: InFlight::default(),
+            copies: VecDeque::new(),
             refresh_at: Micros::ZERO,
             refresh_lead: Micros::ZERO,
             comparison: None,
@@ -141,6 +158,14 @@ impl ValueSender {
             refresh_lead,
             ..self
         }
+    }
+
+    /// Treats the path as lossy until it has proved otherwise. This suits a player, whose lost value
+    /// is missed by all receivers, and who may send too little to notice loss early.
+    #[must_use]
+    pub const fn assuming_loss(mut self) -> Self {
+        self.in_flight.assume_loss();
+        self
     }
 
     /// Whether the receiver would gain from an unchanged value. It does if the property has no
@@ -196,8 +221,16 @@ impl ValueSender {
         });
     }
 
-    /// Schedules the values whose last datagram counts as lost by now.
+    /// Schedules the values whose last datagram counts as lost by now, and the copies that are due.
     pub fn repeat_lost(&mut self, now: Micros) {
+        while let Some(copy) = self.copies.pop_front_if(|copy| copy.at <= now) {
+            if let Some(slot) = &mut self.slots[usize::from(copy.alias)]
+                && slot.sent.is_some_and(|(_, last)| last == copy.sequence)
+                && self.in_flight.contains(copy.sequence)
+            {
+                slot.enqueue(now, copy.alias, &mut self.queue);
+            }
+        }
         self.in_flight.expire(now, |sequence, alias| {
             let Some(slot) = &mut self.slots[usize::from(alias)] else {
                 return;
@@ -296,6 +329,7 @@ impl ValueSender {
         refresh_at
             .into_iter()
             .chain(self.in_flight.deadline())
+            .chain(self.copies.front().map(|copy| copy.at))
             .min()
     }
 
@@ -337,10 +371,18 @@ impl ValueSender {
                 if let Some(mut update) = newest(slot.name, slot.detail.level) {
                     update.is_thinned |=
                         now.local.since(due_at) > self.config.local_delta_max_age + THINNED_AFTER;
+                    let needs_copy = self.in_flight.is_lossy()
+                        && self.copies.len() < COPIES_MAX
+                        && slot.is_isolated(now.local, &update);
                     if !slot.write(now.local, sequence, alias, update, bytes_max, writer) {
                         break;
                     }
                     self.in_flight.add(now.local, sequence, alias);
+                    self.copies.extend(needs_copy.then(|| PlannedCopy {
+                        at: now.local + COPY_DELAY,
+                        alias,
+                        sequence,
+                    }));
                 } else {
                     self.remove(alias);
                 }
@@ -431,6 +473,16 @@ impl Slot {
         if !std::mem::replace(&mut self.is_queued, true) {
             queue.push(Reverse((due_at, alias)));
         }
+    }
+
+    /// Whether a small value has changed after a rest, and is not held back to save bandwidth.
+    fn is_isolated(&self, now: Micros, update: &ValueUpdate<'_>) -> bool {
+        let has_rested = |(at, _)| now.since(at) > PushConfig::AGE_MAX;
+        self.has_changed
+            && self.sent.is_some_and(has_rested)
+            && self.detail.interval == Micros::ZERO
+            && !update.is_thinned
+            && update.packed.numbers().is_some()
     }
 
     /// Returns `false` if the entry does not fit.

@@ -203,6 +203,29 @@ fn moving(node: u64, frame: u64) -> Value {
     Value::Vector3([0.5 * angle.cos(), 0.5 * angle.sin(), 0.0])
 }
 
+#[test]
+fn an_isolated_change_is_sent_twice_only_after_recent_loss() {
+    let change = |path: &mut Path, frame| {
+        path.now = path.now + Micros::from_millis(200);
+        path.set(1, &moving(1, frame), Detail::default());
+        (0..8).map(|_| path.frame(usize::MAX).1).sum::<usize>()
+    };
+    let mut path = Path::at_rest(1);
+    assert_eq!(change(&mut path, 1), 1);
+
+    path.set(1, &moving(1, 2), Detail::default());
+    path.send(usize::MAX).unwrap();
+    (0..20).for_each(|_| _ = path.frame(usize::MAX));
+    assert_eq!(change(&mut path, 3), 2);
+
+    for frame in 4..300 {
+        path.set(1, &moving(1, frame), Detail::default());
+        assert_eq!(path.frame(usize::MAX).1, 1);
+    }
+    (0..8).for_each(|_| _ = path.frame(usize::MAX));
+    assert_eq!(change(&mut path, 300), 1);
+}
+
 proptest! {
     /// Each step changes or withdraws a value, and delivers an earlier datagram or acknowledgement.
     #[test]
