@@ -284,7 +284,7 @@ impl Session {
             SessionCommand::Interest { node, wanted } => self.interests.set(node, wanted),
             SessionCommand::EndFrame => self
                 .upstream
-                .end_frame(self.now, self.proposals.has_unsent()),
+                .end_frame(self.now, self.proposal_head_start()),
             SessionCommand::Send(message) => self.queue_message(message),
             SessionCommand::AttachVoice(feed) => self.voice.attach(feed),
             SessionCommand::SetVoice(settings) => self.voice.set_settings(*settings),

@@ -46,8 +46,7 @@ use crate::{
     config::LiveConfig,
     feed::TrackerFeed,
     limits::{
-        LIVE_BURST_BYTES_MAX, LIVE_BURST_DATAGRAMS_MAX, LIVE_DATAGRAMS_PER_SECOND_MAX,
-        PROPOSAL_HEAD_START, TRACKERS_MAX,
+        LIVE_BURST_BYTES_MAX, LIVE_BURST_DATAGRAMS_MAX, LIVE_DATAGRAMS_PER_SECOND_MAX, TRACKERS_MAX,
     },
     server_discovery::Interruption,
     stats::SessionMeter,
@@ -140,9 +139,8 @@ impl Upstream {
     }
 
     /// Records the end of the game's frame. Samples that are taken once per frame leave now. The
-    /// frame's values wait only for a proposal, which relaying them would delay on the server, or
-    /// if they can share a packet with the next samples.
-    pub(crate) fn end_frame(&mut self, now: Micros, has_proposal: bool) {
+    /// frame's values wait only for `wait`, or if they can share a packet with the next samples.
+    pub(crate) fn end_frame(&mut self, now: Micros, wait: Micros) {
         if now.since(self.frame_sent_at) + FRAME_EARLY_MAX >= self.pace(now)
             && self.trackers.iter().any(TrackerSender::has_sample_of_frame)
         {
@@ -151,11 +149,6 @@ impl Upstream {
         let is_tick_near =
             !self.trackers.is_empty() && self.tick_at <= now + self.config.push.local_delta_max_age;
         if !is_tick_near {
-            let wait = if has_proposal {
-                PROPOSAL_HEAD_START
-            } else {
-                Micros::ZERO
-            };
             self.values.complete_at(now + wait);
         }
     }

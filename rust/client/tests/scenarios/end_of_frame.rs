@@ -5,7 +5,7 @@ use crate::common::{
     scripted::{ME, ScriptedServer},
 };
 use synced_client::{
-    command::SessionCommand, config::LiveConfig, limits::PROPOSAL_HEAD_START,
+    command::SessionCommand, config::LiveConfig, limits::PROPOSAL_HEAD_START_PER_PLAYER,
     teleport::TeleportMark,
 };
 use synced_protocol::{
@@ -68,7 +68,8 @@ fn live_values_are_sent_at_once_unless_their_frame_has_an_earlier_proposal() {
     script.now = script.now + age + age;
     frame(&mut script, true);
     assert_eq!((script.proposed(), live(&script)), (vec![1], 0));
-    script.now = script.now + PROPOSAL_HEAD_START - Micros(1);
+    // The scripted room has two players.
+    script.now = script.now + Micros(2 * PROPOSAL_HEAD_START_PER_PLAYER.0 - 1);
     script.event(Event::Woken);
     assert_eq!(live(&script), 0);
     script.now = script.now + Micros(1);

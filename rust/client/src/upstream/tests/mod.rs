@@ -68,7 +68,7 @@ impl UpstreamTest {
     }
 
     fn end_frame(&mut self) {
-        self.upstream.end_frame(self.now, false);
+        self.upstream.end_frame(self.now, Micros::ZERO);
     }
 
     /// Polls at each deadline until `end`.
