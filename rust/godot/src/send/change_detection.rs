@@ -34,6 +34,8 @@ use crate::{
 /// The polling interval, in frames, for properties that this player may not write. Polling detects
 /// scripts that write them anyway.
 const TURNS: u8 = 16;
+/// How many properties ahead a node is prefetched. Its address is prefetched as far ahead again.
+const PREFETCH_DISTANCE: usize = 4;
 /// How long a property that this player may not write can differ from the replicated value, in
 /// addition to three round trips. For example, an animation that runs on every machine changes the
 /// property locally before the owner's change arrives, which may take a retransmission.
@@ -126,8 +128,13 @@ impl ChangeDetector {
         };
         self.values.clear();
         let read = list.all().iter().filter(|watched| watched.is_read);
-        self.values
-            .extend(read.map(|watched| watched.target.read()));
+        let mut far = read.clone().skip(2 * PREFETCH_DISTANCE);
+        let mut near = read.clone().skip(PREFETCH_DISTANCE);
+        self.values.extend(read.map(|watched| {
+            far.next().inspect(|it| it.target.prefetch());
+            near.next().inspect(|it| it.target.prefetch_node());
+            watched.target.read()
+        }));
         let now = clock::now();
         session.with(|state| self.compare_all(state, &mut list, now));
         for (node, written) in self.found.written.drain(..) {
