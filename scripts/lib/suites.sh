@@ -23,7 +23,7 @@ MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
 # These take from 15 seconds to a minute each, and shorter tests cover the same code.
 LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-bench::program) and test(/^load_test::(an_idle_world|every_stage)/))
-  or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership)::|^linearizable::writes/)
+  or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership|overload)::|^linearizable::writes/)
     or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)))
   or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations)::/)
     or test(/^many_players::four_players|^hostile::(fuzz::arbitrary|memory::worlds)/)))

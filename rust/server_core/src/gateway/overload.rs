@@ -18,9 +18,14 @@ const STEPS: [(Micros, u8); 3] = [
 ];
 /// The number of reports within which a step takes effect.
 const SETTLING_REPORTS: u8 = 10;
-/// The number of consecutive reports of overload after which players are refused, even if there is
-/// no live data to reduce.
+/// The number of reports of overload after which players are refused, even if there is no live data
+/// to reduce.
 const REFUSAL_REPORTS: u8 = 100;
+/// How many of those reports one report of spare time cancels. A real overload has short dips, which
+/// must not restart the count.
+const REPORTS_PER_DIP: u8 = 5;
+/// The count is capped, so that players are admitted within a second after a long overload.
+const COUNTED_REPORTS_MAX: u8 = REFUSAL_REPORTS + 8 * REPORTS_PER_DIP;
 /// The number of reports for which players are refused after the ceiling was lowered.
 const REFUSAL_AFTER_LOWERING_REPORTS: u16 = 300;
 /// The factor by which each report of overload lowers the ceiling.
@@ -37,6 +42,8 @@ pub(super) struct Overload {
     /// The numbers of consecutive reports of overload, and of room for the previous step.
     reports: u8,
     spare_reports: u8,
+    /// The reports of overload that no report of spare time has cancelled.
+    counted_reports: u8,
     /// The index into [`STEPS`], and the reports until it has taken effect.
     step: usize,
     settling: u8,
@@ -65,6 +72,11 @@ impl Overload {
         self.settling = self.settling.saturating_sub(1);
         self.refusing = self.refusing.saturating_sub(1);
         self.reports = count(self.reports, busy_percent >= OVERLOAD_PERCENT);
+        self.counted_reports = match busy_percent {
+            OVERLOAD_PERCENT.. => (self.counted_reports + 1).min(COUNTED_REPORTS_MAX),
+            RELIEF_PERCENT.. => self.counted_reports.saturating_sub(1),
+            _ => self.counted_reports.saturating_sub(REPORTS_PER_DIP),
+        };
         let has_room = self.ceiling.is_none() && busy_percent < STEPS[self.step].1;
         self.spare_reports = count(self.spare_reports, has_room);
         let is_overloaded = self.reports >= OVERLOAD_REPORTS && self.settling == 0 && bytes > 0.0;
@@ -99,7 +111,7 @@ impl Overload {
     /// Whether another player would make it worse for everyone: fewer packets have not ended the
     /// overload, or it has lasted for about ten seconds.
     pub(super) const fn refuses_players(&self) -> bool {
-        self.ceiling.is_some() && self.refusing > 0 || self.reports >= REFUSAL_REPORTS
+        self.ceiling.is_some() && self.refusing > 0 || self.counted_reports >= REFUSAL_REPORTS
     }
 
     /// The shortest interval between the packets with reduced trackers, to and from one player.

@@ -33,6 +33,17 @@ fn new_players_are_refused_only_while_a_long_overload_lasts() {
 }
 
 #[test]
+fn short_dips_do_not_hide_an_overload() {
+    let mut session = TestSession::new();
+    for _ in 0..8 {
+        session.handle(Event::Measured(Measurement::Load { busy_percent: 60 }));
+        report_load(&mut session, 97, 2);
+    }
+    let refused = refusal(&mut session, [192, 0, 2, 1]);
+    assert_eq!(refused, Some(Refusal::Overloaded));
+}
+
+#[test]
 fn a_player_resumes_on_an_overloaded_server() {
     let mut session = TestSession::new();
     let before = session.join_from([192, 0, 2, 1], "Ann");

@@ -19,6 +19,7 @@ mod linearizable;
 mod membership;
 mod monitoring;
 mod operator;
+mod overload;
 mod partition;
 mod recording;
 mod recover;
