@@ -31,6 +31,9 @@ pub(crate) struct Setup {
     /// The number of servers in the local cluster
     #[arg(long, value_name = "NUMBER", default_value_t = SERVERS, global = true)]
     pub(crate) servers: u16,
+    /// Let the local cluster confirm a change once it is on disk
+    #[arg(long, global = true)]
+    on_disk: bool,
     /// The server program for the local cluster; defaults to `synced` next to this program
     #[arg(long, value_name = "FILE", global = true)]
     server_program: Option<PathBuf>,
@@ -42,6 +45,7 @@ impl Default for Setup {
             game: GAME.to_owned(),
             game_version: String::new(),
             servers: SERVERS,
+            on_disk: false,
             server_program: None,
         }
     }
@@ -60,10 +64,15 @@ impl Setup {
     /// # Errors
     /// Fails if there is no server program.
     pub(crate) fn cluster(&self) -> Outcome<ClusterOptions> {
-        Ok(ClusterOptions::new(&self.game, &self.game_version)
+        let options = ClusterOptions::new(&self.game, &self.game_version)
             .program(self.program()?)
             .servers(self.servers)
-            .set("host_rights", true))
+            .set("host_rights", true);
+        Ok(if self.on_disk {
+            options.on_disk()
+        } else {
+            options
+        })
     }
 
     /// Like [`cluster`](Self::cluster), for many rooms that are soon unloaded when they are empty.

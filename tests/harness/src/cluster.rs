@@ -10,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use synced_protocol::limits::MAX_SERVERS;
 use synced_server_core::requests::ClusterStatus;
 use synced_transport::ServerAddress;
 use tempfile::TempDir;
@@ -43,6 +44,7 @@ pub struct ClusterOptions {
     servers: u16,
     id: Option<String>,
     durability: &'static str,
+    has_all_cores: bool,
     hosts: Vec<String>,
     base_port: u16,
     settings: Vec<(String, String)>,
@@ -58,6 +60,7 @@ impl ClusterOptions {
             servers: 5,
             id: None,
             durability: "quorum-memory",
+            has_all_cores: false,
             hosts: Vec::new(),
             base_port: 0,
             settings: Vec::new(),
@@ -75,6 +78,14 @@ impl ClusterOptions {
     #[must_use]
     pub const fn servers(mut self, servers: u16) -> Self {
         self.servers = servers;
+        self
+    }
+
+    /// Runs one server per core, as `--all-cores` sets them up.
+    #[must_use]
+    pub fn all_cores(mut self) -> Self {
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        (self.servers, self.has_all_cores) = (cores.min(MAX_SERVERS) as u16, true);
         self
     }
 
@@ -190,12 +201,16 @@ impl SyncedCluster {
         let (game, version) = &options.game;
         let (port, hosts) = (options.base_port.to_string(), options.hosts.join(","));
         let mut arguments = command.to_vec();
-        arguments.extend(["--servers", &count, "--base-port", &port]);
+        arguments.extend(["--base-port", &port]);
+        if options.has_all_cores {
+            arguments.push("--all-cores");
+        } else {
+            arguments.extend(["--servers", &count, "--durability", options.durability]);
+        }
         if !hosts.is_empty() {
             arguments.extend(["--hosts", &hosts]);
         }
         arguments.extend(["--game", game, "--game-version", version]);
-        arguments.extend(["--durability", options.durability]);
         arguments.extend(options.id.iter().flat_map(|id| ["--id", id]));
         let output = cluster.run_command(&arguments)?;
         let invite = output.lines().find_map(|line| line.strip_prefix("invite "));

@@ -51,14 +51,18 @@ const ADDED_PAUSE: &str = "pause that a kill adds";
 /// # Errors
 /// Fails if a server exits, a player cannot join, or a write is lost, doubled or reordered.
 pub(crate) fn measure(setup: &Setup, options: &RoomsOptions) -> Outcome<Vec<Sample>> {
+    let mut layout = setup.cluster_for_rooms()?;
+    if options.all_cores {
+        layout = layout.all_cores();
+    }
     let mut samples = Vec::new();
     for measurement in &options.only {
-        let cluster = SyncedCluster::start_temporary(&setup.cluster_for_rooms()?)?;
+        let cluster = SyncedCluster::start_temporary(&layout)?;
         let mut run = Run {
             options,
             players: RoomPlayers::new(cluster.address()?, setup.game(), options.joins_hz)?,
             cluster,
-            servers: setup.servers,
+            servers: layout.count(),
         };
         samples.extend(match measurement {
             RoomsMeasurement::Storage => run.storage(),
@@ -219,7 +223,7 @@ impl Run<'_> {
     /// Kills one server after another. Every player writes at that instant, so the time until its
     /// confirmation is the pause in its room.
     fn kill_servers(&mut self) -> Outcome<Vec<Sample>> {
-        if self.servers < 3 {
+        if self.servers < 3 || self.options.all_cores {
             return Ok(Vec::new());
         }
         let [mut calm, mut led, mut connected, mut other] = <[LatencyHistogram; 4]>::default();

@@ -26,6 +26,9 @@ pub(crate) struct RoomsOptions {
     /// The number of servers that hold each room in play; 0 selects the cluster's default
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     pub(super) replicas: u8,
+    /// Use the cluster of `synced cluster up --all-cores`, instead of --servers
+    #[arg(long)]
+    pub(super) all_cores: bool,
     /// The number of rooms that are created or joined per second
     #[arg(long, value_name = "NUMBER", default_value_t = JOINS_HZ)]
     #[arg(value_parser = value_parser!(u32).range(1..=10_000))]

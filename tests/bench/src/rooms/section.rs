@@ -64,6 +64,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         stored,
         playing,
         replicas: 0,
+        all_cores: false,
         joins_hz: JOINS_HZ,
         kills,
         seconds,
