@@ -6,7 +6,7 @@ use synced_protocol::{
     id::PlayerId,
     limits::MAX_WORLD_BYTES,
     message::ServerMessage,
-    update::{Cause, Update, ViewChange},
+    update::{Cause, Update, ViewChange, ViewChanges},
 };
 use synced_world::{Effect, World};
 
@@ -45,7 +45,7 @@ impl UpdateParts {
             .into_iter()
             .flat_map(|frame| match decode(&frame) {
                 Ok(ServerMessage::Update(update)) => update.changes,
-                _ => Vec::new(),
+                _ => ViewChanges::new(),
             })
     }
 }

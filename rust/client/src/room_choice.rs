@@ -96,18 +96,16 @@ impl RoomChoice {
     /// room knows whom it has banned.
     pub(crate) fn start_over(&mut self, refusal: &Refusal) -> bool {
         let is_closed = *refusal == Refusal::Room(RoomRefusal::Closed);
+        let avoided = match *refusal {
+            Refusal::Banned { room, .. } => Some(room),
+            Refusal::Overloaded => self.pinned.map(Some),
+            _ => None,
+        };
         let may_help = match self.request {
-            RoomRequest::QuickMatch { ref mut filter, .. }
-                if let Refusal::Banned { room, .. } = *refusal =>
-            {
+            RoomRequest::QuickMatch { ref mut filter, .. } if let Some(room) = avoided => {
                 filter.except.rotate_right(1);
                 filter.except[0] = room;
                 true
-            }
-            RoomRequest::QuickMatch { ref mut filter, .. } if *refusal == Refusal::Overloaded => {
-                filter.except.rotate_right(1);
-                filter.except[0] = self.pinned;
-                self.pinned.is_some()
             }
             RoomRequest::QuickMatch { .. } => is_closed || matches!(refusal, Refusal::Full { .. }),
             RoomRequest::JoinOrCreate(_) => is_closed,

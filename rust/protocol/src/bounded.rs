@@ -4,12 +4,13 @@
 //! bincode allocate up to 1 MiB for a list, and the full claimed length for a string, before they
 //! read the content.
 
-use std::{fmt, marker::PhantomData};
+use std::{fmt, marker::PhantomData, ops::Deref};
 
 use serde::{
     Deserialize, Deserializer,
     de::{Error as _, SeqAccess, Visitor},
 };
+use smallvec::SmallVec;
 
 use crate::memory;
 
@@ -36,26 +37,67 @@ pub(crate) mod bytes {
 
 /// Deserializes a list, allocating as items are read and charging them to the message's memory
 /// budget.
-pub(crate) fn list<'de, D, T>(deserializer: D) -> Result<Vec<T>, D::Error>
+pub(crate) fn list<'de, D, L>(deserializer: D) -> Result<L, D::Error>
 where
     D: Deserializer<'de>,
-    T: Deserialize<'de>,
+    L: Growable<Item: Deserialize<'de>>,
 {
     deserializer.deserialize_seq(List(PhantomData))
 }
 
-struct List<T>(PhantomData<T>);
+/// A list that [`list`] can fill.
+pub(crate) trait Growable: Default + Deref<Target = [Self::Item]> {
+    type Item;
 
-impl<'de, T: Deserialize<'de>> Visitor<'de> for List<T> {
-    type Value = Vec<T>;
+    fn capacity(&self) -> usize;
+    fn reserve_exact(&mut self, more: usize);
+    fn push(&mut self, item: Self::Item);
+}
+
+impl<T> Growable for Vec<T> {
+    type Item = T;
+
+    fn capacity(&self) -> usize {
+        self.capacity()
+    }
+
+    fn reserve_exact(&mut self, more: usize) {
+        self.reserve_exact(more);
+    }
+
+    fn push(&mut self, item: T) {
+        self.push(item);
+    }
+}
+
+impl<T> Growable for SmallVec<[T; 1]> {
+    type Item = T;
+
+    fn capacity(&self) -> usize {
+        self.capacity()
+    }
+
+    fn reserve_exact(&mut self, more: usize) {
+        self.reserve_exact(more);
+    }
+
+    fn push(&mut self, item: T) {
+        self.push(item);
+    }
+}
+
+struct List<L>(PhantomData<L>);
+
+impl<'de, L: Growable<Item: Deserialize<'de>>> Visitor<'de> for List<L> {
+    type Value = L;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a list")
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Vec<T>, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<L, A::Error> {
         let claimed = access.size_hint().unwrap_or(0);
-        let mut items = Vec::new();
+        let mut items = L::default();
         while let Some(item) = access.next_element()? {
             if items.len() == items.capacity() {
                 let doubled = items.len().max(EAGER_ITEMS);
@@ -63,7 +105,7 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for List<T> {
                     0 => doubled,
                     missing => missing.min(doubled),
                 };
-                memory::charge_message(more * size_of::<T>()).map_err(A::Error::custom)?;
+                memory::charge_message(more * size_of::<L::Item>()).map_err(A::Error::custom)?;
                 items.reserve_exact(more);
             }
             items.push(item);

@@ -9,7 +9,8 @@ use crate::{
     limits::{MAX_FRAME_BYTES, MAX_NODE_BYTES},
     memory,
     message::{ClientMessage, ServerMessage},
-    update::Update,
+    scratch,
+    update::{Update, ViewChanges},
 };
 
 /// The protocol version, sent in the connection preface.
@@ -18,8 +19,6 @@ pub const PROTOCOL_VERSION: u16 = 16;
 pub const MAGIC: [u8; 4] = *b"SYND";
 
 const PREFACE_BYTES: usize = MAGIC.len() + 2;
-/// An initial buffer capacity that fits most frames.
-pub(crate) const FRAME_BYTES_USUAL: usize = 256;
 
 /// The first frame that a peer sends.
 #[derive(Debug, Clone, PartialEq)]
@@ -41,18 +40,16 @@ impl Message for ServerMessage {}
 /// # Errors
 /// Returns [`DecodeError::TooLong`] if the frame would exceed [`MAX_FRAME_BYTES`].
 pub fn encode(message: &impl Message) -> Result<Bytes, DecodeError> {
-    let bytes = Vec::with_capacity(FRAME_BYTES_USUAL);
-    encode_behind(bytes, message).map(Bytes::from)
+    encode_behind(&[], message)
 }
 
-/// Encodes an update as one frame, or as several if it is large. The frames have no spare capacity,
-/// because a server keeps them in buffers whose limits count only their length.
+/// Encodes an update as one frame, or as several if it is large.
 ///
 /// # Errors
 /// Returns [`DecodeError::TooLong`] if a single change exceeds the protocol's limits.
 pub fn encode_update(mut update: Update, mut each: impl FnMut(Bytes)) -> Result<(), DecodeError> {
     if update.changes.len() > 1 && update.weight() > MAX_NODE_BYTES {
-        let (mut part, mut weight) = (Vec::new(), 0);
+        let (mut part, mut weight) = (ViewChanges::new(), 0);
         for change in std::mem::take(&mut update.changes) {
             weight += change.weight();
             if weight > MAX_NODE_BYTES && !part.is_empty() {
@@ -62,20 +59,14 @@ pub fn encode_update(mut update: Update, mut each: impl FnMut(Bytes)) -> Result<
                     is_last: false,
                     ..update
                 };
-                each(encode_exact(&ServerMessage::Update(part))?);
+                each(encode(&ServerMessage::Update(part))?);
                 weight = change.weight();
             }
             part.push(change);
         }
         update.changes = part;
     }
-    encode_exact(&ServerMessage::Update(update)).map(each)
-}
-
-fn encode_exact(message: &ServerMessage) -> Result<Bytes, DecodeError> {
-    let mut size = bincode::enc::write::SizeWriter::default();
-    bincode::serde::encode_into_writer(message, &mut size, CONFIG).map_err(|_| TOO_LONG)?;
-    encode_behind(Vec::with_capacity(size.bytes_written), message).map(Bytes::from)
+    encode(&ServerMessage::Update(update)).map(each)
 }
 
 /// Encodes the first frame of a connection: magic bytes, protocol version, message.
@@ -83,9 +74,8 @@ fn encode_exact(message: &ServerMessage) -> Result<Bytes, DecodeError> {
 /// # Errors
 /// Returns the same errors as [`encode`].
 pub fn encode_first(message: &impl Message) -> Result<Bytes, DecodeError> {
-    let mut bytes = MAGIC.to_vec();
-    bytes.extend_from_slice(&PROTOCOL_VERSION.to_le_bytes());
-    encode_behind(bytes, message).map(Bytes::from)
+    let ([m0, m1, m2, m3], [v0, v1]) = (MAGIC, PROTOCOL_VERSION.to_le_bytes());
+    encode_behind(&[m0, m1, m2, m3, v0, v1], message)
 }
 
 /// Decodes a frame.
@@ -145,15 +135,15 @@ const TOO_LONG: DecodeError = DecodeError::TooLong {
     limit: MAX_FRAME_BYTES,
 };
 
-/// Appends a message to `bytes`. The frame size limit applies to the total length.
-pub(crate) fn encode_behind(
-    mut bytes: Vec<u8>,
-    message: &impl Message,
-) -> Result<Vec<u8>, DecodeError> {
-    bincode::serde::encode_into_std_write(message, &mut bytes, CONFIG).map_err(|_| TOO_LONG)?;
-    if bytes.len() > MAX_FRAME_BYTES {
-        Err(TOO_LONG)
-    } else {
-        Ok(bytes)
-    }
+/// Encodes a message behind a prefix, which counts toward the size limit. The result has no spare
+/// capacity, because servers keep frames in buffers whose limits count only their length.
+pub(crate) fn encode_behind(prefix: &[u8], message: &impl Message) -> Result<Bytes, DecodeError> {
+    scratch::with_buffer(|bytes| {
+        bytes.extend_from_slice(prefix);
+        bincode::serde::encode_into_std_write(message, bytes, CONFIG).map_err(|_| TOO_LONG)?;
+        if bytes.len() > MAX_FRAME_BYTES {
+            return Err(TOO_LONG);
+        }
+        Ok(Bytes::copy_from_slice(bytes))
+    })
 }

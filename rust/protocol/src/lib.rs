@@ -69,6 +69,7 @@ pub mod refusal;
 pub mod replica;
 pub mod room;
 pub mod room_part;
+mod scratch;
 pub mod services;
 pub mod short_text;
 pub mod simulation;

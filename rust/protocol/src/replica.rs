@@ -316,12 +316,7 @@ pub enum ReplicaError {
 /// # Errors
 /// Returns the same errors as [`control::encode`].
 pub fn encode(message: &impl control::Message) -> Result<Bytes, DecodeError> {
-    let mut bytes = Vec::with_capacity(control::FRAME_BYTES_USUAL);
-    bytes.push(REPLICA_VERSION);
-    let mut bytes = control::encode_behind(bytes, message)?;
-    // The log retains these bytes for a long time.
-    bytes.shrink_to_fit();
-    Ok(bytes.into())
+    control::encode_behind(&[REPLICA_VERSION], message)
 }
 
 /// Decodes a versioned message. Allocation is bounded as in [`control::decode`].

@@ -87,7 +87,7 @@ impl PeerControl {
     #[must_use]
     pub fn to_bytes(self) -> Bytes {
         // Encoding fails only for a message that is too long.
-        let bytes = control::encode_behind(vec![Self::MARK], &self);
-        bytes.unwrap_or_default().into()
+        let bytes = control::encode_behind(&[Self::MARK], &self);
+        bytes.unwrap_or_default()
     }
 }

@@ -42,6 +42,14 @@ pub struct StoreWrite {
     pub lifecycle: Option<Lifecycle>,
 }
 
+impl StoreWrite {
+    /// The size of the entries' data, in bytes.
+    #[must_use]
+    pub fn entry_bytes(&self) -> usize {
+        self.entries.iter().map(|entry| entry.data.len()).sum()
+    }
+}
+
 /// A change to whether a group is kept in memory, or stored at all.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lifecycle {

@@ -4,6 +4,7 @@
 //! receives what has changed in its view.
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use crate::{
     bounded,
@@ -18,6 +19,9 @@ use crate::{
     whereabouts::Whereabouts,
 };
 
+/// The changes of an [`Update`]. Most updates have one, which needs no allocation.
+pub type ViewChanges = SmallVec<[ViewChange; 1]>;
+
 /// Changes that a client applies together.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Update {
@@ -30,7 +34,7 @@ pub struct Update {
     pub cause: Cause,
     /// The changes, in order. A change to a node that the client lacks is ignored.
     #[serde(deserialize_with = "bounded::list")]
-    pub changes: Vec<ViewChange>,
+    pub changes: ViewChanges,
     /// Whether this is the update's last frame. All of its frames agree in the other fields.
     pub is_last: bool,
 }

@@ -609,15 +609,13 @@ fn take_count(
     Ok(count)
 }
 
-/// An initial buffer capacity that fits most values. Strings, arrays and transforms may be longer.
-const VALUE_BYTES_USUAL: usize = 32;
-
 /// Messages embed a value as encoded bytes, because serde does not limit recursion depth.
 impl Serialize for Value {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut bytes = Vec::with_capacity(VALUE_BYTES_USUAL);
-        self.encode(&mut bytes);
-        serializer.serialize_bytes(&bytes)
+        crate::scratch::with_buffer(|bytes| {
+            self.encode(bytes);
+            serializer.serialize_bytes(bytes)
+        })
     }
 }
 

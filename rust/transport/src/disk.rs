@@ -104,7 +104,7 @@ impl<D: Disk> DiskWriter<D> {
         if self.failed {
             return;
         }
-        self.queued_bytes += write.entries.iter().map(|it| it.data.len()).sum::<usize>();
+        self.queued_bytes += write.entry_bytes();
         self.queued.push(write);
         if self.queued_bytes >= DISK_BATCH_BYTES || self.queued.len() >= OUTPUTS_MAX {
             self.flush(logic);

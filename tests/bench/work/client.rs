@@ -54,7 +54,9 @@ impl CommitFrames {
         let number = self.session.log_index();
         let node = NodeId::spawned(OTHER, number as u32 % NODES + 1);
         let change = set(node, transform(number));
-        self.session.commit(entry(OTHER, number, change))
+        let frame = self.session.commit(entry(OTHER, number, change));
+        // A received frame is already shared. The first clone allocates, and must not be counted.
+        frame.clone()
     }
 
     fn receive(&mut self, frames: &[Bytes]) {

@@ -38,7 +38,7 @@ pub fn literal_update(log_index: LogIndex, entry: LogEntry) -> Update {
         log_index,
         hlc: entry.hlc,
         cause,
-        changes,
+        changes: changes.into(),
         is_last: true,
     }
 }

@@ -124,7 +124,7 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
                 log_index: LogIndex(index),
                 hlc: HlcTimestamp(index),
                 cause: [Cause::Range, Cause::Entry][cause],
-                changes: changes[change..].to_vec(),
+                changes: changes[change..].to_vec().into(),
                 is_last,
             })
         }),

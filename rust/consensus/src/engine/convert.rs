@@ -1,5 +1,6 @@
 //! Converts messages, entries and membership changes to and from raft-rs's types.
 
+use bytes::Bytes;
 use raft::eraftpb::{
     ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState, Entry,
     EntryType, Message, MessageType,
@@ -86,7 +87,13 @@ fn typed(kind: MessageType, term: u64) -> Message {
 }
 
 fn append_into(append: AppendEntries) -> Message {
-    let entries: Vec<Entry> = append.entries.into_iter().map(entry_into).collect();
+    // A received entry is a slice of its frame, which the log would keep allocated.
+    let detached = |entry: RaftEntry| RaftEntry {
+        data: Bytes::copy_from_slice(&entry.data),
+        ..entry
+    };
+    let entries = append.entries.into_iter().map(detached).map(entry_into);
+    let entries: Vec<Entry> = entries.collect();
     let mut out = typed(MessageType::MsgAppend, append.term);
     (out.index, out.log_term) = append.previous;
     out.commit = append.committed;
@@ -213,5 +220,29 @@ pub(crate) fn members_from(state: &ConfState) -> Members {
         learners_next: list(&state.learners_next),
         auto_leave: state.auto_leave,
         addresses: Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_received_entry_does_not_keep_its_frame_allocated() {
+        let frame = Bytes::from(vec![1; 4_096]);
+        let entry = RaftEntry {
+            index: LogIndex(1),
+            term: Term(1),
+            kind: EntryKind::Normal,
+            data: frame.slice(..16),
+        };
+        let message = append_into(AppendEntries {
+            term: 1,
+            previous: (0, 0),
+            committed: 0,
+            entries: vec![entry],
+        });
+        assert!(frame.is_unique());
+        assert_eq!(message.entries[0].data, frame[..16]);
     }
 }

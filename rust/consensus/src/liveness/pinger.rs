@@ -25,7 +25,7 @@ pub(crate) struct Pinger {
     next_ping: Micros,
     interval: Micros,
     /// The send time of the latest ping and the longer interval that its answer allows, if any.
-    rest: Option<(Micros, Micros)>,
+    skip: Option<(Micros, Micros)>,
     /// The interval that pings announce. If it is longer than `interval`, it takes effect once the
     /// follower has answered, because the follower would otherwise time out.
     announced: Micros,
@@ -58,7 +58,7 @@ impl Pinger {
             .first()
             .is_none_or(|(fastest, _)| group.0 < *fastest)
         {
-            (self.next_ping, self.rest) = (now, None);
+            (self.next_ping, self.skip) = (now, None);
         }
         self.groups.insert(group);
     }
@@ -142,8 +142,8 @@ impl Pinger {
         let has_margin = config.election_ticks >= SKIPPING_ELECTION_TICKS_MIN
             && needed.0 <= (2 * config.tick.0).max(tick.0 / 2);
         // Pairs differ in their lengthened ticks, which would each need their own wake-ups.
-        let rest = Micros(2 * pace.tick(config).min(self.interval).0);
-        self.rest = has_margin.then_some((now, rest));
+        let skipping_gap = Micros(2 * pace.tick(config).min(self.interval).0);
+        self.skip = has_margin.then_some((now, skipping_gap));
         self.next_ping = if has_margin {
             now + self.interval
         } else {
@@ -186,8 +186,8 @@ impl Pinger {
             self.interval = self.announced;
         }
         let mut gap = self.interval;
-        if let Some((_, rest)) = self.rest.filter(|(after, _)| *after == sent_at) {
-            (gap, self.next_ping) = (rest, next_aligned(sent_at, rest));
+        if let Some((_, longer)) = self.skip.filter(|(after, _)| *after == sent_at) {
+            (gap, self.next_ping) = (longer, next_aligned(sent_at, longer));
         }
         self.answered = Some((sent_at, gap));
     }

@@ -182,12 +182,12 @@ impl Partial {
             let (what, limit) = ("update memory", UPDATE_MEMORY_MAX);
             return Err(DecodeError::TooLong { what, limit }.into());
         }
-        changes.append(&mut update.changes);
+        changes.extend(update.changes.drain(..));
         if !update.is_last {
             *self = Self::Update(changes, bytes);
             return Ok(None);
         }
-        update.changes = changes;
+        update.changes = changes.into();
         Ok(Some(Content::Update { update, digest }))
     }
 }

@@ -177,7 +177,7 @@ fn frame(changes: Vec<ViewChange>, is_last: bool) -> Vec<u8> {
         log_index: Default::default(),
         hlc: HlcTimestamp::ZERO,
         cause: Cause::Entry,
-        changes,
+        changes: changes.into(),
         is_last,
     };
     encode(&ServerMessage::Update(update)).unwrap().into()

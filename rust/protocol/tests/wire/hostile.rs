@@ -217,7 +217,7 @@ fn update() -> ServerMessage {
         log_index: LogIndex(2),
         hlc: Default::default(),
         cause: Cause::Entry,
-        changes,
+        changes: changes.into(),
         is_last: true,
     })
 }

@@ -35,12 +35,12 @@ fn visibility() -> Visibility {
     }
 }
 
-const fn update(cause: Cause, changes: Vec<ViewChange>) -> Update {
+fn update(cause: Cause, changes: Vec<ViewChange>) -> Update {
     Update {
         log_index: LogIndex(5),
         hlc: HlcTimestamp(6),
         cause,
-        changes,
+        changes: changes.into(),
         is_last: true,
     }
 }

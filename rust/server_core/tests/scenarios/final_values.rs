@@ -70,7 +70,7 @@ fn live_values_are_committed_before_the_player_is_removed() {
         panic!("too few values were received");
     };
     assert_eq!(
-        rested.changes,
+        rested.changes[..],
         [ViewChange::Set {
             node: cup,
             property: LIVE,

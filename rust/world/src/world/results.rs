@@ -5,7 +5,7 @@ use synced_protocol::{
     message::{Change, LogEntry, NodeEntry},
     mutation::Mutation,
     simulation::Simulator,
-    update::{Cause, Update, ViewChange},
+    update::{Cause, Update, ViewChange, ViewChanges},
     value::Value,
 };
 
@@ -33,7 +33,7 @@ impl World {
             caller,
             version: self.log_index,
         };
-        let mut changes = Vec::with_capacity(effects.len());
+        let mut changes = ViewChanges::with_capacity(effects.len());
         changes.extend(
             effects
                 .iter()

@@ -7,10 +7,7 @@ use synced_protocol::store::{Durability, StoreWrite};
 use synced_storage::Store;
 use synced_transport::WriteOutcome;
 
-use super::{
-    report::WriteReport,
-    write_queue::{WriteQueue, entry_bytes},
-};
+use super::{report::WriteReport, write_queue::WriteQueue};
 
 /// The size limit in bytes for a write on the driver's thread. Such a write takes a few tenths of a
 /// millisecond, which is an acceptable delay for a tick.
@@ -72,5 +69,5 @@ impl DiskWriter {
 fn takes_long(write: &StoreWrite) -> bool {
     let is_restored =
         write.snapshot.as_deref().is_some_and(Store::needs_file) && write.hard_state.is_some();
-    is_restored || entry_bytes(write) >= INLINE_BYTES_MAX || write.durability == Durability::Disk
+    is_restored || write.entry_bytes() >= INLINE_BYTES_MAX || write.durability == Durability::Disk
 }

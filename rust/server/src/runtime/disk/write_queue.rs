@@ -131,9 +131,5 @@ fn too_slow() -> String {
 /// The approximate size of a write; never 0.
 fn bytes_of(write: &StoreWrite) -> usize {
     let parts = write.snapshot.iter().flat_map(|snapshot| &snapshot.parts);
-    WRITE_OVERHEAD_BYTES + entry_bytes(write) + parts.map(|part| part.len()).sum::<usize>()
-}
-
-pub(super) fn entry_bytes(write: &StoreWrite) -> usize {
-    write.entries.iter().map(|entry| entry.data.len()).sum()
+    WRITE_OVERHEAD_BYTES + write.entry_bytes() + parts.map(|part| part.len()).sum::<usize>()
 }

@@ -591,7 +591,7 @@ impl Views {
                 log_index: world.log_index(),
                 hlc: io.cluster.stamp(io.now),
                 cause: Cause::Range,
-                changes,
+                changes: changes.into(),
                 is_last: true,
             })?;
             bytes += frames.iter().map(Bytes::len).sum::<usize>();

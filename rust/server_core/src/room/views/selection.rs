@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Receivers,
-    update::{Cause, Update, ViewChange},
+    update::{Cause, Update, ViewChange, ViewChanges},
     view::Sight,
 };
 use synced_world::{Effect, Node, World};
@@ -88,7 +88,7 @@ impl Selection {
         transitions: BTreeMap<NodeId, Transition>,
         world: &World,
     ) -> Self {
-        let mut results = std::mem::take(&mut update.changes);
+        let mut results = std::mem::take(&mut update.changes).into_vec();
         drop_uncertain_calls(&mut results, effects, world);
         let mut selection = Self {
             header: update,
@@ -331,10 +331,10 @@ impl Selection {
     }
 
     /// Returns an update that advances the cursor, and reveals nothing else.
-    pub(super) const fn blank(&self) -> Update {
+    pub(super) fn blank(&self) -> Update {
         Update {
             cause: Cause::Entry,
-            changes: Vec::new(),
+            changes: ViewChanges::new(),
             ..self.header
         }
     }
