@@ -92,7 +92,7 @@ pub struct BudgetStats {
     pub players_congested: usize,
     /// How busy the server's thread was recently, in percent.
     pub busy_percent: u8,
-    /// Whether the server's load limits the packets or the bytes of live data.
+    /// Whether the server's load limits live data, or keeps new players out.
     pub is_overloaded: bool,
     /// The limit for all players, if fewer packets have not ended an overload.
     pub overload_limit: Option<u32>,

@@ -96,7 +96,7 @@ fn server(out: &mut Encoder<'_>, stats: &ServerStats, state: State) -> fmt::Resu
     )?;
     out.gauge(
         "synced_overloaded",
-        "1 while the server lowers all budgets because of its load.",
+        "1 while the server reduces live data or refuses players because of its load.",
         u32::from(stats.budget.is_overloaded),
     )
 }

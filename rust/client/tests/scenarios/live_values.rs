@@ -75,7 +75,8 @@ fn a_moving_pose_takes_at_most_6_bytes_and_comes_to_rest_exactly() {
         net.client_mut(ANN).channel.set_live(cup, POSE, at, pose(x));
         net.run_for(ms(100));
     }
-    let [full, difference] = sizes.lock().unwrap()[..] else {
+    // A new connection sends an isolated change twice.
+    let [full, _, difference] = sizes.lock().unwrap()[..] else {
         panic!("{sizes:?}")
     };
     assert!(full <= 22 && difference <= 6, "{full}, {difference}");

@@ -475,11 +475,12 @@ impl Slot {
         }
     }
 
-    /// Whether a small value has changed after a rest, and is not held back to save bandwidth.
+    /// Whether a small value has changed after a rest, and is not held back to save bandwidth. A
+    /// value that has rested for long was withdrawn, and is new again.
     fn is_isolated(&self, now: Micros, update: &ValueUpdate<'_>) -> bool {
         let has_rested = |(at, _)| now.since(at) > PushConfig::AGE_MAX;
         self.has_changed
-            && self.sent.is_some_and(has_rested)
+            && self.sent.is_none_or(has_rested)
             && self.detail.interval == Micros::ZERO
             && !update.is_thinned
             && update.packed.numbers().is_some()

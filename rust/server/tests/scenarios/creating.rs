@@ -137,7 +137,7 @@ fn all_cores_get_a_server_with_its_own_durable_rooms() {
 }
 
 #[test]
-fn an_existing_cluster_does_not_start_for_another_game() {
+fn an_existing_cluster_does_not_start_for_another_game_or_layout() {
     let folder = folder("a_cluster_that_is_there");
     init(&folder, &["--servers", "1", "--game-version", "1.0"]);
     for (flag, other, there) in [("--game", "Mugs", "Cups"), ("--game-version", "1.1", "1.0")] {
@@ -146,6 +146,9 @@ fn an_existing_cluster_does_not_start_for_another_game() {
         let names_all = [flag, other, there, "cups/cluster.toml"];
         assert!(names_all.iter().all(|part| text.contains(part)), "{text}");
     }
+    let up = ["cluster", "up", "--directory", "cups", "--all-cores"];
+    let text = fails(&folder, &up, 3);
+    assert!(text.contains("was created without it"), "{text}");
 }
 
 #[test]

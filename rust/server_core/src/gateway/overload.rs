@@ -24,7 +24,7 @@ const REFUSAL_REPORTS: u8 = 100;
 /// How many of those reports one report of spare time cancels. A real overload has short dips, which
 /// must not restart the count.
 const REPORTS_PER_DIP: u8 = 5;
-/// The count is capped, so that players are admitted within a second after a long overload.
+/// The count is capped, so that a second of spare time admits players after any overload.
 const COUNTED_REPORTS_MAX: u8 = REFUSAL_REPORTS + 8 * REPORTS_PER_DIP;
 /// The number of reports for which players are refused after the ceiling was lowered.
 const REFUSAL_AFTER_LOWERING_REPORTS: u16 = 300;
@@ -79,7 +79,10 @@ impl Overload {
         };
         let has_room = self.ceiling.is_none() && busy_percent < STEPS[self.step].1;
         self.spare_reports = count(self.spare_reports, has_room);
-        let is_overloaded = self.reports >= OVERLOAD_REPORTS && self.settling == 0 && bytes > 0.0;
+        // Live data is reduced before players are refused, also if the load often dips.
+        let has_lasted = self.reports > 0 && self.counted_reports >= REFUSAL_REPORTS / 2;
+        let is_overloaded =
+            (self.reports >= OVERLOAD_REPORTS || has_lasted) && self.settling == 0 && bytes > 0.0;
         if self.spare_reports >= SETTLING_REPORTS {
             (self.step, self.spare_reports) = (self.step - 1, 0);
         } else if is_overloaded && self.step + 1 < STEPS.len() {
@@ -96,8 +99,8 @@ impl Overload {
         match (was_active, self.is_active()) {
             (false, true) => tracing::warn!(
                 busy_percent,
-                "the server is overloaded, so live data loses detail; \
-                 add servers or lower player_bandwidth"
+                "the server is overloaded, so live data loses detail, and new players may be \
+                 refused; add servers or lower player_bandwidth"
             ),
             (true, false) => tracing::info!("the server is no longer overloaded"),
             _ => {}
@@ -105,7 +108,7 @@ impl Overload {
     }
 
     pub(super) const fn is_active(&self) -> bool {
-        self.step > 0
+        self.step > 0 || self.refuses_players()
     }
 
     /// Whether another player would make it worse for everyone: fewer packets have not ended the

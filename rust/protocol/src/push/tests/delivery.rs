@@ -217,6 +217,9 @@ fn an_isolated_change_is_sent_twice_only_after_recent_loss() {
     path.send(usize::MAX).unwrap();
     (0..20).for_each(|_| _ = path.frame(usize::MAX));
     assert_eq!(change(&mut path, 3), 2);
+    path.newest.clear();
+    path.round();
+    assert_eq!(change(&mut path, 3), 2, "after the value was withdrawn");
 
     for frame in 4..300 {
         path.set(1, &moving(1, frame), Detail::default());

@@ -66,6 +66,13 @@ fn folder(options: &Up) -> Result<ClusterFolder, Failure> {
     }
     let folder = ClusterFolder::open(path)?;
     check_game(&folder, &options.new_cluster)?;
+    if options.new_cluster.all_cores && folder.file().replicas.is_none() {
+        return Err(Failure::configuration(format_args!(
+            "--all-cores: the cluster in {} was created without it; omit the flag, or choose \
+             another folder with --directory",
+            path.display()
+        )));
+    }
     let there = folder.servers().len();
     match options.new_cluster.servers {
         Some(wanted) if usize::from(wanted) != there => Err(Failure::configuration(format_args!(
