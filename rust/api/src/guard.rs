@@ -123,7 +123,7 @@ pub(crate) async fn authorize(
         Access::ReadOnly if ![Method::GET, Method::HEAD].contains(request.method()) => {
             Err(ApiError::new(
                 StatusCode::FORBIDDEN,
-                "this token is read-only: use the one that `synced api-token` prints",
+                "this token is read-only: use the one that `synced token api` prints",
             ))
         }
         _ => Ok(as_json_error(next.run(request).await).await),

@@ -245,7 +245,7 @@ spec:
                 - sh
                 - -c
                 - >-
-                  exec synced backup /var/lib/synced-backups/`date +%a`.backup
+                  exec synced rooms backup /var/lib/synced-backups/`date +%a`.backup
                   --directory /etc/synced --without-authority
               # The command holds the whole backup in memory, several times.
               resources:

@@ -1,4 +1,4 @@
-//! The file that `synced backup` and a hosting game write.
+//! The file that `synced rooms backup` and a hosting game write.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

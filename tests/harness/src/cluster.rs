@@ -173,18 +173,18 @@ impl SyncedCluster {
     /// # Errors
     /// Fails if `synced` is not built or `synced cluster init` fails.
     pub fn create(folder: &Path, options: &ClusterOptions) -> Outcome<Self> {
-        Self::create_by(["cluster", "init"], folder, options)
+        Self::create_with(&[], folder, options)
     }
 
     /// Like [`create`](Self::create), with the content and the authority of a backup.
     ///
     /// # Errors
-    /// Fails if `synced` is not built or `synced restore` fails.
+    /// Fails if `synced` is not built or `synced cluster init --from` fails.
     pub fn restore(folder: &Path, options: &ClusterOptions, backup: &Path) -> Outcome<Self> {
-        Self::create_by(["restore", &backup.to_string_lossy()], folder, options)
+        Self::create_with(&["--from", &backup.to_string_lossy()], folder, options)
     }
 
-    fn create_by(command: [&str; 2], folder: &Path, options: &ClusterOptions) -> Outcome<Self> {
+    fn create_with(flags: &[&str], folder: &Path, options: &ClusterOptions) -> Outcome<Self> {
         let directory = folder.join("cluster");
         let mut cluster = Self {
             program: options.program.clone().map_or_else(server::program, Ok)?,
@@ -200,7 +200,7 @@ impl SyncedCluster {
         let count = options.servers.to_string();
         let (game, version) = &options.game;
         let (port, hosts) = (options.base_port.to_string(), options.hosts.join(","));
-        let mut arguments = command.to_vec();
+        let mut arguments = [&["cluster", "init"], flags].concat();
         arguments.extend(["--base-port", &port]);
         if options.has_all_cores {
             arguments.push("--all-cores");

@@ -72,7 +72,7 @@ const fn reads_copies(request: &Request) -> bool {
     matches!(request, Request::Copies(_) | Request::CopyParts(_))
 }
 
-/// Returns the tokens for `synced api-token`.
+/// Returns the tokens for `synced token api`.
 async fn tokens(
     State(state): State<ApiState>,
     Extension(caller): Extension<Caller>,

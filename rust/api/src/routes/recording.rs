@@ -45,7 +45,7 @@ struct RecordingQuery {
 
 /// Records a room.
 ///
-/// The body is a file for `synced state` and `SyncedSession.play_recording()`. It is complete if
+/// The body is a file for `synced rooms state` and `SyncedSession.replay.play()`. It is complete if
 /// the room closes, and is cut off if the room leaves the answering server. A reader that falls
 /// behind gets a new snapshot.
 #[utoipa::path(

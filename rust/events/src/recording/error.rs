@@ -9,7 +9,7 @@ use synced_world::SnapshotError;
 #[derive(Debug, thiserror::Error)]
 pub enum RecordingError {
     /// The file is something else.
-    #[error("it is not a recording. Use a file that `synced record` has written")]
+    #[error("it is not a recording. Use a file that `synced rooms record` has written")]
     NotARecording,
     /// The file has this protocol version.
     #[error(

@@ -89,8 +89,8 @@ impl KeySource {
             KeyLocation::File(path) => {
                 source.keys = read_keys(&source.location).map_err(|error| {
                     Failure::configuration(format_args!(
-                        "tokens: {}: {error}; `synced token --player NAME` generates keys for \
-                         testing",
+                        "tokens: {}: {error}; `synced token player --player NAME` generates \
+                         keys for testing",
                         path.display()
                     ))
                 })?;

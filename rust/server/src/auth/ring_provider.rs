@@ -24,7 +24,7 @@ pub(crate) fn install() {
     let _ = PROVIDER.install_default();
 }
 
-/// Supports only EdDSA, the algorithm of `synced token`.
+/// Supports only EdDSA, the algorithm of `synced token player`.
 fn signer(algorithm: &Algorithm, key: &EncodingKey) -> errors::Result<Box<dyn JwtSigner>> {
     if *algorithm != Algorithm::EdDSA {
         return Err(ErrorKind::UnsupportedAlgorithm.into());

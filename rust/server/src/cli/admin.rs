@@ -3,6 +3,7 @@
 use std::{net::IpAddr, path::PathBuf};
 
 use clap::Args;
+use synced_events::RoomName;
 use synced_protocol::{limits::MAX_REASON_BYTES, room::RoomCode};
 
 use crate::config::values::{BoundedInt, HumanDuration, Text};
@@ -16,19 +17,17 @@ pub(crate) struct TargetDirectory {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct ApiToken {
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
-    /// Print the token that allows only reading
-    #[arg(long)]
-    pub(crate) read_only: bool,
+pub(crate) struct RoomSelector {
+    /// The code of the room, or `default`; defaults to the default room
+    #[arg(long, value_name = "CODE")]
+    room: Option<RoomName>,
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct RoomSelector {
-    /// The code of the room; defaults to the default room
-    #[arg(long, value_name = "CODE")]
-    pub(crate) room: Option<RoomCode>,
+impl RoomSelector {
+    /// Returns `None` for the default room.
+    pub(crate) fn code(&self) -> Option<RoomCode> {
+        self.room.and_then(|room| room.0)
+    }
 }
 
 #[derive(Debug, Args)]
@@ -38,9 +37,9 @@ pub(crate) struct Status {
     /// Also list each player's id, name, address and room
     #[arg(long)]
     pub(crate) players: bool,
-    /// List only the players of the room with this code
+    /// List only the players of the room with this code, or of `default`
     #[arg(long, value_name = "CODE", requires = "players")]
-    pub(crate) room: Option<RoomCode>,
+    pub(crate) room: Option<RoomName>,
     /// Exit with 0 if the server with this id can stop and lose its disk while every room keeps its
     /// majority and its data, and with 15 if not
     #[arg(long, value_name = "NUMBER")]
@@ -79,12 +78,10 @@ pub(crate) struct Kick {
     /// The message shown to the player
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) reason: Text<MAX_REASON_BYTES>,
-    /// The code of the player's room. Without it, ids and names refer to the default room, and
-    /// --account and --address cover all rooms
+    /// The code of the player's room, or `default`. Without it, ids and names refer to the default
+    /// room, and --account and --address cover all rooms
     #[arg(long, value_name = "CODE")]
-    pub(crate) room: Option<RoomCode>,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
+    pub(crate) room: Option<RoomName>,
 }
 
 #[derive(Debug, Args)]
@@ -96,8 +93,6 @@ pub(crate) struct Unban {
     /// then the player's former id, identity or name
     #[arg(long, value_name = "CODE")]
     pub(crate) room: Option<String>,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]
@@ -108,8 +103,6 @@ pub(crate) struct Respawn {
     pub(crate) path: Option<String>,
     #[command(flatten)]
     pub(crate) room: RoomSelector,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]
@@ -118,6 +111,4 @@ pub(crate) struct Despawn {
     pub(crate) selector: PlayerSelector,
     #[command(flatten)]
     pub(crate) room: RoomSelector,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
 }

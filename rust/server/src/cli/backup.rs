@@ -1,11 +1,12 @@
-//! The flags of `synced backup` and `synced restore`.
+//! The flags of the commands that write, restore or inspect a backup.
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use synced_events::RoomName;
+use synced_protocol::limits::{MAX_GAME_BYTES, MAX_ROOM_NAME_BYTES};
 
-use super::{admin::TargetDirectory, cluster::NewCluster};
+use crate::config::values::Text;
 
 #[derive(Debug, Args)]
 pub(crate) struct Backup {
@@ -28,38 +29,65 @@ pub(crate) struct Backup {
     /// Write nothing, and check that FILE can be restored. This needs no server
     #[arg(long)]
     pub(crate) verify: bool,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Restore {
-    /// A file written by `synced backup`
-    #[arg(value_name = "FILE")]
-    pub(crate) file: PathBuf,
+pub(crate) struct AuthorityFlags {
     /// The file with the service's secret keys, or the old cluster's folder; defaults to
-    /// KEY-ID.authority beside FILE
+    /// KEY-ID.authority beside the backup
     #[arg(long, value_name = "FILE")]
     pub(crate) authority: Option<PathBuf>,
     /// Create new keys, because the authority file is lost. The invite URL and the identities of
     /// players change, and passwords and bans no longer match
     #[arg(long, conflicts_with = "authority")]
     pub(crate) without_authority: bool,
-    /// The world folder to create for a standalone server
-    #[arg(long, value_name = "FOLDER", required_unless_present = "directory")]
-    #[arg(conflicts_with_all = ["directory", "NewCluster"])]
+}
+
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("standalone")
+    .multiple(true)
+    .args(["world_dir", "data_dir", "authority", "without_authority"])
+    .requires("world_dir")
+    .conflicts_with_all(["room", "password", "game_version"]))]
+pub(crate) struct RestoreRoom {
+    /// A file written by `synced rooms backup` or SyncedSession.save_world()
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    /// The code of the room to restore into, or `default`; defaults to the room that the backup was
+    /// made of. It also selects the room from a backup of the whole service
+    #[arg(long, value_name = "CODE")]
+    pub(crate) room: Option<RoomName>,
+    /// The password of the room, if it must be created. Only a restore of the whole service keeps
+    /// passwords
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) password: Option<Text<MAX_ROOM_NAME_BYTES>>,
+    /// The game version of the room, if it must be created; defaults to the backup's
+    #[arg(long, value_name = "VERSION")]
+    pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
+    /// Restore all rooms into this new world folder, for a standalone server that you start
+    /// afterwards. The backup of a single room becomes the default room
+    #[arg(long, value_name = "FOLDER")]
     pub(crate) world_dir: Option<PathBuf>,
     /// The data_dir of that standalone server, which gets its certificate
-    #[arg(
-        long,
-        value_name = "FOLDER",
-        default_value = "synced-data",
-        conflicts_with = "directory"
-    )]
+    #[arg(long, value_name = "FOLDER", default_value = "synced-data")]
     pub(crate) data_dir: PathBuf,
-    /// The folder of the cluster to create, as with `synced cluster init`
-    #[arg(long, value_name = "FOLDER")]
-    pub(crate) directory: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) new_cluster: NewCluster,
+    pub(crate) keys: AuthorityFlags,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct CheckUpdate {
+    /// The scene rules of the new version
+    #[arg(long, value_name = "FILE", conflicts_with = "directory")]
+    pub(crate) scene_rules: PathBuf,
+    /// A file written by `synced rooms backup` or SyncedSession.save_world()
+    #[arg(
+        value_name = "BACKUP",
+        required_unless_present = "world_dir",
+        conflicts_with = "world_dir"
+    )]
+    pub(crate) file: Option<PathBuf>,
+    /// The world folder of a stopped server, or the data folder of a stopped cluster member
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) world_dir: Option<PathBuf>,
 }

@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
-use synced_protocol::{limits::MAX_GAME_BYTES, room::RoomCode};
+use clap::{ArgGroup, Args, Subcommand};
+use synced_events::RoomName;
+use synced_protocol::limits::MAX_GAME_BYTES;
 
+use super::backup::AuthorityFlags;
 use crate::{
     config::{
         server_list::{ClusterName, HostPort},
@@ -16,7 +18,7 @@ use crate::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
     /// Create a cluster's folder: a certificate authority, and a certificate, configuration and
-    /// empty log for each server.
+    /// log for each server. The cluster is empty, unless it is created from a backup.
     ///
     /// Run each server on its host with `synced serve --config FOLDER/server-N/server.toml`. A host
     /// needs only that server's folder; the other files are for the operator.
@@ -69,14 +71,23 @@ pub(crate) struct Directory {
 }
 
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("restored_keys")
+    .args(["authority", "without_authority"])
+    .requires("from"))]
 pub(crate) struct Init {
     #[command(flatten)]
     pub(crate) directory: Directory,
     #[command(flatten)]
     pub(crate) new_cluster: NewCluster,
+    /// Restore the rooms, bans and keys from this file of `synced rooms backup`, at any addresses.
+    /// The backup of a single room becomes the default room
+    #[arg(long, value_name = "BACKUP")]
+    pub(crate) from: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) keys: AuthorityFlags,
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct NewCluster {
     /// The number of servers: 1, 3, or 5 to 64; defaults to 5
     #[arg(long, value_name = "NUMBER")]
@@ -176,9 +187,9 @@ pub(crate) struct Transfer {
     /// The id of the new leader; defaults to the server with the most up-to-date log
     #[arg(long, value_name = "NUMBER")]
     pub(crate) to: Option<BoundedInt<1, 65_535>>,
-    /// The code of the room; defaults to the default room
+    /// The code of the room, or `default`; defaults to the default room
     #[arg(long, value_name = "CODE")]
-    pub(crate) room: Option<RoomCode>,
+    pub(crate) room: Option<RoomName>,
 }
 
 #[derive(Debug, Args)]

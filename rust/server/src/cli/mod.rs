@@ -4,37 +4,35 @@ mod admin;
 mod backup;
 mod cluster;
 mod maintenance;
+mod players;
 mod recording;
 mod reports;
 mod rooms;
 mod serve;
 mod stored_data;
+mod token;
 
 use std::path::PathBuf;
 
-use clap::{Args, Parser, Subcommand};
-use synced_protocol::{
-    limits::{MAX_NAME_BYTES, MAX_ROLE_BYTES, MAX_ROOM_NAME_BYTES},
-    room::RoomCode,
-};
+use clap::{Parser, Subcommand};
+use synced_events::RoomName;
 
 pub(crate) use self::{
-    admin::{ApiToken, Despawn, Kick, PlayerSelector, Respawn, Status, TargetDirectory, Unban},
-    backup::{Backup, Restore},
+    admin::{Despawn, Kick, PlayerSelector, Respawn, Status, TargetDirectory, Unban},
+    backup::{AuthorityFlags, Backup, CheckUpdate, RestoreRoom},
     cluster::{
-        Add, ClusterCommand, Drain, NewCluster, Recover, RecoveryFlags, Remove, Transfer, Up,
+        Add, ClusterCommand, Drain, Init, NewCluster, Recover, RecoveryFlags, Remove, Transfer, Up,
     },
     maintenance::{Maintenance, MaintenanceCommand},
+    players::{Players, PlayersCommand},
     recording::{Record, RecordedTime, State},
     reports::{ReportId, Reports, ReportsCommand},
-    rooms::{CreateRoom, MoveRoom, RecoverRooms, RestoreRoom, Rooms, RoomsCommand},
+    rooms::{CreateRoom, MoveRoom, RecoverRooms, Rooms, RoomsCommand},
     serve::Serve,
-    stored_data::{Identity, IdentityCommand, Set},
+    stored_data::{Identity, Set},
+    token::{ApiToken, PlayerToken, TokenCommand},
 };
-use crate::{
-    config::values::{HumanDuration, Text},
-    exit,
-};
+use crate::exit;
 
 /// The SyncedNode server for multiplayer Godot VR games.
 #[derive(Debug, Parser)]
@@ -66,119 +64,23 @@ pub(crate) enum Command {
     /// lacks a copy, 14 if a room has no majority, and 8 if there is no leader.
     #[command(after_help = exit::HELP)]
     Status(Status),
-    /// List, create, close, move or restore rooms. Lists them if no command is given.
+    /// Manage, back up, record or repair rooms. Lists them if no command is given.
     #[command(after_help = exit::HELP)]
     Rooms(Rooms),
+    /// Kick or unban players, review their reports, or export or delete their data.
+    #[command(after_help = exit::HELP)]
+    Players(Players),
     /// Announce maintenance to the players, or cancel it. Shows it if no command is given.
     #[command(after_help = exit::HELP)]
     Maintenance(Maintenance),
-    /// Disconnect a player, and optionally ban the player.
-    #[command(after_help = exit::HELP)]
-    Kick(Kick),
-    /// Lift a ban.
-    #[command(after_help = exit::HELP)]
-    Unban(Unban),
-    /// Restore despawned scene nodes to their initial state, while the session continues.
-    ///
-    /// On a dedicated server, a despawned scene node stays despawned, no matter which player
-    /// removed it. `synced status` shows the number of such nodes.
-    #[command(after_help = exit::HELP)]
-    Respawn(Respawn),
-    /// Despawn all nodes that a player spawned, even if the player has left. The session continues.
-    #[command(after_help = exit::HELP)]
-    Despawn(Despawn),
-    /// Save the whole service as it is at one instant, without interrupting players.
-    ///
-    /// The file has all rooms with their names, settings and password hashes, the bans and the
-    /// reports. The secret keys are written to a second file, the authority. A restore needs both.
-    #[command(after_help = exit::HELP)]
-    Backup(Backup),
-    /// Create a cluster or a standalone server from a backup, at any addresses.
-    ///
-    /// The backup of a single room becomes the default room.
-    /// To restore a room of a running server, use `synced rooms restore`.
-    #[command(after_help = exit::HELP)]
-    Restore(Restore),
-    /// Print the token for the HTTP API and the dashboard of a running server or cluster.
-    #[command(after_help = exit::HELP)]
-    ApiToken(ApiToken),
-    /// Record a room to a file, until SIGINT or SIGTERM.
-    ///
-    /// The file holds a snapshot and every confirmed change, but no voice. Inspect it with
-    /// `synced state`, or play it with SyncedSession.play_recording(). The recording continues on
-    /// another server after a failover.
-    #[command(after_help = exit::HELP)]
-    Record(Record),
-    /// Print the players, nodes and properties of a running room, or of a recording at any time.
-    #[command(after_help = exit::HELP)]
-    State(State),
-    /// Set a saved value with the rights of the server, and wait until that is confirmed.
-    #[command(after_help = exit::HELP)]
-    Set(Set),
-    /// Review the reports about players, or export or delete the data of a player's identity.
-    #[command(subcommand, after_help = exit::HELP)]
-    Identity(IdentityCommand),
-    /// Show what a new version of the game would change in saved worlds. Changes nothing.
-    ///
-    /// Compares a backup, or each room in the folder of a stopped server, with the new version's
-    /// scene rules. Prints the lines that a server with those rules would log.
-    #[command(after_help = exit::HELP)]
-    CheckUpdate(CheckUpdate),
     /// Create, compile, test or sign a mod: game rules that the server enforces.
     ///
     /// `synced serve --mod FILE` runs a compiled mod.
     #[command(subcommand, after_help = exit::HELP)]
     Mod(ModCommand),
-    /// Sign a player token, to test a server that requires tokens.
-    ///
-    /// Prints a token for the "token" option of SyncedSession.connect_to_server(). The first run
-    /// generates a key pair, and `synced serve --tokens FOLDER/public.pem` accepts its tokens. In
-    /// production, your login service should sign the tokens.
-    #[command(after_help = exit::HELP)]
-    Token(TokenOptions),
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct CheckUpdate {
-    /// The scene rules of the new version
-    #[arg(long, value_name = "FILE")]
-    pub(crate) scene_rules: PathBuf,
-    /// A file written by `synced backup` or SyncedSession.save_world()
-    #[arg(
-        value_name = "BACKUP",
-        required_unless_present = "world_dir",
-        conflicts_with = "world_dir"
-    )]
-    pub(crate) file: Option<PathBuf>,
-    /// The world folder of a stopped server, or the data folder of a stopped cluster member
-    #[arg(long, value_name = "FOLDER")]
-    pub(crate) world_dir: Option<PathBuf>,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct TokenOptions {
-    /// The player's account, and the name that other players see
-    #[arg(long, value_name = "NAME")]
-    pub(crate) player: Text<MAX_NAME_BYTES>,
-    /// The player's role in the session, such as admin; may be repeated
-    #[arg(long, value_name = "ROLE", value_delimiter = ',')]
-    pub(crate) role: Vec<Text<MAX_ROLE_BYTES>>,
-    /// A room that the player may join: its code, its name, or "default"; may be repeated. Without
-    /// this flag, the player may join any room
-    #[arg(long, value_name = "ROOM")]
-    pub(crate) room: Vec<Text<MAX_ROOM_NAME_BYTES>>,
-    /// Whether the player may create rooms; defaults to true, unless --room is given
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
-    pub(crate) create_rooms: Option<bool>,
-    /// The token's audience, if the server sets token_audience
-    #[arg(long, value_name = "NAME")]
-    pub(crate) audience: Option<Text<255>>,
-    /// How long the token is valid for joining, such as 90s or 1h30m
-    #[arg(long, value_name = "TIME", default_value = "1h")]
-    pub(crate) valid: HumanDuration,
-    /// The folder with the key pair, which is generated if missing
-    #[arg(long, value_name = "FOLDER", default_value = "synced-tokens")]
-    pub(crate) directory: PathBuf,
+    /// Sign a token for a player, or print the token for the HTTP API.
+    #[command(subcommand, after_help = exit::HELP)]
+    Token(TokenCommand),
 }
 
 #[derive(Debug, Subcommand)]
@@ -217,7 +119,7 @@ pub(crate) enum ModCommand {
         file: PathBuf,
         /// The folder with the key pair, which is generated if missing
         #[arg(long, value_name = "FOLDER", default_value = "synced-mod-keys")]
-        directory: PathBuf,
+        keys: PathBuf,
     },
     /// Replay a recorded session through a mod, and print the changes that it would have rejected
     /// or modified.
@@ -233,9 +135,9 @@ pub(crate) enum ModCommand {
         /// The server's world folder
         #[arg(long, value_name = "FOLDER")]
         world_dir: PathBuf,
-        /// The code of the room to replay; defaults to the default room
+        /// The code of the room to replay, or `default`; defaults to the default room
         #[arg(long, value_name = "CODE")]
-        room: Option<RoomCode>,
+        room: Option<RoomName>,
     },
     /// Compile a mod and run a server with it. When the source changes, the mod is recompiled and
     /// reloaded during play.
@@ -248,4 +150,88 @@ pub(crate) enum ModCommand {
         #[command(flatten)]
         serve: Box<Serve>,
     },
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{CommandFactory as _, error::ErrorKind};
+
+    use super::*;
+
+    fn error_of(line: &str) -> Option<ErrorKind> {
+        let words = ["synced"].into_iter().chain(line.split(' '));
+        Cli::try_parse_from(words).err().map(|error| error.kind())
+    }
+
+    #[test]
+    fn there_are_exactly_eight_top_level_commands() {
+        let cli = Cli::command();
+        let names = Vec::from_iter(cli.get_subcommands().map(clap::Command::get_name));
+        assert_eq!(
+            names.join(" "),
+            "serve cluster status rooms players maintenance mod token"
+        );
+        assert!(
+            cli.get_subcommands()
+                .all(|it| it.get_all_aliases().count() == 0)
+        );
+    }
+
+    #[test]
+    fn the_flags_of_all_commands_are_consistent() {
+        Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn the_directory_may_follow_the_innermost_command() {
+        for line in [
+            "rooms backup file",
+            "players kick 7",
+            "players reports show 5f",
+        ] {
+            let line = format!("synced {line} --directory here");
+            let target_dir = match Cli::parse_from(line.split(' ')).command {
+                Command::Rooms(options) => options.target_dir,
+                Command::Players(options) => options.target_dir,
+                other => panic!("{other:?}"),
+            };
+            assert_eq!(target_dir.directory, Some("here".into()), "{line}");
+        }
+    }
+
+    #[test]
+    fn the_default_room_can_be_named() {
+        for line in [
+            "cluster transfer --room default",
+            "status --players --room default",
+            "rooms backup file --room default",
+            "rooms restore file --room default",
+            "rooms record file --room default",
+            "rooms state --room default",
+            "rooms set Main coins 1 --room default",
+            "rooms respawn --room default",
+            "rooms despawn 7 --room default",
+            "rooms ticket default",
+            "players kick 7 --room default",
+            "players unban 7 --room default",
+            "mod test rules.c --world-dir world --room default",
+        ] {
+            assert_eq!(error_of(line), None, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_restore_refuses_flags_that_it_would_ignore() {
+        for line in [
+            "rooms restore file --world-dir new --room default",
+            "rooms restore file --world-dir new --password secret",
+            "rooms restore file --authority keys --room default",
+            "rooms restore file --authority keys",
+            "rooms restore file --data-dir new",
+            "cluster init --authority keys",
+            "cluster init --without-authority",
+        ] {
+            assert!(error_of(line).is_some(), "{line}");
+        }
+    }
 }

@@ -1,11 +1,11 @@
-//! The flags of `synced record` and `synced state`.
+//! The flags of `synced rooms record` and `synced rooms state`.
 
 use std::{path::PathBuf, str::FromStr, time::UNIX_EPOCH};
 
 use clap::Args;
 use synced_protocol::time::Micros;
 
-use super::admin::{RoomSelector, TargetDirectory};
+use super::admin::RoomSelector;
 use crate::config::values::HumanDuration;
 
 const DAY_US: i64 = 86_400_000_000;
@@ -23,13 +23,11 @@ pub(crate) struct Record {
     pub(crate) duration: Option<HumanDuration<365>>,
     #[command(flatten)]
     pub(crate) room: RoomSelector,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct State {
-    /// A file written by `synced record`; without it, a running server is asked
+    /// A file written by `synced rooms record`; without it, a running server is asked
     #[arg(value_name = "FILE", conflicts_with_all = ["room", "directory"])]
     pub(crate) file: Option<PathBuf>,
     /// The time in the recording: 21:04 (UTC), 23:04:30+02:00, 2026-05-03T21:04:00Z, or 1m30s after
@@ -41,8 +39,6 @@ pub(crate) struct State {
     pub(crate) json: bool,
     #[command(flatten)]
     pub(crate) room: RoomSelector,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
 }
 
 /// A time in a recording.

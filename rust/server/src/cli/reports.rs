@@ -1,11 +1,10 @@
-//! The flags of `synced identity reports`.
+//! The flags of `synced players reports`.
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use synced_protocol::limits::MAX_REASON_BYTES;
 
-use super::admin::TargetDirectory;
 use crate::{
     config::values::{HumanDuration, Text},
     exit,
@@ -15,8 +14,6 @@ use crate::{
 pub(crate) struct Reports {
     #[command(subcommand)]
     pub(crate) command: Option<ReportsCommand>,
-    #[command(flatten)]
-    pub(crate) target_dir: TargetDirectory,
 }
 
 #[derive(Debug, Subcommand)]
@@ -52,7 +49,7 @@ pub(crate) enum ReportsCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct ReportId {
-    /// The id that `synced identity reports` lists
+    /// The id that `synced players reports` lists
     #[arg(value_name = "REPORT", value_parser = report_id)]
     pub(crate) report: String,
 }
@@ -61,5 +58,5 @@ fn report_id(text: &str) -> Result<String, &'static str> {
     let is_valid = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_valid
         .then(|| text.to_ascii_lowercase())
-        .ok_or("use an id that `synced identity reports` lists")
+        .ok_or("use an id that `synced players reports` lists")
 }

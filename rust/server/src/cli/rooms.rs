@@ -1,7 +1,5 @@
 //! The flags of `synced rooms`.
 
-use std::path::PathBuf;
-
 use clap::{Args, Subcommand};
 use synced_events::RoomName;
 use synced_protocol::{
@@ -9,8 +7,17 @@ use synced_protocol::{
     room::RoomCode,
 };
 
-use super::{admin::TargetDirectory, cluster::RecoveryFlags};
-use crate::config::values::{BoundedInt, InvalidValue, Replicas, Text};
+use super::{
+    admin::{Despawn, Respawn, TargetDirectory},
+    backup::{Backup, CheckUpdate, RestoreRoom},
+    cluster::RecoveryFlags,
+    recording::{Record, State},
+    stored_data::Set,
+};
+use crate::{
+    config::values::{BoundedInt, InvalidValue, Replicas, Text},
+    exit,
+};
 
 #[derive(Debug, Args)]
 pub(crate) struct Rooms {
@@ -34,7 +41,7 @@ pub(crate) enum RoomsCommand {
     Close {
         /// The room's code
         #[arg(value_name = "CODE")]
-        room: RoomCode,
+        room: RoomName,
         /// Close it at once, even if most of its copies are unreachable or damaged. This can lose
         /// or duplicate what is moving between rooms
         #[arg(long)]
@@ -42,9 +49,21 @@ pub(crate) enum RoomsCommand {
     },
     /// Move a room to other servers of the cluster, without interrupting players.
     Move(MoveRoom),
-    /// Replace the world of a room without players by a backup, while the server runs.
+    /// Save all rooms as they are at one instant, or one room, without interrupting players.
     ///
-    /// If the room no longer exists, it is created with its old code and settings.
+    /// The file has all rooms with their names, settings and password hashes, the bans and the
+    /// reports. The secret keys are written to a second file, the authority. A restore of the whole
+    /// service needs both.
+    #[command(after_help = exit::HELP)]
+    Backup(Backup),
+    /// Restore one room of a running service from a backup, or all rooms into a new world folder.
+    ///
+    /// The room must have no players. If it no longer exists, it is created with its old code and
+    /// settings.
+    ///
+    /// With --world-dir, the command needs no running server, and creates the folders of a
+    /// standalone server. To create a cluster from a backup, use `synced cluster init --from`.
+    #[command(after_help = exit::HELP)]
     Restore(RestoreRoom),
     /// Continue rooms that have lost most of their copies, while the other rooms keep running.
     ///
@@ -53,10 +72,38 @@ pub(crate) enum RoomsCommand {
     Recover(RecoverRooms),
     /// Print the secret ticket with which you can start a room's game server yourself.
     Ticket {
-        /// The room's code; the default room if omitted
+        /// The room's code, or `default`; defaults to the default room
         #[arg(value_name = "CODE")]
-        room: Option<RoomCode>,
+        room: Option<RoomName>,
     },
+    /// Record a room to a file, until SIGINT or SIGTERM.
+    ///
+    /// The file holds a snapshot and every confirmed change, but no voice. Inspect it with
+    /// `synced rooms state`, or play it with SyncedSession.replay.play(). The recording continues
+    /// on another server after a failover.
+    #[command(after_help = exit::HELP)]
+    Record(Record),
+    /// Print the players, nodes and properties of a running room, or of a recording at any time.
+    #[command(after_help = exit::HELP)]
+    State(State),
+    /// Set a saved value with the rights of the server, and wait until that is confirmed.
+    #[command(after_help = exit::HELP)]
+    Set(Set),
+    /// Restore despawned scene nodes to their initial state, while the session continues.
+    ///
+    /// On a dedicated server, a despawned scene node stays despawned, no matter which player
+    /// removed it. `synced status` shows the number of such nodes.
+    #[command(after_help = exit::HELP)]
+    Respawn(Respawn),
+    /// Despawn all nodes that a player spawned, even if the player has left. The session continues.
+    #[command(after_help = exit::HELP)]
+    Despawn(Despawn),
+    /// Show what a new version of the game would change in saved worlds. Changes nothing.
+    ///
+    /// Compares a backup, or each room in the folder of a stopped server, with the new version's
+    /// scene rules. Prints the lines that a server with those rules would log.
+    #[command(after_help = exit::HELP)]
+    CheckUpdate(CheckUpdate),
 }
 
 #[derive(Debug, Args)]
@@ -101,27 +148,10 @@ pub(crate) struct CreateRoom {
 pub(crate) struct MoveRoom {
     /// The room's code
     #[arg(value_name = "CODE")]
-    pub(crate) room: RoomCode,
+    pub(crate) room: RoomName,
     /// The ids of the servers that will hold the room, starting with its leader
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', required = true)]
     pub(crate) to: Vec<BoundedInt<1, 65_535>>,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct RestoreRoom {
-    /// A file written by `synced backup`
-    #[arg(value_name = "FILE")]
-    pub(crate) file: PathBuf,
-    /// The code of the room to restore into, or `default`; defaults to the room that the backup was
-    /// made of. It also selects the room from a backup of the whole service
-    #[arg(long, value_name = "CODE")]
-    pub(crate) room: Option<RoomName>,
-    /// The password of the room, if it must be created. Only `synced restore` keeps passwords
-    #[arg(long, value_name = "TEXT")]
-    pub(crate) password: Option<Text<MAX_ROOM_NAME_BYTES>>,
-    /// The game version of the room, if it must be created; defaults to the backup's
-    #[arg(long, value_name = "VERSION")]
-    pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
 }
 
 #[derive(Debug, Args)]

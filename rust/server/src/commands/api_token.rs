@@ -1,4 +1,4 @@
-//! `synced api-token`: prints a token for the HTTP API.
+//! `synced token api`: prints a token for the HTTP API.
 
 use synced_api::{ApiTokens, GetTokens};
 

@@ -1,4 +1,4 @@
-//! `synced check-update`: shows what new scene rules would do to saved worlds.
+//! `synced rooms check-update`: shows what new scene rules would do to saved worlds.
 
 use std::path::Path;
 

@@ -1,23 +1,42 @@
-//! `synced kick`, `synced unban`, and the player list of `synced status`.
+//! `synced players`, and the player list of `synced status`.
 
-use synced_api::ServerFailure;
-use synced_protocol::room::RoomCode;
+use synced_api::{IdentityAction, ServerFailure};
+use synced_events::RoomName;
 use synced_server_core::requests::{
     self, DEFAULT_ROOM, ListPlayers, Player, RemovedPlayer, ServerStatus, Who,
 };
 
-use super::{table::Table, target::Target};
+use super::{reports, stored_data, table::Table, target::Target};
 use crate::{
-    cli::{Kick, PlayerSelector, Unban},
+    cli::{Kick, PlayerSelector, Players, PlayersCommand, TargetDirectory, Unban},
     exit::{Exit, Failure},
     output,
 };
+
+/// Runs a command.
+///
+/// # Errors
+/// Fails if no server responds, or if the request is rejected.
+pub(crate) fn run(options: Players) -> Result<(), Failure> {
+    let target_dir = &options.target_dir;
+    match options.command {
+        PlayersCommand::Kick(options) => kick(&options, target_dir),
+        PlayersCommand::Unban(options) => unban(&options, target_dir),
+        PlayersCommand::Reports(options) => reports::run(options, target_dir),
+        PlayersCommand::ExportData(options) => {
+            stored_data::identity(IdentityAction::Export, &options, target_dir)
+        }
+        PlayersCommand::DeleteData(options) => {
+            stored_data::identity(IdentityAction::Delete, &options, target_dir)
+        }
+    }
+}
 
 /// Kicks and optionally bans players.
 ///
 /// # Errors
 /// Fails if no player matches, if a server misses a kick, or if a ban cannot be committed.
-pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
+fn kick(options: &Kick, target_dir: &TargetDirectory) -> Result<(), Failure> {
     let ban_s = options.ban.map_or(0, |ban| ban.0.as_secs());
     let request = requests::Kick {
         who: selected(&options.selector)?,
@@ -25,7 +44,7 @@ pub(crate) fn kick(options: &Kick) -> Result<(), Failure> {
         ban_s: u32::try_from(ban_s).unwrap_or(u32::MAX),
         reason: options.reason.0.clone(),
     };
-    let answer = Target::find(&options.target_dir)?.client().ask(&request)?;
+    let answer = Target::find(target_dir)?.client().ask(&request)?;
     let removed: Vec<_> = answer.removed.iter().map(description).collect();
     output::print(&match (removed.join(", ").as_str(), ban_s) {
         ("", _) => "banned; no matching player was connected\n".to_owned(),
@@ -49,8 +68,8 @@ pub(super) fn selected(selector: &PlayerSelector) -> Result<Who, Failure> {
 ///
 /// # Errors
 /// Fails if there is no such ban, or if the directory has no leader.
-pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
-    let (target, who) = (Target::find(&options.target_dir)?, options.who.clone());
+fn unban(options: &Unban, target_dir: &TargetDirectory) -> Result<(), Failure> {
+    let (target, who) = (Target::find(target_dir)?, options.who.clone());
     let room = options.room.clone();
     target.client().ask(&synced_api::Unban { who, room })?;
     output::print(&format!("{} is no longer banned\n", options.who))
@@ -60,7 +79,7 @@ pub(crate) fn unban(options: &Unban) -> Result<(), Failure> {
 ///
 /// # Errors
 /// Fails if no server responds, or if the room does not exist.
-pub(crate) fn list(servers: &Target, room: Option<RoomCode>) -> Result<Vec<Player>, Failure> {
+pub(crate) fn list(servers: &Target, room: Option<RoomName>) -> Result<Vec<Player>, Failure> {
     let room = room.map(|room| room.to_string());
     let mut players = servers.client().ask(&ListPlayers { room })?.players;
     for player in &mut players {

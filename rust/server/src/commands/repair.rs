@@ -1,4 +1,4 @@
-//! `synced respawn` and `synced despawn`: undoes damage that players did to the world.
+//! `synced rooms respawn` and `synced rooms despawn`: undoes damage that players did to the world.
 
 use synced_server_core::{
     ServerStats,
@@ -7,7 +7,7 @@ use synced_server_core::{
 
 use super::{players, target::Target};
 use crate::{
-    cli::{Despawn, Respawn},
+    cli::{Despawn, Respawn, TargetDirectory},
     exit::Failure,
     output,
 };
@@ -16,10 +16,10 @@ use crate::{
 ///
 /// # Errors
 /// Fails if no node is despawned, or if there is no leader.
-pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
+pub(crate) fn respawn(options: &Respawn, target_dir: &TargetDirectory) -> Result<(), Failure> {
     let below = options.path.clone();
-    let request = InRoom::new(options.room.room, requests::Respawn { below });
-    let target = Target::find(&options.target_dir)?;
+    let request = InRoom::new(options.room.code(), requests::Respawn { below });
+    let target = Target::find(target_dir)?;
     let nodes = target.client().ask(&request)?.nodes;
     output::print(&format!("restored {}\n", counted(nodes, "scene node")))
 }
@@ -28,10 +28,10 @@ pub(crate) fn respawn(options: &Respawn) -> Result<(), Failure> {
 ///
 /// # Errors
 /// Fails if there are no such nodes, or if there is no leader.
-pub(crate) fn despawn(options: &Despawn) -> Result<(), Failure> {
+pub(crate) fn despawn(options: &Despawn, target_dir: &TargetDirectory) -> Result<(), Failure> {
     let who = players::selected(&options.selector)?;
-    let request = InRoom::new(options.room.room, requests::Despawn { who });
-    let target = Target::find(&options.target_dir)?;
+    let request = InRoom::new(options.room.code(), requests::Despawn { who });
+    let target = Target::find(target_dir)?;
     let nodes = target.client().ask(&request)?.nodes;
     output::print(&format!("despawned {}\n", counted(nodes, "node")))
 }
@@ -41,7 +41,7 @@ pub(super) fn remark(server: &ServerStats) -> String {
     match server.despawned as u64 {
         0 => String::new(),
         nodes => format!(
-            "\n{} despawned; `synced respawn` restores them\n",
+            "\n{} despawned; `synced rooms respawn` restores them\n",
             counted(nodes, "scene node")
         ),
     }

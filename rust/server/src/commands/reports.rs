@@ -1,4 +1,4 @@
-//! `synced identity reports`: lists the players' reports, and acts on them.
+//! `synced players reports`: lists the players' reports, and acts on them.
 
 use synced_protocol::hexadecimal;
 use synced_server_core::requests::{
@@ -8,7 +8,7 @@ use synced_server_core::requests::{
 
 use super::target::Target;
 use crate::{
-    cli::{ReportId, Reports, ReportsCommand},
+    cli::{ReportId, Reports, ReportsCommand, TargetDirectory},
     exit::Failure,
     files, output,
 };
@@ -17,8 +17,8 @@ use crate::{
 ///
 /// # Errors
 /// Fails if there is no such report, or if a change cannot be committed.
-pub(super) fn run(options: Reports) -> Result<(), Failure> {
-    let target = Target::find(&options.target_dir)?;
+pub(super) fn run(options: Reports, target_dir: &TargetDirectory) -> Result<(), Failure> {
+    let target = Target::find(target_dir)?;
     let client = target.client();
     let text = match options.command {
         None => match client.ask(&ListReports {})?.reports.as_slice() {

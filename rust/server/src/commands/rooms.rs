@@ -1,4 +1,4 @@
-//! `synced rooms`: lists, creates, closes, moves, backs up and restores rooms.
+//! `synced rooms`: lists, creates, closes, moves and restores rooms, and runs its other commands.
 
 use std::{
     thread,
@@ -13,7 +13,12 @@ use synced_server_core::{
 };
 
 use super::{
-    admin_client::AdminClient, backup::Saved, room_list::all_rooms, room_recovery, table::Table,
+    admin_client::AdminClient,
+    backup::{self, Saved},
+    check_update, recording, repair,
+    room_list::all_rooms,
+    room_recovery, stored_data,
+    table::Table,
     target::Target,
 };
 use crate::{
@@ -36,34 +41,54 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// # Errors
 /// Fails if no server responds, if the request is rejected, or if a file cannot be used.
 pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
-    let target = Target::find(&options.target_dir)?;
-    let client = target.client();
+    let target_dir = &options.target_dir;
+    // Some commands work on files, and need no server.
+    let target = || Target::find(target_dir);
     match options
         .command
         .unwrap_or(RoomsCommand::List { json: false })
     {
         RoomsCommand::List { json: true } => {
-            let text = serde_json::to_string_pretty(&all_rooms(client)?);
+            let text = serde_json::to_string_pretty(&all_rooms(target()?.client())?);
             output::print(&format!("{}\n", text.map_err(Failure::internal)?))
         }
-        RoomsCommand::List { json: false } => output::print(&table(&all_rooms(client)?)),
+        RoomsCommand::List { json: false } => {
+            output::print(&table(&all_rooms(target()?.client())?))
+        }
         RoomsCommand::Create(options) => {
-            output::print(&format!("{}\n", create(client, creation(options))?))
+            let code = create(target()?.client(), creation(options))?;
+            output::print(&format!("{code}\n"))
         }
         RoomsCommand::Close { room, force } => {
-            client.ask(&CloseRoom {
-                room: room.into(),
+            target()?.client().ask(&CloseRoom {
+                room: room.0.into(),
                 force,
             })?;
             output::print(&format!("closed room {room}\n"))
         }
-        RoomsCommand::Move(options) => move_room(client, &options),
-        RoomsCommand::Restore(options) => restore(client, &options),
-        RoomsCommand::Recover(options) => room_recovery::recover(client, &options),
+        RoomsCommand::Move(options) => move_room(target()?.client(), &options),
+        RoomsCommand::Backup(options) => backup::back_up(&options, target_dir),
+        RoomsCommand::Restore(options) => match &options.world_dir {
+            None => restore(target()?.client(), &options),
+            Some(_) if target_dir.directory.is_some() => Err(Failure::configuration(
+                "--directory selects a running service, but --world-dir creates a new server; \
+                 pass its folder with --data-dir, or create a cluster with `synced cluster init \
+                 --from BACKUP`",
+            )),
+            Some(folder) => backup::restore_standalone(&options, folder),
+        },
+        RoomsCommand::Recover(options) => room_recovery::recover(target()?.client(), &options),
         RoomsCommand::Ticket { room } => {
-            let ticket = client.ask(&GetTicket { room: room.into() })?.ticket;
+            let room = room.and_then(|room| room.0).into();
+            let ticket = target()?.client().ask(&GetTicket { room })?.ticket;
             output::print(&format!("{ticket}\n"))
         }
+        RoomsCommand::Record(options) => recording::record(&options, target_dir),
+        RoomsCommand::State(options) => recording::show(&options, target_dir),
+        RoomsCommand::Set(options) => stored_data::set(options, target_dir),
+        RoomsCommand::Respawn(options) => repair::respawn(&options, target_dir),
+        RoomsCommand::Despawn(options) => repair::despawn(&options, target_dir),
+        RoomsCommand::CheckUpdate(options) => check_update::run(&options),
     }
 }
 
@@ -177,7 +202,7 @@ fn create(client: &AdminClient, settings: NewRoom) -> Result<String, Failure> {
 
 fn move_room(client: &AdminClient, MoveRoom { room, to }: &MoveRoom) -> Result<(), Failure> {
     let to = to.iter().map(|number| server_id(*number).0).collect();
-    let request = InRoom::new(*room, Move { to });
+    let request = InRoom::new(room.0, Move { to });
     let start = Instant::now();
     loop {
         match client.ask_for_status(&request) {

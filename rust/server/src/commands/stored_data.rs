@@ -1,14 +1,13 @@
-//! `synced set` and `synced identity`: corrects a saved value, and exports or deletes the data of
-//! one player.
+//! Corrects a saved value, and exports or deletes the data of one player.
 
 use synced_api::{Assign, IdentityAction, IdentityPage, SearchIdentity};
 use synced_protocol::hexadecimal;
 use synced_server_core::requests::{Assignment, IdentityData};
 
-use super::{reports, target::Target};
+use super::target::Target;
 use crate::{
     auth::random_secret::random_secret,
-    cli::{Identity, IdentityCommand, Set},
+    cli::{Identity, Set, TargetDirectory},
     exit::{Exit, Failure},
     output,
 };
@@ -17,9 +16,9 @@ use crate::{
 ///
 /// # Errors
 /// Fails if the value does not exist or has another type, or if the room has no leader.
-pub(crate) fn set(options: Set) -> Result<(), Failure> {
+pub(crate) fn set(options: Set, target_dir: &TargetDirectory) -> Result<(), Failure> {
     let request = Assign {
-        room: options.room.room.into(),
+        room: options.room.code().into(),
         key: hexadecimal::encode(&random_secret()?),
         assignment: Assignment {
             node: options.node,
@@ -31,10 +30,7 @@ pub(crate) fn set(options: Set) -> Result<(), Failure> {
                 .unwrap_or_else(|_| options.value.into()),
         },
     };
-    let index = Target::find(&options.target_dir)?
-        .client()
-        .ask(&request)?
-        .log_index;
+    let index = Target::find(target_dir)?.client().ask(&request)?.log_index;
     output::print(&format!("the value is confirmed at log index {index}\n"))
 }
 
@@ -42,18 +38,17 @@ pub(crate) fn set(options: Set) -> Result<(), Failure> {
 ///
 /// # Errors
 /// Fails if any room is unavailable, after handling all others.
-pub(crate) fn identity(command: IdentityCommand) -> Result<(), Failure> {
-    let (action, options) = match command {
-        IdentityCommand::Export(options) => (IdentityAction::Export, options),
-        IdentityCommand::Delete(options) => (IdentityAction::Delete, options),
-        IdentityCommand::Reports(options) => return reports::run(options),
-    };
+pub(crate) fn identity(
+    action: IdentityAction,
+    options: &Identity,
+    target_dir: &TargetDirectory,
+) -> Result<(), Failure> {
     let IdentityPage {
         rooms,
         failures,
         kept_reports,
         ..
-    } = search(action, &options)?;
+    } = search(action, options, target_dir)?;
     let text = match action {
         IdentityAction::Export => {
             serde_json::to_string_pretty(&rooms).map_err(Failure::internal)?
@@ -64,7 +59,7 @@ pub(crate) fn identity(command: IdentityCommand) -> Result<(), Failure> {
     output::print(&format!("{text}\n"))?;
     for id in kept_reports {
         output::print(&format!(
-            "kept a report about the player; `synced identity reports dismiss {id}` deletes it\n"
+            "kept a report about the player; `synced players reports dismiss {id}` deletes it\n"
         ))?;
     }
     if failures.is_empty() {
@@ -80,8 +75,12 @@ pub(crate) fn identity(command: IdentityCommand) -> Result<(), Failure> {
     ))
 }
 
-fn search(action: IdentityAction, options: &Identity) -> Result<IdentityPage, Failure> {
-    let target = Target::find(&options.target_dir)?;
+fn search(
+    action: IdentityAction,
+    options: &Identity,
+    target_dir: &TargetDirectory,
+) -> Result<IdentityPage, Failure> {
+    let target = Target::find(target_dir)?;
     let (mut all, mut next) = (IdentityPage::default(), Some(0));
     while let Some(from) = next {
         let identity = options.identity.clone();

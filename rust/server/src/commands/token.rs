@@ -1,9 +1,15 @@
-//! `synced token`: signs tokens for development.
+//! `synced token`: signs players' tokens for development, and prints the token of the HTTP API.
 
 use jsonwebtoken::{Algorithm, Header, encode, get_current_timestamp};
 use serde::Serialize;
 
-use crate::{auth::key_pair::private_key, cli::TokenOptions, exit::Failure, output};
+use super::api_token;
+use crate::{
+    auth::key_pair::private_key,
+    cli::{PlayerToken, TokenCommand},
+    exit::Failure,
+    output,
+};
 
 /// The payload of a player's token.
 #[derive(Serialize)]
@@ -24,9 +30,16 @@ struct Claims<'a> {
 /// Prints a token.
 ///
 /// # Errors
-/// Fails if the keys cannot be written or read.
-pub(crate) fn run(options: &TokenOptions) -> Result<(), Failure> {
-    let key = private_key(&options.directory, |public| {
+/// Fails if the keys cannot be written or read, or if no server tells the API's token.
+pub(crate) fn run(command: &TokenCommand) -> Result<(), Failure> {
+    match command {
+        TokenCommand::Player(options) => sign(options),
+        TokenCommand::Api(options) => api_token::print(options),
+    }
+}
+
+fn sign(options: &PlayerToken) -> Result<(), Failure> {
+    let key = private_key(&options.keys, |public| {
         format!(
             "a server with --tokens {} accepts the signed tokens",
             public.display()

@@ -95,6 +95,10 @@ impl Deployment for Standalone {
     }
 
     fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure> {
+        tracing::info!(
+            "the server keeps its keys in the folder {}",
+            self.data_dir.display()
+        );
         let Some(folder) = &self.world_dir else {
             tracing::info!(
                 "the world is lost when this server stops; pass --world-dir FOLDER \

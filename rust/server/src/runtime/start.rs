@@ -1,6 +1,6 @@
 //! Starts a server, standalone or in a cluster, and runs it until it is asked to stop.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 
 use synced_api::{ApiServer, Feed};
 use synced_transport::{
@@ -80,16 +80,19 @@ fn start(
     let invitation = deployment.invitation(players)?;
     let announcer = announcement::start(settings, &config.certificate, local, &invitation)?;
     if let (Certificate::Own, Some(pin)) = (&config.certificate, invitation.fingerprint()) {
-        tracing::info!("the verification code is {}", pin.verification_code());
+        // Players compare the code only on a local network. Elsewhere, they have the invite URL.
+        if announcer.is_some() {
+            tracing::info!("the verification code is {}", pin.verification_code());
+        } else {
+            tracing::debug!("the verification code is {}", pin.verification_code());
+        }
     }
     let url = game_server_url(&config, players, &invitation);
     let invitation = invitation.with_tcp(settings.tcp.route(local, players.tcp_addr()));
-    if let Some(tcp) = players.tcp_addr() {
-        tracing::info!("players whose network blocks UDP can connect on TCP {tcp}");
-    }
+    tracing::info!("{}", reachability(local, players.tcp_addr()));
     let has_game_servers = !config.server.game_servers.is_empty();
 
-    tracing::info!("{}", config.server.epsilon);
+    tracing::debug!("{}", config.server.epsilon);
     let OpenedServer {
         mut server,
         disk,
@@ -144,6 +147,21 @@ fn start(
     Ok((supervisor, api, export))
 }
 
+/// Describes who can connect to the server, and which ports must be open for that.
+fn reachability(udp: SocketAddr, tcp: Option<SocketAddr>) -> String {
+    let port = udp.port();
+    if udp.ip().is_loopback() {
+        return format!(
+            "only this machine can connect; to accept other machines, set listen to \"[::]:{port}\""
+        );
+    }
+    let tcp = tcp.filter(|tcp| !tcp.ip().is_loopback());
+    let fallback = tcp.map_or_else(String::new, |tcp| {
+        format!(", or TCP port {} if their network blocks UDP", tcp.port())
+    });
+    format!("other machines can connect if the firewall lets them reach UDP port {port}{fallback}")
+}
+
 /// Returns the URL at which a game server on this machine reaches its room.
 fn game_server_url(
     config: &Config,
@@ -187,4 +205,17 @@ fn bind(
         ..deployment.peer_endpoint()
     };
     Ok(ClusterEndpoint::bind(players, peers)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reachable_server_names_the_ports_to_open() {
+        let any = |port| SocketAddr::from((Ipv4Addr::UNSPECIFIED, port));
+        assert!(reachability(any(4870), None).ends_with("UDP port 4870"));
+        let text = reachability(any(4870), Some(any(443)));
+        assert!(text.contains("UDP port 4870, or TCP port 443"), "{text}");
+    }
 }

@@ -51,7 +51,7 @@ fn example(path: &str) -> String {
 fn without_the_right_token_a_request_reveals_and_changes_nothing() {
     let folder = folder("api_tokens");
     let (server, api) = Api::start(&folder, &[]);
-    let reader = api.with_token(&ask(&folder, &["api-token", "--read-only"]).0);
+    let reader = api.with_token(&ask(&folder, &["token", "api", "--read-only"]).0);
     let mut requests = operations(&reader.get("/v1/openapi.json"));
     let internal = [("GET", "/internal/tokens"), ("POST", "/internal/request")];
     let others = [
@@ -154,12 +154,12 @@ fn the_policy_of_the_dashboard_allows_only_its_own_files_and_no_markup_from_text
 fn the_token_is_private_survives_a_restart_and_can_come_from_a_file() {
     let folder = folder("api_token_files");
     let server = serve(&folder, &[]);
-    let (text, code) = ask(&folder, &["api-token"]);
+    let (text, code) = ask(&folder, &["token", "api"]);
     assert!(text.contains("is off") && code == Some(9), "{text}");
     stop(server);
 
     let (server, first) = Api::start(&folder, &[]);
-    assert_eq!(ask(&folder, &["api-token"]).0.trim(), first.token);
+    assert_eq!(ask(&folder, &["token", "api"]).0.trim(), first.token);
     let key = fs::metadata(folder.join("synced-data/api.key")).unwrap();
     assert_eq!(key.permissions().mode() & 0o077, 0);
     Api::stop(server);
@@ -383,7 +383,7 @@ fn invalid_requests_get_json_errors() {
 fn the_read_only_token_leaves_streams_for_the_operator() {
     let folder = folder("api_streams");
     let (server, api) = Api::start(&folder, &[]);
-    let reader = api.with_token(&ask(&folder, &["api-token", "--read-only"]).0);
+    let reader = api.with_token(&ask(&folder, &["token", "api", "--read-only"]).0);
     let open = |api: &Api| api.send("GET", "/v1/rooms/default/events", &[], "");
     let streams: Vec<_> = (0..limits::READER_SUBSCRIPTIONS_MAX)
         .map(|_| open(&reader))

@@ -17,15 +17,18 @@ fn each_request_is_logged_once_with_its_credential_and_without_secrets() {
     )
     .unwrap();
     let (server, api) = Api::start(&folder, &["--config", "server.toml"]);
-    let reader = api.with_token(&ask(&folder, &["api-token", "--read-only"]).0);
+    let reader = api.with_token(&ask(&folder, &["token", "api", "--read-only"]).0);
     api.call(
         "POST",
         "/v1/rooms",
         r#"{"code": "BBBBBB", "password": "sesame"}"#,
     );
     api.call("POST", "/v1/rooms/BBBBBB/backup", "");
-    ask(&folder, &["kick", "--address", "192.0.2.1", "--ban", "1m"]);
-    ask(&folder, &["unban", "192.0.2.1"]);
+    ask(
+        &folder,
+        &["players", "kick", "--address", "192.0.2.1", "--ban", "1m"],
+    );
+    ask(&folder, &["players", "unban", "192.0.2.1"]);
     reader.call("DELETE", "/v1/rooms/BBBBBB?password=sesame", "");
     api.with_token("").call("POST", "/v1/kick", "");
     for _ in 0..2 {

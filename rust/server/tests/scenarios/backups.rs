@@ -1,4 +1,4 @@
-//! `synced backup` and `synced restore`, and the jobs that run them.
+//! Backups, the commands that restore them, and the jobs that make them.
 
 use std::{
     fs,
@@ -31,7 +31,9 @@ use crate::{
 
 const NEW_CLUSTER: &str = "--servers 1 --base-port 0 --directory";
 const STANDALONE: &str = "serve --game cups --listen 127.0.0.1:0";
-const TARGETS: [&str; 2] = ["--directory new", "--world-dir new --data-dir new-data"];
+const NEW_FOLDERS: &str = "--world-dir new --data-dir new-data";
+const RESTORE_CLUSTER: &str = "cluster init --from saved";
+const RESTORE_SERVER: &str = "rooms restore saved";
 
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
@@ -54,7 +56,7 @@ fn backed_up(test: &str) -> PathBuf {
     let folder = folder(test);
     let server = serve(&folder, &["--world-dir", "world"]);
     done(&folder, "rooms create --persistent --code KWDMXB");
-    done(&folder, "backup saved --authority keys");
+    done(&folder, "rooms backup saved --authority keys");
     stop(server);
     folder
 }
@@ -62,7 +64,8 @@ fn backed_up(test: &str) -> PathBuf {
 #[test]
 fn a_restored_server_keeps_its_fingerprint_names_passwords_and_bans() {
     let flags = |name: &str| format!("--data-dir {name} --world-dir {name}-world");
-    check_restore(&folder("restored-server"), &flags("new"), |name| {
+    let restore = format!("{RESTORE_SERVER} {}", flags("new"));
+    check_restore(&folder("restored-server"), &restore, |name| {
         format!("{STANDALONE} {}", flags(name))
     });
 }
@@ -74,13 +77,14 @@ fn a_restored_cluster_keeps_its_fingerprint_names_passwords_and_bans() {
         &folder,
         &format!("cluster init --game cups {NEW_CLUSTER} old"),
     );
-    check_restore(&folder, &format!("{NEW_CLUSTER} new"), |name| {
+    let restore = format!("{RESTORE_CLUSTER} {NEW_CLUSTER} new");
+    check_restore(&folder, &restore, |name| {
         format!("serve --config {name}/server-1/server.toml")
     });
 }
 
 /// `serve` returns the command for the service in the folder `old` or `new`.
-fn check_restore(folder: &Path, target: &str, serve: impl Fn(&str) -> String) {
+fn check_restore(folder: &Path, restore: &str, serve: impl Fn(&str) -> String) {
     let [anna, bert] = ["anna", "bert"].map(|name| token(folder, &["--player", name]));
     let serve = |name| {
         start(
@@ -117,10 +121,10 @@ fn check_restore(folder: &Path, target: &str, serve: impl Fn(&str) -> String) {
         .unwrap();
     owner.leave().unwrap();
     let _banned = join(old.invitation(), with_token(&bert)).unwrap();
-    done(folder, "kick bert --ban 1d --directory old");
-    done(folder, "backup saved --directory old");
+    done(folder, "players kick bert --ban 1d --directory old");
+    done(folder, "rooms backup saved --directory old");
     let late = enter(&old, by_name("pw")).unwrap().player();
-    done(folder, &format!("restore saved {target}"));
+    done(folder, restore);
 
     let new = serve("new");
     assert_ne!(new.address(), old.address());
@@ -159,17 +163,21 @@ fn a_backup_is_private_and_is_verified_without_a_server() {
         );
     }
     let before = files(&folder);
-    let text = done(&folder, "backup saved --verify --authority keys");
+    let text = done(&folder, "rooms backup saved --verify --authority keys");
     assert!(
         text.contains("is intact, with the default room and 1 other")
             && text.ends_with("keys is its authority"),
         "{text}"
     );
-    done(&folder, "backup saved --verify --without-authority");
-    fails(&folder, "backup saved --verify", "--authority");
-    fails(&folder, "backup keys", "holds the keys");
-    fails(&folder, "backup saved --room default", "holds the backup");
-    assert_ne!(ask(&folder, &["backup", "saved"]).1, Some(0));
+    done(&folder, "rooms backup saved --verify --without-authority");
+    fails(&folder, "rooms backup saved --verify", "--authority");
+    fails(&folder, "rooms backup keys", "holds the keys");
+    fails(
+        &folder,
+        "rooms backup saved --room default",
+        "holds the backup",
+    );
+    assert_ne!(ask(&folder, &["rooms", "backup", "saved"]).1, Some(0));
     assert!(files(&folder) == before);
 }
 
@@ -193,13 +201,16 @@ fn damaged_truncated_and_foreign_files_are_refused_before_anything_is_written() 
         ] {
             fs::write(folder.join(name), bytes).unwrap();
             let before = files(&folder);
-            fails(&folder, "backup saved --verify --authority keys", reason);
-            for target in TARGETS {
-                fails(
-                    &folder,
-                    &format!("restore saved --authority keys {target}"),
-                    reason,
-                );
+            fails(
+                &folder,
+                "rooms backup saved --verify --authority keys",
+                reason,
+            );
+            for restore in [
+                format!("{RESTORE_CLUSTER} --directory new"),
+                format!("{RESTORE_SERVER} {NEW_FOLDERS}"),
+            ] {
+                fails(&folder, &format!("{restore} --authority keys"), reason);
             }
             assert!(files(&folder) == before, "{name}: {reason}");
         }
@@ -214,7 +225,7 @@ fn the_keys_of_another_service_are_never_replaced() {
     let other = serve(&folder, &["--data-dir", "other"]);
     fails(
         &folder,
-        "backup second --authority keys --directory other",
+        "rooms backup second --authority keys --directory other",
         "of another service",
     );
     stop(other);
@@ -222,7 +233,7 @@ fn the_keys_of_another_service_are_never_replaced() {
     let before = files(&folder);
     fails(
         &folder,
-        "restore saved --authority keys --world-dir new --data-dir other",
+        "rooms restore saved --authority keys --world-dir new --data-dir other",
         "belongs to another server",
     );
     assert!(files(&folder) == before);
@@ -232,14 +243,15 @@ fn the_keys_of_another_service_are_never_replaced() {
 fn an_interrupted_restore_can_be_run_again() {
     let servers = [
         "serve --config new/server-1/server.toml".to_owned(),
-        format!("{STANDALONE} {}", TARGETS[1]),
+        format!("{STANDALONE} {NEW_FOLDERS}"),
     ];
-    for (target, server) in [&format!("{NEW_CLUSTER} new"), TARGETS[1]]
-        .into_iter()
-        .zip(servers)
-    {
+    let restores = [
+        format!("{RESTORE_CLUSTER} {NEW_CLUSTER} new"),
+        format!("{RESTORE_SERVER} {NEW_FOLDERS}"),
+    ];
+    for (restore, server) in restores.into_iter().zip(servers) {
         let folder = backed_up("interrupted-restore");
-        let restore = format!("restore saved --authority keys {target}");
+        let restore = format!("{restore} --authority keys");
         // The kernel kills the command when a file exceeds the limit, each time at a later point.
         let completes = |bytes: &u32| {
             assert!(!folder.join("new").exists());
@@ -274,7 +286,7 @@ fn one_room_is_restored_from_the_backup_of_a_service() {
         done(&folder, &format!("rooms create --persistent --code {code}"));
     }
     build("CCCCCC");
-    done(&folder, "backup saved --without-authority");
+    done(&folder, "rooms backup saved --without-authority");
     ["BBBBBB", "BBBBBB", "CCCCCC"].into_iter().for_each(build);
     done(&folder, "rooms close CCCCCC");
     fails(&folder, "rooms restore saved", "select a room with --room");
@@ -288,6 +300,26 @@ fn one_room_is_restored_from_the_backup_of_a_service() {
         ["BBBBBB", "CCCCCC"].map(|code| enter(code).numbers().nodes().count()),
         [2, 1]
     );
+    stop(server);
+}
+
+#[test]
+fn the_default_room_is_restored_while_the_server_runs() {
+    let folder = folder("default-room-restored");
+    let server = serve(&folder, &[]);
+    let enter = || join(server.invitation(), in_room(RoomRequest::Default)).unwrap();
+    let build = || {
+        let mut bot = enter();
+        let node = bot.new_node();
+        bot.confirm(Mutation::Spawn(spawn_number(node, PlayerId::SERVER)))
+            .unwrap();
+        bot.leave().unwrap();
+    };
+    build();
+    done(&folder, "rooms backup saved --without-authority");
+    build();
+    done(&folder, "rooms restore saved --room default");
+    assert_eq!(enter().numbers().nodes().count(), 1);
     stop(server);
 }
 
@@ -356,13 +388,13 @@ fn the_kubernetes_job_needs_only_the_files_of_its_secret() {
     ] {
         fails(
             &folder,
-            &format!("restore saved --directory new --authority {authority}"),
+            &format!("cluster init --from saved --directory new --authority {authority}"),
             reason,
         );
     }
     let text = done(
         &folder,
-        "restore saved --directory new --authority synced-cluster",
+        "cluster init --from saved --directory new --authority synced-cluster",
     );
     assert!(
         text.ends_with(server.invitation().split_once('#').unwrap().1),
@@ -384,6 +416,7 @@ fn run_job(root: &Path, script: &str) {
     let written: Vec<_> = files(&backups).into_keys().collect();
     assert_eq!(written.len(), 1, "{written:?}");
     let verify = [
+        "rooms",
         "backup",
         "--verify",
         "--without-authority",

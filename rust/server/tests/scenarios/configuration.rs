@@ -46,9 +46,23 @@ fn flags_override_variables_which_override_the_file() {
 }
 
 #[test]
-fn the_log_says_what_follows_from_epsilon() {
+fn the_first_lines_say_who_can_connect_and_where_the_data_is() {
+    let folder = folder("the_first_lines");
+    stop(serve_by(&mut synced(&folder, &BASIC)));
+    let log = log(&folder);
+    for wanted in ["only this machine", "synced-data", "--world-dir"] {
+        assert!(log.contains(wanted), "{log}");
+    }
+    assert!(!log.contains("epsilon"), "{log}");
+}
+
+#[test]
+fn the_debug_log_says_what_follows_from_epsilon() {
     let folder = folder("the_log_says");
-    let mut command = synced(&folder, &basic_and(&["--epsilon", "1e-6"]));
+    let mut command = synced(
+        &folder,
+        &basic_and(&["--epsilon", "1e-6", "--log", "debug"]),
+    );
     stop(serve_by(&mut command));
     let log = log(&folder);
     assert!(

@@ -53,14 +53,17 @@ fn commands_print_no_control_character_of_a_player_and_metrics_none_of_its_text(
     let rooms = api.get("/v1/rooms");
     let code = rooms["rooms"][1]["code"].as_str().unwrap();
     // A player on the server's machine cannot be banned, and the error names that player.
-    let (mut printed, _) = ask(&folder, &["kick", "1", "--room", code, "--ban", "1m"]);
+    let (mut printed, _) = ask(
+        &folder,
+        &["players", "kick", "1", "--room", code, "--ban", "1m"],
+    );
     assert!(printed.contains("Evil"), "{printed:?}");
     for command in [
         &["rooms"][..],
         &["status", "--players"],
-        &["state", "--room", code],
-        &["despawn", "1", "--room", code],
-        &["kick", "1", "--room", code],
+        &["rooms", "state", "--room", code],
+        &["rooms", "despawn", "1", "--room", code],
+        &["players", "kick", "1", "--room", code],
         &["status"],
     ] {
         let (output, exit_code) = ask(&folder, command);

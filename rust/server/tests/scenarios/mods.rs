@@ -24,7 +24,7 @@ fn prints(text: u64) -> Vec<u8> {
 }
 
 fn sign(folder: &Path, keys: &str) {
-    let arguments = ["mod", "sign", "rules.elf", "--directory", keys];
+    let arguments = ["mod", "sign", "rules.elf", "--keys", keys];
     let output = run(&mut synced(folder, &arguments));
     assert!(output.status.success(), "{}", error_text(&output));
     assert_eq!(output.stdout, b"rules.elf.sig\n");

@@ -48,7 +48,9 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     );
     assert_eq!(code, Some(0));
 
-    let kick = ["kick", "anna", "--ban", "30m", "--reason", "Be kind."];
+    let kick = [
+        "players", "kick", "anna", "--ban", "30m", "--reason", "Be kind.",
+    ];
     let (text, _) = ask(&folder, &kick);
     assert_eq!(text, "kicked and banned: player 1 (anna)\n");
     let removed = || {
@@ -67,7 +69,7 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     );
     let (status, _) = ask(&folder, &["status"]);
     assert!(status.contains("anna         30  Be kind."), "{status}");
-    ask(&folder, &["unban", "anna"]);
+    ask(&folder, &["players", "unban", "anna"]);
     let _player = join(server.invitation(), with_token(&anna)).unwrap();
     stop(server);
 }
@@ -85,7 +87,7 @@ fn the_server_closes_the_connection_of_a_kicked_player() {
     let attacker = Attacker::new(Ipv4Addr::LOCALHOST, &target).unwrap();
     let ending = attacker.block_on(async {
         let mut mallory = attacker.join("Mallory").await?;
-        let kick = spawn_blocking(move || ask(&folder, &["kick", "Mallory"]));
+        let kick = spawn_blocking(move || ask(&folder, &["players", "kick", "Mallory"]));
         assert_eq!(kick.await.unwrap().1, Some(0));
         mallory.raw().ending().await
     });
@@ -113,24 +115,36 @@ fn an_admin_command_waits_for_a_stalled_server() {
 #[test]
 fn failed_admin_commands_explain_the_reason() {
     let folder = folder("who_cannot_be_removed");
-    let (text, code) = ask(&folder, &["kick", "anna"]);
+    let (text, code) = ask(&folder, &["players", "kick", "anna"]);
     assert!(text.contains("synced cluster init"), "{text}");
     assert_eq!(code, Some(3));
     let server = serve(&folder, &[]);
     let _player = join(server.invitation(), ann()).unwrap();
     for (arguments, reason) in [
-        (&["kick", "Ben"][..], "Ben is not in the default room"),
-        (&["kick", "--address", "192.0.2.1"], "no player in any room"),
-        (&["kick", "Ann", "--ban", "1h"], "omit --ban"),
-        (&["kick", "--account", "ann"], "requires no tokens"),
-        (&["unban", "Ann"], "is not banned"),
-        (&["unban", "Ann", "--room", "default"], "has no bans"),
+        (
+            &["players", "kick", "Ben"][..],
+            "Ben is not in the default room",
+        ),
+        (
+            &["players", "kick", "--address", "192.0.2.1"],
+            "no player in any room",
+        ),
+        (&["players", "kick", "Ann", "--ban", "1h"], "omit --ban"),
+        (
+            &["players", "kick", "--account", "ann"],
+            "requires no tokens",
+        ),
+        (&["players", "unban", "Ann"], "is not banned"),
+        (
+            &["players", "unban", "Ann", "--room", "default"],
+            "has no bans",
+        ),
     ] {
         let (text, code) = ask(&folder, arguments);
         assert!(text.contains(reason), "{text}");
         assert_eq!(code, Some(9));
     }
-    assert_eq!(ask(&folder, &["kick", "1"]).1, Some(0));
+    assert_eq!(ask(&folder, &["players", "kick", "1"]).1, Some(0));
     stop(server);
     let (text, code) = ask(&folder, &["status"]);
     assert!(text.contains("is not running"), "{text}");
@@ -167,7 +181,7 @@ fn the_status_of_a_server_that_cannot_write_its_world_is_an_error_with_the_reaso
     };
     let process = Pid::from_raw(server.process_id().cast_signed()).unwrap();
     prlimit(Some(process), Resource::Fsize, nothing).unwrap();
-    ask(&folder, &["kick", "1"]);
+    ask(&folder, &["players", "kick", "1"]);
     let mut answers = (0..500).map(|_| {
         std::thread::sleep(std::time::Duration::from_millis(20));
         ask(&folder, &["status"])
@@ -205,7 +219,10 @@ fn admin_requests_need_the_private_credentials_of_the_current_run() {
         format!("{address}\n{stale_credentials}"),
     )
     .unwrap();
-    let (text, code) = ask(&folder, &["kick", "1", "--directory", "stranger"]);
+    let (text, code) = ask(
+        &folder,
+        &["players", "kick", "1", "--directory", "stranger"],
+    );
     assert_eq!(code, Some(8), "{text}");
     let (text, code) = ask(&folder, &["status"]);
     assert!(code == Some(0) && text.contains("players: 1;"), "{text}");
@@ -216,7 +233,7 @@ fn admin_requests_need_the_private_credentials_of_the_current_run() {
 fn restore_rejects_invalid_backups_and_existing_worlds() {
     let folder = folder("a_file_that_is_no_backup");
     fs::write(folder.join("backup"), "{}").unwrap();
-    let restore = ["restore", "backup", "--world-dir", "world"];
+    let restore = ["rooms", "restore", "backup", "--world-dir", "world"];
     let (text, code) = ask(&folder, &restore);
     assert!(text.contains("missing field `game`"), "{text}");
     assert_eq!(code, Some(7));
@@ -228,7 +245,7 @@ fn restore_rejects_invalid_backups_and_existing_worlds() {
         assert_eq!(code, Some(7));
     }
     let server = serve(&folder, &["--world-dir", "world"]);
-    assert_eq!(ask(&folder, &["backup", "backup"]).1, Some(0));
+    assert_eq!(ask(&folder, &["rooms", "backup", "backup"]).1, Some(0));
     stop(server);
     assert_eq!(ask(&folder, &restore).1, Some(7));
 }

@@ -1,4 +1,4 @@
-//! `synced identity reports`.
+//! `synced players reports`.
 
 use std::fs;
 
@@ -50,41 +50,38 @@ fn a_report_outlasts_a_restore_and_a_deletion_of_data_and_leads_to_a_ban() {
     let start = |world| serve(&folder, &["--config", "server.toml", "--world-dir", world]);
     let server = start("world");
     make_report(server.invitation());
-    let listed = run("identity reports");
+    let listed = run("players reports");
     assert!(
         listed.contains("room default") && listed.contains(r"Rude\u{1b}"),
         "{listed}"
     );
-    run("backup saved --authority keys");
+    run("rooms backup saved --authority keys");
     stop(server);
-    run("restore saved --authority keys --world-dir restored");
+    run("rooms restore saved --authority keys --world-dir restored");
     let server = start("restored");
-    assert_eq!(run("identity reports"), listed);
+    assert_eq!(run("players reports"), listed);
 
     let id = listed.split(' ').nth(1).unwrap();
-    let shown: Json = run(&format!("identity reports show {id}")).parse().unwrap();
+    let shown: Json = run(&format!("players reports show {id}")).parse().unwrap();
     let [reporter, reported] =
         ["reporter", "reported"].map(|it| shown["report"][it]["identity"].as_str().unwrap());
     assert!(listed.contains(reporter) && listed.contains(reported));
-    assert!(!run(&format!("identity export {reported}")).contains(id));
-    assert!(run(&format!("identity delete {reported}")).contains(id));
-    assert!(!run(&format!("identity delete {reporter}")).contains(id));
-    let remaining = run("identity reports");
+    assert!(!run(&format!("players export-data {reported}")).contains(id));
+    assert!(run(&format!("players delete-data {reported}")).contains(id));
+    assert!(!run(&format!("players delete-data {reporter}")).contains(id));
+    let remaining = run("players reports");
     assert!(!remaining.contains(reporter) && remaining.contains(reported));
     assert!(
-        attempt(&format!("identity reports voice {id} file"))
+        attempt(&format!("players reports voice {id} file"))
             .0
             .contains("voice_in_reports")
     );
 
-    run(&format!("identity reports ban {id} 1h --reason Enough"));
-    assert!(run("identity reports").contains("banned"));
-    run(&format!("identity reports dismiss {id}"));
-    assert_ne!(
-        attempt(&format!("identity reports dismiss {id}")).1,
-        Some(0)
-    );
-    assert!(run("identity reports").contains("no reports"));
+    run(&format!("players reports ban {id} 1h --reason Enough"));
+    assert!(run("players reports").contains("banned"));
+    run(&format!("players reports dismiss {id}"));
+    assert_ne!(attempt(&format!("players reports dismiss {id}")).1, Some(0));
+    assert!(run("players reports").contains("no reports"));
     assert!(matches!(
         join(server.invitation(), ann()).err(),
         Some(EndReason::Refused(Refusal::Removed { minutes: 1.., .. }))

@@ -53,12 +53,12 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
         "{status}"
     );
     assert_eq!(
-        done(&folder, &format!("kick Ann --room {code}")),
+        done(&folder, &format!("players kick Ann --room {code}")),
         "kicked: player 1 (Ann)"
     );
     assert!(done(&folder, "rooms").contains("password,persistent"));
 
-    done(&folder, &format!("backup den.backup --room {code}"));
+    done(&folder, &format!("rooms backup den.backup --room {code}"));
     done(&folder, &format!("rooms close {code}"));
     assert_eq!(done(&folder, "rooms list --json"), "[]");
     let (text, exit) = ask(&folder, &["rooms", "restore", "den.backup"]);
@@ -71,7 +71,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     fs::write(folder.join("rules.json"), rules.to_string()).unwrap();
     let report = done(
         &folder,
-        "check-update --scene-rules rules.json --world-dir world",
+        "rooms check-update --scene-rules rules.json --world-dir world",
     );
     assert_eq!(
         report.matches(&format!("room {code} (")).count(),
@@ -89,7 +89,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     assert_eq!(rooms[0]["replicas"], 1, "a standalone server has one copy");
     // Player ids are not reused, so the id shows that the world is the saved one.
     assert_eq!(
-        done(&folder, &format!("kick Ann --room {code}")),
+        done(&folder, &format!("players kick Ann --room {code}")),
         "kicked: player 2 (Ann)"
     );
     stop(server);
@@ -104,7 +104,7 @@ fn an_unloaded_room_comes_back_when_a_player_joins() {
     let code = done(&folder, "rooms create --persistent");
     for player in 1..=2 {
         let _player = join(server.invitation(), in_room(by_code(&code, ""))).unwrap();
-        done(&folder, &format!("kick {player} --room {code}"));
+        done(&folder, &format!("players kick {player} --room {code}"));
         let is_unloaded = |_| {
             thread::sleep(Duration::from_millis(50));
             done(&folder, "status").contains("0 are running")

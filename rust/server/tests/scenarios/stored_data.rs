@@ -51,7 +51,7 @@ fn the_data_of_an_identity_is_corrected_exported_and_deleted_in_all_rooms() {
     };
     let export = || {
         let rooms: Vec<Json> =
-            serde_json::from_str(&run(&format!("identity export {ANN}"))).unwrap();
+            serde_json::from_str(&run(&format!("players export-data {ANN}"))).unwrap();
         Json::from_iter(
             rooms
                 .iter()
@@ -82,14 +82,14 @@ fn the_data_of_an_identity_is_corrected_exported_and_deleted_in_all_rooms() {
     drop(players);
 
     run(&format!(
-        "set Main/Board scores -5 --key {ANN} --room BBBBBB"
+        "rooms set Main/Board scores -5 --key {ANN} --room BBBBBB"
     ));
     assert_eq!(
         export(),
         json!([["BBBBBB", -5], ["CCCCCC", null], ["default", 1]])
     );
-    assert_eq!(ask(&folder, &["identity", "delete", "b"]).1, Some(2));
-    let report = run(&format!("identity delete {ANN}"));
+    assert_eq!(ask(&folder, &["players", "delete-data", "b"]).1, Some(2));
+    let report = run(&format!("players delete-data {ANN}"));
     assert!(
         report.contains("room default: deleted Main/Board scores")
             && report.contains("room CCCCCC: kept"),
@@ -99,7 +99,7 @@ fn the_data_of_an_identity_is_corrected_exported_and_deleted_in_all_rooms() {
 
     let server = serve(&folder, &["--world-dir", "world"]);
     assert_eq!(export(), json!([["CCCCCC", null]]));
-    assert!(run("state --room BBBBBB").contains("bob"));
+    assert!(run("rooms state --room BBBBBB").contains("bob"));
     stop(server);
 }
 

@@ -27,9 +27,9 @@ use crate::support::{
 /// A key set with tokens that expire in 2100.
 const KEYS: &str = include_str!("../../src/auth/signed_by_others.json");
 
-/// Runs `synced token`, and returns the token.
+/// Runs `synced token player`, and returns the token.
 pub(crate) fn token(folder: &Path, arguments: &[&str]) -> String {
-    let output = run(synced(folder, &["token"]).args(arguments));
+    let output = run(synced(folder, &["token", "player"]).args(arguments));
     assert!(output.status.success(), "{}", error_text(&output));
     String::from_utf8(output.stdout)
         .unwrap()
@@ -46,7 +46,7 @@ fn only_tokens_signed_by_the_servers_key_are_accepted() {
     let folder = folder("a_token_of_the_developer");
     let anna = token(&folder, &["--player", "anna", "--role", "admin,referee"]);
     let for_lobby = token(&folder, &["--player", "ben", "--audience", "lobby"]);
-    let stranger = token(&folder, &["--player", "anna", "--directory", "others"]);
+    let stranger = token(&folder, &["--player", "anna", "--keys", "others"]);
     let mut command = synced(
         &folder,
         &["serve", "--game", "cups", "--listen", "127.0.0.1:0"],

@@ -99,7 +99,7 @@ fn find<'a>(id: &str, io: &ServerIo<'a>) -> Result<&'a StoredReport, RequestErro
         return Ok(report);
     }
     require_current(io)?;
-    let error = format!("there is no report {id:?}: see `synced identity reports`");
+    let error = format!("there is no report {id:?}: see `synced players reports`");
     Err(RequestError::of_kind(ErrorKind::NotFound, error))
 }
 

@@ -21,8 +21,8 @@ const SETTLING_REPORTS: u8 = 10;
 /// The number of reports of overload after which players are refused, even if there is no live data
 /// to reduce.
 const REFUSAL_REPORTS: u8 = 100;
-/// How many of those reports one report of spare time cancels. A real overload has short dips, which
-/// must not restart the count.
+/// How many of those reports one report of spare time cancels. A real overload has short dips,
+/// which must not restart the count.
 const REPORTS_PER_DIP: u8 = 5;
 /// The count is capped, so that a second of spare time admits players after any overload.
 const COUNTED_REPORTS_MAX: u8 = REFUSAL_REPORTS + 8 * REPORTS_PER_DIP;

@@ -16,7 +16,7 @@ pub(super) fn plan(assignment: &Assignment, world: &World) -> Result<Transaction
     let (node, property, mut value) = find(assignment, world)?;
     let element = assignment.keys.iter().try_fold(&mut value, |outer, key| {
         element(outer, key)
-            .ok_or_else(|| format!("the value has no element {key:?}: see `synced state`"))
+            .ok_or_else(|| format!("the value has no element {key:?}: see `synced rooms state`"))
     })?;
     *element = parse_like(element, &assignment.value)?;
     // An entry beyond these limits could not be decoded, so the world could not even reject it.
@@ -59,10 +59,10 @@ fn find(assignment: &Assignment, world: &World) -> Result<(NodeId, PropertyId, V
     match (found.next(), found.next()) {
         (Some(only), None) => Ok(only),
         (Some(_), Some(_)) => Err(format!(
-            "several nodes are at {path:?}: use an id from `synced state --json`"
+            "several nodes are at {path:?}: use an id from `synced rooms state --json`"
         )),
         (None, _) => Err(format!(
-            "the room has no node {path:?} with the property {name:?}: see `synced state`"
+            "the room has no node {path:?} with the property {name:?}: see `synced rooms state`"
         )),
     }
 }

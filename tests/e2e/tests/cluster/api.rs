@@ -38,7 +38,7 @@ impl Api {
             runtime: Builder::new_current_thread().enable_all().build().unwrap(),
             credentials: Credentials::load(cluster.directory(), OPERATOR_FILES).unwrap(),
             addresses: hosts.unwrap().split(',').map(str::to_owned).collect(),
-            token: cluster.run_command(&["api-token"])?.trim().to_owned(),
+            token: cluster.run_command(&["token", "api"])?.trim().to_owned(),
         };
         Ok((cluster, api))
     }

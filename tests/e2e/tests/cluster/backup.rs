@@ -19,10 +19,10 @@ fn a_new_cluster_continues_from_the_backup_of_another() -> Outcome {
     let workload = start_workload(&cluster)?;
     workload.wait_for_more(WRITES)?;
     // Take a backup under load.
-    cluster.run_command(&["backup", &file])?;
+    cluster.run_command(&["rooms", "backup", &file])?;
     workload.end()?;
     let before = world(&mut cluster)?;
-    cluster.run_command(&["backup", &file])?;
+    cluster.run_command(&["rooms", "backup", &file])?;
     cluster.end()?;
 
     let mut cluster = restored(&folder.join("second"), &file, &options)?;

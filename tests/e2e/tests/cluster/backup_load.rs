@@ -59,9 +59,11 @@ fn a_backup_of_ten_thousand_rooms_at_most_doubles_the_p99_of_players() -> Outcom
         Vec::new(),
     );
     for _ in 0..BACKUPS {
-        let mut command = cluster.command(&["backup", file.to_str().unwrap()]);
+        let mut command = cluster.command(&["rooms", "backup", file.to_str().unwrap()]);
         busy.extend(play_during("backup", &mut players, move || {
-            let output = command.output().map_err(Failure::of("synced backup"))?;
+            let output = command
+                .output()
+                .map_err(Failure::of("synced rooms backup"))?;
             let rooms = format!(" {} other rooms", ROOMS + PLAYERS);
             assert!(
                 String::from_utf8_lossy(&output.stdout).contains(&rooms),
@@ -124,7 +126,7 @@ fn seed(folder: &Path, options: &ClusterOptions) -> Outcome<PathBuf> {
     }
     runtime.block_on(calls.join_all());
     let file = folder.join("seed.backup");
-    cluster.run_command(&["backup", file.to_str().unwrap()])?;
+    cluster.run_command(&["rooms", "backup", file.to_str().unwrap()])?;
     let mut backup = ServiceBackup::decode(fs::read(&file).unwrap().into()).unwrap();
     backup.groups.sort_by_key(|it| it.group);
     let mut rooms = backup

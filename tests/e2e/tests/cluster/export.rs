@@ -77,7 +77,7 @@ fn kill_redis_and_the_leader(rounds: u32) -> Outcome {
 
     // A follower passes the request on to the leader.
     let asked = follower(&mut cluster)?;
-    let token = cluster.run_command(&["api-token"])?;
+    let token = cluster.run_command(&["token", "api"])?;
     let api = Api::of(cluster.process(asked)?, &token)?;
     until("the workload's players have left", || {
         Ok(api.state("default")?["players"].as_array().unwrap().len() == 1)

@@ -10,7 +10,7 @@ fn two_servers_join_take_a_room_and_leave_without_errors_for_players() -> Outcom
     let workload = start_workload(&cluster)?;
     workload.wait_for_more(WRITES)?;
     let room = cluster.run_command(&["rooms", "create", "--persistent", "--replicas", "3"])?;
-    cluster.run_command(&["kick", "--address", "203.0.113.7", "--ban", "1h"])?;
+    cluster.run_command(&["players", "kick", "--address", "203.0.113.7", "--ban", "1h"])?;
     add(&mut cluster, &[6, 7])?;
     workload.wait_for_more(WRITES)?;
     let status = cluster.status()?;

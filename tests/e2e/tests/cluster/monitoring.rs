@@ -89,7 +89,13 @@ fn a_cluster_forms_on_empty_disks_and_survives_replacements_that_wait_for_readin
     workload.wait_for_more(WRITES)?;
     workload.end()?;
     let backup = folder.join("room.backup");
-    cluster.run_command(&["backup", "--room", "KWDMXB", backup.to_str().unwrap()])?;
+    cluster.run_command(&[
+        "rooms",
+        "backup",
+        "--room",
+        "KWDMXB",
+        backup.to_str().unwrap(),
+    ])?;
 
     cluster.run(1)?;
     until_probes(&mut cluster, 1, [200, 200])?;

@@ -1,4 +1,4 @@
-//! `synced record` and `synced state` on a cluster.
+//! `synced rooms record` and `synced rooms state` on a cluster.
 
 use std::{
     fs::File,
@@ -62,13 +62,14 @@ fn a_recording_has_the_live_values_of_other_servers_and_survives_the_leader() ->
     assert_eq!(open(&file).warning(), None);
 
     let path = file.to_str().unwrap();
-    let running: Json = serde_json::from_str(&cluster.run_command(&["state", "--json"])?).unwrap();
+    let running: Json =
+        serde_json::from_str(&cluster.run_command(&["rooms", "state", "--json"])?).unwrap();
     let digest = format!("{:016x}", last_state(&file).world().digest());
     assert_eq!(running["digest"], digest);
-    let tree = cluster.run_command(&["state"])?;
+    let tree = cluster.run_command(&["rooms", "state"])?;
     let expected = "  1 Ann\u{fffd}[2J (host)\n\nnodes\n  Cup (owner 1)\n    .score = 2\n";
     assert!(tree.contains(expected), "{tree}");
-    let refusal = cluster.run_command(&["record", path]).unwrap_err();
+    let refusal = cluster.run_command(&["rooms", "record", path]).unwrap_err();
     assert!(refusal.to_string().contains("exists"), "{refusal}");
     drop(ann);
     assert_other_endings_are_complete(&cluster, &folder)?;
@@ -78,7 +79,7 @@ fn a_recording_has_the_live_values_of_other_servers_and_survives_the_leader() ->
 fn assert_other_endings_are_complete(cluster: &SyncedCluster, folder: &Path) -> Outcome {
     const CODE: &str = "BCDFGH";
     let (timed, closed) = (folder.join("timed.synrec"), folder.join("closed.synrec"));
-    let arguments = ["record", timed.to_str().unwrap(), "--room", CODE];
+    let arguments = ["rooms", "record", timed.to_str().unwrap(), "--room", CODE];
     let refusal = cluster.run_command(&arguments).unwrap_err();
     assert!(
         refusal.to_string().contains(CODE) && !timed.exists(),
@@ -100,9 +101,9 @@ fn assert_other_endings_are_complete(cluster: &SyncedCluster, folder: &Path) -> 
 }
 
 fn record(cluster: &SyncedCluster, file: &Path, flags: &[&str]) -> Outcome<Process> {
-    let mut command = cluster.command(&["record"]);
+    let mut command = cluster.command(&["rooms", "record"]);
     let log = file.with_extension("log");
-    let mut recorder = Process::spawn("synced record", command.arg(file).args(flags), &log)?;
+    let mut recorder = Process::spawn("synced rooms record", command.arg(file).args(flags), &log)?;
     let has_begun = |line: &str| line.starts_with("recording").then_some(());
     recorder.wait_for_line("it recorded", CLUSTER_COMMAND_TIME, has_begun)?;
     Ok(recorder)

@@ -1,5 +1,4 @@
-//! `synced backup` and `synced restore`: saves a running service or one of its rooms to a file, and
-//! creates a service from that file.
+//! Saves a running service or one of its rooms to a file, and creates a service from that file.
 
 mod restore;
 mod saved;
@@ -14,7 +13,10 @@ use synced_server_core::{
     requests::{GetSecret, Room, Service},
 };
 
-pub(crate) use self::{restore::restore, saved::Saved};
+pub(crate) use self::{
+    restore::{restore_cluster, restore_standalone},
+    saved::Saved,
+};
 use super::{
     authority::{Authority, CLUSTER_KEYS, STANDALONE_KEYS},
     recovery_report::{names, time},
@@ -22,7 +24,7 @@ use super::{
     target::Target,
 };
 use crate::{
-    cli::Backup,
+    cli::{Backup, TargetDirectory},
     exit::{Exit, Failure},
     files::replace_private,
     output,
@@ -32,12 +34,12 @@ use crate::{
 ///
 /// # Errors
 /// Fails if a room has no majority, or if a file cannot be used. An existing backup then stays.
-pub(crate) fn back_up(options: &Backup) -> Result<(), Failure> {
+pub(crate) fn back_up(options: &Backup, target_dir: &TargetDirectory) -> Result<(), Failure> {
     if options.verify {
         return verify(options);
     }
     check_replaceable(options)?;
-    let (target, path) = (Target::find(&options.target_dir)?, &options.file);
+    let (target, path) = (Target::find(target_dir)?, &options.file);
     if let Some(room) = options.room {
         return back_up_room(&target, room, path);
     }

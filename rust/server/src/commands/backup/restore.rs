@@ -1,4 +1,4 @@
-//! `synced restore`: creates the folders of a cluster or of a standalone server from a backup.
+//! Creates the folders of a cluster or of a standalone server from a backup.
 
 use std::path::Path;
 
@@ -11,10 +11,10 @@ use synced_transport::clock;
 
 use super::saved::Saved;
 use crate::{
-    cli::{NewCluster, Restore},
+    cli::{AuthorityFlags, Init, NewCluster, RestoreRoom},
     commands::{
         authority::{Authority, STANDALONE_KEYS},
-        cluster::init,
+        cluster::{folder::ClusterFolder, init},
     },
     config::{cluster::initial_members, values::Text},
     exit::Failure,
@@ -26,44 +26,65 @@ use crate::{
 const CONFIGURATION: &str = "A backup holds no configuration: set your mods, scene rules, token \
     keys and further games again before you start.";
 
+/// Creates a standalone server's folders, and prints the command that starts it.
+///
 /// # Errors
 /// Fails before anything is written if the backup or its authority is unusable, or if the folder is
 /// not empty. An interrupted restore leaves no folder under that name.
-pub(crate) fn restore(options: Restore) -> Result<(), Failure> {
+pub(crate) fn restore_standalone(options: &RestoreRoom, world_dir: &Path) -> Result<(), Failure> {
     let saved = Saved::read(&options.file)?;
-    let authority = match saved.service().filter(|_| !options.without_authority) {
-        None => {
-            if saved.service().is_some() {
-                eprintln!(
-                    "warning: without the authority, the listed bans match nobody, and rooms with \
-                     a password admit nobody; ban again, and recreate those rooms with `synced \
-                     rooms close` and `synced rooms restore --password`"
-                );
-            }
-            Authority::random()?
-        }
-        Some(service) => {
-            let path = Authority::path(options.authority.as_deref(), &options.file, service);
-            let authority = Authority::read(&path, service)?;
-            if authority.is_of_cluster() != options.directory.is_some() {
-                eprintln!(
-                    "warning: a cluster and a standalone server have different certificates, so \
-                     the invite URL and the identities of players without tokens change"
-                );
-            }
-            authority
-        }
-    };
-    let start = match &options.world_dir {
-        Some(folder) => standalone(&saved, &authority, folder, &options.data_dir)?,
-        None => cluster(
-            &saved,
-            &authority,
-            &options.directory.unwrap_or_default(),
-            options.new_cluster,
-        )?,
-    };
+    let authority = authority(&saved, &options.file, &options.keys, Kind::Standalone)?;
+    let start = standalone(&saved, &authority, world_dir, &options.data_dir)?;
     output::print(&format!("restored. {CONFIGURATION}\n{start}"))
+}
+
+/// Creates a cluster's folder.
+///
+/// # Errors
+/// See [`restore_standalone`].
+pub(crate) fn restore_cluster(file: &Path, options: &Init) -> Result<ClusterFolder, Failure> {
+    let saved = Saved::read(file)?;
+    let authority = authority(&saved, file, &options.keys, Kind::Cluster)?;
+    let path = &options.directory.directory;
+    let folder = cluster(&saved, &authority, path, options.new_cluster.clone())?;
+    output::print(&format!("restored. {CONFIGURATION}\n"))?;
+    Ok(folder)
+}
+
+/// The kind of service that a restore creates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Standalone,
+    Cluster,
+}
+
+/// Returns the keys of the restored service, and warns of what they do not preserve.
+fn authority(
+    saved: &Saved<'_>,
+    file: &Path,
+    keys: &AuthorityFlags,
+    kind: Kind,
+) -> Result<Authority, Failure> {
+    let Some(service) = saved.service() else {
+        return Authority::random();
+    };
+    if keys.without_authority {
+        eprintln!(
+            "warning: without the authority, the listed bans match nobody, and rooms with a \
+             password admit nobody; ban again, and recreate those rooms with `synced rooms close` \
+             and `synced rooms restore --password`"
+        );
+        return Authority::random();
+    }
+    let path = Authority::path(keys.authority.as_deref(), file, service);
+    let authority = Authority::read(&path, service)?;
+    if authority.is_of_cluster() != (kind == Kind::Cluster) {
+        eprintln!(
+            "warning: a cluster and a standalone server have different certificates, so the \
+             invite URL and the identities of players without tokens change"
+        );
+    }
+    Ok(authority)
 }
 
 /// Returns the command that starts the server.
@@ -96,13 +117,12 @@ fn standalone(
     ))
 }
 
-/// Returns the commands that start the servers.
 fn cluster(
     saved: &Saved<'_>,
     authority: &Authority,
     path: &Path,
     mut new: NewCluster,
-) -> Result<String, Failure> {
+) -> Result<ClusterFolder, Failure> {
     let game = saved.game();
     if new.game.get_or_insert_with(|| Text(game.name.clone())).0 != game.name {
         return Err(Failure::configuration(format_args!(
@@ -125,10 +145,9 @@ fn cluster(
         incarnation,
     )))?;
     warn_of_other_versions(&restored, &game.name, &version);
-    let folder = init::create(path, file, authority, incarnation, |server| {
+    init::create(path, file, authority, incarnation, |server| {
         restored.held_by(server)
-    })?;
-    init::instructions(&folder)
+    })
 }
 
 fn warn_of_other_versions(restored: &Recovery, game: &str, served: &str) {

@@ -106,7 +106,8 @@ impl<'a> Saved<'a> {
             (Some(room), _) => Ok(room),
             (None, None) => Err(unusable(
                 path,
-                &"holds the whole service; select a room with --room",
+                &"holds the whole service; select a room with --room, or restore all rooms with \
+                  --world-dir or `synced cluster init --from`",
             )),
             (None, Some(name)) => room_backup(&restored, &self.backup.service.game, name.0)
                 .ok_or_else(|| unusable(path, &format_args!("has no room {name}"))),

@@ -103,8 +103,9 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let operator = folder.admin_client()?;
     let wanted = options.to.map(server_id);
     let to = wanted.map(|server| server.0);
-    let request = InRoom::new(options.room, requests::Transfer { to });
-    if let Some(room) = options.room {
+    let room = options.room.and_then(|room| room.0);
+    let request = InRoom::new(room, requests::Transfer { to });
+    if let Some(room) = room {
         let to = operator.ask(&request)?.to;
         return output::print(&format!("server {to} takes over room {room}\n"));
     }

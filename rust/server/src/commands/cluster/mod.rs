@@ -13,13 +13,17 @@ mod recover;
 mod server_file;
 mod up;
 
+use super::backup;
 use crate::{cli::ClusterCommand, exit::Failure, output, runtime::name_lookup};
 
 /// `synced cluster`.
 pub(crate) fn run(command: ClusterCommand) -> Result<(), Failure> {
     match command {
         ClusterCommand::Init(options) => {
-            let folder = init::init(&options.directory.directory, &options.new_cluster)?;
+            let folder = match &options.from {
+                Some(file) => backup::restore_cluster(file, &options)?,
+                None => init::init(&options.directory.directory, &options.new_cluster)?,
+            };
             // Peer hosts are names in the servers' own network.
             let is_visible = options.new_cluster.peer_hosts.is_empty();
             for message in name_lookup::unresolved(folder.servers().iter().filter(|_| is_visible)) {

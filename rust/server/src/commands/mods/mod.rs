@@ -22,12 +22,12 @@ pub(crate) fn run(command: ModCommand) -> Result<(), Failure> {
             print_written(&file)
         }
         ModCommand::Build { file, output } => print_written(&build::build(&file, output)?),
-        ModCommand::Sign { file, directory } => print_written(&signature::sign(&file, &directory)?),
+        ModCommand::Sign { file, keys } => print_written(&signature::sign(&file, &keys)?),
         ModCommand::Test {
             file,
             world_dir,
             room,
-        } => replay::test(&file, &world_dir, room),
+        } => replay::test(&file, &world_dir, room.and_then(|room| room.0)),
         ModCommand::Run { file, serve } => run::run(file, *serve),
     }
 }

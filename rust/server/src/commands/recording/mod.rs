@@ -1,4 +1,4 @@
-//! `synced record` and `synced state`: records a room, and shows its state at any time.
+//! `synced rooms record` and `synced rooms state`: records a room, and shows its state at any time.
 
 mod record;
 mod state;

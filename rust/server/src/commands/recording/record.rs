@@ -1,4 +1,4 @@
-//! `synced record`: writes a room's stream to a file, across failovers.
+//! `synced rooms record`: writes a room's stream to a file, across failovers.
 
 use std::{
     fs::{File, OpenOptions},
@@ -22,7 +22,7 @@ use tokio::{
 
 use super::stream::{Opening, RETRY_INTERVAL, RoomStream, START_TIME_MAX, Wanted};
 use crate::{
-    cli::Record,
+    cli::{Record, TargetDirectory},
     commands::{admin_client::failure, target::Target},
     exit::Failure,
     files::{cannot_write, write_private},
@@ -34,13 +34,13 @@ use crate::{
 ///
 /// # Errors
 /// Fails if the room cannot be reached at the start, or if the file exists or cannot be written.
-pub(crate) fn record(options: &Record) -> Result<(), Failure> {
-    let mut target = Target::find(&options.target_dir)?;
+pub(crate) fn record(options: &Record, target_dir: &TargetDirectory) -> Result<(), Failure> {
+    let mut target = Target::find(target_dir)?;
     // The target has a runtime too, but is replaced when its server restarts.
     let runtime = runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Failure::internal)?;
     let wanted = Wanted {
-        room: options.room.room,
+        room: options.room.code(),
         has_live: options.live,
     };
     let opened = RoomStream::open(target.client(), wanted, START_TIME_MAX);
@@ -114,7 +114,7 @@ impl<'a> RecordingFile<'a> {
         options: &Record,
     ) -> Result<bool, Failure> {
         let wanted = Wanted {
-            room: options.room.room,
+            room: options.room.code(),
             has_live: options.live,
         };
         let mut stream = match stream {

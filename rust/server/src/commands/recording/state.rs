@@ -1,4 +1,4 @@
-//! `synced state`: prints a room's state, from a recording or from a running server.
+//! `synced rooms state`: prints a room's state, from a recording or from a running server.
 
 use std::{
     fs::File,
@@ -20,7 +20,7 @@ use synced_world::World;
 
 use super::stream::{RoomStream, START_TIME_MAX, Wanted};
 use crate::{
-    cli::{RecordedTime, State},
+    cli::{RecordedTime, State, TargetDirectory},
     commands::{admin_client::failure, target::Target},
     exit::Failure,
 };
@@ -35,10 +35,10 @@ struct Moment {
 
 /// # Errors
 /// Fails if the room cannot be reached, or if the file is no recording or lacks the time.
-pub(crate) fn show(options: &State) -> Result<(), Failure> {
+pub(crate) fn show(options: &State, target_dir: &TargetDirectory) -> Result<(), Failure> {
     let moment = match &options.file {
         Some(path) => recorded(path, options.at)?,
-        None => current(options)?,
+        None => current(options, target_dir)?,
     };
     let mut out = BufWriter::new(io::stdout().lock());
     let written = if options.json {
@@ -82,12 +82,12 @@ fn recorded(path: &Path, at: Option<RecordedTime>) -> Result<Moment, Failure> {
     })
 }
 
-fn current(options: &State) -> Result<Moment, Failure> {
-    let target = Target::find(&options.target_dir)?;
+fn current(options: &State, target_dir: &TargetDirectory) -> Result<Moment, Failure> {
+    let target = Target::find(target_dir)?;
     let admin = target.client();
     let snapshot = admin.block_on(async {
         let wanted = Wanted {
-            room: options.room.room,
+            room: options.room.code(),
             has_live: false,
         };
         let opened = RoomStream::open(admin, wanted, START_TIME_MAX).await;

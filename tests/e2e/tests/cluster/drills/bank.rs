@@ -154,7 +154,7 @@ impl Bank {
         );
         let report = self
             .cluster
-            .run_command(&["backup", file.to_str().unwrap()])?;
+            .run_command(&["rooms", "backup", file.to_str().unwrap()])?;
         print!("{report}");
         Ok((file, Loss::of_backup(&report, started_at)))
     }

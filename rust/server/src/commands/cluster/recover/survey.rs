@@ -135,8 +135,8 @@ impl Survey {
         }
         if !self.salvages().any(Salvage::has_data) {
             return Err(Failure::storage(
-                "no folder has data to recover; restore a backup with `synced restore`, or create \
-                 a new cluster with `synced cluster init`",
+                "no folder has data to recover; restore a backup with `synced cluster init --from \
+                 BACKUP`, or create an empty cluster with `synced cluster init`",
             ));
         }
         Ok(())

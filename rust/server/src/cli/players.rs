@@ -1,0 +1,41 @@
+//! The flags of `synced players`.
+
+use clap::{Args, Subcommand};
+
+use super::{
+    admin::{Kick, TargetDirectory, Unban},
+    reports::Reports,
+    stored_data::Identity,
+};
+use crate::exit;
+
+#[derive(Debug, Args)]
+pub(crate) struct Players {
+    #[command(subcommand)]
+    pub(crate) command: PlayersCommand,
+    #[command(flatten)]
+    pub(crate) target_dir: TargetDirectory,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum PlayersCommand {
+    /// Disconnect a player, and optionally ban the player.
+    #[command(after_help = exit::HELP)]
+    Kick(Kick),
+    /// Lift a ban.
+    #[command(after_help = exit::HELP)]
+    Unban(Unban),
+    /// List the players' reports of other players, or show one, ban its player or dismiss it.
+    #[command(after_help = exit::HELP)]
+    Reports(Reports),
+    /// Print as JSON what all rooms store under an identity, and where else it appears.
+    #[command(after_help = exit::HELP)]
+    ExportData(Identity),
+    /// Delete the dictionary entries whose key contains an identity, in all rooms.
+    ///
+    /// Other texts with the identity are listed and kept. Backups and recordings keep the entries,
+    /// and so do the logs on disk until they are compacted. The player's own reports lose their
+    /// reporter, and reports about the player are listed and kept.
+    #[command(after_help = exit::HELP)]
+    DeleteData(Identity),
+}
