@@ -135,7 +135,7 @@ func _ready() -> void:
 	SyncedSession.session_joined.connect(_on_session_joined)
 	SyncedSession.session_left.connect(_request_spawn)
 	SyncedSession.player_level_changed.connect(_update_presence.unbind(1))
-	SyncedSession.player_blocked_changed.connect(_update_presence.unbind(1))
+	SyncedSession.moderation.player_blocked_changed.connect(_update_presence.unbind(1))
 	tree_exiting.connect(_space.withdraw)
 	SyncedSession.session_failed.connect(_request_spawn.unbind(2))
 
@@ -225,7 +225,7 @@ func _spawn_own() -> void:
 	if _is_alive(_own):
 		return
 	# The viewer of a recording is no player.
-	if SyncedSession.is_replaying():
+	if SyncedSession.replay.is_active():
 		return
 	var has_rig := _place_rig()
 	# After a restart of the game, or if it was carried to this room, the avatar already exists.
@@ -291,7 +291,7 @@ func _update_presence(player_id: int) -> void:
 # This node may be outside the levels. Disabling an avatar also takes its colliders out of physics.
 func _show_in_level(avatar: Body) -> void:
 	var is_here := SyncedSession.is_game_server() or SyncedSession.is_in_same_level(avatar.player_id)
-	is_here = is_here and not SyncedSession.is_player_blocked(avatar.player_id)
+	is_here = is_here and not SyncedSession.moderation.is_player_blocked(avatar.player_id)
 	avatar.visible = is_here
 	if not is_here and not avatar.has_meta(&"_process_mode"):
 		avatar.set_meta(&"_process_mode", avatar.process_mode)

@@ -237,55 +237,36 @@ public static class SyncedSession
     public static Callable LevelLoader { get => Native.Get("level_loader").As<Callable>(); set => Native.Set("level_loader", value); }
     public static double PlayoutDelayMinMsec { get => Native.Get("playout_delay_min_msec").As<double>(); set => Native.Set("playout_delay_min_msec", value); }
     public static double PlayoutDelayMaxMsec { get => Native.Get("playout_delay_max_msec").As<double>(); set => Native.Set("playout_delay_max_msec", value); }
-    public static double PredictionMaxMsec { get => Native.Get("prediction_max_msec").As<double>(); set => Native.Set("prediction_max_msec", value); }
-    public static double BatchIntervalMsec { get => Native.Get("batch_interval_msec").As<double>(); set => Native.Set("batch_interval_msec", value); }
-    public static long LocalDeltaMaxCount { get => Native.Get("local_delta_max_count").As<long>(); set => Native.Set("local_delta_max_count", value); }
-    public static double LocalDeltaMaxAgeMsec { get => Native.Get("local_delta_max_age_msec").As<double>(); set => Native.Set("local_delta_max_age_msec", value); }
-    public static double GlobalDataUpdateIntervalMsec { get => Native.Get("global_data_update_interval_msec").As<double>(); set => Native.Set("global_data_update_interval_msec", value); }
-    public static long TrackerRedundancy { get => Native.Get("tracker_redundancy").As<long>(); set => Native.Set("tracker_redundancy", value); }
+    public static double MaxPredictionMsec { get => Native.Get("max_prediction_msec").As<double>(); set => Native.Set("max_prediction_msec", value); }
     public static SyncedSession.Precision LivePrecision { get => Native.Get("live_precision").As<SyncedSession.Precision>(); set => Native.Set("live_precision", (long)value); }
-    public static long StandbyConnections { get => Native.Get("standby_connections").As<long>(); set => Native.Set("standby_connections", value); }
     public static long CacheSizeMb { get => Native.Get("cache_size_mb").As<long>(); set => Native.Set("cache_size_mb", value); }
-    public static long ApplyBudgetUsec { get => Native.Get("apply_budget_usec").As<long>(); set => Native.Set("apply_budget_usec", value); }
-    public static long VoiceChannels { get => Native.Get("voice_channels").As<long>(); set => Native.Set("voice_channels", value); }
-    public static long VoiceSpeakersMax { get => Native.Get("voice_speakers_max").As<long>(); set => Native.Set("voice_speakers_max", value); }
-    public static bool ReplayPaused { get => Native.Get("replay_paused").As<bool>(); set => Native.Set("replay_paused", value); }
-    public static double ReplaySpeed { get => Native.Get("replay_speed").As<double>(); set => Native.Set("replay_speed", value); }
-    public static bool CanKickPlayer(long playerId) => Native.Call("can_kick_player", playerId).As<bool>();
+    public static SyncedSessionVoice Voice { get => Native.Get("voice").As<GodotObject>() is { } native ? new(native) : null; }
+    public static SyncedSessionModeration Moderation { get => Native.Get("moderation").As<GodotObject>() is { } native ? new(native) : null; }
+    public static SyncedSessionLAN Lan { get => Native.Get("lan").As<GodotObject>() is { } native ? new(native) : null; }
+    public static SyncedSessionReplay Replay { get => Native.Get("replay").As<GodotObject>() is { } native ? new(native) : null; }
+    public static SyncedSessionDebug Debug { get => Native.Get("debug").As<GodotObject>() is { } native ? new(native) : null; }
     public static Error ChangeLevel(string scenePath) => Native.Call("change_level", scenePath).As<Error>();
     public static Signal ChangeRoom(string room, Array carriedNodes = null, Dictionary options = null) => Native.Call("change_room", room, carriedNodes ?? new(), options ?? new()).As<Signal>();
     public static void ClearCache() => Native.Call("clear_cache");
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
     public static Signal CreateRoom(Dictionary options = null) => Native.Call("create_room", options ?? new()).As<Signal>();
-    public static Dictionary GetBlockedPlayers() => Native.Call("get_blocked_players").As<Dictionary>();
-    public static long GetDigest() => Native.Call("get_digest").As<long>();
-    public static string GetFault() => Native.Call("get_fault").As<string>();
+    public static string GetErrorCode() => Native.Call("get_error_code").As<string>();
     public static long GetHostId() => Native.Call("get_host_id").As<long>();
     public static string GetInviteUrl() => Native.Call("get_invite_url").As<string>();
-    public static Array<Dictionary> GetLanGames() => Native.Call("get_lan_games").As<Array<Dictionary>>();
     public static SyncedMultiplayerPeer GetMultiplayerPeer() => Native.Call("get_multiplayer_peer").As<MultiplayerPeerExtension>() is { } native ? new(native) : null;
-    public static Dictionary GetNetworkConditions() => Native.Call("get_network_conditions").As<Dictionary>();
     public static Node GetNodeById(long id) => Native.Call("get_node_by_id", id).As<Node>();
     public static long GetPlayerId() => Native.Call("get_player_id").As<long>();
     public static string GetPlayerIdentity(long playerId = 0) => Native.Call("get_player_identity", playerId).As<string>();
     public static string GetPlayerLevel(long playerId = 0) => Native.Call("get_player_level", playerId).As<string>();
     public static string[] GetPlayerRoles(long playerId = 0) => Native.Call("get_player_roles", playerId).As<string[]>();
     public static long GetPlayerTeam(long playerId = 0) => Native.Call("get_player_team", playerId).As<long>();
-    public static double GetPlayerVolume(long playerId) => Native.Call("get_player_volume", playerId).As<double>();
     public static Dictionary GetPlayers() => Native.Call("get_players").As<Dictionary>();
     public static long GetRemoteSenderId() => Native.Call("get_remote_sender_id").As<long>();
-    public static double GetReplayLength() => Native.Call("get_replay_length").As<double>();
-    public static double GetReplayPosition() => Native.Call("get_replay_position").As<double>();
     public static string GetRoomCode() => Native.Call("get_room_code").As<string>();
     public static Dictionary GetRoomInfo() => Native.Call("get_room_info").As<Dictionary>();
     public static double GetRoundTripMsec() => Native.Call("get_round_trip_msec").As<double>();
-    public static long GetServerId() => Native.Call("get_server_id").As<long>();
-    public static Dictionary GetServers() => Native.Call("get_servers").As<Dictionary>();
     public static long GetSessionTimeUsec() => Native.Call("get_session_time_usec").As<long>();
     public static SyncedSession.State GetState() => Native.Call("get_state").As<SyncedSession.State>();
-    public static Dictionary GetStats() => Native.Call("get_stats").As<Dictionary>();
-    public static string GetTransport() => Native.Call("get_transport").As<string>();
-    public static string GetVerificationCode() => Native.Call("get_verification_code").As<string>();
     public static bool HasReturned() => Native.Call("has_returned").As<bool>();
     public static Error Host(Dictionary options = null) => Native.Call("host", options ?? new()).As<Error>();
     public static bool IsAway() => Native.Call("is_away").As<bool>();
@@ -295,48 +276,31 @@ public static class SyncedSession
     public static bool IsHosting() => Native.Call("is_hosting").As<bool>();
     public static bool IsInSameLevel(long playerId) => Native.Call("is_in_same_level", playerId).As<bool>();
     public static bool IsJoined() => Native.Call("is_joined").As<bool>();
-    public static bool IsPlayerBlocked(long playerId) => Native.Call("is_player_blocked", playerId).As<bool>();
-    public static bool IsPlayerMuted(long playerId = 0) => Native.Call("is_player_muted", playerId).As<bool>();
-    public static bool IsReplaying() => Native.Call("is_replaying").As<bool>();
     public static Signal JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Signal>();
     public static Signal JoinRoom(string code, Dictionary options = null) => Native.Call("join_room", code, options ?? new()).As<Signal>();
-    public static long KickPlayer(long playerId, string reason = "", long banSeconds = 0) => Native.Call("kick_player", playerId, reason, banSeconds).As<long>();
     public static void Leave() => Native.Call("leave");
     public static Signal ListRooms(Dictionary filter = null, Dictionary options = null) => Native.Call("list_rooms", filter ?? new(), options ?? new()).As<Signal>();
-    public static Error PlayOffline(Dictionary options = null) => Native.Call("play_offline", options ?? new()).As<Error>();
-    public static Error PlayRecording(string path) => Native.Call("play_recording", path).As<Error>();
     public static Signal QuickMatch(Dictionary filter = null, Dictionary options = null) => Native.Call("quick_match", filter ?? new(), options ?? new()).As<Signal>();
     public static Error QuickStart(Dictionary options = null) => Native.Call("quick_start", options ?? new()).As<Error>();
-    public static Signal ReportPlayer(long playerId, string reason = "") => Native.Call("report_player", playerId, reason).As<Signal>();
     public static long ResetWorld() => Native.Call("reset_world").As<long>();
     public static Error SaveWorld(string path) => Native.Call("save_world", path).As<Error>();
-    public static void SeekReplay(double position) => Native.Call("seek_replay", position);
     public static Error SendMessage(byte[] bytes, MultiplayerPeer.TransferModeEnum transferMode = (MultiplayerPeer.TransferModeEnum)2, long channel = 0) => Native.Call("send_message", bytes, (long)transferMode, channel).As<Error>();
     public static Error SendMessageTo(long[] playerIds, byte[] bytes, MultiplayerPeer.TransferModeEnum transferMode = (MultiplayerPeer.TransferModeEnum)2, long channel = 0) => Native.Call("send_message_to", playerIds, bytes, (long)transferMode, channel).As<Error>();
     public static void SetAway(bool away) => Native.Call("set_away", away);
-    public static Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
     public static void SetObservers(Array nodes) => Native.Call("set_observers", nodes);
-    public static void SetPlayerBlocked(Variant player, bool blocked = true) => Native.Call("set_player_blocked", player, blocked);
-    public static long SetPlayerMuted(long playerId, bool muted) => Native.Call("set_player_muted", playerId, muted).As<long>();
     public static long SetPlayerTeam(long playerId, long team) => Native.Call("set_player_team", playerId, team).As<long>();
-    public static void SetPlayerVolume(long playerId, double volume) => Native.Call("set_player_volume", playerId, volume);
     public static void SetToken(string token) => Native.Call("set_token", token);
-    public static Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
-    public static void StartLanDiscovery() => Native.Call("start_lan_discovery");
-    public static void StopLanDiscovery() => Native.Call("stop_lan_discovery");
-    public static long UnbanPlayer(long playerId) => Native.Call("unban_player", playerId).As<long>();
     public static event System.Action<long> SessionJoined { add => Native.Connect("session_joined", Callable.From(value)); remove => Native.Disconnect("session_joined", Callable.From(value)); }
     public static event System.Action<string, string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
     public static event System.Action<string, string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
     public static event System.Action SessionResumed { add => Native.Connect("session_resumed", Callable.From(value)); remove => Native.Disconnect("session_resumed", Callable.From(value)); }
     public static event System.Action ChangesSkipped { add => Native.Connect("changes_skipped", Callable.From(value)); remove => Native.Disconnect("changes_skipped", Callable.From(value)); }
     public static event System.Action<double, double, string> MaintenanceAnnounced { add => Native.Connect("maintenance_announced", Callable.From(value)); remove => Native.Disconnect("maintenance_announced", Callable.From(value)); }
-    public static event System.Action MaintenanceCancelled { add => Native.Connect("maintenance_cancelled", Callable.From(value)); remove => Native.Disconnect("maintenance_cancelled", Callable.From(value)); }
+    public static event System.Action MaintenanceCanceled { add => Native.Connect("maintenance_canceled", Callable.From(value)); remove => Native.Disconnect("maintenance_canceled", Callable.From(value)); }
     public static event System.Action<Error> WorldSaved { add => Native.Connect("world_saved", Callable.From(value)); remove => Native.Disconnect("world_saved", Callable.From(value)); }
     public static event System.Action<long> ServerChanged { add => Native.Connect("server_changed", Callable.From(value)); remove => Native.Disconnect("server_changed", Callable.From(value)); }
     public static event System.Action SessionLeft { add => Native.Connect("session_left", Callable.From(value)); remove => Native.Disconnect("session_left", Callable.From(value)); }
     public static event System.Action<string, string> RoomListFailed { add => Native.Connect("room_list_failed", Callable.From(value)); remove => Native.Disconnect("room_list_failed", Callable.From(value)); }
-    public static event System.Action LanGamesChanged { add => Native.Connect("lan_games_changed", Callable.From(value)); remove => Native.Disconnect("lan_games_changed", Callable.From(value)); }
     public static event System.Action<long, string> PlayerJoined { add => Native.Connect("player_joined", Callable.From(value)); remove => Native.Disconnect("player_joined", Callable.From(value)); }
     public static event System.Action<long> PlayerReturned { add => Native.Connect("player_returned", Callable.From(value)); remove => Native.Disconnect("player_returned", Callable.From(value)); }
     public static event System.Action<long> HostChanged { add => Native.Connect("host_changed", Callable.From(value)); remove => Native.Disconnect("host_changed", Callable.From(value)); }
@@ -346,16 +310,69 @@ public static class SyncedSession
     public static event System.Action<long, long> PlayerTeamChanged { add => Native.Connect("player_team_changed", Callable.From(value)); remove => Native.Disconnect("player_team_changed", Callable.From(value)); }
     public static event System.Action<long, string> PlayerLevelChanged { add => Native.Connect("player_level_changed", Callable.From(value)); remove => Native.Disconnect("player_level_changed", Callable.From(value)); }
     public static event System.Action<string, string, string> LevelFailed { add => Native.Connect("level_failed", Callable.From(value)); remove => Native.Disconnect("level_failed", Callable.From(value)); }
-    public static event System.Action<long, bool> PlayerMutedChanged { add => Native.Connect("player_muted_changed", Callable.From(value)); remove => Native.Disconnect("player_muted_changed", Callable.From(value)); }
-    public static event System.Action<long, bool> PlayerBlockedChanged { add => Native.Connect("player_blocked_changed", Callable.From(value)); remove => Native.Disconnect("player_blocked_changed", Callable.From(value)); }
     public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }
     public static event System.Action<long, string, string> MutationRejected { add => Native.Connect("mutation_rejected", Callable.From(value)); remove => Native.Disconnect("mutation_rejected", Callable.From(value)); }
     public static event System.Action<string> CaptureStarted { add => Native.Connect("capture_started", Callable.From(value)); remove => Native.Disconnect("capture_started", Callable.From(value)); }
     public static event System.Action<string> CaptureLost { add => Native.Connect("capture_lost", Callable.From(value)); remove => Native.Disconnect("capture_lost", Callable.From(value)); }
-    public static event System.Action ReplaySeeked { add => Native.Connect("replay_seeked", Callable.From(value)); remove => Native.Disconnect("replay_seeked", Callable.From(value)); }
-    public static event System.Action ReplayFinished { add => Native.Connect("replay_finished", Callable.From(value)); remove => Native.Disconnect("replay_finished", Callable.From(value)); }
-    public static event System.Action<string> ReplayCut { add => Native.Connect("replay_cut", Callable.From(value)); remove => Native.Disconnect("replay_cut", Callable.From(value)); }
+}
+
+public record SyncedSessionDebug(GodotObject Native)
+{
+    public long GetDigest() => Native.Call("get_digest").As<long>();
+    public Dictionary GetNetworkConditions() => Native.Call("get_network_conditions").As<Dictionary>();
+    public long GetServerId() => Native.Call("get_server_id").As<long>();
+    public Dictionary GetServers() => Native.Call("get_servers").As<Dictionary>();
+    public Dictionary GetStats() => Native.Call("get_stats").As<Dictionary>();
+    public string GetTransport() => Native.Call("get_transport").As<string>();
+    public Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
+    public Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
+}
+
+public record SyncedSessionLAN(GodotObject Native)
+{
+    public Array<Dictionary> GetGames() => Native.Call("get_games").As<Array<Dictionary>>();
+    public string GetVerificationCode() => Native.Call("get_verification_code").As<string>();
+    public void StartDiscovery() => Native.Call("start_discovery");
+    public void StopDiscovery() => Native.Call("stop_discovery");
+    public event System.Action GamesChanged { add => Native.Connect("games_changed", Callable.From(value)); remove => Native.Disconnect("games_changed", Callable.From(value)); }
+}
+
+public record SyncedSessionModeration(GodotObject Native)
+{
+    public bool CanKickPlayer(long playerId) => Native.Call("can_kick_player", playerId).As<bool>();
+    public Dictionary GetBlockedPlayers() => Native.Call("get_blocked_players").As<Dictionary>();
+    public bool IsPlayerBlocked(long playerId) => Native.Call("is_player_blocked", playerId).As<bool>();
+    public bool IsPlayerMuted(long playerId = 0) => Native.Call("is_player_muted", playerId).As<bool>();
+    public long KickPlayer(long playerId, string reason = "", long banSeconds = 0) => Native.Call("kick_player", playerId, reason, banSeconds).As<long>();
+    public Signal ReportPlayer(long playerId, string reason = "") => Native.Call("report_player", playerId, reason).As<Signal>();
+    public void SetPlayerBlocked(Variant player, bool blocked = true) => Native.Call("set_player_blocked", player, blocked);
+    public long SetPlayerMuted(long playerId, bool muted = true) => Native.Call("set_player_muted", playerId, muted).As<long>();
+    public long UnbanPlayer(long playerId) => Native.Call("unban_player", playerId).As<long>();
+    public event System.Action<long, bool> PlayerBlockedChanged { add => Native.Connect("player_blocked_changed", Callable.From(value)); remove => Native.Disconnect("player_blocked_changed", Callable.From(value)); }
+    public event System.Action<long, bool> PlayerMutedChanged { add => Native.Connect("player_muted_changed", Callable.From(value)); remove => Native.Disconnect("player_muted_changed", Callable.From(value)); }
+}
+
+public record SyncedSessionReplay(GodotObject Native)
+{
+    public bool Paused { get => Native.Get("paused").As<bool>(); set => Native.Set("paused", value); }
+    public double SpeedScale { get => Native.Get("speed_scale").As<double>(); set => Native.Set("speed_scale", value); }
+    public double GetLength() => Native.Call("get_length").As<double>();
+    public double GetPosition() => Native.Call("get_position").As<double>();
+    public bool IsActive() => Native.Call("is_active").As<bool>();
+    public Error Play(string path) => Native.Call("play", path).As<Error>();
+    public void Seek(double position) => Native.Call("seek", position);
+    public event System.Action Seeked { add => Native.Connect("seeked", Callable.From(value)); remove => Native.Disconnect("seeked", Callable.From(value)); }
+    public event System.Action Finished { add => Native.Connect("finished", Callable.From(value)); remove => Native.Disconnect("finished", Callable.From(value)); }
+    public event System.Action<string> Truncated { add => Native.Connect("truncated", Callable.From(value)); remove => Native.Disconnect("truncated", Callable.From(value)); }
+}
+
+public record SyncedSessionVoice(GodotObject Native)
+{
+    public long Channels { get => Native.Get("channels").As<long>(); set => Native.Set("channels", value); }
+    public long MaxSpeakers { get => Native.Get("max_speakers").As<long>(); set => Native.Set("max_speakers", value); }
+    public double GetPlayerVolume(long playerId) => Native.Call("get_player_volume", playerId).As<double>();
+    public void SetPlayerVolume(long playerId, double volume) => Native.Call("set_player_volume", playerId, volume);
 }
 
 public record SyncedSpawner(Node Native)
@@ -425,7 +442,7 @@ public record SyncedVoice(Node3D Native)
     public long Bitrate { get => Native.Get("bitrate").As<long>(); set => Native.Set("bitrate", value); }
     public StringName Bus { get => Native.Get("bus").As<StringName>(); set => Native.Set("bus", value); }
     public double GetLevel() => Native.Call("get_level").As<double>();
-    public string GetMicrophoneFault() => Native.Call("get_microphone_fault").As<string>();
+    public string GetMicrophoneError() => Native.Call("get_microphone_error").As<string>();
     public bool IsSpeaking() => Native.Call("is_speaking").As<bool>();
     public event System.Action<bool> SpeakingChanged { add => Native.Connect("speaking_changed", Callable.From(value)); remove => Native.Disconnect("speaking_changed", Callable.From(value)); }
     public event System.Action<string, string> MicrophoneFailed { add => Native.Connect("microphone_failed", Callable.From(value)); remove => Native.Disconnect("microphone_failed", Callable.From(value)); }
@@ -438,5 +455,5 @@ public record SyncedXRTools(Node Native)
     public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
     public string[] HandScenes { get => Native.Get("hand_scenes").As<string[]>(); set => Native.Set("hand_scenes", value); }
     public string[] HandResources { get => Native.Get("hand_resources").As<string[]>(); set => Native.Set("hand_resources", value); }
-    public event System.Action<Node3D, long> PickupDenied { add => Native.Connect("pickup_denied", Callable.From(value)); remove => Native.Disconnect("pickup_denied", Callable.From(value)); }
+    public event System.Action<Node3D, long> GrabDenied { add => Native.Connect("grab_denied", Callable.From(value)); remove => Native.Disconnect("grab_denied", Callable.From(value)); }
 }

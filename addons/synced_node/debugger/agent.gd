@@ -65,9 +65,9 @@ func _handle(message: String, data: Array) -> void:
 		"configure":
 			_configure(data[0])
 		"conditions":
-			SyncedSession.set_network_conditions(data[0])
+			SyncedSession.debug.set_network_conditions(data[0])
 		"outage":
-			SyncedSession.simulate_outage(data[0])
+			SyncedSession.debug.simulate_outage(data[0])
 	_send_status()
 
 
@@ -104,8 +104,8 @@ func _send_status() -> void:
 	EngineDebugger.send_message("synced_node:status", [{
 		"state": SyncedSession.get_state(),
 		"is_hosting": SyncedSession.is_hosting(),
-		"transport": SyncedSession.get_transport(),
-		"conditions": SyncedSession.get_network_conditions(),
+		"transport": SyncedSession.debug.get_transport(),
+		"conditions": SyncedSession.debug.get_network_conditions(),
 	}])
 
 

@@ -20,7 +20,7 @@ const _PORT_MAPPING := "res://addons/synced_node/port_mapping/port_mapping.gd"
 const _DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods", "allow_unverified"]
 const _DEFAULT_NAME := "Player"
 const _CODE_LETTERS := "BCDFGHJKLMNPQRSTVWXZ"
-## What the player reads for each code of [method SyncedSession.get_fault].
+## What the player reads for each code of [method SyncedSession.get_error_code].
 const MESSAGES: Dictionary[String, String] = {
 	"malformed_code": "A code has six letters, and no vowels.",
 	"malformed_url": "Enter the host's IP address, or paste the whole invite URL.",
@@ -93,7 +93,7 @@ func _ready() -> void:
 	SyncedSession.session_lost.connect(_status.set_text.bind("Reconnecting…").unbind(2))
 	SyncedSession.session_resumed.connect(_status.set_text.bind(""))
 	SyncedSession.room_list_failed.connect(_show_error)
-	SyncedSession.lan_games_changed.connect(_show_lan_games)
+	SyncedSession.lan.games_changed.connect(_show_lan_games)
 	_update()
 
 
@@ -103,7 +103,7 @@ func _enter_tree() -> void:
 
 func _exit_tree() -> void:
 	if local_network:
-		SyncedSession.stop_lan_discovery()
+		SyncedSession.lan.stop_discovery()
 
 
 ## Fetches the list of public rooms.
@@ -154,15 +154,15 @@ func _update_search() -> void:
 	if not local_network or not is_inside_tree():
 		return
 	if _is_in_room:
-		SyncedSession.stop_lan_discovery()
+		SyncedSession.lan.stop_discovery()
 	else:
-		SyncedSession.start_lan_discovery()
+		SyncedSession.lan.start_discovery()
 		_show_lan_games()
 
 
 func _show_lan_games() -> void:
 	if local_network:
-		_show_rows(%LanGames, Array(SyncedSession.get_lan_games()).map(_lan_row))
+		_show_rows(%LanGames, Array(SyncedSession.lan.get_games()).map(_lan_row))
 
 
 func _show_rows(list: Control, rows: Array) -> void:
@@ -223,7 +223,7 @@ func _enter(request: Callable) -> void:
 		return
 	_status.text = "Connecting…"
 	# An invalid option is the only failure without session_failed.
-	if not await request.call() and SyncedSession.get_fault() == "invalid_option":
+	if not await request.call() and SyncedSession.get_error_code() == "invalid_option":
 		_show_error("invalid_option", "")
 
 
@@ -311,14 +311,14 @@ func _update() -> void:
 		%Notice.hide()
 	_show_page()
 	_update_search.call_deferred()
-	if SyncedSession.get_fault().is_empty():
+	if SyncedSession.get_error_code().is_empty():
 		_status.text = ""
 	if _is_in_room:
 		var code := SyncedSession.get_room_code()
 		%RoomCode.text = "%s %s" % [code.left(3), code.right(3)]
 		%RoomCode.visible = not code.is_empty()
 		%Hint.visible = not code.is_empty()
-		var verification := "" if code else SyncedSession.get_verification_code()
+		var verification := "" if code else SyncedSession.lan.get_verification_code()
 		%Verification.text = tr("Check that everyone sees %s") % verification
 		%Verification.visible = not verification.is_empty()
 		if not was_in_room:

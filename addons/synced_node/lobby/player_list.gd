@@ -21,7 +21,7 @@ func _ready() -> void:
 	SyncedSession.player_returned.connect(_queue_update.unbind(1))
 	SyncedSession.player_left.connect(_queue_update.unbind(1))
 	SyncedSession.host_changed.connect(_queue_update.unbind(1))
-	SyncedSession.player_blocked_changed.connect(_queue_update.unbind(2))
+	SyncedSession.moderation.player_blocked_changed.connect(_queue_update.unbind(2))
 	visibility_changed.connect(_queue_update)
 	_queue_update()
 
@@ -52,7 +52,7 @@ func _update() -> void:
 	if not SyncedSession.is_joined():
 		return
 	var players := SyncedSession.get_players()
-	var blocked := SyncedSession.get_blocked_players()
+	var blocked := SyncedSession.moderation.get_blocked_players()
 	var unlisted := players.duplicate()
 	var identities := players.keys().map(SyncedSession.get_player_identity)
 	var departed: Array[_Row] = []

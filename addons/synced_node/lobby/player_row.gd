@@ -26,7 +26,7 @@ func _ready() -> void:
 func update(is_present: bool, is_identity_blocked: bool) -> void:
 	_is_present = is_present
 	var is_own := player_id == SyncedSession.get_player_id()
-	var is_blocked := SyncedSession.is_player_blocked(player_id) if is_present else is_identity_blocked
+	var is_blocked := SyncedSession.moderation.is_player_blocked(player_id) if is_present else is_identity_blocked
 	# A label of its own, so that no name can imitate it.
 	$Role.text = "You" if is_own else "Gone" if not is_present else "Host" if player_id == SyncedSession.get_host_id() else ""
 	for control: Control in [$VolumeTitle, $Volume, $Block, $Report, $Kick]:
@@ -34,14 +34,14 @@ func update(is_present: bool, is_identity_blocked: bool) -> void:
 	if is_own:
 		return
 	$Volume.editable = is_present and not is_blocked
-	$Volume.set_value_no_signal(SyncedSession.get_player_volume(player_id) if $Volume.editable else 0.0)
+	$Volume.set_value_no_signal(SyncedSession.voice.get_player_volume(player_id) if $Volume.editable else 0.0)
 	_show_volume()
 	$Block.set_pressed_no_signal(is_blocked)
 	$Block.text = "Unblock" if is_blocked else "Block"
 	$Block.disabled = not is_present and identity.is_empty()
 	$Report.disabled = player_id == 0
 	$Kick.text = "Unban" if is_banned and not is_present else "Kick"
-	$Kick.disabled = not (SyncedSession.can_kick_player(player_id) if is_present else is_banned)
+	$Kick.disabled = not (SyncedSession.moderation.can_kick_player(player_id) if is_present else is_banned)
 
 
 func _show_volume() -> void:
@@ -49,15 +49,15 @@ func _show_volume() -> void:
 
 
 func _on_volume_changed(volume: float) -> void:
-	SyncedSession.set_player_volume(player_id, volume)
+	SyncedSession.voice.set_player_volume(player_id, volume)
 	_show_volume()
 
 
 func _on_block_toggled(is_blocked: bool) -> void:
 	if _is_present:
-		SyncedSession.set_player_blocked(player_id, is_blocked)
+		SyncedSession.moderation.set_player_blocked(player_id, is_blocked)
 	else:
-		SyncedSession.set_player_blocked(identity, is_blocked)
+		SyncedSession.moderation.set_player_blocked(identity, is_blocked)
 	changed.emit()
 
 
@@ -65,6 +65,6 @@ func _on_kick_pressed() -> void:
 	if _is_present:
 		kick_pressed.emit()
 	else:
-		SyncedSession.unban_player(player_id)
+		SyncedSession.moderation.unban_player(player_id)
 		is_banned = false
 		changed.emit()

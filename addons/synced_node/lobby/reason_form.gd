@@ -12,7 +12,7 @@ const BAN_SECONDS := 3600
 ## What remains of a kick's 95 bytes after the longest of the [constant REASONS].
 const _DETAILS_LENGTH_OF_KICK := 79
 const _DETAILS_LENGTH_OF_REPORT := 120
-## What the player reads for each result of [method SyncedSession.report_player].
+## What the player reads for each result of [method SyncedSessionModeration.report_player].
 const OUTCOMES: Dictionary[String, String] = {
 	"stored": "Your report has been sent. The player is not told.",
 	"no_operator": "A player hosts this game, so there is nobody to report to. You can still block.",
@@ -66,12 +66,12 @@ func _send() -> void:
 	hide()
 	if not _is_kick:
 		status_changed.emit("Sending the report…")
-		var outcome: String = await SyncedSession.report_player(_player_id, reason)
+		var outcome: String = await SyncedSession.moderation.report_player(_player_id, reason)
 		# The reason for which a session has ended matters more.
 		if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 			status_changed.emit(OUTCOMES[outcome])
-	elif SyncedSession.can_kick_player(_player_id):
-		SyncedSession.kick_player(_player_id, reason, BAN_SECONDS if %Ban.button_pressed else 0)
+	elif SyncedSession.moderation.can_kick_player(_player_id):
+		SyncedSession.moderation.kick_player(_player_id, reason, BAN_SECONDS if %Ban.button_pressed else 0)
 		if %Ban.button_pressed:
 			banned.emit(_player_id)
 	else:

@@ -21,7 +21,7 @@ func _initialize() -> void:
 	var network: Dictionary = JSON.parse_string(OS.get_environment("SYNCED_TEST_NETWORK"))
 	if not network.is_empty():
 		# Each option overrides only the corresponding project setting.
-		SyncedSession.set_network_conditions(SyncedSession.get_network_conditions().merged(network, true))
+		SyncedSession.debug.set_network_conditions(SyncedSession.debug.get_network_conditions().merged(network, true))
 	var path := OS.get_environment("SYNCED_TEST")
 	var script := load(path) as GDScript
 	var test: Object = script.new() if script != null and script.can_instantiate() else null

@@ -16,7 +16,7 @@ const Project := preload("res://addons/synced_node/testing/project.gd")
 const Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 const POLL_MSEC := 50
 const INTEGER_OPTIONS := ["players", "timeout", "fps"]
-## The key of SyncedSession.set_network_conditions() for each network option.
+## The key of SyncedSession.debug.set_network_conditions() for each network option.
 const NETWORK_OPTIONS := {
 	"round-trip": "round_trip_msec",
 	"jitter": "jitter_msec",

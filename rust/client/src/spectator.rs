@@ -214,7 +214,7 @@ impl Spectator {
                 Rejection::NodeDespawned(spawn.node)
             }
             _ => Rejection::AgainstRules(Reason::new(
-                "a recording cannot be changed: check SyncedSession.is_replaying()",
+                "a recording cannot be changed: check SyncedSession.replay.is_active()",
             )),
         }
     }

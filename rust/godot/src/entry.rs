@@ -10,8 +10,8 @@ use godot::{
 
 use crate::{
     classes::{debugger, node::SyncedNode, session::SyncedSession, voice::SyncedVoice},
-    engine::{first_import, game_server, level_list},
-    session::{network_conditions, room_options},
+    engine::{docs_warning, first_import, game_server, level_list},
+    session::{network_conditions, room_options, tuning},
     tracker::openxr,
 };
 
@@ -29,12 +29,14 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
     fn on_stage_init(stage: InitStage) {
         // The editor does not open an OpenXR session, and it reloads the library.
         if stage == InitStage::Core && !godot::init::is_editor_hint() {
+            docs_warning::suppress();
             openxr::register();
         }
         if stage == InitStage::Scene {
             openxr::add_setting();
             network_conditions::add_settings();
             room_options::add_setting();
+            tuning::add_settings();
             SyncedNode::register_enums();
             SyncedSession::register_enums();
             SyncedVoice::register_enums();
@@ -53,6 +55,9 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
     fn on_stage_deinit(stage: InitStage) {
         if stage == InitStage::MainLoop {
             SyncedSession::shut_down(SyncedSession::singleton());
+        }
+        if stage == InitStage::Scene {
+            SyncedSession::free_parts(&SyncedSession::singleton());
         }
     }
 }

@@ -118,7 +118,7 @@ impl Studio {
         )?;
         self.session.connect_by(relay.address(), &mut speaker)?;
         self.session.connect(&mut listener)?;
-        speaker.run("SyncedSession.voice_speakers_max = 0; world.add_voice()")?;
+        speaker.run("SyncedSession.voice.max_speakers = 0; world.add_voice()")?;
         listener.until("world.voices().size() == 1")?;
         Ok(Pair {
             speaker,
@@ -223,13 +223,13 @@ impl Studio {
     }
 
     fn cost(&self, listener: &mut Player) -> Outcome<Vec<Sample>> {
-        listener.run("SyncedSession.voice_speakers_max = 8")?;
+        listener.run("SyncedSession.voice.max_speakers = 8")?;
         let mut others = Vec::new();
         for index in 1..8 {
             let mut other = self.open(&format!("speaker{index}"))?;
             self.session.connect(&mut other)?;
             // These only provide the frames, so they are made cheap.
-            other.run("SyncedSession.voice_speakers_max = 0; Engine.max_fps = 30")?;
+            other.run("SyncedSession.voice.max_speakers = 0; Engine.max_fps = 30")?;
             other.run("world.add_voice().noise_suppression = false")?;
             others.push(other);
         }

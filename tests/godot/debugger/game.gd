@@ -14,7 +14,7 @@ func _ready() -> void:
 	SyncedSession.quick_start({port = int(OS.get_environment("GAME_PORT"))})
 	await SyncedSession.session_joined
 	if _is_ben:
-		SyncedSession.set_network_conditions({round_trip_msec = 80, loss_percent = 10})
+		SyncedSession.debug.set_network_conditions({round_trip_msec = 80, loss_percent = 10})
 	for thing: Node in [$Kite, $Hand] if _is_ben else [$Radio, $Ball, $Scoreboard, $Badge]:
 		thing.get_node(^"SyncedNode").request_ownership()
 	_has_joined = true

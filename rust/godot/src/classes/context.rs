@@ -4,7 +4,10 @@
 use godot::prelude::*;
 
 use super::{handles, session::SyncedSession};
-use crate::{features::Features, state::SessionHandle};
+use crate::{
+    features::Features,
+    state::{SessionHandle, SessionState, Shared},
+};
 
 /// A handle to the session.
 pub(super) fn session() -> SessionHandle {
@@ -16,6 +19,11 @@ pub(super) fn session() -> SessionHandle {
         handles::CASTS,
         SyncedSession::ensure_session,
     )
+}
+
+/// The session's state, for a method that runs no script.
+pub(super) fn state() -> Shared<SessionState> {
+    SyncedSession::singleton().bind().state().clone()
 }
 
 /// The state of the features.

@@ -13,6 +13,7 @@ use super::{context, session::SyncedSession};
 use crate::{
     features::levels,
     session::frame::{EarlyFrame, LateFrame},
+    session::tuning::ApplyBudget,
     state::AwayReason,
 };
 
@@ -21,6 +22,7 @@ use crate::{
 #[class(init, internal, base = Node)]
 pub(crate) struct SyncedDriver {
     passes: Passes,
+    budget: ApplyBudget,
     base: Base<Node>,
 }
 
@@ -58,8 +60,7 @@ impl INode for SyncedDriver {
         let session = context::session();
         match &mut self.passes {
             Passes::Early(frame) => {
-                let budget = SyncedSession::singleton().bind().apply_budget();
-                frame.run(&session, &context::features(), budget);
+                frame.run(&session, &context::features(), self.budget.get());
             }
             Passes::Late(frame) => frame.run(&session, &context::features()),
         }

@@ -6,6 +6,7 @@ pub(crate) mod cargo;
 mod collisions;
 pub(crate) mod concealment;
 pub(crate) mod directory;
+pub(crate) mod docs_warning;
 pub(crate) mod file;
 pub(crate) mod first_import;
 pub(crate) mod game_server;

@@ -59,14 +59,14 @@ impl LanDiscovery {
     }
 }
 
-/// Emits `lan_games_changed` if the list has changed.
+/// Emits `games_changed` if the list has changed.
 pub(crate) fn run(session: &SessionHandle, discovery: &Shared<LanDiscovery>) {
     let is_announcing = session.with(|state| {
         let threads = state.connection.threads();
         threads.is_some_and(NetworkThreads::is_announcing)
     });
     if discovery.with(|discovery| discovery.poll(is_announcing)) {
-        session.emit("lan_games_changed", &[]);
+        session.part("lan").emit("games_changed", &[]);
     }
 }
 

@@ -181,7 +181,7 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
         });
         match change {
             OptimisticChange::Spawn(_) | OptimisticChange::Declare(_) if is_confirmed => {}
-            OptimisticChange::Ownership(_) if is_granted => {}
+            OptimisticChange::Ownership(_) | OptimisticChange::Grab(_) if is_granted => {}
             // The node may be missing only from the view, so it is declared again instead of freed.
             OptimisticChange::Declare(node)
                 if session.with(|state| may_be_outside(state, node)) =>
@@ -271,7 +271,8 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
             _ = despawn(session, node)
         }
         OptimisticChange::Reparent(node) => show_parent(session, node),
-        OptimisticChange::Ownership(node) => ownership_denied(session, node),
+        OptimisticChange::Ownership(node) => ownership_denied(session, node, true),
+        OptimisticChange::Grab(node) => ownership_denied(session, node, false),
         OptimisticChange::Despawn(node) | OptimisticChange::FreedBelow(node) => {
             restore(session, node)
         }
@@ -324,9 +325,8 @@ fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner:
     let has_listeners = !node
         .get_signal_connection_list("ownership_denied")
         .is_empty();
-    let is_first = |state: &mut SessionState| {
-        !state.scene.handles_denials() && state.reported.node_error(id, NodeError::DeniedRequest)
-    };
+    let is_first =
+        |state: &mut SessionState| state.reported.node_error(id, NodeError::DeniedRequest);
     if !has_listeners && session.with(is_first) {
         let message = if owner == PlayerId::SERVER {
             "request_ownership() was denied: the node's write_access or ownership_transfer does \
@@ -342,7 +342,7 @@ fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner:
     }
 }
 
-fn ownership_denied(session: &SessionHandle, id: NodeId) {
+fn ownership_denied(session: &SessionHandle, id: NodeId, is_signaled: bool) {
     let owner = session.with(|state| {
         let me = state.connection.me();
         let owner = state.replicated.get(id)?.owner();
@@ -362,7 +362,7 @@ fn ownership_denied(session: &SessionHandle, id: NodeId) {
     });
     reset_live(session, id);
     let node = session.with(|state| state.synced_node(id));
-    if let Some((node, owner)) = node.zip(owner) {
+    if let Some((node, owner)) = node.zip(owner).filter(|_| is_signaled) {
         warn_of_denial(session, id, &node, owner);
         node.emit("ownership_denied", &[i64::from(owner.0).to_variant()]);
     }

@@ -303,7 +303,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             "maintenance_announced",
             vslice![starts_in.as_secs_f64(), duration.as_secs_f64(), message],
         ),
-        SessionEvent::MaintenanceCancelled => session.emit("maintenance_cancelled", &[]),
+        SessionEvent::MaintenanceCancelled => session.emit("maintenance_canceled", &[]),
         SessionEvent::CommitsSkipped => {
             session.with(|state| state.contacts.clear());
             lifecycle::changes_skipped(session);

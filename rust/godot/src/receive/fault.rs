@@ -14,7 +14,7 @@ pub(crate) const INVALID_OPTION: &str = "invalid_option";
 /// The code for text that cannot be a room's code.
 pub(crate) const MALFORMED_CODE: &str = "malformed_code";
 
-/// The code that `SyncedSession.get_fault()` returns after the session has ended.
+/// The code that `SyncedSession.get_error_code()` returns after the session has ended.
 pub(super) const fn end_code(reason: &EndReason) -> &'static str {
     match reason {
         EndReason::Left => "",
@@ -58,7 +58,7 @@ const fn token_code(fault: TokenFault) -> &'static str {
     }
 }
 
-/// The code that `SyncedSession.get_fault()` returns after the connection was lost.
+/// The code that `SyncedSession.get_error_code()` returns after the connection was lost.
 pub(super) const fn close_code(reason: &CloseReason) -> &'static str {
     match reason {
         CloseReason::ByPeer(CloseCode::HostLeft) => "host_left",

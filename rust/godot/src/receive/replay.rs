@@ -35,16 +35,17 @@ pub(super) fn played(session: &SessionHandle, point: PlaybackPoint) {
     let Some((progress, warning)) = found else {
         return;
     };
+    let replay = session.part("replay");
     if progress.has_sought {
-        session.emit("replay_seeked", &[]);
+        replay.emit("seeked", &[]);
     }
     if let Some(warning) = warning {
-        if !session.has_listeners("replay_cut") {
-            godot_warn!("SyncedSession: {warning}. Connect replay_cut to handle this");
+        if !replay.has_listeners("truncated") {
+            godot_warn!("SyncedSession: {warning}. Connect replay.truncated to handle this");
         }
-        session.emit("replay_cut", &[warning.to_variant()]);
+        replay.emit("truncated", &[warning.to_variant()]);
     }
     if progress.has_finished {
-        session.emit("replay_finished", &[]);
+        replay.emit("finished", &[]);
     }
 }

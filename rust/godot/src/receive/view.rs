@@ -124,7 +124,7 @@ pub(super) fn withheld(state: &SessionState, top: NodeId) -> Vec<NodeId> {
 
 pub(super) fn muted_changed(session: &SessionHandle, player: PlayerId, is_muted: bool) {
     if session.with(|state| state.roster.set_muted(player, is_muted)) {
-        session.emit(
+        session.part("moderation").emit(
             "player_muted_changed",
             vslice![i64::from(player.0), is_muted],
         );

@@ -25,7 +25,7 @@ pub(crate) fn set_muted(
         if state.roster.rank(state.connection.me()) == Rank::Player {
             return Err(
                 "only the host and players with the role \"moderator\" can mute a player for \
-                 everyone. To stop hearing a player, call set_player_volume()",
+                 everyone. To stop hearing a player, call voice.set_player_volume()",
             );
         }
         Ok(Mutation::SetMuted { player, is_muted })

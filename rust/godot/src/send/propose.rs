@@ -60,23 +60,30 @@ pub(crate) fn propose(
 
 /// Requests ownership of a node. The request counts as granted while it is pending.
 pub(crate) fn request_ownership(session: &SessionHandle, node: &NodeHandle) -> i64 {
-    request(session, node, None)
+    request(session, node, OptimisticChange::Ownership, None)
 }
 
 /// Requests ownership of a node that a hand has just grabbed. The request is denied if another
 /// player's earlier touch has knocked the body away.
 pub(crate) fn request_grab(session: &SessionHandle, node: &NodeHandle) {
-    request(session, node, Some(clock::now()));
+    request(session, node, OptimisticChange::Grab, Some(clock::now()));
 }
 
-fn request(session: &SessionHandle, node: &NodeHandle, grabbed_at: Option<Micros>) -> i64 {
+/// Requests ownership of a held node that has lost its owner.
+pub(crate) fn renew_grab(session: &SessionHandle, node: &NodeHandle) {
+    request(session, node, OptimisticChange::Grab, None);
+}
+
+fn request(
+    session: &SessionHandle,
+    node: &NodeHandle,
+    change: fn(NodeId) -> OptimisticChange,
+    grabbed_at: Option<Micros>,
+) -> i64 {
     let id = node.class().id();
     let sequence = propose(session, node, "request_ownership", |node, state| {
         let to = state.connection.me();
-        let mut proposal = Proposal::new(
-            Mutation::TransferOwnership { node, to },
-            OptimisticChange::Ownership(node),
-        );
+        let mut proposal = Proposal::new(Mutation::TransferOwnership { node, to }, change(node));
         if let Some(body) = state.scene.get_mut(node).and_then(|it| it.body_mut()) {
             body.add_touch();
         }

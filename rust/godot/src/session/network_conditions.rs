@@ -7,14 +7,12 @@ use godot::{
 use synced_protocol::time::Micros;
 use synced_transport::{NetworkConditioner, NetworkConditions, clock};
 
-use super::options::Options;
+use super::{options::Options, project_settings::add_number};
 
 /// The prefix of the project settings.
 const SECTION: &str = "synced_node/network_conditions/";
 /// The longest outage, and the longest interval between outages, in milliseconds.
 pub(crate) const OUTAGE_MSEC_MAX: f64 = 3_600_000.0;
-/// `PROPERTY_HINT_RANGE`.
-const HINT_RANGE: i64 = 1;
 
 /// The name, default and maximum of each condition, as an option and as a project setting.
 const CONDITIONS: [(&str, f64, f64); 7] = [
@@ -146,21 +144,10 @@ impl Values {
 
 /// Adds the conditions to the project settings.
 pub(crate) fn add_settings() {
-    let mut settings = ProjectSettings::singleton();
     for (name, default, max) in CONDITIONS {
         let setting = format!("{SECTION}{name}");
-        if !settings.has_setting(&setting) {
-            settings.set_setting(&setting, &default.to_variant());
-        }
-        settings.set_initial_value(&setting, &default.to_variant());
-        settings.set_as_basic(&setting, true);
-        let info: VarDictionary = vdict! {
-            "name" => setting.as_str(),
-            "type" => VariantType::FLOAT.ord(),
-            "hint" => HINT_RANGE,
-            "hint_string" => format!("0,{max},0.1,hide_slider").as_str(),
-        };
-        settings.add_property_info(&info);
+        add_number(&setting, &default.to_variant(), &format!("0,{max},0.1"));
+        ProjectSettings::singleton().set_as_basic(&setting, true);
     }
 }
 

@@ -34,7 +34,7 @@ pub(crate) fn load(path: &str, game: &str) -> Result<World, String> {
     let damaged = |fault: String| {
         format!(
             "world_file \"{path}\" cannot be loaded: {fault}. Use a file that save_world() or \
-             `synced backup --room` has written"
+             `synced rooms backup --room` has written"
         )
     };
     let (file, parts) =
@@ -58,7 +58,7 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
             .then(|| (world.game.clone(), world.bans.clone()))
     });
     let (game, bans) = hosted.ok_or_else(|| {
-        let message = "this game does not host a session. Call host() or play_offline(), and \
+        let message = "this game does not host a session. Call host(), and \
             wait for session_joined. A dedicated server saves its world with --world-dir";
         (Error::ERR_UNAVAILABLE, message.to_owned())
     })?;

@@ -1,4 +1,4 @@
-//! Validates the properties of `SyncedSession` that configure its streams.
+//! Validates the properties and project settings that configure the streams of a session.
 
 use std::ops::RangeInclusive;
 
@@ -30,7 +30,7 @@ pub(crate) const PRECISION_COARSE: i64 = 2;
 pub(crate) struct StreamProperties {
     pub playout_delay_min_msec: f64,
     pub playout_delay_max_msec: f64,
-    pub prediction_max_msec: f64,
+    pub max_prediction_msec: f64,
     pub batch_interval_msec: f64,
     pub local_delta_max_count: i64,
     pub local_delta_max_age_msec: f64,
@@ -55,8 +55,8 @@ impl StreamProperties {
             live: self.live()?,
             playout: self.playout()?,
             prediction_max: msec(
-                "prediction_max_msec",
-                self.prediction_max_msec,
+                "max_prediction_msec",
+                self.max_prediction_msec,
                 Micros::ZERO..=PREDICTION_MAX,
             )?,
         })
@@ -178,7 +178,7 @@ mod tests {
     const GIVEN: StreamProperties = StreamProperties {
         playout_delay_min_msec: 10.0,
         playout_delay_max_msec: 200.0,
-        prediction_max_msec: 30.0,
+        max_prediction_msec: 30.0,
         batch_interval_msec: 4.0,
         local_delta_max_count: 256,
         local_delta_max_age_msec: 4.0,
@@ -251,7 +251,7 @@ mod tests {
             fault(|given| given.tracker_redundancy = -1),
             fault(|given| given.tracker_redundancy = 9),
             fault(|given| given.live_precision = 3),
-            fault(|given| given.prediction_max_msec = 30.5),
+            fault(|given| given.max_prediction_msec = 30.5),
             fault(|given| given.playout_delay_min_msec = -1.0),
             fault(|given| given.playout_delay_max_msec = 500.5),
             fault(|given| given.playout_delay_max_msec = f64::NAN),
@@ -269,7 +269,7 @@ mod tests {
                 "tracker_redundancy is 9: choose 0 to 8",
                 "live_precision is 3: choose PRECISION_UNROUNDED, PRECISION_EXACT, \
                  PRECISION_FINE or PRECISION_COARSE",
-                "prediction_max_msec is 30.5: choose 0 to 30 milliseconds",
+                "max_prediction_msec is 30.5: choose 0 to 30 milliseconds",
                 "playout_delay_min_msec is -1: choose 0 to 500 milliseconds",
                 "playout_delay_max_msec is 500.5: choose 0 to 500 milliseconds",
                 "playout_delay_max_msec is NaN: choose 0 to 500 milliseconds",

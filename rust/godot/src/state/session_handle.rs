@@ -14,7 +14,7 @@ use super::{
 #[derive(Debug, Clone)]
 pub(crate) struct SessionHandle {
     state: Shared<SessionState>,
-    /// The `SyncedSession` singleton.
+    /// The `SyncedSession` singleton, or one of its [parts](Self::part).
     object: Gd<Object>,
     casts: ClassCasts,
     ensure: fn(),
@@ -66,6 +66,14 @@ impl SessionHandle {
     /// Whether the game has connected a signal of `SyncedSession`.
     pub(crate) fn has_listeners(&self, signal: &str) -> bool {
         !self.object.get_signal_connection_list(signal).is_empty()
+    }
+
+    /// A handle whose signals are those of an object of `SyncedSession`, such as `replay`.
+    pub(crate) fn part(&self, property: &str) -> Self {
+        Self {
+            object: self.object.get(property).to(),
+            ..self.clone()
+        }
     }
 
     /// The game's function for opening a level. It is invalid if there is none.

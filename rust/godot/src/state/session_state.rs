@@ -597,7 +597,7 @@ impl SessionState {
         let seq = self.connection.channel()?.propose(transaction);
         self.consent.request(seq, &wanted);
         for change in &changes {
-            if let OptimisticChange::Ownership(node) = change {
+            if let OptimisticChange::Ownership(node) | OptimisticChange::Grab(node) = change {
                 self.end_streams(*node);
             }
             let node = self.scene.get_mut(change.node());
@@ -605,7 +605,7 @@ impl SessionState {
                 continue;
             };
             match change {
-                OptimisticChange::Ownership(_) => {
+                OptimisticChange::Ownership(_) | OptimisticChange::Grab(_) => {
                     binding.ownership_mut().request(seq);
                     self.scene.recheck(change.node());
                 }

@@ -28,9 +28,9 @@ use crate::{
 
 /// A value that has waited for bandwidth for this long counts as thinned.
 const THINNED_AFTER: Micros = Micros::from_millis(50);
-/// On a lossy path, an isolated change is sent again after this time, instead of after the two round
-/// trips that it takes to notice a loss. A value that keeps changing needs no such copy, and has
-/// changed again by then.
+/// On a lossy path, an isolated change is sent again after this time, instead of after the two
+/// round trips that it takes to notice a loss. A value that keeps changing needs no such copy, and
+/// has changed again by then.
 const COPY_DELAY: Micros = Micros::from_millis(20);
 /// The most copies that can wait at once, which bounds their bandwidth.
 const COPIES_MAX: usize = 4;
@@ -160,8 +160,8 @@ impl ValueSender {
         }
     }
 
-    /// Treats the path as lossy until it has proved otherwise. This suits a player, whose lost value
-    /// is missed by all receivers, and who may send too little to notice loss early.
+    /// Treats the path as lossy until it has proved otherwise. This suits a player, whose lost
+    /// value is missed by all receivers, and who may send too little to notice loss early.
     #[must_use]
     pub const fn assuming_loss(mut self) -> Self {
         self.in_flight.assume_loss();

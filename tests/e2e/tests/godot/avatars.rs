@@ -16,7 +16,10 @@ use synced_protocol::id::PlayerId;
 use crate::{game_servers, scene_rules};
 
 const PAGE: &str = "addons/synced_node/docs/avatars.md";
-const CUP_PAGE: &str = "addons/synced_node/docs/throw_a_cup.md";
+const CATCH_PAGE: &str = "addons/synced_node/docs/play_catch.md";
+const SCORE_PAGE: &str = "addons/synced_node/docs/keep_score.md";
+const VR_PAGE: &str = "addons/synced_node/docs/play_in_vr.md";
+const LAN_PAGE: &str = "addons/synced_node/docs/local_network.md";
 const ROOM_PAGE: &str = "addons/synced_node/docs/meet_in_a_room.md";
 const CUSTOMIZING_PAGE: &str = "addons/synced_node/docs/customizing_avatars.md";
 const AVATARS: &str = "world.get_node(\"SyncedAvatar\")";
@@ -42,10 +45,9 @@ fn follow_guide(session: &GameSession, name: &str, script: &str) -> Outcome<Play
 
 /// Replaces a player's scene with the guide's, behind a bad network.
 fn run_guide(session: &GameSession, mut player: Player, script: &str) -> Outcome<Player> {
-    assert!(script.lines().filter(|line| !line.is_empty()).count() <= 5);
     player.run(&format!(
         "world.free()\n\
-         SyncedSession.set_network_conditions({{round_trip_msec = 80, jitter_msec = 10, \
+         SyncedSession.debug.set_network_conditions({{round_trip_msec = 80, jitter_msec = 10, \
          loss_percent = 5}})\n\
          ProjectSettings.set_setting(\"synced_node/rooms/server_url\", {:?})\n\
          player.add_child(scripted(load(\"res://things/avatars.tscn\").instantiate(), {script:?}))",
@@ -89,31 +91,21 @@ fn assert_wave_is_seen(waver: &mut Player, watcher: &mut Player) -> Outcome {
     ))
 }
 
-fn assert_throw_is_seen(thrower: &mut Player, watcher: &mut Player) -> Outcome {
-    let cup = "world.get_node(\"Cup\").global_position";
-    let in_hand = "world.get_node(\"Cup\").IN_HAND.origin";
-    let distance = format!("{cup}.distance_to({OTHER}.right_hand.to_global({in_hand}))");
-    thrower.until("synced(\"Cup\").get_owner_id() == 0")?;
-    thrower.run("press(\"ui_accept\")")?;
-    watcher.until(&format!(
-        "synced(\"Cup\").get_owner_id() == {OTHER}.player_id and {distance} < 0.01 and \
-         {cup}.y > 1.29"
+fn assert_throw_is_caught(thrower: &mut Player, catcher: &mut Player) -> Outcome {
+    catcher.until(&format!(
+        "synced(\"Ball\").get_owner_id() == {OTHER}.player_id and {OTHER}.right_hand.\
+         global_position.distance_to(world.get_node(\"Ball\").global_position) < 0.1 and \
+         world.get_node(\"Ball\").global_position.y > 1.25"
     ))?;
-    thrower.run(
-        "var event := InputEventAction.new()\nevent.action = \"ui_accept\"\n\
-         player.get_viewport().push_input(event)",
-    )?;
-    // A cup that is only dropped lands beside the table, below the hand.
-    watcher.until(&format!(
-        "{OTHER}.head.to_local({cup}).z < -0.8 and {cup}.y > 1.0 and \
-         world.get_node(\"Cup\").sleeping"
-    ))
+    thrower.run("press(\"ui_accept\")")?;
+    catcher.until("world.get_node(\"Ball/SyncedGrab\").is_held()")
 }
 
 #[test]
 fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
     let session = GameSession::begin_dedicated("avatars-guide")?;
     let script = first_script()?;
+    assert!(script.lines().filter(|line| !line.is_empty()).count() <= 5);
     let mut ann = follow_guide(&session, "ann", &script)?;
     let mut ben = follow_guide(&session, "ben", &script)?;
     for player in [&mut ann, &mut ben] {
@@ -170,14 +162,15 @@ fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outc
 }
 
 #[test]
-fn the_guides_friends_meet_by_an_invite_and_throw_a_cup_in_a_room() -> Outcome {
-    let session = GameSession::begin_dedicated("avatars-friends")?;
+fn the_guides_friends_meet_by_an_invite_and_play_catch_in_a_room() -> Outcome {
+    let session =
+        GameSession::begin_with("avatars-friends", &game_server().set("host_rights", true))?;
+    let room = CodeBlock::find(VR_PAGE, "use_xr")?.code;
+    let join = CodeBlock::find(ROOM_PAGE, "join_or_create_room")?.code;
+    assert!(room.contains(&join));
     let script = |text| -> Outcome<String> {
-        let lines = CodeBlock::find(ROOM_PAGE, text)?
-            .code
-            .replace('\n', "\n    ");
-        let script = CodeBlock::find(PAGE, "use_xr")?.code;
-        Ok(script.replace("SyncedSession.quick_start()", lines.trim_end()))
+        let lines = CodeBlock::find(LAN_PAGE, text)?.code;
+        Ok(room.replace(&join, &lines.replace('\n', "\n    ")))
     };
     let hosting = script("get_invite_url")?.replace("{address", "{port = 0, address");
     let mut ann = follow_guide(&session, "ann", &hosting)?;
@@ -192,22 +185,28 @@ fn the_guides_friends_meet_by_an_invite_and_throw_a_cup_in_a_room() -> Outcome {
     ben.quit()?;
     ann.quit()?;
 
-    let room = script("join_or_create_room")?;
     let mut cat = follow_guide(&session, "cat", &room)?;
     let mut dan = follow_guide(&session, "dan", &room)?;
-    let cup = CodeBlock::find(CUP_PAGE, "extends RigidBody3D")?.code;
+    let ball = CodeBlock::find(CATCH_PAGE, "extends RigidBody3D")?.code;
+    let score = CodeBlock::find(SCORE_PAGE, "extends Label3D")?.code;
     for player in [&mut cat, &mut dan] {
         sees(player, &["cat", "dan"])?;
         player.run(&format!(
             "var table: Node = load(\"res://addons/synced_node/tutorial/table.tscn\").\
              instantiate()\n\
-             var cup: Node = load(\"res://docs/cup.tscn\").instantiate()\n\
-             world.add_child(table)\nworld.add_child(scripted(cup, {cup:?}))"
+             var ball: Node = load(\"res://docs/ball.tscn\").instantiate()\n\
+             world.add_child(table)\nworld.add_child(scripted(ball, {ball:?}))\n\
+             add_synced(\"Score\", scripted(Label3D.new(), {score:?}), \
+             {{confirmed_properties = [\"catches\"]}})"
         ))?;
         player.until("is_settled()")?;
     }
-    assert_throw_is_seen(&mut cat, &mut dan)?;
-    assert_throw_is_seen(&mut dan, &mut cat)?;
+    cat.run("press(\"ui_accept\")")?;
+    assert_throw_is_caught(&mut cat, &mut dan)?;
+    assert_throw_is_caught(&mut dan, &mut cat)?;
+    for player in [&mut cat, &mut dan] {
+        player.until("world.get_node(\"Score\").text == \"Catches: 2\"")?;
+    }
     session.end([cat, dan])
 }
 
@@ -291,7 +290,7 @@ fn a_player_has_one_avatar_alone_in_a_session_and_after_a_scene_change() -> Outc
     }
     ben.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
     sees(&mut ben, &["ben"])?;
-    ben.run("SyncedSession.play_offline()\nawait SyncedSession.session_joined")?;
+    ben.run("SyncedSession.host({port = 0})\nawait SyncedSession.session_joined")?;
     sees(&mut ben, &["ben"])?;
     ben.quit()?;
     session.end([ann])

@@ -24,7 +24,7 @@ fn a_player_keeps_its_identity_and_its_room_after_a_restore() -> Outcome {
         "{BELL}.label = \"saved\"\nawait SyncedSession.mutation_confirmed"
     ))?;
     let file = folder.join("service.backup");
-    old.run_command(&["backup", file.to_str().unwrap()])?;
+    old.run_command(&["rooms", "backup", file.to_str().unwrap()])?;
     ann.run(
         "SyncedSession.leave()\nawait SyncedSession.session_left\n\
          player.get_node(\"Vault\").free()",

@@ -358,7 +358,7 @@ Device.press_mouse(MOUSE_BUTTON_RIGHT, true)",
              player.set_meta(\"result\", await SyncedSession.change_room({arguments}))"
         ))?;
         player.get(
-            "[player.get_meta(\"result\").get(\"code\"), SyncedSession.get_fault(), \
+            "[player.get_meta(\"result\").get(\"code\"), SyncedSession.get_error_code(), \
             player.get_meta(\"result\").get(\"nodes\", []).map(func(it): return \
             [it.get_root().label, it.is_owner()])]",
         )

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 use synced_harness::{Failure, Outcome, game_session::GameSession, player::Player};
 
 const LEAVE: &str = "SyncedSession.leave()\nawait SyncedSession.session_left";
-const COUNTERS: &str = "SyncedSession.get_stats().client.counters";
+const COUNTERS: &str = "SyncedSession.debug.get_stats().client.counters";
 
 /// Joins by `call`, checks that the first label seen is `label`. Returns the bytes that
 /// were received, and the number of cached nodes from which the join started.
@@ -15,8 +15,8 @@ fn visit(player: &mut Player, call: &str, label: &str) -> Outcome<[u64; 2]> {
          one(\"7\").value), CONNECT_ONE_SHOT)\nSyncedSession.{call}"
     ))?;
     player.until(
-        "SyncedSession.is_joined() and SyncedSession.get_stats().has(\"client\") and \
-         SyncedSession.get_stats().client.world.nodes > 100",
+        "SyncedSession.is_joined() and SyncedSession.debug.get_stats().has(\"client\") and \
+         SyncedSession.debug.get_stats().client.world.nodes > 100",
     )?;
     assert_eq!(player.get::<String>("world.get_meta(\"label\")")?, label);
     player.get(&format!(

@@ -117,7 +117,7 @@ fn a_carried_node_stays_in_place_however_a_script_removes_its_carrier() -> Outco
 fn a_node_stays_in_place_if_its_carrier_is_removed_before_the_reparent_is_confirmed() -> Outcome {
     let session = GameSession::begin("carrier-removed-early")?;
     let mut both = session.join_all(["ann", "ben"], "cargo")?;
-    both[1].run("SyncedSession.set_network_conditions({round_trip_msec = 100})")?;
+    both[1].run("SyncedSession.debug.set_network_conditions({round_trip_msec = 100})")?;
     for (height, removal) in (1..).zip(REMOVALS) {
         let [ann, ben] = &mut both;
         spawn_carrier(ben, "bag")?;

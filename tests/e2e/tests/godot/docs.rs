@@ -35,10 +35,10 @@ fn every_code_block_compiles() -> Outcome {
 }
 
 #[test]
-fn the_first_guides_icon_can_be_dragged_in_either_window() -> Outcome {
+fn the_ownership_guides_icon_can_be_dragged_in_either_window() -> Outcome {
     let build = "add_synced(\"Icon\", scripted(Sprite2D.new(), code), \
         {live_properties = [\"position\"], ownership_transfer = SyncedNode.TRANSFER_ALWAYS})";
-    let page = "addons/synced_node/docs/first_synced_node.md";
+    let page = "addons/synced_node/docs/ownership.md";
     let [mut ann, mut ben] = play("icon", &code(page, "extends Sprite2D")?, build)?;
     ann.run("drag(Vector2(40, 50))")?;
     ben.until("world.get_node(\"Icon\").position == Vector2(40, 50)")?;
@@ -48,7 +48,7 @@ fn the_first_guides_icon_can_be_dragged_in_either_window() -> Outcome {
 }
 
 #[test]
-fn the_guides_cup_can_be_thrown_in_either_window() -> Outcome {
+fn the_physics_guides_body_can_be_thrown_in_either_window() -> Outcome {
     let build = "add_synced(\"Cup\", scripted(RigidBody3D.new(), code), \
         {live_properties = [\"transform\"], ownership_transfer = SyncedNode.TRANSFER_ALWAYS})";
     let code = code("addons/synced_node/docs/physics.md", "extends RigidBody3D")?;

@@ -40,14 +40,35 @@ fn the_plugin_loads_with_working_pickers_and_configuration_warnings() -> Outcome
 
 #[test]
 fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
-    let folder = folder::fresh("editor-without-library")?;
+    let texts = [
+        "SyncedNode is not loaded: the library for linux.debug.",
+        "It belongs at res://addons/synced_node/bin/linux.",
+    ];
+    expect_not_loaded("editor-without-library", "4.6", &texts)
+}
+
+#[test]
+fn a_godot_that_is_too_old_names_the_version_that_is_needed() -> Outcome {
+    let text = "SyncedNode is not loaded: it needs Godot 4.99 or later, and this is Godot 4.";
+    expect_not_loaded("editor-too-old", "4.99", &[text])
+}
+
+/// Opens a project whose addon has no library, and needs the version `minimum` of Godot. The editor
+/// must print a line with all `texts`, and no script of the addon may fail before it.
+fn expect_not_loaded(name: &str, minimum: &str, texts: &[&str]) -> Outcome {
+    let folder = folder::fresh(name)?;
     let addon = folder.join("addons/synced_node");
     folder::make(&addon)?;
     let failed = || Failure::of(format!("cannot create {}", addon.display()));
     for entry in fs::read_dir(folder::repository().join("addons/synced_node")).map_err(failed())? {
         let entry = entry.map_err(failed())?;
-        if entry.file_name() != "bin" {
-            symlink(entry.path(), addon.join(entry.file_name())).map_err(failed())?;
+        let copy = addon.join(entry.file_name());
+        if entry.file_name() == "synced_node.gdextension" {
+            let text = fs::read_to_string(entry.path()).map_err(failed())?;
+            let text = text.replace("minimum = 4.6", &format!("minimum = {minimum}"));
+            fs::write(copy, text).map_err(failed())?;
+        } else if entry.file_name() != "bin" {
+            symlink(entry.path(), copy).map_err(failed())?;
         }
     }
     let settings = "config_version=5\n[editor_plugins]\n\
@@ -61,11 +82,13 @@ fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
         .arg(&folder)
         .env("XDG_CONFIG_HOME", folder.join(".config"));
     let mut editor = Process::spawn("the editor", &mut command, &folder.join("editor.log"))?;
-    editor.wait_for_line("the missing library", EDITOR_TIME_MAX, |line| {
-        let is_reported = line.contains("SyncedNode is not loaded: the library for linux.debug.")
-            && line.contains("It belongs at res://addons/synced_node/bin/linux.");
-        is_reported.then_some(())
-    })
+    editor.wait_for_line("the addon's message", EDITOR_TIME_MAX, |line| {
+        texts.iter().all(|text| line.contains(text)).then_some(())
+    })?;
+    let output = editor.output();
+    let before = output.split("SyncedNode is not loaded").next();
+    assert!(!before.unwrap_or("").contains("SCRIPT ERROR"), "{output}");
+    Ok(())
 }
 
 /// The engine's fault needs its cache of the help, which the first of the two imports writes.

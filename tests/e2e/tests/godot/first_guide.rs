@@ -1,5 +1,5 @@
-//! Follows *Your first synced node* in the real editor with real mouse and keyboard input, then
-//! plays the result in two windows.
+//! Follows the example of `ownership.md` in the real editor with real mouse and keyboard input,
+//! then plays the result in two windows.
 
 use std::{path::Path, process::Command, time::Duration};
 
@@ -22,11 +22,7 @@ fn following_the_first_guide_gives_an_icon_that_both_windows_can_drag() -> Outco
     )
     .map_err(Failure::of(format!("cannot create {}", project.display())))?;
     let port = format!("quick_start({{port = {}}})", free_udp_port()?);
-    let code = CodeBlock::find(
-        "addons/synced_node/docs/first_synced_node.md",
-        "extends Sprite2D",
-    )?
-    .code;
+    let code = CodeBlock::find("addons/synced_node/docs/ownership.md", "extends Sprite2D")?.code;
     let run = |name: &str, arguments: &[&str], expected: &str| {
         let wrapper = folder::repository().join("scripts/with-display");
         let mut command = Godot::find()?.drawing(Some(&wrapper), &project, &folder.join("home"))?;

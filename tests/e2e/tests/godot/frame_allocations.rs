@@ -83,5 +83,5 @@ fn allocations_per_frame(receiver: &mut Player, sender: &mut Player) -> Outcome<
 }
 
 fn frames(player: &mut Player) -> Outcome<Frames> {
-    player.get("SyncedSession.get_stats().frame")
+    player.get("SyncedSession.debug.get_stats().frame")
 }

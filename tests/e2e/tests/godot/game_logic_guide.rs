@@ -60,7 +60,8 @@ fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Ou
     let join = |name: &str, is_target: bool| -> Outcome<Player> {
         let mut player = session.open(name, "nothing")?;
         player.run(&format!(
-            "SyncedSession.set_network_conditions({{round_trip_msec = 80, loss_percent = 2}})\n\
+            "SyncedSession.debug.set_network_conditions(\
+             {{round_trip_msec = 80, loss_percent = 2}})\n\
              player.add_sibling(load({scene:?}).instantiate())\n\
              var duelist := Duelist.new()\nduelist.name = \"Duelist\"\n\
              duelist.is_target = {is_target}\n\

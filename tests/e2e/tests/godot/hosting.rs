@@ -83,11 +83,11 @@ fn when_the_host_quits_the_guests_session_ends_and_its_scene_remains() -> Outcom
     let [ann, mut ben] = host_and_guest("host-quits")?;
     ann.quit()?;
     ben.until("journal.count(\"session_failed\") == 1")?;
-    let fault: String = ben.get("SyncedSession.get_fault()")?;
+    let fault: String = ben.get("SyncedSession.get_error_code()")?;
     assert_eq!(fault, "host_left");
     assert!(ben.get::<bool>("journal.count(\"session_lost\") == 0 and has_thing(\"Cup1\")")?);
     ben.run("SyncedSession.host({port = 0})")?;
-    ben.until("SyncedSession.is_joined() and SyncedSession.get_fault() == \"\"")?;
+    ben.until("SyncedSession.is_joined() and SyncedSession.get_error_code() == \"\"")?;
     ben.quit()
 }
 
@@ -96,7 +96,7 @@ fn a_guest_gives_up_on_a_crashed_host_sooner_than_on_a_dedicated_server() -> Out
     let [ann, mut ben] = host_and_guest("host-crashes")?;
     ann.kill()?;
     ben.until("journal.count(\"session_failed\") == 1")?;
-    let fault: String = ben.get("SyncedSession.get_fault()")?;
+    let fault: String = ben.get("SyncedSession.get_error_code()")?;
     assert_eq!(fault, "timed_out");
     ben.quit()
 }

@@ -154,10 +154,10 @@ fn port_of(socket: &UdpSocket) -> Outcome<u16> {
 fn a_host_declares_a_scene_of_ten_thousand_nodes() -> Outcome {
     let session = GameSession::begin_hosted("joining-large")?;
     let mut ann = session.open("ann", "nothing")?;
-    ann.run("SyncedSession.apply_budget_usec = 1_000_000")?;
+    ann.run("ProjectSettings.set_setting('synced_node/tuning/apply_budget_usec', 1_000_000)")?;
     ann.run("Crowd.count = 10_000\nworld.add_child(Crowd.new(), true)")?;
     session.connect(&mut ann)?;
-    let has_all = "SyncedSession.get_stats().client.world.nodes == 10_000";
+    let has_all = "SyncedSession.debug.get_stats().client.world.nodes == 10_000";
     ann.until_within(std::time::Duration::from_secs(300), has_all)?;
     session.end([ann])
 }

@@ -44,11 +44,11 @@ fn lost_and_undeclared_leaps_are_neither_interpolated_nor_refused() -> Outcome {
     // The way back ends near the watcher, where poses are precise.
     ann.run("world.walked.x = 200; world.track(); await seconds(0.2)")?;
     ann.run("world.walked.x = 0; world.track()")?;
-    let unheard = "SyncedSession.set_network_conditions({loss_percent = 100})
+    let unheard = "SyncedSession.debug.set_network_conditions({loss_percent = 100})
 await seconds(0.05)
 XRServer.world_scale = 1.3
 await seconds(0.4)
-SyncedSession.set_network_conditions({})";
+SyncedSession.debug.set_network_conditions({})";
     assert_jump_is_instant(&mut ann, &mut ben, "world.parts().slice(0, 3)", unheard)?;
     assert_eq!(session.server().stats()?.server.refused.speed, 0);
     session.end([ann, ben])

@@ -28,7 +28,7 @@ fn start(session: &GameSession, name: &str) -> Outcome<Player> {
     let mut player = session.open(name, "avatars")?;
     list(&mut player, &[FOREST, CAVE, ABSENT])?;
     player.run(&format!(
-        "{LEVEL} = null\nSyncedSession.set_network_conditions({{round_trip_msec = 80}})"
+        "{LEVEL} = null\nSyncedSession.debug.set_network_conditions({{round_trip_msec = 80}})"
     ))?;
     Ok(player)
 }
@@ -129,13 +129,13 @@ fn a_level_that_ends_while_a_player_enters_it_starts_anew() -> Outcome {
     mark(&mut ann, LEVEL, "first")?;
     ben.run("await seconds(0.3)")?;
     // Ben enters the old level, and the host learns of that only after it has ended the level.
-    ben.run("SyncedSession.set_network_conditions({loss_percent = 100})")?;
+    ben.run("SyncedSession.debug.set_network_conditions({loss_percent = 100})")?;
     ben.run(&format!(
         "player.get_tree().change_scene_to_file({FOREST})
 await player.get_tree().scene_changed; {LEVEL}.{SPAWN}"
     ))?;
     walk(&mut ann, CAVE)?;
-    ben.run("SyncedSession.set_network_conditions({})")?;
+    ben.run("SyncedSession.debug.set_network_conditions({})")?;
     ben.until(&is_in(FOREST))?;
     ben.until(&shows(LEVEL, "", 1))?;
     mark(&mut ben, LEVEL, "second")?;
@@ -321,14 +321,14 @@ fn a_room_restarts_a_level_although_a_guest_has_just_despawned_a_node() -> Outco
     }
     mark(&mut ann, LEVEL, "played")?;
     ben.until(&shows(LEVEL, "played", 1))?;
-    ann.run("SyncedSession.set_network_conditions({loss_percent = 100})")?;
+    ann.run("SyncedSession.debug.set_network_conditions({loss_percent = 100})")?;
     ben.run(&format!(
         "var it = {LEVEL}.get_child(2).synced; it.request_ownership(); it.despawn()"
     ))?;
     ben.until("is_settled()")?;
     ann.run(
         "player.get_tree().reload_current_scene(); await player.get_tree().scene_changed
-SyncedSession.set_network_conditions({})",
+SyncedSession.debug.set_network_conditions({})",
     )?;
     ben.until(&shows(LEVEL, "", 0))?;
     ann.until(&shows(LEVEL, "", 0))?;

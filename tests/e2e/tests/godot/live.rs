@@ -122,14 +122,14 @@ fn streams_recover_from_packet_loss_and_no_confirmed_write_is_lost() -> Outcome 
     }
     for player in [&mut ann, &mut ben] {
         player.until("act(\"Churn\").is_done")?;
-        player.until("SyncedSession.get_stats().client.counters.live_lost > 10")?;
-        player.until("SyncedSession.get_stats().client.counters.live_healed > 0")?;
+        player.until("SyncedSession.debug.get_stats().client.counters.live_lost > 10")?;
+        player.until("SyncedSession.debug.get_stats().client.counters.live_healed > 0")?;
     }
     let mut both = [ann, ben];
     wait_for_same_tree(&mut both)?;
     for player in &mut both {
         assert_eq!(
-            player.get::<u32>("SyncedSession.get_stats().client.counters.divergences")?,
+            player.get::<u32>("SyncedSession.debug.get_stats().client.counters.divergences")?,
             0
         );
     }

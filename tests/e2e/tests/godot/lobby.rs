@@ -52,23 +52,24 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     }
     ann.run("await world.drag(world.of('bob', 'Volume'), Vector2(0.5, 0.5), Vector2(0.27, 5))")?;
     ann.until(&format!(
-        "is_equal_approx(SyncedSession.get_player_volume({id}), 0.5)"
+        "is_equal_approx(SyncedSession.voice.get_player_volume({id}), 0.5)"
     ))?;
     for blocked in [true, false] {
         click_in_row(&mut ann, "bob", "Block")?;
         ann.until(&format!(
-            "SyncedSession.is_player_blocked({id}) == {blocked}"
+            "SyncedSession.moderation.is_player_blocked({id}) == {blocked}"
         ))?;
     }
 
     // The manual's script hides the panel, and must bring it back with the reason.
-    let menu = CodeBlock::find("addons/synced_node/docs/safety.md", "func toggle")?.code;
+    let menu = CodeBlock::find("addons/synced_node/docs/safety_menu.md", "func toggle")?.code;
     let menu = menu.replace("Lobby3D", "Panel");
     bob.run(&format!("world.add_child(scripted(Node.new(), {menu:?}))"))?;
     click_in_row(&mut ann, "bob", "Kick")?;
     click(&mut ann, &["Cheating", "N", "O", "Ban", "Send"])?;
     bob.until(
-        "SyncedSession.get_fault() == 'banned' and world.part('NoticeText').is_visible_in_tree() \
+        "SyncedSession.get_error_code() == 'banned' \
+         and world.part('NoticeText').is_visible_in_tree() \
          and world.part('NoticeText').text.ends_with('Cheating: no')",
     )?;
     bob.run("world.get_node('Camera').position.x = 1")?;
@@ -91,7 +92,7 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     session.connect(&mut ann)?;
     ann.until("world.listed() == ['ann', 'bob']")?;
     click_in_row(&mut ann, "bob", "Block")?;
-    ann.until("SyncedSession.get_blocked_players().is_empty()")?;
+    ann.until("SyncedSession.moderation.get_blocked_players().is_empty()")?;
     session.connect(&mut bob)?;
     session.end([ann, bob])
 }

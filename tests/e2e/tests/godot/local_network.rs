@@ -14,7 +14,7 @@ use synced_harness::{
 use synced_protocol::control::PROTOCOL_VERSION;
 
 const ROWS: &str = "world.part(\"LanGames\").get_children()";
-const NAMES: &str = "Array(SyncedSession.get_lan_games()).map(func(game): return game.name)";
+const NAMES: &str = "Array(SyncedSession.lan.get_games()).map(func(game): return game.name)";
 const ROUTER: u8 = 4;
 /// miniupnpd and Godot take the networks that are reserved for documentation for private ones.
 const PUBLIC: Ipv4Addr = Ipv4Addr::new(11, 0, 0, 1);
@@ -73,7 +73,7 @@ fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome 
         command.current_dir(&folder);
         Ok::<_, Failure>(command)
     };
-    let signed = synced(&["token", "--player", "ben"])?.output();
+    let signed = synced(&["token", "player", "--player", "ben"])?.output();
     let token = signed.map_err(Failure::of("synced token"))?.stdout;
     let token = String::from_utf8_lossy(&token);
     let game = ["--game", GAME_NAME, "--game-version", GAME_VERSION];
@@ -89,9 +89,9 @@ fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome 
         "world.lobby.connection_options = {{token = {token:?}}}"
     ))?;
     click_row(&mut ben, "Cellar")?;
-    ben.until("SyncedSession.get_fault() == \"token_missing\"")?;
+    ben.until("SyncedSession.get_error_code() == \"token_missing\"")?;
     ben.run(
-        "SyncedSession.connect_to_server(SyncedSession.get_lan_games()[0].url, \
+        "SyncedSession.connect_to_server(SyncedSession.lan.get_games()[0].url, \
          world.lobby.connection_options)",
     )?;
     ben.until("SyncedSession.is_joined()")?;
@@ -142,7 +142,10 @@ fn a_typed_address_joins_without_secrets_and_the_code_reveals_an_impostor() -> O
     ] {
         ben.run(&refused)?;
         ben.until(IS_OFFLINE)?;
-        assert_eq!(ben.get::<String>("SyncedSession.get_fault()")?, "untrusted");
+        assert_eq!(
+            ben.get::<String>("SyncedSession.get_error_code()")?,
+            "untrusted"
+        );
     }
     ben.run(&format!(
         "world.part(\"Status\").text = \"\"\n\

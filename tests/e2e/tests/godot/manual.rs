@@ -1,12 +1,64 @@
-//! The manual: its site in a real Chromium, and its list of error codes.
+//! The manual: its site in a real Chromium, its indexes, and its list of error codes.
 
 use std::{fs, process::Command, time::Duration};
 
 use synced_e2e::browser::Browser;
-use synced_harness::{Failure, Outcome, folder, process::Process};
+use synced_harness::{Failure, Outcome, folder, process::Process, quotes};
 
 /// The timeout for building the site. Allows for a busy machine, and for downloading Sphinx.
 const TIME_MAX: Duration = Duration::from_secs(900);
+const DOCS: &str = "addons/synced_node/docs";
+const TUTORIAL_PAGES_MAX: usize = 10;
+
+/// Returns the target of each link that starts an item of a list.
+fn listed(text: &str) -> Vec<String> {
+    let target = |line: &str| {
+        let item = line.trim_start_matches(|c: char| c.is_ascii_digit());
+        let link = item.strip_prefix("- [").or(item.strip_prefix(". ["))?;
+        Some(link.split_once("](")?.1.split_once(')')?.0.to_owned())
+    };
+    text.lines().filter_map(target).collect()
+}
+
+#[test]
+fn every_page_belongs_to_exactly_one_of_three_manuals() -> Outcome {
+    let docs = folder::repository().join(DOCS);
+    let manuals = listed(&quotes::read("addons/synced_node/README.md")?);
+    assert_eq!(manuals.len(), 3, "{manuals:?}");
+    let mut entries = Vec::new();
+    for manual in manuals {
+        let index = docs.with_file_name(manual);
+        entries.extend(
+            listed(&quotes::read(&index)?)
+                .iter()
+                .map(|it| docs.join(it)),
+        );
+        entries.push(index);
+    }
+    for (page, _) in quotes::pages()? {
+        if page.starts_with(&docs) {
+            let count = entries.iter().filter(|entry| **entry == page).count();
+            assert_eq!(count, 1, "list {} in exactly one index", page.display());
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn the_tutorial_has_at_most_ten_pages_and_each_leads_to_the_next() -> Outcome {
+    let index = quotes::read(format!("{DOCS}/making_a_game.md"))?;
+    let tutorial = index.split("\n## ").find(|it| it.starts_with("Tutorial"));
+    let pages = listed(tutorial.unwrap_or_default());
+    assert!((2..=TUTORIAL_PAGES_MAX).contains(&pages.len()), "{pages:?}");
+    for (page, next) in pages.iter().zip(&pages[1..]) {
+        let text = quotes::read(format!("{DOCS}/{page}"))?;
+        assert!(
+            text.contains(&format!("]({next}).\n")),
+            "end the steps of {page} with a link to {next}"
+        );
+    }
+    Ok(())
+}
 
 #[test]
 fn the_search_finds_a_guide_a_method_and_an_error_code() -> Outcome {

@@ -12,7 +12,7 @@ fn a_block_stops_the_trackers_but_not_a_held_cup_and_outlasts_both_games() -> Ou
     ann.run("grab(\"Cup\").grab(hand().synced)")?;
     ben.until("synced(\"Cup\").get_owner_id() == 1 and hands().size() == 1")?;
     until_moving(&mut ben, "[true, true]")?;
-    ben.run("SyncedSession.set_player_blocked(1)")?;
+    ben.run("SyncedSession.moderation.set_player_blocked(1)")?;
     until_moving(&mut ben, "[false, true]")?;
     let (identity, name): (String, String) =
         ann.get("[SyncedSession.get_player_identity(), SyncedSession.get_players()[1]]")?;
@@ -21,7 +21,7 @@ fn a_block_stops_the_trackers_but_not_a_held_cup_and_outlasts_both_games() -> Ou
 
     let mut ben = session.open("ben", "cups")?;
     ben.until(&format!(
-        "SyncedSession.get_blocked_players() == {{{identity:?}: {name:?}}}"
+        "SyncedSession.moderation.get_blocked_players() == {{{identity:?}: {name:?}}}"
     ))?;
     session.connect(&mut ben)?;
     let mut ann = session.join("ann", "cups")?;
@@ -29,11 +29,12 @@ fn a_block_stops_the_trackers_but_not_a_held_cup_and_outlasts_both_games() -> Ou
     spawn_hand(&mut ann)?;
     ann.run("grab(\"Cup\").grab(hand().synced)")?;
     ben.until(&format!(
-        "SyncedSession.is_player_blocked({id}) and synced(\"Cup\").get_owner_id() == {id}"
+        "SyncedSession.moderation.is_player_blocked({id}) \
+         and synced(\"Cup\").get_owner_id() == {id}"
     ))?;
     until_moving(&mut ben, "[false, true]")?;
     ben.run(&format!(
-        "SyncedSession.set_player_blocked({identity:?}, false)"
+        "SyncedSession.moderation.set_player_blocked({identity:?}, false)"
     ))?;
     until_moving(&mut ben, "[true, true]")?;
     let changes: Vec<(u32, bool)> = ben.get("journal.all(\"player_blocked_changed\")")?;
@@ -58,15 +59,18 @@ while moving != {expected}:
 fn a_hosting_game_kicks_and_bans_and_its_saved_world_keeps_the_ban() -> Outcome {
     let session = GameSession::begin_hosted("ban")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
-    let may_kick = "[1, 2, 3].map(SyncedSession.can_kick_player)";
+    let may_kick = "[1, 2, 3].map(SyncedSession.moderation.can_kick_player)";
     assert_eq!(ann.get::<[bool; 3]>(may_kick)?, [false, true, false]);
     assert_eq!(ben.get::<[bool; 3]>(may_kick)?, [false; 3]);
-    assert_eq!(ben.get::<i64>("SyncedSession.kick_player(1)")?, 0);
-    ann.run("SyncedSession.kick_player(2, \"Be kind.\")")?;
+    assert_eq!(
+        ben.get::<i64>("SyncedSession.moderation.kick_player(1)")?,
+        0
+    );
+    ann.run("SyncedSession.moderation.kick_player(2, \"Be kind.\")")?;
     is_told(&mut ben, "kicked")?;
     session.connect(&mut ben)?;
     ann.until("SyncedSession.get_players().keys() == [1, 3]")?;
-    ann.run("SyncedSession.kick_player(3, \"Be kind.\", 86400)")?;
+    ann.run("SyncedSession.moderation.kick_player(3, \"Be kind.\", 86400)")?;
     is_told(&mut ben, "banned")?;
     // The second file must keep the ban that was loaded from the first.
     for _ in 0..2 {
@@ -78,7 +82,7 @@ fn a_hosting_game_kicks_and_bans_and_its_saved_world_keeps_the_ban() -> Outcome 
         ben.run(&format!("SyncedSession.connect_to_server({url:?})"))?;
         is_told(&mut ben, "banned")?;
     }
-    ann.run("SyncedSession.unban_player(3)")?;
+    ann.run("SyncedSession.moderation.unban_player(3)")?;
     ann.run("SyncedSession.save_world(\"user://w\"); await SyncedSession.world_saved")?;
     let url: String = ann.get("SyncedSession.get_invite_url()")?;
     ben.run(&format!("SyncedSession.connect_to_server({url:?})"))?;

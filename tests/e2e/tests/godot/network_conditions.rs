@@ -7,7 +7,7 @@ use synced_harness::{
 };
 
 const ROUND_TRIP: &str = "SyncedSession.get_round_trip_msec()";
-const PACKETS_LOST: &str = "SyncedSession.get_stats().transport.packets_lost";
+const PACKETS_LOST: &str = "SyncedSession.debug.get_stats().transport.packets_lost";
 /// Sends 50 kB of calls.
 const SEND_BULK: &str =
     "for call in 5: synced(\"Board\").call_synced(\"ring\", [\"x\".repeat(10_000)])";
@@ -46,22 +46,22 @@ fn latency_loss_and_bandwidth_affect_only_the_player_who_sets_them() -> Outcome 
 fn a_session_is_lost_in_an_outage_and_resumes_after_it() -> Outcome {
     let session = GameSession::begin_dedicated("conditioner-outage")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
-    ann.run("SyncedSession.simulate_outage(600_000); thing(\"Board\").label = \"late\"")?;
+    ann.run("SyncedSession.debug.simulate_outage(600_000); thing(\"Board\").label = \"late\"")?;
     ann.until("journal.count(\"session_lost\") == 1")?;
     assert!(ben.get::<bool>("thing(\"Board\").label == \"\"")?);
-    ann.run("SyncedSession.simulate_outage(100)")?;
+    ann.run("SyncedSession.debug.simulate_outage(100)")?;
     ann.until("journal.count(\"session_resumed\") == 1")?;
     ben.until("thing(\"Board\").label == \"late\"")?;
 
     set(&mut ann, "{jitter_msec = 2.5}")?;
     for call in [
-        "set_network_conditions({latency = 80})",
-        "set_network_conditions({loss_percent = 101})",
-        "simulate_outage(-1)",
+        "debug.set_network_conditions({latency = 80})",
+        "debug.set_network_conditions({loss_percent = 101})",
+        "debug.simulate_outage(-1)",
     ] {
         assert!(ann.get::<bool>(&format!("SyncedSession.{call} == ERR_INVALID_PARAMETER"))?);
     }
-    assert!(ann.get::<bool>("SyncedSession.get_network_conditions().jitter_msec == 2.5")?);
+    assert!(ann.get::<bool>("SyncedSession.debug.get_network_conditions().jitter_msec == 2.5")?);
     ann.quit_expecting(&[
         "unknown option \"latency\"",
         "\"loss_percent\" must be a number from 0 to 100",
@@ -71,7 +71,7 @@ fn a_session_is_lost_in_an_outage_and_resumes_after_it() -> Outcome {
 }
 
 fn set(player: &mut Player, conditions: &str) -> Outcome {
-    let call = format!("SyncedSession.set_network_conditions({conditions}) == OK");
+    let call = format!("SyncedSession.debug.set_network_conditions({conditions}) == OK");
     assert!(player.get::<bool>(&call)?);
     Ok(())
 }

@@ -29,7 +29,7 @@ SyncedSession.player_left.connect(func(id: int) -> void: notes.append_array([\
         "SyncedSession.leave(); await SyncedSession.session_left
 thing('Rules').rung = [SyncedSession.get_player_identity(), thing('Board').label]
 thing('Board').value.append('bye'); thing('Rules').label = 'next'
-SyncedSession.play_offline(); await SyncedSession.session_joined",
+SyncedSession.host({port = 0}); await SyncedSession.session_joined",
     )?;
     let notes = "thing('Rules').rung";
     assert_eq!(ben.get::<Value>(notes)?, json!([identity, "secret"]));

@@ -99,7 +99,7 @@ fn join_with_latency(session: &GameSession) -> Outcome<[Player; 2]> {
     let mut players = [session.open("ann", "pitch")?, session.open("ben", "pitch")?];
     all_run(
         &mut players,
-        "SyncedSession.set_network_conditions({round_trip_msec = 75})",
+        "SyncedSession.debug.set_network_conditions({round_trip_msec = 75})",
     )?;
     for player in &mut players {
         session.connect(player)?;

@@ -9,7 +9,7 @@ const SERVING: &str = "world.has(\"server_started\")";
 const OFFLINE: &str = "SyncedSession.get_state() == SyncedSession.STATE_OFFLINE";
 
 fn has_ended(code: &str) -> String {
-    format!("{OFFLINE} and SyncedSession.get_fault() == {code:?}")
+    format!("{OFFLINE} and SyncedSession.get_error_code() == {code:?}")
 }
 
 #[test]

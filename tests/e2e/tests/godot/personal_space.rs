@@ -103,13 +103,15 @@ fn a_blocked_avatar_is_hidden_and_touches_nothing_also_after_its_player_rejoins(
     };
     session.connect(&mut ben)?;
     ann.until(&is_there(2, true))?;
-    ann.run("SyncedSession.set_player_blocked(2)")?;
+    ann.run("SyncedSession.moderation.set_player_blocked(2)")?;
     ann.until(&is_there(2, false))?;
     ben.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
     session.connect(&mut ben)?;
     let id = ben.get("me")?;
     ann.until(&is_there(id, false))?;
-    ann.run(&format!("SyncedSession.set_player_blocked({id}, false)"))?;
+    ann.run(&format!(
+        "SyncedSession.moderation.set_player_blocked({id}, false)"
+    ))?;
     ann.until(&is_there(id, true))?;
     session.end([ben, ann])
 }

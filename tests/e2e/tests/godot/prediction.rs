@@ -14,7 +14,7 @@ fn a_hand_is_predicted_up_to_the_limit_in_frames_and_is_measured_in_physics_tick
     let ann = join_with_hand(&session)?;
     for (name, settings, lead_msec) in [
         ("ben", "pass", 30.0),
-        ("cat", "SyncedSession.prediction_max_msec = 12", 12.0),
+        ("cat", "SyncedSession.max_prediction_msec = 12", 12.0),
         (
             "dan",
             "SyncedSession.playout_delay_min_msec = 20; \

@@ -1,4 +1,4 @@
-//! The parts of the page on Quest that need neither a headset nor a store.
+//! The parts of the page on signing in that need neither a headset nor a store.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ use synced_harness::{
     terminal::shell,
 };
 
-const PAGE: &str = "addons/synced_node/docs/quest.md";
+const PAGE: &str = "addons/synced_node/docs/sign_in.md";
 /// Answers in place of the stores, which accept only the proof "good".
 const STORES: &str = r#"
 globalThis.fetch = async (url, options) => Response.json(url.includes("oculus")
@@ -21,31 +21,6 @@ globalThis.fetch = async (url, options) => Response.json(url.includes("oculus")
     ? { params: { result: "OK", steamid: "7", publisherbanned: false } }
     : { error: { errorcode: 101, errordesc: "Invalid ticket" } } });
 "#;
-
-#[test]
-fn the_pc_and_the_headset_see_each_others_avatars() -> Outcome {
-    let session = GameSession::begin_hosted("quest-guide")?;
-    let start = |name, script: String| {
-        let mut player = session.open(name, "nothing")?;
-        player.run(&format!(
-            "world.free()\nplayer.add_child(scripted(\
-             load('res://things/avatars.tscn').instantiate(), {script:?}))"
-        ))?;
-        player.until("SyncedSession.is_joined()").map(|()| player)
-    };
-    let script = CodeBlock::find(PAGE, "DESK")?.code;
-    let mut pc = start(
-        "pc",
-        script.replace("\"0.0.0.0\"", "'127.0.0.1', 'port': 0"),
-    )?;
-    let invite: String = pc.get("SyncedSession.get_invite_url()")?;
-    let script = script.replace("\"\"", &format!("{invite:?}"));
-    let mut headset = start("headset", script.replace("android", "pc"))?;
-    for player in [&mut pc, &mut headset] {
-        player.until("world.get_node('SyncedAvatar').get_avatars().size() == 2")?;
-    }
-    session.end([headset, pc])
-}
 
 #[test]
 fn a_stores_proof_becomes_a_token_and_a_forged_one_does_not() -> Outcome {

@@ -95,7 +95,7 @@ struct Sample {
 
 /// Records at least this many samples of a node's tracker.
 fn record(player: &mut Player, thing: &str, name: &str, samples: usize) -> Outcome<Vec<Sample>> {
-    let count = "SyncedSession.get_stats().client.capture.count";
+    let count = "SyncedSession.debug.get_stats().client.capture.count";
     let before: usize = player.get(count)?;
     assert!(player.get::<bool>(&format!(
         "{thing}.synced.start_trace_recording(\"user://{name}.trace\") == OK and \

@@ -46,7 +46,7 @@ fn a_room_keeps_its_name_and_values_through_a_release_and_a_rollback() -> Outcom
         ann.until(&is_told)?;
         run_step(&cluster, "backup", version)?;
         restart_with(&mut cluster, from, to)?;
-        ann.until("SyncedSession.get_fault() == \"other_version\"")?;
+        ann.until("SyncedSession.get_error_code() == \"other_version\"")?;
         ann.run(&format!(
             "player.get_node(\"Vault\").free()\n{NOTICE}.hide()"
         ))?;

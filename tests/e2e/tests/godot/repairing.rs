@@ -35,7 +35,7 @@ fn a_despawned_scene_node_is_respawned_in_its_initial_state() -> Outcome {
     let status = command(&session, "status")?;
     assert!(status.contains("2 scene nodes despawned"), "{status}");
 
-    let output = command(&session, "respawn /root/Player/World/Bell")?;
+    let output = command(&session, "rooms respawn /root/Player/World/Bell")?;
     assert_eq!(output, "restored 1 scene node\n");
     let is_connected = "world.get_node(\"Bell\").lamp == world.get_node(\"Lamp\") \
         and world.get_node(\"Bell\").lamp_by_name == world.get_node(\"Lamp\") \
@@ -52,7 +52,7 @@ fn a_despawned_scene_node_is_respawned_in_its_initial_state() -> Outcome {
     ben.run("world.get_node(\"Bell\").label = \"rings\"")?;
     ann.until("world.get_node(\"Bell\").label == \"rings\"")?;
 
-    command(&session, "respawn")?;
+    command(&session, "rooms respawn")?;
     for player in [&mut ann, &mut ben] {
         player.until("has_thing(\"Cup\")")?;
     }
@@ -77,7 +77,10 @@ fn an_operator_can_despawn_all_nodes_that_a_player_spawned() -> Outcome {
         "synced(\"Cup\").request_ownership(); synced(\"Cup\").reparent_synced(labelled(\"ann\")[0])"
     )?;
     ben.until("labelled(\"ann\").size() == 1 and not has_thing(\"Cup\")")?;
-    assert_eq!(command(&session, "despawn ann")?, "despawned 1 node\n");
+    assert_eq!(
+        command(&session, "rooms despawn ann")?,
+        "despawned 1 node\n"
+    );
     for player in [&mut ann, &mut ben] {
         player.until(
             "labelled(\"ann\").is_empty() and labelled(\"ben\").size() == 1 and has_thing(\"Cup\")",
@@ -98,7 +101,7 @@ fn a_scene_whose_root_was_despawned_is_respawned_completely() -> Outcome {
     for player in [&mut ann, &mut ben] {
         player.until("not player.has_node(\"World\")")?;
     }
-    command(&session, "respawn")?;
+    command(&session, "rooms respawn")?;
     for player in [&mut ann, &mut ben] {
         player.until("player.has_node(\"World/Tray\")")?;
     }

@@ -1,4 +1,4 @@
-//! `synced record` records a room, and a game plays the file.
+//! `synced rooms record` records a room, and a game plays the file.
 
 use std::{
     fs,
@@ -24,7 +24,7 @@ body.linear_damp_mode = RigidBody3D.DAMP_MODE_REPLACE
 world.add_child(body)"#;
 const NOW: &str = "SyncedSession.get_session_time_usec()";
 const WORLD_DIGEST: &str =
-    r#"String.num_uint64(SyncedSession.get_stats().client.world.digest, 16).lpad(16, "0")"#;
+    r#"String.num_uint64(SyncedSession.debug.get_stats().client.world.digest, 16).lpad(16, "0")"#;
 const MOVING: &str = r#"[hand().position.x, thing("Cup2").position.y, thing("Body").position.x]"#;
 
 /// The session times and the trees of a recorded room.
@@ -58,9 +58,9 @@ fn a_recorded_room_is_replayed_with_pause_seek_and_speed_to_its_digest() -> Outc
     let at_end = state(&folder, &["room.synrec"])?;
     assert_eq!(at_end["digest"], story.digest);
     viewer.run(&format!(
-        "SyncedSession.play_recording({file:?})\nSyncedSession.replay_paused = true"
+        "SyncedSession.replay.play({file:?})\nSyncedSession.replay.paused = true"
     ))?;
-    viewer.until("SyncedSession.is_joined() and SyncedSession.is_replaying()")?;
+    viewer.until("SyncedSession.is_joined() and SyncedSession.replay.is_active()")?;
     let start: u64 = viewer.get(NOW)?;
     play_to_the_end(&mut viewer, &story)?;
 
@@ -109,8 +109,8 @@ spawner().spawned.connect(func(_node: Node) -> void:
     ben.run(&format!(
         "SyncedSession.leave()
 await SyncedSession.session_left
-SyncedSession.play_recording({file:?})
-SyncedSession.replay_paused = true
+SyncedSession.replay.play({file:?})
+SyncedSession.replay.paused = true
 await SyncedSession.session_joined"
     ))?;
     seek(&mut ben, u64::from(u32::MAX))?;
@@ -121,10 +121,10 @@ await SyncedSession.session_joined"
 
 fn start_recorder(session: &GameSession, file: &Path) -> Outcome<Process> {
     let mut command = Command::new(server::program()?);
-    command.args(["record", "--live", "--directory", "server"]);
+    command.args(["rooms", "record", "--live", "--directory", "server"]);
     command.arg(file).current_dir(session.folder());
     let log = session.folder().join("record.log");
-    let mut recorder = Process::spawn("synced record", &mut command, &log)?;
+    let mut recorder = Process::spawn("synced rooms record", &mut command, &log)?;
     let has_begun = |line: &str| line.starts_with("recording").then_some(());
     recorder.wait_for_line("it recorded", TIME_MAX, has_begun)?;
     Ok(recorder)
@@ -195,33 +195,33 @@ fn quiet_time(player: &mut Player) -> Outcome<u64> {
 
 fn state(folder: &Path, arguments: &[&str]) -> Outcome<Value> {
     let mut command = Command::new(server::program()?);
-    command.args(["state", "--json"]).args(arguments);
+    command.args(["rooms", "state", "--json"]).args(arguments);
     let output = command.current_dir(folder).output();
-    let output = output.map_err(Failure::of("run synced state"))?;
+    let output = output.map_err(Failure::of("run synced rooms state"))?;
     serde_json::from_slice(&output.stdout)
         .map_err(|_| Failure::new(String::from_utf8_lossy(&output.stderr)))
 }
 
 fn seek(viewer: &mut Player, position_usec: u64) -> Outcome {
     viewer.run(&format!(
-        "SyncedSession.replay_paused = true
-SyncedSession.seek_replay({position_usec} / 1e6)
-await SyncedSession.replay_seeked"
+        "SyncedSession.replay.paused = true
+SyncedSession.replay.seek({position_usec} / 1e6)
+await SyncedSession.replay.seeked"
     ))
 }
 
 fn play_to_the_end(viewer: &mut Player, story: &Story) -> Outcome {
-    let is_at_start = "SyncedSession.get_replay_position() == 0 and \
+    let is_at_start = "SyncedSession.replay.get_position() == 0 and \
         SyncedSession.get_players().size() == 2 and me not in SyncedSession.get_players() and \
         one(\"coin\") == null";
     assert!(viewer.get::<bool>(is_at_start)?);
-    viewer.run("SyncedSession.replay_speed = 4\nSyncedSession.replay_paused = false")?;
-    viewer.until(r#"journal.count("replay_finished") == 1"#)?;
+    viewer.run("SyncedSession.replay.speed_scale = 4\nSyncedSession.replay.paused = false")?;
+    viewer.until(r#"journal.count("finished") == 1"#)?;
     assert_eq!(viewer.get::<String>(WORLD_DIGEST)?, story.digest);
     viewer.until(&format!("digest() == {:?}", story.last_tree))?;
     assert_eq!(viewer.get::<Vec<u32>>(r#"thing("Board").rung"#)?, [5]);
-    let is_complete = "journal.count(\"replay_cut\") == 0 and \
-        SyncedSession.get_replay_position() == SyncedSession.get_replay_length() and not \
+    let is_complete = "journal.count(\"truncated\") == 0 and \
+        SyncedSession.replay.get_position() == SyncedSession.replay.get_length() and not \
         has_thing(\"Cup3\")";
     assert!(viewer.get::<bool>(is_complete)?);
     Ok(())
@@ -250,11 +250,11 @@ fn assert_motion_pauses_and_slows(viewer: &mut Player) -> Outcome {
 
     // A timer counts the same frames as the playback.
     viewer.run(
-        r#"var from := SyncedSession.get_replay_position()
+        r#"var from := SyncedSession.replay.get_position()
 var timer := player.get_tree().create_timer(1000)
-SyncedSession.replay_speed = 0.25
-SyncedSession.replay_paused = false
-while SyncedSession.get_replay_position() < from + 0.3:
+SyncedSession.replay.speed_scale = 0.25
+SyncedSession.replay.paused = false
+while SyncedSession.replay.get_position() < from + 0.3:
 	await player.get_tree().process_frame
 player.set_meta("took", 1000 - timer.time_left)"#,
     )?;
@@ -268,7 +268,7 @@ player.set_meta("took", 1000 - timer.time_left)"#,
 }
 
 fn assert_bad_files_are_reported(viewer: &mut Player, file: &Path) -> Outcome {
-    let length: f64 = viewer.get("SyncedSession.get_replay_length()")?;
+    let length: f64 = viewer.get("SyncedSession.replay.get_length()")?;
     let bytes = fs::read(file).map_err(Failure::of("read the recording"))?;
     let (cut, other) = (file.with_extension("cut"), file.with_extension("other"));
     fs::write(&cut, &bytes[..bytes.len() / 2])
@@ -278,22 +278,22 @@ fn assert_bad_files_are_reported(viewer: &mut Player, file: &Path) -> Outcome {
     viewer.run(&format!(
         "SyncedSession.leave()
 await SyncedSession.session_left
-SyncedSession.play_recording({cut:?})
-SyncedSession.replay_speed = 16"
+SyncedSession.replay.play({cut:?})
+SyncedSession.replay.speed_scale = 16"
     ))?;
-    viewer.until(r#"journal.count("replay_cut") == 1"#)?;
+    viewer.until(r#"journal.count("truncated") == 1"#)?;
     let at_cut = state(Path::new("."), &[&cut.to_string_lossy()])?;
     assert_eq!(at_cut["digest"], viewer.get::<String>(WORLD_DIGEST)?);
-    let reason: String = viewer.get(r#"journal.last("replay_cut")[0]"#)?;
+    let reason: String = viewer.get(r#"journal.last("truncated")[0]"#)?;
     assert!(reason.contains("is cut off after"), "{reason}");
-    assert!(viewer.get::<f64>("SyncedSession.get_replay_position()")? < length);
+    assert!(viewer.get::<f64>("SyncedSession.replay.get_position()")? < length);
 
     viewer.run(&format!(
         "SyncedSession.leave()
 await SyncedSession.session_left
-SyncedSession.play_recording({other:?})"
+SyncedSession.replay.play({other:?})"
     ))?;
-    viewer.until(r#"SyncedSession.get_fault() == "bad_recording""#)?;
+    viewer.until(r#"SyncedSession.get_error_code() == "bad_recording""#)?;
     let reason: String = viewer.get(r#"journal.last("session_failed")[1]"#)?;
     assert!(reason.contains("it is not a recording"), "{reason}");
     Ok(())

@@ -1,4 +1,4 @@
-//! `SyncedSession.report_player()`, from a real game to the operator's browser.
+//! `SyncedSession.moderation.report_player()`, from a real game to the operator's browser.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ const OTHER: &str = "world.get_node(\"SyncedAvatar\").get_avatar(1)";
 
 fn report(reporter: &mut Player, id: i64) -> Outcome<String> {
     reporter.get(&format!(
-        "await SyncedSession.report_player({id}, \"<b>Rude</b>\")"
+        "await SyncedSession.moderation.report_player({id}, \"<b>Rude</b>\")"
     ))
 }
 
@@ -56,7 +56,7 @@ fn the_operator_sees_and_hears_a_blocked_player_and_bans_them() -> Outcome {
     ben.until(&format!(
         "{OTHER} != null and {OTHER}.voice.get_level() > 0.3"
     ))?;
-    ben.run("SyncedSession.set_player_blocked(1)")?;
+    ben.run("SyncedSession.moderation.set_player_blocked(1)")?;
     ann.run(
         "var goal := Transform3D(Basis(Vector3.UP, 1.0), Vector3(4, 1.6, -2))\n\
          await world.create_tween().tween_property(world.get_node(\"Camera\"), \"transform\", \
@@ -127,7 +127,7 @@ fn the_operator_sees_and_hears_a_blocked_player_and_bans_them() -> Outcome {
     browser.click("#report .ban")?;
     browser.click("dialog .primary")?;
     browser.until_text("#reports", "Banned")?;
-    ann.until("SyncedSession.get_fault() == \"banned\"")?;
+    ann.until("SyncedSession.get_error_code() == \"banned\"")?;
     browser.click("#reports a")?;
     browser.click("#report .dismiss")?;
     browser.click("dialog .primary")?;

@@ -33,7 +33,7 @@ fn players<const N: usize>(folder: &Path, url: &str, names: [&str; N]) -> Outcom
 /// Awaits a method of the session, and returns its result and the session's fault.
 fn call(player: &mut Player, method: &str) -> Outcome<(String, String)> {
     player.get(&format!(
-        "[await SyncedSession.{method}, SyncedSession.get_fault()]"
+        "[await SyncedSession.{method}, SyncedSession.get_error_code()]"
     ))
 }
 
@@ -221,7 +221,7 @@ fn a_room_of_a_cluster_is_found_through_any_server_and_survives_a_crash() -> Out
     let mut cluster = SyncedCluster::start(&folder, &options)?;
     let [mut ann, mut ben] = players(&folder, cluster.url(), ["ann", "ben"])?;
     let code = enter(&mut ann, "create_room({replicas = 3})")?;
-    let holders: Vec<u16> = ann.get("SyncedSession.get_servers().keys()")?;
+    let holders: Vec<u16> = ann.get("SyncedSession.debug.get_servers().keys()")?;
     assert_eq!(holders.len(), 3);
     let outsider = (1..=5).find(|server| !holders.contains(server));
     let url = cluster.url_of(outsider.unwrap_or_default())?;
@@ -230,7 +230,7 @@ fn a_room_of_a_cluster_is_found_through_any_server_and_survives_a_crash() -> Out
         &format!("join_room({code:?}, {{server_url = {url:?}}})"),
     )?;
 
-    cluster.kill(ann.get("SyncedSession.get_server_id()")?)?;
+    cluster.kill(ann.get("SyncedSession.debug.get_server_id()")?)?;
     ann.run("world.get_node(\"Board\").score = 3")?;
     ben.until("world.get_node(\"Board\").score == 3")?;
     assert_eq!(ann.get::<String>("SyncedSession.get_room_code()")?, code);
@@ -239,7 +239,7 @@ fn a_room_of_a_cluster_is_found_through_any_server_and_survives_a_crash() -> Out
     for mut player in [ann, ben] {
         player.until("journal.count(\"session_failed\") == 1")?;
         assert_eq!(
-            player.get::<String>("SyncedSession.get_fault()")?,
+            player.get::<String>("SyncedSession.get_error_code()")?,
             "room_closed"
         );
         player.quit()?;
@@ -259,7 +259,10 @@ fn a_room_is_listed_and_joined_over_tcp_where_udp_is_blocked() -> Outcome {
     ben.run(&format!(
         "ProjectSettings.set_setting(\"synced_node/rooms/server_url\", {blocked:?})"
     ))?;
-    assert_eq!(ben.get::<String>("SyncedSession.get_transport()")?, "");
+    assert_eq!(
+        ben.get::<String>("SyncedSession.debug.get_transport()")?,
+        ""
+    );
 
     let code = enter(&mut ann, "create_room({public = true})")?;
     assert_eq!(
@@ -269,7 +272,8 @@ fn a_room_is_listed_and_joined_over_tcp_where_udp_is_blocked() -> Outcome {
     enter(&mut ben, &format!("join_room({code:?})"))?;
     ben.run("world.get_node(\"Board\").score = 7")?;
     ann.until("world.get_node(\"Board\").score == 7")?;
-    let transports = "[SyncedSession.get_transport(), SyncedSession.get_stats().transport.kind]";
+    let transports =
+        "[SyncedSession.debug.get_transport(), SyncedSession.debug.get_stats().transport.kind]";
     assert_eq!(ann.get::<[String; 2]>(transports)?, ["udp"; 2]);
     assert_eq!(ben.get::<[String; 2]>(transports)?, ["tcp"; 2]);
     ann.quit()?;

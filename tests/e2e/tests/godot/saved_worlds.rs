@@ -73,7 +73,7 @@ fn a_saved_world_survives_an_update_when_hosted_and_on_dedicated_servers() -> Ou
 
     let rules = folder.join("scene_rules.json");
     scene_rules::export(&folder::fresh("saved-worlds-export")?, &rules)?;
-    let report = synced("check-update", &file, "--scene-rules", &rules)?;
+    let report = synced_rooms("check-update", &file, "--scene-rules", &rules)?;
     for line in [
         RESET,
         r#"Vault/Bell: "color" was removed"#,
@@ -85,7 +85,7 @@ fn a_saved_world_survives_an_update_when_hosted_and_on_dedicated_servers() -> Ou
         "--world-dir={}",
         folder.join("saved-worlds-host").display()
     ));
-    let report = synced("check-update", &updated, "--scene-rules", &rules)?;
+    let report = synced_rooms("check-update", &updated, "--scene-rules", &rules)?;
     assert!(report.contains("no changes"), "{report}");
     let options = game_server().set("scene_rules_file", rules.display());
     let mut session = restored(&file, "saved-worlds-rules", options)?;
@@ -176,13 +176,13 @@ fn assert_updated_and_leave(ann: &mut Player, ben: &mut Player) -> Outcome {
 
 fn restored(file: &Path, name: &str, options: ServerOptions) -> Outcome<GameSession> {
     let world = file.with_file_name(name);
-    synced("restore", file, "--world-dir", &world)?;
+    synced_rooms("restore", file, "--world-dir", &world)?;
     GameSession::begin_with(name, &options.set("world_dir", world.display()))
 }
 
-fn synced(command: &str, file: &Path, option: &str, value: &Path) -> Outcome<String> {
+fn synced_rooms(command: &str, file: &Path, option: &str, value: &Path) -> Outcome<String> {
     let output = Command::new(server::program()?)
-        .arg(command)
+        .args(["rooms", command])
         .arg(file)
         .arg(option)
         .arg(value)

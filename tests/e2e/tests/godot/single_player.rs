@@ -73,11 +73,11 @@ fn alone(name: &str) -> Outcome<Player> {
 }
 
 #[test]
-fn one_script_gives_the_same_record_hosted_offline_and_without_a_session() -> Outcome {
+fn one_script_gives_the_same_record_hosted_and_without_a_session() -> Outcome {
     let folder = folder::fresh("alone-record")?;
-    let names = ["hosted", "offline", "without"];
+    let names = ["hosted", "without"];
     let players = open_players(&Godot::find()?, &folder, &names, "things")?;
-    let starts = [Some("host({port = 0})"), Some("play_offline()"), None];
+    let starts = [Some("host({port = 0})"), None];
     let mut records = Vec::new();
     for (mut player, start) in players.into_iter().zip(starts) {
         if let Some(start) = start {
@@ -106,7 +106,6 @@ fn one_script_gives_the_same_record_hosted_offline_and_without_a_session() -> Ou
         assert!(is_recorded, "{expected}: {:#?}", records[0]);
     }
     assert_eq!(records[1], records[0]);
-    assert_eq!(records[2], records[0]);
     Ok(())
 }
 
@@ -161,7 +160,7 @@ await SyncedSession.session_failed
     let seen: (u32, bool, bool, String) = ann.get("player.get_meta(&\"seen\")")?;
     assert_eq!(seen, (0, false, true, "session_ended".to_owned()));
     ann.until("is_settled() and labelled(\"alone\").size() == 1")?;
-    assert!(ann.get::<bool>("SyncedSession.get_fault() != \"\"")?);
+    assert!(ann.get::<bool>("SyncedSession.get_error_code() != \"\"")?);
     ann.quit_expecting(&["the session has not joined yet"])
 }
 
@@ -188,10 +187,10 @@ player.add_child(world)"#,
 }
 
 #[test]
-fn a_world_that_was_played_offline_can_be_hosted() -> Outcome {
+fn a_world_that_was_played_alone_can_be_hosted_again() -> Outcome {
     let mut ann = alone("alone-saved")?;
     ann.run(
-        r#"SyncedSession.play_offline()
+        r#"SyncedSession.host({port = 0})
 await SyncedSession.session_joined
 spawner().spawn("res://things/thing.tscn", {label = "kept"}, false)
 SyncedSession.save_world("user://alone.json")

@@ -44,11 +44,7 @@ fn the_runner_runs_a_games_tests_and_its_exit_code_reports_failure() -> Outcome 
     let folder = folder::fresh("testing")?;
     let project = folder.join("project");
     let test = CodeBlock::find(PAGE, "_test()")?.code;
-    let game = CodeBlock::find(
-        "addons/synced_node/docs/first_synced_node.md",
-        "extends Sprite2D",
-    )?
-    .code;
+    let game = CodeBlock::find("addons/synced_node/docs/ownership.md", "extends Sprite2D")?.code;
     let menu_test = CodeBlock::find(PAGE, "menu.tscn")?.code;
     let port = free_udp_port()?;
     let start = format!("quick_start({{port = {port}}})");
@@ -150,7 +146,7 @@ const CONDITIONS_TEST: &str = "extends 'res://addons/synced_node/testing/player_
 func _test():
 	await open('res://empty.tscn')
 	check('fps', Engine.max_fps == 72)
-	check('conditions', SyncedSession.get_network_conditions() == {round_trip_msec = 300.0, \
+	check('conditions', SyncedSession.debug.get_network_conditions() == {round_trip_msec = 300.0, \
  jitter_msec = 1.0, stall_msec = 3.0,
 		loss_percent = 0.5, bandwidth_kbps = 9000.0, outage_msec = 2.0, outage_interval_msec = 50000.0})
 	if player == 2:

@@ -87,18 +87,21 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
         ben.until("journal.count(\"session_failed\") == 1")?;
         let (_, text): (String, String) = ben.get("journal.last(\"session_failed\")")?;
         assert!(text.contains(reason), "{text}");
-        assert_eq!(ben.get::<String>("SyncedSession.get_fault()")?, fault);
+        assert_eq!(ben.get::<String>("SyncedSession.get_error_code()")?, fault);
         ben.run("journal.all(\"session_failed\").clear()")?;
     }
-    let kick = shell(&server.folder, &command("synced kick")?)?.status();
-    assert!(kick.map_err(Failure::of("synced kick"))?.success());
+    let kick = shell(&server.folder, &command("synced players kick")?)?.status();
+    assert!(kick.map_err(Failure::of("synced players kick"))?.success());
     ann.until("journal.count(\"session_failed\") == 1")?;
     let (_, text): (String, String) = ann.get("journal.last(\"session_failed\")")?;
     assert!(
         text.ends_with("(banned for 720 more minutes): Be kind."),
         "{text}"
     );
-    assert_eq!(ann.get::<String>("SyncedSession.get_fault()")?, "banned");
+    assert_eq!(
+        ann.get::<String>("SyncedSession.get_error_code()")?,
+        "banned"
+    );
     let refused = "refused: this server requires a signed token";
     let with_address = |line: &str| line.contains(refused) && line.contains("127.0.0.1:");
     server
@@ -116,16 +119,19 @@ fn a_renewed_token_opens_another_room() -> Outcome {
     let code: String = ben.get(&format!(
         "await SyncedSession.create_room({{server_url = {:?}, token = {:?}}})",
         server.url,
-        signed(&server.folder, "synced token --player ben")?
+        signed(&server.folder, "synced token player --player ben")?
     ))?;
     server.connect(
         &mut ann,
-        &signed(&server.folder, "synced token --player anna --room default")?,
+        &signed(
+            &server.folder,
+            "synced token player --player anna --room default",
+        )?,
     )?;
     ann.until("SyncedSession.is_joined()")?;
     let change = format!(
         "[(await SyncedSession.change_room({code:?})).get(\"code\", \"\"), \
-         SyncedSession.get_fault()]"
+         SyncedSession.get_error_code()]"
     );
     assert_eq!(ann.get::<[String; 2]>(&change)?, ["", "room_not_allowed"]);
     ann.run(&format!("SyncedSession.set_token({:?})", server.token))?;
@@ -137,7 +143,10 @@ fn a_renewed_token_opens_another_room() -> Outcome {
 fn only_players_with_the_required_role_can_write_a_node() -> Outcome {
     let server = GuardedServer::start("roles")?;
     let mut players = server.players()?;
-    let guest = signed(&server.folder, "synced token --player ben --role guest")?;
+    let guest = signed(
+        &server.folder,
+        "synced token player --player ben --role guest",
+    )?;
     for (player, token) in players.iter_mut().zip([&server.token, &guest]) {
         player.run(
             "add_synced(\"Board\", scripted(Node.new(), \"extends Node\\nvar score := 0\"), \
@@ -190,8 +199,8 @@ fn a_moderator_bans_the_host_of_a_room_who_cannot_kick_back() -> Outcome {
     let code: String = ann.get(&format!("await SyncedSession.create_room({anns})"))?;
     ben.run(&format!("await SyncedSession.join_room({code:?}, {bens})"))?;
     ann.until("SyncedSession.is_host() and SyncedSession.get_players().size() == 2")?;
-    assert!(!ann.get::<bool>("SyncedSession.can_kick_player(2)")?);
-    ben.run("SyncedSession.kick_player(1, \"Be kind.\", 600)")?;
+    assert!(!ann.get::<bool>("SyncedSession.moderation.can_kick_player(2)")?);
+    ben.run("SyncedSession.moderation.kick_player(1, \"Be kind.\", 600)")?;
     crate::moderation::is_told(&mut ann, "banned")?;
     ann.run(&format!("SyncedSession.join_room({code:?}, {anns})"))?;
     crate::moderation::is_told(&mut ann, "banned")?;

@@ -93,7 +93,7 @@ fn spawn_hand(owner: &mut Player, other: &mut Player, scene: &str, name: &str) -
 
 /// Waits for this many more samples; returns the counts of samples and frames.
 fn captured(player: &mut Player, more: u32) -> Outcome<(u32, u32)> {
-    let count = "SyncedSession.get_stats().client.capture.count";
+    let count = "SyncedSession.debug.get_stats().client.capture.count";
     let now: u32 = player.get(count)?;
     player.until(&format!("{count} >= {}", now + more))?;
     player.get(&format!("[{count}, Engine.get_process_frames()]"))

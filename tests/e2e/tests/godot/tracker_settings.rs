@@ -33,8 +33,15 @@ fn a_session_does_not_begin_with_stream_settings_out_of_bounds() -> Outcome {
             "lower the minimum or raise the maximum",
         ),
     ];
+    let set = |setting: &str, value: &str| {
+        if setting.starts_with("playout") {
+            format!("SyncedSession.{setting} = {value}")
+        } else {
+            format!("ProjectSettings.set_setting('synced_node/tuning/{setting}', {value})")
+        }
+    };
     for (setting, wrong, right, _) in attempts {
-        ann.run(&format!("SyncedSession.{setting} = {wrong}"))?;
+        ann.run(&set(setting, wrong))?;
         for call in [
             format!("connect_to_server({url:?})"),
             "host({port = 0})".to_owned(),
@@ -42,7 +49,7 @@ fn a_session_does_not_begin_with_stream_settings_out_of_bounds() -> Outcome {
             let is_refused = format!("SyncedSession.{call} == ERR_INVALID_PARAMETER");
             assert!(ann.get::<bool>(&is_refused)?, "{setting} = {wrong}");
         }
-        ann.run(&format!("SyncedSession.{setting} = {right}"))?;
+        ann.run(&set(setting, right))?;
     }
     session.connect(&mut ann)?;
     ann.quit_expecting(&attempts.map(|(.., error)| error))?;

@@ -48,7 +48,7 @@ fn all_players_can_read_samples_and_see_each_at_its_timestamp() -> Outcome {
         session.join("ann", "things")?,
         session.open("ben", "things")?,
     );
-    ben.run("SyncedSession.prediction_max_msec = 0")?;
+    ben.run("SyncedSession.max_prediction_msec = 0")?;
     session.connect(&mut ben)?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
     record(&mut [&mut ann, &mut ben], 3_000)?;
@@ -140,7 +140,7 @@ fn the_playout_delay_follows_jitter_up_and_down_without_jumps() -> Outcome {
     let mut ben = session.open("ben", "things")?;
     session.connect_by(relay.address(), &mut ben)?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
-    ben.until("SyncedSession.get_stats().client.live.playout_delay_us_max > 0")?;
+    ben.until("SyncedSession.debug.get_stats().client.live.playout_delay_us_max > 0")?;
     ben.run("await seconds(1.0)")?;
     let delay = "Performance.get_custom_monitor(\"synced_node/playout_delay\")";
     let calm: f64 = ben.get(delay)?;
@@ -255,7 +255,7 @@ fn a_stream_is_sent_only_to_subscribed_players() -> Outcome {
     let session = GameSession::begin("unwanted")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
-    let received = "SyncedSession.get_stats().client.counters.live_received";
+    let received = "SyncedSession.debug.get_stats().client.counters.live_received";
     ben.until(&format!("{received} > 0"))?;
     ben.run("hand().synced.receive_live = false; await seconds(2.5)")?;
     let before: (u64, Vector) =

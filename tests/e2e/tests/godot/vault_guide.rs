@@ -22,8 +22,8 @@ fn coins_move_through_the_protected_vault_and_a_sword_changes_rooms() -> Outcome
     let folder = folder::fresh("vault-guide-files")?;
     let source = CodeBlock::in_language(PAGE, "c", "PLAYER_VISITOR")?.code;
     let rules = mods::build(&setup::path("mods")?, &folder.join("vault.c"), &source)?;
-    let treasurer = tokens::signed(&folder, "synced token --player ann --role treasurer")?;
-    let customer = tokens::signed(&folder, "synced token --player ben")?;
+    let treasurer = tokens::signed(&folder, "synced token player --player ann --role treasurer")?;
+    let customer = tokens::signed(&folder, "synced token player --player ben")?;
     let scenes = folder.join("scene_rules.json");
     scene_rules::export(&folder, &scenes)?;
     let options = game_server()

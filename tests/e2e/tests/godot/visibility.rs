@@ -84,7 +84,7 @@ fn a_unit_returns_from_the_cache_with_its_changes() -> Outcome {
     let spawn = SPAWN_RANGED.replace("\"cart\"", "str(index), value = \"old\".repeat(100)");
     ann.run(&format!("for index in 40:\n\t{spawn}"))?;
     catch_up(&mut ann, &mut ben)?;
-    let client = "SyncedSession.get_stats().client";
+    let client = "SyncedSession.debug.get_stats().client";
     let count = |expected: u32| {
         format!("range(40).filter(func(it): return one(str(it)) != null).size() == {expected}")
     };
@@ -92,7 +92,7 @@ fn a_unit_returns_from_the_cache_with_its_changes() -> Outcome {
         ben.run(&format!("look_from({x})"))?;
         ben.until(&count(expected))?;
         ben.until(&format!(
-            "SyncedSession.get_stats().has(\"client\") and ({client}.world.nodes > 40) == \
+            "SyncedSession.debug.get_stats().has(\"client\") and ({client}.world.nodes > 40) == \
              ({expected} > 0)"
         ))?;
         ben.get(&format!("{client}.counters.frame_bytes_received"))

@@ -32,23 +32,23 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ben.run("world.voice(1).get_child(0, true).free(); OS.delay_msec(200)")?;
     ben.until(HEARS_ANN)?;
 
-    ben.run("SyncedSession.set_player_volume(1, 0.001)")?;
+    ben.run("SyncedSession.voice.set_player_volume(1, 0.001)")?;
     ben.until("world.voice(1).is_speaking() and not world.is_audible()")?;
     ben.run(
         "await seconds(1)\nfor i in 20:\n\tawait seconds(0.05)\n\tassert(not world.is_audible())",
     )?;
-    ben.run("SyncedSession.set_player_volume(1, 0.0)")?;
+    ben.run("SyncedSession.voice.set_player_volume(1, 0.0)")?;
     hears_nothing(&mut ben, &mut ann)?;
     ben.run(
         "player.process_mode = Node.PROCESS_MODE_ALWAYS; world.process_mode = \
          Node.PROCESS_MODE_PAUSABLE",
     )?;
-    ben.run("SyncedSession.set_player_volume(1, 1.0); player.get_tree().paused = true")?;
+    ben.run("SyncedSession.voice.set_player_volume(1, 1.0); player.get_tree().paused = true")?;
     ben.until(HEARS_ANN)?;
 
     ben.run("look_from(5000.0)")?;
     hears_nothing(&mut ben, &mut ann)?;
-    ben.run("SyncedSession.voice_channels = 1 << 3")?;
+    ben.run("SyncedSession.voice.channels = 1 << 3")?;
     ben.run("world.voice(1).add_child(AudioStreamPlayer.new())")?;
     ann.run(
         "var voice = world.voice(); voice.max_distance = 0; voice.channel = 3; \
@@ -59,23 +59,24 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ))?;
 
     // The ids of the next session belong to other players, but identities stay.
-    ben.run("SyncedSession.set_player_volume(1, 0.0)")?;
-    ben.run("look_from(0.0); SyncedSession.set_player_blocked(1); await world.leave()")?;
+    ben.run("SyncedSession.voice.set_player_volume(1, 0.0)")?;
+    ben.run("look_from(0.0); SyncedSession.moderation.set_player_blocked(1); await world.leave()")?;
     ben.until("SyncedSession.get_state() == SyncedSession.STATE_OFFLINE")?;
     session.connect(&mut ben)?;
-    assert!(ben.get::<bool>("SyncedSession.get_player_volume(1) == 1.0")?);
+    assert!(ben.get::<bool>("SyncedSession.voice.get_player_volume(1) == 1.0")?);
     ben.until("world.voice(1) != null")?;
     hears_nothing(&mut ben, &mut ann)?;
-    ben.run("SyncedSession.set_player_blocked(1, false)")?;
+    ben.run("SyncedSession.moderation.set_player_blocked(1, false)")?;
     // The newer voice takes over, and has the default scope.
-    ben.run("SyncedSession.voice_channels = 0")?;
+    ben.run("SyncedSession.voice.channels = 0")?;
     ann.run("world.add_voice().echo_cancellation = true")?;
     ben.until(&format!("world.voices().size() == 2 and {HEARS_ANN}"))?;
     assert_eq!(ann.get::<i32>("AudioServer.get_bus_effect_count(0)")?, 1);
 
-    ann.run("SyncedSession.set_player_muted(1, true)")?;
+    ann.run("SyncedSession.moderation.set_player_muted(1, true)")?;
     ben.until(
-        "SyncedSession.is_player_muted(1) and journal.all(\"player_muted_changed\") == [[1, true]]",
+        "SyncedSession.moderation.is_player_muted(1) \
+         and journal.all(\"player_muted_changed\") == [[1, true]]",
     )?;
     hears_nothing(&mut ben, &mut ann)?;
 
@@ -125,7 +126,7 @@ fn a_microphone_fault_is_reported_once_and_ends_with_its_cause() -> Outcome {
     ann.run("world.add_voice()")?;
     ann.until("world.faults == [\"input_disabled\"]")?;
     ann.run("world.enable_input()")?;
-    ann.until("world.voice().get_microphone_fault() == \"no_device\"")?;
+    ann.until("world.voice().get_microphone_error() == \"no_device\"")?;
     let _speech = sound.speak(SPEECH)?;
     sound.plug_in("first")?;
     ann.until("world.voice().is_speaking()")?;

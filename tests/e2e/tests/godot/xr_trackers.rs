@@ -51,7 +51,9 @@ fn godots_nodes_show_another_player_as_they_show_the_local_one() -> Outcome {
     let (mut ann, id) = join_tracked(&session)?;
     ann.run(&format!("{XR}.show_devices()"))?;
     let mut ben = open(&session, "ben")?;
-    ben.run("SyncedSession.set_network_conditions({round_trip_msec = 80, loss_percent = 5})")?;
+    ben.run(
+        "SyncedSession.debug.set_network_conditions({round_trip_msec = 80, loss_percent = 5})",
+    )?;
     session.connect(&mut ben)?;
     let avatar = format!("{AVATARS}.get_avatar({id})");
     ben.until(&format!("{avatar} != null"))?;
@@ -79,7 +81,7 @@ fn godots_nodes_show_another_player_as_they_show_the_local_one() -> Outcome {
     // The same nodes follow trackers that are registered again.
     for is_blocked in [true, false] {
         ben.run(&format!(
-            "SyncedSession.set_player_blocked({id}, {is_blocked})"
+            "SyncedSession.moderation.set_player_blocked({id}, {is_blocked})"
         ))?;
         ben.until(&format!("{XR}.nodes.body.get_is_active() != {is_blocked}"))?;
     }
@@ -127,7 +129,8 @@ fn trackers_exist_only_while_their_player_is_present() -> Outcome {
     ann.run(&format!(
         "{AVATARS}.get_avatar().synced.visibility_radius = 20"
     ))?;
-    let block = |is_blocked| format!("SyncedSession.set_player_blocked({id}, {is_blocked})");
+    let block =
+        |is_blocked| format!("SyncedSession.moderation.set_player_blocked({id}, {is_blocked})");
     let walk = |x| format!("world.get_node(\"Camera\").position.x = {x}");
     for (away, back) in [(block(true), block(false)), (walk(100), walk(0))] {
         ben.until(&all)?;

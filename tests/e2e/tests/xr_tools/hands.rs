@@ -75,7 +75,9 @@ fn hands_fade_in_the_personal_space_and_are_hidden_by_a_block() -> Outcome {
     // Her arms end at the wrists of these hands.
     ben.until("world.get_node('Avatars').get_avatar(1).humanoid._wrists.all(is_instance_valid)")?;
     for blocked in [true, false] {
-        ben.run(&format!("SyncedSession.set_player_blocked(1, {blocked})"))?;
+        ben.run(&format!(
+            "SyncedSession.moderation.set_player_blocked(1, {blocked})"
+        ))?;
         ben.until(&format!(
             "world.hand_of(1).is_visible_in_tree() != {blocked}"
         ))?;

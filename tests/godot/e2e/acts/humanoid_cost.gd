@@ -20,7 +20,7 @@ func _initialize() -> void:
 	crowd.spawnable_scenes = [avatars.body_scene]
 	world.add_child(crowd, true)
 	root.add_child(world)
-	SyncedSession.play_offline()
+	SyncedSession.host({port = 0})
 	await SyncedSession.session_joined
 	for index in COUNT:
 		_bodies.append(crowd.spawn(avatars.body_scene))

@@ -19,7 +19,8 @@ const SCRIPTS := {
 }
 ## The other scripts and folders. A C# class cannot extend the base class of tests.
 const INTERNAL_SCRIPTS: Array[String] = [
-	"avatar/humanoid", "avatar/rig.gd", "debugger", "editor", "lobby/keyboard.gd", "lobby/player_list.gd",
+	"avatar/humanoid", "avatar/rig.gd", "debugger", "editor", "headset_check",
+	"library_check.gd", "lobby/keyboard.gd", "lobby/player_list.gd",
 	"lobby/player_row.gd", "lobby/reason_form.gd", "port_mapping/lease.gd", "safety", "testing", "xr_tools",
 ]
 ## The scripts that need no scene and no factory method.
@@ -35,7 +36,7 @@ const TYPES := {
 
 
 static func classes() -> String:
-	var names := Array(ClassDB.get_class_list()).filter(_is_wrapped) + SCRIPTS.keys()
+	var names := Array(ClassDB.get_class_list()).filter(is_wrapped) + SCRIPTS.keys()
 	names.sort()
 	return HEAD + "".join(names.map(func(name: String) -> String:
 		return _script_class(name) if name in SCRIPTS else _extension_class(name)))
@@ -55,11 +56,11 @@ static func unlisted_scripts(folder := "") -> Array:
 	return found
 
 
-static func _is_wrapped(name: String) -> bool:
+static func is_wrapped(name: String) -> bool:
 	return name.begins_with("Synced") and "." not in name and name not in INTERNAL
 
 
-static func _is_public(member: Dictionary) -> bool:
+static func is_public(member: Dictionary) -> bool:
 	return not member.name.begins_with("_") and not member.name.begins_with("@")
 
 
@@ -88,7 +89,7 @@ static func _script_class(name: String) -> String:
 	var script: GDScript = load(ADDON + SCRIPTS[name])
 	var loaded := "GD.Load<GDScript>(\"%s\")" % script.resource_path
 	var head := "record %s(%s Native)" % [name, _native_class(name)]
-	if _is_wrapped(script.get_instance_base_type()):
+	if is_wrapped(script.get_instance_base_type()):
 		head += " : %s(Native)" % script.get_instance_base_type()
 	var members := []
 	if name in CONSTRUCTED:
@@ -99,11 +100,11 @@ static func _script_class(name: String) -> String:
 			var type := _type({"type": typeof(constants[constant]), "class_name": "", "hint": PROPERTY_HINT_NONE})
 			members.append("static %s %s => %s.GetScriptConstantMap()[\"%s\"].As<%s>();" % [
 				type, constant.to_pascal_case(), loaded, constant, type])
-	for property in script.get_script_property_list().filter(_is_public):
+	for property in script.get_script_property_list().filter(is_public):
 		if property.usage & PROPERTY_USAGE_SCRIPT_VARIABLE:
 			members.append(_property(property, true))
 	members += _methods(script.get_script_method_list(), loaded)
-	return _class(head, members + script.get_script_signal_list().filter(_is_public).map(_event))
+	return _class(head, members + script.get_script_signal_list().filter(is_public).map(_event))
 
 
 static func _class(head: String, members: Array) -> String:
@@ -137,7 +138,7 @@ static func _property(property: Dictionary, has_setter: bool) -> String:
 
 ## [param script] is the C# expression on which static methods are called.
 static func _methods(methods: Array, script := "") -> Array:
-	methods = methods.filter(_is_public)
+	methods = methods.filter(is_public)
 	# The extension registers methods in a different order in each build.
 	methods.sort_custom(func(one: Dictionary, other: Dictionary) -> bool: return str(one.name) < str(other.name))
 	return methods.map(func(method: Dictionary) -> String:
@@ -190,11 +191,11 @@ static func _is_enum(value: Dictionary) -> bool:
 static func _to_variant(value: Dictionary, expression: String) -> String:
 	if _is_enum(value):
 		return "(long)" + expression
-	return expression + "?.Native" if _is_wrapped(value.class_name) else expression
+	return expression + "?.Native" if is_wrapped(value.class_name) else expression
 
 
 static func _from_variant(value: Dictionary, expression: String) -> String:
-	if not _is_wrapped(value.class_name):
+	if not is_wrapped(value.class_name):
 		return "%s.As<%s>()" % [expression, _type(value)]
 	if value.type == TYPE_ARRAY:
 		return "System.Array.ConvertAll(%s.AsGodotObjectArray<%s>(), native => new %s(native))" % [expression, _type(value), value.class_name]
@@ -202,7 +203,7 @@ static func _from_variant(value: Dictionary, expression: String) -> String:
 
 
 static func _wrapper_type(value: Dictionary) -> String:
-	if not _is_wrapped(value.class_name):
+	if not is_wrapped(value.class_name):
 		return _type(value)
 	return value.class_name + ("[]" if value.type == TYPE_ARRAY else "")
 
@@ -224,6 +225,6 @@ static func _type(value: Dictionary) -> String:
 static func _native_class(name: String) -> String:
 	if name in SCRIPTS:
 		name = (load(ADDON + SCRIPTS[name]) as GDScript).get_instance_base_type()
-	while _is_wrapped(name):
+	while is_wrapped(name):
 		name = ClassDB.get_parent_class(name)
 	return "GodotObject" if name in ["", "Object"] else name

@@ -6,8 +6,7 @@ const SESSION: Array[StringName] = [
 	&"session_joined", &"session_failed", &"session_lost", &"session_resumed", &"session_left", &"server_changed",
 	&"player_joined", &"player_left", &"mutation_confirmed", &"mutation_rejected", &"capture_started", &"capture_lost",
 	&"changes_skipped", &"host_changed", &"player_returned", &"transaction_decided", &"player_team_changed",
-	&"player_muted_changed", &"replay_seeked", &"replay_finished", &"replay_cut", &"level_failed",
-	&"player_blocked_changed",
+	&"level_failed",
 ]
 const NODE: Array[StringName] = [
 	&"ownership_changed", &"ownership_denied", &"property_confirmed", &"write_rejected", &"despawned",
@@ -22,6 +21,8 @@ var _written: Dictionary[String, Dictionary] = {}
 
 func _enter_tree() -> void:
 	_listen(SyncedSession, SESSION, "session")
+	_listen(SyncedSession.moderation, [&"player_muted_changed", &"player_blocked_changed"], "session")
+	_listen(SyncedSession.replay, [&"seeked", &"finished", &"truncated"], "session")
 	get_tree().node_added.connect(_on_node_added)
 
 

@@ -62,7 +62,7 @@ func _until(script: GDScript, msec: float) -> Dictionary:
 		if words.call("run") == true:
 			return {"value": true}
 		await get_tree().process_frame
-	return {"error": "not true after %d ms; the session's fault is '%s'" % [msec, SyncedSession.get_fault()]}
+	return {"error": "not true after %d ms; the session's fault is '%s'" % [msec, SyncedSession.get_error_code()]}
 
 
 func _words(script: GDScript) -> RefCounted:

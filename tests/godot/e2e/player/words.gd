@@ -79,7 +79,7 @@ func spawner() -> SyncedSpawner:
 
 ## Returns the digest as a string, because JSON numbers cannot hold 64-bit integers.
 func digest() -> String:
-	return str(SyncedSession.get_digest())
+	return str(SyncedSession.debug.get_digest())
 
 
 func is_settled() -> bool:

@@ -17,7 +17,7 @@ var body: Node3D
 
 
 func _ready() -> void:
-	($SyncedXRTools as SyncedXRTools).pickup_denied.connect(func(pickable: Node3D, owner_id: int) -> void:
+	($SyncedXRTools as SyncedXRTools).grab_denied.connect(func(pickable: Node3D, owner_id: int) -> void:
 		denied.append([pickable.name, owner_id]))
 
 

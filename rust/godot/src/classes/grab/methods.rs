@@ -101,19 +101,14 @@ impl INode for SyncedGrab {
             NodeNotification::ENTER_TREE => {
                 let this = self.to_gd();
                 driver::add_to_tree(&mut SyncedSession::singleton());
-                grab::entered(
-                    &context::session(),
-                    &context::features().grabs,
-                    handles::grab(&this),
-                );
+                let grab = handles::grab(&this);
+                context::features().grabs.with(|grabs| grabs.entered(grab));
             }
             NodeNotification::EXIT_TREE => {
                 let this = self.to_gd();
-                grab::left(
-                    &context::session(),
-                    &context::features().grabs,
-                    this.instance_id(),
-                );
+                context::features()
+                    .grabs
+                    .with(|grabs| grabs.left(this.instance_id()));
             }
             _ => {}
         }

@@ -245,8 +245,8 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn ownership_changed(previous_owner_id: i64, owner_id: i64);
 
-    /// Emitted when this player's ownership request is denied. `owner_id` is the node's current
-    /// owner.
+    /// Emitted when [method request_ownership] is denied. `owner_id` is the node's current owner. A
+    /// denied grab emits [signal SyncedGrab.grab_denied] instead.
     #[signal]
     pub(crate) fn ownership_denied(owner_id: i64);
 
@@ -274,7 +274,7 @@ impl SyncedNode {
     /// Emitted for every player when a player has struck, pushed or grabbed the body, or has taken
     /// it with [method request_ownership]. Requires [member confirm_contacts].
     #[signal]
-    pub(crate) fn touch_confirmed(player: i64);
+    pub(crate) fn touch_confirmed(player_id: i64);
 
     /// Emitted for every player when the body has hit something. `collider` is `null` if this game
     /// has no such node, and `last_toucher` is `0` before the first touch. Requires

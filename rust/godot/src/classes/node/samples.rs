@@ -32,7 +32,7 @@ impl SyncedNode {
     /// body is touched or stops.
     ///
     /// The time excludes prediction. Outside physics ticks, the root of another player's tracker is
-    /// ahead of it by up to [member SyncedSession.prediction_max_msec].
+    /// ahead of it by up to [member SyncedSession.max_prediction_msec].
     #[func]
     fn get_shown_time_usec(&self) -> i64 {
         self.read_node(|state, node| Some(state.shown_at(node)))

@@ -8,13 +8,7 @@ use synced_protocol::id::{NodeId, PlayerId};
 use synced_transport::clock;
 
 use super::{SyncedSession, enums::StateValue, single_player::ONLY_PLAYER};
-use crate::{
-    classes::{context, driver},
-    engine::rpc,
-    scene::digest,
-    session::statistics,
-    state::ConnectionState,
-};
+use crate::{classes::driver, engine::rpc, state::ConnectionState};
 
 #[godot_api(secondary)]
 impl SyncedSession {
@@ -37,20 +31,21 @@ impl SyncedSession {
     /// The codes are `host_left`, `server_stopping`, `timed_out`, `unreachable`, `untrusted`,
     /// `other_version` (of the game or the addon), `full`, `overloaded`, `name_too_long`, `expired`
     /// (this player was disconnected for too long), `superseded` (by another connection of this
-    /// player), `kicked` (by an operator, by [method kick_player], or for sending too much or
-    /// reading too slowly), `banned` (for a time), `out_of_memory` and `failed`. A server that
-    /// requires signed tokens can also refuse a player with `token_missing`, `token_expired`,
-    /// `token_too_early`, `token_other_session`, `token_unknown_key` or `token_invalid`.
+    /// player), `kicked` (by an operator, by [method SyncedSessionModeration.kick_player], or for
+    /// sending too much or reading too slowly), `banned` (for a time), `out_of_memory` and
+    /// `failed`. A server that requires signed tokens can also refuse a player with
+    /// `token_missing`, `token_expired`, `token_too_early`, `token_other_session`,
+    /// `token_unknown_key` or `token_invalid`.
     ///
     /// The codes for rooms are `malformed_code`, `room_not_found`, `room_closed` (also during
     /// play), `wrong_password`, `too_many_attempts`, `too_many_rooms`, `room_not_allowed` (by the
     /// token), `rooms_disabled`, `rooms_unavailable` and `invalid_option`. A full room gives
     /// `full`, and a room of another version gives `other_version`. A refused [method change_room]
-    /// can also give a code of [signal mutation_rejected]. [method play_recording] can give
-    /// `bad_recording`. A server that is short of a resource gives `address_work`,
+    /// can also give a code of [signal mutation_rejected]. [method SyncedSessionReplay.play] can
+    /// give `bad_recording`. A server that is short of a resource gives `address_work`,
     /// `address_memory`, `address_disk`, `server_memory` or `server_disk`.
     #[func]
-    fn get_fault(&self) -> GString {
+    fn get_error_code(&self) -> GString {
         let state = self.state.borrow();
         state.connection.fault().into()
     }
@@ -129,41 +124,11 @@ impl SyncedSession {
         roles.map(|role| GString::from(role.as_str())).collect()
     }
 
-    /// Returns the id of the server that this player is connected to. Returns `0` without a
-    /// session, and for a standalone server.
-    #[func]
-    fn get_server_id(&self) -> i64 {
-        let state = self.state.borrow();
-        i64::from(state.roster.server().0)
-    }
-
-    /// Returns the session's servers as `host:port`, by server id. Empty for a standalone server.
-    #[func]
-    fn get_servers(&self) -> VarDictionary {
-        let state = self.state.borrow();
-        let servers = state.roster.servers().iter();
-        servers
-            .map(|entry| {
-                let address = GString::from(&entry.address);
-                (i64::from(entry.server.0).to_variant(), address.to_variant())
-            })
-            .collect()
-    }
-
     /// Returns the round-trip time of a datagram to the server, in milliseconds.
     #[func]
     fn get_round_trip_msec(&self) -> f64 {
         let state = self.state.borrow();
         state.clock.round_trip().as_secs_f64() * 1e3
-    }
-
-    /// Returns how this game reaches its server: `"udp"`, or `"tcp"` where the network blocks UDP.
-    /// Over TCP, a lost packet delays the following ones, so motion and voice are less smooth. The
-    /// transport can change during a session. Returns an empty string without a session, and in
-    /// single player.
-    #[func]
-    fn get_transport(&self) -> GString {
-        statistics::transport(&self.state.borrow()).into()
     }
 
     /// Returns the current time on the leader's clock, in microseconds since the Unix epoch. Before
@@ -210,30 +175,5 @@ impl SyncedSession {
         let state = self.state.borrow();
         let node = state.synced_node(NodeId(id.cast_unsigned()));
         node.map(|node| node.node().clone())
-    }
-
-    /// Returns a hash of the synced part of the local scene tree: its nodes, and their parents,
-    /// owners and properties. The hash is the same for all players once everything is at rest.
-    #[func(gd_self)]
-    fn get_digest(this: Gd<Self>) -> i64 {
-        let _ = this;
-        digest::of_scene(&context::session()).cast_signed()
-    }
-
-    /// Returns the session's statistics, under the keys `client`, `frame`, `capture` and
-    /// `transport`. Times are in microseconds. `transport.kind` is the result of [method
-    /// get_transport].
-    ///
-    /// `capture` describes the thread that samples this player's controllers. Its `source` is
-    /// `"openxr"` for the OpenXR sampling thread, `"thread"` for a single controller's thread, and
-    /// `"frame"` if there is no thread. `hz` and `interval` cover the last second. `ticks` and
-    /// `skipped` count the deadlines met and missed, `failures` counts failed runtime calls, and
-    /// `processor_usec` is the thread's CPU time. `trackers` has an entry for each controller, by
-    /// name, with its number of `samples`, the samples that repeat the previous pose (`repeats`),
-    /// how often tracking was lost (`losses`), and the fill level and overflows of its ring
-    /// buffers.
-    #[func]
-    fn get_stats(&self) -> VarDictionary {
-        statistics::dictionary(&self.state.borrow())
     }
 }

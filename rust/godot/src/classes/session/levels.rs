@@ -6,7 +6,7 @@ use synced_protocol::{
     whereabouts::{LevelText, MAX_LEVEL_BYTES},
 };
 
-use super::SyncedSession;
+use super::{SyncedSession, players::read_player};
 use crate::{
     classes::context,
     engine::level_list,
@@ -55,7 +55,7 @@ impl SyncedSession {
     /// confirmed the level. The player's game chooses this text, so never load it unchecked.
     #[func]
     fn get_player_level(&self, #[opt(default = 0)] player_id: i64) -> GString {
-        self.read_player(player_id, |player| {
+        read_player(&self.state.borrow(), player_id, |player| {
             let known = player.whereabouts.as_ref();
             known.map_or("", |it| it.level_file.as_str()).into()
         })

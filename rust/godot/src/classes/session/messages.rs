@@ -59,7 +59,7 @@ impl SyncedSession {
     /// the room, and can continue with a new peer.
     ///
     /// Without a session, the peer is peer `1` and alone. If the last session has failed (see
-    /// [method get_fault]), it emits [signal MultiplayerAPI.connection_failed] instead.
+    /// [method get_error_code]), it emits [signal MultiplayerAPI.connection_failed] instead.
     #[func(gd_self)]
     fn get_multiplayer_peer(_this: Gd<Self>) -> Gd<SyncedMultiplayerPeer> {
         SyncedMultiplayerPeer::current(context::session())

@@ -64,9 +64,10 @@ impl SyncedSession {
     /// rejections and changes are predicted in the next frame instead of after a round trip.
     ///
     /// Without a fingerprint or `ca_file`, a server on this machine is trusted, and a server on a
-    /// local network is accepted unverified (see [method get_verification_code]). Any other server
-    /// needs a certificate that the system trusts, or the option `allow_unverified` (`false`). With
-    /// a token or a password, an unverified server is always refused as `untrusted`.
+    /// local network is accepted unverified (see [method SyncedSessionLAN.get_verification_code]).
+    /// Any other server needs a certificate that the system trusts, or the option
+    /// `allow_unverified` (`false`). With a token or a password, an unverified server is always
+    /// refused as `untrusted`.
     ///
     /// The option `identity` applies to a player without a token (see
     /// [method get_player_identity]). With `true`, the default, each running instance of the game
@@ -100,9 +101,9 @@ impl SyncedSession {
     /// world the session starts with.
     ///
     /// The option `lan_name` announces the session on the local network under this name, which is
-    /// cut to 64 bytes. Anyone there can then find it with [method start_lan_discovery], and join.
-    /// `address` is `"0.0.0.0"` by default in that case. To be reachable from the internet, see
-    /// [SyncedPortMapping].
+    /// cut to 64 bytes. Anyone there can then find it with
+    /// [method SyncedSessionLAN.start_discovery], and join. `address` is `"0.0.0.0"` by default in
+    /// that case. To be reachable from the internet, see [SyncedPortMapping].
     ///
     /// The option `player_bandwidth` (`1000000`) is the most that one player receives, in bytes per
     /// second. Live data loses detail to stay within it.
@@ -248,7 +249,9 @@ impl SyncedSession {
     /// Leaves the session cleanly when the game exits, and joins its threads.
     pub(crate) fn shut_down(mut this: Gd<Self>) {
         monitors::remove();
-        disconnect_all(&mut this);
+        let parts = this.bind().parts();
+        parts.into_iter().for_each(disconnect_all);
+        disconnect_all(this.clone().upcast());
         // A lambda must be freed before its script language.
         this.set("level_loader", &Callable::invalid().to_variant());
         let features = context::features();
@@ -323,7 +326,7 @@ pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<Ho
 
 /// Disconnects all signals. The singleton outlives the script languages, but scripts' lambdas must
 /// not.
-fn disconnect_all(this: &mut Gd<SyncedSession>) {
+fn disconnect_all(mut this: Gd<Object>) {
     for signal in this.get_signal_list().iter_shared() {
         let Some(name) = signal.get("name") else {
             continue;

@@ -4,39 +4,41 @@ mod enums;
 mod export;
 mod game_server;
 mod getters;
-mod lan;
 mod levels;
 mod messages;
 mod methods;
-mod moderation;
-mod network_conditions;
+mod parts;
 mod players;
-mod replay;
-mod reports;
 mod rooms;
 mod single_player;
 mod start;
 mod view;
 
 use godot::{classes::Node, prelude::*};
-use synced_protocol::{id::PlayerId, time::Micros, voice::MAX_SPEAKERS};
+use synced_protocol::id::PlayerId;
 use synced_transport::UdpHistory;
 
-use self::enums::PrecisionValue;
+use self::{
+    enums::PrecisionValue,
+    parts::{
+        SyncedSessionDebug, SyncedSessionLan, SyncedSessionModeration, SyncedSessionReplay,
+        SyncedSessionVoice,
+    },
+};
 use crate::{
     features::Features,
     session::network_conditions::EmulatedNetwork,
-    state::{Replay, SessionState, Shared},
+    state::{SessionState, Shared},
 };
 
 /// A singleton for hosting, joining and leaving a multiplayer session.
 ///
 /// Call [method connect_to_server] to join a server, or [method host] to run one inside this game.
-/// Without a session, spawning, calls, ownership and transactions act locally: see also
-/// [method play_offline]. To play in one of a server's many rooms, call [method create_room] or
-/// [method join_room]. After [signal session_joined], every [SyncedNode] in the scene is
-/// synchronized, including those in scenes spawned by a [SyncedSpawner]. A lost connection is
-/// resumed automatically: no confirmed change is lost, and pending changes are still delivered.
+/// Without a session, spawning, calls, ownership and transactions act locally. To play in one of a
+/// server's many rooms, call [method create_room] or [method join_room]. After
+/// [signal session_joined], every [SyncedNode] in the scene is synchronized, including those in
+/// scenes spawned by a [SyncedSpawner]. A lost connection is resumed automatically: no confirmed
+/// change is lost, and pending changes are still delivered.
 #[derive(GodotClass)]
 #[class(init, singleton, base = Object)]
 pub(crate) struct SyncedSession {
@@ -91,46 +93,7 @@ pub(crate) struct SyncedSession {
     /// [method connect_to_server] or [method host].
     #[var]
     #[init(val = 30.0)]
-    prediction_max_msec: f64,
-
-    /// How long controller samples are batched into one datagram, in milliseconds, from `1` to
-    /// `50`. The default of `4` sends at most 250 datagrams per second. A longer interval saves
-    /// bandwidth but adds latency. Takes effect at the next [method connect_to_server] or [method
-    /// host].
-    #[var]
-    #[init(val = 4.0)]
-    batch_interval_msec: f64,
-
-    /// Changes of live properties are sent at once when there are this many, from `1` to `16384`.
-    /// The default of `256` is about one full datagram. Takes effect at the next
-    /// [method connect_to_server] or [method host].
-    #[var]
-    #[init(val = 256)]
-    local_delta_max_count: i64,
-
-    /// The longest time for which the change of a live property waits for further changes, in
-    /// milliseconds, from `0` to `100`; `4` by default. If the player has no controller, changes
-    /// are sent at the end of their frame, at most once in this time. A longer time saves bandwidth
-    /// but adds latency. Takes effect at the next [method connect_to_server] or [method host].
-    #[var]
-    #[init(val = 4.0)]
-    local_delta_max_age_msec: f64,
-
-    /// The interval at which live values are compared with the server's by checksums, and resent if
-    /// they differ, in milliseconds, from `100` to `3600000`; `1000` by default. If the server's
-    /// interval is shorter, it applies instead. Takes effect at the next [method
-    /// connect_to_server] or [method host].
-    #[var]
-    #[init(val = 1000.0)]
-    global_data_update_interval_msec: f64,
-
-    /// The minimum number of later datagrams that repeat each controller sample, from `0` to `8`,
-    /// to compensate for packet loss. With the default of `2`, losing two consecutive datagrams has
-    /// no effect. Redundancy increases automatically under heavier loss. Takes effect at the next
-    /// [method connect_to_server] or [method host].
-    #[var]
-    #[init(val = 2)]
-    tracker_redundancy: i64,
+    max_prediction_msec: f64,
 
     /// The precision of each coordinate of streamed positions and rotations ([Vector3],
     /// [Quaternion], [Basis] and [Transform3D]); [constant PRECISION_FINE] by default. A moving
@@ -144,13 +107,6 @@ pub(crate) struct SyncedSession {
     #[init(val = PrecisionValue(SyncedSession::PRECISION_FINE))]
     live_precision: PrecisionValue,
 
-    /// The number of idle connections kept open to other servers of a cluster, from `0` to `4`; `2`
-    /// by default. They make failover faster, because the next server is already connected. Takes
-    /// effect at the next [method connect_to_server].
-    #[var]
-    #[init(val = 2)]
-    standby_connections: i64,
-
     /// The size limit of the cache on this device, in MiB, from `0` to `1024`; `64` by default. The
     /// cache holds the rooms and areas that this player has visited, so that a return downloads
     /// only what has changed. The least recently used rooms are deleted first. With `0`, the cache
@@ -160,34 +116,30 @@ pub(crate) struct SyncedSession {
     #[init(val = 64)]
     cache_size_mb: i64,
 
-    /// The time that each frame may spend applying the session's events, in microseconds; `2000` by
-    /// default. The remaining events are applied in the next frame. A transaction is never split
-    /// across frames. Joining, seeking in a recording, and removing the nodes of a player who
-    /// leaves take several frames if necessary.
-    #[var]
-    #[init(val = 2000)]
-    apply_budget_usec: i64,
+    /// Controls which voices this player hears, and how loud.
+    #[var(no_set)]
+    #[init(val = SyncedSessionVoice::new_gd())]
+    voice: Gd<SyncedSessionVoice>,
 
-    /// The voice channels that this player listens to, as a bit mask: bit `n` stands for
-    /// [member SyncedVoice.channel] `n`. Any player can listen to any channel.
-    #[var(get = get_voice_channels, set = set_voice_channels)]
-    voice_channels: PhantomVar<i64>,
+    /// Blocks, mutes, kicks and reports players.
+    #[var(no_set)]
+    #[init(val = SyncedSessionModeration::new_gd())]
+    moderation: Gd<SyncedSessionModeration>,
 
-    /// The number of players that this player hears at once, from `0` to `8`; `4` by default. If
-    /// more are speaking, the server forwards the loudest. With `0`, this player hears nobody.
-    #[var(get = get_voice_speakers_max, set = set_voice_speakers_max)]
-    voice_speakers_max: PhantomVar<i64>,
+    /// Finds games on the local network.
+    #[var(no_set)]
+    #[init(val = SyncedSessionLan::new_gd())]
+    lan: Gd<SyncedSessionLan>,
 
-    /// Whether the playback of a recording is paused. Each [method play_recording] resets it to
-    /// `false`, and it can be set right after that call.
-    #[var(get = is_replay_paused, set = set_replay_paused)]
-    replay_paused: PhantomVar<bool>,
+    /// Plays a recording of a room.
+    #[var(no_set)]
+    #[init(val = SyncedSessionReplay::new_gd())]
+    replay: Gd<SyncedSessionReplay>,
 
-    /// The speed at which a recording is played, from `0.01` to `64`. Each [method play_recording]
-    /// resets it to `1`. It is multiplied by [member Engine.time_scale]. Playback is slower if the
-    /// changes do not fit into [member apply_budget_usec].
-    #[var(get = get_replay_speed, set = set_replay_speed)]
-    replay_speed: PhantomVar<f64>,
+    /// Inspects the session, and emulates bad networks.
+    #[var(no_set)]
+    #[init(val = SyncedSessionDebug::new_gd())]
+    debug: Gd<SyncedSessionDebug>,
 
     #[init(val = Shared::new(SessionState::new()))]
     state: Shared<SessionState>,
@@ -222,7 +174,7 @@ impl SyncedSession {
     pub(crate) fn session_joined(player_id: i64);
 
     /// Emitted when the session could not be joined, or has ended and cannot be resumed. Use `code`
-    /// in scripts, and show `message` to the user. [method get_fault] lists the codes.
+    /// in scripts, and show `message` to the user. [method get_error_code] lists the codes.
     #[signal]
     pub(crate) fn session_failed(code: GString, message: GString);
 
@@ -253,7 +205,7 @@ impl SyncedSession {
     /// Emitted when the operator withdraws the announcement of [signal maintenance_announced]. No
     /// signal is emitted when the announced time has passed.
     #[signal]
-    fn maintenance_cancelled();
+    fn maintenance_canceled();
 
     /// Emitted when [method save_world] has finished. `error` is [constant OK], or
     /// [constant ERR_FILE_CANT_WRITE] if the file could not be written. The previous file is then
@@ -279,13 +231,9 @@ impl SyncedSession {
     pub(crate) fn session_left();
 
     /// Emitted when [method list_rooms] has failed, just before it returns an empty list. `code` is
-    /// one of the codes of [method get_fault], and `message` is for the user.
+    /// one of the codes of [method get_error_code], and `message` is for the user.
     #[signal]
     pub(crate) fn room_list_failed(code: GString, message: GString);
-
-    /// Emitted when the result of [method get_lan_games] has changed.
-    #[signal]
-    fn lan_games_changed();
 
     /// Emitted when a player joins the session. For this player and those who are already there, it
     /// is emitted once the world has arrived, before [signal session_joined]. A handler can spawn.
@@ -336,16 +284,6 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn level_failed(level: GString, code: GString, message: GString);
 
-    /// Emitted for every player when a moderator has muted or unmuted a player. See
-    /// [method set_player_muted].
-    #[signal]
-    pub(crate) fn player_muted_changed(player_id: i64, muted: bool);
-
-    /// Emitted at the end of the frame in which this player has blocked or unblocked a player of
-    /// the session, or has met a player who was blocked earlier. See [method set_player_blocked].
-    #[signal]
-    fn player_blocked_changed(player_id: i64, blocked: bool);
-
     /// Emitted when one of this player's transactions between rooms is certain to be applied in all
     /// of its rooms. [signal mutation_confirmed] follows once its changes are visible in this room.
     /// See [method SyncedTransaction.in_room].
@@ -373,84 +311,27 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn capture_lost(message: GString);
 
-    /// Emitted when the scene shows the position of the last [method seek_replay].
-    #[signal]
-    fn replay_seeked();
-
-    /// Emitted when the playback of a recording has reached the end. The session continues, so
-    /// [method seek_replay] can go back. Call [method leave] to end it.
-    #[signal]
-    fn replay_finished();
-
-    /// Emitted just before [signal replay_finished] if the recording ends early, because its file
-    /// is cut off or damaged there. `message` is for the user.
-    #[signal]
-    fn replay_cut(message: GString);
-
     // A generated getter returns `int`, which the editor help would show instead of the enum.
     #[func]
     fn get_live_precision(&self) -> PrecisionValue {
         self.live_precision
     }
 
-    #[func]
-    fn is_replay_paused(&self) -> bool {
-        let state = self.state.borrow();
-        state.connection.replay().is_some_and(Replay::is_paused)
+    fn parts(&self) -> [Gd<Object>; 5] {
+        [
+            self.voice.clone().upcast(),
+            self.moderation.clone().upcast(),
+            self.lan.clone().upcast(),
+            self.replay.clone().upcast(),
+            self.debug.clone().upcast(),
+        ]
     }
 
-    #[func]
-    fn set_replay_paused(&mut self, paused: bool) {
-        self.control_replay("replay_paused", |replay| replay.set_paused(paused));
-    }
-
-    #[func]
-    fn get_replay_speed(&self) -> f64 {
-        let state = self.state.borrow();
-        state.connection.replay().map_or(1.0, Replay::speed)
-    }
-
-    #[func]
-    fn set_replay_speed(&mut self, speed: f64) {
-        if (0.01..=64.0).contains(&speed) {
-            self.control_replay("replay_speed", |replay| replay.set_speed(speed));
-        } else {
-            godot_error!(
-                "SyncedSession.replay_speed must be from 0.01 to 64, not {speed}. Use \
-                 replay_paused to stop, and seek_replay() to go back"
-            );
-        }
-    }
-
-    #[func]
-    fn get_voice_channels(&self) -> i64 {
-        self.features.listening.borrow().channels().into()
-    }
-
-    #[func]
-    fn set_voice_channels(&mut self, channels: i64) {
-        // The higher bits are dropped, so that -1 means all channels.
-        self.features
-            .listening
-            .with(|listening| listening.set_channels(channels as u32));
-    }
-
-    #[func]
-    fn get_voice_speakers_max(&self) -> i64 {
-        self.features.listening.borrow().speakers_max().into()
-    }
-
-    #[func]
-    fn set_voice_speakers_max(&mut self, speakers_max: i64) {
-        let speakers_max = speakers_max.clamp(0, MAX_SPEAKERS.into()) as u8;
-        self.features
-            .listening
-            .with(|listening| listening.set_speakers_max(speakers_max));
-    }
-
-    /// The time that each frame may spend applying events.
-    pub(crate) fn apply_budget(&self) -> Micros {
-        Micros(self.apply_budget_usec.clamp(100, 1_000_000).cast_unsigned())
+    /// Frees the parts while their classes are still registered, which they may no longer be when
+    /// the singleton is freed.
+    pub(crate) fn free_parts(this: &Gd<Self>) {
+        let parts = this.bind().parts();
+        parts.into_iter().for_each(Gd::free);
     }
 
     pub(super) const fn state(&self) -> &Shared<SessionState> {

@@ -1,9 +1,10 @@
 //! `SyncedSession`: the host role, being away, and the players' identities.
 
 use godot::prelude::*;
+use synced_protocol::{id::PlayerId, message::PlayerEntry};
 
 use super::{SyncedSession, single_player::ONLY_PLAYER};
-use crate::state::AwayReason;
+use crate::state::{AwayReason, SessionState};
 
 #[godot_api(secondary)]
 impl SyncedSession {
@@ -52,7 +53,7 @@ impl SyncedSession {
     #[func]
     fn get_player_identity(&self, #[opt(default = 0)] player_id: i64) -> GString {
         let state = self.state.borrow();
-        let identity = self.read_player(player_id, |player| player.identity);
+        let identity = read_player(&state, player_id, |player| player.identity);
         let ended = state.connection.ended().filter(|_| player_id == 0);
         identity
             .or_else(|| ended?.identity)
@@ -67,4 +68,26 @@ impl SyncedSession {
     fn has_returned(&self) -> bool {
         self.state.borrow().connection.has_returned()
     }
+}
+
+/// Returns the default for an unknown player. A `player_id` of 0 means this player.
+pub(super) fn read_player<T: Default>(
+    state: &SessionState,
+    player_id: i64,
+    read: impl FnOnce(&PlayerEntry) -> T,
+) -> T {
+    let id = match player_id {
+        0 => Some(state.connection.me()),
+        id => u32::try_from(id).ok().map(PlayerId),
+    };
+    let player = id.and_then(|id| state.roster.players().get(&id));
+    player.map(read).unwrap_or_default()
+}
+
+pub(super) fn other_player(state: &SessionState, player_id: i64) -> Result<&PlayerEntry, String> {
+    let id = PlayerId(player_id.try_into().unwrap_or_default());
+    let player = state.roster.players().get(&id);
+    player
+        .filter(|it| !it.is_game_server() && !state.connection.is_mine(id))
+        .ok_or_else(|| format!("{player_id} is not the id of another player in the session"))
 }

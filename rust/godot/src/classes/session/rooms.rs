@@ -58,9 +58,9 @@ impl SyncedSession {
     /// project setting; and the options of [method connect_to_server].
     ///
     /// The result follows [signal session_joined]. If the room cannot be entered, the result is an
-    /// empty string that follows [signal session_failed], and [method get_fault] gives the cause.
-    /// An invalid option, or a session that is already running, prints an error instead of emitting
-    /// [signal session_failed].
+    /// empty string that follows [signal session_failed], and [method get_error_code] gives the
+    /// cause. An invalid option, or a session that is already running, prints an error instead of
+    /// emitting [signal session_failed].
     #[func(gd_self)]
     fn create_room(
         this: Gd<Self>,
@@ -74,7 +74,7 @@ impl SyncedSession {
     /// Joins the room with this code. Case, spaces and hyphens are ignored.
     /// ```gdscript
     /// if not await SyncedSession.join_room("KWDMXB"):
-    ///     print("Could not join: ", SyncedSession.get_fault())
+    ///     print("Could not join: ", SyncedSession.get_error_code())
     /// ```
     /// Options: `password`, `server_url`, and the options of [method connect_to_server]. The result
     /// is the same as for [method create_room].
@@ -203,7 +203,7 @@ impl SyncedSession {
     /// if arrival:
     ///     sword = arrival.nodes[0]
     /// else:
-    ///     print("The portal is closed: ", SyncedSession.get_fault())
+    ///     print("The portal is closed: ", SyncedSession.get_error_code())
     /// ```
     /// One transaction moves the scenes, as [method SyncedTransaction.transfer_to_room] does, and
     /// reserves a player slot. The player then leaves, and joins with the same identity, token and
@@ -218,10 +218,10 @@ impl SyncedSession {
     /// that hand again within five seconds. With [member SyncedGrab.auto_grab], it stays there
     /// until that hand has had a closed grip and opens it.
     ///
-    /// On failure, the result is empty and [method get_fault] gives the cause. If the other room
-    /// refuses, [signal mutation_rejected] is emitted, and the player and the nodes stay. If the
-    /// servers stay unreachable for a minute, [signal session_failed] is emitted, and the nodes are
-    /// in one of the two rooms.
+    /// On failure, the result is empty and [method get_error_code] gives the cause. If the other
+    /// room refuses, [signal mutation_rejected] is emitted, and the player and the nodes stay. If
+    /// the servers stay unreachable for a minute, [signal session_failed] is emitted, and the nodes
+    /// are in one of the two rooms.
     ///
     /// Options: `password`; `parent_path`: the new parent of the scenes (their spawner's spawn
     /// parent).

@@ -23,6 +23,7 @@ use crate::{
         options::Options,
         room_cache,
         settings::{StreamProperties, StreamSettings, initial_delay, standby_connections},
+        tuning,
     },
     state::{NetworkThreads, Route, SessionLink},
 };
@@ -118,12 +119,12 @@ impl SyncedSession {
         let properties = StreamProperties {
             playout_delay_min_msec: self.playout_delay_min_msec,
             playout_delay_max_msec: self.playout_delay_max_msec,
-            prediction_max_msec: self.prediction_max_msec,
-            batch_interval_msec: self.batch_interval_msec,
-            local_delta_max_count: self.local_delta_max_count,
-            local_delta_max_age_msec: self.local_delta_max_age_msec,
-            global_data_update_interval_msec: self.global_data_update_interval_msec,
-            tracker_redundancy: self.tracker_redundancy,
+            max_prediction_msec: self.max_prediction_msec,
+            batch_interval_msec: tuning::number("batch_interval_msec")?,
+            local_delta_max_count: tuning::number("local_delta_max_count")?,
+            local_delta_max_age_msec: tuning::number("local_delta_max_age_msec")?,
+            global_data_update_interval_msec: tuning::number("global_data_update_interval_msec")?,
+            tracker_redundancy: tuning::number("tracker_redundancy")?,
             live_precision: self.live_precision.0,
         };
         let streams = properties.check()?;
@@ -168,6 +169,12 @@ impl SyncedSession {
         })
     }
 
+    /// Starts to read the blocks of the profile that the options select.
+    pub(super) fn open_blocks(&self, options: Option<&Options>) {
+        let path = device_key::block_file(options, &identity_dir());
+        self.features.blocks.with(|it| it.open(path));
+    }
+
     pub(super) fn game(&self) -> Game {
         let setting = |value: &GString, name: &str| {
             if value.is_empty() {
@@ -194,7 +201,7 @@ impl SyncedSession {
         let mut config = SessionConfig {
             live: streams.live,
             playout: streams.playout,
-            standby_connections: standby_connections(self.standby_connections)?,
+            standby_connections: standby_connections(tuning::number("standby_connections")?)?,
             cache_bytes: room_cache::size_bytes(self.cache_size_mb)?,
             device: device_key::of_profile(options, &identity_dir())?,
             observers: self.state.with(|state| state.view.begin_session()),

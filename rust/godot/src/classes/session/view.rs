@@ -4,9 +4,9 @@ use godot::{
     classes::{Camera3D, Node},
     prelude::*,
 };
-use synced_protocol::{id::PlayerId, limits::MAX_OBSERVERS, message::PlayerEntry};
+use synced_protocol::limits::MAX_OBSERVERS;
 
-use super::{SyncedSession, start::cache_dir};
+use super::{SyncedSession, players::read_player, start::cache_dir};
 use crate::{
     classes::context,
     engine::{space::root, viewpoint},
@@ -68,7 +68,9 @@ impl SyncedSession {
     /// `player_id` of `0` means this player.
     #[func]
     fn get_player_team(&self, #[opt(default = 0)] player_id: i64) -> i64 {
-        self.read_player(player_id, |player| player.team.0.into())
+        read_player(&self.state.borrow(), player_id, |player| {
+            player.team.0.into()
+        })
     }
 
     /// Deletes all rooms from the cache on this device, in the background. A running session stores
@@ -99,21 +101,4 @@ fn observers(nodes: &AnyArray) -> Result<Vec<Gd<Node>>, String> {
                 Err(_) => Err(format!("element {index} is not a node, or was freed")),
             });
     nodes.collect()
-}
-
-impl SyncedSession {
-    /// Returns the default for an unknown player. A `player_id` of 0 means this player.
-    pub(super) fn read_player<T: Default>(
-        &self,
-        player_id: i64,
-        read: impl FnOnce(&PlayerEntry) -> T,
-    ) -> T {
-        let state = self.state.borrow();
-        let id = match player_id {
-            0 => Some(state.connection.me()),
-            id => u32::try_from(id).ok().map(PlayerId),
-        };
-        let player = id.and_then(|id| state.roster.players().get(&id));
-        player.map(read).unwrap_or_default()
-    }
 }

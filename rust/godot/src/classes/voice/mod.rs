@@ -31,8 +31,8 @@ const LAST_CHANNEL: i64 = CHANNELS as i64 - 1;
 /// continues while the tree is paused.
 ///
 /// The microphone is opened when this player first has a voice in a session with a network, and
-/// stays open until the game exits. See also [method SyncedSession.set_player_volume] and
-/// [member SyncedSession.voice_speakers_max].
+/// stays open until the game exits. See also [method SyncedSessionVoice.set_player_volume] and
+/// [member SyncedSessionVoice.max_speakers].
 #[derive(GodotClass)]
 #[class(tool, init, base = Node3D)]
 pub(crate) struct SyncedVoice {
@@ -144,7 +144,7 @@ impl SyncedVoice {
     /// Returns the code of [signal microphone_failed] while that fault lasts, and otherwise an
     /// empty string.
     #[func]
-    fn get_microphone_fault(&self) -> GString {
+    fn get_microphone_error(&self) -> GString {
         self.status.fault.map_or("", MicrophoneFault::code).into()
     }
 
@@ -261,7 +261,7 @@ class_enums! {
             /// The players of the speaker's team. See [method SyncedSession.set_player_team].
             SCOPE_TEAM = 1,
             /// The players who listen to [member channel]. See
-            /// [member SyncedSession.voice_channels].
+            /// [member SyncedSessionVoice.channels].
             SCOPE_CHANNEL = 2,
         }
     }

@@ -19,7 +19,7 @@ use super::spawner::SyncedSpawner;
 /// needed.
 ///
 /// An object held by one player cannot be picked up by another. If two players pick it up at the
-/// same time, exactly one gets it. The other player's hand drops it, and [signal pickup_denied] is
+/// same time, exactly one gets it. The other player's hand drops it, and [signal grab_denied] is
 /// emitted for that player. A released object keeps flying and can be caught. An object placed in a
 /// snap zone is snapped for every player. If the zone moves with a player, as on a belt, that
 /// player owns the object.
@@ -66,7 +66,7 @@ impl SyncedXrTools {
     /// Emitted when this player's hand has to drop a pickable because another player, `owner_id`,
     /// owns it. `owner_id` is `0` if the session rejected the request for another reason.
     #[signal]
-    pub(crate) fn pickup_denied(pickable: Gd<Node3D>, owner_id: i64);
+    pub(crate) fn grab_denied(pickable: Gd<Node3D>, owner_id: i64);
 
     /// Returns the spawner for the hands, once per player id and only if `show_hands` is set.
     pub(super) fn claim_hands_spawner(&mut self, player: PlayerId) -> Option<Gd<SyncedSpawner>> {

@@ -130,6 +130,8 @@ pub(crate) fn run(session: &SessionHandle, blocks: &Shared<Blocks>) {
     }
     for (player, is_blocked) in session.with(|state| blocks.with(|it| it.update(state))) {
         let player_id = i64::from(player.0);
-        session.emit("player_blocked_changed", vslice![player_id, is_blocked]);
+        session
+            .part("moderation")
+            .emit("player_blocked_changed", vslice![player_id, is_blocked]);
     }
 }

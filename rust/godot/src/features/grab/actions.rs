@@ -17,19 +17,6 @@ use crate::{
     state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
 
-/// Registers a `SyncedGrab` that has entered the tree.
-pub(crate) fn entered(session: &SessionHandle, grabs: &Shared<Grabs>, grab: GrabHandle) {
-    grabs.with(|grabs| grabs.entered(grab));
-    session.with(|state| state.scene.set_handles_denials(true));
-}
-
-/// Unregisters a `SyncedGrab` that leaves the tree.
-pub(crate) fn left(session: &SessionHandle, grabs: &Shared<Grabs>, grab: InstanceId) {
-    grabs.with(|grabs| grabs.left(grab));
-    let are_used = grabs.borrow().are_used();
-    session.with(|state| state.scene.set_handles_denials(are_used));
-}
-
 /// Puts a node into a hand. Returns false if another player owns the node and the session would
 /// refuse it.
 ///

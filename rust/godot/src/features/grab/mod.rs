@@ -16,7 +16,7 @@ mod ownership_status;
 mod pass;
 mod throw;
 
-pub(crate) use actions::{begin, end, entered, left, let_go};
+pub(crate) use actions::{begin, end, let_go};
 pub(crate) use carry_over::CarriedHolds;
 pub(crate) use grabs::Grabs;
 pub(crate) use handle::{GrabClass, GrabHandle};

@@ -53,7 +53,7 @@ impl GrabPass {
 fn apply(session: &SessionHandle, update: HoldUpdate) {
     match update {
         HoldUpdate::Request(synced) if synced.is_instance_valid() => {
-            propose::request_ownership(session, &synced);
+            propose::renew_grab(session, &synced);
         }
         HoldUpdate::Confirm(grab) if grab.is_instance_valid() => {
             grab.emit("grab_confirmed", &[]);

@@ -97,7 +97,7 @@ fn deny(tools: &Shared<XrTools>, pickable: &mut Pickable, owner: PlayerId, by: O
     for node in tools.with(|tools| tools.nodes().to_vec()) {
         if is_hand && node.is_instance_valid() && pickable.node().is_instance_valid() {
             node.emit(
-                "pickup_denied",
+                "grab_denied",
                 &[
                     pickable.node().to_variant(),
                     i64::from(owner.0).to_variant(),

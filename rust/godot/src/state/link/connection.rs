@@ -48,12 +48,6 @@ impl From<NetworkThreads> for SessionLink {
     }
 }
 
-impl From<LocalSession> for SessionLink {
-    fn from(local: LocalSession) -> Self {
-        Self::Local(Box::new(local))
-    }
-}
-
 impl From<Replay> for SessionLink {
     fn from(replay: Replay) -> Self {
         Self::Replay(Box::new(replay))
@@ -72,9 +66,6 @@ pub(crate) struct EndedSession {
 pub(crate) struct SessionConnection {
     state: ConnectionState,
     link: Option<SessionLink>,
-    /// Whether the session is a local one that the game has not asked for. It decides what scripts
-    /// do without a session, and they see the state as offline.
-    is_implicit: bool,
     /// Whether the host has left and its embedded server is shutting down.
     is_closing: bool,
     /// Threads of earlier sessions, which may still be sending their last message. They must exit
@@ -102,7 +93,7 @@ pub(crate) struct SessionConnection {
 impl SessionConnection {
     /// The state that the game sees.
     pub(crate) const fn state(&self) -> ConnectionState {
-        if self.is_implicit {
+        if self.is_implicit() {
             ConnectionState::Offline
         } else {
             self.state
@@ -120,7 +111,7 @@ impl SessionConnection {
     }
 
     pub(crate) const fn is_implicit(&self) -> bool {
-        self.is_implicit
+        matches!(self.link, Some(SessionLink::Local(_)))
     }
 
     /// Whether this player has joined and is not reconnecting.
@@ -130,7 +121,7 @@ impl SessionConnection {
 
     /// Whether this player has joined a session that the game has asked for.
     pub(crate) const fn is_joined_explicitly(&self) -> bool {
-        self.is_joined() && !self.is_implicit
+        self.is_joined() && !self.is_implicit()
     }
 
     /// Whether this player is in a session, connected or reconnecting. It may be the implicit one.
@@ -369,9 +360,8 @@ impl SessionConnection {
         local: LocalSession,
         last_spawn_counter: u32,
     ) {
-        self.link = Some(local.into());
+        self.link = Some(SessionLink::Local(Box::new(local)));
         self.state = ConnectionState::Connecting;
-        self.is_implicit = true;
         self.last_spawn_counter = last_spawn_counter;
     }
 
@@ -381,7 +371,7 @@ impl SessionConnection {
 
     pub(crate) fn joined(&mut self, joined: &Joined) {
         self.state = ConnectionState::Joined;
-        if !self.is_implicit {
+        if !self.is_implicit() {
             self.fault = "";
         }
         self.me = joined.player;
@@ -427,7 +417,6 @@ impl SessionConnection {
             Some(SessionLink::Local(_)) | None => {}
         }
         self.sessions_ended += 1;
-        self.is_implicit = false;
         self.is_closing = false;
         self.notified_scene = None;
         self.room = None;

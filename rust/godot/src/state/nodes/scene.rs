@@ -38,8 +38,6 @@ pub(crate) struct SceneNodes {
     confirming: BTreeSet<NodeId>,
     /// The nodes without a tracker whose pose is live.
     movable: BTreeSet<NodeId>,
-    /// Whether a feature of the scene handles denied ownership requests.
-    handles_denials: bool,
     generation: u64,
     /// The nodes whose properties have to be listed or read again.
     stale: StaleNodes,
@@ -250,13 +248,5 @@ impl SceneNodes {
     /// Sets the node that is being reparented, and returns the previous one.
     pub(crate) const fn set_moving(&mut self, node: Option<Gd<Node>>) -> Option<Gd<Node>> {
         std::mem::replace(&mut self.moving, node)
-    }
-
-    pub(crate) const fn handles_denials(&self) -> bool {
-        self.handles_denials
-    }
-
-    pub(crate) const fn set_handles_denials(&mut self, handles: bool) {
-        self.handles_denials = handles;
     }
 }

@@ -27,6 +27,8 @@ pub(crate) enum OptimisticChange {
     Reshape(NodeId),
     /// This player requests ownership.
     Ownership(NodeId),
+    /// A hand requests ownership. Only the feature that holds the node reports the result.
+    Grab(NodeId),
     /// This player transfers or releases ownership.
     GiveAway(NodeId),
     /// This player claims the simulation of an unowned body.
@@ -89,6 +91,7 @@ impl OptimisticChange {
             self,
             Self::Declare(_)
                 | Self::Reshape(_)
+                | Self::Grab(_)
                 | Self::Simulate(..)
                 | Self::Rest(_)
                 | Self::CatchUp
@@ -110,6 +113,7 @@ impl OptimisticChange {
             | Self::Declare(node)
             | Self::Reshape(node)
             | Self::Ownership(node)
+            | Self::Grab(node)
             | Self::GiveAway(node)
             | Self::Simulate(node, _)
             | Self::Rest(node)

@@ -163,13 +163,13 @@ fn the_nodes_of_a_player_who_leaves_are_removed_over_many_frames() -> Outcome {
     let guest = server.add_player(false)?;
     victim
         .player
-        .run("SyncedSession.apply_budget_usec = 1_000_000")?;
+        .run("ProjectSettings.set_setting('synced_node/tuning/apply_budget_usec', 1_000_000)")?;
     for _ in 0..NODES / 100 {
         spawn_purses(&mut server, guest, 100)?;
         victim.settle(&mut server)?;
     }
     victim.player.run(
-        "SyncedSession.apply_budget_usec = 2_000
+        "ProjectSettings.set_setting('synced_node/tuning/apply_budget_usec', 2_000)
 var clock := FrameClock.new(); clock.name = \"FrameClock\"; player.add_child(clock); \
 clock.counted = world
 await seconds(0.1)",

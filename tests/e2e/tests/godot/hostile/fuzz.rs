@@ -54,7 +54,7 @@ fn arbitrary_messages_cannot_load_files_run_code_or_crash_the_game() -> Outcome 
         assert!(victim.player.get::<bool>("SyncedSession.is_joined()")?);
         nodes += victim
             .player
-            .get::<usize>("SyncedSession.get_stats().frame.nodes")?;
+            .get::<usize>("SyncedSession.debug.get_stats().frame.nodes")?;
         break_protocol(&mut server, &mut arbitrary, players[1])?;
         drop(server);
         reopen(&mut victim)?;
@@ -98,16 +98,18 @@ fn floods_of_values_that_expand_when_decoded_stay_within_the_memory_bound() -> O
         let mut server = victim.join()?;
         let guest = server.add_player(false)?;
         // Make the game fall behind, so that the calls queue up.
-        victim.player.run("SyncedSession.apply_budget_usec = 100")?;
+        victim
+            .player
+            .run("ProjectSettings.set_setting('synced_node/tuning/apply_budget_usec', 100)")?;
         let greet = call(
             scene_node("/First"),
             "greet",
             vec![nils(count); (30_000 / count).min(16)],
         );
         flood(&mut victim, || server.act(guest, greet.clone()).map(drop))?;
-        victim
-            .player
-            .run("SyncedSession.apply_budget_usec = 1_000_000")?;
+        victim.player.run(
+            "ProjectSettings.set_setting('synced_node/tuning/apply_budget_usec', 1_000_000)",
+        )?;
         drop(server);
         reopen(&mut victim)?;
     }

@@ -31,9 +31,9 @@ struct Siege {
 impl Siege {
     fn begin(name: &str) -> Outcome<Self> {
         let mut victim = Victim::start(&format!("hostile-memory-{name}"))?;
-        victim
-            .player
-            .run("SyncedSession.apply_budget_usec = 1_000_000")?;
+        victim.player.run(
+            "ProjectSettings.set_setting('synced_node/tuning/apply_budget_usec', 1_000_000)",
+        )?;
         Ok(Self {
             memory_before: victim.peak_memory()?,
             server: victim.connect()?,
@@ -67,7 +67,7 @@ impl Siege {
             "{IS_OFFLINE} or SyncedSession.get_players().has({marker})"
         ))?;
         self.server.fail_audit()?;
-        player.get("SyncedSession.get_fault()")
+        player.get("SyncedSession.get_error_code()")
     }
 
     /// Begins the next world with 45 MiB of live values.

@@ -1,40 +1,25 @@
-//! `SyncedSession`: volume and blocks for this player, and mutes, kicks and bans for everyone.
+//! The methods of `SyncedSession.moderation`.
 
 use godot::prelude::*;
-use synced_protocol::{id::PlayerId, message::PlayerEntry, short_text::Reason};
+use synced_protocol::{id::PlayerId, player_report::ReportOutcome, short_text::Reason};
 
-use super::{SyncedSession, start::identity_dir};
+use super::SyncedSessionModeration;
 use crate::{
-    classes::context,
+    classes::{
+        context,
+        session::{
+            SyncedSession,
+            players::{other_player, read_player},
+        },
+    },
     features::blocking::parse_identity,
+    receive::reports,
     send::moderation,
-    session::{device_key, options::Options},
-    state::SessionState,
+    state::RoomAnswer,
 };
 
-/// The highest factor for a player's voice.
-const VOLUME_MAX: f64 = 2.0;
-
 #[godot_api(secondary)]
-impl SyncedSession {
-    /// Sets how loud this player hears another one, as a linear factor from `0.0` to `2.0`. At
-    /// `0.0`, the server stops sending the voice. It lasts until either player leaves the room.
-    /// Prints an error if the player is not in the session, or the volume is out of range.
-    #[func]
-    fn set_player_volume(&self, player_id: i64, volume: f64) {
-        if let Err(fault) = self.change_volume(player_id, volume) {
-            godot_error!("SyncedSession.set_player_volume: {fault}");
-        }
-    }
-
-    /// Returns the factor of [method set_player_volume], which is `1.0` by default.
-    #[func]
-    fn get_player_volume(&self, player_id: i64) -> f64 {
-        let player = PlayerId(player_id.try_into().unwrap_or_default());
-        let (state, listening) = (self.state.borrow(), &self.features.listening);
-        listening.with(|it| it.volume(&state, player)).into()
-    }
-
+impl SyncedSessionModeration {
     /// Blocks or unblocks another player. Neither hears the other, the server stops sending that
     /// player's trackers, and [SyncedAvatar] hides the avatar. The other player is not notified.
     ///
@@ -46,29 +31,30 @@ impl SyncedSession {
     #[func]
     fn set_player_blocked(&self, player: Variant, #[opt(default = true)] blocked: bool) {
         if let Err(fault) = self.change_block(&player, blocked) {
-            godot_error!("SyncedSession.set_player_blocked: {fault}");
+            godot_error!("SyncedSession.moderation.set_player_blocked: {fault}");
         }
     }
 
     /// Returns `true` if the player is in the session, and this player has blocked them now or in
-    /// an earlier session. It is already correct during [signal player_joined].
+    /// an earlier session. It is already correct during [signal SyncedSession.player_joined].
     #[func]
     fn is_player_blocked(&self, player_id: i64) -> bool {
-        let (state, blocks) = (self.state.borrow(), &self.features.blocks);
-        self.read_player(player_id, |player| {
+        let (state, blocks) = (context::state(), context::features().blocks);
+        let state = state.borrow();
+        read_player(&state, player_id, |player| {
             blocks.with(|it| it.contains(&state, player))
         })
     }
 
     /// Returns the stored blocks, also without a session. Each key is an identity, as from
-    /// [method get_player_identity], and its value is the name that the player had when blocked.
-    /// Each profile of the option `identity` has its own blocks. These are the blocks of the
-    /// profile that has connected last.
+    /// [method SyncedSession.get_player_identity], and its value is the name that the player had
+    /// when blocked. Each profile of the option `identity` has its own blocks. These are the blocks
+    /// of the profile that has connected last.
     #[func]
     fn get_blocked_players(&self) -> VarDictionary {
         self.ensure_blocks();
         let mut players = VarDictionary::new();
-        self.features.blocks.with(|blocks| {
+        context::features().blocks.with(|blocks| {
             for (identity, name) in blocks.names() {
                 players.set(identity.to_string().as_str(), name.as_str());
             }
@@ -82,9 +68,13 @@ impl SyncedSession {
     /// the proposal's sequence number, and [signal player_muted_changed] is emitted once it is
     /// confirmed. If the call is invalid, prints an error and returns `0`.
     #[func(gd_self)]
-    fn set_player_muted(_this: Gd<Self>, player_id: i64, muted: bool) -> i64 {
+    fn set_player_muted(
+        _this: Gd<Self>,
+        player_id: i64,
+        #[opt(default = true)] muted: bool,
+    ) -> i64 {
         moderation::set_muted(&context::session(), player_id, muted).unwrap_or_else(|fault| {
-            godot_error!("SyncedSession.set_player_muted: {fault}");
+            godot_error!("SyncedSession.moderation.set_player_muted: {fault}");
             0
         })
     }
@@ -93,18 +83,22 @@ impl SyncedSession {
     /// means this player.
     #[func]
     fn is_player_muted(&self, #[opt(default = 0)] player_id: i64) -> bool {
-        self.read_player(player_id, |player| player.is_muted)
+        read_player(&context::state().borrow(), player_id, |player| {
+            player.is_muted
+        })
     }
 
-    /// Removes a player from the room, whose [signal session_failed] is emitted with the code
-    /// `kicked` and a message that ends with `reason`. The reason is cut to 95 bytes of UTF-8.
+    /// Removes a player from the room, whose [signal SyncedSession.session_failed] is emitted with
+    /// the code `kicked` and a message that ends with `reason`. The reason is cut to 95 bytes of
+    /// UTF-8.
     ///
     /// With `ban_seconds` from `1` to `2592000` (30 days), the code is `banned`, and the room
     /// refuses the player for that long. In a persistent or default room of a dedicated server, a
     /// ban by a host who is no moderator lasts at most an hour.
     ///
-    /// Returns the proposal's sequence number, and [signal player_left] follows. If an argument is
-    /// invalid or [method can_kick_player] is `false`, prints an error and returns `0`.
+    /// Returns the proposal's sequence number, and [signal SyncedSession.player_left] follows. If
+    /// an argument is invalid or [method can_kick_player] is `false`, prints an error and returns
+    /// `0`.
     #[func(gd_self)]
     fn kick_player(
         _this: Gd<Self>,
@@ -114,7 +108,7 @@ impl SyncedSession {
     ) -> i64 {
         let (session, reason) = (context::session(), Reason::new(&reason.to_string()));
         moderation::kick(&session, player_id, reason, ban_seconds).unwrap_or_else(|fault| {
-            godot_error!("SyncedSession.kick_player: {fault}");
+            godot_error!("SyncedSession.moderation.kick_player: {fault}");
             0
         })
     }
@@ -126,7 +120,7 @@ impl SyncedSession {
     #[func(gd_self)]
     fn unban_player(_this: Gd<Self>, player_id: i64) -> i64 {
         moderation::unban(&context::session(), player_id).unwrap_or_else(|fault| {
-            godot_error!("SyncedSession.unban_player: {fault}");
+            godot_error!("SyncedSession.moderation.unban_player: {fault}");
             0
         })
     }
@@ -136,37 +130,58 @@ impl SyncedSession {
     /// role `"moderator"`, a host with host rights, and any other player.
     #[func]
     fn can_kick_player(&self, player_id: i64) -> bool {
-        let state = self.state.borrow();
-        self.read_player(player_id, |it| moderation::may_kick(&state, it.player))
+        let state = context::state();
+        let state = state.borrow();
+        read_player(&state, player_id, |it| {
+            moderation::may_kick(&state, it.player)
+        })
+    }
+
+    /// Reports a player to the operator of the dedicated server, which adds both identities, the
+    /// room and the last 30 seconds of that player's movement. No other player is told. The player
+    /// may be blocked, or may have left in the last two minutes. `reason` is cut at 255 bytes.
+    /// ```gdscript
+    /// var outcome: String = await SyncedSession.moderation.report_player(2, "Harassment")
+    /// ```
+    /// The result is `"stored"` once the servers have the report; `"no_operator"` in a game that a
+    /// player hosts and without a session, where nothing is sent; `"too_many"` if this address has
+    /// used up its reports; `"unknown_player"` for an id of no other present or recent player; or
+    /// `"unavailable"` if the session ends first, or no server confirms it within about 15 seconds.
+    #[func(gd_self)]
+    fn report_player(
+        _this: Gd<Self>,
+        player_id: i64,
+        #[opt(default = "")] reason: GString,
+    ) -> Signal {
+        let player = u32::try_from(player_id).map_or(PlayerId::SERVER, PlayerId);
+        let sent = context::session().with(|state| {
+            state.connection.threads()?;
+            let channel = state.connection.channel()?;
+            let outcome = channel.report_player(player, &reason.to_string());
+            let answer = RoomAnswer::new();
+            state.room_requests.begin_report(answer.clone(), outcome);
+            Some(answer.signal())
+        });
+        sent.unwrap_or_else(|| {
+            SyncedSession::answer_soon(
+                SyncedSession::singleton(),
+                &reports::code(ReportOutcome::NoOperator),
+            )
+        })
     }
 }
 
-impl SyncedSession {
-    /// Starts to read the blocks of the profile that the options select.
-    pub(super) fn open_blocks(&self, options: Option<&Options>) {
-        let path = device_key::block_file(options, &identity_dir());
-        self.features.blocks.with(|it| it.open(path));
-    }
-
+impl SyncedSessionModeration {
     fn ensure_blocks(&self) {
-        if !self.features.blocks.borrow().is_open() {
-            self.open_blocks(None);
+        if !context::features().blocks.borrow().is_open() {
+            SyncedSession::singleton().bind().open_blocks(None);
         }
-    }
-
-    fn change_volume(&self, player_id: i64, volume: f64) -> Result<(), String> {
-        if !(0.0..=VOLUME_MAX).contains(&volume) {
-            return Err(format!("the volume is {volume}: choose 0 to {VOLUME_MAX}"));
-        }
-        let (state, listening) = (self.state.borrow(), &self.features.listening);
-        let player = other_player(&state, player_id)?.player;
-        listening.with(|it| it.set_volume(&state, player, volume as f32));
-        Ok(())
     }
 
     fn change_block(&self, player: &Variant, is_blocked: bool) -> Result<(), String> {
         self.ensure_blocks();
-        let (state, blocks) = (self.state.borrow(), &self.features.blocks);
+        let (state, blocks) = (context::state(), context::features().blocks);
+        let state = state.borrow();
         if let Ok(player_id) = player.try_to::<i64>() {
             let player = other_player(&state, player_id)?;
             blocks.with(|it| it.set_player(&state, player, is_blocked));
@@ -178,12 +193,4 @@ impl SyncedSession {
         }
         Ok(())
     }
-}
-
-fn other_player(state: &SessionState, player_id: i64) -> Result<&PlayerEntry, String> {
-    let id = PlayerId(player_id.try_into().unwrap_or_default());
-    let player = state.roster.players().get(&id);
-    player
-        .filter(|it| !it.is_game_server() && !state.connection.is_mine(id))
-        .ok_or_else(|| format!("{player_id} is not the id of another player in the session"))
 }

@@ -1,0 +1,62 @@
+//! `SyncedSession.voice`: what this player hears.
+
+mod methods;
+
+use godot::prelude::*;
+use synced_protocol::voice::MAX_SPEAKERS;
+
+/// Controls which voices this player hears, and how loud. Access it as
+/// [member SyncedSession.voice].
+///
+/// A [SyncedVoice] captures or plays a voice. To silence a player for good or for everyone, use
+/// [SyncedSessionModeration].
+#[derive(GodotClass)]
+#[class(no_init, tool, base = Object)]
+pub(crate) struct SyncedSessionVoice {
+    /// The voice channels that this player listens to, as a bit mask: bit `n` stands for
+    /// [member SyncedVoice.channel] `n`. Any player can listen to any channel.
+    #[var(get = get_channels, set = set_channels)]
+    channels: PhantomVar<i64>,
+
+    /// The number of players that this player hears at once, from `0` to `8`; `4` by default. If
+    /// more are speaking, the server forwards the loudest. With `0`, this player hears nobody.
+    #[var(get = get_max_speakers, set = set_max_speakers)]
+    max_speakers: PhantomVar<i64>,
+
+    base: Base<Object>,
+}
+
+#[godot_api]
+impl SyncedSessionVoice {
+    #[func]
+    fn get_channels(&self) -> i64 {
+        Self::listening().borrow().channels().into()
+    }
+
+    #[func]
+    fn set_channels(&mut self, channels: i64) {
+        // The higher bits are dropped, so that -1 means all channels.
+        Self::listening().with(|listening| listening.set_channels(channels as u32));
+    }
+
+    #[func]
+    fn get_max_speakers(&self) -> i64 {
+        Self::listening().borrow().speakers_max().into()
+    }
+
+    #[func]
+    fn set_max_speakers(&mut self, max_speakers: i64) {
+        let speakers_max = max_speakers.clamp(0, MAX_SPEAKERS.into()) as u8;
+        Self::listening().with(|listening| listening.set_speakers_max(speakers_max));
+    }
+}
+
+impl SyncedSessionVoice {
+    pub(in crate::classes::session) fn new_gd() -> Gd<Self> {
+        Gd::from_init_fn(|base| Self {
+            channels: PhantomVar::default(),
+            max_speakers: PhantomVar::default(),
+            base,
+        })
+    }
+}
