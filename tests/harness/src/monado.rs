@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The Godot project for players with a headset.
-const PROJECT: &str = "tests/godot/xr";
+pub const PROJECT: &str = "tests/godot/xr";
 /// The timeout for Monado to start listening.
 const START_TIME_MAX: Duration = Duration::from_secs(30);
 /// The number of ports to try, because another process may take a port first.
@@ -98,14 +98,22 @@ impl Monado {
     /// # Errors
     /// Fails if Godot cannot be started.
     pub fn player(&self, godot: &Godot, name: &str, folder: &Path) -> Outcome<StartingPlayer> {
+        Player::start_by(self.command(godot, &folder.join(name))?, name, folder)
+    }
+
+    /// Returns the command that starts such a player. Godot's user data is stored under `home`.
+    ///
+    /// # Errors
+    /// Fails if the project cannot be imported.
+    pub fn command(&self, godot: &Godot, home: &Path) -> Outcome<Command> {
         let wrapper = folder::repository().join("scripts/with-display");
         let project = folder::repository().join(PROJECT);
-        let mut command = godot.with_headset(Some(&wrapper), &project, &folder.join(name))?;
+        let mut command = godot.with_headset(Some(&wrapper), &project, home)?;
         command.env("XDG_RUNTIME_DIR", self.home.path()).env(
             "XR_RUNTIME_JSON",
             self.runtime.folder.join("openxr_runtime.json"),
         );
-        Player::start_by(command, name, folder)
+        Ok(command)
     }
 
     /// Kills the service, as a crash would.

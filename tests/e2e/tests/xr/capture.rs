@@ -42,7 +42,7 @@ struct CaptureCounters {
 }
 
 const CAPTURE_COUNTERS: &str = "(func():
-	var stats := SyncedSession.get_stats()
+	var stats := SyncedSession.debug.get_stats()
 	var trackers: Array = stats.capture.trackers.values()
 	var sum := func(key): return trackers.reduce(func(all, one): return all + one[key], 0)
 	return {at_us = Time.get_ticks_usec(), frames = Engine.get_frames_drawn(), ticks = \

@@ -15,7 +15,7 @@ pub(crate) const FAULTS_OF_A_LOST_SESSION: [&str; 2] = [
 ];
 
 /// True once sampling has ended.
-pub(crate) const IS_OVER: &str = "SyncedSession.get_stats().capture.source == \"frame\"";
+pub(crate) const IS_OVER: &str = "SyncedSession.debug.get_stats().capture.source == \"frame\"";
 
 #[test]
 fn sampling_runs_from_the_first_owned_tracker_to_the_last() -> Outcome {
@@ -67,7 +67,7 @@ fn the_runtimes_death_ends_sampling_but_not_the_session() -> Outcome {
 fn a_game_that_quits_while_sampling_exits_cleanly() -> Outcome {
     let fixture = XrFixture::begin("xr-quit", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
-    ann.until("SyncedSession.get_stats().capture.ticks > 1000")?;
+    ann.until("SyncedSession.debug.get_stats().capture.ticks > 1000")?;
     ann.quit()
 }
 

@@ -12,8 +12,9 @@ use synced_harness::{
 };
 
 /// Whether head and hands are sampled on the OpenXR session.
-pub(crate) const IS_CAPTURING: &str = "SyncedSession.get_stats().capture.source == \"openxr\" \
-     and SyncedSession.get_stats().capture.trackers.size() == 3";
+pub(crate) const IS_CAPTURING: &str = "\
+    SyncedSession.debug.get_stats().capture.source == \"openxr\" \
+     and SyncedSession.debug.get_stats().capture.trackers.size() == 3";
 
 /// A running Monado whose head and hands move.
 pub(crate) struct XrFixture {

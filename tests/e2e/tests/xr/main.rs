@@ -8,6 +8,7 @@ mod display;
 mod endings;
 mod feeding;
 mod fixture;
+mod headset_check;
 mod hunt;
 mod pace;
 mod recentering;

@@ -135,7 +135,7 @@ fn buttons_and_finger_joints_are_seen_by_others() -> Outcome {
 fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
     let fixture = XrFixture::begin("xr-tracking", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
-    let controllers = "SyncedSession.get_stats().capture.trackers";
+    let controllers = "SyncedSession.debug.get_stats().capture.trackers";
     // A tracked hand would stand in for the controller.
     let held = HandControls {
         is_hand_tracked: false,
@@ -172,7 +172,8 @@ fn a_controller_gives_no_samples_while_it_is_not_tracked() -> Outcome {
 fn a_bare_hand_stands_in_for_its_controller_until_that_returns() -> Outcome {
     let fixture = XrFixture::begin("xr-bare-hand", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
-    let samples = |side| format!("SyncedSession.get_stats().capture.trackers.{side}_hand.samples");
+    let samples =
+        |side| format!("SyncedSession.debug.get_stats().capture.trackers.{side}_hand.samples");
     let (left, right) = (samples("left"), samples("right"));
     for is_active in [false, true] {
         let controls = HandControls {

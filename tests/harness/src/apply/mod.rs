@@ -153,7 +153,8 @@ fn onlooker(session: &GameSession, load: &ApplyLoad) -> Outcome<Player> {
     let mut godot = Player::start(session.godot(), "onlooker", session.folder())?.ready()?;
     godot.run(&format!(
         "journal.leave_out_nodes(); Crowd.count = {}; Crowd.live_properties = [\"{}\"]; \
-         Engine.max_fps = {}; SyncedSession.apply_budget_usec = {}",
+         Engine.max_fps = {}; \
+         ProjectSettings.set_setting('synced_node/tuning/apply_budget_usec', {})",
         load.updates,
         written_property(Lane::Live),
         load.frames_hz,
@@ -166,5 +167,5 @@ fn onlooker(session: &GameSession, load: &ApplyLoad) -> Outcome<Player> {
 }
 
 fn counters(player: &mut Player) -> Outcome<FrameCounters> {
-    player.get("SyncedSession.get_stats().frame")
+    player.get("SyncedSession.debug.get_stats().frame")
 }

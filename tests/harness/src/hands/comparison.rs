@@ -131,7 +131,7 @@ impl HandsComparison {
             SyncedServer::start(&folder, &game_server().set("segmentation_offload", false))?;
         let [sender, mut receiver, host, guest] = players(&godot, &folder)?;
         if !predicts {
-            receiver.run("SyncedSession.prediction_max_msec = 0")?;
+            receiver.run("SyncedSession.max_prediction_msec = 0")?;
         }
         let start_relay = |to: SocketAddr, seed: u64| Relay::start(to, network, seed);
         let sender = RelayedPlayer {

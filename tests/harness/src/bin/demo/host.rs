@@ -152,14 +152,18 @@ impl DemoServer {
         let mut command = match self {
             Self::Standalone { .. } => {
                 let mut command = Command::new(server::program()?);
-                command.args(["record", "--room", code, "--directory"]);
+                command.args(["rooms", "record", "--room", code, "--directory"]);
                 command.arg(folder.join("server"));
                 command
             }
-            Self::Cluster { cluster, .. } => cluster.command(&["record"]),
+            Self::Cluster { cluster, .. } => cluster.command(&["rooms", "record"]),
         };
         command.arg("--live").arg(folder.join("demo.synrec"));
-        Process::spawn("synced record", &mut command, &folder.join("record.log"))
+        Process::spawn(
+            "synced rooms record",
+            &mut command,
+            &folder.join("record.log"),
+        )
     }
 
     /// Starts the workload that measures the failover. Does nothing for a standalone server.
