@@ -1,28 +1,37 @@
 # shellcheck shell=bash
-# Exports the demo project for every platform as a user would, with Godot's own commands and the
-# addon from an archive. Godot's export templates are not available as packages, so placeholder
-# files replace them. The Linux template is Godot itself, which runs the exported game.
+# Exports the demo project as a user would, with Godot's own commands. The export for Linux x86_64
+# uses Debian's release template, and is played. Debian has no templates for the other platforms, so
+# placeholder files replace them, and only the exported files are checked.
 
 EXPORTS=$REPOSITORY/target/runs/exports
+# The time limit of an exported game.
+EXPORTS_SECONDS_MAX=300
+# The release template prints this whenever a control leaves a container, also in a game without the
+# addon. godotengine/godot#89657 reports the same error for other signals.
+EXPORTS_ENGINE_FAULT="disconnect a nonexistent connection .* Signal: '(size_flags|visibility)_changed', callable: ''"
 
-# exports_check ARCHIVE ARCHIVE_FOR_LINUX_ARM64
-exports_check() {
-  local libraries=$EXPORTS/addons/synced_node/bin manifest=$EXPORTS/demo/android/build/src/debug/AndroidManifest.xml
-  rm -rf "$EXPORTS"
-  mkdir -p "$EXPORTS"
-  cp -R "$REPOSITORY/godot_project" "$EXPORTS/demo"
-  rm -rf "$EXPORTS/demo/.godot"
-  platforms_unpack "$1" "$EXPORTS"
-  platforms_unpack "$2" "$EXPORTS"
+# Exports the demo for Linux, with the library that is in the repository's addon.
+exports_check_linux() {
+  exports_prepare
+  "$REPOSITORY/scripts/install" --no-build "$EXPORTS/demo"
   "$REPOSITORY/scripts/lib/import-project" "$EXPORTS/demo"
-  exports_make_templates "$EXPORTS/data/godot/export_templates/$("$GODOT4_BIN" --version | grep -oE '^[0-9.]+[a-z]+[0-9]*' | tail -n 1)"
+  exports_try_linux
+  exports_try_missing_platform
+}
+
+# exports_check ARCHIVE ARCHIVE_FOR_LINUX_ARM64: exports the demo for every platform.
+exports_check() {
+  local libraries=$EXPORTS/demo/addons/synced_node/bin manifest=$EXPORTS/demo/android/build/src/debug/AndroidManifest.xml
+  exports_prepare
+  platforms_unpack "$1" "$EXPORTS/demo"
+  platforms_unpack "$2" "$EXPORTS/demo"
+  "$REPOSITORY/scripts/lib/import-project" "$EXPORTS/demo"
+  exports_make_placeholders "$(exports_templates)"
   exports_make_android_sdk "$EXPORTS/android-sdk"
 
   exports_run Windows --export-release demo.exe
   exports_has Windows/synced_node.dll "$libraries/windows.x86_64/synced_node.dll"
-  exports_run Linux --export-release demo.x86_64
-  exports_has Linux/libsynced_node.so "$libraries/linux.x86_64/libsynced_node.so"
-  exports_play "$EXPORTS/Linux/demo.x86_64"
+  exports_try_linux
   exports_run "Linux arm64" --export-release demo.arm64
   exports_has "Linux arm64/libsynced_node.so" "$libraries/linux.arm64/libsynced_node.so"
   # Godot signs the library again.
@@ -33,6 +42,60 @@ exports_check() {
   exports_has demo/android/build/libs/debug/arm64-v8a/libsynced_node.so "$libraries/android.arm64/libsynced_node.so"
   grep -q android.permission.INTERNET "$manifest" || fail "the Quest export lacks the Internet permission: see $manifest"
   grep -q IMMERSIVE_HMD "$manifest" || fail "the export for Quest does not start in the headset: see $manifest"
+}
+
+# Copies the demo without the addon, and installs the Linux template.
+exports_prepare() {
+  local set editor template templates
+  if [ "$(uname -m)" != x86_64 ]; then
+    say "the demo's export for Linux runs only on x86_64"
+    exit "$EXIT_UNAVAILABLE"
+  fi
+  set=$(godot_template_set) || exit
+  editor=$(godot_version "$GODOT4_BIN" | cut -d . -f 1,2)
+  template=$(godot_version "$set/template" | cut -d . -f 1,2)
+  if [ "$editor" != "$template" ]; then
+    say "Debian's template is Godot $template, and cannot run a game that Godot $editor has exported"
+    exit "$EXIT_UNAVAILABLE"
+  fi
+  rm -rf "$EXPORTS"
+  templates=$(exports_templates)
+  mkdir -p "$templates"
+  cp -R "$REPOSITORY/godot_project" "$EXPORTS/demo"
+  rm -rf "$EXPORTS"/demo/{.godot,addons}
+  ln -s "$set" "$EXPORTS/set"
+  ln -s "$set/tree/usr/bin/godot-template-release" "$templates/linux_release.x86_64"
+  touch "$templates/linux_release.arm64"
+}
+
+exports_templates() {
+  echo "$EXPORTS/data/godot/export_templates/$(godot_version "$GODOT4_BIN" | grep -oE '^[0-9.]+[a-z]+[0-9]*')"
+}
+
+exports_try_linux() {
+  local game=$EXPORTS/Linux
+  exports_run Linux --export-release demo.x86_64
+  exports_has Linux/libsynced_node.so "$EXPORTS/demo/addons/synced_node/bin/linux.x86_64/libsynced_node.so"
+  # The template needs its set's loader, and looks for the pack and the library beside the loader.
+  cp -L "$EXPORTS/set/loader" "$game/demo"
+  exports_play
+
+  mv "$game/libsynced_node.so" "$EXPORTS"
+  exports_refuses without-library "the game's library libsynced_node.so is missing"
+  mv "$EXPORTS/libsynced_node.so" "$game"
+
+  # A higher minimum makes this Godot too old. The pack's checksums are not verified.
+  cp "$game/demo.pck" "$EXPORTS"
+  LC_ALL=C sed -i 's/^compatibility_minimum = [0-9]/compatibility_minimum = 9/' "$game/demo.pck"
+  exports_refuses too-old "it needs Godot 9"
+  mv "$EXPORTS/demo.pck" "$game"
+}
+
+exports_try_missing_platform() {
+  local log="$EXPORTS/Linux arm64.log" message="The exported game cannot run: the library for linux.release.arm64"
+  exports_godot "$GODOT4_BIN" --headless --path "$EXPORTS/demo" --export-release "Linux arm64" \
+    "$EXPORTS/demo.arm64" >"$log" 2>&1 || true
+  [ "$(grep -c -F "$message" "$log")" -eq 1 ] || fail "an export without its library must say once: $message" "see $log"
 }
 
 # exports_run PRESET --export-release|--export-debug FILE [OPTION...]: also checks Godot's output,
@@ -56,33 +119,81 @@ exports_has() {
   cmp "$EXPORTS/$1" "$2" >&2 || fail "the export $1 is not the library of its platform"
 }
 
-# exports_play PROGRAM: hosts a session until all bodies are at rest. For Debian's Godot, PROGRAM is
-# a copy of its loader.
-exports_play() {
-  local set starter=()
-  set=$(dirname "$GODOT4_BIN")
-  if [ -e "$set/loader" ]; then starter=(--library-path "$set/libraries:$set/libraries/pulseaudio" "$set/tree/usr/bin/godot"); fi
-  exports_godot timeout 300 "$1" ${starter[@]+"${starter[@]}"} --headless -- --port "$(exports_free_port)" --bot 0 \
-    --report "$EXPORTS/report.json" >&2 || fail "the Linux export failed to run (see above)"
+# exports_start NAME [ARGUMENT...]: runs the Linux export, and writes its output to NAME.log.
+exports_start() {
+  local libraries=$EXPORTS/set/libraries
+  exports_godot timeout "$EXPORTS_SECONDS_MAX" "$EXPORTS/Linux/demo" --library-path "$libraries:$libraries/pulseaudio" \
+    "$EXPORTS/Linux/demo.x86_64" --headless "${@:2}" >"$EXPORTS/$1.log" 2>&1
+}
+
+# A host and a guest play until all bodies are at rest, and must then see the same world.
+exports_play() (
+  local port host bot faults code=0
+  port=$(exports_free_port)
+  exports_plug_in_microphone
+  bot=(--audio-driver PulseAudio -- --bot 0 --players 2 --port "$port")
+  exports_start host "${bot[@]}" --number 1 --report "$EXPORTS/host.json" &
+  host=$!
+  while kill -0 "$host" 2>/dev/null && ! grep -q "$(printf ' 0100007F:%04X ' "$port")" /proc/net/udp; do sleep 0.1; done
+  exports_start guest "${bot[@]}" --number 2 --report "$EXPORTS/guest.json" || code=$?
+  wait "$host" || code=$?
+  faults=$(grep -E 'WARNING|ERROR|panicked' "$EXPORTS"/{host,guest}.log | grep -v -E "$EXPORTS_ENGINE_FAULT") || true
+  if [ "$code" -ne 0 ] || [ -n "$faults" ]; then
+    say "$faults"
+    fail "the Linux export failed or printed a warning (exit code $code)" "see host.log and guest.log in $EXPORTS"
+  fi
+  [ "$(exports_digest host)" = "$(exports_digest guest)" ] ||
+    fail "the players of the Linux export see different worlds" "compare the reports in $EXPORTS"
+)
+
+# Starts a sound server whose microphone hums, until the calling subshell ends. Without a
+# microphone, the addon prints a warning.
+exports_plug_in_microphone() {
+  local set sockets server
+  set=$("$REPOSITORY/scripts/setup" audio) || exit
+  # The path of a socket must be short.
+  sockets=$(mktemp -d)
+  export PULSE_SERVER=$sockets/socket PULSE_COOKIE=$sockets/cookie
+  HOME=$sockets XDG_RUNTIME_DIR=$sockets "$set/pulseaudio" -n --use-pid-file=no --exit-idle-time=-1 --realtime=no \
+    --dl-search-path "$set/modules" --load=module-null-sink --load="module-sine-source source_name=hum" \
+    --load="module-native-protocol-unix auth-anonymous=1 socket=$PULSE_SERVER" >"$EXPORTS/sound.log" 2>&1 &
+  server=$!
+  # shellcheck disable=SC2064
+  trap "kill $server && wait $server || true; rm -rf '$sockets'" EXIT
+  until "$set/pactl" set-default-source hum 2>/dev/null; do
+    kill -0 "$server" || fail "the sound server does not start" "see $EXPORTS/sound.log"
+    sleep 0.1
+  done
+}
+
+exports_digest() {
+  grep '^  "digest"' "$EXPORTS/$1.json" || echo "$1 has no digest"
+}
+
+# exports_refuses NAME MESSAGE: the Linux export must exit with MESSAGE as its last error, and
+# no script may fail.
+exports_refuses() {
+  local log=$EXPORTS/$1.log last code=0
+  exports_start "$1" || code=$?
+  last=$(grep -E 'WARNING|ERROR|SyncedNode' "$log" | tail -n 1) || true
+  if [ "$code" -ne 1 ] || grep -q 'SCRIPT ERROR' "$log" || [[ $last != "SyncedNode is not loaded: $2"* ]]; then
+    cat "$log" >&2
+    fail "the Linux export exited with $code (see above), and should exit with 1 and say only: $2"
+  fi
 }
 
 exports_free_port() {
   python3 -c 'import socket as s; u = s.socket(type=s.SOCK_DGRAM); u.bind(("", 0)); print(u.getsockname()[1])'
 }
 
-exports_make_templates() {
-  local set
-  set=$(dirname "$GODOT4_BIN")
-  mkdir -p "$1"
+exports_make_placeholders() {
   # Godot stores the icon and the version in the template's resources, so any program with resources
   # works.
   echo "1 RCDATA { 0 }" >"$EXPORTS/resources.rc"
   ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache "$ZIG" cc -target x86_64-windows-gnu "$CROSS_FILES/load.c" "$EXPORTS/resources.rc" \
     -o "$1/windows_release_x86_64.exe"
-  touch "$1/linux_release.arm64"
-  if [ -e "$set/loader" ]; then cp -L "$set/loader" "$1/linux_release.x86_64"; else cp -L "$GODOT4_BIN" "$1/linux_release.x86_64"; fi
   # Godot only needs a macOS binary that it can sign, so the library serves as the template.
-  python3 - "$1" "$EXPORTS/addons/synced_node/bin/macos/libsynced_node.dylib" <<'END'
+  python3 - "$1" "$EXPORTS/demo/addons/synced_node/bin/macos/libsynced_node.dylib" <<'END'
 import sys, zipfile
 
 folder, program = sys.argv[1:]

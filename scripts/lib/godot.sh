@@ -5,6 +5,8 @@
 GODOT_VERSION_MIN=4.6
 GODOT_RECIPE=1
 GODOT_MEGABYTES=1000
+GODOT_TEMPLATE_RECIPE=1
+GODOT_TEMPLATE_MEGABYTES=700
 
 # Prints the path of a Godot launcher: $GODOT4_BIN, or Godot from PATH, or Debian's Godot in the
 # cache.
@@ -82,22 +84,37 @@ godot_from_debian() {
 
 godot_finish_set() {
   local version
-  godot_write_launcher "$1/godot"
+  godot_write_launcher "$1/godot" godot
   version=$(godot_version "$1/godot")
   [ -n "$version" ] || fail "the Godot of Debian $DEBIAN_SUITE does not start on this machine" "$DEBIAN_INSTEAD"
   say "Godot $version is ready"
 }
 
-# The set's libc may be newer than the machine's, so Godot is started with the set's loader. If
-# there is a display set, its libraries take precedence, because it has the graphics drivers.
+# Prints the folder of the set with Godot's release template for Linux.
+godot_template_set() {
+  # shellcheck disable=SC2034
+  local DEBIAN_INSTEAD="continue without the check of exports"
+  (debian_set godot-template "$GODOT_TEMPLATE_RECIPE" "$GODOT_TEMPLATE_MEGABYTES" \
+    godot_finish_template_set godot-template-release) || exit "$EXIT_UNAVAILABLE"
+}
+
+godot_finish_template_set() {
+  godot_write_launcher "$1/template" godot-template-release
+  [ -n "$(godot_version "$1/template")" ] ||
+    fail "the export template of Debian $DEBIAN_SUITE does not start on this machine" "$DEBIAN_INSTEAD"
+}
+
+# godot_write_launcher FILE PROGRAM: the set's libc may be newer than the machine's, so PROGRAM is
+# started with the set's loader. If there is a display set, its libraries take precedence, because
+# it has the graphics drivers.
 godot_write_launcher() {
-  cat >"$1" <<'EOF'
+  sed "s/PROGRAM/$2/" >"$1" <<'EOF'
 #!/usr/bin/env bash
 set=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 first=${SYNCED_NODE_DISPLAY_SET:-$set}
 if [ ! -e /etc/fonts/fonts.conf ]; then export FONTCONFIG_PATH=$set/tree/etc/fonts; fi
 exec "$first/loader" --library-path "$first/libraries:$set/libraries:$set/libraries/pulseaudio" \
-  "$set/tree/usr/bin/godot" "$@"
+  "$set/tree/usr/bin/PROGRAM" "$@"
 EOF
   chmod +x "$1"
 }

@@ -24,7 +24,7 @@ test_platforms() {
   step "players for the servers" cargo build --locked --package synced-bench --bin synced-bench
   step "Linux x86_64: the server with a mod" platforms_serve "$servers/linux" ./synced
   step "Linux x86_64: two players from the archive" scripts/lib/play-archive "$archive" "$GODOT4_BIN"
-  step "exports of the demo project" exports_check "$archive" "$arm64"
+  optional_step "exports of the demo project" exports_check "$archive" "$arm64"
   optional_step "C#: the classes and the documentation's code" csharp_check
   optional_step "Linux arm64: two players from the archive, under qemu" platforms_play_arm64 "$arm64"
   optional_step "Linux arm64: the server with a mod, and the sandbox's tests, under qemu" platforms_serve_arm64 "$servers/linux-arm64"

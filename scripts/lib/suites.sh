@@ -88,7 +88,7 @@ may_capture_packets() {
 # each prerequisite reports a failure later.
 suites_fetch() {
   local tool
-  for tool in qemu manual mods network upnp prometheus browser redis node; do
+  for tool in qemu manual mods network upnp prometheus browser redis node template; do
     scripts/setup "$tool" || true
   done >/dev/null 2>&1 &
 }
@@ -116,7 +116,8 @@ suites_find_end_to_end() {
   suites_need "Node.js and OpenSSL (scripts/setup node)" "$godot and test(/^quest_guide::a_stores/)" \
     scripts/setup node
   suites_need "a sound server (scripts/setup audio)" \
-    "$godot and test(/^(voice::|avatars::talking|reports::the_operator)/)" scripts/setup audio
+    "$END_TO_END and test(/^headset_check::the_check/)
+      or $godot and test(/^(voice::|avatars::talking|reports::the_operator)/)" scripts/setup audio
   suites_need "a compiler for mods (scripts/setup mods)" \
     "$godot and test(/^(mods|vault_guide)::/)" scripts/setup mods
   suites_need "the Rust target riscv64imac-unknown-none-elf" \

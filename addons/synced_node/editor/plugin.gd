@@ -1,36 +1,46 @@
 @tool
 extends EditorPlugin
 ## Adds the property picker of [SyncedNode] and the scene picker of [SyncedSpawner] to the
-## inspector and a tab to the debugger, keeps configuration warnings up to date, and exports scene
-## rules for dedicated servers.
+## inspector and a tab to the debugger, keeps configuration warnings up to date, checks the library
+## of an export, and exports scene rules for dedicated servers.
 
-## Not preloaded, because the scripts refer to the extension's classes.
+# This script must compile without the extension, and in versions of Godot that are too old for it.
+# It therefore preloads only the script that explains those cases.
 const INSPECTOR_PLUGIN := "res://addons/synced_node/editor/inspector_plugin.gd"
 const DEBUGGER_PLUGIN := "res://addons/synced_node/editor/debugger/debugger_plugin.gd"
-const EXTENSION := "res://addons/synced_node/synced_node.gdextension"
-const ExportSceneRules := preload("res://addons/synced_node/editor/export_scene_rules.gd")
+const EXPORT_PLUGIN := "res://addons/synced_node/editor/export_plugin.gd"
+const EXPORT_SCENE_RULES := "res://addons/synced_node/editor/export_scene_rules.gd"
+const LibraryCheck := preload("res://addons/synced_node/library_check.gd")
 const EXPORT_ITEM := "Export Scene Rules for Servers"
 const LEVELS := "synced_node/levels/scenes"
+## The values of EditorToaster.Severity, which Godot has only since 4.4.
+const TOAST_INFO := 0
+const TOAST_ERROR := 2
 const WARNING_CLASSES: PackedStringArray = ["SyncedNode", "SyncedSpawner", "SyncedGrab", "SyncedVoice"]
 
 var _inspector_plugin: EditorInspectorPlugin
 var _debugger_plugin: EditorDebuggerPlugin
+var _export_plugin: EditorExportPlugin
+var _scene_rules: GDScript
 
 
 func _enter_tree() -> void:
 	if not ClassDB.class_exists("SyncedNode"):
-		var fault := "SyncedNode is not loaded: %s" % _missing_extension()
+		var fault := LibraryCheck.why_not_loaded()
 		push_error(fault)
-		EditorInterface.get_editor_toaster().push_toast(fault, EditorToaster.SEVERITY_ERROR)
+		_toast(fault, TOAST_ERROR)
 		return
 	_inspector_plugin = (load(INSPECTOR_PLUGIN) as GDScript).new()
 	add_inspector_plugin(_inspector_plugin)
 	_debugger_plugin = (load(DEBUGGER_PLUGIN) as GDScript).new()
 	add_debugger_plugin(_debugger_plugin)
+	_export_plugin = (load(EXPORT_PLUGIN) as GDScript).new()
+	add_export_plugin(_export_plugin)
+	_scene_rules = load(EXPORT_SCENE_RULES)
 	_add_setting(LEVELS, PackedStringArray())
 	ProjectSettings.add_property_info({name = LEVELS, type = TYPE_PACKED_STRING_ARRAY, hint = PROPERTY_HINT_TYPE_STRING, hint_string = "4/13:*.tscn,*.scn"})
-	_add_setting(ExportSceneRules.LEVEL_PARENTS, PackedStringArray())
-	_add_setting(ExportSceneRules.BALANCES, PackedStringArray())
+	_add_setting(_scene_rules.LEVEL_PARENTS, PackedStringArray())
+	_add_setting(_scene_rules.BALANCES, PackedStringArray())
 	add_tool_menu_item(EXPORT_ITEM, _export_scene_rules)
 	get_undo_redo().history_changed.connect(_update_warnings)  # On a new action.
 	get_undo_redo().version_changed.connect(_update_warnings)  # On undo or redo.
@@ -46,6 +56,8 @@ func _exit_tree() -> void:
 	_inspector_plugin = null
 	remove_debugger_plugin(_debugger_plugin)
 	_debugger_plugin = null
+	remove_export_plugin(_export_plugin)
+	_export_plugin = null
 
 
 ## Makes a setting appear in the project settings.
@@ -58,12 +70,10 @@ func _add_setting(name: String, default: Variant) -> void:
 
 func _export_scene_rules() -> void:
 	EditorInterface.save_all_scenes()
-	var is_exported := ExportSceneRules.run([]) == 0
-	var toaster := EditorInterface.get_editor_toaster()
-	if is_exported:
-		toaster.push_toast("Exported %s. Pass it to synced serve --scene-rules." % ExportSceneRules.DEFAULT_FILE)
+	if _scene_rules.run(PackedStringArray()) == 0:
+		_toast("Exported %s. Pass it to synced serve --scene-rules." % _scene_rules.DEFAULT_FILE, TOAST_INFO)
 	else:
-		toaster.push_toast("Could not export the scene rules. See the Output panel for details.", EditorToaster.SEVERITY_ERROR)
+		_toast("Could not export the scene rules. See the Output panel for details.", TOAST_ERROR)
 
 
 ## Any change to the scene can add or resolve a warning on any node.
@@ -76,14 +86,7 @@ func _update_warnings() -> void:
 			node.update_configuration_warnings()
 
 
-## Returns why the extension is not loaded, and how to fix it.
-func _missing_extension() -> String:
-	var extension := ConfigFile.new()
-	extension.load(EXTENSION)
-	for platform in extension.get_section_keys("libraries"):
-		if Array(platform.split(".")).all(OS.has_feature):
-			var library: String = extension.get_value("libraries", platform)
-			if FileAccess.file_exists(library):
-				return "restart the editor. If that does not help, see the first error in the Output panel for why %s cannot be loaded." % library
-			return "the library for %s is missing. It belongs at %s. To build it, run scripts/build-extension in the source repository." % [platform, library]
-	return "there is no library for this platform, %s %s." % [OS.get_name(), Engine.get_architecture_name()]
+func _toast(text: String, severity: int) -> void:
+	var editor := Engine.get_singleton("EditorInterface")
+	if editor.has_method("get_editor_toaster"):
+		editor.call("get_editor_toaster").push_toast(text, severity)

@@ -41,4 +41,4 @@ func _describe_microphone() -> String:
 	if player.avatars.microphone_muted:
 		return "off"
 	var has_voice := player.avatar != null and player.avatar.voice != null
-	return "on" if has_voice and player.avatar.voice.get_microphone_fault().is_empty() else "unavailable"
+	return "on" if has_voice and player.avatar.voice.get_microphone_error().is_empty() else "unavailable"

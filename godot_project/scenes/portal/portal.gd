@@ -67,7 +67,7 @@ func _cross() -> void:
 	# On arrival, each SyncedGrab returns to the same hand of the player's new avatar.
 	if await SyncedSession.change_room(_home if night.is_shown else NIGHT_ROOM, luggage, options):
 		Sounds.play(&"portal", player.camera.global_position)
-	elif not night.is_shown and SyncedSession.get_fault() in ["rooms_disabled", "room_not_found"]:
+	elif not night.is_shown and SyncedSession.get_error_code() in ["rooms_disabled", "room_not_found"]:
 		player.tell(CLOSED)
 	else:
-		player.tell("The portal refuses: %s" % SyncedSession.get_fault().capitalize())
+		player.tell("The portal refuses: %s" % SyncedSession.get_error_code().capitalize())

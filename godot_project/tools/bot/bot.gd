@@ -4,9 +4,9 @@ extends Node
 ## waits until everything is at rest, and writes a report.
 ##
 ## It is bot [code]--number N[/code] of [code]--players N[/code], and writes to [code]--report FILE[/code].
-## It joins the room [code]--join CODE[/code], or creates one on the [code]--server[/code], or else hosts
-## on [code]--port N[/code]. With [code]--leaves[/code], it leaves in mid-throw. With [code]--bot 0[/code],
-## it only watches.
+## It joins the room [code]--join CODE[/code], or creates one on the [code]--server[/code]. With
+## [code]--port N[/code] instead, bot 1 hosts on this machine, and the others join it. With
+## [code]--leaves[/code], it leaves in mid-throw. With [code]--bot 0[/code], it only watches.
 
 enum Stage { ARRIVED, AT_TABLE, HAS_PLAYED, AT_TENNIS, AT_TOWER, RESTING, REPORTED }
 
@@ -54,6 +54,9 @@ func _ready() -> void:
 	_write_report(problem)
 	# Leaving earlier would remove an avatar, and change the others' reports.
 	await meet(Stage.REPORTED)
+	if Arguments.has("--port") and number == 1:
+		# The session ends with its host.
+		await until(func() -> bool: return SyncedSession.get_players().size() == 1)
 	_quit(0 if problem.is_empty() else 1)
 
 
@@ -75,7 +78,7 @@ func until(condition: Callable) -> void:
 	var end_msec := Time.get_ticks_msec() + STUCK_SEC * 1000.0
 	while not condition.call():
 		if Time.get_ticks_msec() > end_msec:
-			printerr("stuck in %s with the statistics %s" % [callers, SyncedSession.get_stats()])
+			printerr("stuck in %s with the statistics %s" % [callers, SyncedSession.debug.get_stats()])
 			get_tree().quit(1)
 		await get_tree().process_frame
 
@@ -100,6 +103,26 @@ func avatars() -> Array[SyncedAvatar.Body]:
 
 
 func _enter() -> void:
+	if Arguments.has("--port"):
+		await _enter_directly(Arguments.value("--port").to_int())
+	else:
+		await _enter_by_lobby()
+	await until(func() -> bool: return SyncedSession.is_joined() and _main.player.avatar != null)
+	say("is in the room %s" % SyncedSession.get_room_code())
+
+
+func _enter_directly(port: int) -> void:
+	# The lobby would search the local network.
+	_main.menu.lobby.free()
+	_main.menu.lobby = null
+	await get_tree().process_frame
+	if number == 1:
+		SyncedSession.host({port = port, mods = Menu.MODS})
+	else:
+		SyncedSession.connect_to_server("synced://127.0.0.1:%d" % port)
+
+
+func _enter_by_lobby() -> void:
 	var lobby := _main.menu.lobby
 	await get_tree().process_frame
 	# The relay that loses packets carries one connection at a time, so the room list comes first.
@@ -107,13 +130,8 @@ func _enter() -> void:
 	if Arguments.has("--join"):
 		lobby.get_node("%Code").text = Arguments.value("--join")
 		lobby.get_node("%Join").pressed.emit()
-	elif Arguments.has("--server"):
-		lobby.get_node("%Create").pressed.emit()
 	else:
-		lobby.host_options.merge({port = Arguments.value("--port", "0").to_int()})
-		lobby.get_node("%Host").pressed.emit()
-	await until(func() -> bool: return SyncedSession.is_joined() and _main.player.avatar != null)
-	say("is in the room %s" % SyncedSession.get_room_code())
+		lobby.get_node("%Create").pressed.emit()
 
 
 func _play(seconds: float) -> void:
@@ -130,9 +148,9 @@ func _await_rest() -> String:
 	var problem := ""
 	var still_sec := 0.0
 	for _step in int(REST_TIMEOUT_SEC / BEACON_SEC):
-		var digest := SyncedSession.get_digest()
+		var digest := SyncedSession.debug.get_digest()
 		await wait(BEACON_SEC)
-		problem = _witness.unrest() if digest == SyncedSession.get_digest() else "the digest is still changing"
+		problem = _witness.unrest() if digest == SyncedSession.debug.get_digest() else "the digest is still changing"
 		still_sec = still_sec + BEACON_SEC if problem.is_empty() else 0.0
 		if still_sec >= STILL_SEC:
 			break

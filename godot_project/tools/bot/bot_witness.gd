@@ -65,13 +65,13 @@ func report() -> Dictionary:
 		winner = _winner,
 		tennis_points = _tennis_points,
 		tennis_score = [_bot.world.table_tennis.score.x, _bot.world.table_tennis.score.y],
-		digest = str(SyncedSession.get_digest()),
+		digest = str(SyncedSession.debug.get_digest()),
 		strokes = _bot.world.whiteboard.strokes.size(),
 		fallen_crates = _bot.world.tower.fallen(),
 		score = _bot.world.score_board.fallen,
 		flown_on_meters = 0.0 if _meters.is_empty() else _meters.values().max(),
 		ownership_changes = _ownership,
-		stats = SyncedSession.get_stats(),
+		stats = SyncedSession.debug.get_stats(),
 		tree = tree,
 	}
 

@@ -1,5 +1,5 @@
 extends Node
-## Renders a recording of the bots' game, made by `synced record`, for scripts/demo.
+## Renders a recording of the bots' game, made by `synced rooms record`, for scripts/demo.
 ##
 ## With [code]--picture FILE[/code], it saves one view of the card table. With
 ## [code]--frames FOLDER[/code], it saves the numbered frames of a film. Run it with
@@ -31,9 +31,9 @@ func _ready() -> void:
 	_viewport.render_target_update_mode = SubViewport.UPDATE_ALWAYS
 	_viewport.add_child(_camera)
 	add_child(_viewport)
-	SyncedSession.play_recording(Arguments.value("--recording"))
+	SyncedSession.replay.play(Arguments.value("--recording"))
 	await SyncedSession.session_joined
-	SyncedSession.replay_paused = true
+	SyncedSession.replay.paused = true
 	var table := _game.player.world.card_table
 	var dealt := await _find(0.0, func() -> bool: return table.turn != CardTable.NONE)
 	if Arguments.has("--picture"):
@@ -55,7 +55,7 @@ func _ready() -> void:
 
 ## Returns the first time after [param from] at which the condition holds, in seconds.
 func _find(from: float, condition: Callable) -> float:
-	while from < SyncedSession.get_replay_length() and not condition.call():
+	while from < SyncedSession.replay.get_length() and not condition.call():
 		from += 0.2
 		await _seek(from)
 	return from
@@ -64,8 +64,8 @@ func _find(from: float, condition: Callable) -> float:
 ## Holds the animations while the recording is read.
 func _seek(seconds: float) -> void:
 	Engine.time_scale = 0.0
-	SyncedSession.seek_replay(seconds)
-	await SyncedSession.replay_seeked
+	SyncedSession.replay.seek(seconds)
+	await SyncedSession.replay.seeked
 	await get_tree().process_frame
 	Engine.time_scale = 1.0
 	await get_tree().process_frame

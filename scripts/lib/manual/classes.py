@@ -163,6 +163,7 @@ def write(xml, rust, folder):
     comments = rust_comments(rust)
     elements = (ElementTree.parse(file).getroot() for file in xml.rglob("*.xml"))
     classes = [Class(each, comments) for each in elements if each.get("name") in SCRIPTS or '"' not in each.get("name")]
+    classes = [each for each in classes if not each.name.startswith("_")]
     classes.sort(key=lambda each: each.name)
     reference = Reference(classes)
     for missing in {"SyncedSession", "SyncedAvatar", "SyncedPortMapping", *SCRIPTS.values()} - reference.classes.keys():

@@ -4,7 +4,8 @@ Writes everything that Sphinx reads to FOLDER. XML is the folder of Godot's clas
 SYNCED the server program.
 
 The addon's pages use no syntax of Sphinx, so that they read well in the archive and on GitHub. The
-navigation comes from its README.md: a section for each heading with a list of pages.
+navigation has a part for each manual that its README.md lists. In the index of a manual, each
+heading with a list of pages becomes a section.
 """
 
 import re
@@ -50,22 +51,37 @@ def server_reference(synced, folder):
     )
 
 
-def write_navigation(folder, generated):
-    """Writes the home page, and a page for each of its sections."""
-    readme = (ADDON / "README.md").read_text().replace("](docs/", "](")
-    home, *sections = re.split(r"(?m)^## ", readme)
+def listed(text):
+    """Returns the label and the name of each page that starts an item of a list."""
+    return re.findall(r"(?m)^(?:-|\d+\.) \[([^]]+)\]\(([\w/]+)\.md\)", text)
+
+
+def write_manual(index, generated):
+    """Adds the navigation to the index of a manual, and writes a page for each of its sections."""
+    whole, *sections = re.split(r"(?m)^(?=##+ )", index.read_text())
     names = []
     for section in sections:
-        title, _, text = section.partition("\n")
+        heading, _, text = section.partition("\n")
+        title = heading.lstrip("# ")
         text = text.rstrip() + "\n" + generated.pop(title, "")
-        home += f"\n## {title}\n{text}"
-        if pages := re.findall(r"(?m)^ *- \[([^]]+)\]\(([\w/]+)\.md\)", text):
+        whole += f"\n{heading}\n{text}"
+        if pages := listed(text):
             names.append("section_" + title.lower().replace(" ", "_"))
             entries = contents(f"{label} <{page}>" for label, page in pages)
-            (folder / f"{names[-1]}.md").write_text(f"---\nnosearch: true\n---\n# {title}\n{text}{entries}")
+            page = f"---\nnosearch: true\n---\n# {title}\n{text}{entries}"
+            index.with_stem(names[-1]).write_text(page)
+    index.write_text(whole + contents(names))
+
+
+def write_navigation(folder, generated):
+    """Writes the home page, and the navigation of each manual."""
+    home = (ADDON / "README.md").read_text().replace("](docs/", "](")
+    manuals = [page for _, page in listed(home)]
+    for manual in manuals:
+        write_manual(folder / f"{manual}.md", generated)
     if generated:
-        sys.exit(f"{ADDON}/README.md needs the sections {list(generated)}")
-    (folder / "index.md").write_text(home + contents(names))
+        sys.exit(f"the indexes of the manuals need the sections {list(generated)}")
+    (folder / "index.md").write_text(home + contents(manuals))
 
 
 def main(xml, synced, folder):
@@ -74,7 +90,7 @@ def main(xml, synced, folder):
         shutil.copy(file, folder)
     generated = {
         "Class reference": classes.write(xml, REPOSITORY / "rust/godot/src/classes", folder),
-        "Other reference": server_reference(synced, folder),
+        "Server reference": server_reference(synced, folder),
     }
     write_navigation(folder, generated)
 

@@ -6,7 +6,7 @@ signal conditions_changed(conditions: Dictionary)
 signal outage_requested(msec: float)
 
 const Style := preload("style.gd")
-## For each key of [method SyncedSession.set_network_conditions]: label, unit, maximum and default.
+## For each key of [method SyncedSessionDebug.set_network_conditions]: label, unit, maximum and default.
 const FIELDS := {
 	"round_trip_msec": ["Added Round Trip", "ms", 2000.0, 0.0],
 	"jitter_msec": ["Jitter", "ms", 1000.0, 0.0],

@@ -27,7 +27,7 @@ const AGE_LAYOUT: Array[Array] = [
 	["Downlink", 100, HORIZONTAL_ALIGNMENT_RIGHT, "From the server to this game."],
 	["Jitter Buffer", 110, HORIZONTAL_ALIGNMENT_RIGHT, "The rest of the playout delay, which covers late packets. It is highlighted while updates arrive too late."],
 	["Display", 100, HORIZONTAL_ALIGNMENT_RIGHT, "From the frame until the headset shows it. Only OpenXR reports this."],
-	["Prediction", 110, HORIZONTAL_ALIGNMENT_RIGHT, "The time that prediction makes up for, at most SyncedSession.prediction_max_msec."],
+	["Prediction", 110, HORIZONTAL_ALIGNMENT_RIGHT, "The time that prediction makes up for, at most SyncedSession.max_prediction_msec."],
 ]
 
 var _table := Table.new(LAYOUT)

@@ -1,0 +1,31 @@
+@tool
+extends EditorExportPlugin
+## Reports an export for a platform whose library the project lacks, and adds the check that
+## the game runs when it starts.
+
+const LIBRARY_CHECK := "res://addons/synced_node/library_check.gd"
+const LibraryCheck := preload(LIBRARY_CHECK)
+const REMEDY := "Install the addon from the archive that scripts/package builds in the source repository, which has the libraries for other platforms."
+
+
+func _get_name() -> String:
+	return "SyncedNode"
+
+
+## Every game tries to load the check when it starts, even if the preset's filters leave it out.
+func _export_begin(_features: PackedStringArray, _is_debug: bool, _path: String, _flags: int) -> void:
+	add_file(LIBRARY_CHECK, FileAccess.get_file_as_bytes(LIBRARY_CHECK), false)
+
+
+func _export_file(path: String, _type: String, features: PackedStringArray) -> void:
+	if path == LIBRARY_CHECK:
+		skip()
+	elif path == LibraryCheck.EXTENSION:
+		_check_library(features)
+
+
+func _check_library(features: PackedStringArray) -> void:
+	var has_feature := func(tag: String) -> bool: return tag in features
+	var fault := LibraryCheck.why_no_library("the preset \"%s\"" % get_export_preset().get_preset_name(), has_feature, REMEDY)
+	if not fault.is_empty():
+		get_export_platform().add_message(EditorExportPlatform.EXPORT_MESSAGE_ERROR, "SyncedNode", "The exported game cannot run: %s" % fault)
