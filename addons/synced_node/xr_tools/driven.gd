@@ -131,7 +131,7 @@ func _emit_released() -> void:
 	_driven.set(&"default_on_release", false)
 	_driven.emit_signal(&"released", _driven)
 	_driven.set(&"default_on_release", centers)
-	if not centers or not _is_shared or _own != 0 or _is_owned_by_other() or SyncedSession.is_replaying():
+	if not centers or not _is_shared or _own != 0 or _is_owned_by_other() or SyncedSession.replay.is_active():
 		return
 	# The holder has centered it, unless it has left. The host may be in another level.
 	for index in _properties.size():

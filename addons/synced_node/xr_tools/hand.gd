@@ -85,7 +85,7 @@ func _process(delta: float) -> void:
 	if not _synced.is_owner():
 		_is_scene_due = _is_scene_due or is_replaced
 		var player_id := _synced.get_owner_id()
-		var is_here := SyncedSession.is_in_same_level(player_id) and not SyncedSession.is_player_blocked(player_id)
+		var is_here := SyncedSession.is_in_same_level(player_id) and not SyncedSession.moderation.is_player_blocked(player_id)
 		if is_here != _is_here:
 			_is_here = is_here
 			get_parent().set(&"visible", is_here)

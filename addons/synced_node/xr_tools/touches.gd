@@ -42,7 +42,7 @@ func _touch(parts: int) -> void:
 
 func _send(asks: bool) -> void:
 	var is_online := SyncedSession.get_state() in [SyncedSession.STATE_JOINED, SyncedSession.STATE_RECONNECTING]
-	if _is_shared and is_online and is_inside_tree() and _synced.is_in_view() and not SyncedSession.is_replaying():
+	if _is_shared and is_online and is_inside_tree() and _synced.is_in_view() and not SyncedSession.replay.is_active():
 		_synced.call_synced(&"_report", [_own, asks])
 
 

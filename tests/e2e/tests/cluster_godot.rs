@@ -58,11 +58,11 @@ fn games_continue_without_loss_or_jumps_when_servers_are_killed() -> Outcome {
     let began = Instant::now();
     for is_leader in [true, false] {
         std::thread::sleep(PART);
-        let own = players[0].get("SyncedSession.get_server_id()")?;
+        let own = players[0].get("SyncedSession.debug.get_server_id()")?;
         let killed = if is_leader { cluster.leader()? } else { own };
         cluster.kill(killed)?;
         for player in &mut players {
-            player.until(&format!("SyncedSession.get_server_id() != {killed}"))?;
+            player.until(&format!("SyncedSession.debug.get_server_id() != {killed}"))?;
         }
     }
     for player in &mut players {
@@ -110,8 +110,11 @@ fn connect(player: &mut Player, cluster: &mut SyncedCluster) -> Outcome {
     let url = cluster.url();
     player.run(&format!("SyncedSession.connect_to_server({url:?})"))?;
     player.until("SyncedSession.is_joined()")?;
-    assert_eq!(player.get::<u32>("SyncedSession.get_servers().size()")?, 5);
-    assert!(player.get::<u32>("SyncedSession.get_server_id()")? > 0);
+    assert_eq!(
+        player.get::<u32>("SyncedSession.debug.get_servers().size()")?,
+        5
+    );
+    assert!(player.get::<u32>("SyncedSession.debug.get_server_id()")? > 0);
     Ok(())
 }
 
@@ -123,7 +126,7 @@ fn spawn_hand(players: &mut [Player]) -> Outcome {
         "labelled(\"hand\").size() == 1 and not \
          hand().synced.sample_at(SyncedSession.get_session_time_usec()).is_empty()",
     )?;
-    watching.until("SyncedSession.get_stats().client.servers.watched == 2")?;
+    watching.until("SyncedSession.debug.get_stats().client.servers.watched == 2")?;
     watching.run("Recorder.begin(player, hand(), SyncedSession.get_session_time_usec())")
 }
 

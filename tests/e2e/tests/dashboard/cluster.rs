@@ -58,7 +58,7 @@ fn rooms_that_lack_a_copy_or_a_majority_are_named() -> Outcome {
     cluster.run_command(&["rooms", "move", "KWDMXB", "--to", "3"])?;
     cluster.kill(3)?;
     let address = cluster.process(1)?.printed("api ")?;
-    let token = cluster.run_command(&["api-token"])?;
+    let token = cluster.run_command(&["token", "api"])?;
     let mut browser = Browser::start(&folder, &[])?;
     browser.open(&format!("{address}/#token={}", token.trim_end()))?;
     browser.until_text("#problems", "Rooms without a majority: KWDMXB.")?;

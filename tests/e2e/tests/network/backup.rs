@@ -26,12 +26,12 @@ fn a_restored_world_has_every_write_confirmed_before_the_backup() -> Outcome {
     let nodes: Vec<_> = (0..NODES).map(spawn).collect();
     ann.confirm(set(nodes[0], PropertyId(0), Value::Int(1)))?;
     let data = folder.join("server");
-    synced("backup", &file, "--directory", &data)?;
+    synced_rooms("backup", &file, "--directory", &data)?;
     ann.confirm(set(nodes[0], PropertyId(0), Value::Int(2)))?;
     ann.leave()?;
     first.stop()?;
 
-    synced("restore", &file, "--world-dir", &world)?;
+    synced_rooms("restore", &file, "--world-dir", &world)?;
     let second = SyncedServer::start(&folder, &server().set("world_dir", world.display()))?;
     let ben = join(&second, "Ben")?.leave()?;
     let restored = ben.session().world().unwrap();
@@ -43,16 +43,21 @@ fn a_restored_world_has_every_write_confirmed_before_the_backup() -> Outcome {
     second.stop()
 }
 
-fn synced(command: &str, file: &Path, flag: &str, folder: &Path) -> Outcome {
+fn synced_rooms(command: &str, file: &Path, flag: &str, folder: &Path) -> Outcome {
     let mut synced = Command::new(program()?);
     // A restore writes the certificate into the working directory.
     synced.current_dir(file.with_file_name(""));
-    let status = synced.arg(command).arg(file).arg(flag).arg(folder).status();
+    let status = synced
+        .args(["rooms", command])
+        .arg(file)
+        .arg(flag)
+        .arg(folder)
+        .status();
     let status = status.map_err(Failure::of("synced"))?;
     if status.success() {
         return Ok(());
     }
     Err(Failure::new(format!(
-        "synced {command} ended with {status}"
+        "synced rooms {command} ended with {status}"
     )))
 }
