@@ -22,6 +22,8 @@ func _init() -> void:
 	var tree := Engine.get_main_loop() as SceneTree
 	if tree != null:
 		tree.quit(1)
+		# The game runs for one more frame, in which a script could quit with another code.
+		tree.root.tree_exiting.connect(tree.quit.bind(1))
 
 
 ## Returns why the extension is not loaded in this process, and how to fix it.

@@ -24,6 +24,11 @@ installs_check() {
   [ ! -e "$installed/old.gd" ] || fail "an update left a file of the old copy in the addon"
   [ -e "$previous/old.gd" ] || fail "an update did not keep the old copy"
   [ -d "$project/addons/other" ] || fail "an update removed another addon"
+  touch "$installed/mine.gd"
+  installs_expect 0 "mine.gd" "$project"
+  [ -e "$previous/old.gd" ] && [ -e "$previous.2/mine.gd" ] || fail "an update deleted an older copy"
+  mkdir "$installed/.git"
+  installs_expect 1 "is a Git repository" "$project"
 
   rm -r "$installed"
   ln -s "$previous" "$installed"

@@ -84,6 +84,12 @@ pub(super) fn rejected(
         declare_rejected(session, *node, reason);
         return;
     }
+    let code = super::fault::rejection_code(reason);
+    // Only the debugger shows why a grab was denied.
+    if let [OptimisticChange::Grab(node)] = *changes {
+        let described = describe(session, reason, &[node]);
+        report::rejection(session, Some(node), code, |_| described);
+    }
     if changes.iter().all(OptimisticChange::is_automatic) {
         changes
             .iter()
@@ -95,7 +101,6 @@ pub(super) fn rejected(
     let meant = changes.iter().filter(is_meant);
     let mut nodes: Vec<_> = meant.map(OptimisticChange::node).collect();
     nodes.dedup();
-    let code = super::fault::rejection_code(reason);
     let in_other_room = in_other_room(&changes);
     let is_here = in_other_room.is_none();
     let described = in_other_room.unwrap_or_else(|| describe(session, reason, &nodes));

@@ -6,8 +6,9 @@ use synced_protocol::time::Micros;
 use super::project_settings::add_number;
 
 /// The prefix of the project settings.
-pub(crate) const SECTION: &str = "synced_node/tuning/";
+const SECTION: &str = "synced_node/tuning/";
 const APPLY_BUDGET_USEC: [i64; 2] = [100, 1_000_000];
+const APPLY_BUDGET_USEC_DEFAULT: i64 = 2_000;
 
 /// Adds the settings, with their defaults and the ranges that the editor offers.
 pub(crate) fn add_settings() {
@@ -25,7 +26,7 @@ pub(crate) fn add_settings() {
         ("standby_connections", 2.to_variant(), "0,4"),
         (
             "apply_budget_usec",
-            2_000.to_variant(),
+            APPLY_BUDGET_USEC_DEFAULT.to_variant(),
             &format!("{budget_min},{budget_max}"),
         ),
     ] {
@@ -37,11 +38,25 @@ pub(crate) fn add_settings() {
 ///
 /// # Errors
 /// Returns a message that names the setting if it is no number.
-pub(crate) fn number<T: FromGodot>(name: &str) -> Result<T, String> {
+pub(crate) fn number(name: &str) -> Result<f64, String> {
     let value = ProjectSettings::singleton().get_setting_with_override(&format!("{SECTION}{name}"));
-    let is_number = matches!(value.get_type(), VariantType::INT | VariantType::FLOAT);
-    let number = value.try_to_relaxed().ok().filter(|_| is_number);
-    number.ok_or_else(|| format!("the project setting {SECTION}{name} must be a number"))
+    as_number(&value).ok_or_else(|| format!("the project setting {SECTION}{name} must be a number"))
+}
+
+/// Like [`number`], for a setting that must be an integer.
+pub(crate) fn integer(name: &str) -> Result<i64, String> {
+    let number = number(name)?;
+    (number.fract() == 0.0)
+        .then_some(number as i64)
+        .ok_or_else(|| format!("the project setting {SECTION}{name} must be an integer"))
+}
+
+fn as_number(value: &Variant) -> Option<f64> {
+    match value.get_type() {
+        VariantType::INT => Some(value.to::<i64>() as f64),
+        VariantType::FLOAT => Some(value.to()),
+        _ => None,
+    }
 }
 
 /// The setting `apply_budget_usec`. It is read in every frame, so that a game can raise it behind a
@@ -60,7 +75,7 @@ impl ApplyBudget {
     pub(crate) fn get(&self) -> Micros {
         let [min, max] = APPLY_BUDGET_USEC;
         let value = ProjectSettings::singleton().get_setting_with_override(&self.0);
-        let usec = value.try_to_relaxed().unwrap_or(min);
+        let usec = as_number(&value).map_or(APPLY_BUDGET_USEC_DEFAULT, |usec| usec as i64);
         Micros(usec.clamp(min, max).cast_unsigned())
     }
 }

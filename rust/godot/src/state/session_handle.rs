@@ -70,8 +70,9 @@ impl SessionHandle {
 
     /// A handle whose signals are those of an object of `SyncedSession`, such as `replay`.
     pub(crate) fn part(&self, property: &str) -> Self {
+        let object = self.object.get(property).try_to();
         Self {
-            object: self.object.get(property).to(),
+            object: object.unwrap_or_else(|_| self.object.clone()),
             ..self.clone()
         }
     }

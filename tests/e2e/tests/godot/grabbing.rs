@@ -136,6 +136,9 @@ fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
             loser.get::<Vec<u32>>("journal.of_grab(grab(\"Cup\"), \"grab_denied\")[-1]")?,
             [owner as u32]
         );
+        let others = "journal.of(synced(\"Cup\"), \"ownership_denied\").size() + \
+            journal.of(synced(\"Cup\"), \"write_rejected\").size()";
+        assert_eq!(loser.get::<usize>(others)?, 0);
         loser.until("is_frozen(\"Cup\")")?;
         // Reset the cup's position, because each throw would move it farther away.
         both[winner].run(
@@ -212,6 +215,16 @@ fn a_stealable_node_is_taken_out_of_the_hand_with_a_signal() -> Outcome {
     assert!(!ann.get::<bool>("grab(\"Prize\").is_held()")?);
     assert!(ben.get::<bool>("grab(\"Prize\").is_held()")?);
     ann.until("is_frozen(\"Prize\")")?;
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_player_has_authority_from_the_frame_of_the_grab() -> Outcome {
+    let session = GameSession::begin("grab-authority")?;
+    let [ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
+    spawn_hand(&mut ben)?;
+    ben.run("grab(\"Cup\").grab(own_hand().synced); synced(\"Cup\").set_visibility_for(1, true)")?;
+    ben.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
     session.end([ann, ben])
 }
 

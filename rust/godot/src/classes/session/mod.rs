@@ -317,14 +317,16 @@ impl SyncedSession {
         self.live_precision
     }
 
-    fn parts(&self) -> [Gd<Object>; 5] {
-        [
-            self.voice.clone().upcast(),
-            self.moderation.clone().upcast(),
-            self.lan.clone().upcast(),
-            self.replay.clone().upcast(),
-            self.debug.clone().upcast(),
-        ]
+    /// The parts that no script has freed.
+    fn parts(&self) -> Vec<Gd<Object>> {
+        let ids = [
+            self.voice.instance_id_unchecked(),
+            self.moderation.instance_id_unchecked(),
+            self.lan.instance_id_unchecked(),
+            self.replay.instance_id_unchecked(),
+            self.debug.instance_id_unchecked(),
+        ];
+        ids.into_iter().flat_map(Gd::try_from_instance_id).collect()
     }
 
     /// Frees the parts while their classes are still registered, which they may no longer be when

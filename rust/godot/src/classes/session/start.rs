@@ -121,12 +121,14 @@ impl SyncedSession {
             playout_delay_max_msec: self.playout_delay_max_msec,
             max_prediction_msec: self.max_prediction_msec,
             batch_interval_msec: tuning::number("batch_interval_msec")?,
-            local_delta_max_count: tuning::number("local_delta_max_count")?,
+            local_delta_max_count: tuning::integer("local_delta_max_count")?,
             local_delta_max_age_msec: tuning::number("local_delta_max_age_msec")?,
             global_data_update_interval_msec: tuning::number("global_data_update_interval_msec")?,
-            tracker_redundancy: tuning::number("tracker_redundancy")?,
+            tracker_redundancy: tuning::integer("tracker_redundancy")?,
             live_precision: self.live_precision.0,
         };
+        // The frames read the budget themselves, and cannot report a wrong one.
+        tuning::number("apply_budget_usec")?;
         let streams = properties.check()?;
         Ok((start(self, streams)?, streams))
     }
@@ -201,7 +203,7 @@ impl SyncedSession {
         let mut config = SessionConfig {
             live: streams.live,
             playout: streams.playout,
-            standby_connections: standby_connections(tuning::number("standby_connections")?)?,
+            standby_connections: standby_connections(tuning::integer("standby_connections")?)?,
             cache_bytes: room_cache::size_bytes(self.cache_size_mb)?,
             device: device_key::of_profile(options, &identity_dir())?,
             observers: self.state.with(|state| state.view.begin_session()),

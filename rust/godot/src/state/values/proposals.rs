@@ -209,9 +209,9 @@ impl PendingProposals {
 
     /// Whether a pending proposal may change the node's owner.
     pub(crate) fn may_transfer(&self, id: NodeId) -> bool {
-        use OptimisticChange::{GiveAway, Ownership, Step};
+        use OptimisticChange::{GiveAway, Grab, Ownership, Step};
         self.any(id, |change| {
-            matches!(change, Ownership(_) | GiveAway(_) | Step(_))
+            matches!(change, Ownership(_) | Grab(_) | GiveAway(_) | Step(_))
         })
     }
 
