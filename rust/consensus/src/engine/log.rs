@@ -329,6 +329,12 @@ mod tests {
     }
 
     #[test]
+    fn an_entry_counts_with_its_data_and_its_overhead() {
+        let frame = Bytes::from(vec![1; 4 * ENTRY_BYTES]);
+        assert_eq!(log(1, &frame).bytes, ENTRY_BYTES);
+    }
+
+    #[test]
     fn covered_entries_make_room_for_newer_ones_unless_a_follower_needs_them() {
         let frame = Bytes::from(vec![1; ENTRY_BYTES]);
         let first_kept = |last: u64, min_matched: u64| {
