@@ -2,7 +2,7 @@
 
 use godot::{
     classes::{
-        Engine, Node, SceneTree,
+        Node,
         node::{InternalMode, ProcessMode},
         notify::NodeNotification,
     },
@@ -11,6 +11,7 @@ use godot::{
 
 use super::{context, session::SyncedSession};
 use crate::{
+    engine::hierarchy,
     features::levels,
     session::frame::{EarlyFrame, LateFrame},
     session::tuning::ApplyBudget,
@@ -104,9 +105,7 @@ pub(super) fn add_to_tree(session: &mut Gd<SyncedSession>) {
     if session.bind().has_drivers() {
         return;
     }
-    let tree = Engine::singleton().get_main_loop();
-    let tree = tree.and_then(|main_loop| main_loop.try_cast::<SceneTree>().ok());
-    let Some((mut root, tree)) = tree.and_then(|tree| Some((tree.get_root()?, tree))) else {
+    let Some((tree, mut root)) = hierarchy::scene_tree().zip(hierarchy::tree_root()) else {
         return;
     };
     levels::watch_tree(context::session());

@@ -27,11 +27,13 @@ pub(crate) fn is_top_level(node: &Gd<Node>) -> bool {
     parent.is_some_and(|parent| parent.get_parent().is_none())
 }
 
+/// The main loop, if it is a scene tree. Unlike `Node::get_tree`, this also works in the
+/// `_initialize()` of a `SceneTree` script, before the root has entered the tree.
+pub(crate) fn scene_tree() -> Option<Gd<SceneTree>> {
+    Engine::singleton().get_main_loop()?.try_cast().ok()
+}
+
 /// The root node of the scene tree.
 pub(crate) fn tree_root() -> Option<Gd<Node>> {
-    let tree = Engine::singleton()
-        .get_main_loop()?
-        .try_cast::<SceneTree>()
-        .ok()?;
-    tree.get_root().map(Gd::upcast)
+    scene_tree()?.get_root().map(Gd::upcast)
 }

@@ -80,10 +80,7 @@ fn camera_of(rig: Gd<Node>) -> Option<Gd<Camera3D>> {
 
 /// The camera of a headset that renders to another viewport than the window.
 fn headset() -> Option<Gd<Camera3D>> {
-    let (tree, group) = (
-        root::node().or_else(hierarchy::tree_root)?.get_tree(),
-        StringName::from(VIEWPORTS),
-    );
+    let (tree, group) = (hierarchy::scene_tree()?, StringName::from(VIEWPORTS));
     // The engine may have been built without XR.
     if tree.get_node_count_in_group(&group) < 2 || !Engine::singleton().has_singleton("XRServer") {
         return None;

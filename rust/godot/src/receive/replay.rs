@@ -35,17 +35,17 @@ pub(super) fn played(session: &SessionHandle, point: PlaybackPoint) {
     let Some((progress, warning)) = found else {
         return;
     };
-    let replay = session.part("replay");
+    let replay = || session.part("replay");
     if progress.has_sought {
-        replay.emit("seeked", &[]);
+        replay().emit("seeked", &[]);
     }
     if let Some(warning) = warning {
-        if !replay.has_listeners("truncated") {
+        if !replay().has_listeners("truncated") {
             godot_warn!("SyncedSession: {warning}. Connect replay.truncated to handle this");
         }
-        replay.emit("truncated", &[warning.to_variant()]);
+        replay().emit("truncated", &[warning.to_variant()]);
     }
     if progress.has_finished {
-        replay.emit("finished", &[]);
+        replay().emit("finished", &[]);
     }
 }

@@ -6,12 +6,15 @@ use synced_harness::{
     Failure, Outcome, folder,
     game_session::{open_players, wait_for_same_tree},
     godot::Godot,
+    godot_log,
     player::Player,
     ports::free_udp_port,
+    process::Process,
 };
 
 /// The default resume grace period of a hosting game.
 const KEPT_BY_DEFAULT: Duration = Duration::from_secs(10);
+const EXIT_TIME_MAX: Duration = Duration::from_secs(60);
 
 #[test]
 fn a_guest_joins_a_hosting_game_and_has_fewer_rights_than_the_host() -> Outcome {
@@ -33,6 +36,21 @@ fn a_guest_joins_a_hosting_game_and_has_fewer_rights_than_the_host() -> Outcome 
     let [ann, ben] = both;
     ben.quit_expecting(&["is not synced: this player may not write the node"])?;
     ann.quit()
+}
+
+/// The root node is outside the tree until `_initialize()` has returned.
+#[test]
+fn a_script_that_replaces_the_main_loop_can_host_before_the_first_frame() -> Outcome {
+    let folder = folder::fresh("main-loop")?;
+    let project = folder::repository().join("tests/godot/e2e");
+    let mut command = Godot::find()?.headless(&project, &folder.join("home"))?;
+    command.args(["--script", "res://acts/hosting_main_loop.gd"]);
+    let mut game = Process::spawn("the game", &mut command, &folder.join("game.log"))?;
+    game.printed("joined as the host")?;
+    let status = game.wait(EXIT_TIME_MAX)?;
+    assert_eq!(godot_log::faults(&game.output(), &[]), [""; 0]);
+    assert!(status.success());
+    Ok(())
 }
 
 #[test]

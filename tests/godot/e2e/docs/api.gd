@@ -11,6 +11,8 @@ static func listing() -> String:
 			lines += _extension_class(name)
 	for name: String in CSharp.SCRIPTS:
 		lines += _script_class(name, load(CSharp.ADDON + CSharp.SCRIPTS[name]))
+	# Only the editor registers this setting.
+	lines.append("setting %s: PackedStringArray" % load(CSharp.ADDON + "editor/plugin.gd").LEVELS)
 	for setting in ProjectSettings.get_property_list():
 		if setting.name.begins_with("synced_node/"):
 			lines.append("setting %s: %s" % [setting.name, _type(setting)])

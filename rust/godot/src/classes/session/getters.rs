@@ -7,7 +7,7 @@ use godot::{
 use synced_protocol::id::{NodeId, PlayerId};
 use synced_transport::clock;
 
-use super::{SyncedSession, enums::StateValue, single_player::ONLY_PLAYER};
+use super::{SyncedSession, enums::StateValue, players::read_player, single_player::ONLY_PLAYER};
 use crate::{classes::driver, engine::rpc, state::ConnectionState};
 
 #[godot_api(secondary)]
@@ -112,16 +112,10 @@ impl SyncedSession {
     /// option of [method connect_to_server]). A `player_id` of `0` means this player.
     #[func]
     fn get_player_roles(&self, #[opt(default = 0)] player_id: i64) -> PackedStringArray {
-        let state = self.state.borrow();
-        let id = if player_id == 0 {
-            self.get_player_id()
-        } else {
-            player_id
-        };
-        let players = state.roster.players().values();
-        let player = players.filter(|player| i64::from(player.player.0) == id);
-        let roles = player.flat_map(|player| &player.roles);
-        roles.map(|role| GString::from(role.as_str())).collect()
+        read_player(&self.state.borrow(), player_id, |player| {
+            let roles = player.roles.iter();
+            roles.map(|role| GString::from(role.as_str())).collect()
+        })
     }
 
     /// Returns the round-trip time of a datagram to the server, in milliseconds.

@@ -40,7 +40,7 @@ impl LevelPass {
 
 /// Finds the levels that are in the tree, and those that enter it later. Call it once.
 pub(crate) fn watch_tree(session: SessionHandle) {
-    let Some(root) = hierarchy::tree_root() else {
+    let Some((mut tree, root)) = hierarchy::scene_tree().zip(hierarchy::tree_root()) else {
         return;
     };
     let notice = move |node: &Gd<Node>| {
@@ -49,7 +49,7 @@ pub(crate) fn watch_tree(session: SessionHandle) {
             levels::restart_reloaded(state);
         });
     };
-    let mut stack = vec![root.clone()];
+    let mut stack = vec![root];
     while let Some(node) = stack.pop() {
         stack.extend(
             node.get_children()
@@ -66,5 +66,5 @@ pub(crate) fn watch_tree(session: SessionHandle) {
             notice(&node);
         }
     });
-    root.get_tree().connect("node_added", &on_added);
+    tree.connect("node_added", &on_added);
 }

@@ -32,8 +32,8 @@ impl AreaListener {
                 queue.with(|it| it.push(AreaEntry { area, body }));
             }
         });
-        if let Some(root) = hierarchy::tree_root() {
-            let mut stack = vec![root.clone()];
+        if let Some((mut tree, root)) = hierarchy::scene_tree().zip(hierarchy::tree_root()) {
+            let mut stack = vec![root];
             while let Some(node) = stack.pop() {
                 stack.extend(node.get_children().iter_shared());
                 listen(node, &on_entry);
@@ -43,7 +43,7 @@ impl AreaListener {
                     listen(node, &on_entry);
                 }
             });
-            root.get_tree().connect("node_added", &on_added);
+            tree.connect("node_added", &on_added);
         }
         Self { entries }
     }
