@@ -11,8 +11,9 @@ const EXTENSION := "res://addons/synced_node/synced_node.gdextension"
 
 
 func _init() -> void:
-	# An export may leave out the extension on purpose.
-	if ClassDB.class_exists("SyncedNode") or not FileAccess.file_exists(EXTENSION):
+	# The editor must stay open, and the plugin reports the fault there. An export may leave out the
+	# extension on purpose.
+	if Engine.is_editor_hint() or ClassDB.class_exists("SyncedNode") or not FileAccess.file_exists(EXTENSION):
 		return
 	var fault := why_not_loaded()
 	printerr(fault)

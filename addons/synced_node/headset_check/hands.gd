@@ -76,7 +76,9 @@ func _judge_rate(report: Report, capture: Dictionary, seconds: float) -> void:
 		report.add_figure("Ticks", "%d met, %d skipped, %d failed runtime calls" % [
 				_growth(_before, capture, "ticks"), _growth(_before, capture, "skipped"), _growth(_before, capture, "failures")])
 		report.add_figure("Between ticks", Report.summary(capture.interval_since_start))
-		report.add_figure("Thread's CPU time", "%.1f%% of a core" % (_growth(_before, capture, "processor_usec") / seconds / 1e4))
+		# Windows does not report this time to the addon.
+		if capture.processor_usec > 0:
+			report.add_figure("Thread's CPU time", "%.1f%% of a core" % (_growth(_before, capture, "processor_usec") / seconds / 1e4))
 	var slowest_hz := INF
 	var earlier: Dictionary = _before.trackers
 	var later: Dictionary = capture.trackers

@@ -80,8 +80,8 @@ impl EmulatedNetwork {
         let conditions = values.conditions();
         if self.scripted.is_none() && !conditions.is_perfect() {
             godot_print!(
-                "SyncedSession: the project settings in {SECTION} emulate a bad network on every \
-                 client that is not the host: {}",
+                "SyncedSession: the project settings in {SECTION} emulate a bad network in every \
+                 game that does not run the server: {}",
                 values.dictionary()
             );
         }

@@ -13,6 +13,8 @@ use synced_protocol::{
     time::Micros,
 };
 
+use super::tuning::SECTION;
+
 /// The upper limit of `playout_delay_min_msec` and `playout_delay_max_msec`. Every playout buffer
 /// holds this much history.
 const PLAYOUT_DELAY_MAX: Micros = Micros::from_millis(500);
@@ -64,7 +66,7 @@ impl StreamProperties {
 
     fn live(&self) -> Result<LiveConfig, String> {
         let interval = msec(
-            "batch_interval_msec",
+            &format!("{SECTION}batch_interval_msec"),
             self.batch_interval_msec,
             BATCH_INTERVAL_MIN..=BATCH_INTERVAL_MAX,
         )?;
@@ -73,7 +75,7 @@ impl StreamProperties {
             .filter(|redundancy| *redundancy <= REDUNDANCY_MAX)
             .ok_or_else(|| {
                 let given = self.tracker_redundancy;
-                format!("tracker_redundancy is {given}: choose 0 to {REDUNDANCY_MAX}")
+                format!("{SECTION}tracker_redundancy is {given}: choose 0 to {REDUNDANCY_MAX}")
             })?;
         let default = LiveConfig::default();
         Ok(LiveConfig {
@@ -95,15 +97,15 @@ impl StreamProperties {
         let intervals = PushConfig::INTERVAL_MIN..=Micros::from_secs(3_600);
         Ok(PushConfig {
             local_delta_max_count: count.ok_or_else(|| {
-                format!("local_delta_max_count is {given}: choose 1 to {MAX_ALIASES}")
+                format!("{SECTION}local_delta_max_count is {given}: choose 1 to {MAX_ALIASES}")
             })?,
             local_delta_max_age: msec(
-                "local_delta_max_age_msec",
+                &format!("{SECTION}local_delta_max_age_msec"),
                 self.local_delta_max_age_msec,
                 ages,
             )?,
             global_data_update_interval: msec(
-                "global_data_update_interval_msec",
+                &format!("{SECTION}global_data_update_interval_msec"),
                 self.global_data_update_interval_msec,
                 intervals,
             )?,
@@ -156,7 +158,9 @@ pub(crate) fn standby_connections(given: i64) -> Result<usize, String> {
     wanted
         .filter(|wanted| *wanted <= STANDBY_CONNECTIONS_MAX)
         .ok_or_else(|| {
-            format!("standby_connections is {given}: choose 0 to {STANDBY_CONNECTIONS_MAX}")
+            format!(
+                "{SECTION}standby_connections is {given}: choose 0 to {STANDBY_CONNECTIONS_MAX}"
+            )
         })
 }
 
@@ -230,7 +234,7 @@ mod tests {
         assert_eq!(standby_connections(0), Ok(0));
         assert_eq!(standby_connections(4), Ok(STANDBY_CONNECTIONS_MAX));
         for given in [-1, 5, i64::MAX] {
-            let fault = format!("standby_connections is {given}: choose 0 to 4");
+            let fault = format!("synced_node/tuning/standby_connections is {given}: choose 0 to 4");
             assert_eq!(standby_connections(given), Err(fault));
         }
     }
@@ -260,13 +264,14 @@ mod tests {
         assert_eq!(
             messages,
             [
-                "batch_interval_msec is 0.99: choose 1 to 50 milliseconds",
-                "batch_interval_msec is 50.01: choose 1 to 50 milliseconds",
-                "local_delta_max_count is 0: choose 1 to 16384",
-                "local_delta_max_age_msec is 101: choose 0 to 100 milliseconds",
-                "global_data_update_interval_msec is 1: choose 100 to 3600000 milliseconds",
-                "tracker_redundancy is -1: choose 0 to 8",
-                "tracker_redundancy is 9: choose 0 to 8",
+                "synced_node/tuning/batch_interval_msec is 0.99: choose 1 to 50 milliseconds",
+                "synced_node/tuning/batch_interval_msec is 50.01: choose 1 to 50 milliseconds",
+                "synced_node/tuning/local_delta_max_count is 0: choose 1 to 16384",
+                "synced_node/tuning/local_delta_max_age_msec is 101: choose 0 to 100 milliseconds",
+                "synced_node/tuning/global_data_update_interval_msec is 1: choose 100 to 3600000 \
+                 milliseconds",
+                "synced_node/tuning/tracker_redundancy is -1: choose 0 to 8",
+                "synced_node/tuning/tracker_redundancy is 9: choose 0 to 8",
                 "live_precision is 3: choose PRECISION_UNROUNDED, PRECISION_EXACT, \
                  PRECISION_FINE or PRECISION_COARSE",
                 "max_prediction_msec is 30.5: choose 0 to 30 milliseconds",

@@ -6,7 +6,7 @@ use synced_protocol::time::Micros;
 use super::project_settings::add_number;
 
 /// The prefix of the project settings.
-const SECTION: &str = "synced_node/tuning/";
+pub(super) const SECTION: &str = "synced_node/tuning/";
 const APPLY_BUDGET_USEC: [i64; 2] = [100, 1_000_000];
 const APPLY_BUDGET_USEC_DEFAULT: i64 = 2_000;
 

@@ -1,6 +1,6 @@
 //! The signals that request a graceful stop.
 
-use std::io;
+use std::{io, process::Command};
 
 /// Listens for SIGTERM, SIGINT and a terminal hangup.
 ///
@@ -44,23 +44,48 @@ impl Signals {
     }
 }
 
-/// Listens for Ctrl-C.
-#[cfg(not(unix))]
+/// Listens for Ctrl-C, Ctrl-Break, the closing of the console and the system's shutdown. After the
+/// last two, Windows allows about five seconds before it ends the process.
+#[cfg(windows)]
 #[derive(Debug)]
-pub(crate) struct Signals;
+pub(crate) struct Signals {
+    interrupt: tokio::signal::windows::CtrlC,
+    ctrl_break: tokio::signal::windows::CtrlBreak,
+    close: tokio::signal::windows::CtrlClose,
+    shutdown: tokio::signal::windows::CtrlShutdown,
+}
 
-#[cfg(not(unix))]
+#[cfg(windows)]
 impl Signals {
-    /// Never fails on this platform.
+    /// Installs the console's control handler. Must be called within a runtime.
     pub(crate) fn listen() -> io::Result<Self> {
-        Ok(Self)
+        use tokio::signal::windows;
+        Ok(Self {
+            interrupt: windows::ctrl_c()?,
+            ctrl_break: windows::ctrl_break()?,
+            close: windows::ctrl_close()?,
+            shutdown: windows::ctrl_shutdown()?,
+        })
     }
 
-    /// Waits for Ctrl-C.
+    /// Waits for the next event and returns its name.
     pub(crate) async fn next(&mut self) -> &'static str {
-        if tokio::signal::ctrl_c().await.is_err() {
-            std::future::pending::<()>().await;
+        tokio::select! {
+            _ = self.interrupt.recv() => "Ctrl-C",
+            _ = self.ctrl_break.recv() => "Ctrl-Break",
+            _ = self.close.recv() => "terminal closed",
+            _ = self.shutdown.recv() => "system shutdown",
         }
-        "Ctrl-C"
+    }
+}
+
+/// Gives a child its own process group, which a Ctrl-C in the terminal does not reach.
+pub(crate) fn use_own_process_group(command: &mut Command) {
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::process_group(command, 0);
+    #[cfg(windows)]
+    {
+        const CREATE_NEW_PROCESS_GROUP: u32 = 0x200;
+        std::os::windows::process::CommandExt::creation_flags(command, CREATE_NEW_PROCESS_GROUP);
     }
 }

@@ -54,7 +54,8 @@ fn a_godot_that_is_too_old_names_the_version_that_is_needed() -> Outcome {
 }
 
 /// Opens a project whose addon has no library, and needs the version `minimum` of Godot. The editor
-/// must print a line with all `texts`, and no script of the addon may fail before it.
+/// must print one line with all `texts` and finish its import. No script of the addon may fail
+/// before that line.
 fn expect_not_loaded(name: &str, minimum: &str, texts: &[&str]) -> Outcome {
     let folder = folder::fresh(name)?;
     let addon = folder.join("addons/synced_node");
@@ -76,18 +77,23 @@ fn expect_not_loaded(name: &str, minimum: &str, texts: &[&str]) -> Outcome {
     fs::write(folder.join("project.godot"), settings).map_err(failed())?;
     let launcher = std::env::var_os(LAUNCHER_VARIABLE)
         .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
-    let mut command = Command::new(launcher);
-    command
-        .args(["--headless", "--editor", "--path"])
-        .arg(&folder)
-        .env("XDG_CONFIG_HOME", folder.join(".config"));
-    let mut editor = Process::spawn("the editor", &mut command, &folder.join("editor.log"))?;
-    editor.wait_for_line("the addon's message", EDITOR_TIME_MAX, |line| {
-        texts.iter().all(|text| line.contains(text)).then_some(())
-    })?;
-    let output = editor.output();
-    let before = output.split("SyncedNode is not loaded").next();
-    assert!(!before.unwrap_or("").contains("SCRIPT ERROR"), "{output}");
+    // From the second start on, Godot knows the addon's global classes, and instantiates some.
+    for start in ["first", "second"] {
+        let mut command = Command::new(&launcher);
+        command
+            .args(["--headless", "--editor", "--import", "--path"])
+            .arg(&folder)
+            .env("XDG_CONFIG_HOME", folder.join(".config"));
+        let log = folder.join(format!("{start}.log"));
+        let mut editor = Process::spawn("the editor", &mut command, &log)?;
+        let status = editor.wait(EDITOR_TIME_MAX)?;
+        let output = editor.output();
+        let is_message = |line: &&str| texts.iter().all(|text| line.contains(text));
+        assert_eq!(output.lines().filter(is_message).count(), 1, "{output}");
+        let before = output.split("SyncedNode is not loaded").next();
+        assert!(!before.unwrap_or("").contains("SCRIPT ERROR"), "{output}");
+        assert!(status.success(), "{status}: {output}");
+    }
     Ok(())
 }
 

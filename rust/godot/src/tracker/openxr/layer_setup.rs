@@ -47,6 +47,11 @@ pub(super) fn set_up() {
 }
 
 fn install() -> io::Result<()> {
+    if cfg!(windows) {
+        return Err(io::Error::other(format!(
+            "{SETTING} is not supported on Windows"
+        )));
+    }
     let library = own_path()
         .ok_or_else(|| io::Error::other("cannot determine the path of the extension's library"))?;
     let folder = ProjectSettings::singleton().globalize_path("user://synced_node/openxr");
@@ -80,7 +85,7 @@ fn manifest(library: &Path) -> String {
 /// No other thread may read the environment during the call.
 unsafe fn prepend(name: &str, mut value: OsString) {
     if let Some(given) = std::env::var_os(name).filter(|given| !given.is_empty()) {
-        value.push(if cfg!(windows) { ";" } else { ":" });
+        value.push(":");
         value.push(given);
     }
     // SAFETY: the caller guarantees exclusive access to the environment.

@@ -16,6 +16,7 @@ use crate::{
     config::layers::{self, variable_of},
     exit::{Exit, Failure},
     files::cannot_write,
+    runtime::signals::use_own_process_group,
 };
 
 /// The delay before the first restart. It doubles with each further restart.
@@ -178,8 +179,7 @@ impl ServerChild {
             .stdout(log)
             .stderr(same);
         // Keeps a Ctrl-C in the terminal from stopping all servers at once.
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        use_own_process_group(&mut command);
         self.process = Some(command.spawn().map_err(cannot_start)?);
         self.started_at = Instant::now();
         self.restart_at = None;

@@ -20,7 +20,10 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use crate::{config::game_server::GameServerCommand, runtime::logging::GAME_OUTPUT};
+use crate::{
+    config::game_server::GameServerCommand,
+    runtime::{logging::GAME_OUTPUT, signals::use_own_process_group},
+};
 
 /// Longer lines of output are split.
 const LINE_BYTES_MAX: usize = 4_096;
@@ -56,8 +59,7 @@ impl Process {
             .stdout(writer.try_clone()?)
             .stderr(writer);
         // Keeps a Ctrl-C in the terminal from looking like a crash.
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        use_own_process_group(&mut command);
         let process = Self {
             child: command.spawn()?,
             has_heartbeat: Arc::default(),
