@@ -66,13 +66,17 @@ func _process(delta: float) -> void:
 		_scroll(_controller.get_vector2(scroll_action).y, delta)
 
 
-func _unhandled_input(event: InputEvent) -> void:
-	var camera := get_viewport().get_camera_3d()
+# This runs before the game's _unhandled_key_input(), so that typing does not trigger its keys.
+func _shortcut_input(event: InputEvent) -> void:
 	if event is InputEventKey and _viewport.gui_get_focus_owner() is LineEdit:
 		_viewport.push_input(event)
 		if _viewport.is_input_handled():
 			get_viewport().set_input_as_handled()
-	elif event is InputEventMouse and camera:
+
+
+func _unhandled_input(event: InputEvent) -> void:
+	var camera := get_viewport().get_camera_3d()
+	if event is InputEventMouse and camera:
 		_move(_hit(camera.project_ray_origin(event.position), camera.project_ray_normal(event.position)))
 		if event is InputEventMouseButton:
 			_click(event.pressed, event.button_index)
@@ -115,6 +119,7 @@ func _on_visibility_changed() -> void:
 		_is_popup = false
 	lobby.visible = is_shown
 	set_process(is_shown)
+	set_process_shortcut_input(is_shown)
 	set_process_unhandled_input(is_shown)
 	$Shape.set_deferred("disabled", not is_shown)
 

@@ -8,6 +8,15 @@ use synced_harness::{
     player::Player,
 };
 
+/// The key must reach the lobby's text field, and not the game.
+const TYPE_B_ON_A_KEYBOARD: &str = r#"world.add_child(scripted(Node.new(),
+		"extends Node\nfunc _unhandled_key_input(_key): push_error('the game received a key')"))
+var key := InputEventKey.new()
+key.keycode = KEY_B
+key.unicode = 'b'.unicode_at(0)
+key.pressed = true
+world.get_viewport().push_input(key)"#;
+
 fn click(player: &mut Player, names: &[&str]) -> Outcome {
     player.run(&format!("await world.click({names:?})"))
 }
@@ -33,7 +42,8 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     for player in [&mut ann, &mut bob] {
         player.run("world.device = 'controller'")?;
     }
-    click(&mut bob, &["PlayerName", "Delete", "Delete", "O", "B"])?;
+    click(&mut bob, &["PlayerName", "Delete", "Delete", "O"])?;
+    bob.run(TYPE_B_ON_A_KEYBOARD)?;
     session.connect(&mut bob)?;
     let id: u32 = bob.get("me")?;
     bob.until("world.listed().size() == 14 and world.of('ann', 'Kick').disabled")?;
