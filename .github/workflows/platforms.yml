@@ -13,22 +13,22 @@ permissions:
 jobs:
   archives:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 300
     container:
       image: debian:trixie # the scripts take Godot, Wine and an emulator from Debian
-      options: --privileged # Wine gets a root folder of its own
+      options: --privileged # Wine and the compilers of Godot get root folders of their own
     env:
       RUST: "1.95.0" # pinned, so that builds are reproducible
     steps:
       - run: |
           apt-get update
           apt-get install --yes --no-install-recommends \
-            binutils ca-certificates curl default-jre-headless gcc git libc6-dev python3-pip python3-venv rustup
+            binutils bzip2 ca-certificates curl default-jre-headless gcc git libc6-dev python3-pip python3-venv rustup xz-utils
           rustup default "$RUST"
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: "10.0.x"
+          dotnet-version: "8.0.x"
       - run: scripts/test --platforms --no-skips
       - uses: actions/upload-artifact@v4
         with:

@@ -35,6 +35,47 @@ EOF
   chmod +x "$1/$2"
 }
 
+# debian_write_chroot SET: writes the launcher SET/chroot, for programs that start their helpers from
+# fixed Debian paths. It runs a command with the set as its root directory, in the caller's working
+# directory. The machine's root is mounted at /machine. The set must contain bash.
+debian_write_chroot() {
+  mkdir -p "$1"/tree/{machine,proc,dev,sys,tmp}
+  cat >"$1/chroot" <<'END'
+#!/usr/bin/env bash
+set=$(cd -P "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+as=()
+if [ "$(id -u)" -ne 0 ]; then as=(--user --map-root-user); fi
+exec unshare "${as[@]}" --mount bash -c '
+  set -e
+  tree=$1 here=$2; shift 2
+  mount --rbind / "$tree/machine"
+  for name in proc dev sys tmp; do mount --rbind "/$name" "$tree/$name"; done
+  exec chroot "$tree" /usr/bin/bash -c "cd \"/machine\$1\" && shift && PATH=/usr/bin exec \"\$@\"" chroot "$here" "$@"
+' chroot "$set/tree" "$(pwd -P)" "$@"
+END
+  chmod +x "$1/chroot"
+}
+
+# debian_unpack_sources FOLDER PACKAGE...: unpacks the upstream archive of each source package into
+# FOLDER/PACKAGE, without Debian's patches.
+debian_unpack_sources() (
+  local folder=$1 apt=$1/apt package
+  shift
+  debian_require_tools
+  say "fetching the sources of $* of Debian $DEBIAN_SUITE"
+  rm -rf "$apt"
+  mkdir -p "$apt"/{state/lists/partial,archives/partial,keys} && cd "$apt" || exit 1
+  debian_find_archive "$apt"
+  sed -i 's/^deb /deb-src /' sources.list
+  { debian_apt "$apt" -qq update && debian_apt "$apt" -qq source --download-only --tar-only "$@"; } >/dev/null ||
+    fail "the sources could not be fetched (see above)" "try again; or $DEBIAN_INSTEAD"
+  rm -f ./*.asc
+  for package in "$@"; do
+    mkdir -p "$folder/$package" && tar -x -f "$package"_*.orig.tar.* -C "$folder/$package" --strip-components 1 --no-same-owner || exit 1
+  done
+  rm -rf "$apt"
+)
+
 debian_architecture() {
   if [ -n "$DEBIAN_ARCHITECTURE" ]; then echo "$DEBIAN_ARCHITECTURE"; else dpkg --print-architecture; fi
 }

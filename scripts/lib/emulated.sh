@@ -2,7 +2,7 @@
 # Runs other platforms' binaries on Linux x86_64: Wine for Windows, and qemu with an arm64 Godot for
 # Linux arm64.
 
-WINE_RECIPE=2
+WINE_RECIPE=3
 WINE_MEGABYTES=1500
 ARM64_GODOT_RECIPE=2
 ARM64_GODOT_MEGABYTES=1200
@@ -19,10 +19,8 @@ wine_path() {
   printf '%s\n' "$set/wine"
 }
 
-# Wine starts its helpers from fixed Debian paths, so the set becomes its root directory. The
-# machine's root is mounted at /machine.
 wine_finish_set() {
-  mkdir -p "$1/tree/machine"
+  debian_write_chroot "$1"
   ln -sf /machine/etc/{hosts,resolv.conf} "$1/tree/etc"
   cat >"$1/wine" <<'END'
 #!/usr/bin/env bash
@@ -34,15 +32,7 @@ cp -n "$set/tree/usr/x86_64-w64-mingw32/lib/zlib1.dll" "$home/drive_c/windows/sy
 # Translates an absolute program path, which is how cargo passes it.
 case "$1" in /*) set -- "/machine$1" "${@:2}" ;; esac
 export WINESERVER=/usr/lib/wine/wineserver64 WINEPREFIX=/machine$home WINEDEBUG=${WINEDEBUG:--all}
-as=()
-if [ "$(id -u)" -ne 0 ]; then as=(--user --map-root-user); fi
-exec unshare "${as[@]}" --mount bash -c '
-  set -e
-  tree=$1 here=$2; shift 2
-  mount --rbind / "$tree/machine"
-  for name in proc dev sys tmp; do mount --rbind "/$name" "$tree/$name"; done
-  exec chroot "$tree" /usr/bin/bash -c "cd \"/machine\$1\" && shift && exec /usr/lib/wine/wine64 \"\$@\"" wine "$here" "$@"
-' wine "$set/tree" "$PWD" "$@"
+exec "$set/chroot" /usr/lib/wine/wine64 "$@"
 END
   chmod +x "$1/wine"
   "$1/wine" cmd /c exit >&2 || fail "the Wine of Debian $DEBIAN_SUITE does not start on this machine" "$DEBIAN_INSTEAD"

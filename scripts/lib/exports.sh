@@ -1,7 +1,8 @@
 # shellcheck shell=bash
-# Exports the demo project as a user would, with Godot's own commands. The export for Linux x86_64
-# uses Debian's release template, and is played. Debian has no templates for the other platforms, so
-# placeholder files replace them, and only the exported files are checked.
+# Exports the demo project as a user would, with Godot's own commands. Two exports are played: that
+# for Linux x86_64, with Debian's release template, and that for Windows, with a template that is
+# built from Debian's sources. Placeholder files replace the templates of the other platforms, and
+# only their exported files are checked.
 
 EXPORTS=$REPOSITORY/target/runs/exports
 # The time limit of an exported game.
@@ -19,7 +20,25 @@ exports_check_linux() {
   exports_try_missing_platform
 }
 
-# exports_check ARCHIVE ARCHIVE_FOR_LINUX_ARM64: exports the demo for every platform.
+# exports_check_windows ARCHIVE: plays a whole round of the demo in Wine with two Linux players,
+# first as a guest and then as the host.
+exports_check_windows() {
+  local template
+  EXPORTS_WINE=$(wine_path) && template=$(engines_windows_template) || exit
+  exports_prepare
+  platforms_unpack "$1" "$EXPORTS/demo"
+  "$REPOSITORY/scripts/lib/import-project" "$EXPORTS/demo"
+  ln -s "$template" "$(exports_templates)/windows_release_x86_64.exe"
+  exports_run Windows --export-release demo.exe
+  exports_has Windows/synced_node.dll "$EXPORTS/demo/addons/synced_node/bin/windows.x86_64/synced_node.dll"
+  exports_make_linux
+  exports_play 1 Linux Windows Linux
+  exports_play 1 Windows Linux Linux
+  rm "$EXPORTS/Windows/synced_node.dll"
+  exports_refuses Windows without-library "the game's library synced_node.dll is missing"
+}
+
+# exports_check ARCHIVE ARCHIVE_FOR_LINUX_ARM64: exports the demo for every other platform.
 exports_check() {
   local libraries=$EXPORTS/demo/addons/synced_node/bin manifest=$EXPORTS/demo/android/build/src/debug/AndroidManifest.xml
   exports_prepare
@@ -29,8 +48,6 @@ exports_check() {
   exports_make_placeholders "$(exports_templates)"
   exports_make_android_sdk "$EXPORTS/android-sdk"
 
-  exports_run Windows --export-release demo.exe
-  exports_has Windows/synced_node.dll "$libraries/windows.x86_64/synced_node.dll"
   exports_try_linux
   exports_run "Linux arm64" --export-release demo.arm64
   exports_has "Linux arm64/libsynced_node.so" "$libraries/linux.arm64/libsynced_node.so"
@@ -72,22 +89,26 @@ exports_templates() {
   echo "$EXPORTS/data/godot/export_templates/$(godot_version "$GODOT4_BIN" | grep -oE '^[0-9.]+[a-z]+[0-9]*')"
 }
 
-exports_try_linux() {
-  local game=$EXPORTS/Linux
+exports_make_linux() {
   exports_run Linux --export-release demo.x86_64
   exports_has Linux/libsynced_node.so "$EXPORTS/demo/addons/synced_node/bin/linux.x86_64/libsynced_node.so"
   # The template needs its set's loader, and looks for the pack and the library beside the loader.
-  cp -L "$EXPORTS/set/loader" "$game/demo"
-  exports_play
+  cp -L "$EXPORTS/set/loader" "$EXPORTS/Linux/demo"
+}
+
+exports_try_linux() {
+  local game=$EXPORTS/Linux
+  exports_make_linux
+  exports_play 0 Linux Linux
 
   mv "$game/libsynced_node.so" "$EXPORTS"
-  exports_refuses without-library "the game's library libsynced_node.so is missing"
+  exports_refuses Linux without-library "the game's library libsynced_node.so is missing"
   mv "$EXPORTS/libsynced_node.so" "$game"
 
   # A higher minimum makes this Godot too old. The pack's checksums are not verified.
   cp "$game/demo.pck" "$EXPORTS"
   LC_ALL=C sed -i 's/^compatibility_minimum = [0-9]/compatibility_minimum = 9/' "$game/demo.pck"
-  exports_refuses too-old "it needs Godot 9"
+  exports_refuses Linux too-old "it needs Godot 9"
   mv "$EXPORTS/demo.pck" "$game"
 }
 
@@ -119,31 +140,45 @@ exports_has() {
   cmp "$EXPORTS/$1" "$2" >&2 || fail "the export $1 is not the library of its platform"
 }
 
-# exports_start NAME [ARGUMENT...]: runs the Linux export, and writes its output to NAME.log.
+# exports_start Linux|Windows NAME [ARGUMENT...]: runs an export, and writes its output to NAME.log.
 exports_start() {
-  local libraries=$EXPORTS/set/libraries
-  exports_godot timeout "$EXPORTS_SECONDS_MAX" "$EXPORTS/Linux/demo" --library-path "$libraries:$libraries/pulseaudio" \
-    "$EXPORTS/Linux/demo.x86_64" --headless "${@:2}" >"$EXPORTS/$1.log" 2>&1
+  local libraries=$EXPORTS/set/libraries game
+  case "$1" in
+    Linux) game=("$EXPORTS/Linux/demo" --library-path "$libraries:$libraries/pulseaudio" "$EXPORTS/Linux/demo.x86_64") ;;
+    Windows) game=("$EXPORTS_WINE" "$EXPORTS/Windows/demo.exe") ;;
+  esac
+  exports_godot timeout "$EXPORTS_SECONDS_MAX" "${game[@]}" --headless "${@:3}" >"$EXPORTS/$2.log" 2>&1
 }
 
-# A host and a guest play until all bodies are at rest, and must then see the same world.
+# exports_start_bot Linux|Windows NAME ARGUMENT...: the bot writes its report to NAME.json.
+exports_start_bot() {
+  local driver=PulseAudio folder=$EXPORTS
+  if [ "$1" = Windows ]; then driver=WASAPI folder=Z:/machine$EXPORTS; fi
+  exports_start "$1" "$2" --audio-driver "$driver" -- --report "$folder/$2.json" "${@:3}"
+}
+
+# exports_play SECONDS PLATFORM...: runs one bot for each PLATFORM, of which the first is the host.
+# With 0 SECONDS they only watch; otherwise they talk and play every game. They must see the same
+# world once all bodies are at rest.
 exports_play() (
-  local port host bot faults code=0
+  local seconds=$1 port platform bot bots=() names=() faults code=0
+  shift
   port=$(exports_free_port)
   exports_plug_in_microphone
-  bot=(--audio-driver PulseAudio -- --bot 0 --players 2 --port "$port")
-  exports_start host "${bot[@]}" --number 1 --report "$EXPORTS/host.json" &
-  host=$!
-  while kill -0 "$host" 2>/dev/null && ! grep -q "$(printf ' 0100007F:%04X ' "$port")" /proc/net/udp; do sleep 0.1; done
-  exports_start guest "${bot[@]}" --number 2 --report "$EXPORTS/guest.json" || code=$?
-  wait "$host" || code=$?
-  faults=$(grep -E 'WARNING|ERROR|panicked' "$EXPORTS"/{host,guest}.log | grep -v -E "$EXPORTS_ENGINE_FAULT") || true
+  for platform in "$@"; do
+    names+=("$1-host-$((${#names[@]} + 1))-$platform")
+    exports_start_bot "$platform" "${names[-1]}" --bot "$seconds" --players $# --port "$port" --number ${#names[@]} &
+    bots+=($!)
+    while kill -0 "${bots[0]}" 2>/dev/null && ! grep -q "$(printf ' 0100007F:%04X ' "$port")" /proc/net/udp; do sleep 0.1; done
+  done
+  for bot in "${bots[@]}"; do wait "$bot" || code=$?; done
+  cd "$EXPORTS" || exit 1
+  faults=$(grep -E 'WARNING|ERROR|panicked' "${names[@]/%/.log}" | grep -v -E "$EXPORTS_ENGINE_FAULT") || true
   if [ "$code" -ne 0 ] || [ -n "$faults" ]; then
     say "$faults"
-    fail "the Linux export failed or printed a warning (exit code $code)" "see host.log and guest.log in $EXPORTS"
+    fail "an export failed or printed a warning (exit code $code)" "see $1-host-*.log in $EXPORTS"
   fi
-  [ "$(exports_digest host)" = "$(exports_digest guest)" ] ||
-    fail "the players of the Linux export see different worlds" "compare the reports in $EXPORTS"
+  python3 "$REPOSITORY/scripts/lib/compare_reports.py" "$seconds" "${names[@]/%/.json}" || fail "see the reports in $EXPORTS"
 )
 
 # Starts a sound server whose microphone hums, until the calling subshell ends. Without a
@@ -166,19 +201,15 @@ exports_plug_in_microphone() {
   done
 }
 
-exports_digest() {
-  grep '^  "digest"' "$EXPORTS/$1.json" || echo "$1 has no digest"
-}
-
-# exports_refuses NAME MESSAGE: the Linux export must exit with MESSAGE as its last error, and
-# no script may fail.
+# exports_refuses Linux|Windows NAME MESSAGE: the export must exit with MESSAGE as its last error,
+# and no script may fail.
 exports_refuses() {
-  local log=$EXPORTS/$1.log last code=0
-  exports_start "$1" || code=$?
+  local log=$EXPORTS/$2.log last code=0
+  exports_start "$1" "$2" || code=$?
   last=$(grep -E 'WARNING|ERROR|SyncedNode' "$log" | tail -n 1) || true
-  if [ "$code" -ne 1 ] || grep -q 'SCRIPT ERROR' "$log" || [[ $last != "SyncedNode is not loaded: $2"* ]]; then
+  if [ "$code" -ne 1 ] || grep -q 'SCRIPT ERROR' "$log" || [[ $last != "SyncedNode is not loaded: $3"* ]]; then
     cat "$log" >&2
-    fail "the Linux export exited with $code (see above), and should exit with 1 and say only: $2"
+    fail "the $1 export exited with $code (see above), and should exit with 1 and say only: $3"
   fi
 }
 
@@ -187,11 +218,6 @@ exports_free_port() {
 }
 
 exports_make_placeholders() {
-  # Godot stores the icon and the version in the template's resources, so any program with resources
-  # works.
-  echo "1 RCDATA { 0 }" >"$EXPORTS/resources.rc"
-  ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache "$ZIG" cc -target x86_64-windows-gnu "$CROSS_FILES/load.c" "$EXPORTS/resources.rc" \
-    -o "$1/windows_release_x86_64.exe"
   # Godot only needs a macOS binary that it can sign, so the library serves as the template.
   python3 - "$1" "$EXPORTS/demo/addons/synced_node/bin/macos/libsynced_node.dylib" <<'END'
 import sys, zipfile

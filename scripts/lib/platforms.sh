@@ -25,10 +25,11 @@ test_platforms() {
   step "Linux x86_64: the server with a mod" platforms_serve "$servers/linux" ./synced
   step "Linux x86_64: two players from the archive" scripts/lib/play-archive "$archive" "$GODOT4_BIN"
   optional_step "exports of the demo project" exports_check "$archive" "$arm64"
-  optional_step "C#: the classes and the documentation's code" csharp_check
+  optional_step "C#: the manual's examples" csharp_check "$archive" "$servers/linux/synced"
   optional_step "Linux arm64: two players from the archive, under qemu" platforms_play_arm64 "$arm64"
   optional_step "Linux arm64: the server with a mod, and the sandbox's tests, under qemu" platforms_serve_arm64 "$servers/linux-arm64"
   optional_step "Windows: the library, QUIC and the sandbox in Wine" platforms_try_windows "$library/windows.x86_64/synced_node.dll"
+  optional_step "Windows: the exported demo in Wine, with Linux players" exports_check_windows "$archive"
   optional_step "Windows: the server with a mod, in Wine" platforms_serve_windows "$servers/windows"
 }
 

@@ -13,8 +13,6 @@ signal room_entered(code: String)
 signal room_exited
 
 const _Keyboard := preload("keyboard.gd")
-## Loaded on demand, because it does not compile in an engine without the UPnP module.
-const _PORT_MAPPING := "res://addons/synced_node/port_mapping/port_mapping.gd"
 ## The [member connection_options] that also apply to a game that anyone may have announced. The
 ## token is not among them, because such a host could use it to pose as the player.
 const _DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods", "allow_unverified"]
@@ -253,7 +251,7 @@ func _host() -> void:
 	%HostHint.show()
 	if %Internet.button_pressed:
 		_show_invite("", "Asking the router to let friends in from the internet…")
-		var mapping: Node = load(_PORT_MAPPING).open()
+		var mapping := SyncedPortMapping.open()
 		if not mapping.opened.is_connected(_on_port_opened):
 			mapping.opened.connect(_on_port_opened)
 			mapping.failed.connect(_on_port_failed)

@@ -20,11 +20,13 @@ signal opened(invite_url: String)
 ## [constant MESSAGES], and [param message] is for the player. The session continues.
 signal failed(code: String, message: String)
 
-const _Lease := preload("lease.gd")
+## Loaded on demand, because it does not compile in an engine without the UPnP module.
+const _LEASE := "res://addons/synced_node/port_mapping/lease.gd"
 const _USE_A_ROOM := " To play over the internet, use a room on a server."
 ## What the player reads for each code of [signal failed].
 const MESSAGES: Dictionary[String, String] = {
 	"not_hosting": "The game is not hosted on a network.",
+	"unsupported": "This build of Godot lacks UPnP." + _USE_A_ROOM,
 	"no_router": "No router answers. It may have UPnP turned off." + _USE_A_ROOM,
 	"refused": "The router refuses to open a port." + _USE_A_ROOM,
 	"no_public_address": "The router has no public address: it is offline, behind another router, "
@@ -39,7 +41,7 @@ var invite_url := ""
 ## The invite URL on the local network of the session that wants a mapping.
 var _wanted := ""
 ## The thread alone uses the lease while it runs.
-var _lease: _Lease
+var _lease: RefCounted
 var _thread := Thread.new()
 var _lease_seconds := 0
 ## The time of the next request, as a Unix time, because ticks stand still while a device sleeps.
@@ -76,7 +78,7 @@ func _process(_delta: float) -> void:
 		_thread.start(_lease.release)
 	elif _wanted and Time.get_unix_time_from_system() >= _due:
 		if not _lease:
-			_lease = _Lease.new(_wanted)
+			_lease = load(_LEASE).new(_wanted)
 		# Two renewals fit into a lease, so one may fail.
 		_due = Time.get_unix_time_from_system() + _lease_seconds / 3.0
 		_thread.start(_lease.acquire.bind(_lease_seconds))
@@ -106,6 +108,9 @@ func _begin(lease_seconds: int) -> void:
 	var url := SyncedSession.get_invite_url()
 	if not SyncedSession.is_hosting() or url.is_empty() or url.begins_with("synced://127.") or "[" in url:
 		failed.emit.call_deferred("not_hosting", MESSAGES.not_hosting)
+		return
+	if not ClassDB.class_exists("UPNP"):
+		failed.emit.call_deferred("unsupported", MESSAGES.unsupported)
 		return
 	_wanted = url
 	_lease_seconds = lease_seconds
