@@ -5,15 +5,15 @@
 //! changed, so the node and its children are interpolated again as soon as physics moves them.
 
 use godot::{
-    classes::{Engine, Node, SceneTree, notify::NodeNotification},
+    classes::{Node, notify::NodeNotification},
     prelude::*,
 };
 
+use super::hierarchy;
+
 /// Whether the project uses physics interpolation.
 pub(crate) fn is_enabled() -> bool {
-    let main_loop = Engine::singleton().get_main_loop();
-    let tree = main_loop.and_then(|main_loop| main_loop.try_cast::<SceneTree>().ok());
-    tree.is_some_and(|tree| tree.is_physics_interpolation_enabled())
+    hierarchy::scene_tree().is_some_and(|tree| tree.is_physics_interpolation_enabled())
 }
 
 /// Draws a node at its exact current transform. Unlike `reset_physics_interpolation()`, this does

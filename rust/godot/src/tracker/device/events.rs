@@ -5,12 +5,14 @@ use std::{cell::RefCell, rc::Rc};
 use glam::Vec2;
 use godot::{
     classes::{
-        Engine, Input, InputEvent, InputEventJoypadButton, InputEventJoypadMotion,
-        InputEventMouseButton, InputEventMouseMotion, SceneTree, Window,
+        Input, InputEvent, InputEventJoypadButton, InputEventJoypadMotion, InputEventMouseButton,
+        InputEventMouseMotion, Window,
     },
     global::{JoyAxis, JoyButton, MouseButton},
     prelude::*,
 };
+
+use crate::engine::hierarchy;
 
 /// The maximum number of events per frame, enough for 100 ms of an 8 kHz mouse. Beyond it, the
 /// oldest events are dropped.
@@ -134,8 +136,7 @@ fn push(queue: &mut Vec<DeviceEvent>, event: DeviceEvent) {
 }
 
 fn main_window() -> Option<Gd<Window>> {
-    let tree = Engine::singleton().get_main_loop()?;
-    tree.try_cast::<SceneTree>().ok()?.get_root()
+    hierarchy::scene_tree()?.get_root()
 }
 
 #[cfg(test)]
