@@ -138,13 +138,13 @@ cross_cargo() {
   export "CFLAGS_${target//-/_}=-ffile-prefix-map=${CARGO_HOME:-$HOME/.cargo}=/cargo"
   # With ZIG_PATH, cargo-zigbuild would prefer any installed version of the ziglang Python package.
   export PATH=$CROSS/bin:$PATH CARGO_ZIGBUILD_ZIG_COMMAND=$ZIG ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache
-  export CARGO_INCREMENTAL=0 CARGO_TARGET_DIR=$CROSS_TARGET CARGO_PROFILE_DIST_STRIP=none
+  export CARGO_INCREMENTAL=0 CARGO_TARGET_DIR=$CROSS_TARGET
   case "$target" in
     *linux-gnu) linked=$target.$CROSS_GLIBC ;;
     *apple*)
       # lld honors the export list, and zig's linker does not. Line tables would need Apple's tools.
-      export CARGO_PROFILE_DIST_DEBUG=false MACOSX_DEPLOYMENT_TARGET=$CROSS_MACOS
-      flags+=" -Clinker=$(cross_lld) -Clinker-flavor=ld64.lld -Clink-arg=-syslibroot -Clink-arg=$CROSS/macos"
+      export MACOSX_DEPLOYMENT_TARGET=$CROSS_MACOS
+      flags+=" -Cdebuginfo=0 -Clinker=$(cross_lld) -Clinker-flavor=ld64.lld -Clink-arg=-syslibroot -Clink-arg=$CROSS/macos"
       flags+=" -Clink-arg=-S -Clink-arg=-adhoc_codesign -Clink-arg=-install_name -Clink-arg=@rpath/libsynced_node.dylib" ;;
     *android)
       command=build
