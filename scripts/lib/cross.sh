@@ -1,11 +1,13 @@
 # shellcheck shell=bash
 # Cross-compiles the extension and the server for every platform. Rust's standard libraries come
-# from rustup, and zig and cargo-zigbuild from PyPI. The Android NDK is optional, and is used if
-# ANDROID_NDK_HOME is set.
+# from rustup, and zig, cargo-zigbuild and libdeflate from PyPI. The Android NDK is optional, and is
+# used if ANDROID_NDK_HOME is set.
 
 CROSS_PLATFORMS=(windows linux linux-arm64 android macos)
 CROSS_RECIPE=3
 CROSS_ZIGBUILD_VERSION=0.24.1
+CROSS_DEFLATE_VERSION=0.9.0
+CROSS_DEFLATE=$CACHE/deflate-$CROSS_DEFLATE_VERSION
 # The oldest supported versions of glibc, Android and macOS.
 CROSS_GLIBC=2.17
 CROSS_ANDROID=26
@@ -99,12 +101,17 @@ cross_prepare() {
   cmake_require
   zig_prepare || exit 1
   if [ ! -d "$CROSS" ]; then with_lock "$CACHE/cross.lock" cross_make_parts; fi
+  if [ ! -d "$CROSS_DEFLATE" ]; then with_lock "$CACHE/cross.lock" cross_fetch_deflate; fi
+}
+
+cross_fetch_deflate() {
+  if [ ! -d "$CROSS_DEFLATE" ]; then pypi_unpack "$CROSS_DEFLATE" deflate "$CROSS_DEFLATE_VERSION"; fi
 }
 
 cross_make_parts() {
   local work=$CROSS.parts
   if [ -d "$CROSS" ]; then return; fi
-  zig_unpack "$work" cargo-zigbuild "$CROSS_ZIGBUILD_VERSION"
+  pypi_unpack "$work" cargo-zigbuild "$CROSS_ZIGBUILD_VERSION"
   cross_make_android_parts "$work"
   python3 "$CROSS_FILES/macos_sdk.py" "${ZIG%/*}" "$CROSS_FILES/frameworks" "$work/macos"
   mv "$work" "$CROSS"

@@ -1,0 +1,16 @@
+# shellcheck shell=bash
+# Downloads build tools from PyPI.
+
+# pypi_unpack FOLDER PACKAGE VERSION: unpacks a PyPI package without its dependencies.
+pypi_unpack() {
+  local work=$1.making
+  have python3 || fail "python3 is needed to download $2 from PyPI, but is missing" "install python3 with its module venv"
+  say "fetching $2 $3 from PyPI, once"
+  rm -rf "$work"
+  python3 -m venv "$work/python" >&2 || fail "python3 cannot make a virtual environment (see above)" "install its module venv"
+  "$work/python/bin/pip" -q --disable-pip-version-check install --no-deps --target "$work/files" "$2==$3" >&2 ||
+    fail "$2 could not be fetched from PyPI (see above)" "check the network and pip's settings, then try again"
+  rm -rf "$1"
+  mv "$work/files" "$1"
+  rm -rf "$work"
+}
