@@ -23,8 +23,8 @@ use crate::{
 /// The project that the players run.
 const PROJECT: &str = "tests/godot/physics";
 const PLAYERS: [&str; 4] = ["ann", "ben", "cid", "dot"];
-/// The timeout for all crates to come to rest. A tower that was touched can sway for more than a
-/// minute before Godot Physics lets it sleep.
+/// The timeout for all crates to come to rest. A tower that was touched can sway for a minute
+/// before it sleeps.
 const REST_TIME_MAX: Duration = Duration::from_secs(240);
 
 /// The players and their relays. With `MultiplayerSynchronizer`, the first player hosts and has no
