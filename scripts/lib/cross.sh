@@ -101,11 +101,7 @@ cross_prepare() {
   cmake_require
   zig_prepare || exit 1
   if [ ! -d "$CROSS" ]; then with_lock "$CACHE/cross.lock" cross_make_parts; fi
-  if [ ! -d "$CROSS_DEFLATE" ]; then with_lock "$CACHE/cross.lock" cross_fetch_deflate; fi
-}
-
-cross_fetch_deflate() {
-  if [ ! -d "$CROSS_DEFLATE" ]; then pypi_unpack "$CROSS_DEFLATE" deflate "$CROSS_DEFLATE_VERSION"; fi
+  pypi_require "$CROSS_DEFLATE/deflate" "$CROSS_DEFLATE" deflate "$CROSS_DEFLATE_VERSION"
 }
 
 cross_make_parts() {

@@ -1,6 +1,16 @@
 # shellcheck shell=bash
 # Downloads build tools from PyPI.
 
+# pypi_require FILE FOLDER PACKAGE VERSION: unpacks a package once for all clones. FILE is a
+# program or a directory of the package, and shows that it is there.
+pypi_require() {
+  if [ ! -x "$1" ]; then with_lock "$CACHE/$3.lock" pypi_unpack_missing "$@"; fi
+}
+
+pypi_unpack_missing() {
+  if [ ! -x "$1" ]; then pypi_unpack "${@:2}"; fi
+}
+
 # pypi_unpack FOLDER PACKAGE VERSION: unpacks a PyPI package without its dependencies.
 pypi_unpack() {
   local work=$1.making

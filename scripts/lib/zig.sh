@@ -10,9 +10,5 @@ ZIG=$CACHE/zig-$ZIG_VERSION/ziglang/zig
 
 # Downloads zig once for all clones.
 zig_prepare() {
-  if [ ! -x "$ZIG" ]; then with_lock "$CACHE/zig.lock" zig_fetch; fi
-}
-
-zig_fetch() {
-  if [ ! -x "$ZIG" ]; then pypi_unpack "$CACHE/zig-$ZIG_VERSION" ziglang "$ZIG_VERSION"; fi
+  pypi_require "$ZIG" "$CACHE/zig-$ZIG_VERSION" ziglang "$ZIG_VERSION"
 }
