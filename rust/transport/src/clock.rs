@@ -46,11 +46,11 @@ pub fn unix_now() -> Micros {
         .map_or(Micros::ZERO, micros)
 }
 
-/// Converts a local time to a tokio instant, clamped to one year after the origin.
+/// Converts a local time to a tokio instant. A distant time could overflow it, so the instant is at
+/// most a day away, and a timer must be set again when it fires early.
 pub(crate) fn instant(at: Micros) -> tokio::time::Instant {
-    const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
-    let since_origin = Duration::from_micros(at.0).min(YEAR);
-    (origin() + since_origin).into()
+    const SLEEP_MAX: Micros = Micros::from_secs(24 * 60 * 60);
+    (origin() + Duration::from_micros(at.min(now() + SLEEP_MAX).0)).into()
 }
 
 fn origin() -> Instant {

@@ -351,7 +351,7 @@ impl ElectionTimer {
     }
 
     pub(super) const fn record_failed_election(&mut self) {
-        self.failed_elections += 1;
+        self.failed_elections = self.failed_elections.saturating_add(1);
     }
 
     /// Counts a campaign. Repeated campaigns slow down to the group's pace, so that a server

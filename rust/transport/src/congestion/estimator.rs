@@ -271,7 +271,7 @@ impl Limit {
             GROWTH_CALM
         };
         let rate = self.rate * (1.0 + excess.clamp(least, GROWTH_MAX));
-        let calm_rounds = self.calm_rounds + 1;
+        let calm_rounds = self.calm_rounds.saturating_add(1);
         (rate < LIFT_FACTOR * self.capacity).then_some(Self {
             rate,
             calm_rounds,

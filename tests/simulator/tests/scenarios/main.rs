@@ -8,6 +8,7 @@ mod congestion;
 mod injected_bugs;
 mod quic;
 mod runs;
+mod uptime;
 mod views;
 
 use simulator::{
