@@ -233,6 +233,32 @@ fn any_flipped_bit_is_reported_as_damage_and_the_entries_before_it_still_play() 
 }
 
 #[test]
+fn a_changed_record_with_a_valid_checksum_plays_or_is_reported_as_damage() {
+    // The size of the file's header, and of each record's length and checksum.
+    const HEAD: usize = 8;
+    let (Room { bytes, time, .. }, mut start, mut played) = (Room::with_everything(), HEAD, 0);
+    while let [a, b, c, ..] = bytes[start..] {
+        let body = start + HEAD..start + HEAD + u32::from_le_bytes([a, b, c, 0]) as usize;
+        for (at, byte) in body
+            .clone()
+            .flat_map(|at| [0, 1, 127, 251, 255].map(|byte| (at, byte)))
+        {
+            let mut crafted = bytes.clone();
+            crafted[at] = byte;
+            let checksum = crc32fast::hash(&crafted[body.clone()]);
+            crafted[start + 4..body.start].copy_from_slice(&checksum.to_le_bytes());
+            if let Ok(mut recording) = open(&crafted) {
+                let warning = recording.warning().unwrap_or_default();
+                assert!(!warning.contains("checksum"), "{at}: {warning}");
+                played += usize::from(recording.seek(time, || false).is_ok());
+            }
+        }
+        start = body.end;
+    }
+    assert!(played > 0);
+}
+
+#[test]
 fn hostile_records_with_valid_checksums_are_reported_as_damage() {
     let (time, digest) = (Micros::from_secs(2_000), [0; 8]);
     let damage = |changes, is_last, count| {

@@ -7,15 +7,26 @@ use std::{
     process::Command,
 };
 
+use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use synced_client::{SessionConfig, event::EndReason};
+use synced_consensus::RaftConfig;
 use synced_harness::{
     bot::spawn::spawn_number, code_blocks::CodeBlock, folder::repository, server::SyncedServer,
 };
 use synced_protocol::{
+    hexadecimal,
     id::PlayerId,
+    link::{Event, Logic},
     message::Refusal,
     mutation::Mutation,
+    peer::{PeerEvent, PeerLogic, PeerOutput},
     room::{Password, RoomOptions, RoomRefusal, RoomRequest},
+    time::Micros,
+};
+use synced_server_core::{
+    Server, ServerConfig,
+    backup::ServiceBackup,
+    recovery::{NewReplicas, Recovery},
 };
 
 use crate::{
@@ -23,7 +34,7 @@ use crate::{
     rooms::{by_code, done, refused},
     support::{
         error_text, files, folder,
-        joining::{in_room, join, with_token},
+        joining::{ann, in_room, join, with_token},
         run, serve, serve_by, stop, synced, wrapped,
     },
     tokens::token,
@@ -216,6 +227,78 @@ fn damaged_truncated_and_foreign_files_are_refused_before_anything_is_written() 
         }
         fs::write(folder.join(name), good).unwrap();
     }
+}
+
+#[test]
+fn a_changed_backup_with_a_valid_checksum_is_refused_or_served_without_a_panic() {
+    let folder = folder("crafted-backup");
+    let server = serve(&folder, &["--world-dir", "world"]);
+    done(&folder, "rooms create --persistent --code KWDMXB");
+    done(&folder, "players kick --address 192.0.2.1 --ban 1d");
+    let mut ann = join(server.invitation(), in_room(by_code("KWDMXB", ""))).unwrap();
+    let spawn = spawn_number(ann.new_node(), PlayerId::SERVER);
+    ann.confirm(Mutation::Spawn(spawn)).unwrap();
+    done(&folder, "rooms backup saved");
+    stop(server);
+    let good = fs::read(folder.join("saved")).unwrap();
+    let (content, mut served) = (&good[..good.len() - SHA256_OUTPUT_LEN], 0);
+    for position in 0..content.len() {
+        for byte in [0, 1, 127, 251, 255] {
+            let mut crafted = content.to_vec();
+            crafted[position] = byte;
+            crafted.extend(digest(&SHA256, &crafted).as_ref());
+            served += usize::from(is_served(crafted));
+        }
+    }
+    assert!((1..5 * content.len()).contains(&served), "{served}");
+}
+
+/// Restores a backup, and lets a server handle its first writes.
+fn is_served(file: Vec<u8>) -> bool {
+    let replicas = NewReplicas::standalone();
+    let Ok(Ok(restored)) =
+        ServiceBackup::decode(file.into()).map(|backup| Recovery::of_backup(&backup, &replicas))
+    else {
+        return false;
+    };
+    let (own, now) = (replicas.stored[0], Micros::ZERO);
+    let config = ServerConfig::new(ann().game);
+    let Ok(mut server) = Server::stored(
+        config,
+        RaftConfig::new(own),
+        restored.held_by(own.server()),
+        [0; 32],
+        now,
+    ) else {
+        return false;
+    };
+    server.handle(now, Event::Woken);
+    while let Some(output) = server.poll_peer_output() {
+        if let PeerOutput::Store(write) = output {
+            server.handle_peer(now, PeerEvent::Stored { write: write.id });
+        }
+    }
+    server.serves(now)
+}
+
+#[test]
+fn a_name_in_an_authority_file_cannot_leave_the_folder() {
+    let folder = backed_up("crafted-authority");
+    let (keys, escaped) = (
+        fs::read_to_string(folder.join("keys")).unwrap(),
+        folder.join("escaped"),
+    );
+    let mut keys: serde_json::Value = keys.lines().next().unwrap().parse().unwrap();
+    for name in ["../escaped", escaped.to_str().unwrap()] {
+        keys["files"][name] = "41".into();
+    }
+    let checksum = hexadecimal::encode(digest(&SHA256, keys.to_string().as_bytes()).as_ref());
+    fs::write(folder.join("keys"), format!("{keys}\n{checksum}\n")).unwrap();
+    done(
+        &folder,
+        &format!("{RESTORE_SERVER} {NEW_FOLDERS} --authority keys"),
+    );
+    assert!(!escaped.exists());
 }
 
 #[test]

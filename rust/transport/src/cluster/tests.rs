@@ -308,3 +308,15 @@ fn a_first_contact_covers_its_cluster_but_no_server_that_only_shows_the_authorit
     assert!(!meet(with_authority(&server(&theirs), &ours)));
     assert!(meet(server(&ours)));
 }
+
+#[test]
+fn an_impostor_that_shows_the_hosts_authority_gets_another_verification_code() {
+    let (ours, theirs) = (authority("ours"), authority("ours"));
+    let [real, impostor] = [server(&ours), with_authority(&server(&theirs), &ours)].map(|issued| {
+        let identity = ServerIdentity::from_pem(&issued.certificates_pem, &issued.key_pem).unwrap();
+        let contact = crate::FirstContact::default();
+        assert!(contact.meet(&identity.certified_key().cert));
+        contact.verification_code().unwrap().to_owned()
+    });
+    assert_ne!(real, impostor);
+}

@@ -1,5 +1,9 @@
 use std::fs;
 
+use rustls::{
+    ClientConfig, ClientConnection, ServerConfig, ServerConnection,
+    sign::{CertifiedKey, SingleCertAndKey},
+};
 use tempfile::TempDir;
 
 use super::*;
@@ -134,4 +138,30 @@ fn a_root_file_that_cannot_be_used_is_an_error_that_names_it() {
     assert!(wrong(&path).contains("roots.pem"));
     fs::write(&path, "").unwrap();
     assert!(wrong(&path).contains("contains no certificate"));
+}
+
+#[test]
+fn a_certificate_without_its_key_is_refused_even_where_any_certificate_is_accepted() {
+    let [host, impostor] = [(); 2].map(|()| ServerIdentity::self_signed().unwrap().certified_key());
+    let policy = TrustPolicy::new(&Trust::default(), None).unwrap();
+    for (key, is_accepted) in [(&host.key, true), (&impostor.key, false)] {
+        let shown = SingleCertAndKey::from(CertifiedKey::new(host.cert.clone(), Arc::clone(key)));
+        let server = ServerConfig::builder()
+            .with_no_client_auth()
+            .with_cert_resolver(Arc::new(shown));
+        let client = ClientConfig::builder()
+            .dangerous()
+            .with_custom_certificate_verifier(policy.verifier([127, 0, 0, 1].into()).unwrap())
+            .with_no_client_auth();
+        let mut server = ServerConnection::new(server.into()).unwrap();
+        let mut client =
+            ClientConnection::new(client.into(), "localhost".try_into().unwrap()).unwrap();
+        let (mut hello, mut answer) = (Vec::new(), Vec::new());
+        client.write_tls(&mut hello).unwrap();
+        server.read_tls(&mut &hello[..]).unwrap();
+        server.process_new_packets().unwrap();
+        server.write_tls(&mut answer).unwrap();
+        client.read_tls(&mut &answer[..]).unwrap();
+        assert_eq!(client.process_new_packets().is_ok(), is_accepted);
+    }
 }
