@@ -39,6 +39,9 @@ pub const JITTER_MIN: Micros = Micros(1_000);
 /// After a reconnection, session time slews instead of jumping if the difference is smaller than
 /// this. It is the amount that [`SLEW_PPM_MAX`] corrects in [`SLEW_TIME`].
 pub const JUMP_MIN: Micros = Micros(SLEW_TIME.0 * SLEW_PPM_MAX / 1_000_000);
+/// After a reconnection, session time steps back if the server is behind by more than this. Slewing
+/// would take a hundred times as long, while the server drops this client's live data.
+pub const STEP_BACK_MIN: Micros = Micros::from_millis(250);
 /// The smallest offset change that is reported, in microseconds.
 pub const REPORT_STEP_US: u64 = 100;
 
@@ -60,6 +63,8 @@ pub struct ClockSync {
     started_at: Micros,
     /// Whether session time may jump forward during the initial phase.
     may_jump: bool,
+    /// Whether the next pong is the first after a reconnection.
+    may_step_back: bool,
     next_ping_at: Micros,
     /// The time of the most recent round trip with jitter.
     jitter_seen_at: Option<Micros>,
@@ -90,6 +95,7 @@ impl ClockSync {
             drift: DriftEstimator::default(),
             started_at: now,
             may_jump: true,
+            may_step_back: false,
             next_ping_at: now,
             jitter_seen_at: None,
             round_trip: None,
@@ -99,7 +105,7 @@ impl ClockSync {
 
     /// Restarts the measurement on a new connection, possibly to another server. Session time is
     /// continuous across servers, so it only jumps if the new server is ahead by more than
-    /// [`JUMP_MIN`].
+    /// [`JUMP_MIN`], or has restarted from its stored time and is behind by [`STEP_BACK_MIN`].
     pub fn restart(&mut self, now: Micros, session_time: Micros) {
         let offset_us = session_time.offset_from(now);
         (self.samples, self.round_trip) = (Ring::default(), None);
@@ -107,6 +113,7 @@ impl ClockSync {
         self.drift = DriftEstimator::default();
         self.started_at = now;
         self.next_ping_at = now;
+        self.may_step_back = true;
         self.may_jump = is_far_ahead(offset_us, self.slew.offset_at(now));
         if self.may_jump {
             self.slew = OffsetSlew::constant(now, offset_us);
@@ -145,6 +152,11 @@ impl ClockSync {
             return false;
         }
         self.samples.push(sample);
+        // No delay can make the forward time smaller than the true offset.
+        let lead_us = self.slew.offset_at(now).saturating_sub(sample.forward_us);
+        if std::mem::take(&mut self.may_step_back) && lead_us > STEP_BACK_MIN.0.cast_signed() {
+            self.slew = OffsetSlew::constant(now, sample.offset_us());
+        }
         if let Some(best) = self.best(now) {
             self.round_trip = Some(best.round_trip());
             if sample.round_trip() > best.round_trip() + JITTER_MIN {

@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, VecDeque};
 use synced_protocol::{
     id::{ReplicaId, ServerId},
     peer::PeerAddress,
-    store::StoreWrite,
+    store::{Members, StoreWrite},
     time::Micros,
 };
 
 use crate::{
     codec::{Header, Heartbeat, Message, PeerHello, PeerVersions},
+    members,
     outbox::{FrameBatch, HeartbeatDatagram, SendQueue},
     output::{PeerLane, RaftOutput},
 };
@@ -21,6 +22,8 @@ pub(crate) struct PeerTable {
     own: ReplicaId,
     versions: PeerVersions,
     peers: BTreeMap<ServerId, PeerState>,
+    /// The members of the cluster, as far as this server knows them.
+    roster: Members,
     /// These messages are sent before the writes, because they do not depend on them.
     sends: SendQueue,
     /// They overtake large frames, so that heartbeats never wait for other messages.
@@ -38,8 +41,9 @@ pub(crate) struct PeerTable {
 #[derive(Debug)]
 struct PeerState {
     is_connected: bool,
-    /// The peer's latest known incarnation.
+    /// The incarnation at the other end of the current connection.
     incarnation: Option<u32>,
+    is_joining: bool,
     /// The protocol versions that the peer supports, once its hello has arrived.
     versions: Option<PeerVersions>,
     /// Whether a packet is about to leave for the peer, so that `frame` costs no further one.
@@ -58,10 +62,11 @@ enum Greeting {
 }
 
 impl PeerState {
-    const fn new(incarnation: Option<u32>) -> Self {
+    const fn new() -> Self {
         Self {
             is_connected: false,
-            incarnation,
+            incarnation: None,
+            is_joining: false,
             versions: None,
             is_frame_due: false,
             frame: FrameBatch::new(PeerLane::Frame),
@@ -78,6 +83,7 @@ impl PeerTable {
             own,
             versions,
             peers: BTreeMap::new(),
+            roster: Members::default(),
             datagrams: SendQueue::default(),
             ping: Vec::new(),
             sends: SendQueue::default(),
@@ -102,13 +108,36 @@ impl PeerTable {
         })
     }
 
-    /// Returns the replica id of a server's latest known incarnation.
+    /// Records the members of the cluster, and tells the peers if this replica has joined or left.
+    pub(crate) fn set_roster(&mut self, roster: &Members) {
+        let was_joining = self.is_joining();
+        self.roster.clone_from(roster);
+        if was_joining != self.is_joining() {
+            self.repeat_hellos(true);
+        }
+    }
+
+    /// Whether this replica has no vote, and is not the only member on its server either.
+    fn is_joining(&self) -> bool {
+        let here = members::all(&self.roster).filter(|member| member.server() == self.own.server());
+        !self.roster.voters.contains(&self.own)
+            && !self.roster.outgoing.contains(&self.own)
+            && here.ne([self.own])
+    }
+
+    /// Returns the replica that a connected server runs, unless that replica was replaced. An old
+    /// disk takes itself for a member, while the cluster has another replica in its place. Its log
+    /// may be from before a recovery, so no group may take it back.
     pub(crate) fn replica(&self, server: ServerId) -> Option<ReplicaId> {
         if server == self.own.server() {
             return Some(self.own);
         }
-        let incarnation = self.peers.get(&server)?.incarnation?;
-        Some(ReplicaId::new(server, incarnation))
+        let peer = self.peers.get(&server)?;
+        let replica = ReplicaId::new(server, peer.incarnation?);
+        let is_current = peer.is_joining
+            || members::contains(&self.roster, replica)
+            || self.roster.latest_of(server).is_none();
+        is_current.then_some(replica)
     }
 
     /// The protocol versions that a server supports.
@@ -125,16 +154,14 @@ impl PeerTable {
         self.reset(server);
     }
 
-    /// Resets all state for a server except its latest incarnation.
     fn reset(&mut self, server: ServerId) -> &mut PeerState {
         let peer = self.entry(server);
-        *peer = PeerState::new(peer.incarnation);
+        *peer = PeerState::new();
         peer
     }
 
     fn entry(&mut self, server: ServerId) -> &mut PeerState {
-        let new = || PeerState::new(None);
-        self.peers.entry(server).or_insert_with(new)
+        self.peers.entry(server).or_insert_with(PeerState::new)
     }
 
     /// Resends the hello to peers that have not sent their own hello, or to all peers.
@@ -157,33 +184,28 @@ impl PeerTable {
             versions: self.versions,
             from: self.own.incarnation(),
             wants_reply: greeting == Greeting::Opening,
+            is_joining: self.is_joining(),
         };
         self.sends.send(server, PeerLane::Frame, &hello.encode());
     }
 
-    /// Handles a hello. Returns `false` if it comes from an earlier incarnation.
-    pub(crate) fn receive_hello(&mut self, from: ServerId, hello: PeerHello) -> bool {
-        if !self.observe_incarnation(from, hello.from) {
-            return false;
-        }
-        if let Some(peer) = self.peers.get_mut(&from) {
-            peer.versions = Some(hello.versions);
-        }
+    pub(crate) fn receive_hello(&mut self, from: ServerId, hello: PeerHello) {
+        let peer = self.entry(from);
+        peer.incarnation = Some(hello.from);
+        peer.is_joining = hello.is_joining;
+        peer.versions = Some(hello.versions);
         if hello.wants_reply {
             self.send_hello(from, Greeting::Reply);
         }
-        true
     }
 
-    /// Records the incarnation of a server. Returns `false` if a later incarnation is known.
+    /// Records the incarnation of a server, whose datagrams can overtake its hello. Returns `false`
+    /// if the connection belongs to another one.
     pub(crate) fn observe_incarnation(&mut self, server: ServerId, incarnation: u32) -> bool {
-        let latest = self.entry(server).incarnation.get_or_insert(incarnation);
-        *latest = incarnation.max(*latest);
-        *latest == incarnation
+        *self.entry(server).incarnation.get_or_insert(incarnation) == incarnation
     }
 
-    /// Sends a message to a replica if its server is connected and it is that server's latest
-    /// incarnation.
+    /// Sends a message to a replica if its server is connected and runs no other incarnation.
     pub(crate) fn send(&mut self, to: ReplicaId, lane: PeerLane, message: &Message) {
         if let Some(peer) = self.queue(to, lane, message) {
             peer.is_frame_due = true;
@@ -220,7 +242,7 @@ impl PeerTable {
         Some(peer)
     }
 
-    /// Sends a ping or a pong to a server's latest incarnation, if it is connected.
+    /// Sends a ping or a pong to a server, if it is connected.
     pub(crate) fn send_datagram(&mut self, to: ServerId, message: &Message) {
         let header = self.peers.get(&to).and_then(|peer| {
             peer.header(
@@ -340,7 +362,7 @@ impl PeerTable {
 impl PeerState {
     /// Returns the header for messages to a replica, or `None` if the replica is unreachable.
     fn header(&self, own: ReplicaId, ours: PeerVersions, to: ReplicaId) -> Option<Header> {
-        let latest = self
+        let is_addressed = self
             .incarnation
             .is_none_or(|incarnation| incarnation == to.incarnation());
         let version = self
@@ -351,6 +373,6 @@ impl PeerState {
             from: own.incarnation(),
             to: to.incarnation(),
         };
-        (self.is_connected && latest).then_some(header)
+        (self.is_connected && is_addressed).then_some(header)
     }
 }

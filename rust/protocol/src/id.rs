@@ -75,8 +75,7 @@ number!(
 
 impl ReplicaId {
     /// Creates a replica id. `incarnation` is 0 for an initial member of the cluster. Otherwise it
-    /// is the replica's start time in seconds since the Unix epoch, so later incarnations have
-    /// higher ids.
+    /// is random, and says nothing about the order of a server's replicas.
     #[must_use]
     pub const fn new(server: ServerId, incarnation: u32) -> Self {
         Self((server.0 as u64) << 32 | incarnation as u64)

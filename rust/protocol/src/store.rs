@@ -142,6 +142,20 @@ pub struct Members {
 }
 
 impl Members {
+    /// Returns the member that a server has joined as last. A learner is replacing the server's
+    /// voter, and a voter its outgoing voter.
+    #[must_use]
+    pub fn latest_of(&self, server: ServerId) -> Option<ReplicaId> {
+        let lists = [
+            &self.learners,
+            &self.learners_next,
+            &self.voters,
+            &self.outgoing,
+        ];
+        let mut members = lists.into_iter().flatten().copied();
+        members.find(|member| member.server() == server)
+    }
+
     /// Whether the replicas that count are most of the voters, and during a change also most of the
     /// old ones. A replica that knows of no voters has no majority.
     pub fn has_majority(&self, counts: impl Fn(ReplicaId) -> bool) -> bool {

@@ -142,6 +142,13 @@ impl BanList {
         }
     }
 
+    /// Moves the end of every ban.
+    pub(crate) fn shift(&mut self, by_us: i64) {
+        for ban in self.0.values_mut() {
+            ban.until = ban.until.shifted(by_us);
+        }
+    }
+
     pub(crate) fn drop_expired(&mut self, now: Micros) {
         self.0.retain(|_, ban| ban.until > now);
     }

@@ -57,6 +57,7 @@ mod server;
 mod stats;
 mod stats_report;
 mod stored_data;
+mod stored_time;
 mod timers;
 
 pub use admin::backup::{game_versions, room_backup};

@@ -42,6 +42,7 @@ use crate::{
     room_table::{Opening, Rooms, games::Games, io::ServerIo, router::Router},
     secret::Secret,
     stats::ServerStats,
+    stored_time::latest_stamp,
     timers::earliest,
 };
 
@@ -119,7 +120,9 @@ impl Server {
         secret: [u8; 32],
         now: Micros,
     ) -> Result<Self, ConsensusError> {
-        let cluster = Cluster::standalone(raft, groups, config.epoch_offset, now)?;
+        let stored = latest_stamp(&groups);
+        let cluster =
+            Cluster::standalone(raft, groups, config.epoch_offset, now)?.resuming(now, stored);
         Ok(Self::start(config, cluster, secret, now))
     }
 
@@ -135,7 +138,9 @@ impl Server {
         secret: [u8; 32],
         now: Micros,
     ) -> Result<Self, ConsensusError> {
-        let cluster = Cluster::member(cluster, groups, config.epoch_offset, now)?;
+        let stored = latest_stamp(&groups);
+        let cluster =
+            Cluster::member(cluster, groups, config.epoch_offset, now)?.resuming(now, stored);
         Ok(Self::start(config, cluster, secret, now))
     }
 

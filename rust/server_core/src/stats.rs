@@ -54,6 +54,9 @@ pub struct ServerStats {
     /// The reason why the log has failed, such as a full disk. A failed server serves no players.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// A message for the operator, if session time is far from the system clock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_warning: Option<String>,
     /// Counts of the other rooms, such as `total`, `stored`, `loaded`, `led` and `players`.
     #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, u64>))]
     pub rooms: RoomStats,

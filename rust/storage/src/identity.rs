@@ -25,8 +25,8 @@ pub struct StoreIdentity {
     pub cluster: String,
     /// The server's id in the cluster.
     pub server: ServerId,
-    /// 0 for one of the cluster's initial replicas. Otherwise the Unix time, in seconds, at which
-    /// the server lost its data and became a new replica.
+    /// 0 for one of the cluster's initial replicas. Otherwise a random number, chosen when the
+    /// server lost its data and became a new replica.
     pub incarnation: u32,
     /// The point at which the server acknowledges a write.
     pub durability: Durability,

@@ -41,8 +41,8 @@
 //! ```
 //!
 //! # Files
-//! Each of the server's incarnations has its own folder, `replica-<incarnation>`. An earlier one is
-//! kept until the latest has caught up.
+//! Each of the server's incarnations has its own folder, `replica-<n>`, numbered from 0. An
+//! earlier one is kept until the latest has caught up.
 //!
 //! | file | content |
 //! |---|---|

@@ -13,12 +13,12 @@ use crate::{
     store::LastStop,
 };
 
-/// The prefix of a replica's folder name, which ends with its incarnation.
+/// The prefix of a replica's folder name, which ends with a serial number.
 const REPLICA: &str = "replica-";
 /// A file in the store's folder that identifies format version 1.
 const FORMER_FILE: &str = "identity";
 
-/// The incarnation and folder of each replica, latest first.
+/// The serial number and folder of each replica, latest first.
 pub(crate) fn replicas(folder: &Path) -> StorageResult<Vec<(u32, PathBuf)>> {
     if folder.join(FORMER_FILE).exists() {
         return Err(StorageError::OtherLayout(folder.to_owned()));
@@ -28,8 +28,8 @@ pub(crate) fn replicas(folder: &Path) -> StorageResult<Vec<(u32, PathBuf)>> {
     Ok(replicas.flatten().collect())
 }
 
-pub(crate) fn replica_folder(folder: &Path, incarnation: u32) -> PathBuf {
-    numbered(folder, REPLICA, incarnation.into())
+pub(crate) fn replica_folder(folder: &Path, serial: u32) -> PathBuf {
+    numbered(folder, REPLICA, serial.into())
 }
 
 /// Reads a replica's data, if the server can safely continue with it.

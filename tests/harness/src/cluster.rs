@@ -365,12 +365,12 @@ impl SyncedCluster {
     pub fn replica(&self, server: u16) -> Outcome<PathBuf> {
         let data = self.folder(server).join("data");
         let files = fs::read_dir(&data).map_err(Failure::of(format!("{}", data.display())))?;
-        let incarnation = |path: &PathBuf| {
+        let serial = |path: &PathBuf| {
             let name = path.file_name()?.to_str()?;
             name.strip_prefix("replica-")?.parse::<u32>().ok()
         };
         let files = files.filter_map(|file| Some(file.ok()?.path()));
-        let latest = files.max_by_key(incarnation);
+        let latest = files.max_by_key(serial);
         latest.ok_or_else(|| Failure::new(format!("{} is empty", data.display())))
     }
 

@@ -360,6 +360,24 @@ fn session_time_jumps_far_forward_but_slews_backward() {
     }
 }
 
+#[test]
+fn session_time_steps_back_only_if_a_restarted_server_is_far_behind() {
+    let (lag, now) = (Micros::from_secs(30), START + Micros::from_secs(40));
+    // In the second case, the welcome was only delayed.
+    for server_time in [truth(now) - lag, truth(now)] {
+        let mut sync = ClockSync::new(START, truth(START));
+        sync.restart(now, truth(now) - lag);
+        let pong = Pong {
+            ping_sent_at: sync.poll_ping(now).unwrap(),
+            received_at: server_time,
+            sent_at: server_time,
+            ..Pong::default()
+        };
+        assert!(sync.handle_pong(now, &pong));
+        assert_eq!(sync.session_time(now), server_time);
+    }
+}
+
 fn error_now(pair: &ClockPair) -> u64 {
     let shown = pair.sync.session_time(pair.now);
     shown.offset_from(pair.truth()).unsigned_abs()

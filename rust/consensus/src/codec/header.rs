@@ -28,6 +28,8 @@ pub(crate) struct PeerHello {
     pub(crate) from: u32,
     /// Whether the sender has not received the peer's hello yet.
     pub(crate) wants_reply: bool,
+    /// Whether the sender has yet to take its server's place among the members of the cluster.
+    pub(crate) is_joining: bool,
 }
 
 /// The start of a frame or datagram.
@@ -52,6 +54,7 @@ impl PeerHello {
         let mut out = vec![HELLO, self.versions.min, self.versions.max];
         out.extend_from_slice(&self.from.to_le_bytes());
         out.push(u8::from(self.wants_reply));
+        out.push(u8::from(self.is_joining));
         out
     }
 
@@ -64,6 +67,7 @@ impl PeerHello {
             versions: PeerVersions { min, max },
             from: reader.u32()?,
             wants_reply: reader.flag("hello")?,
+            is_joining: reader.flag("hello")?,
         };
         reader.finish().map(|()| hello)
     }

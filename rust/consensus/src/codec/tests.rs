@@ -231,12 +231,13 @@ fn header_and_hello_match_golden_bytes() {
         versions: PeerVersions { min: 1, max: 3 },
         from: 0x0403_0201,
         wants_reply: true,
+        is_joining: false,
     };
-    assert_eq!(hello.encode(), [0, 1, 3, 1, 2, 3, 4, 1]);
+    assert_eq!(hello.encode(), [0, 1, 3, 1, 2, 3, 4, 1, 0]);
     assert_eq!(read(&hello.encode()), Ok(Preamble::Hello(hello)));
     for wrong in [
-        &[0, 2, 1, 0, 0, 0, 0, 0][..],
-        &[0, 0, 1, 0, 0, 0, 0, 0],
+        &[0, 2, 1, 0, 0, 0, 0, 0, 0][..],
+        &[0, 0, 1, 0, 0, 0, 0, 0, 0],
         &[3, 0, 0, 0, 0, 0, 0, 0, 0],
     ] {
         assert!(read(wrong).is_err(), "{wrong:?}");

@@ -27,6 +27,9 @@ impl Consensus {
     pub(super) fn update_connections(&mut self) {
         let group = self.config.roster_group();
         if self.groups.update(group, Group::take_peers_changed) == Some(true) {
+            if let Some(roster) = self.groups.get(group) {
+                self.peers.set_roster(roster.members());
+            }
             self.request_connections();
         }
     }

@@ -15,7 +15,7 @@ impl Consensus {
         let mut reader = Reader::new(bytes);
         let header = match Preamble::read(&mut reader, self.config.versions)? {
             Preamble::Hello(hello) => {
-                self.stale_messages += u64::from(!self.peers.receive_hello(from, hello));
+                self.peers.receive_hello(from, hello);
                 return Ok(());
             }
             Preamble::Messages(header) => header,
@@ -32,7 +32,7 @@ impl Consensus {
         Ok(())
     }
 
-    /// Whether a message is addressed to this incarnation and comes from the sender's latest
+    /// Whether a message is addressed to this incarnation and comes from the sender's current
     /// incarnation.
     fn is_for_this_incarnation(&mut self, from: ServerId, header: Header) -> bool {
         header.to == self.config.replica.incarnation()

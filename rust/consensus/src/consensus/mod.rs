@@ -457,8 +457,8 @@ impl Consensus {
         self.groups.get(group)?.failure()
     }
 
-    /// Returns the replica of a connected peer, once its hello has arrived. A peer that presents an
-    /// earlier incarnation than it once did has none.
+    /// Returns the replica of a connected peer, once its hello has arrived. A peer that runs a
+    /// replica which the cluster has replaced has none.
     #[must_use]
     pub fn peer_replica(&self, server: ServerId) -> Option<ReplicaId> {
         let replica = self.peers.replica(server);

@@ -30,8 +30,8 @@ struct MembershipPlan {
     learners_to_add: Vec<ReplicaId>,
     /// Learners that are no longer needed.
     learners_to_remove: Vec<ReplicaId>,
-    /// The replicas that are to end up as learners, or `None` for a server that has never made
-    /// contact.
+    /// The replicas that are to end up as learners, or `None` for a server that is neither
+    /// connected nor a member.
     learners: Vec<Option<ReplicaId>>,
     /// The next set of voters, if any is ready.
     voters: Option<BTreeSet<ReplicaId>>,
@@ -74,8 +74,8 @@ impl Group {
     /// Whether all members are the latest incarnations and no change is in progress. This is the
     /// case on almost every tick.
     pub(super) fn is_settled(&self, io: &GroupIo<'_>) -> bool {
-        let is_latest = |member: ReplicaId| io.peers.replica(member.server()) <= Some(member);
-        !self.is_changing_members() && members::all(&self.members).all(is_latest)
+        !self.is_changing_members()
+            && !members::all(&self.members).any(|member| is_superseded(io, member))
     }
 
     /// Whether a requested change is incomplete, or the members are between two steps of a change.
@@ -122,9 +122,7 @@ impl Group {
         }
         // Do not shrink the group while a voter that lost its store is being replaced. That voter
         // counts as failed, and a smaller group tolerates fewer failures.
-        let is_being_replaced = |voter: &ReplicaId| {
-            io.peers.is_connected(voter.server()) && io.peers.replica(voter.server()) > Some(*voter)
-        };
+        let is_being_replaced = |voter: &ReplicaId| is_superseded(io, *voter);
         let is_too_early = voters.len() < now.len() && voters.iter().any(is_being_replaced);
         if is_too_early || !self.has_reachable_quorum(io, &voters) {
             return None;
@@ -163,7 +161,8 @@ impl Group {
     fn finish(&mut self) -> Option<MembershipChange> {
         let addresses = self.target_members.as_ref()?.addresses.iter();
         let mut changed = addresses.filter(|address| !self.members.addresses.contains(address));
-        let Some(member) = changed.find_map(|address| self.member(address.peer.server)) else {
+        let Some(member) = changed.find_map(|address| self.members.latest_of(address.peer.server))
+        else {
             self.target_members = None;
             self.peers_changed = true;
             return None;
@@ -176,13 +175,6 @@ impl Group {
         Some(self.change(vec![(step, member)]))
     }
 
-    /// A server's latest incarnation among the members.
-    fn member(&self, server: ServerId) -> Option<ReplicaId> {
-        members::all(&self.members)
-            .filter(|member| member.server() == server)
-            .max()
-    }
-
     fn voter(&self, server: ServerId) -> Option<ReplicaId> {
         let mut voters = self.members.voters.iter().copied();
         voters.find(|voter| voter.server() == server)
@@ -190,7 +182,11 @@ impl Group {
 
     fn plan(&self, io: &GroupIo<'_>) -> MembershipPlan {
         let (voters, learners) = self.target_servers();
-        let latest = |server: ServerId| io.peers.replica(server).max(self.member(server));
+        let latest = |server: ServerId| {
+            io.peers
+                .replica(server)
+                .or_else(|| self.members.latest_of(server))
+        };
         let voters: Vec<_> = voters.into_iter().map(|it| (it, latest(it))).collect();
         let learners: Vec<_> = learners.into_iter().map(latest).collect();
         let target = voters.iter().map(|(_, replica)| replica).chain(&learners);
@@ -267,6 +263,13 @@ impl Group {
         let is_learner = self.members.learners.contains(&replica);
         is_learner && matched > 0 && matched + CAUGHT_UP_ENTRIES >= raft.raft_log.committed
     }
+}
+
+/// Whether a member's server now runs another replica.
+fn is_superseded(io: &GroupIo<'_>, member: ReplicaId) -> bool {
+    io.peers
+        .replica(member.server())
+        .is_some_and(|running| running != member)
 }
 
 /// Checks that the requested members are valid.

@@ -118,6 +118,26 @@ fn a_server_that_lost_its_store_becomes_a_voter_again() {
 }
 
 #[test]
+fn each_new_incarnation_replaces_the_previous_one_whatever_their_numbers() {
+    let mut cluster = TestCluster::new(3, 27);
+    let leader = cluster.elect();
+    for incarnation in [u32::MAX, 7, 3, 900] {
+        let index = cluster.commit("before");
+        cluster.kill_and_lose_store(server(3), incarnation);
+        cluster.start(server(3));
+        cluster.run_ms(500);
+        let members = cluster.status(leader).members;
+        assert!(
+            members
+                .voters
+                .contains(&ReplicaId::new(server(3), incarnation))
+        );
+        assert_eq!((members.voters.len(), members.learners.len()), (3, 0));
+        assert_eq!(cluster.state(server(3)).entries[&index.0], "before");
+    }
+}
+
+#[test]
 fn a_new_incarnation_does_not_vote_before_it_has_caught_up() {
     let mut cluster = TestCluster::new(3, 24);
     cluster.elect();

@@ -38,7 +38,7 @@ fn a_server_without_a_common_version_is_sent_nothing() {
         min: PEER_VERSION + 2,
         max: PEER_VERSION + 3,
     };
-    let hello = [0, far.min, far.max, 0, 0, 0, 0, 0];
+    let hello = [0, far.min, far.max, 0, 0, 0, 0, 0, 0];
     let result = cluster.act(leader, |c, now| {
         c.receive(now, server(3), Bytes::copy_from_slice(&hello))
     });

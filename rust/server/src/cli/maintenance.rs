@@ -1,9 +1,11 @@
 //! The flags of `synced maintenance`.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
 use synced_protocol::limits::MAX_REASON_BYTES;
 
-use super::admin::TargetDirectory;
+use super::{admin::TargetDirectory, cluster::RecoveryFlags};
 use crate::{
     config::values::{HumanDuration, Text},
     exit,
@@ -35,4 +37,14 @@ pub(crate) enum MaintenanceCommand {
     /// Withdraw the announcement
     #[command(after_help = exit::HELP)]
     Cancel,
+    /// Set the time of a stopped service to this machine's clock. Bans and rooms keep the time that
+    /// they have left
+    #[command(after_help = exit::HELP)]
+    SetTime {
+        /// The world_dir of a standalone server. For a cluster, omit it
+        #[arg(long, value_name = "FOLDER")]
+        world_dir: Option<PathBuf>,
+        #[command(flatten)]
+        flags: RecoveryFlags,
+    },
 }

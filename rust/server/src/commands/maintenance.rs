@@ -1,10 +1,10 @@
-//! `synced maintenance`: announces maintenance to the players.
+//! `synced maintenance`: announces maintenance to the players, and sets the service's time.
 
 use std::time::UNIX_EPOCH;
 
 use synced_server_core::requests::{Announcement, CancelMaintenance, GetMaintenance};
 
-use super::target::Target;
+use super::{set_time, target::Target};
 use crate::{
     cli::{Maintenance, MaintenanceCommand},
     exit::Failure,
@@ -16,17 +16,20 @@ use crate::{
 /// # Errors
 /// Fails if the directory has no leader.
 pub(crate) fn run(options: Maintenance) -> Result<(), Failure> {
-    let target = Target::find(&options.target_dir)?;
+    let target = || Target::find(&options.target_dir);
     let now = UNIX_EPOCH.elapsed().map_err(Failure::internal)?.as_secs();
     let seconds = |count| u32::try_from(count).map_err(Failure::internal);
     let status = match options.command {
-        None => target.client().ask(&GetMaintenance {}),
-        Some(MaintenanceCommand::Cancel) => target.client().ask(&CancelMaintenance {}),
+        Some(MaintenanceCommand::SetTime { world_dir, flags }) => {
+            return set_time::run(world_dir.as_deref(), &options.target_dir, &flags);
+        }
+        None => target()?.client().ask(&GetMaintenance {}),
+        Some(MaintenanceCommand::Cancel) => target()?.client().ask(&CancelMaintenance {}),
         Some(MaintenanceCommand::Announce {
             starts_in,
             duration,
             message,
-        }) => target.client().ask(&Announcement {
+        }) => target()?.client().ask(&Announcement {
             starts_at_s: seconds(now + starts_in.0.as_secs())?,
             duration_s: seconds(duration.0.as_secs())?,
             message: message.0,

@@ -19,6 +19,7 @@ mod room_recovery;
 pub(crate) mod rooms;
 pub(crate) mod serve;
 mod service;
+mod set_time;
 pub(crate) mod status;
 mod status_line;
 mod stored_data;

@@ -112,13 +112,18 @@ fn standalone(status: &ServerStatus) -> String {
         ..
     } = status.server;
     let away = repair::remark(&status.server);
+    let time = time_warning(status).map_or_else(String::new, |text| format!("\n{text}\n"));
     let bans = players::ban_table([status].into_iter());
     let rooms = rooms_line([status].into_iter()) + &room_health::lines(&[status]);
     format!(
         "standalone server, version {}; players: {served}; default room: synced nodes: {nodes}; \
-         {log_index} committed\n{rooms}{away}{bans}",
+         {log_index} committed\n{rooms}{time}{away}{bans}",
         status.version
     )
+}
+
+fn time_warning(status: &ServerStatus) -> Option<&String> {
+    status.server.time_warning.as_ref()
 }
 
 /// Summarizes the rooms besides the default room, and the game servers, if there are any.
@@ -386,6 +391,7 @@ fn remark(reply: &ServerReply) -> Option<String> {
         let failure = cluster.failure.as_ref();
         let failure = failure.map(|failure| format!("\n{server} has failed: {failure}\n"));
         let trouble = cluster.clock_trouble.as_ref();
+        let trouble = trouble.or_else(|| time_warning(reply.answer.as_ref()?));
         failure.or_else(|| trouble.map(|trouble| format!("\n{server}: {trouble}\n")))
     })
 }

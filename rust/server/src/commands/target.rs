@@ -7,7 +7,7 @@ use synced_protocol::{id::ServerId, peer::PeerAddress};
 use super::{admin_client::AdminClient, cluster::folder::ClusterFolder};
 use crate::{cli::TargetDirectory, exit::Failure, runtime::admin_file};
 
-const CLUSTER_DIR: &str = "synced-cluster";
+pub(super) const CLUSTER_DIR: &str = "synced-cluster";
 const DATA_DIR: &str = "synced-data";
 
 pub(crate) struct Target {

@@ -10,6 +10,7 @@ use synced_protocol::{
 use synced_storage::{LastStop, OpenedStore, StorageError, Store, StoreIdentity};
 
 use crate::{
+    auth::random_secret::random_secret,
     config::{
         cluster::{ClusterConfig, initial_members},
         values::DurabilitySetting,
@@ -56,8 +57,8 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
         }
         Err(error) if error.needs_new_replica() => {
             tracing::warn!("{error}");
-            let (identity, group) = new_replica(config, unix_now);
-            let opened = Store::recreate(folder, identity, &[group]).map_err(Failure::storage)?;
+            let (identity, group) = new_replica(config, new_incarnation()?);
+            let opened = Store::recreate(folder, &identity, &[group]).map_err(Failure::storage)?;
             let replica = opened.identity.replica();
             tracing::warn!(
                 "this server rejoins as the new replica {replica:?}, and copies the state from \
@@ -88,10 +89,7 @@ fn bootstrap(config: &ClusterConfig, unix_now: Micros) -> Result<bool, Failure> 
              its disk before that time can lose confirmed changes; set an earlier time",
         ));
     }
-    let identity = StoreIdentity {
-        incarnation: 0,
-        ..new_replica(config, unix_now).0
-    };
+    let (identity, _) = new_replica(config, 0);
     let group = StoredGroup::new(GroupId(0), initial_members(&config.servers, 0));
     Store::create(&config.store_dir, &identity, &[group]).map_err(Failure::storage)?;
     tracing::info!("this server starts as an initial server of a new cluster");
@@ -129,14 +127,22 @@ fn check_owner(config: &ClusterConfig, found: &StoreIdentity) -> Result<(), Fail
     Ok(())
 }
 
+/// Returns the incarnation for a new replica, which is never that of an initial server.
+///
+/// # Errors
+/// Fails if the system has no random numbers.
+pub(crate) fn new_incarnation() -> Result<u32, Failure> {
+    let [a, b, c, d, ..] = random_secret()?;
+    Ok(u32::from_le_bytes([a, b, c, d]).max(1))
+}
+
 /// Returns an empty replica that knows only the servers' addresses.
-fn new_replica(config: &ClusterConfig, unix_now: Micros) -> (StoreIdentity, StoredGroup) {
+fn new_replica(config: &ClusterConfig, incarnation: u32) -> (StoreIdentity, StoredGroup) {
     let others = config.others().cloned();
-    let seconds = unix_now.0 / 1_000_000;
     let identity = StoreIdentity {
         cluster: config.id.to_string(),
         server: config.me.peer.server,
-        incarnation: u32::try_from(seconds).unwrap_or(u32::MAX),
+        incarnation,
         durability: config.durability,
     };
     let members = Members {
@@ -167,7 +173,7 @@ mod tests {
     }
 
     fn create(config: &ClusterConfig, change: impl FnOnce(&mut StoreIdentity)) {
-        let (mut identity, group) = new_replica(config, Micros::ZERO);
+        let (mut identity, group) = new_replica(config, 0);
         change(&mut identity);
         Store::create(&config.store_dir, &identity, &[group]).unwrap();
     }
@@ -183,13 +189,16 @@ mod tests {
         let folder = TempDir::new().unwrap();
         let config = config(&folder);
         let opened = open(&config, Micros::from_secs(77)).unwrap();
-        assert_eq!(opened.identity.replica(), ReplicaId::new(ServerId(1), 77));
         let members = &opened.groups[0].snapshot.members;
         assert!(members.voters.is_empty());
         assert_eq!(members.addresses.len(), 3);
         opened.store.close().unwrap();
         let again = open(&config, Micros::from_secs(78)).unwrap();
-        assert_eq!(again.identity.incarnation, 77);
+        assert_eq!(again.identity, opened.identity);
+        again.store.close().unwrap();
+        fs::remove_dir_all(&config.store_dir).unwrap();
+        let next = open(&config, Micros::from_secs(77)).unwrap();
+        assert_ne!(next.identity, opened.identity, "the clock decides nothing");
     }
 
     #[test]
@@ -201,9 +210,9 @@ mod tests {
         };
         let early = open(&config, Micros::from_secs(6_399)).unwrap_err();
         assert!(early.to_string().contains("at most an hour"), "{early}");
-        for (now, incarnation, voters) in [(6_400, 0, 3), (10_000, 10_000, 0)] {
+        for (now, is_initial, voters) in [(6_400, true, 3), (10_000, false, 0)] {
             let opened = open(&config, Micros::from_secs(now)).unwrap();
-            assert_eq!(opened.identity.incarnation, incarnation);
+            assert_eq!(opened.identity.incarnation == 0, is_initial);
             assert_eq!(opened.groups[0].snapshot.members.voters.len(), voters);
             opened.store.close().unwrap();
             fs::remove_dir_all(&config.store_dir).unwrap();

@@ -39,7 +39,8 @@ fn advice(status: &ClusterStats) -> &'static str {
          majority of the servers must be running with their state intact. If a majority lost \
          their state at once, stop all servers and run `synced cluster recover`"
     } else {
-        "there is no leader: a majority of the voters must be running and connected. If a \
+        "there is no leader: a majority of the voters must be running and connected. If the \
+         others have a leader, this server's data may be from a replaced disk: delete it. If a \
          majority restarted without their state, stop all servers and run `synced cluster \
          recover`"
     }

@@ -17,5 +17,6 @@ mod recovering;
 mod reports;
 mod rooms;
 mod serving;
+mod setting_time;
 mod stored_data;
 mod tokens;

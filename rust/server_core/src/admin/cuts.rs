@@ -293,7 +293,7 @@ impl State {
 
 fn changed_at(group: GroupId, rooms: &Rooms, io: &ServerIo<'_>) -> Option<Micros> {
     if group == GroupId::DIRECTORY {
-        return Some(io.directory.changed_at());
+        return Some(io.directory.state().time());
     }
     Some(rooms.trusted(group)?.stamp().physical())
 }

@@ -6,6 +6,7 @@ use synced_protocol::{
 
 use super::rooms::submit;
 use crate::{
+    cluster::config::DOWNTIME_MAX,
     directory::change::DirectoryChange,
     requests::{Announcement, MaintenanceStatus, RequestError},
     room_table::io::ServerIo,
@@ -18,7 +19,7 @@ pub(super) fn status(io: &ServerIo<'_>) -> MaintenanceStatus {
         io.cluster.session_time(io.now),
     );
     let announcement = latest.filter(|it| !it.is_over(now)).map(|it| Announcement {
-        starts_at_s: seconds(it.starts_at),
+        starts_at_s: seconds(io.cluster.date_of(it.starts_at)),
         duration_s: seconds(it.ends_at.since(it.starts_at)),
         message: it.message.to_string(),
     });
@@ -31,7 +32,7 @@ pub(super) fn announce(
 ) -> Result<MaintenanceStatus, RequestError> {
     let message = Reason::whole(&request.message)
         .ok_or_else(|| format!("the message is too long: use at most {MAX_REASON_BYTES} bytes"))?;
-    let starts_at = Micros::from_secs(request.starts_at_s.into());
+    let starts_at = session_time_of(Micros::from_secs(request.starts_at_s.into()), io);
     let ends_at = starts_at + Micros::from_secs(request.duration_s.into());
     let maintenance = Maintenance {
         starts_at,
@@ -41,7 +42,21 @@ pub(super) fn announce(
     if maintenance.is_over(io.cluster.session_time(io.now)) {
         return Err("the maintenance would already be over: check its start and your clock".into());
     }
-    set(maintenance, io)
+    set(maintenance, io).map(|_| MaintenanceStatus {
+        announcement: Some(request.clone()),
+    })
+}
+
+/// Converts an operator's date. If this server's wall clock is days from session time, either may
+/// be wrong, and the date shows which one the operator's clock agrees with.
+fn session_time_of(date: Micros, io: &ServerIo<'_>) -> Micros {
+    let (now, converted) = (
+        io.cluster.session_time(io.now),
+        io.cluster.session_time_of(date),
+    );
+    let is_wall_clock_wrong = converted.0.abs_diff(date.0) > DOWNTIME_MAX.0
+        && date.0.abs_diff(now.0) < converted.0.abs_diff(now.0);
+    if is_wall_clock_wrong { date } else { converted }
 }
 
 pub(super) fn cancel(io: &mut ServerIo<'_>) -> Result<MaintenanceStatus, RequestError> {

@@ -24,6 +24,7 @@ pub(crate) fn collect(
     let mut stats = rooms.stats(cluster, port.budget_stats());
     stats.rooms.total = directory.state().room_count();
     stats.failure = cluster.failure();
+    stats.time_warning = cluster.calendar_error();
     stats.cluster = cluster.stats().map(|stats| ClusterStats {
         changing: stats.changing || directory.is_changing_servers(cluster),
         ..stats

@@ -26,6 +26,13 @@ pub const CLOCK_STEP_MAX: Micros = Micros::from_millis(250);
 /// How long a leader's session time may differ from that of most peers before the leader steps
 /// down.
 pub const DISAGREEMENT_MAX: Micros = Micros::from_secs(2);
+/// The longest time without a running server that counts as session time. A wall clock that is
+/// further ahead of the stored time may be wrong.
+pub const DOWNTIME_MAX: Micros = Micros::from_secs(24 * 60 * 60);
+/// The interval at which the directory stores session time, so that a quiet day is no downtime.
+pub const TIME_RECORD_INTERVAL: Micros = Micros::from_secs(60);
+/// How far session time may be from the wall clock before the operator is told.
+pub const CALENDAR_ERROR_MAX: Micros = Micros::from_secs(10 * 60);
 /// How long a load report is valid. A report is sent with each clock measurement.
 pub const LOAD_AGE_MAX: Micros = Micros::from_millis(200);
 /// The interval at which a server repeats an unchanged count of its players in a room.

@@ -1,6 +1,6 @@
 //! The members of a Raft group and their leader, as of the last Raft event that was handled.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use synced_consensus::RaftEvent;
 use synced_protocol::{
@@ -95,13 +95,11 @@ impl Membership {
 
     /// Returns the latest incarnation of each member, ordered by server.
     pub(crate) fn latest_replicas(&self) -> Vec<ReplicaId> {
-        let by_server: BTreeMap<_, _> = self
-            .replicas()
-            .collect::<BTreeSet<_>>()
+        let servers: BTreeSet<_> = self.replicas().map(ReplicaId::server).collect();
+        servers
             .into_iter()
-            .map(|replica| (replica.server(), replica))
-            .collect();
-        by_server.into_values().collect()
+            .filter_map(|server| self.members.latest_of(server))
+            .collect()
     }
 
     /// Returns the voters and the learners.

@@ -49,12 +49,12 @@ use synced_protocol::{
     internal_error,
     live::{Datagram, Demand, LiveDatagram, Positions},
     log_throttle::LogThrottle,
-    message::{LogEntry, ServerEntry},
+    message::ServerEntry,
     peer::{PeerOutput, RequestId},
     push::ValuesDatagram,
     refusal::GameId,
     replica::{self, AgreementMessage, LeaderReply, LeaderRequest, LiveSnapshot, ReplicaError},
-    store::{EntryKind, MemberAddress, Members, RaftEntry, StoredGroup},
+    store::{MemberAddress, Members, StoredGroup},
     time::Micros,
     voice::RelayedSpeech,
 };
@@ -200,8 +200,7 @@ impl Cluster {
         epoch_offset: Micros,
         now: Micros,
     ) -> Result<Self, ConsensusError> {
-        let mut clock = ClusterClock::new(config.max_offset, epoch_offset);
-        clock.adopt(latest_stored_stamp(&groups));
+        let clock = ClusterClock::new(config.max_offset, epoch_offset);
         let own_id = config.server();
         Ok(Self {
             name: config.cluster,
@@ -480,6 +479,27 @@ impl Cluster {
 impl Cluster {
     pub(crate) const fn session_time(&self, now: Micros) -> Micros {
         self.clock.session_time(now)
+    }
+
+    /// Lets session time continue after the latest timestamp of this server's store.
+    pub(crate) fn resuming(mut self, now: Micros, stored: HlcTimestamp) -> Self {
+        self.clock.resume(now, stored);
+        self
+    }
+
+    /// Converts a date from outside, such as the expiry of a token, to session time.
+    pub(crate) const fn session_time_of(&self, date: Micros) -> Micros {
+        date.shifted(-self.clock.wall_lead_us())
+    }
+
+    /// Converts a session time to the date that this server's wall clock shows at that time.
+    pub(crate) const fn date_of(&self, session_time: Micros) -> Micros {
+        session_time.shifted(self.clock.wall_lead_us())
+    }
+
+    /// Returns a message for the operator if session time is far from the wall clock.
+    pub(crate) fn calendar_error(&self) -> Option<String> {
+        self.clock.calendar_error()
     }
 
     pub(crate) const fn is_synced(&self) -> bool {
@@ -852,16 +872,6 @@ impl Cluster {
             PeerLane::Datagram => PeerOutput::Datagram { server, bytes },
         }
     }
-}
-
-fn latest_stored_stamp(groups: &[StoredGroup]) -> HlcTimestamp {
-    let has_stamp = |entry: &&RaftEntry| entry.kind == EntryKind::Normal && !entry.data.is_empty();
-    let last = groups
-        .iter()
-        .filter(|stored| stored.group != GroupId::DIRECTORY)
-        .filter_map(|group| group.entries.iter().rev().find(has_stamp));
-    let entries = last.filter_map(|entry| replica::decode::<LogEntry>(&entry.data).ok());
-    entries.map(|entry| entry.hlc).max().unwrap_or_default()
 }
 
 fn split_room(bytes: &[u8]) -> Result<(GroupId, &[u8]), ReplicaError> {

@@ -25,7 +25,7 @@ pub struct ClusterStats {
     /// The server's region, or an empty string.
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub region: String,
-    /// The server's incarnation, which starts at 0 and grows each time the server is recreated.
+    /// The server's incarnation, which starts at 0 and changes when the server is recreated.
     #[cfg_attr(feature = "openapi", schema(ignore))]
     pub incarnation: u32,
     /// The role in the default room: `leader`, `follower`, `candidate`, `learner` or `failed`, or
@@ -176,11 +176,10 @@ pub(super) fn from_raft<'a>(
     let peers = others
         .map(|member| {
             let server = member.peer.server;
-            let incarnations = status
-                .iter()
-                .flat_map(|status| &status.peers)
-                .filter(|peer| peer.replica.server() == server);
-            let latest = incarnations.max_by_key(|peer| peer.replica);
+            let latest = status.and_then(|status| {
+                let replica = status.members.latest_of(server)?;
+                status.peers.iter().find(|peer| peer.replica == replica)
+            });
             PeerStats {
                 server: server.0,
                 peer: member.peer.address.clone(),

@@ -70,6 +70,8 @@ pub(crate) enum DirectoryChange {
     },
     Report(GroupId, RoomStatus),
     PlayerReports(ReportChange),
+    /// Stores only the entry's time.
+    RecordTime,
 }
 
 /// A request to find or create a room. It contains all that the decision depends on, so every
@@ -110,6 +112,7 @@ pub(crate) struct DirectoryEntry {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum DirectoryPart {
     Head {
+        time: Micros,
         next_room: GroupId,
         servers: Vec<ServerRecord>,
         closed: Vec<RoomCode>,

@@ -32,7 +32,7 @@ use self::{
     state::{Applied, DirectoryState, Opened},
 };
 use crate::{
-    cluster::Cluster,
+    cluster::{Cluster, config::TIME_RECORD_INTERVAL},
     config::{LOG_SNAPSHOT_PART_INTERVAL, ServerConfig},
     timers::earliest,
 };
@@ -66,8 +66,8 @@ pub(crate) enum DirectoryEvent {
 pub(crate) struct Directory {
     state: DirectoryState,
     applied: LogIndex,
-    /// No applied entry is later than this session time.
-    changed_at: Micros,
+    /// When session time is next stored. Present while this server leads a stored directory.
+    record_time_at: Option<Micros>,
     events: Vec<DirectoryEvent>,
     /// Present while this server leads the directory of a cluster.
     leader: Option<DirectoryLeader>,
@@ -102,7 +102,7 @@ impl Directory {
         Self {
             state: DirectoryState::new(),
             applied: LogIndex::ZERO,
-            changed_at: Micros::ZERO,
+            record_time_at: None,
             events: vec![DirectoryEvent::Everything],
             leader: None,
             snapshot: None,
@@ -136,10 +136,6 @@ impl Directory {
     ) -> &'a Game {
         let agreed = self.state.default_game().filter(|_| cluster.is_clustered());
         agreed.unwrap_or(&config.game)
-    }
-
-    pub(crate) const fn changed_at(&self) -> Micros {
-        self.changed_at
     }
 
     /// Whether the log cannot be applied. The server must then stop, because it would delete the
@@ -189,14 +185,19 @@ impl Directory {
 
     pub(crate) fn deadline(&self) -> Option<Micros> {
         earliest([
+            self.record_time_at,
             self.leader.as_ref().map(|leader| leader.plan_at),
             self.snapshot.as_ref().map(|snapshot| snapshot.next_part_at),
         ])
     }
 
-    /// Plans the next moves and continues a snapshot, if they are due.
+    /// Plans the next moves, stores the time and continues a snapshot, if they are due.
     pub(crate) fn tick(&mut self, now: Micros, cluster: &mut Cluster, config: &ServerConfig) {
         self.continue_snapshot(now, cluster);
+        if self.record_time_at.is_some_and(|at| at <= now) {
+            self.record_time_at = Some(now + TIME_RECORD_INTERVAL);
+            append(now, DirectoryChange::RecordTime, cluster);
+        }
         if self
             .leader
             .as_ref()
@@ -234,16 +235,14 @@ impl Directory {
             RaftEvent::Committed { index, data, .. } => {
                 self.on_committed(now, index, &data, cluster)
             }
-            RaftEvent::Restored { index, parts } => {
-                self.changed_at = cluster.session_time(now);
-                self.restore(index, &parts)
-            }
+            RaftEvent::Restored { index, parts } => self.restore(index, &parts),
             RaftEvent::Leading { .. } => {
                 self.leader = cluster.is_clustered().then(DirectoryLeader::default);
+                self.record_time_at = (!cluster.is_in_memory()).then(|| now + TIME_RECORD_INTERVAL);
                 Ok(())
             }
             RaftEvent::Following { .. } => {
-                self.leader = None;
+                (self.leader, self.record_time_at) = (None, None);
                 Ok(())
             }
             RaftEvent::MembersChanged(_) => {
@@ -280,7 +279,7 @@ impl Directory {
         cluster: &Cluster,
     ) -> Result<(), ReplicaError> {
         let DirectoryEntry { at, change } = replica::decode(data)?;
-        (self.applied, self.changed_at) = (index, self.changed_at.max(at));
+        self.applied = index;
         let is_recent = cluster.session_time(now).since(at) < RECENT_ENTRY_AGE;
         let needs_plan = matches!(change, DirectoryChange::SetDamaged { .. });
         let applied = self.state.apply(at, change);
@@ -290,7 +289,7 @@ impl Directory {
         }
         match applied {
             Applied::Maintenance => self.events.push(DirectoryEvent::Maintenance),
-            Applied::Servers | Applied::Reports => {}
+            Applied::Servers | Applied::Reports | Applied::Time => {}
             Applied::Bans => self.events.push(DirectoryEvent::Bans),
             Applied::Room(id) => self.events.push(DirectoryEvent::Room { id, is_recent }),
             Applied::Open(request, opened) => {

@@ -47,6 +47,7 @@ pub(super) enum Applied {
     Servers,
     Bans,
     Reports,
+    Time,
     Room(GroupId),
     Open(JoinKeyHash, Opened),
 }
@@ -60,6 +61,8 @@ pub(super) struct RoomLoad {
 
 #[derive(Debug, Clone)]
 pub(crate) struct DirectoryState {
+    /// The session time of the latest entry.
+    time: Micros,
     servers: BTreeMap<ServerId, ServerRecord>,
     rooms: BTreeMap<GroupId, Arc<RoomRecord>>,
     next_room: GroupId,
@@ -112,6 +115,10 @@ impl RoomIndex {
 
 // Queries.
 impl DirectoryState {
+    pub(crate) const fn time(&self) -> Micros {
+        self.time
+    }
+
     pub(crate) fn servers(&self) -> impl Iterator<Item = (ServerId, &ServerRecord)> {
         self.servers.iter().map(|(id, server)| (*id, server))
     }
@@ -243,6 +250,7 @@ impl DirectoryState {
     /// Creates a directory with only the default room.
     pub(crate) fn new() -> Self {
         let mut state = Self {
+            time: Micros::ZERO,
             servers: BTreeMap::new(),
             rooms: BTreeMap::new(),
             next_room: GroupId::FIRST_ROOM,
@@ -260,8 +268,9 @@ impl DirectoryState {
 
     /// Applies a change that was appended at session time `now`.
     pub(super) fn apply(&mut self, now: Micros, change: DirectoryChange) -> Applied {
-        self.reports.drop_abandoned(now);
+        self.advance_to(now);
         match change {
+            DirectoryChange::RecordTime => Applied::Time,
             DirectoryChange::PlayerReports(change) => {
                 self.reports.apply(change);
                 Applied::Reports
@@ -346,6 +355,12 @@ impl DirectoryState {
                 Applied::Room(room)
             }
         }
+    }
+
+    /// Records that the service has run until this session time.
+    pub(crate) fn advance_to(&mut self, now: Micros) {
+        self.time = self.time.max(now);
+        self.reports.drop_abandoned(now);
     }
 
     fn set_servers(&mut self, servers: Vec<ServerRecord>) {
@@ -510,6 +525,24 @@ impl DirectoryState {
         self.next_room.0 = self.next_room.0.saturating_add(lost);
     }
 
+    /// Continues at another session time. Bans and rooms keep the time that they have left. Other
+    /// dates stay, unless they would be in the future.
+    pub(crate) fn set_time(&mut self, to: Micros) {
+        let by_us = to.offset_from(std::mem::replace(&mut self.time, to));
+        self.bans.shift(by_us);
+        self.reports.shift_later_than(to, by_us);
+        self.maintenance = None;
+        for room in self.rooms.values_mut().map(Arc::make_mut) {
+            room.reserved = Default::default();
+            room.visited_at = room.visited_at.map(|at| at.shifted(by_us));
+            // The later of the two dates decides when the room expires.
+            room.created_at = room.created_at.map(|at| match room.visited_at {
+                Some(visited_at) if at <= visited_at => at,
+                _ => at.shifted(by_us),
+            });
+        }
+    }
+
     /// Records that a room begins a new log with this snapshot.
     pub(crate) fn recreate_room(&mut self, id: GroupId, start: &LogSnapshot) {
         self.update(id, |room| {
@@ -529,6 +562,7 @@ impl DirectoryState {
     /// Returns the parts of a snapshot. Later changes do not affect them.
     pub(crate) fn parts(&self) -> impl Iterator<Item = DirectoryPart> + Send + use<> {
         let head = DirectoryPart::Head {
+            time: self.time,
             next_room: self.next_room,
             servers: self.servers.values().cloned().collect(),
             closed: self.closed.iter().copied().collect(),
@@ -564,13 +598,14 @@ impl DirectoryState {
     pub(super) fn restore(&mut self, part: DirectoryPart) {
         match part {
             DirectoryPart::Head {
+                time,
                 next_room,
                 servers,
                 closed,
                 default_game,
                 maintenance,
             } => {
-                self.default_game = default_game;
+                (self.time, self.default_game) = (time, default_game);
                 self.maintenance = maintenance.map(|boxed| *boxed);
                 (self.next_room, self.closed) = (next_room, closed.into());
                 self.set_servers(servers);

@@ -3,8 +3,10 @@
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
 };
 
+use bytes::Bytes;
 use synced_consensus::RecreatedLog;
 use synced_protocol::{
     hlc::HlcTimestamp,
@@ -204,12 +206,8 @@ impl Recovery {
         recovery
             .directory
             .continue_on(&new.members.addresses, LOST_IDS);
-        let parts: Result<_, _> = recovery
-            .directory
-            .parts()
-            .map(|part| replica::encode(&part))
-            .collect();
-        let parts = parts.map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))?;
+        recovery.directory.advance_to(stamp.physical());
+        let parts = encode_directory(&recovery.directory)?;
         let last = copies_of(GroupId::DIRECTORY)
             .first()
             .map(|(_, log)| log.last());
@@ -237,6 +235,37 @@ impl Recovery {
             Some(room) => Err(RecoveryError::Damaged(room.name)),
             None => Ok(recovery),
         }
+    }
+
+    /// The latest session time that the service has stored, in microseconds since the Unix epoch.
+    #[must_use]
+    pub const fn time(&self) -> Micros {
+        self.directory.time()
+    }
+
+    /// Lets the service continue at an earlier or a later session time. Nothing expires: bans and
+    /// rooms keep the time that they have left. All players leave, and announced maintenance ends.
+    ///
+    /// # Errors
+    /// Fails if a snapshot cannot be encoded.
+    pub fn at_time(mut self, to: Micros) -> Result<Self, RecoveryError> {
+        // The backup of a single room has no time, so its dates stay as they are.
+        if self.time() == Micros::ZERO {
+            self.directory.advance_to(to);
+        }
+        let from = self.time();
+        self.directory.set_time(to);
+        for log in self.groups.values_mut() {
+            let parts = &mut Arc::make_mut(&mut log.snapshot).parts;
+            *parts = if log.group == GroupId::DIRECTORY {
+                encode_directory(&self.directory)?
+            } else {
+                let mut world = read_snapshot(parts)?;
+                world.set_time(from, to);
+                encode_snapshot(world, HlcTimestamp::from_physical(to))?
+            };
+        }
+        Ok(self)
     }
 
     /// What each room keeps, in the order of the rooms' creation.
@@ -330,6 +359,14 @@ impl<'a> Source<'a> {
         };
         self.end == END && self.log.last().1 >= room.status.index && members.has_majority(vouches)
     }
+}
+
+fn encode_directory(directory: &DirectoryState) -> Result<Vec<Bytes>, RestoreError> {
+    let parts: Result<_, _> = directory
+        .parts()
+        .map(|part| replica::encode(&part))
+        .collect();
+    parts.map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))
 }
 
 /// Leaves out the replicas that have never received a log. Among equal logs, the one with the

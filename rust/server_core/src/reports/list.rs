@@ -54,6 +54,16 @@ impl ReportList {
         }
     }
 
+    /// Moves the reports that are dated after `time`.
+    pub(crate) fn shift_later_than(&mut self, time: Micros, by_us: i64) {
+        let reports = self.complete.iter_mut().chain(&mut self.drafts);
+        for report in reports.filter(|report| report.head.at > time) {
+            let head = Arc::make_mut(&mut report.head);
+            head.at = head.at.shifted(by_us);
+            head.evidence_until = head.evidence_until.shifted(by_us);
+        }
+    }
+
     /// Drops the incomplete reports whose server has given up or failed.
     pub(crate) fn drop_abandoned(&mut self, now: Micros) {
         self.drafts

@@ -60,10 +60,12 @@ impl Visits {
 /// Whether a room has expired according to the directory, which may lack its last visit.
 pub(super) fn is_expired(record: &RoomRecord, io: &RoomIo<'_>) -> bool {
     let now = io.cluster.session_time(io.now);
-    io.config
-        .rooms
-        .expire_after
-        .is_some_and(|lifetime| record.is_expired(now, lifetime))
+    io.cluster.is_synced()
+        && io
+            .config
+            .rooms
+            .expire_after
+            .is_some_and(|lifetime| record.is_expired(now, lifetime))
 }
 
 /// Whether a room must be loaded, so that its leader can decide whether it has expired. Rooms that
@@ -72,6 +74,7 @@ pub(super) fn is_due(record: &RoomRecord, copies: &Copies, io: &ServerIo<'_>) ->
     let now = io.cluster.session_time(io.now);
     let lifetime = io.config.rooms.expire_after;
     lifetime.is_some_and(|lifetime| record.is_expired(now, lifetime))
+        && io.cluster.is_synced()
         && copies.has_majority()
         && io.cluster.directory().leader().is_some()
 }

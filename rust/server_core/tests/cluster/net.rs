@@ -58,7 +58,7 @@ pub struct Net {
     /// The address of all further players, if they share one.
     pub player_address: Option<[u8; 4]>,
     pub digests: Option<Digests>,
-    incarnations: BTreeMap<ServerId, u32>,
+    pub incarnations: BTreeMap<ServerId, u32>,
 }
 
 impl Deref for Net {
@@ -186,10 +186,11 @@ impl Net {
     /// Resets the disk of a stopped server to that of a new cluster of this size.
     pub fn wipe_disk(&mut self, id: ServerId, servers: u16) {
         self.machine_mut(id).disk = SimulatedDisk::new(vec![initial_group(servers)]);
-        // A server that has never run keeps its first incarnation.
+        // A server that has never run keeps its first incarnation. The numbers fall, because their
+        // order must not matter.
         self.incarnations
             .entry(id)
-            .and_modify(|incarnation| *incarnation += 1);
+            .and_modify(|incarnation| *incarnation = incarnation.wrapping_sub(1));
     }
 
     /// Starts the graceful shutdown of a server.

@@ -16,6 +16,7 @@ use synced_protocol::{
 };
 use synced_server_core::{
     Server,
+    cluster::config::TIME_RECORD_INTERVAL,
     config::{LEADER_QUERIES, SKIPPED_REJECTIONS_MAX},
 };
 use synced_testbed::initial_group;
@@ -250,5 +251,6 @@ fn an_idle_standalone_server_sleeps() {
             }
         }
     }
-    assert_eq!(stored.poll_deadline(), None);
+    // It wakes only to store the time.
+    assert_eq!(stored.poll_deadline(), Some(TIME_RECORD_INTERVAL));
 }

@@ -52,20 +52,19 @@ impl Store {
         if !replicas(folder)?.is_empty() {
             return Err(StorageError::AlreadyCreated(folder.to_owned()));
         }
-        create_replica(folder, &lock, identity, groups)
+        create_replica(folder, &lock, 0, identity, groups)
     }
 
-    /// Replaces the store with one for a new replica of the same server, and opens it. If the
-    /// incarnation is not greater than the previous one, the next higher one is used: see
-    /// [`OpenedStore::identity`]. The previous data stays in the folder, for [`Store::salvage`],
-    /// until the store is opened with data from other servers.
+    /// Replaces the store with one for a new replica of the same server, and opens it. The
+    /// previous data stays in the folder, for [`Store::salvage`], until the new store is opened
+    /// with data of its own.
     ///
     /// # Errors
     /// Returns [`StorageError::InUse`] if the folder is locked, [`StorageError::OtherLayout`] if it
     /// has an incompatible format, and [`StorageError::System`] on an I/O error.
     pub fn recreate(
         folder: &Path,
-        mut identity: StoreIdentity,
+        identity: &StoreIdentity,
         groups: &[StoredGroup],
     ) -> StorageResult<OpenedStore> {
         during(
@@ -75,10 +74,10 @@ impl Store {
         )?;
         let lock = FolderLock::take(folder)?;
         let mut former = replicas(folder)?;
-        if let Some((latest, _)) = former.first() {
-            identity.incarnation = identity.incarnation.max(latest.saturating_add(1));
-        }
-        create_replica(folder, &lock, &identity, groups)?;
+        let serial = former
+            .first()
+            .map_or(0, |(latest, _)| latest.saturating_add(1));
+        create_replica(folder, &lock, serial, identity, groups)?;
         let has_data =
             |replica: &Path| read_left(replica).is_ok_and(|(_, groups)| has_data(&groups));
         if let Some(kept) = former.iter().position(|(_, replica)| has_data(replica)) {
@@ -140,6 +139,7 @@ fn private_folder() -> fs::DirBuilder {
 fn create_replica(
     folder: &Path,
     lock: &FolderLock,
+    serial: u32,
     identity: &StoreIdentity,
     groups: &[StoredGroup],
 ) -> StorageResult<()> {
@@ -169,7 +169,7 @@ fn create_replica(
         }
     }
     store.close()?;
-    let replica = replica_folder(folder, identity.incarnation);
+    let replica = replica_folder(folder, serial);
     during(fs::rename(&new, &replica), "create", &replica)?;
     sync_folder(folder)
 }

@@ -18,8 +18,6 @@ use crate::{
 pub struct Salvage {
     /// The replica that the data belongs to.
     pub identity: StoreIdentity,
-    /// The server's highest incarnation in the folder.
-    pub incarnation_max: u32,
     /// How the last run ended if [`Store::open`] would accept the data, and otherwise the reason
     /// why it would not.
     pub standing: StorageResult<LastStop>,
@@ -43,8 +41,7 @@ impl Store {
         let lock = FolderLock::take(folder)?;
         let mut replicas = replicas(folder)?.into_iter();
         let latest = replicas.next();
-        let (incarnation_max, latest) =
-            latest.ok_or_else(|| StorageError::NotCreated(folder.to_owned()))?;
+        let (_, latest) = latest.ok_or_else(|| StorageError::NotCreated(folder.to_owned()))?;
         let mut former = replicas.filter_map(|(_, former)| read_left(&former).ok());
         let former = former.find(|(_, groups)| has_data(groups));
         let ((identity, groups), standing) = match (read_left(&latest), former) {
@@ -68,7 +65,6 @@ impl Store {
         };
         Ok(Salvage {
             identity,
-            incarnation_max,
             standing,
             groups,
             _lock: lock,

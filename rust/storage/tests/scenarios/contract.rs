@@ -120,7 +120,7 @@ fn a_folder_in_use_cannot_be_opened() {
     let is_in_use = |error| matches!(error, StorageError::InUse { .. });
     let second = Store::open(folder.path()).unwrap_err();
     assert!(second.to_string().contains("another process uses"));
-    let recreated = Store::recreate(folder.path(), identity(Durability::Memory), &[]);
+    let recreated = Store::recreate(folder.path(), &identity(Durability::Memory), &[]);
     assert!(is_in_use(recreated.unwrap_err()));
     drop(first);
     assert!(is_in_use(Store::open(folder.path()).unwrap_err()));
@@ -141,7 +141,7 @@ fn a_store_is_created_once_and_an_empty_folder_needs_a_new_replica() {
 }
 
 #[test]
-fn a_recreated_store_is_empty_and_has_a_higher_incarnation() {
+fn a_recreated_store_is_empty_and_replaces_one_of_any_incarnation() {
     let folder = Folder::on_disk();
     let mut store = created(&folder, Durability::Memory).store;
     let mut history = History::new(1);
@@ -150,14 +150,13 @@ fn a_recreated_store_is_empty_and_has_a_higher_incarnation() {
     let mut later = identity(Durability::Memory);
     later.incarnation = 1_800_000_000;
     let groups = History::new(0).state();
-    let opened = Store::recreate(folder.path(), later.clone(), &groups).unwrap();
+    let opened = Store::recreate(folder.path(), &later, &groups).unwrap();
     assert_eq!(opened.identity, later);
     assert_eq!(opened.groups, groups);
     drop(opened);
-    // The old replica's incarnation must not be reused, even if the clock went back.
     later.incarnation = 5;
-    let opened = Store::recreate(folder.path(), later, &groups).unwrap();
-    assert_eq!(opened.identity.incarnation, 1_800_000_001);
+    let opened = Store::recreate(folder.path(), &later, &groups).unwrap();
+    assert_eq!(opened.identity.incarnation, 5);
 }
 
 #[test]
@@ -177,7 +176,7 @@ fn a_folder_with_a_different_layout_is_refused() {
     let (memory, folder) = (identity(Durability::Memory), folder.path());
     for refused in [
         Store::create(folder, &memory, &[]).err(),
-        Store::recreate(folder, memory, &[]).err(),
+        Store::recreate(folder, &memory, &[]).err(),
         Store::open(folder).err(),
         Store::salvage(folder).err(),
     ] {

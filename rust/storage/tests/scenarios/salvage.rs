@@ -178,7 +178,7 @@ fn a_folder_in_use_or_without_a_store_is_not_read() {
 fn recreated(folder: &Folder) -> OpenedStore {
     let mut later = identity(Durability::Memory);
     later.incarnation = LATER;
-    Store::recreate(folder.path(), later, &History::new(0).state()).unwrap()
+    Store::recreate(folder.path(), &later, &History::new(0).state()).unwrap()
 }
 
 #[test]
@@ -186,12 +186,11 @@ fn previous_data_survives_repeated_recreation() {
     let folder = Folder::in_memory();
     let run = Run::new(7);
     folder.restore(&rebooted(run.images.last().unwrap().clone()));
-    for life in 0..3 {
+    for _ in 0..3 {
         drop(recreated(&folder));
         let salvage = Store::salvage(folder.path()).unwrap();
         assert_eq!(salvage.groups, *run.states.last().unwrap());
         assert_eq!(salvage.identity.incarnation, 0);
-        assert_eq!(salvage.incarnation_max, LATER + life);
         let standing = salvage.standing.as_ref().unwrap_err();
         assert!(standing.needs_new_replica(), "{standing}");
         assert!(salvage.has_data());

@@ -32,8 +32,6 @@ const AUTHORITY_VALIDITY: Duration = DAY.saturating_mul(20 * 365);
 /// The validity period of issued certificates. It is long because these certificates are rarely
 /// renewed, and an expired certificate would stop the cluster.
 const CERTIFICATE_VALIDITY: Duration = DAY.saturating_mul(10 * 365);
-/// How far a server's clock may lag behind the clock of the machine that issues its certificate.
-const CLOCK_SLACK: Duration = DAY;
 
 /// The certificate and private key that sign the certificates of one cluster.
 #[derive(Debug)]
@@ -254,7 +252,8 @@ fn params(
     until: SystemTime,
 ) -> Result<CertificateParams, TransportError> {
     let mut params = CertificateParams::new(names).map_err(certificate_error)?;
-    params.not_before = (SystemTime::now() - CLOCK_SLACK).into();
+    // A certificate that was issued under a wrong clock must be valid once the clock is corrected.
+    params.not_before = SystemTime::UNIX_EPOCH.into();
     params.not_after = until.into();
     params.distinguished_name = DistinguishedName::new();
     params

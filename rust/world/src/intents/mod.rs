@@ -333,6 +333,15 @@ impl Intents {
         self.expire_reservations(now);
     }
 
+    /// Forgets all transactions, whose ids and deadlines belong to another session time.
+    pub(crate) fn restart_at(&mut self, now: Micros) {
+        *self = Self {
+            last_spawn_counter: self.last_spawn_counter,
+            ..Self::default()
+        };
+        self.journal.begin_after(now);
+    }
+
     pub(crate) fn expire_reservations(&mut self, now: Micros) {
         self.reserved.retain(|_, (_, until)| now < *until);
     }

@@ -1,6 +1,8 @@
 //! Saves and restores the server-only state of a replica, which deduplicates retried proposals and
 //! enforces rate limits.
 
+use std::sync::Arc;
+
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId},
@@ -133,10 +135,7 @@ impl World {
     /// # Errors
     /// Returns a [`SnapshotError`] if the world exceeds a limit.
     pub fn continuing(mut self, previous: &Self) -> Result<Self, SnapshotError> {
-        for player in self.players.keys().copied().collect::<Vec<_>>() {
-            // This fails only for a player who is not in the world.
-            let _ = self.leave(player, &mut Vec::new());
-        }
+        self.remove_players();
         let (last_player, log_index) = (
             self.last_player.max(previous.last_player),
             previous.log_index,
@@ -163,6 +162,24 @@ impl World {
             world.add_ban(Micros::ZERO, *ban);
         }
         Ok(world)
+    }
+
+    /// Moves a world without open transactions between rooms from one session time to another.
+    /// Bans keep the time that they have left. The players leave, as their clocks cannot follow.
+    pub fn set_time(&mut self, from: Micros, to: Micros) {
+        self.remove_players();
+        self.shared_touched = TouchBucket::default();
+        self.intents.restart_at(to);
+        for ban in Arc::make_mut(&mut self.bans) {
+            ban.until = ban.until.shifted(to.offset_from(from));
+        }
+    }
+
+    fn remove_players(&mut self) {
+        for player in self.players.keys().copied().collect::<Vec<_>>() {
+            // This fails only for a player who is not in the world.
+            let _ = self.leave(player, &mut Vec::new());
+        }
     }
 
     /// Advances the log index, so that new entries do not reuse indexes that clients may have seen.

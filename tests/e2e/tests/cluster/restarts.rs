@@ -36,7 +36,7 @@ fn a_server_that_lost_its_disk_returns_as_a_new_replica() -> Outcome {
     workload.wait_for_more(WRITES)?;
     cluster.run(server)?;
     all_caught_up(&mut cluster, &ALL)?;
-    assert!(incarnation(&cluster, server)? > before);
+    assert_ne!(incarnation(&cluster, server)?, before);
     assert!(cluster.process(server)?.output().contains("new replica"));
     workload.end()?;
     assert_same_worlds(cluster)

@@ -39,6 +39,9 @@ pub enum Invariant {
     Authorization,
     /// An address is charged for the work that it causes, and stays within its shares.
     Budget,
+    /// Session time stays near the true time whatever the wall clocks show, so nothing expires
+    /// early.
+    TrueTime,
     /// Liveness: elections and convergence take bounded time once the faults are over.
     Progress,
     /// Writes to the disk are valid, and only stored entries are applied.
@@ -63,6 +66,7 @@ impl fmt::Display for Invariant {
             Self::Secrecy => "secrecy",
             Self::Authorization => "authorization",
             Self::Budget => "budget",
+            Self::TrueTime => "true time",
             Self::Progress => "progress",
             Self::SaneStore => "sane store",
             Self::Sanity => "sanity",

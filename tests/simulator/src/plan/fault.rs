@@ -50,6 +50,11 @@ pub enum FaultKind {
     ClockJump(Micros),
     /// A server's clock drifts by up to this many ppm.
     ClockDrift(u32),
+    /// A server restarts with a wall clock that is wrong by days or years, in either direction.
+    /// The clock is corrected after the duration.
+    WrongClock,
+    /// The same for all servers at once, as with a faulty time service.
+    WrongClocks,
     /// A server's disk is full; the server restarts after the duration.
     DiskFull,
     /// Each sync of a server's disk takes this much longer.
@@ -118,6 +123,8 @@ impl FaultKind {
             Self::Delay(_) => "delay periods",
             Self::ClockJump(_) => "clock jumps",
             Self::ClockDrift(_) => "clock drifts",
+            Self::WrongClock => "starts with a wrong clock",
+            Self::WrongClocks => "starts of all servers with wrong clocks",
             Self::DiskFull => "full disks",
             Self::DiskSlow(_) => "slow disks",
             Self::Transfer => "leadership transfers",
@@ -209,6 +216,8 @@ enum FaultName {
     Delay,
     ClockJump,
     ClockDrift,
+    WrongClock,
+    WrongClocks,
     DiskFull,
     DiskSlow,
     Transfer,
@@ -246,6 +255,7 @@ impl FaultName {
                 | Self::Clog
                 | Self::ClockJump
                 | Self::ClockDrift
+                | Self::WrongClock
                 | Self::DiskFull
                 | Self::DiskSlow
         )
@@ -289,6 +299,8 @@ impl FaultEntry {
                 within("by_ppm", u64::from(ppm), 1, u64::from(DRIFT_PPM_MAX))?;
                 FaultKind::ClockDrift(ppm)
             }
+            FaultName::WrongClock => FaultKind::WrongClock,
+            FaultName::WrongClocks => FaultKind::WrongClocks,
             FaultName::DiskFull => FaultKind::DiskFull,
             FaultName::DiskSlow => FaultKind::DiskSlow(self.by()?),
             FaultName::Transfer => FaultKind::Transfer,

@@ -13,7 +13,7 @@ use super::{
     environment::Environment,
     event::{Recovery, SERVERS_MAX},
     failover::FailoverTimer,
-    invariants::ServerChecker,
+    invariants::{ServerChecker, check_time},
     server::SimulatedServer,
     tracing::trace_line,
 };
@@ -84,6 +84,15 @@ impl Cluster {
         self.checker.applied(host)
     }
 
+    /// Returns whether a running server knows of a player, whose join has a timestamp.
+    pub(super) fn has_stored_time(&self) -> bool {
+        let mut stats = self
+            .servers
+            .iter()
+            .filter_map(|server| Some(server.logic()?.stats()));
+        stats.any(|stats| stats.players + stats.served > 0)
+    }
+
     /// Returns the leader of the latest term, and its status.
     pub(super) fn leader(&self) -> Option<(HostId, GroupStatus)> {
         let statuses = self
@@ -135,6 +144,7 @@ impl Cluster {
         self.drain(env, host)?;
         let began_term = self.server_mut(host).take_began_term();
         let server = &self.servers[host.index() - 1];
+        check_time(env.now(), server)?;
         self.checker.check_log(env, server)?;
         if began_term {
             self.checker.check_term(env, server)?;
@@ -241,8 +251,9 @@ impl Cluster {
         self.server_mut(host).recreate(vec![empty], incarnation);
     }
 
+    /// Returns a new incarnation. Real ones are random, so these have no order either.
     pub(super) const fn next_incarnation(&mut self) -> u32 {
-        self.last_incarnation += 1;
+        self.last_incarnation = self.last_incarnation.wrapping_add(0x9e37_79b9);
         self.last_incarnation
     }
 

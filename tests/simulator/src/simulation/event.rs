@@ -59,6 +59,8 @@ pub(super) enum Recovery {
     /// The mean delay falls by this amount.
     Delay(Micros),
     Drift(HostId),
+    /// A wrong wall clock is corrected.
+    WallClock(HostId),
     DiskSlow(HostId),
     /// The servers that were added are removed.
     Shrink,

@@ -4,9 +4,13 @@ use std::collections::BTreeMap;
 
 use synced_consensus::RaftRole;
 use synced_protocol::{id::LogIndex, time::Micros};
+use synced_server_core::cluster::config::DOWNTIME_MAX;
 use synced_testbed::HostId;
 
-use super::{environment::Environment, server::SimulatedServer};
+use super::{
+    environment::Environment,
+    server::{EPOCH, SimulatedServer},
+};
 use crate::{
     checker::{Invariant, Leaders, Violation},
     system::GROUP,
@@ -114,6 +118,24 @@ impl ServerChecker {
         }
         Ok(())
     }
+}
+
+/// Checks that a server which acts on session time has not taken it from a wrong wall clock.
+pub(super) fn check_time(now: Micros, server: &SimulatedServer) -> Result<(), Violation> {
+    let Some(logic) = server.logic() else {
+        return Ok(());
+    };
+    let error_us = logic
+        .session_time(server.local(now))
+        .offset_from(EPOCH + now);
+    if error_us.unsigned_abs() > DOWNTIME_MAX.0 && logic.serves(server.local(now)) {
+        let what = format!(
+            "the session time of server {} is off by {error_us} us",
+            server.host().0
+        );
+        return Err(Violation::new(Invariant::TrueTime, what));
+    }
+    Ok(())
 }
 
 fn check_entries(

@@ -22,6 +22,10 @@ use crate::{
 const DOWNTIME_AFTER_VOTE_US: [u64; 2] = [300, 5_000];
 /// The range of the time between two changes of a flapping path.
 const FLAP_PERIOD_US: [u64; 2] = [500, 40_000];
+/// The range of the error of a wrong wall clock, in days.
+const WRONG_CLOCK_DAYS: [u64; 2] = [2, 4_000];
+/// The range of the downtime before a start with a wrong clock.
+const DOWNTIME_BEFORE_WRONG_CLOCK_US: [u64; 2] = [5_000, 100_000];
 /// The drift of a clock that has almost stopped.
 const STOPPED_CLOCK_PPM: i64 = -999_000;
 
@@ -114,6 +118,10 @@ pub(super) fn inject(
                 cluster.crash(env, host, loss, until);
             }
         }
+        FaultKind::WrongClocks => {
+            let hosts = cluster.hosts(SimulatedServer::is_enabled);
+            falsify_clocks(env, cluster, &hosts, until);
+        }
         FaultKind::Grow(servers) => {
             operator.resize(env, cluster, servers)?;
             env.scheduler.at(until, Recovery::Shrink);
@@ -180,6 +188,7 @@ fn inject_at(
     let recovery = match *kind {
         FaultKind::Crash(loss) => return cluster.crash(env, host, loss, until),
         FaultKind::Partition(shape) => return partition(env, cluster, host, shape, until),
+        FaultKind::WrongClock => return falsify_clocks(env, cluster, &[host], until),
         FaultKind::ClockJump(max) => {
             return server.jump_clock(scheduler, Micros(random.between([max.0 / 2, max.0])));
         }
@@ -209,6 +218,26 @@ fn inject_at(
         _ => return,
     };
     scheduler.at(until, recovery);
+}
+
+/// Restarts servers with the same wrong wall clock.
+fn falsify_clocks(env: &mut Environment, cluster: &mut Cluster, hosts: &[HostId], until: Micros) {
+    // A service that has stored no time yet can only believe its clocks.
+    if !cluster.has_stored_time() {
+        return;
+    }
+    let random = &mut env.random.faults;
+    let error = Micros::from_secs(random.between(WRONG_CLOCK_DAYS) * 24 * 60 * 60);
+    let by_us = error.0.cast_signed() * if random.chance(0.7) { 1 } else { -1 };
+    for &host in hosts {
+        cluster.server_mut(host).falsify_wall_clock(by_us);
+        env.scheduler.at(until, Recovery::WallClock(host));
+        if cluster.server(host).is_running() {
+            let restart_at =
+                env.now() + Micros(env.random.faults.between(DOWNTIME_BEFORE_WRONG_CLOCK_US));
+            cluster.crash(env, host, DataLoss::Nothing, restart_at);
+        }
+    }
 }
 
 fn partition(
@@ -358,6 +387,7 @@ pub(super) fn recover(
             network.change_conditions(|all| all.delay_mean = all.delay_mean - less);
         }
         Recovery::Drift(host) => cluster.server_mut(host).set_drift(&mut env.scheduler, 0),
+        Recovery::WallClock(host) => cluster.server_mut(host).correct_wall_clock(env.now()),
         Recovery::DiskSlow(host) => cluster.server_mut(host).set_disk_delay(Micros::ZERO),
         Recovery::Shrink => {
             let size = env.config.plan.cluster.servers;

@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// The wall-clock time at the start of a run, since the Unix epoch.
-const EPOCH: Micros = Micros::from_secs(1_800_000_000);
+pub(super) const EPOCH: Micros = Micros::from_secs(1_800_000_000);
 
 pub(super) struct SimulatedServer {
     host: HostId,
@@ -43,6 +43,8 @@ pub(super) struct SimulatedServer {
     generation: u32,
     clock: VirtualClock,
     wall_error_us: i64,
+    /// The further error of the wall clock during a fault.
+    wall_fault_us: i64,
     /// The sum of the clock's jumps since the last start.
     jumped: Micros,
     disk: SimulatedDisk,
@@ -79,6 +81,7 @@ impl SimulatedServer {
             generation: 0,
             clock: random_clock(plan, random),
             wall_error_us: symmetric(random, plan.clocks.offset_ms_max * 1_000),
+            wall_fault_us: 0,
             jumped: Micros::ZERO,
             disk: SimulatedDisk::new(vec![initial_group(plan.cluster.servers)]),
             disk_delay: Micros::ZERO,
@@ -335,8 +338,14 @@ impl SimulatedServer {
         self.update_timer(scheduler);
     }
 
-    /// Undoes the jumps of the wall clock, as NTP or an operator does.
+    /// Sets the error of the wall clock that the next process starts with.
+    pub(super) const fn falsify_wall_clock(&mut self, by_us: i64) {
+        self.wall_fault_us = by_us;
+    }
+
+    /// Undoes the faults of the wall clock, as NTP or an operator does.
     pub(super) fn correct_wall_clock(&mut self, now: Micros) {
+        self.wall_fault_us = 0;
         let wall = self.wall(now);
         if let Some(logic) = &mut self.logic {
             logic.notice_wall_clock(self.clock.read(now), wall);
@@ -344,7 +353,7 @@ impl SimulatedServer {
     }
 
     fn wall(&self, now: Micros) -> Micros {
-        (EPOCH + now).shifted(self.wall_error_us)
+        (EPOCH + now).shifted(self.wall_error_us + self.wall_fault_us)
     }
 
     pub(super) fn set_drift(&mut self, scheduler: &mut Scheduler, drift_ppm: i64) {

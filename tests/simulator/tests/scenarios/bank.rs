@@ -20,6 +20,7 @@ fn run(name: &str, seed: u64, secs: u64) -> RunReport {
 fn the_bank_stays_intact_under_each_kind_of_fault() {
     for (name, fault) in [
         ("bank-all", "partitions"),
+        ("bank-clocks", "starts of all servers with wrong clocks"),
         ("bank-contention", "aborted with conflict"),
         ("bank-limits", "aborted with too_large"),
         ("bank-partitions", "partitions"),

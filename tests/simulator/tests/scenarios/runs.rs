@@ -30,6 +30,11 @@ fn no_invariant_is_violated_under_all_faults_together() {
 }
 
 #[test]
+fn no_invariant_is_violated_when_servers_start_with_wrong_clocks() {
+    assert_no_violation("wrong-clocks", 3, 6);
+}
+
+#[test]
 fn no_invariant_is_violated_under_any_single_kind_of_fault() {
     for name in [
         "calm",

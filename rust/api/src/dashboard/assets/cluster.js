@@ -93,7 +93,7 @@ function describeServer({ server: id, status, error }) {
     commitRate: recent && (recent.replication.count * 1e6) / recent.window_us,
     problems: [
       failure,
-      cluster?.clock_trouble,
+      cluster?.clock_trouble ?? status.server.time_warning,
       budget.overload_limit && "it is overloaded, and sends players less detail",
       ...failing.map((it) => `the game server of room ${it.room} has failed, and is ${it.state}`),
     ].filter(Boolean),

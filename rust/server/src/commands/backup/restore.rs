@@ -7,7 +7,6 @@ use synced_server_core::{
     game_versions,
     recovery::{NewReplicas, Recovery},
 };
-use synced_transport::clock;
 
 use super::saved::Saved;
 use crate::{
@@ -20,7 +19,7 @@ use crate::{
     exit::Failure,
     files::{create_folder, has_entries},
     output,
-    runtime::world_dir,
+    runtime::{cluster_store::new_incarnation, world_dir},
 };
 
 const CONFIGURATION: &str = "A backup holds no configuration: set your mods, scene rules, token \
@@ -137,9 +136,8 @@ fn cluster(
     }
     let version = new.game_version.get_or_insert(Text(game.version)).0.clone();
     let file = init::cluster_file(&new)?;
-    // Old servers that still run have the same authority, and must count as earlier replicas. A
-    // server that loses its disk takes the present second.
-    let incarnation = (clock::unix_now().0 / 1_000_000).saturating_sub(1) as u32;
+    // Old servers that still run have the same authority, and must count as other replicas.
+    let incarnation = new_incarnation()?;
     let restored = saved.restore(&NewReplicas::all(initial_members(
         &file.servers.0,
         incarnation,

@@ -8,7 +8,7 @@ mod dashboard_link;
 pub(crate) mod folder;
 pub(super) mod init;
 mod new_servers;
-mod recover;
+pub(super) mod recover;
 
 mod server_file;
 mod up;

@@ -6,6 +6,9 @@
 //! may have been changed. It then derives its timestamps from the latest timestamp that it
 //! received, instead of from its own clock.
 //!
+//! The wall clock is read only when no server has session time, and only to measure the downtime.
+//! If that is negative or exceeds [`DOWNTIME_MAX`], session time continues from the stored time.
+//!
 //! An *offset* is a clock's time minus this server's local time, in microseconds.
 
 mod samples;
@@ -27,7 +30,14 @@ use self::{
     time_sync::{TimeResponse, TimeSync},
     wall_clock::WallClock,
 };
-use super::{config::CLOCK_STEP_MAX, membership::Membership, stats::ClusterStats};
+use super::{
+    config::{CLOCK_STEP_MAX, DOWNTIME_MAX, TIME_RECORD_INTERVAL},
+    membership::Membership,
+    stats::ClusterStats,
+};
+
+/// The servers of a new cluster count their timestamps up from zero until they are synchronized.
+const FIRST_REAL_TIME: Micros = Micros::from_secs(1);
 
 /// Session time as this server knows it, with a hybrid logical clock on top.
 #[derive(Debug)]
@@ -40,6 +50,8 @@ pub(super) struct ClusterClock {
     /// How far the local clock has jumped ahead since it was last synchronized.
     uncertainty: Micros,
     last_event_at: Option<Micros>,
+    /// No other server that stopped together with this one has stored a later time.
+    stopped_before: Micros,
     wall: WallClock,
     peers: BTreeMap<ServerId, PeerClock>,
     /// Tracks whether most peers have a different session time.
@@ -59,12 +71,32 @@ impl ClusterClock {
             max_offset,
             uncertainty: Micros::ZERO,
             last_event_at: None,
+            stopped_before: Micros::ZERO,
             wall: WallClock::new(offset_us, max_offset),
             peers: BTreeMap::new(),
             disagreement: Disagreement::default(),
             offsets_refused: 0,
             log_throttle: LogThrottle::default(),
         }
+    }
+
+    /// Continues after the latest timestamp of this server's store.
+    pub(super) fn resume(&mut self, now: Micros, stored: HlcTimestamp) {
+        self.hlc.adopt(stored);
+        self.stopped_before = stored.physical() + TIME_RECORD_INTERVAL;
+        self.offset_us = self.without_long_downtime(now, self.offset_us);
+    }
+
+    /// Returns the wall clock minus session time, in microseconds. It is cut to whole seconds, so
+    /// that it is zero on a healthy server.
+    pub(super) const fn wall_lead_us(&self) -> i64 {
+        self.wall.offset_us().saturating_sub(self.offset_us) / 1_000_000 * 1_000_000
+    }
+
+    /// Returns a message for the operator if session time is far from the wall clock.
+    pub(super) fn calendar_error(&self) -> Option<String> {
+        self.wall
+            .calendar_error(self.last_event_at(), self.offset_us)
     }
 
     pub(super) const fn session_time(&self, now: Micros) -> Micros {
@@ -92,8 +124,14 @@ impl ClusterClock {
     }
 
     pub(super) fn observe(&mut self, now: Micros, remote: HlcTimestamp) -> Result<(), ClockAhead> {
-        self.hlc
-            .observe(remote, self.session_time(now) + self.uncertainty)
+        let mut latest = self.session_time(now) + self.uncertainty;
+        if !self.is_synced {
+            // The servers have stored different times, and need a leader to agree on one.
+            latest = latest
+                .max(now.shifted(self.wall.offset_us()))
+                .max(self.stopped_before);
+        }
+        self.hlc.observe(remote, latest)
     }
 
     /// Records the local time. A server with peers wakes up at every tick, so a long gap means that
@@ -184,11 +222,14 @@ impl ClusterClock {
                 must_step_down = true;
             } else if self.is_synced {
                 self.uncertainty = Micros::ZERO;
-                self.offset_us = self.wall.offset_us();
+                self.offset_us = self.without_long_downtime(now, self.wall.offset_us());
                 self.is_synced = false;
             }
         }
         self.check_wall_clock(now, membership.peer_count());
+        if self.is_synced {
+            self.wall.compare_with_session(now, self.offset_us);
+        }
         must_step_down
     }
 
@@ -260,7 +301,7 @@ impl ClusterClock {
         match self.median_offset(samples.iter().copied()) {
             Some(offset_us) => self.set_synced(offset_us),
             None if 2 * synced > samples.len() => return false,
-            None => self.start_session_time(now, &samples),
+            None => return self.start_session_time(now, &samples),
         }
         true
     }
@@ -270,7 +311,10 @@ impl ClusterClock {
     ///
     /// After a jump of the local clock, the wall clocks show whether all servers were suspended
     /// together. If only this server's clock jumped, the other servers would reject its time.
-    fn start_session_time(&mut self, now: Micros, samples: &[ClockSample]) {
+    ///
+    /// Returns `false` if this server cannot start it. The others accept a time that is far from
+    /// their wall clocks only from a server whose wall clock agrees with theirs.
+    fn start_session_time(&mut self, now: Micros, samples: &[ClockSample]) -> bool {
         let mut walls: Vec<_> = samples.iter().map(|sample| sample.wall_offset_us).collect();
         walls.push(self.wall.offset_us());
         walls.sort_unstable();
@@ -283,7 +327,22 @@ impl ClusterClock {
         } else {
             wall_us.clamp(self.offset_us, self.offset_us + pause_us)
         };
-        self.set_synced(offset_us.max(self.hlc.latest().physical().offset_from(now)));
+        let bounded_us = self.without_long_downtime(now, offset_us);
+        if bounded_us != offset_us && !self.wall.is_close(wall_us) {
+            return false;
+        }
+        self.set_synced(bounded_us.max(self.hlc.latest().physical().offset_from(now)));
+        true
+    }
+
+    /// Returns `offset_us`, or the offset of the latest timestamp if that is too long before it.
+    fn without_long_downtime(&self, now: Micros, offset_us: i64) -> i64 {
+        let latest = self.hlc.latest().physical();
+        if latest >= FIRST_REAL_TIME && now.shifted(offset_us).since(latest) > DOWNTIME_MAX {
+            latest.offset_from(now)
+        } else {
+            offset_us
+        }
     }
 
     fn median_offset(&self, samples: impl Iterator<Item = ClockSample>) -> Option<i64> {

@@ -1,8 +1,10 @@
 //! Detects and reports a wrong wall clock.
 
+use synced_events::json;
 use synced_protocol::{id::ServerId, log_throttle::LogThrottle, time::Micros};
 
 use super::samples::Disagreement;
+use crate::cluster::config::CALENDAR_ERROR_MAX;
 
 /// This server's wall clock.
 #[derive(Debug)]
@@ -11,6 +13,7 @@ pub(super) struct WallClock {
     offset_us: i64,
     max_offset: Micros,
     disagreement: Disagreement,
+    is_far_from_session: bool,
     log_throttle: LogThrottle,
 }
 
@@ -20,6 +23,7 @@ impl WallClock {
             offset_us,
             max_offset,
             disagreement: Disagreement::default(),
+            is_far_from_session: false,
             log_throttle: LogThrottle::default(),
         }
     }
@@ -35,6 +39,35 @@ impl WallClock {
     /// Whether another wall clock is within the allowed distance of this one.
     pub(super) const fn is_close(&self, offset_us: i64) -> bool {
         offset_us.abs_diff(self.offset_us) <= self.max_offset.0
+    }
+
+    /// Logs a warning when this clock has moved far from session time, whose offset is given.
+    pub(super) fn compare_with_session(&mut self, now: Micros, session_us: i64) {
+        let is_far = session_us.abs_diff(self.offset_us) > CALENDAR_ERROR_MAX.0;
+        if !std::mem::replace(&mut self.is_far_from_session, is_far)
+            && let Some(error) = self.calendar_error(now, session_us)
+        {
+            tracing::warn!("{error}");
+        }
+    }
+
+    /// Returns a message for the operator if the last comparison has found a large difference.
+    pub(super) fn calendar_error(&self, now: Micros, session_us: i64) -> Option<String> {
+        self.is_far_from_session.then(|| {
+            let [wall, session] =
+                [self.offset_us, session_us].map(|offset_us| json::time(now.shifted(offset_us)));
+            let reason = if self.offset_us > session_us {
+                "follows neither a jump of the clock nor a downtime of more than a day, so no ban \
+                 or room expires early"
+            } else {
+                "never goes back by itself"
+            };
+            format!(
+                "the system clock shows {wall}, but the service's time is {session}, and \
+                 {reason}. If the clock is wrong, correct it. If it is right, stop all servers \
+                 and run `synced maintenance set-time`"
+            )
+        })
     }
 
     /// Records whether the clock is currently wrong. Returns whether an error should be logged.

@@ -408,7 +408,10 @@ impl Players {
             hosts,
             identity,
             roles: grant.roles,
-            admission: grant.admission,
+            admission: grant.admission.map(|mut admission| {
+                admission.resumes_until = io.cluster.session_time_of(admission.resumes_until);
+                admission
+            }),
             key_hash,
             network,
             seen: hello.seen,

@@ -10,7 +10,7 @@ use crate::net::{DELAY, Net, server};
 const ADDRESS: [u8; 4] = [203, 0, 113, 7];
 
 /// Returns the request that bans an address of `203.0.113.0/24`.
-fn ban_request(net: &mut Net, host: u8, seconds: u32) -> Json {
+pub(super) fn ban_request(net: &mut Net, host: u8, seconds: u32) -> Json {
     let who = json!({"address": format!("203.0.113.{host}")});
     let removal = net.operate(&json!({"do": "kick", "who": who, "ban_s": seconds}));
     json!({"do": "ban", "ban": removal["ban"]})
@@ -23,7 +23,7 @@ fn is_banned(net: &Net, player: usize) -> bool {
     )
 }
 
-fn count_bans(net: &mut Net, id: ServerId) -> usize {
+pub(super) fn count_bans(net: &mut Net, id: ServerId) -> usize {
     net.request(id, r#"{"do": "status"}"#)["ok"]["bans"]
         .as_array()
         .unwrap()

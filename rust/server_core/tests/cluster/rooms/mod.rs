@@ -13,6 +13,7 @@ mod reports;
 mod room_bans;
 mod stored_data;
 mod transactions;
+mod wrong_clocks;
 
 use serde_json::Value as Json;
 use synced_client::{SessionConfig, event::EndReason};

@@ -13,19 +13,18 @@ use std::path::Path;
 
 use synced_protocol::{id::ReplicaId, store::StoredGroup};
 use synced_server_core::recovery::{NewReplicas, Recovery, Remains};
-use synced_storage::{Store, StoreIdentity};
-use synced_transport::clock;
+use synced_storage::{Salvage, Store, StoreIdentity};
 
 pub(crate) use self::folder_exchange::complete;
 use self::{folder_exchange::FolderExchange, survey::Survey};
 use super::folder::ClusterFolder;
 use crate::{
-    cli::Recover,
+    cli::{Recover, RecoveryFlags},
     commands::recovery_report::present,
     config::{checks::VOTERS_MAX, cluster::initial_members},
     exit::{Exit, Failure},
     output,
-    runtime::cluster_store::is_recovery_interrupted,
+    runtime::cluster_store::{is_recovery_interrupted, new_incarnation},
 };
 
 /// Recreates every server's store from the most up-to-date logs among them.
@@ -35,16 +34,55 @@ use crate::{
 /// left, or a file operation fails.
 pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     let folder = ClusterFolder::open(&options.directory.directory)?;
-    if !options.flags.dry_run && complete(&folder)? {
+    rebuild(
+        &folder,
+        &options.flags,
+        |survey| survey.check(options.force),
+        Ok,
+    )
+}
+
+/// Recreates the stores of an intact cluster, with a `change` to their content.
+///
+/// # Errors
+/// As for [`recover`]. A missing folder may hold the latest changes, and counts as a loss.
+pub(crate) fn rewrite(
+    folder: &ClusterFolder,
+    flags: &RecoveryFlags,
+    change: impl FnOnce(Recovery) -> Result<Recovery, Failure>,
+) -> Result<(), Failure> {
+    let check = |survey: &Survey| {
+        if survey.remote().is_empty() || flags.accept_loss {
+            return survey.check(true);
+        }
+        Err(Failure::new(
+            Exit::Declined,
+            format_args!(
+                "nothing was changed, because there is no folder of {}; stop all servers, copy \
+                 their folders here and back afterwards, or pass --accept-loss",
+                survey::listed(&survey.remote())
+            ),
+        ))
+    };
+    rebuild(folder, flags, check, change)
+}
+
+fn rebuild(
+    folder: &ClusterFolder,
+    flags: &RecoveryFlags,
+    check: impl FnOnce(&Survey) -> Result<(), Failure>,
+    change: impl FnOnce(Recovery) -> Result<Recovery, Failure>,
+) -> Result<(), Failure> {
+    if !flags.dry_run && complete(folder)? {
         return output::print("The interrupted recovery is now complete. Start all servers.\n");
     }
-    let survey = Survey::of(&folder)?;
-    if options.flags.dry_run && survey.here().any(|it| is_recovery_interrupted(&it.data)) {
+    let survey = Survey::of(folder)?;
+    if flags.dry_run && survey.here().any(|it| is_recovery_interrupted(&it.data)) {
         return output::print("A recovery was interrupted. Repeat it without --dry-run.\n");
     }
-    survey.check(options.force)?;
-    let incarnation = survey.next_incarnation(clock::unix_now());
-    let recovered = plan(&folder, &survey, incarnation)?;
+    check(&survey)?;
+    let incarnation = new_incarnation()?;
+    let recovered = change(plan(folder, &survey, incarnation)?)?;
     output::print(
         &survey
             .servers()
@@ -53,16 +91,8 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
             .collect::<String>(),
     )?;
     output::print(&report::directory_line(recovered.unlisted_rooms()))?;
-    if !present(recovered.rooms(), recovered.partial(), &options.flags)? {
+    if !confirm(&recovered, flags)? {
         return Ok(());
-    }
-    let lacks_room = recovered.rooms().iter().any(|room| room.source.is_none());
-    if (lacks_room || recovered.unlisted_rooms() > 0) && !options.flags.accept_loss {
-        return Err(Failure::new(
-            Exit::Declined,
-            "nothing was changed, because whole rooms would be lost; copy the folders of the \
-             other servers here, or pass --accept-loss",
-        ));
     }
     let swap = FolderExchange::new(&survey);
     for data_folder in survey.here() {
@@ -76,7 +106,7 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
             write_checked(draft, &identity, &recovered.held_by(data_folder.server))
         })?;
     }
-    let report = report::next_steps(&folder, &survey, &swap);
+    let report = report::next_steps(folder, &survey, &swap);
     // Some systems cannot rename a folder with open files.
     let data_folders: Vec<_> = survey
         .here()
@@ -85,6 +115,31 @@ pub(crate) fn recover(options: &Recover) -> Result<(), Failure> {
     drop(survey);
     swap.exchange(&data_folders)?;
     output::print(&report)
+}
+
+/// Prints what each room keeps, and returns whether the new stores should be written.
+///
+/// # Errors
+/// Fails if something would be lost that the operator has not accepted.
+pub(crate) fn confirm(recovered: &Recovery, flags: &RecoveryFlags) -> Result<bool, Failure> {
+    let goes_on = present(recovered.rooms(), recovered.partial(), flags)?;
+    let lacks_room = recovered.rooms().iter().any(|room| room.source.is_none());
+    if goes_on && (lacks_room || recovered.unlisted_rooms() > 0) && !flags.accept_loss {
+        return Err(Failure::new(
+            Exit::Declined,
+            "nothing was changed, because whole rooms would be lost; copy the folders of the \
+             other servers here, or pass --accept-loss",
+        ));
+    }
+    Ok(goes_on)
+}
+
+pub(crate) fn remains(salvage: &Salvage) -> Remains<'_> {
+    Remains {
+        replica: salvage.identity.replica(),
+        is_intact: salvage.standing.is_ok(),
+        groups: &salvage.groups,
+    }
 }
 
 fn plan(folder: &ClusterFolder, survey: &Survey, incarnation: u32) -> Result<Recovery, Failure> {
@@ -100,11 +155,7 @@ fn plan(folder: &ClusterFolder, survey: &Survey, incarnation: u32) -> Result<Rec
             .map(|it| ReplicaId::new(it.server, incarnation))
             .collect(),
     };
-    let remains = survey.salvages().map(|salvage| Remains {
-        replica: salvage.identity.replica(),
-        is_intact: salvage.standing.is_ok(),
-        groups: &salvage.groups,
-    });
+    let remains = survey.salvages().map(remains);
     Recovery::of(&remains.collect::<Vec<_>>(), &new).map_err(Failure::storage)
 }
 

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use synced_protocol::{
     id::{GroupId, ServerId},
     store::Durability,
-    time::Micros,
 };
 use synced_storage::{Salvage, StorageError, Store};
 
@@ -98,21 +97,6 @@ impl Survey {
             FolderState::Here(_, Ok(salvage)) => Some(salvage),
             _ => None,
         })
-    }
-
-    /// Returns an incarnation above all known ones. As for any server that lost its state, it is
-    /// at least the Unix time in seconds.
-    pub(crate) fn next_incarnation(&self, unix_now: Micros) -> u32 {
-        let seconds = u32::try_from(unix_now.0 / 1_000_000).unwrap_or(u32::MAX);
-        let known = self.salvages().flat_map(|salvage| {
-            let members = salvage.groups.iter().map(|group| &group.snapshot.members);
-            let lists = members.flat_map(|it| [&it.voters, &it.outgoing, &it.learners]);
-            let replicas = lists.flatten().map(|replica| replica.incarnation());
-            replicas.chain([salvage.incarnation_max])
-        });
-        known
-            .map(|known| known.saturating_add(1))
-            .fold(seconds, u32::max)
     }
 
     /// Checks that a recovery is necessary and possible.

@@ -1,0 +1,94 @@
+//! `synced maintenance set-time`: moves a stopped service to the time of this machine's clock.
+//!
+//! Timestamps grow along a log, so every log is replaced by a new one, as in a recovery.
+
+use std::path::Path;
+
+use synced_server_core::recovery::{NewReplicas, Recovery};
+use synced_storage::Store;
+use synced_transport::clock;
+
+use super::{
+    cluster::{folder::ClusterFolder, recover},
+    recovery_report::time,
+    target::CLUSTER_DIR,
+};
+use crate::{
+    cli::{RecoveryFlags, TargetDirectory},
+    exit::Failure,
+    output,
+};
+
+/// Sets the time of a standalone server's world, or else of a cluster.
+///
+/// # Errors
+/// Fails without changing anything if a server is running, or if data would be lost.
+pub(super) fn run(
+    world_dir: Option<&Path>,
+    target: &TargetDirectory,
+    flags: &RecoveryFlags,
+) -> Result<(), Failure> {
+    if let Some(folder) = world_dir {
+        return standalone(folder, flags);
+    }
+    let folder = target
+        .directory
+        .as_deref()
+        .unwrap_or(Path::new(CLUSTER_DIR));
+    if !ClusterFolder::is_at(folder) {
+        return Err(Failure::configuration(format_args!(
+            "{} is not the folder of a cluster; pass --directory for a cluster, or --world-dir \
+             for a standalone server",
+            folder.display()
+        )));
+    }
+    recover::rewrite(&ClusterFolder::open(folder)?, flags, move_to_present)
+}
+
+fn standalone(folder: &Path, flags: &RecoveryFlags) -> Result<(), Failure> {
+    let salvage = Store::salvage(folder).map_err(Failure::storage)?;
+    // Only the members of a cluster have addresses.
+    if salvage
+        .groups
+        .iter()
+        .any(|log| !log.snapshot.members.addresses.is_empty())
+    {
+        return Err(Failure::configuration(format_args!(
+            "--world-dir: {} belongs to a cluster; pass --directory with the cluster's folder",
+            folder.display()
+        )));
+    }
+    if let Err(damage) = &salvage.standing
+        && !flags.accept_loss
+    {
+        return Err(Failure::storage(damage));
+    }
+    let service = Recovery::of(&[recover::remains(&salvage)], &NewReplicas::standalone());
+    let service = move_to_present(service.map_err(Failure::storage)?)?;
+    if !recover::confirm(&service, flags)? {
+        return Ok(());
+    }
+    let identity = salvage.identity.clone();
+    drop(salvage);
+    Store::recreate(folder, &identity, &service.held_by(identity.server))
+        .and_then(|opened| opened.store.close())
+        .map_err(Failure::storage)?;
+    output::print("The time is set. Start the server.\n")
+}
+
+fn move_to_present(service: Recovery) -> Result<Recovery, Failure> {
+    let (from, to) = (service.time(), clock::unix_now());
+    output::print(&format!(
+        "The service's time moves from {} to {}. Bans and rooms keep the time that they have \
+         left. Players must join again, and announced maintenance is canceled.\n",
+        time(from),
+        time(to)
+    ))?;
+    if to < from {
+        output::print(
+            "An export ignores events that are dated before its last one. If you export events, \
+             give the export an empty folder or database before you start.\n",
+        )?;
+    }
+    service.at_time(to).map_err(Failure::storage)
+}
