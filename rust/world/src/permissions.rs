@@ -228,18 +228,24 @@ impl<'a> Proposer<'a> {
     /// Whether the player has simulation authority over an unowned body. It gives an intent no
     /// rights, because it can change at any time.
     pub(crate) fn simulates(self, node: &Node) -> bool {
-        node.simulator().player == self.player && !self.is_deferred
+        node.simulator().player == self.player && !self.is_deferred && self.may_simulate(node)
     }
 
     /// Any player may simulate an unowned body, unless write access is restricted to the server or
     /// a role.
     pub(crate) fn may_simulate(self, node: &Node) -> bool {
-        let may_write = match node.policy().write {
+        node.owner() == PlayerId::SERVER
+            && self.may_simulate_unowned(node.policy())
+            && node.is_body()
+    }
+
+    /// Whether the player may simulate a body with this policy while no player owns it.
+    pub(crate) fn may_simulate_unowned(self, policy: Policy) -> bool {
+        match policy.write {
             Access::Owner | Access::Anyone => true,
             Access::Server => self.acts_as_server,
             Access::Role(role) => self.has_role(role),
-        };
-        may_write && node.is_body() && node.owner() == PlayerId::SERVER
+        }
     }
 
     /// Whether the player could write an unowned node with this policy, taking ownership first if

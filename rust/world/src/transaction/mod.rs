@@ -282,14 +282,19 @@ impl<'a> TransactionExecutor<'a> {
             self.tree.charge_reveal(node)?;
         }
         let target = self.tree.get(node)?;
-        // A player who releases a body keeps simulating it.
+        let may_simulate = |player| {
+            Proposer::find(self.players, self.host, player)
+                .is_some_and(|owner| owner.may_simulate_unowned(target.policy()))
+        };
+        // A player who releases a body keeps simulating it, if that player could claim it.
         let simulator = match target.owner() {
             _ if to != PlayerId::SERVER || !target.is_body() => Simulator::default(),
             PlayerId::SERVER => target.simulator(),
-            player => Simulator {
+            player if may_simulate(player) => Simulator {
                 since: self.version,
                 player,
             },
+            _ => Simulator::INTERRUPTED,
         };
         change_owner(self.tree, node, to, self.effects)?;
         change_simulator(self.tree, node, simulator, self.effects)

@@ -240,7 +240,9 @@ impl World {
         let lane = node.property(property).map(Property::lane);
         let is_free_body = node.is_body() && node.owner() == PlayerId::SERVER;
         match lane {
-            Some(Lane::Body) if is_free_body => node.simulator().player == player,
+            Some(Lane::Body) if is_free_body => self
+                .proposer(player)
+                .is_some_and(|sender| sender.simulates(node)),
             Some(Lane::Live) if is_free_body && node.simulator().player == player => false,
             Some(lane) => lane.is_live() && self.may_stream(player, node),
             None => false,

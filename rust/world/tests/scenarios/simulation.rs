@@ -3,9 +3,11 @@
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     mutation::{Access, Lane, Mutation, Policy, PropertySpec, Rejection, Spawn, Transfer},
+    short_text::Role,
     simulation::{SimulationClaim, Simulator},
     value::Value,
 };
+use synced_testbed::builders::steps;
 use synced_world::{ApplyOutcome::Applied, Effect, World};
 
 use crate::common::{
@@ -185,4 +187,28 @@ fn only_the_server_simulates_server_only_bodies() {
     assert_eq!(simulator(&session, node), SERVER);
     session.must(HOST, simulate(node));
     assert_eq!(simulator(&session, node), HOST);
+}
+
+#[test]
+fn releasing_a_body_gives_no_right_to_move_it() {
+    for write in [Access::Server, Access::Role(Role::new("referee"))] {
+        let transfer = Transfer::Always;
+        let (mut session, node) = with_crate(Policy {
+            write,
+            transfer,
+            ..OWNED
+        });
+        session.must(A, give(node, A));
+        let refusal = session.propose(A, move_to(node)).unwrap_err();
+        let both = steps([give(node, SERVER), move_to(node)]);
+        assert_eq!(session.propose(A, both), Err(refusal));
+
+        session.must(A, give(node, SERVER));
+        assert_eq!(
+            session.world.node(node).unwrap().simulator(),
+            Simulator::INTERRUPTED
+        );
+        assert!(!may_stream(&session, A, node));
+        assert_eq!(session.propose(A, move_to(node)), Err(refusal));
+    }
 }

@@ -19,7 +19,7 @@ use synced_protocol::{
 };
 use synced_server_core::scene_rules::{NodeRules, PropertyRules};
 use synced_testbed::builders::{
-    authored_node, below, property, scene_instance, set, steps, under, values_datagram,
+    authored_node, below, give, property, scene_instance, set, steps, under, values_datagram,
 };
 use tokio::time::sleep;
 
@@ -35,6 +35,9 @@ use crate::{Failure, Outcome};
 const HOST_ROLE_DELAY: Duration = Duration::from_millis(1_100);
 /// A stream could otherwise overtake a datagram.
 const DATAGRAM_LEAD: Duration = Duration::from_millis(20);
+
+/// The first node that a room's second player spawns.
+pub(super) const BALL: NodeId = NodeId::spawned(PlayerId(2), 1);
 
 /// Returns the text of a scene rules file for the game that the [cheats](super::CHEATS) expect.
 #[must_use]
@@ -222,6 +225,21 @@ pub(super) async fn mint_coins(attacker: &Attacker) -> Outcome<Ending> {
                 value,
             },
         ))
+        .await
+}
+
+/// Spawns a body that only the server may write, and moves it while releasing it.
+pub(super) async fn move_a_released_body(attacker: &Attacker) -> Outcome<Ending> {
+    let (_host, room) = enter(attacker, "release", create()).await?;
+    let (mut player, _) = enter(attacker, "release", by_code(room)).await?;
+    spawn(&mut player, "Ball", |ball| {
+        ball.policy.write = Access::Server;
+        ball.properties = vec![property("position", Lane::Body, Value::Vector3([0.0; 3]))];
+    })
+    .await?;
+    let teleport = set(BALL, PropertyId(0), Value::Vector3([77.0; 3]));
+    player
+        .request(steps([give(BALL, PlayerId::SERVER), teleport]))
         .await
 }
 

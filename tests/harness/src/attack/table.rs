@@ -183,6 +183,11 @@ pub static ATTACKS: &[Attack] = &[
         code: |it| Box::pin(cheats::flood_with_avatars(it)),
     },
     Attack {
+        name: "a write to a released body",
+        expected: Ending::Rejected(Rejection::ServerOnly(cheats::BALL)),
+        code: |attacker| Box::pin(cheats::move_a_released_body(attacker)),
+    },
+    Attack {
         name: "minted coins",
         expected: Ending::Rejected(Rejection::Room(RoomFault::RequirementFailed(0))),
         code: |it| Box::pin(cheats::mint_coins(it)),
@@ -307,13 +312,14 @@ pub const IN_OWN_ROOMS: [&str; 7] = [
 
 /// The attacks whose endings need a server with [these rules](super::scene_rules), host rights and
 /// a world on disk.
-pub const CHEATS: [&str; 7] = [
+pub const CHEATS: [&str; 8] = [
     "a duplicated item",
     "a probe for a hidden path",
     "a stowaway",
     "a declaration at the root",
     "chosen first values",
     "a flood of avatars",
+    "a write to a released body",
     "minted coins",
 ];
 
