@@ -33,6 +33,8 @@ var model_index := 0
 ## The visible body. [code]null[/code] until [signal SyncedAvatar.avatar_added].
 var humanoid: _Humanoid
 
+## Differs from the player for a gift, which its owner must despawn.
+var _owner_id := 0
 var _shown_scale := 1.0
 var _shown_index := 0
 var _next_model_msec := 0
@@ -48,6 +50,7 @@ var _models: Array[PackedScene] = []
 @onready var right_hand: Node3D = $RightHand
 ## Shows the player's [member SyncedSession.player_name].
 @onready var name_tag: Label3D = $NameTag
+@onready var _parts: Array[SyncedNode] = [$Head/SyncedNode, $LeftHand/SyncedNode, $RightHand/SyncedNode]
 
 
 # Not _process(), which a script that extends this one would replace.
@@ -59,8 +62,10 @@ func _notification(what: int) -> void:
 			set_process(false)
 			_set_player(0)
 			return
-		if synced.get_owner_id() != player_id:
-			_set_player(synced.get_owner_id())
+		var id := _find_player()
+		if id != player_id or synced.get_owner_id() != _owner_id:
+			_owner_id = synced.get_owner_id()
+			_set_player(id)
 		if humanoid != null:
 			_animate()
 
@@ -73,6 +78,16 @@ func is_local() -> bool:
 ## A modified game can spawn an avatar without its tracked nodes, or despawn them later.
 func _is_whole() -> bool:
 	return is_instance_valid(head) and is_instance_valid(left_hand) and is_instance_valid(right_hand)
+
+
+## An avatar shows only a player who has asked for it, and only while no other player moves a part.
+func _find_player() -> int:
+	var id := synced.get_accepted_owner_id()
+	for part in _parts:
+		var part_owner := part.get_owner_id() if is_instance_valid(part) else 0
+		if part_owner != id and part_owner != 0:
+			return 0
+	return id
 
 
 func _dress(models: Array[PackedScene], show_hands: bool) -> void:

@@ -264,8 +264,7 @@ func _on_spawned(node: Node) -> void:
 func _on_player_changed(avatar: Body) -> void:
 	_forget(avatar)
 	# A modified game can spawn several avatars, or give one to another player.
-	var is_given := avatar.is_local() and not avatar.synced.is_ownership_accepted()
-	if avatar.player_id == 0 or is_given or _is_alive(get_avatar(avatar.player_id)):
+	if avatar.player_id == 0 or _is_alive(get_avatar(avatar.player_id)):
 		if avatar.synced.is_owner() and avatar not in _unwanted:
 			_unwanted.append(avatar)
 			_request_spawn()

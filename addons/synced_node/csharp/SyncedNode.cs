@@ -161,6 +161,7 @@ public record SyncedNode(Node Native)
     public long CallSynced(StringName method, Array args = null, bool immediate = false) => Native.Call("call_synced", method, args ?? new(), immediate).As<long>();
     public long CallSyncedTo(long playerId, StringName method, Array args = null) => Native.Call("call_synced_to", playerId, method, args ?? new()).As<long>();
     public long Despawn() => Native.Call("despawn").As<long>();
+    public long GetAcceptedOwnerId() => Native.Call("get_accepted_owner_id").As<long>();
     public Transform3D GetAim() => Native.Call("get_aim").As<Transform3D>();
     public Dictionary GetControls() => Native.Call("get_controls").As<Dictionary>();
     public Array<Transform3D> GetHandJoints() => Native.Call("get_hand_joints").As<Array<Transform3D>>();

@@ -63,6 +63,8 @@ var _fade := PersonalSpace.Fade.new(self)
 var _own_id := 0
 ## Whether the hand's player is in this player's level, and not blocked.
 var _is_here := true
+## The player whose hand this is, or [code]0[/code] for a gift.
+var _player_id := 0
 var _unlisted_time := 0.0
 var _is_scene_due := false
 var _is_pose_due := false
@@ -76,27 +78,26 @@ func _process(delta: float) -> void:
 	var tools := get_parent().get_parent() as SyncedXRTools
 	if tools == null:
 		return
-	if _wrist == null and _synced.get_owner_id() != 0:
-		_add_wrist()
+	var player_id := _synced.get_accepted_owner_id()
+	if player_id != _player_id:
+		_set_player(player_id)
 	var own := _get_own_hand(tools)
 	var own_id := own.get_instance_id() if own != null else 0
 	var is_replaced := own_id != _own_id
 	_own_id = own_id
-	if not _synced.is_owner():
+	if not _synced.is_ownership_accepted():
 		_is_scene_due = _is_scene_due or is_replaced
-		var player_id := _synced.get_owner_id()
-		var is_here := SyncedSession.is_in_same_level(player_id) and not SyncedSession.moderation.is_player_blocked(player_id)
+		var is_here := player_id != 0 and SyncedSession.is_in_same_level(player_id) and not SyncedSession.moderation.is_player_blocked(player_id)
 		if is_here != _is_here:
 			_is_here = is_here
-			get_parent().set(&"visible", is_here)
+			visible = is_here
 		if is_here:
 			_show_remote(tools, own, delta)
 			_fade.update(_is_too_close(player_id), delta)
-	elif _synced.is_ownership_accepted():
-		if own != null:
-			_describe(own)
-		elif is_replaced:
-			scene = ""
+	elif own != null:
+		_describe(own)
+	elif is_replaced:
+		scene = ""
 
 
 func _is_too_close(player_id: int) -> bool:
@@ -106,9 +107,15 @@ func _is_too_close(player_id: int) -> bool:
 	return space.hides_hand(player_id, global_position, _model.root.scale.y, _fade.is_out())
 
 
-func _add_wrist() -> void:
+func _set_player(id: int) -> void:
+	_player_id = id
+	if _wrist != null:
+		_wrist.free()
+		_wrist = null
+	if id == 0:
+		return
 	_wrist = Node3D.new()
-	_wrist.add_to_group("_wrist/synced/%d/%s" % [_synced.get_owner_id(), tracker])
+	_wrist.add_to_group("_wrist/synced/%d/%s" % [id, tracker])
 	add_child(_wrist, false, INTERNAL_MODE_BACK)
 	_place_model()
 
@@ -174,7 +181,7 @@ func _warn_if_unlisted(tools: SyncedXRTools, delta: float) -> void:
 		_unlisted_time = 0.0
 		return
 	# Players count as being together until both levels are known.
-	if SyncedSession.get_player_level(_synced.get_owner_id()) != SyncedSession.get_player_level():
+	if SyncedSession.get_player_level(_player_id) != SyncedSession.get_player_level():
 		return
 	_unlisted_time += delta
 	if (_model == null and not tools.hand_scenes.is_empty()) or _unlisted_time > UNLISTED_TIME_MAX:

@@ -152,6 +152,16 @@ pub enum SessionEvent {
         from: PlayerId,
         /// The new owner.
         to: PlayerId,
+        /// Whether the new owner has not asked for the node.
+        is_gift: bool,
+    },
+    /// The owner of a node has accepted it. A copy that has missed entries may also find that the
+    /// node was given back to the same owner.
+    ConsentChanged {
+        /// The node, whose owner is unchanged.
+        node: NodeId,
+        /// Whether the owner has not asked for the node.
+        is_gift: bool,
     },
     /// The simulation authority of an unowned physics body changed.
     SimulatorChanged {
@@ -311,6 +321,7 @@ impl SessionEvent {
                 | Self::Detached { .. }
                 | Self::PropertySet { .. }
                 | Self::OwnerChanged { .. }
+                | Self::ConsentChanged { .. }
                 | Self::SimulatorChanged { .. }
                 | Self::Called(_)
                 | Self::PlayerJoined(_)
@@ -377,6 +388,8 @@ pub struct SpawnedNode {
     pub audience: Option<Box<Audience>>,
     /// The last reported location.
     pub location: Option<Location>,
+    /// Whether a player owns the node without having spawned, requested or accepted it.
+    pub is_gift: bool,
 }
 
 impl From<NodeEntry> for SpawnedNode {
@@ -387,6 +400,7 @@ impl From<NodeEntry> for SpawnedNode {
             simulator,
             audience,
             location,
+            is_gift,
             ..
         } = entry;
         Self {
@@ -395,6 +409,7 @@ impl From<NodeEntry> for SpawnedNode {
             simulator,
             audience,
             location,
+            is_gift,
         }
     }
 }

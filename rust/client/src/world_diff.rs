@@ -134,7 +134,20 @@ pub(crate) fn event_of(world: &World, effect: &Effect) -> Option<SessionEvent> {
             }
         }
         Effect::Reshaped { node } => SessionEvent::Reshaped(Box::new(world.node(node)?.into())),
-        Effect::OwnerChanged { node, from, to } => SessionEvent::OwnerChanged { node, from, to },
+        Effect::OwnerChanged {
+            node,
+            from,
+            to,
+            is_gift,
+        } => SessionEvent::OwnerChanged {
+            node,
+            from,
+            to,
+            is_gift,
+        },
+        Effect::ConsentChanged { node, is_gift, .. } => {
+            SessionEvent::ConsentChanged { node, is_gift }
+        }
         Effect::SimulatorChanged { node, to } => SessionEvent::SimulatorChanged { node, to },
         Effect::AudienceChanged { node } => SessionEvent::AudienceChanged {
             node,

@@ -212,7 +212,7 @@ impl EventWriter {
             ViewChange::Set { .. }
             | ViewChange::Enter(_)
             | ViewChange::Reshape(_)
-            | ViewChange::Owner(..) => touched.nodes.extend(change.node()),
+            | ViewChange::Owner { .. } => touched.nodes.extend(change.node()),
             ViewChange::Player(_)
             | ViewChange::Team(..)
             | ViewChange::Muted(..)
@@ -246,7 +246,7 @@ impl EventWriter {
             ViewChange::Reparent { parent, .. } => Operation::Reparent {
                 parent: json::parent(parent),
             },
-            ViewChange::Owner(_, owner) => Operation::Owner { owner: owner.0 },
+            ViewChange::Owner { owner, .. } => Operation::Owner { owner: owner.0 },
             ViewChange::Enter(_) => return tag(out, "spawn", json::node(view, node?)),
             ViewChange::Reshape(_) => return tag(out, "reshape", json::node(view, node?)),
             ViewChange::Player(entry) => return tag(out, "player_joined", player(entry.player)?),

@@ -66,4 +66,6 @@ pub struct NodeEntry {
     pub audience: Option<Box<Audience>>,
     /// The last reported location.
     pub location: Option<Location>,
+    /// Whether a player owns the node without having spawned, requested or accepted it.
+    pub is_gift: bool,
 }

@@ -131,6 +131,9 @@ pub struct Reservation {
     /// The nodes that the player will own.
     #[serde(deserialize_with = "bounded::list")]
     pub nodes: Vec<NodeId>,
+    /// Those of the nodes that the player had not accepted in its previous room.
+    #[serde(deserialize_with = "bounded::list")]
+    pub gifts: Vec<NodeId>,
 }
 
 /// The part of a participant, as the home has prepared it. It contains no credentials.
@@ -187,6 +190,8 @@ pub struct ExportedNode {
     pub part: Option<PartPath>,
     /// Whether the proposing player owns the node.
     pub is_owned: bool,
+    /// Whether the proposing player owns it as a [gift](crate::message::NodeEntry::is_gift).
+    pub is_gift: bool,
     /// Whether the node was hidden at run time. It stays hidden, but its list and team are dropped.
     pub is_hidden: bool,
 }

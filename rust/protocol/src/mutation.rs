@@ -44,7 +44,8 @@ pub enum Mutation {
         #[serde(deserialize_with = "bounded::list")]
         properties: Vec<(PropertyId, Value)>,
     },
-    /// Changes the owner of a node.
+    /// Changes the owner of a node. For any new owner but the proposer, the node is a
+    /// [gift](crate::message::NodeEntry::is_gift). An owner accepts a gift by naming itself.
     TransferOwnership {
         /// The node that changes hands.
         node: NodeId,

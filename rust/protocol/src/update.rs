@@ -116,8 +116,15 @@ pub enum ViewChange {
     },
     /// A node has the settings and properties of an updated scene.
     Reshape(Box<NodeEntry>),
-    /// A node has a new owner.
-    Owner(NodeId, PlayerId),
+    /// A node has a new owner, or its owner has accepted it.
+    Owner {
+        /// The node whose ownership has changed.
+        node: NodeId,
+        /// The owner, or [`PlayerId::SERVER`].
+        owner: PlayerId,
+        /// Whether the node is now a [gift](NodeEntry::is_gift).
+        is_gift: bool,
+    },
     /// A physics body has a new simulator.
     Simulator(NodeId, Simulator),
     /// A node has a new audience.
@@ -179,7 +186,7 @@ impl ViewChange {
             | Self::Reparent { node, .. }
             | Self::Leave(node)
             | Self::Despawn(node)
-            | Self::Owner(node, _)
+            | Self::Owner { node, .. }
             | Self::Simulator(node, _)
             | Self::Audience(node, _)
             | Self::Locate(node, _) => Some(*node),
@@ -249,7 +256,7 @@ impl ViewChange {
             Self::Whereabouts(..) => Whereabouts::BYTES_MAX,
             Self::Leave(_)
             | Self::Despawn(_)
-            | Self::Owner(..)
+            | Self::Owner { .. }
             | Self::Simulator(..)
             | Self::Locate(..)
             | Self::Team(..)

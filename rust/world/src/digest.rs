@@ -31,6 +31,7 @@ pub(crate) struct NodeHeader<'a> {
     pub(crate) name: &'a str,
     pub(crate) policy: Policy,
     pub(crate) owner: PlayerId,
+    pub(crate) is_gift: bool,
     pub(crate) simulator: Simulator,
     pub(crate) audience: Option<&'a Audience>,
     pub(crate) location: Option<Location>,
@@ -49,7 +50,8 @@ pub(crate) fn hash_header<'a>(
     hasher.bytes(header.name.as_bytes());
     hasher.policy(header.policy);
     let Simulator { since, player } = header.simulator;
-    hasher.numbers([header.owner.0.into(), player.0.into(), since.0]);
+    let ownership = u64::from(header.is_gift) << u32::BITS | u64::from(header.owner.0);
+    hasher.numbers([ownership, player.0.into(), since.0]);
     if let Some(audience) = header.audience {
         hasher.visibility(&audience.visibility);
         audience

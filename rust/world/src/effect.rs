@@ -57,6 +57,18 @@ pub enum Effect {
         from: PlayerId,
         /// The new owner.
         to: PlayerId,
+        /// Whether the new owner has not asked for the node.
+        is_gift: bool,
+    },
+    /// The owner of a node has accepted it. A copy that has missed entries may also find that the
+    /// node was given back to the same owner.
+    ConsentChanged {
+        /// The node, whose owner is unchanged.
+        node: NodeId,
+        /// The owner. A later step of the same entry may replace it.
+        owner: PlayerId,
+        /// Whether the owner has not asked for the node.
+        is_gift: bool,
     },
     /// The simulation authority of a physics body changed.
     SimulatorChanged {
@@ -133,6 +145,7 @@ impl Effect {
             | Self::PropertySet { node, .. }
             | Self::Reshaped { node }
             | Self::OwnerChanged { node, .. }
+            | Self::ConsentChanged { node, .. }
             | Self::SimulatorChanged { node, .. }
             | Self::AudienceChanged { node }
             | Self::Located { node }

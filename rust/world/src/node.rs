@@ -36,6 +36,7 @@ pub struct Node {
     name: String,
     policy: Policy,
     owner: PlayerId,
+    is_gift: bool,
     simulator: Simulator,
     audience: Option<Box<Audience>>,
     location: Option<Location>,
@@ -69,7 +70,7 @@ pub(crate) struct VersionedValue {
 
 /// An upper bound on the size of a node's ids, tags, counts and lengths in a snapshot. Most of
 /// these fields take up to 9 bytes.
-const NODE_OVERHEAD_BYTES: usize = 113;
+const NODE_OVERHEAD_BYTES: usize = 114;
 /// The corresponding upper bound for a visibility that is not the default, with its role.
 const VISIBILITY_BYTES: usize = 56;
 /// The corresponding upper bound for a listed player.
@@ -121,6 +122,13 @@ impl Node {
     #[must_use]
     pub const fn owner(&self) -> PlayerId {
         self.owner
+    }
+
+    /// Whether a player owns the node without having spawned, requested or accepted it. Anyone may
+    /// have made such a node, so it must not stand for its owner.
+    #[must_use]
+    pub const fn is_gift(&self) -> bool {
+        self.is_gift
     }
 
     /// The player who simulates the node, if it is an unowned physics body.
@@ -221,6 +229,7 @@ impl Node {
             moved_from: (self.home != self.parent.anchor).then_some(self.home),
             audience: self.audience.clone(),
             location: self.location,
+            is_gift: self.is_gift,
         }
     }
 
@@ -246,6 +255,7 @@ impl Node {
         let mut node = Self::build(entry.spawn, entry.versions.into_iter(), scratch)?;
         (node.simulator, node.location) =
             (entry.simulator, entry.location.filter(Location::is_valid));
+        node.is_gift = entry.is_gift;
         node.home = entry.moved_from.unwrap_or(node.home);
         node.set_audience(entry.audience)?;
         Ok(node)
@@ -276,6 +286,7 @@ impl Node {
             name: spawn.name,
             policy: spawn.policy,
             owner: spawn.owner,
+            is_gift: false,
             simulator: Simulator::default(),
             audience: None,
             location: None,
@@ -333,7 +344,7 @@ impl Node {
         let mut node = Self::build(spawn, std::iter::repeat(version), scratch)?;
         (node.creator, node.simulator) = (self.creator, self.simulator);
         (node.home, node.location) = (self.home, self.location);
-        node.is_uninvited = self.is_uninvited;
+        (node.is_uninvited, node.is_gift) = (self.is_uninvited, self.is_gift);
         // What a script has hidden stays hidden, and the other settings are those of the new scene.
         let audience = self.audience.clone().map(|mut audience| {
             let (old, new, set) = (
@@ -503,9 +514,10 @@ impl Node {
         before
     }
 
-    /// Returns the previous owner.
-    pub(crate) fn set_owner(&mut self, owner: PlayerId) -> PlayerId {
-        let before = std::mem::replace(&mut self.owner, owner);
+    /// Returns the previous owner, and whether the node was a gift.
+    pub(crate) fn set_owner(&mut self, owner: PlayerId, is_gift: bool) -> (PlayerId, bool) {
+        let before = (self.owner, self.is_gift);
+        (self.owner, self.is_gift) = (owner, is_gift);
         self.header_hash = self.compute_header_hash();
         before
     }
@@ -562,6 +574,7 @@ impl Node {
             simulator: self.simulator,
             audience: self.audience(),
             location: self.location,
+            is_gift: self.is_gift,
         };
         let properties = self.properties.iter();
         digest::hash_header(
@@ -625,6 +638,11 @@ impl VersionedValue {
             hash: digest::hash_value(node, property, version, scratch),
         })
     }
+}
+
+/// Whether a node becomes a [gift](Node::is_gift) when `proposer` makes `owner` its new owner.
+pub(crate) fn is_gift_from(proposer: PlayerId, owner: PlayerId) -> bool {
+    ![PlayerId::SERVER, proposer].contains(&owner)
 }
 
 /// Encodes a value into `out` and checks its limits. Returns its memory cost in bytes.

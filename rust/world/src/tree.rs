@@ -111,7 +111,7 @@ enum Undo {
     TombstoneAdded(NodeId),
     TombstoneRemoved(NodeId, NetworkHash),
     Reparented(NodeId, ParentRef),
-    OwnerChanged(NodeId, PlayerId),
+    OwnerChanged(NodeId, (PlayerId, bool)),
     SimulatorChanged(NodeId, Simulator),
     Located(NodeId, Option<Location>),
     InvitationChanged(NodeId, bool),
@@ -609,9 +609,14 @@ impl Tree {
         Ok(resized)
     }
 
-    /// Returns the previous owner.
-    pub(crate) fn set_owner(&mut self, id: NodeId, owner: PlayerId) -> Result<PlayerId, Rejection> {
-        let before = self.change(id, |node| node.set_owner(owner))?;
+    /// Returns the previous owner, and whether the node was a gift.
+    pub(crate) fn set_owner(
+        &mut self,
+        id: NodeId,
+        owner: PlayerId,
+        is_gift: bool,
+    ) -> Result<(PlayerId, bool), Rejection> {
+        let before = self.change(id, |node| node.set_owner(owner, is_gift))?;
         self.undo.push(Undo::OwnerChanged(id, before));
         Ok(before)
     }
@@ -793,9 +798,9 @@ impl Tree {
                     self.put(node);
                 }
             }
-            Undo::OwnerChanged(id, owner) => {
+            Undo::OwnerChanged(id, (owner, is_gift)) => {
                 if let Some(node) = self.get_mut(id) {
-                    node.set_owner(owner);
+                    node.set_owner(owner, is_gift);
                 }
             }
             Undo::SimulatorChanged(id, simulator) => {

@@ -192,6 +192,7 @@ fn node(owner: PlayerId, counter: u32) -> NodeEntry {
     let versions = vec![LogIndex(1); spawn.properties.len()];
     NodeEntry {
         moved_from: None,
+        is_gift: false,
         spawn,
         versions,
         simulator: Default::default(),

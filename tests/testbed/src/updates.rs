@@ -62,6 +62,7 @@ fn changes_of(step: Mutation, caller: PlayerId, version: LogIndex) -> Vec<ViewCh
             moved_from: None,
             audience: None,
             location: None,
+            is_gift: false,
         })),
         Mutation::Despawn { node } => ViewChange::Despawn(node),
         Mutation::EndScene { nodes } => ViewChange::EndScene(nodes),
@@ -70,7 +71,11 @@ fn changes_of(step: Mutation, caller: PlayerId, version: LogIndex) -> Vec<ViewCh
             parent,
             is_detached: false,
         },
-        Mutation::TransferOwnership { node, to } => ViewChange::Owner(node, to),
+        Mutation::TransferOwnership { node, to } => ViewChange::Owner {
+            node,
+            owner: to,
+            is_gift: ![PlayerId::SERVER, caller].contains(&to),
+        },
         Mutation::Call {
             node,
             method,

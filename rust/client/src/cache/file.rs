@@ -22,7 +22,7 @@ use super::units::{CachedUnit, CachedUnits, place_of, subtree};
 use crate::limits::CACHE_FILE_BYTES_MIN;
 
 const MAGIC: [u8; 4] = *b"SYNC";
-const FORMAT_VERSION: u16 = 2;
+const FORMAT_VERSION: u16 = 3;
 /// A file is hashed and written in blocks of this size, so that it is never in memory as a whole.
 const BLOCK_BYTES: usize = 16 * 1024;
 /// The number of tombstones in a frame. Each takes at most nine bytes.

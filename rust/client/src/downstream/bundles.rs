@@ -46,7 +46,7 @@ impl Downstream {
             let node = record.node.resolve(player, |ids| world.only_node_in(ids));
             let node = node.and_then(|node| world.node(node));
             let Some(node) = node
-                .filter(|node| world.may_stream(player, node))
+                .filter(|node| world.may_track(player, node))
                 .map(Node::id)
             else {
                 counters.live_foreign += 1;

@@ -154,7 +154,7 @@ impl Downstream {
         for block in live.blocks() {
             let block = block?;
             let node = world.node(block.node);
-            if let Some(node) = node.filter(|node| world.may_stream(player, node)) {
+            if let Some(node) = node.filter(|node| world.may_track(player, node)) {
                 self.receive_block(
                     node.id(),
                     block.kind,

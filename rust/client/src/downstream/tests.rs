@@ -224,11 +224,13 @@ fn only_the_owners_data_counts_even_if_the_new_owners_clock_is_behind() {
     assert_eq!(test.pose(ANN, 900), Some(900));
     assert_eq!(test.samples(ANN, 1, &[800, 900]), [800, 900]);
     let give = Mutation::TransferOwnership { node: CUP, to: BOB };
-    test.propose(NOW + Micros(500), ANN, give);
+    test.propose(NOW + Micros(500), ANN, give.clone());
     assert_eq!(test.pose(ANN, 950), None);
     assert_eq!(test.pose(BOB, 400), None, "from before the change");
     assert_eq!(test.pose(BOB, 600), Some(600));
-    assert_eq!(test.samples(BOB, 1, &[600, 700]), [600, 700]);
+    assert!(test.samples(BOB, 1, &[550]).is_empty(), "not accepted");
+    test.propose(NOW + Micros(560), BOB, give);
+    assert_eq!(test.samples(BOB, 2, &[600, 700]), [600, 700]);
 }
 
 #[test]

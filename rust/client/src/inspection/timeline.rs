@@ -164,7 +164,7 @@ const fn kind_of(change: &ViewChange) -> Option<EntryKind> {
     Some(match change {
         ViewChange::Set { .. } | ViewChange::Edit { .. } => EntryKind::Write,
         ViewChange::Call { .. } => EntryKind::Call,
-        ViewChange::Owner(..) | ViewChange::Simulator(..) => EntryKind::Ownership,
+        ViewChange::Owner { .. } | ViewChange::Simulator(..) => EntryKind::Ownership,
         ViewChange::Player(_)
         | ViewChange::Team(..)
         | ViewChange::Whereabouts(..)
@@ -213,7 +213,7 @@ fn describe(change: &ViewChange, world: &World) -> (String, Option<Vec<Value>>) 
         ViewChange::Reparent { .. } => "reparented".to_owned(),
         ViewChange::Reshape(_) => "updated to a changed scene".to_owned(),
         ViewChange::Audience(..) | ViewChange::Locate(..) => "visibility changed".to_owned(),
-        ViewChange::Owner(_, to) => format!("owned by {}", name(to)),
+        ViewChange::Owner { owner, .. } => format!("owned by {}", name(owner)),
         ViewChange::Simulator(_, to) => format!("simulated by {}", name(&to.player)),
         ViewChange::Player(entry) => format!("{} ({}) joined", entry.name, entry.player.0),
         ViewChange::Whereabouts(player, to) => {

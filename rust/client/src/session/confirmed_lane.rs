@@ -203,6 +203,7 @@ impl Session {
             }
             Effect::Spawned { node }
             | Effect::OwnerChanged { node, .. }
+            | Effect::ConsentChanged { node, .. }
             | Effect::SimulatorChanged { node, .. } => {
                 if self.may_stream(node) {
                     self.upstream.resend(self.now, node);

@@ -85,6 +85,7 @@ fn a_diverged_replica_is_counted_and_replaced_by_a_snapshot() {
     let part = SnapshotPart {
         nodes: vec![NodeEntry {
             moved_from: None,
+            is_gift: false,
             spawn,
             versions: vec![LogIndex(12), LogIndex(11)],
             simulator: Default::default(),

@@ -160,6 +160,7 @@ fn a_late_joiner_sees_a_resting_hand() {
 fn hands_in_a_snapshot_are_emitted_and_invalid_poses_are_counted() {
     let nodes = [(ME, 1), (OTHER, 1), (OTHER, 2)].map(|(owner, counter)| NodeEntry {
         moved_from: None,
+        is_gift: false,
         spawn: cup(NodeId::spawned(owner, counter), owner),
         versions: vec![LogIndex(5), LogIndex(5)],
         simulator: Default::default(),

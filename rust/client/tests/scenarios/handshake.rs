@@ -267,6 +267,7 @@ fn full_of_live_values(node: NodeId, last: bool) -> SnapshotPart {
     SnapshotPart {
         nodes: vec![NodeEntry {
             moved_from: None,
+            is_gift: false,
             spawn,
             versions: vec![LogIndex(1); 64],
             simulator: Default::default(),

@@ -22,7 +22,7 @@ use crate::{
         xr_tools::{SnapZoneClass, SnapZoneHandle, XrToolsClass, XrToolsHandle},
     },
     state::{
-        ClassCasts, NodeClass, NodeHandle, ReplicationConfig, SpawnedPart, SpawnerClass,
+        ClassCasts, LastOwner, NodeClass, NodeHandle, ReplicationConfig, SpawnedPart, SpawnerClass,
         SpawnerHandle,
     },
 };
@@ -77,7 +77,7 @@ impl NodeClass for Gd<SyncedNode> {
         self.bind().assigned().cloned()
     }
 
-    fn set_last_owner(&self, owner: Option<PlayerId>) {
+    fn set_last_owner(&self, owner: Option<LastOwner>) {
         self.clone().bind_mut().set_last_owner(owner);
     }
 

@@ -77,16 +77,13 @@ impl TrackingPass {
     fn switch(&mut self, state: &mut SessionState, tools: &XrTools) {
         let me = state.connection.me();
         let is_offline = !state.connection.is_joined_explicitly();
+        let mut gift = None;
         let switched = state.scene.trackers().filter_map(|(id, node, tracker)| {
             let wanted = match node.ownership() {
                 _ if !node.is_alive() => CaptureMode::Off,
-                Some(ownership) if ownership.is_owned_by(me) && state.consent.covers(id) => {
-                    CaptureMode::Streamed
-                }
+                Some(_) if state.accepted_owner(id) == Some(me) => CaptureMode::Streamed,
                 Some(ownership) if ownership.is_owned_by(me) => {
-                    if state.connection.is_up() && state.reported.unaccepted_tracker() {
-                        self.unaccepted = Some(node.handle().clone());
-                    }
+                    gift = Some(id);
                     CaptureMode::Off
                 }
                 // Exclude spawned nodes: they may be other players', and still exist for one frame
@@ -99,6 +96,12 @@ impl TrackingPass {
             (is_switched || tracker.is_outdated(seen)).then_some((id, wanted, is_switched))
         });
         self.switched.extend(switched);
+        if let Some(id) = gift
+            && state.connection.is_up()
+            && state.reported.unaccepted_tracker()
+        {
+            self.unaccepted = state.synced_node(id);
+        }
         for (id, wanted, is_switched) in self.switched.drain(..) {
             // If only the source changes, earlier samples are kept.
             if is_switched {

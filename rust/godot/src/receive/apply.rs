@@ -42,8 +42,13 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
         }
         let Some(event) = event else { break };
         match event {
-            ScriptedEvent::Other(SessionEvent::OwnerChanged { node, from, to }) => {
-                let change = nodes::change_owner(session, node, from, to);
+            ScriptedEvent::Other(SessionEvent::OwnerChanged {
+                node,
+                from,
+                to,
+                is_gift,
+            }) => {
+                let change = nodes::change_owner(session, node, from, to, is_gift);
                 if session.with(|state| change.precedes_values(state)) {
                     new_owner = Some(change);
                 } else {
@@ -319,6 +324,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::Reparented { .. }
         | SessionEvent::OwnerChanged { .. }
         | SessionEvent::Left { .. }
+        | SessionEvent::ConsentChanged { .. }
         | SessionEvent::Located { .. }
         | SessionEvent::AudienceChanged { .. }
         | SessionEvent::Clock(_)

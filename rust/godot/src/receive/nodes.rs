@@ -6,7 +6,7 @@ use godot::{global::Error, prelude::*};
 use synced_client::event::SpawnedNode;
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
-    mutation::{ParentRef, Spawn, Transfer},
+    mutation::ParentRef,
     simulation::Simulator,
     value::Value,
 };
@@ -37,7 +37,6 @@ pub(super) fn spawn(session: &SessionHandle, spawned: Box<SpawnedNode>) {
     }
     let is_missing = session.with(|state| {
         host_check::note(state, &spawned.spawn);
-        update_consent(state, &spawned.spawn);
         if state.replicated.contains(id) {
             state.unbind(id);
         }
@@ -53,20 +52,6 @@ pub(super) fn spawn(session: &SessionHandle, spawned: Box<SpawnedNode>) {
         instantiate::instantiate(session, id);
     }
     binding::bind_if_possible(session, id, BindingTime::WithinCommit);
-}
-
-/// Updates the consent for a node that enters the view. A returning player has spawned its nodes in
-/// an earlier run of the game, which their ids show: no other player can use them.
-fn update_consent(state: &mut SessionState, spawn: &Spawn) {
-    let (id, me) = (spawn.node, state.connection.me());
-    let is_own_id = id.spawner() == Some(me) || id.is_part_spawned_by(me);
-    // A carried scene is unowned until its player has joined.
-    let may_arrive = spawn.owner == PlayerId::SERVER && state.room_requests.change().is_some();
-    if spawn.owner == me && is_own_id && state.connection.is_loading() {
-        state.consent.accept(id);
-    } else if spawn.owner != me && !may_arrive {
-        state.consent.end(id);
-    }
 }
 
 /// Replaces a node's settings and properties, and binds it again.
@@ -153,24 +138,7 @@ fn remove(session: &SessionHandle, top: NodeId, is_past: bool) -> usize {
 /// Removes a node and its descendants from the view. Returns the number of engine nodes that will
 /// be freed.
 pub(super) fn leave(session: &SessionHandle, top: NodeId) -> usize {
-    // A consent lasts if no player can take the node and give it back while it is out of sight.
-    let lasting = session.with(|state| {
-        let mut nodes = state.replicated.subtree(top);
-        nodes.retain(|id| {
-            let own = state
-                .replicated
-                .get(*id)
-                .filter(|it| state.connection.is_mine(it.owner()));
-            let transfer = own.map(|it| it.spawn().policy.transfer);
-            matches!(transfer, Some(Transfer::WhenFree | Transfer::ByOwner))
-                && state.consent.covers(*id)
-                && !state.proposals.may_transfer(*id)
-        });
-        nodes
-    });
-    let freed = free(session, &view::leave(session, top));
-    session.with(|state| lasting.iter().for_each(|id| state.consent.accept(*id)));
-    freed
+    free(session, &view::leave(session, top))
 }
 
 /// Frees the nodes that were spawned in an unloaded scene. Nodes from the scene file are removed
@@ -370,12 +338,11 @@ pub(super) fn change_owner(
     id: NodeId,
     from: PlayerId,
     to: PlayerId,
+    is_gift: bool,
 ) -> OwnerChange {
     let shown = session.with(|state| {
         state.replicated.set_owner(id, to);
-        if !state.connection.is_mine(to) {
-            state.consent.end(id);
-        }
+        state.replicated.set_gift(id, is_gift);
         state.expect_movement(id);
         confirm::change_owner(state, id, to)
     });
@@ -403,10 +370,12 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
         simulator,
         audience,
         location,
+        is_gift,
     } = spawned;
     let id = spawn.node;
     let from = session.with(|state| {
         state.replicated.confirm(id);
+        state.replicated.set_gift(id, is_gift);
         state.replicated.set_audience(id, audience);
         state.replicated.set_location(id, location);
         if simulator != Simulator::default() {
@@ -424,7 +393,7 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
         }
     }
     if from != spawn.owner {
-        change_owner(session, id, from, spawn.owner).emit(session);
+        change_owner(session, id, from, spawn.owner, is_gift).emit(session);
     }
     session.with(|state| audience::reconcile(state, id));
 }

@@ -55,6 +55,7 @@ pub(super) fn apply(
             live_value(state, at, stamp, value, now);
         }
         SessionEvent::SimulatorChanged { node, to } => state.set_simulator(node, to, now),
+        SessionEvent::ConsentChanged { node, is_gift } => state.replicated.set_gift(node, is_gift),
         SessionEvent::Located { node, location } => state.replicated.set_location(node, location),
         SessionEvent::AudienceChanged { node, audience } => {
             state.replicated.set_audience(node, Some(audience));

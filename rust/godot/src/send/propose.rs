@@ -3,7 +3,7 @@
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
-    mutation::{Mutation, Transaction},
+    mutation::{Guard, Mutation, Transaction},
     simulation::SimulationClaim,
     time::Micros,
 };
@@ -61,6 +61,20 @@ pub(crate) fn propose(
 /// Requests ownership of a node. The request counts as granted while it is pending.
 pub(crate) fn request_ownership(session: &SessionHandle, node: &NodeHandle) -> i64 {
     request(session, node, OptimisticChange::Ownership, None)
+}
+
+/// Accepts a gift. Unlike a request, this does not take back a node that was lost meanwhile.
+pub(crate) fn accept_ownership(session: &SessionHandle, node: &NodeHandle) {
+    propose(session, node, "accept_ownership", |node, state| {
+        let owner = state.connection.me();
+        let step = Mutation::TransferOwnership { node, to: owner };
+        let mut proposal = Proposal::new(step, OptimisticChange::Ownership(node));
+        proposal
+            .transaction
+            .guards
+            .push(Guard::OwnerIs { node, owner });
+        proposal
+    });
 }
 
 /// Requests ownership of a node that a hand has just grabbed. The request is denied if another

@@ -80,31 +80,11 @@ pub(crate) fn begin(
             .clone();
         route.config.room = destination(room, Password(password));
         route.config.retry.is_changing_room = true;
-        let accepted = accepted_nodes(state, &nodes);
         let seq = state.propose(proposal).ok_or(NO_SESSION)?;
-        let (answer, change) = (
-            RoomAnswer::new(),
-            RoomChange::new(seq, route, were_owned, accepted),
-        );
+        let (answer, change) = (RoomAnswer::new(), RoomChange::new(seq, route, were_owned));
         state.room_requests.begin_change(answer.clone(), change);
         Ok(answer)
     })
-}
-
-/// The roots and parts of the carried scenes whose ownership this game has accepted.
-fn accepted_nodes(state: &SessionState, scenes: &[NodeHandle]) -> Vec<(usize, Option<String>)> {
-    let scenes: Vec<_> = scenes.iter().map(|scene| scene.class().id()).collect();
-    let accepted = state
-        .scene
-        .iter()
-        .filter(|(id, _)| state.consent.covers(*id));
-    accepted
-        .filter_map(|(id, _)| {
-            let node = state.synced_node(id)?.class().assigned()?;
-            let scene = scenes.iter().position(|it| *it == Some(node.scene))?;
-            Some((scene, id.is_part().then_some(node.path)))
-        })
-        .collect()
 }
 
 const NO_SESSION: &str = "there is no session. Call join_room() instead";
@@ -191,9 +171,6 @@ fn join(state: &mut SessionState) -> Result<(), StartFault> {
     state.connection.set_fault(fault::INVALID_OPTION);
     let threads = network::connect(route, state.connection.seen_before())?;
     state.connection.begin(threads.into());
-    if let Some(change) = state.room_requests.change() {
-        change.accepted().for_each(|id| state.consent.accept(id));
-    }
     state.clock.begin(initial_delay(playout));
     // Such a handler may also have changed the scene, whose scripts may ask for a session again.
     state.scene_reopened();
@@ -226,10 +203,6 @@ fn arrive(session: &SessionHandle, features: &Features) {
         return;
     };
     session.with(|state| {
-        let me = state.connection.me();
-        state
-            .consent
-            .keep_owned(|id| state.replicated.is_owned_by(id, me));
         features
             .carried
             .with(|holds| holds.arrive(state, &features.grabs.borrow(), change.arrived()))

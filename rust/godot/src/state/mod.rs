@@ -33,7 +33,7 @@ pub(crate) use link::world_saves::HostedWorld;
 pub(crate) use nodes::arrivals::StreamDue;
 pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue};
 pub(crate) use nodes::handles::{
-    ClassCasts, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
+    ClassCasts, LastOwner, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
 pub(crate) use nodes::outdated::UpdateStage;
 pub(crate) use nodes::ownership::{BodyRole, Myself, NodeOwnership};

@@ -40,8 +40,7 @@ use super::{
     nodes::{
         arrivals::Arrivals,
         authored::AuthoredScene,
-        consent::OwnershipConsent,
-        handles::{NodeHandle, SpawnerHandle},
+        handles::{LastOwner, NodeHandle, SpawnerHandle},
         ownership::Myself,
         references::NodeReferences,
         replicated::{ReplicatedNode, ReplicatedNodes},
@@ -98,7 +97,6 @@ pub(crate) struct SessionState {
     pub contacts: ContactRecords,
     /// This player's pending proposals.
     pub proposals: PendingProposals,
-    pub consent: OwnershipConsent,
     pub reported: ReportedErrors,
     pub frame_stats: FrameStats,
     client_stats: Option<Box<ClientStats>>,
@@ -262,13 +260,20 @@ impl SessionState {
                 .all(|node| node.visibility().is_public)
     }
 
+    /// The player for whom a node stands: its owner, unless the node is a gift. This player's
+    /// pending acceptance counts as granted, like any request.
+    pub(crate) fn accepted_owner(&self, id: NodeId) -> Option<PlayerId> {
+        let node = self.replicated.get(id)?;
+        let is_accepted = !node.is_gift()
+            || self.connection.is_mine(node.owner())
+                && self.proposals.has(&OptimisticChange::Ownership(id));
+        (is_accepted && node.owner() != PlayerId::SERVER).then(|| node.owner())
+    }
+
     /// The spawner's scenes that this player owns by its consent, and has not despawned.
     pub(crate) fn own_spawns(&self, spawner: SpawnerId) -> impl Iterator<Item = NodeId> {
         self.replicated.spawned_by(spawner).filter(|id| {
-            self.replicated
-                .get(*id)
-                .is_some_and(|node| self.connection.is_mine(node.owner()))
-                && self.consent.covers(*id)
+            self.accepted_owner(*id) == Some(self.connection.me())
                 && !self.proposals.has(&OptimisticChange::Despawn(*id))
                 && !self.waiting.is_ending(*id)
         })
@@ -394,7 +399,10 @@ impl SessionState {
     /// Lets scripts read the owner of a node that is about to be forgotten.
     pub(crate) fn keep_last_owner(&self, id: NodeId) {
         if let Some((node, known)) = self.scene.alive(id).zip(self.replicated.get(id)) {
-            node.handle().class().set_last_owner(Some(known.owner()));
+            node.handle().class().set_last_owner(Some(LastOwner {
+                player: known.owner(),
+                is_gift: known.is_gift(),
+            }));
         }
     }
 
@@ -402,7 +410,6 @@ impl SessionState {
     pub(crate) fn forget(&mut self, nodes: &[NodeId]) {
         for id in nodes {
             self.replicated.remove(*id);
-            self.consent.end(*id);
             self.contacts.forget(*id);
             self.waiting.forget(*id);
             self.arrivals.release(*id);
@@ -593,9 +600,7 @@ impl SessionState {
             changes,
         } = proposal;
         let me = self.connection.me();
-        let wanted = OwnershipConsent::wanted_by(&transaction, me);
         let seq = self.connection.channel()?.propose(transaction);
-        self.consent.request(seq, &wanted);
         for change in &changes {
             if let OptimisticChange::Ownership(node) | OptimisticChange::Grab(node) = change {
                 self.end_streams(*node);
@@ -622,9 +627,6 @@ impl SessionState {
     /// Removes a decided proposal. Returns its optimistic changes.
     pub(crate) fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
         let changes = self.proposals.resolve(seq);
-        let me = self.connection.me();
-        self.consent
-            .resolve(seq, |id| self.replicated.is_owned_by(id, me));
         for change in &changes {
             let node = self.scene.get_mut(change.node());
             if let Some(binding) = node.and_then(SceneNode::binding_mut) {
@@ -678,7 +680,6 @@ impl SessionState {
         self.levels = LevelState::default();
         self.inherited.clear();
         self.contacts.clear();
-        self.consent = OwnershipConsent::default();
         self.view.end_session();
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();

@@ -72,6 +72,7 @@ fn reservation() -> Reservation {
         identity: PlayerIdentity([0x1d; 16]),
         network: NetworkHash(7),
         nodes: vec![NodeId(5)],
+        gifts: vec![NodeId(5)],
     }
 }
 
@@ -95,6 +96,7 @@ fn remote_part() -> RemotePart {
         spawn: cup(),
         part: Some(part_path()),
         is_owned: true,
+        is_gift: true,
         is_hidden: false,
     };
     RemotePart {
@@ -124,7 +126,7 @@ fn remote_part_bytes() -> String {
         IDENTITY,
         lists,
         CUP,
-        "01 04 01 62  01 00 # part, is owned, is hidden\n",
+        "01 04 01 62  01 01 00 # part, is owned, is gift, is hidden\n",
     ]
     .concat()
 }
@@ -255,7 +257,7 @@ fn each_record_matches_golden_bytes() {
         DESPAWN,
         "01  01 09  01 04  01",
         IDENTITY,
-        "07 01 05",
+        "07 01 05 01 05",
     ];
     let (seq, abort) = (ClientSeq(1), Abort { part: None, reason });
     let outcome = Outcome::Aborted(abort);
@@ -325,7 +327,7 @@ fn each_stored_intent_matches_golden_bytes() {
         ),
         (
             StoredIntent::Reserved(reservation(), Micros(9)),
-            &["05", IDENTITY, "07 01 05  09"],
+            &["05", IDENTITY, "07 01 05 01 05  09"],
         ),
     ];
     for (item, golden) in items {

@@ -151,6 +151,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
         }],
         nodes: vec![NodeEntry {
             moved_from: None,
+            is_gift: false,
             spawn: cup(),
             versions: vec![LogIndex(1)],
             simulator: Default::default(),

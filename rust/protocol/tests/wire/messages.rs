@@ -145,6 +145,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             moved_from: Some(NodeId(7)),
             audience: None,
             location: None,
+            is_gift: false,
         }],
         despawned: vec![NodeId(0x8000_0000_0000_0001)],
         live: vec![LiveEntry {
@@ -175,7 +176,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
          01  0b                    # versions
          09  01                    # simulator: since, player
-         01  07  00  00            # moved from, audience, location
+         01  07  00  00  00        # moved from, audience, location, is gift
          01  fd 0100000000000080   # despawned
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  03 abcdef # poses: node, sent at, a batch of three bytes

@@ -82,8 +82,15 @@ fn each_view_change_matches_golden_bytes() {
         moved_from: None,
         audience: Some(audience.clone()),
         location: Some(Location::With(NODE)),
+        is_gift: true,
     });
-    let entry_bytes = [CUP, "\n00  00 00  00  01 ", VISIBILITY, "01 07  01 01 03"].concat();
+    let entry_bytes = [
+        CUP,
+        "\n00  00 00  00  01 ",
+        VISIBILITY,
+        "01 07  01 01 03  01",
+    ]
+    .concat();
     let player = PlayerEntry {
         player: PLAYER,
         name: "Bo".to_owned(),
@@ -131,7 +138,14 @@ fn each_view_change_matches_golden_bytes() {
             &["06 03 02 0170 01"],
         ),
         (ViewChange::Reshape(entry), &["07 ", &entry_bytes]),
-        (ViewChange::Owner(NODE, PLAYER), &["08 03 07"]),
+        (
+            ViewChange::Owner {
+                node: NODE,
+                owner: PLAYER,
+                is_gift: true,
+            },
+            &["08 03 07 01"],
+        ),
         (
             ViewChange::Simulator(
                 NODE,

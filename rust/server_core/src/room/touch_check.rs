@@ -90,9 +90,14 @@ fn age_max(round_trip: Micros) -> Micros {
     (Micros(round_trip.0.saturating_mul(AGE_ROUND_TRIPS)) + AGE_MARGIN).min(TOUCH_AGE_MAX)
 }
 
+/// A gift does not tell where its owner is: its position may be the giver's choice.
 fn owned_positions(player: PlayerId, world: &World, live: &LiveLane) -> Vec<Vec3> {
     live.positions()
-        .filter(|(node, _)| world.node(*node).is_some_and(|it| it.owner() == player))
+        .filter(|(node, _)| {
+            world
+                .node(*node)
+                .is_some_and(|node| node.owner() == player && !node.is_gift())
+        })
         .map(|(_, position)| Vec3::from(position))
         .take(OWNED_NODES_MAX)
         .collect()

@@ -375,6 +375,7 @@ fn a_former_owners_input_is_dropped() {
     let bob = test.session.player(test.bob);
     test.session.propose(test.ann, give(test.hand, bob));
     assert_eq!(test.late_joiners_poses(), []);
+    test.session.propose(test.bob, give(test.hand, bob));
     test.session.advance(MILLISECOND);
     let (id, now, there) = (test.bob, test.session.session_time(), test.at(3.0));
     test.send_as(id, now, |writer, hand| {
@@ -424,4 +425,20 @@ fn unauthorized_input_is_rejected_and_not_stored() {
         (test.rejections().authority, test.late_joiners_poses().len()),
         (1, 0)
     );
+}
+
+#[test]
+fn input_for_a_gift_is_relayed_only_after_its_acceptance() {
+    let mut test = HandTest::new();
+    let (node, to) = (
+        test.session.spawn(test.bob, 1),
+        test.session.player(test.ann),
+    );
+    test.hand = node;
+    for (proposer, is_relayed) in [(test.bob, false), (test.ann, true)] {
+        test.session
+            .propose(proposer, Mutation::TransferOwnership { node, to });
+        let frame = test.still();
+        assert_eq!(test.send_frames(&[frame]), is_relayed);
+    }
 }

@@ -275,6 +275,22 @@ fn a_touch_out_of_reach_counts_only_as_a_teleport() {
 }
 
 #[test]
+fn a_distant_gift_does_not_put_its_owner_out_of_reach() {
+    let (mut court, [ann, bob, cat]) = Court::new();
+    court.claim(cat, SimulationClaim::Touch { since: court.seen });
+    court.report(cat, court.ball, 0.0);
+    let gift = court.session.spawn(cat, 1);
+    court.report(cat, gift, 100.0);
+    court
+        .session
+        .propose(cat, give(gift, court.session.player(bob)));
+    court.session.advance(Micros::from_millis(320));
+    court.touch(bob, 20);
+    court.touch(ann, 10);
+    assert!(court.has_ball(bob));
+}
+
+#[test]
 fn a_touch_of_more_than_64_bodies_has_no_time() {
     for (count, wins) in [(64, true), (65, false)] {
         let (mut court, [ann, bob, _]) = Court::new();

@@ -406,11 +406,11 @@ impl Intents {
         &mut self,
         now: Micros,
         identity: PlayerIdentity,
-    ) -> Option<Vec<NodeId>> {
+    ) -> Option<Reservation> {
         self.expire_reservations(now);
         self.reserved
             .remove(&identity)
-            .map(|(reservation, _)| reservation.nodes)
+            .map(|(reservation, _)| reservation)
     }
 
     pub(crate) fn seal(&mut self, until: Micros) {

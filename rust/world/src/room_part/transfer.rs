@@ -123,6 +123,7 @@ fn in_spawn_order(
         },
         part,
         is_owned: node.owner() == player,
+        is_gift: node.owner() == player && node.is_gift(),
         is_hidden: node.policy().visibility.is_public && !node.visibility().is_public,
     };
     let mut left: BTreeMap<_, _> = nodes.iter().map(|node| (node.id(), *node)).collect();
@@ -150,6 +151,8 @@ pub struct Arrivals {
     pub roots: Vec<NodeId>,
     /// The nodes that the player owned in its room.
     pub owned: Vec<NodeId>,
+    /// Those of the owned nodes that the player had not accepted.
+    pub gifts: Vec<NodeId>,
 }
 
 /// Appends the spawns of transferred scenes to a visitor's transaction. `is_exported` is as for
@@ -190,6 +193,7 @@ pub fn import_scenes(
                 arrivals.roots.push(spawn.node);
             }
             arrivals.owned.extend(node.is_owned.then_some(spawn.node));
+            arrivals.gifts.extend(node.is_gift.then_some(spawn.node));
             let hide = Mutation::SetVisibility {
                 node: spawn.node,
                 change: VisibilityChange::Public(false),

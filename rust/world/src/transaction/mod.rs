@@ -20,7 +20,7 @@ use crate::{
     despawn::{Tombstones, despawn},
     effect::Effect,
     intents::Intents,
-    node::{Node, check_name, encode_value},
+    node::{Node, check_name, encode_value, is_gift_from},
     permissions::Proposer,
     player::Player,
     shares::Amount,
@@ -208,12 +208,16 @@ impl<'a> TransactionExecutor<'a> {
         if let Origin::Scene { .. } = spawn.origin {
             use_counter(&mut self.spawn_counter, spawn)?;
         }
-        if ![PlayerId::SERVER, self.proposer.player].contains(&spawn.owner) {
+        let is_gift = is_gift_from(self.proposer.player, spawn.owner);
+        if is_gift {
             self.check_player(spawn.owner)?;
         }
 
         let versions = iter::repeat(self.version);
         let mut node = Node::build(spawn.clone(), versions, self.tree.scratch())?;
+        if is_gift {
+            node.set_owner(spawn.owner, is_gift);
+        }
         node.set_creator(self.proposer.network);
         node.set_uninvited(self.check_invitation(spawn.parent.anchor).is_err());
         self.tree.insert(node)?;
@@ -296,7 +300,9 @@ impl<'a> TransactionExecutor<'a> {
             },
             _ => Simulator::INTERRUPTED,
         };
-        change_owner(self.tree, node, to, self.effects)?;
+        let is_accepted = target.owner() == to && !target.is_gift();
+        let is_gift = is_gift_from(self.proposer.player, to) && !is_accepted;
+        change_owner(self.tree, node, to, is_gift, self.effects)?;
         change_simulator(self.tree, node, simulator, self.effects)
     }
 
@@ -447,16 +453,22 @@ pub(crate) fn check_call(
         .try_for_each(|argument| encode_value(argument, tree.scratch()).map(drop))
 }
 
-/// Changes the owner of a node. Emits no effect if the owner is unchanged.
+/// Changes the owner of a node. Emits no effect if the owner and its consent are unchanged.
 pub(crate) fn change_owner(
     tree: &mut Tree,
     node: NodeId,
     to: PlayerId,
+    is_gift: bool,
     effects: &mut Vec<Effect>,
 ) -> Result<(), Rejection> {
-    let from = tree.set_owner(node, to)?;
+    let (from, was_gift) = tree.set_owner(node, to, is_gift)?;
     if from != to {
-        effects.push(Effect::OwnerChanged { node, from, to });
+        effects.push(Effect::OwnerChanged {
+            node,
+            from,
+            to,
+            is_gift,
+        });
         // The node stays where its holder was, until its new authority reports a location. The
         // location of a private holder is a secret.
         if let Some(holder) = tree.get(node)?.location().and_then(Location::holder) {
@@ -468,6 +480,12 @@ pub(crate) fn change_owner(
             tree.set_location(node, place)?;
             effects.push(Effect::Located { node });
         }
+    } else if was_gift != is_gift {
+        effects.push(Effect::ConsentChanged {
+            node,
+            owner: to,
+            is_gift,
+        });
     }
     Ok(())
 }

@@ -11,8 +11,8 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     intent::{
-        Abort, Intent, LocalPart, Locks, Outcome, Record, Rights, RoomRole, StoredIntent,
-        TransactionId,
+        Abort, Intent, LocalPart, Locks, Outcome, Record, Reservation, Rights, RoomRole,
+        StoredIntent, TransactionId,
     },
     limits::MAX_TRANSACTION_LOCKS,
     message::{JoinKeyHash, PlayerEntry},
@@ -255,7 +255,7 @@ impl World {
                     .map(|intent| intent.part);
             }
             Record::Forget(ids) => ids.iter().for_each(|id| self.intents.forget(*id)),
-            Record::Claim(player) => part = self.claim(now, *player),
+            Record::Claim(player) => return self.claim(now, *player, effects),
             Record::Seal(until) => self.intents.seal(*until),
         }
         let Some(mut part) = part.filter(|part| !part.transaction.steps.is_empty()) else {
@@ -465,21 +465,40 @@ impl World {
         known.map(|known| known.last_seq = seq).is_some()
     }
 
-    /// Returns the steps that give a player the nodes of its reservation.
-    fn claim(&mut self, now: Micros, to: PlayerId) -> Option<LocalPart> {
-        let nodes = self
-            .intents
-            .take_reservation(now, self.player(to)?.identity?)?;
-        let steps = nodes
-            .into_iter()
-            .filter(|node| self.node(*node).is_some())
-            .map(|node| Mutation::TransferOwnership { node, to });
-        Some(LocalPart {
-            rights: Proposer::SERVER.rights(),
+    /// Gives a player the nodes of its reservation. Returns the steps that it ran.
+    fn claim(
+        &mut self,
+        now: Micros,
+        to: PlayerId,
+        effects: &mut Vec<Effect>,
+    ) -> Result<Option<LocalPart>, Rejection> {
+        let identity = self.player(to).and_then(|player| player.identity);
+        let reservation =
+            identity.and_then(|identity| self.intents.take_reservation(now, identity));
+        let Some(Reservation {
+            mut nodes, gifts, ..
+        }) = reservation
+        else {
+            return Ok(None);
+        };
+        nodes.retain(|node| self.node(*node).is_some());
+        let part = |player, nodes: &[NodeId]| LocalPart {
+            rights: Rights {
+                player,
+                ..Proposer::SERVER.rights()
+            },
             transaction: Transaction {
                 guards: Vec::new(),
-                steps: steps.collect(),
+                steps: nodes
+                    .iter()
+                    .map(|&node| Mutation::TransferOwnership { node, to })
+                    .collect(),
             },
-        })
+        };
+        // The player takes what it had accepted, and the server gives it the rest.
+        let (given, taken): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| gifts.contains(node));
+        _ = self.settle(&part(to, &taken), effects)?;
+        _ = self.settle(&part(PlayerId::SERVER, &given), effects)?;
+        Ok((!nodes.is_empty()).then(|| part(PlayerId::SERVER, &nodes)))
     }
 }

@@ -225,6 +225,13 @@ impl World {
         self.proposer(player).is_some_and(may)
     }
 
+    /// Whether the player may send a tracker's samples for the node. They count as that player's
+    /// head or hand, so the node must not be a [gift](Node::is_gift).
+    #[must_use]
+    pub fn may_track(&self, player: PlayerId, node: &Node) -> bool {
+        !node.is_gift() && self.may_stream(player, node)
+    }
+
     /// Whether the node is an unowned body that the player sees and may claim.
     #[must_use]
     pub fn may_simulate(&self, player: PlayerId, node: NodeId) -> bool {
@@ -425,7 +432,13 @@ impl World {
                     )?;
                 }
                 Some(false) => {
-                    transaction::change_owner(&mut self.tree, node, PlayerId::SERVER, effects)?;
+                    transaction::change_owner(
+                        &mut self.tree,
+                        node,
+                        PlayerId::SERVER,
+                        false,
+                        effects,
+                    )?;
                     if self.tree.get(node)?.is_body() {
                         let to = Simulator::INTERRUPTED;
                         transaction::change_simulator(&mut self.tree, node, to, effects)?;

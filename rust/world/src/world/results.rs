@@ -9,7 +9,7 @@ use synced_protocol::{
     value::Value,
 };
 
-use crate::{effect::Effect, world::World};
+use crate::{effect::Effect, node::is_gift_from, world::World};
 
 impl World {
     /// Returns the results of the entry that was applied last, for a player who sees everything.
@@ -82,7 +82,21 @@ impl World {
                 is_detached: true,
             },
             Effect::Reshaped { node } => ViewChange::Reshape(Box::new(self.node(node)?.entry())),
-            Effect::OwnerChanged { node, to, .. } => ViewChange::Owner(node, to),
+            Effect::OwnerChanged {
+                node,
+                to: owner,
+                is_gift,
+                ..
+            }
+            | Effect::ConsentChanged {
+                node,
+                owner,
+                is_gift,
+            } => ViewChange::Owner {
+                node,
+                owner,
+                is_gift,
+            },
             Effect::AudienceChanged { node } => {
                 ViewChange::Audience(node, Box::new(self.node(node)?.audience()?.clone()))
             }
@@ -140,6 +154,7 @@ impl StatedChanges {
                 }
                 Mutation::Spawn(spawn) => ViewChange::Enter(Box::new(NodeEntry {
                     versions: vec![self.version; spawn.properties.len()],
+                    is_gift: is_gift_from(self.caller, spawn.owner),
                     spawn,
                     simulator: Simulator::default(),
                     moved_from: None,

@@ -214,11 +214,11 @@ impl World {
                 effects.push(Effect::Reparented { node });
             }
             ViewChange::Reshape(ref entry) => self.enter(entry, LiveData::Void, effects)?,
-            ViewChange::Owner(node, to) => {
-                self.check_player(to)?;
-                let from = self.tree.set_owner(node, to)?;
-                effects.push(Effect::OwnerChanged { node, from, to });
-            }
+            ViewChange::Owner {
+                node,
+                owner,
+                is_gift,
+            } => effects.push(self.put_owner(node, owner, is_gift)?),
             ViewChange::Simulator(node, to) => {
                 self.check_player(to.player)?;
                 change_simulator(&mut self.tree, node, to, effects)?;
@@ -333,6 +333,30 @@ impl World {
         Ok(())
     }
 
+    fn put_owner(
+        &mut self,
+        node: NodeId,
+        to: PlayerId,
+        is_gift: bool,
+    ) -> Result<Effect, Rejection> {
+        self.check_player(to)?;
+        let (from, _) = self.tree.set_owner(node, to, is_gift)?;
+        Ok(if from == to {
+            Effect::ConsentChanged {
+                node,
+                owner: to,
+                is_gift,
+            }
+        } else {
+            Effect::OwnerChanged {
+                node,
+                from,
+                to,
+                is_gift,
+            }
+        })
+    }
+
     fn put_player(
         &mut self,
         entry: &PlayerEntry,
@@ -385,6 +409,15 @@ pub fn push_differences(before: &Node, now: &Node, live: LiveData, effects: &mut
                 node,
                 from: before.owner(),
                 to: now.owner(),
+                is_gift: now.is_gift(),
+            },
+        ),
+        (
+            before.owner() == now.owner() && before.is_gift() != now.is_gift(),
+            Effect::ConsentChanged {
+                node,
+                owner: now.owner(),
+                is_gift: now.is_gift(),
             },
         ),
         (

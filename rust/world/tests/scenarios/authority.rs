@@ -97,7 +97,15 @@ fn the_always_transfer_policy_lets_a_player_take_an_owned_node() {
     session.must(A, give(cup, A));
     assert_eq!(session.propose(B, give(cup, B)), Ok(Applied));
     let (node, from, to) = (cup, A, B);
-    assert_eq!(session.effects, [Effect::OwnerChanged { node, from, to }]);
+    assert_eq!(
+        session.effects,
+        [Effect::OwnerChanged {
+            node,
+            from,
+            to,
+            is_gift: false
+        }]
+    );
 }
 
 #[test]
@@ -188,6 +196,7 @@ fn the_policy_decides_what_happens_when_an_owner_leaves() {
             node: cup,
             from: A,
             to: SERVER,
+            is_gift: false,
         },
         Effect::PlayerLeft { player: A },
     ];

@@ -18,7 +18,7 @@ fn state_of(world: &World) -> String {
     format!("{nodes:?} {players:?} {despawned:?} {}", world.host())
 }
 
-fn from_snapshot(world: &World) -> World {
+pub(crate) fn from_snapshot(world: &World) -> World {
     let parts = SnapshotWriter::new(world.clone(), HlcTimestamp::ZERO, 3_000);
     World::from_snapshot(parts).unwrap()
 }

@@ -167,6 +167,7 @@ fn an_intent_cannot_depend_on_a_node_whose_owner_a_claim_may_change() {
         identity: PlayerIdentity(Default::default()),
         network: NetworkHash::UNKNOWN,
         nodes: vec![node],
+        gifts: Vec::new(),
     };
     session
         .world

@@ -10,6 +10,7 @@ mod common;
 
 mod authority;
 mod body_values;
+mod consent;
 mod despawning;
 mod final_values;
 mod histories;

@@ -38,6 +38,7 @@ fn entry(spawn: Spawn) -> NodeEntry {
     let versions = vec![LogIndex(1); spawn.properties.len()];
     NodeEntry {
         moved_from: None,
+        is_gift: false,
         spawn,
         versions,
         simulator: Default::default(),

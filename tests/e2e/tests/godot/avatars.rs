@@ -352,13 +352,12 @@ fn with_scene_rules_and_game_servers_an_avatar_survives_a_restart_and_changes_ro
         ben.get::<String>(&format!("{OWN}.name"))?
             .starts_with(&carried)
     );
-    // A restarted game cannot tell a carried avatar from a gift, and replaces it.
+    // The world tells a restarted game that the carried avatar is no gift.
     ben.kill()?;
     let mut ben = enter("ben", "night")?;
     sees(&mut ben, &["ben", "cat"])?;
-    cat.until(&format!(
-        "{AVATARS}.find_child(\"{carried}*\", false, false) == null"
-    ))?;
+    let name: String = ben.get(&format!("{OWN}.name"))?;
+    assert!(name.starts_with(&carried));
     sees(&mut cat, &["ben", "cat"])?;
     moves(&mut ben, &mut cat, 5)?;
     ben.run("await SyncedSession.change_room(\"day\", [])")?;

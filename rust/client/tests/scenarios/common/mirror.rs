@@ -259,7 +259,7 @@ impl Mirror {
                 assert!(slot.1 <= version || another_history, "versions increase");
                 *slot = (value, version);
             }
-            SessionEvent::OwnerChanged { node, from, to } => {
+            SessionEvent::OwnerChanged { node, from, to, .. } => {
                 assert_eq!(std::mem::replace(&mut self.node(node).owner, to), from);
                 self.inputs.remove(&node);
                 self.live.retain(|key, _| key.0 != node);

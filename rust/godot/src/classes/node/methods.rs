@@ -40,7 +40,7 @@ impl SyncedNode {
     }
 
     /// Transfers ownership to another player. Returns the proposal's sequence number.
-    /// A [member tracker] starts only once that player calls [method accept_ownership].
+    /// The node stands for that player only once it calls [method accept_ownership].
     #[func(gd_self)]
     fn give_ownership(this: Gd<Self>, player_id: i64) -> i64 {
         let Ok(player) = u32::try_from(player_id) else {
@@ -51,16 +51,17 @@ impl SyncedNode {
         propose::give_ownership(&context::session(), &handles::node(&this), PlayerId(player))
     }
 
-    /// Lets the [member tracker] of a node start that this player owns without having spawned or
-    /// requested it, for example because a game server has given it. The consent ends with the
-    /// ownership. Does nothing unless this player is the owner.
+    /// Accepts a node that this player owns without having spawned or requested it, for example
+    /// because a game server has given it. Its [member tracker] and its [SyncedVoice] then start,
+    /// and [method get_accepted_owner_id] names this player in every game. The consent ends with
+    /// the ownership. Does nothing unless this player is the owner.
     ///
     /// Any owner can give a node away, and everyone who sees the node then sees this player's
     /// movements. Accept only the nodes that your game expects.
-    #[func]
-    fn accept_ownership(&self) {
-        if let Some(id) = self.id.filter(|_| self.is_owner()) {
-            context::session().with(|state| state.consent.accept(id));
+    #[func(gd_self)]
+    fn accept_ownership(this: Gd<Self>) {
+        if this.bind().is_owner() && !this.bind().is_ownership_accepted() {
+            propose::accept_ownership(&context::session(), &handles::node(&this));
         }
     }
 
@@ -69,14 +70,27 @@ impl SyncedNode {
     /// private input to the node.
     #[func]
     fn is_ownership_accepted(&self) -> bool {
-        let is_accepted = |id| {
-            context::session().with(|state| {
-                // This player's spawn enters the tree before it is proposed.
-                let scene = self.spawned.as_ref().map(|it| it.scene);
-                state.consent.covers(id) || scene.is_some_and(|it| !state.replicated.contains(it))
-            })
-        };
-        self.is_owner() && self.id.is_some_and(is_accepted)
+        self.is_owner() && self.get_accepted_owner_id() != 0
+    }
+
+    /// Like [method get_owner_id], but returns `0` unless the owner has spawned the node, requested
+    /// it, or called [method accept_ownership]. Use it to decide whose name or body a node shows,
+    /// because any player can give a node to any other.
+    #[func]
+    fn get_accepted_owner_id(&self) -> i64 {
+        let owner = context::session().with(|state| match (self.last_owner, &self.spawned) {
+            (Some(last), _) => (!last.is_gift).then_some(last.player),
+            // This player's spawn enters the tree before it is proposed.
+            (None, Some(part))
+                if !state.replicated.contains(part.scene)
+                    && !self.id.is_some_and(|id| state.replicated.contains(id)) =>
+            {
+                let is_spawner = |owner: &PlayerId| part.scene.spawner() == Some(*owner);
+                self.known_owner(state).filter(is_spawner)
+            }
+            (None, _) => state.accepted_owner(self.id?),
+        });
+        owner.map_or(0, |owner| i64::from(owner.0))
     }
 
     /// Returns `true` if this player is the confirmed owner of the node.
@@ -112,7 +126,11 @@ impl SyncedNode {
     #[func]
     fn get_owner_id(&self) -> i64 {
         context::session()
-            .with(|state| self.last_owner.or_else(|| self.known_owner(state)))
+            .with(|state| {
+                self.last_owner
+                    .map(|last| last.player)
+                    .or_else(|| self.known_owner(state))
+            })
             .map_or(0, |owner| i64::from(owner.0))
     }
 

@@ -25,7 +25,7 @@ use super::{
 use crate::{
     send::visibility::{to_centimeters, to_team},
     session::settings,
-    state::{ReplicationConfig, SpawnedPart},
+    state::{LastOwner, ReplicationConfig, SpawnedPart},
     tracker::TrackerSettings,
 };
 
@@ -211,7 +211,7 @@ pub(crate) struct SyncedNode {
     /// Whether the session has despawned the node, which is now waiting to be freed.
     is_despawned: bool,
     /// The owner of a node that the session no longer has, for the handlers that learn of it.
-    last_owner: Option<PlayerId>,
+    last_owner: Option<LastOwner>,
     /// For a node that is part of every player's scene: its id, and its root's original path.
     home: Option<(NodeId, String)>,
     /// The original parent of the root, for a scene node or a spawned scene.
@@ -423,7 +423,7 @@ impl SyncedNode {
         self.spawned.as_ref().map(|spawned| spawned.scene)
     }
 
-    pub(crate) const fn set_last_owner(&mut self, owner: Option<PlayerId>) {
+    pub(crate) const fn set_last_owner(&mut self, owner: Option<LastOwner>) {
         self.last_owner = owner;
     }
 

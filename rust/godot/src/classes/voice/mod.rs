@@ -22,7 +22,8 @@ const LAST_CHANNEL: i64 = CHANNELS as i64 - 1;
 ///
 /// Add it to an avatar's head, and enable
 /// [member ProjectSettings.audio/driver/enable_input]. Its player is the owner of the nearest
-/// ancestor that has a [SyncedNode]. If a player has several voices, only the one that entered the
+/// ancestor that has a [SyncedNode], as [method SyncedNode.get_accepted_owner_id] returns it.
+/// If a player has several voices, only the one that entered the
 /// tree last is used.
 ///
 /// Speech is played by an [AudioStreamPlayer3D], [AudioStreamPlayer2D] or [AudioStreamPlayer]

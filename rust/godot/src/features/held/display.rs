@@ -198,7 +198,7 @@ fn reported(state: &SessionState, id: NodeId) -> Option<Attachment> {
     let (player, node) = (object.owner(), state.scene.get(hand)?);
     let is_shown = node.tracker()?.is_hand()
         && node.receives_live()
-        && node.ownership()?.is_owned_by(player)
+        && state.accepted_owner(hand) == Some(player)
         && !is_simulated(state, id)
         && !state.roster.is_game_server(state.connection.me());
     is_shown.then_some(Attachment { player, hand, grip })

@@ -67,7 +67,10 @@ impl Anchors {
             let Some(node) = state.scene.alive(*id) else {
                 continue;
             };
-            let Some((player, position)) = owner(node).zip(viewpoint::position(node.root())) else {
+            let Some((player, position)) = state
+                .accepted_owner(*id)
+                .zip(viewpoint::position(node.root()))
+            else {
                 continue;
             };
             if is_loose(node) && !was_loose {
@@ -104,7 +107,7 @@ impl Anchors {
                 .filter(move |(_, it)| is_loose(it) == loose)
         };
         for (id, node) in trackers.chain(movable(false)).chain(movable(true)) {
-            if let Some(player) = owner(node)
+            if let Some(player) = state.accepted_owner(id)
                 && self.admits(player, node)
                 && let Some(position) = viewpoint::position(node.root()).map(Vec3::from)
             {
@@ -139,10 +142,6 @@ impl Anchors {
         *count += usize::from(is_moved);
         is_tracker || is_moved
     }
-}
-
-fn owner(node: &SceneNode) -> Option<PlayerId> {
-    Some(node.ownership()?.owner()).filter(|it| *it != PlayerId::SERVER)
 }
 
 /// Whether physics moves the node. It is then a ball, unless its owner has no other anchor.

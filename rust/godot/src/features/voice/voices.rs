@@ -86,23 +86,11 @@ impl Voices {
 
     /// Finds each voice's present player.
     pub(super) fn assign(&mut self, state: &SessionState) {
-        let me = state.connection.me();
-        // Scenes that arrive from another room have the ids of a visitor.
-        let trusted = [me, state.roster.host(), PlayerId::SERVER, PlayerId::VISITOR];
         for entry in &mut self.entries {
-            let ancestors = entry.ancestors.iter();
-            let nodes = ancestors.filter_map(|node| state.directory.id_of(*node));
-            entry.node = nodes.clone().next();
-            // Another player could otherwise switch on this microphone, by handing over an avatar
-            // that is not muted.
-            let is_foreign = || {
-                let spawner = nodes.clone().find_map(NodeId::spawner);
-                entry.player != Some(me) && spawner.is_some_and(|it| !trusted.contains(&it))
-            };
-            let owner = || {
-                let owner = state.replicated.get(entry.node?)?.owner();
-                (owner != me || !is_foreign()).then_some(owner)
-            };
+            let mut ancestors = entry.ancestors.iter();
+            entry.node = ancestors.find_map(|node| state.directory.id_of(*node));
+            // A gift could otherwise switch on its owner's microphone, or move its owner's voice.
+            let owner = || state.accepted_owner(entry.node?);
             let player = entry.handle.class().player().or_else(owner);
             entry.player = player.filter(|player| *player != PlayerId::SERVER);
         }

@@ -63,13 +63,13 @@ impl XrTrackerPass {
                 && (state.roster.shares_level(me, player) || state.roster.is_game_server(me))
                 && !blocks.present().contains(&player)
         };
-        for (id, node, tracker) in state.scene.trackers() {
+        for (id, _, tracker) in state.scene.trackers() {
             if tracker.is_capturing() != is_own || tracker.displayed().is_none() {
                 continue;
             }
-            let player = match node.ownership() {
+            let player = match state.accepted_owner(id) {
                 _ if is_own && me != PlayerId::SERVER => me,
-                Some(ownership) if !is_own && is_shown(ownership.sender()) => ownership.sender(),
+                Some(owner) if !is_own && is_shown(owner) => owner,
                 _ => continue,
             };
             let trackers = self.players.entry(player).or_default();

@@ -33,25 +33,16 @@ pub(crate) struct RoomChange {
     route: Route,
     /// Whether the player owned each carried scene.
     were_owned: Vec<bool>,
-    /// The carried nodes whose ownership the game had accepted: the index of the scene, and for a
-    /// part its path.
-    accepted: Vec<(usize, Option<String>)>,
     /// The new id of each carried scene, once the transaction is committed.
     arrived: Vec<NodeId>,
 }
 
 impl RoomChange {
-    pub(crate) const fn new(
-        seq: ClientSeq,
-        route: Route,
-        were_owned: Vec<bool>,
-        accepted: Vec<(usize, Option<String>)>,
-    ) -> Self {
+    pub(crate) const fn new(seq: ClientSeq, route: Route, were_owned: Vec<bool>) -> Self {
         Self {
             stage: ChangeStage::Proposed(seq),
             route,
             were_owned,
-            accepted,
             arrived: Vec::new(),
         }
     }
@@ -80,17 +71,6 @@ impl RoomChange {
     pub(crate) fn reserved(&self) -> impl Iterator<Item = NodeId> {
         let scenes = self.arrived.iter().zip(&self.were_owned);
         scenes.filter_map(|(id, was_owned)| was_owned.then_some(*id))
-    }
-
-    /// The new ids of the nodes whose ownership the game had accepted in the previous room.
-    pub(crate) fn accepted(&self) -> impl Iterator<Item = NodeId> {
-        self.accepted.iter().filter_map(|(scene, part)| {
-            let scene = *self.arrived.get(*scene)?;
-            Some(
-                part.as_ref()
-                    .map_or(scene, |path| NodeId::derived(scene, path)),
-            )
-        })
     }
 
     pub(crate) fn committed(&mut self, arrived: Vec<NodeId>) {

@@ -46,7 +46,7 @@ pub(crate) trait NodeClass {
     /// The identity from [`Self::assign`].
     fn assigned(&self) -> Option<SpawnedPart>;
     /// Sets the owner that scripts see while they are told that the node is gone.
-    fn set_last_owner(&self, owner: Option<PlayerId>);
+    fn set_last_owner(&self, owner: Option<LastOwner>);
     /// Whether the node keeps its state when a session ends.
     fn carries_over(&self) -> bool;
     fn mark_despawned(&self);
@@ -100,4 +100,11 @@ pub(crate) trait SpawnerClass {
 pub(crate) struct ClassCasts {
     pub node: fn(&Gd<Node>) -> Option<NodeHandle>,
     pub spawner: fn(&Gd<Node>) -> Option<SpawnerHandle>,
+}
+
+/// The ownership of a node at the moment when it left the session or the view.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LastOwner {
+    pub player: PlayerId,
+    pub is_gift: bool,
 }

@@ -2,7 +2,6 @@
 
 pub(super) mod arrivals;
 pub(super) mod authored;
-pub(super) mod consent;
 pub(super) mod handles;
 pub(super) mod node_map;
 pub(super) mod outdated;

@@ -41,6 +41,10 @@ impl ReplicatedNode {
         self.spawned.spawn.owner
     }
 
+    pub(crate) const fn is_gift(&self) -> bool {
+        self.spawned.is_gift
+    }
+
     pub(crate) const fn simulator(&self) -> Simulator {
         self.spawned.simulator
     }
@@ -180,6 +184,7 @@ impl ReplicatedNodes {
                 simulator: Simulator::default(),
                 audience: None,
                 location: None,
+                is_gift: false,
             }),
             is_confirmed: false,
         };
@@ -228,6 +233,12 @@ impl ReplicatedNodes {
     pub(crate) fn set_owner(&mut self, id: NodeId, owner: PlayerId) {
         if let Some(node) = self.nodes.get_mut(&id) {
             node.spawned.spawn.owner = owner;
+        }
+    }
+
+    pub(crate) fn set_gift(&mut self, id: NodeId, is_gift: bool) {
+        if let Some(node) = self.nodes.get_mut(&id) {
+            node.spawned.is_gift = is_gift;
         }
     }
 

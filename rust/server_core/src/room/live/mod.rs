@@ -504,7 +504,7 @@ impl LiveLane {
                 Effect::SimulatorChanged { node, to } => {
                     self.fanout.on_handled(io.now, node, to.player)
                 }
-                Effect::OwnerChanged { node, from, to } => {
+                Effect::OwnerChanged { node, from, to, .. } => {
                     self.fanout.on_handled(io.now, node, from);
                     self.fanout.on_handled(io.now, node, to);
                     self.trackers.remove(node);
@@ -680,8 +680,8 @@ impl LiveLane {
     }
 }
 
-/// Returns a block's node if the player is allowed to stream that node.
+/// Returns a block's node if the player is allowed to track that node.
 fn authorized_node(player: PlayerId, block: &Block<'_>, world: &World) -> Option<NodeId> {
     let node = world.node(block.node)?;
-    world.may_stream(player, node).then_some(block.node)
+    world.may_track(player, node).then_some(block.node)
 }

@@ -152,6 +152,7 @@ fn intent_for(
         identity,
         network: rights.network,
         nodes: arrivals.owned,
+        gifts: arrivals.gifts,
     });
     Ok(Intent {
         id: request.id,

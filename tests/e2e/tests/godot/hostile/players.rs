@@ -127,19 +127,88 @@ fn a_player_without_an_avatar_does_not_adopt_a_given_one() -> Outcome {
 }
 
 #[test]
-fn a_second_avatar_is_shown_once_the_first_is_gone() -> Outcome {
-    let session = GameSession::begin_dedicated("hostile-second-avatar")?;
+fn an_avatar_that_is_given_behind_a_hidden_parent_does_not_replace_its_owner() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-hidden-gift")?;
+    let [mut carrier, mut stranger] = meet(&session)?;
+    carrier.run(&format!(
+        "var own: SyncedNode = {AVATARS}.get_avatar().synced\n\
+         own.set_visibility_for(2, true)\nown.public_visibility = false"
+    ))?;
+    carrier.until("is_settled()")?;
+    stranger.run(&format!(
+        "{AVATARS}.get_avatar().synced.reparent_synced({AVATARS}.get_avatar(1))"
+    ))?;
+    stranger.until("is_settled()")?;
+    let mut victim = session.join("newcomer", "avatars")?;
+    carrier.until(&format!("{AVATARS}.get_avatar(3) != null"))?;
+    // The gift overtakes the victim's next spawn.
+    victim.run(&format!(
+        "{AVATARS}.set_process(false)\n{AVATARS}.despawn_all()"
+    ))?;
+    carrier.until(&format!("{AVATARS}.get_avatar(3) == null"))?;
+    let gift = format!("{AVATARS}.find_child(\"Avatar_2_*\", true, false)");
+    for part in ["", "Head/", "LeftHand/", "RightHand/"] {
+        let synced = format!("{gift}.get_node(\"{part}SyncedNode\")");
+        stranger.run(&format!("{synced}.give_ownership(3)"))?;
+        carrier.until(&format!("{synced}.get_owner_id() == 3"))?;
+        carrier.run(FRAMES)?;
+        assert!(!carrier.get::<bool>(&format!(
+            "{gift}.visible or {gift}.voice != null or {AVATARS}.get_avatar(3) != null \
+             or XRServer.get_tracker(\"/synced/3/head\") != null"
+        ))?);
+    }
+    victim.run(&format!("{AVATARS}.set_process(true)"))?;
+    let mut late = session.join("late", "avatars")?;
+    carrier.until("SyncedSession.get_players().has(4)")?;
+    carrier.run(&format!(
+        "{AVATARS}.get_avatar().synced.set_visibility_for(4, true)"
+    ))?;
+    for witness in [&mut carrier, &mut late] {
+        witness.until(&format!(
+            "{gift} != null and {AVATARS}.get_avatar(3) != null"
+        ))?;
+        witness.run(FRAMES)?;
+        assert!(witness.get::<bool>(&format!(
+            "{gift}.player_id == 0 and {AVATARS}.get_avatar(3).visible"
+        ))?);
+    }
+    session.end([late, victim, stranger, carrier])
+}
+
+#[test]
+fn an_accepted_avatar_shows_nobody_while_its_giver_keeps_the_head() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-kept-head")?;
     let [mut victim, mut stranger] = meet(&session)?;
     victim.run(&format!(
         "{AVATARS}.set_process(false)\n{AVATARS}.despawn_all()"
     ))?;
     stranger.until(&format!("{AVATARS}.get_child_count() == 1"))?;
-    stranger.run(&format!("{AVATARS}.get_avatar().synced.give_ownership(1)"))?;
-    victim.until(&format!("{AVATARS}.get_avatar(2) == null"))?;
-    victim.run(&format!("{AVATARS}.spawn({AVATARS}.body_scene)"))?;
-    stranger.until(&format!("{AVATARS}.get_child_count() == 2"))?;
-    stranger.run(FRAMES)?;
-    victim.run(&format!("{AVATARS}.set_process(true)"))?;
+    for part in ["", "LeftHand/", "RightHand/", "Head/"] {
+        stranger.run(FRAMES)?;
+        assert!(stranger.get::<bool>(&format!("{AVATARS}.get_avatar(1) == null"))?);
+        let synced = format!("{AVATARS}.get_child(0).get_node(\"{part}SyncedNode\")");
+        stranger.run(&format!("{synced}.give_ownership(1)"))?;
+        victim.until(&format!("{synced}.is_owner()"))?;
+        victim.run(&format!("{synced}.accept_ownership()"))?;
+        stranger.until(&format!("{synced}.get_accepted_owner_id() == 1"))?;
+    }
+    stranger.until(&format!("{AVATARS}.get_avatar(1) != null"))?;
+    session.end([stranger, victim])
+}
+
+#[test]
+fn a_second_avatar_is_shown_once_the_first_is_gone() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-second-avatar")?;
+    let [mut victim, mut stranger] = meet(&session)?;
+    victim.run(&format!("{AVATARS}.set_process(false)"))?;
+    let second = format!("{AVATARS}.find_child(\"Avatar_2_*\", false, false)");
+    let parts = format!("{second}.find_children(\"*\", \"SyncedNode\")");
+    stranger.run(&format!("for part in {parts}: part.give_ownership(1)"))?;
+    victim.until(&format!("{parts}.all(func(part): return part.is_owner())"))?;
+    victim.run(&format!("for part in {parts}: part.accept_ownership()"))?;
+    stranger.until(&format!("{second}.player_id == 1"))?;
+    assert!(!stranger.get::<bool>(&format!("{second}.visible"))?);
+    victim.run(&format!("{AVATARS}.get_avatar().synced.despawn()"))?;
     stranger.until(&format!(
         "{AVATARS}.get_child_count() == 1 and {AVATARS}.get_child(0).visible"
     ))?;
