@@ -39,6 +39,7 @@ pub use addition::resolve_additions;
 pub use effect::{ApplyOutcome, Effect};
 pub use intents::{Blocker, Intents, SHARED_COMMITS_MAX};
 pub use node::{Node, Property};
+pub use permissions::Proposer;
 pub use player::Player;
 pub use reshape::{SceneProperty, ShapeChange, changed_settings, plan_reshape};
 pub use room_part::{Arrivals, add_operations, export_scenes, import_scenes};

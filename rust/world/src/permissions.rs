@@ -14,15 +14,17 @@ use synced_protocol::{
 
 use crate::{despawn::Fate, node::Node, player::Player};
 
-/// The player who proposed a transaction.
+/// A player with its rights. The world checks each step with it, and a game asks it which steps
+/// will pass.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Proposer<'a> {
-    pub(crate) player: PlayerId,
+pub struct Proposer<'a> {
+    /// The player's id, or [`PlayerId::SERVER`] for the server and for a game without an id.
+    pub player: PlayerId,
     /// Whether the player's game runs the server, which gives the player all permissions.
-    pub(crate) hosts: bool,
+    pub hosts: bool,
     /// Whether the player has [`Access::Server`]: it runs the server, or is a host with host
     /// rights.
-    pub(crate) acts_as_server: bool,
+    pub acts_as_server: bool,
     /// The network whose quota is charged for the player's spawns. A hosting game has no quota.
     pub(crate) network: NetworkHash,
     roles: &'a [Role],
@@ -54,6 +56,25 @@ impl<'a> Proposer<'a> {
         sees_all: false,
         ..Self::SERVER
     };
+
+    /// Returns a player without a team. `is_acting_host` tells whether it has both the host role
+    /// and host rights.
+    #[must_use]
+    pub const fn new(
+        player: PlayerId,
+        hosts: bool,
+        is_acting_host: bool,
+        roles: &'a [Role],
+    ) -> Self {
+        Self {
+            player,
+            hosts,
+            acts_as_server: hosts || is_acting_host,
+            roles,
+            sees_all: hosts,
+            ..Self::STRANGER
+        }
+    }
 
     /// Returns the proposer of an intent.
     pub(crate) fn with_rights(rights: &'a Rights) -> Self {
@@ -134,31 +155,48 @@ impl<'a> Proposer<'a> {
         } else {
             known.network
         };
+        let is_acting_host = known.host_rights && player == host;
         Some(Self {
-            player,
-            hosts: known.hosts,
-            acts_as_server: known.hosts || (known.host_rights && player == host),
             network,
-            roles: &known.roles,
             team: known.team,
-            sees_all: known.hosts,
-            is_deferred: false,
+            ..Self::new(player, known.hosts, is_acting_host, &known.roles)
         })
     }
 
     /// Whether the player owns the node. The host also counts as the owner of the server's nodes.
     pub(crate) fn owns(self, node: &Node) -> bool {
-        self.player == PlayerId::SERVER
-            || node.owner() == self.player
-            || (node.owner() == PlayerId::SERVER && self.governs(node.policy()))
+        self.player == PlayerId::SERVER || self.is_authority(node.policy(), node.owner())
+    }
+
+    /// Whether the player is the `owner` of a node, or stands in for the server as its owner.
+    #[must_use]
+    pub fn is_authority(self, policy: Policy, owner: PlayerId) -> bool {
+        match owner {
+            PlayerId::SERVER => self.governs(policy),
+            _ => owner == self.player,
+        }
+    }
+
+    /// Whether the player has a permission on a node with this policy and owner.
+    #[must_use]
+    pub fn has_access(self, access: Access, policy: Policy, owner: PlayerId) -> bool {
+        match access {
+            Access::Owner => self.is_authority(policy, owner),
+            Access::Anyone => true,
+            Access::Server => self.acts_as_server,
+            Access::Role(role) => self.has_role(role),
+        }
     }
 
     /// Whether the player stands in for the server as the owner of a node with this policy.
-    pub(crate) fn governs(self, policy: Policy) -> bool {
+    #[must_use]
+    pub fn governs(self, policy: Policy) -> bool {
         self.acts_as_server && policy.required_roles().all(|role| self.has_role(role))
     }
 
-    pub(crate) fn rank(self) -> Rank {
+    /// The rank that decides whom the player may moderate.
+    #[must_use]
+    pub fn rank(self) -> Rank {
         Rank::of(self.hosts, self.acts_as_server, self.roles)
     }
 
@@ -240,17 +278,15 @@ impl<'a> Proposer<'a> {
     }
 
     /// Whether the player may simulate a body with this policy while no player owns it.
-    pub(crate) fn may_simulate_unowned(self, policy: Policy) -> bool {
-        match policy.write {
-            Access::Owner | Access::Anyone => true,
-            Access::Server => self.acts_as_server,
-            Access::Role(role) => self.has_role(role),
-        }
+    #[must_use]
+    pub fn may_simulate_unowned(self, policy: Policy) -> bool {
+        policy.write == Access::Owner || self.has_access(policy.write, policy, PlayerId::SERVER)
     }
 
     /// Whether the player could write an unowned node with this policy, taking ownership first if
     /// necessary.
-    fn may_come_to_write(self, policy: Policy) -> bool {
+    #[must_use]
+    pub fn may_come_to_write(self, policy: Policy) -> bool {
         match (policy.write, policy.transfer) {
             (Access::Anyone, _) | (Access::Owner, Transfer::WhenFree | Transfer::Always) => true,
             (Access::Owner, Transfer::ByOwner) | (Access::Server, _) => self.acts_as_server,
@@ -301,7 +337,8 @@ impl<'a> Proposer<'a> {
 
     fn may(self, access: Access, node: &Node) -> Result<(), Rejection> {
         match access {
-            Access::Owner if self.owns(node) => Ok(()),
+            _ if self.player == PlayerId::SERVER => Ok(()),
+            _ if self.has_access(access, node.policy(), node.owner()) => Ok(()),
             Access::Owner => Err(not_owner(node)),
             _ => self.may_use(access, node.id()),
         }

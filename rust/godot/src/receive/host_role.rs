@@ -83,7 +83,7 @@ fn update_authority(state: &mut SessionState, before: PlayerId) -> Vec<NodeId> {
         let Some(node) = state.scene.get_mut(id) else {
             continue;
         };
-        node.set_governed(state.roster.governs(me, replicated.spawn().policy));
+        node.set_governed(state.roster.rights(me).governs(replicated.spawn().policy));
         if replicated.owner() != PlayerId::SERVER || node.is_held_by(me) {
             continue;
         }

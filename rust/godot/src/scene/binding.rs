@@ -379,7 +379,7 @@ fn attach(
     };
     let ownership = NodeOwnership::new(replicated.owner(), replicated.simulator());
     let is_held = replicated.owner() != PlayerId::SERVER;
-    let is_governed = state.roster.governs(me, replicated.spawn().policy);
+    let is_governed = state.roster.rights(me).governs(replicated.spawn().policy);
     let is_at_rest =
         replicated.is_confirmed() && (is_held || replicated.simulator() == Simulator::default());
     // The simulator's updates were not tracked while the node was outside the scene, so restart the

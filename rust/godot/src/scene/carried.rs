@@ -169,9 +169,9 @@ fn transaction(detached: &DetachedNode, state: &SessionState, node: NodeId) -> O
     let set = Mutation::SetProperties { node, properties };
     let myself = state.myself();
     let ownership = state.scene.get(node)?.ownership()?;
-    let steps = if ownership.may_write(policy, myself) {
+    let steps = if state.may_write(node) {
         vec![set]
-    } else if ownership.could_take_and_write(policy) {
+    } else if ownership.owner() == PlayerId::SERVER && myself.may_come_to_write(policy) {
         let give = |to| Mutation::TransferOwnership { node, to };
         vec![give(me), set, give(PlayerId::SERVER)]
     } else {

@@ -83,8 +83,9 @@ pub(crate) fn left_tree(
                 let policy = left.config().policy;
                 let is_collectible = left.spawned_with().is_none()
                     && policy.players_can_despawn
-                    && ownership.could_take_and_write(policy);
-                is_collectible || ownership.may_write(policy, myself)
+                    && ownership.owner() == PlayerId::SERVER
+                    && myself.may_come_to_write(policy);
+                is_collectible || left.is_writable_by(myself)
             }),
             is_protected: left.is_some_and(|(left, _)| {
                 left.spawned_with().is_none()

@@ -4,7 +4,7 @@
 //! adds the node. The host compares them with its own scene when it first binds the node.
 
 use synced_protocol::{
-    id::NodeId,
+    id::{NodeId, PlayerId},
     mutation::{
         Access, Lane, Mutation, Origin, ParentRef, Policy, PropertyShape, PropertySpec, Reshape,
         Spawn, Transaction, Transfer,
@@ -176,13 +176,11 @@ pub(crate) fn on_reshape_rejected(state: &mut SessionState, id: NodeId) {
 
 /// Whether the guest who has spawned `scene` may write one of its nodes.
 fn may_spawner_write(state: &SessionState, scene: NodeId, policy: Policy) -> bool {
-    match policy.write {
-        Access::Owner | Access::Anyone => true,
-        Access::Server => false,
-        Access::Role(role) => scene
-            .spawner()
-            .is_some_and(|guest| state.roster.roles(guest).contains(&role)),
-    }
+    let guest = scene.spawner().unwrap_or(PlayerId::VISITOR);
+    state
+        .roster
+        .rights(guest)
+        .has_access(policy.write, policy, guest)
 }
 
 /// Replaces a guest's declaration with the host's if they differ. Returns `Some` if a replacement

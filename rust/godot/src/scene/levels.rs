@@ -296,7 +296,7 @@ fn end_nodes(state: &mut SessionState, mut nodes: Vec<NodeId>) {
         !is_kept
             && !state.waiting.is_ending(id)
             && !above.any(|it| is_gone(it.spawn().node))
-            && (myself.is_hosting || !id.is_part() && state.is_authority(id, myself.id))
+            && (myself.hosts || !id.is_part() && state.is_authority(id, myself.player))
     });
     // A room refuses a list with a node that an earlier list has removed with its parent.
     nodes.sort_by_cached_key(|id| {

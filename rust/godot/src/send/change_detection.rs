@@ -13,6 +13,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_transport::clock;
+use synced_world::Proposer;
 
 use super::jumps;
 use crate::{
@@ -25,9 +26,9 @@ use crate::{
     },
     scene::{confirm, owner_only, report, unseen},
     state::{
-        LiveChange, LiveProperty, Myself, NodeBinding, OptimisticChange, PropertyKey,
-        PropertyState, Proposal, SceneNode, SessionHandle, SessionState, SharedBody,
-        SyncedProperty, WatchList, WatchedProperty,
+        LiveChange, LiveProperty, NodeBinding, OptimisticChange, PropertyKey, PropertyState,
+        Proposal, SceneNode, SessionHandle, SessionState, SharedBody, SyncedProperty, WatchList,
+        WatchedProperty,
     },
 };
 
@@ -214,13 +215,13 @@ impl ChangeDetector {
 }
 
 impl WriteRights {
-    fn of(node: &SceneNode, me: Myself<'_>) -> Option<Self> {
+    fn of(node: &SceneNode, me: Proposer<'_>) -> Option<Self> {
         let ownership = node.ownership()?;
         Some(Self {
-            may_write: ownership.may_write(node.config().policy, me),
+            may_write: node.is_writable_by(me),
             needs_role: matches!(node.config().policy.write, Access::Role(_)),
-            is_held: node.is_streamed_by(me.id),
-            is_owner: ownership.is_owned_by(me.id) || ownership.stands_in(),
+            is_held: node.is_streamed_by(me.player),
+            is_owner: ownership.is_owned_by(me.player) || ownership.stands_in(),
             is_simulated: node.body().is_some_and(SharedBody::is_simulated_by_me)
                 || ownership.announcer().is_some(),
             is_awake: node.is_body_awake(),

@@ -36,7 +36,7 @@ pub(crate) use nodes::handles::{
     ClassCasts, LastOwner, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
 pub(crate) use nodes::outdated::UpdateStage;
-pub(crate) use nodes::ownership::{BodyRole, Myself, NodeOwnership};
+pub(crate) use nodes::ownership::{BodyRole, NodeOwnership};
 pub(crate) use nodes::replicated::ReplicatedNode;
 pub(crate) use nodes::replication_config::ReplicationConfig;
 pub(crate) use nodes::scene::SceneNodes;

@@ -15,12 +15,12 @@ use synced_client::{
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, SpawnerId},
     messaging::Service,
-    mutation::Access,
     short_text::Role,
     simulation::{Simulator, TouchTime},
     time::Micros,
 };
 use synced_transport::clock as process_clock;
+use synced_world::Proposer;
 
 use super::{
     bodies::simulators::SimulatorActivity,
@@ -41,7 +41,6 @@ use super::{
         arrivals::Arrivals,
         authored::AuthoredScene,
         handles::{LastOwner, NodeHandle, SpawnerHandle},
-        ownership::Myself,
         references::NodeReferences,
         replicated::{ReplicatedNode, ReplicatedNodes},
         scene::SceneNodes,
@@ -232,9 +231,9 @@ impl SessionState {
     /// node is unowned. The server's mods always may.
     pub(crate) fn is_authority(&self, node: NodeId, player: PlayerId) -> bool {
         let is_authority = |node: &ReplicatedNode| {
-            node.owner() == player
-                || (node.owner() == PlayerId::SERVER
-                    && self.roster.governs(player, node.spawn().policy))
+            self.roster
+                .rights(player)
+                .is_authority(node.spawn().policy, node.owner())
         };
         player == PlayerId::SERVER || self.replicated.get(node).is_some_and(is_authority)
     }
@@ -242,18 +241,12 @@ impl SessionState {
     /// Whether a player may call a node outside the log. These are the checks that the server makes
     /// for a call in the log, except that the node must be public.
     pub(crate) fn admits_call(&self, id: NodeId, caller: PlayerId) -> bool {
-        let (Some(node), Some(entry)) =
-            (self.replicated.get(id), self.roster.players().get(&caller))
-        else {
+        let Some(node) = self.replicated.get(id) else {
             return false;
         };
-        let has_access = match node.spawn().policy.call {
-            Access::Anyone => true,
-            Access::Owner => self.is_authority(id, caller),
-            Access::Server => self.roster.acts_as_server(caller),
-            Access::Role(role) => entry.hosts || entry.roles.contains(&role),
-        };
-        has_access
+        let (rights, policy) = (self.roster.rights(caller), node.spawn().policy);
+        self.roster.players().contains_key(&caller)
+            && rights.has_access(policy.call, policy, node.owner())
             && self
                 .replicated
                 .ancestry(id)
@@ -552,27 +545,22 @@ impl SessionState {
     }
 
     /// This player's id and roles, for checking node policies.
-    pub(crate) fn myself(&self) -> Myself<'_> {
+    pub(crate) fn myself(&self) -> Proposer<'_> {
         self.myself_with(self.roster.roles(self.connection.me()))
     }
 
     /// Like [`Self::myself`], with a copy of the roles, so that the state is not borrowed.
-    pub(crate) fn myself_with<'a>(&self, roles: &'a [Role]) -> Myself<'a> {
-        let (id, is_hosting) = (self.connection.me(), self.connection.is_hosting());
-        Myself {
-            id,
-            is_hosting: is_hosting || self.roster.is_game_server(id),
-            acts_as_server: is_hosting || self.roster.acts_as_server(id),
-            roles,
-        }
+    pub(crate) fn myself_with<'a>(&self, roles: &'a [Role]) -> Proposer<'a> {
+        let me = self.connection.me();
+        let hosts = self.connection.is_hosting() || self.roster.is_game_server(me);
+        Proposer::new(me, hosts, self.roster.acts_as_server(me), roles)
     }
 
     /// Whether this player may write the confirmed properties of a bound node.
     pub(crate) fn may_write(&self, id: NodeId) -> bool {
-        self.scene.get(id).is_some_and(|node| {
-            let ownership = node.ownership();
-            ownership.is_some_and(|it| it.may_write(node.config().policy, self.myself()))
-        })
+        self.scene
+            .get(id)
+            .is_some_and(|node| node.is_writable_by(self.myself()))
     }
 
     /// The time of a touch or grab that this player makes at the local time `now`.

@@ -5,7 +5,6 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    mutation::Access,
     time::Micros,
 };
 
@@ -43,7 +42,7 @@ pub(super) fn remedy(state: &SessionState, id: NodeId, now: Micros) -> Option<Re
 /// Returns an interrupted body if this player may simulate it, and sees what could support it.
 pub(super) fn resumable(state: &SessionState, id: NodeId) -> Option<&SharedBody> {
     let node = state.scene.alive(id)?;
-    let may_simulate = node.config().policy.write == Access::Owner || state.may_write(id);
+    let may_simulate = state.myself().may_simulate_unowned(node.config().policy);
     let (radius, _) = restrictions(state, id);
     node.body()
         .filter(|_| may_simulate && !is_at_edge(state, node, radius))

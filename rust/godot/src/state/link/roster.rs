@@ -6,11 +6,11 @@ use synced_protocol::{
     id::{PlayerId, ServerId},
     message::{PlayerEntry, ServerEntry},
     moderation::Rank,
-    mutation::Policy,
     short_text::Role,
     view::Team,
     whereabouts::Whereabouts,
 };
+use synced_world::Proposer;
 
 /// The session's players and servers.
 #[derive(Debug, Default)]
@@ -91,15 +91,22 @@ impl SessionRoster {
         self.host
     }
 
+    /// A player's rights. One who is not in the session has no special ones.
+    pub(crate) fn rights(&self, player: PlayerId) -> Proposer<'_> {
+        let Some(entry) = self.players.get(&player) else {
+            return Proposer::new(player, false, false, &[]);
+        };
+        let is_acting_host = entry.host_rights && player == self.host;
+        Proposer::new(player, entry.hosts, is_acting_host, &entry.roles)
+    }
+
     /// Whether the player runs the server, or is the host and has host rights.
     pub(crate) fn acts_as_server(&self, player: PlayerId) -> bool {
-        let entry = self.players.get(&player);
-        entry.is_some_and(|entry| entry.hosts || (entry.host_rights && player == self.host))
+        self.rights(player).acts_as_server
     }
 
     pub(crate) fn rank(&self, player: PlayerId) -> Rank {
-        let hosts = self.players.get(&player).is_some_and(|entry| entry.hosts);
-        Rank::of(hosts, self.acts_as_server(player), self.roles(player))
+        self.rights(player).rank()
     }
 
     /// The host if it streams unowned nodes, and otherwise [`PlayerId::SERVER`].
@@ -109,17 +116,6 @@ impl SessionRoster {
         } else {
             PlayerId::SERVER
         }
-    }
-
-    /// Whether the player is the authority of an unowned node with this policy.
-    pub(crate) fn governs(&self, player: PlayerId, policy: Policy) -> bool {
-        let has_roles = |entry: &PlayerEntry| {
-            entry.hosts
-                || policy
-                    .required_roles()
-                    .all(|role| entry.roles.contains(&role))
-        };
-        self.acts_as_server(player) && self.players.get(&player).is_some_and(has_roles)
     }
 
     /// The player whose remote call is running; [`PlayerId::SERVER`] outside of a call.

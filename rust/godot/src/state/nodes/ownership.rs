@@ -1,9 +1,7 @@
-//! Tracks a node's owner, the simulator of its body, and write access.
+//! Tracks a node's owner, and the simulator of its body.
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId},
-    mutation::{Access, Policy, Transfer},
-    short_text::Role,
     simulation::{SimulationClaim, Simulator},
 };
 
@@ -22,28 +20,6 @@ pub(crate) struct NodeOwnership {
     announcer: Option<PlayerId>,
     /// Whether this player, as the host, streams the node's live properties while it is unowned.
     stands_in: bool,
-}
-
-/// This player's identity and privileges.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Myself<'a> {
-    pub(crate) id: PlayerId,
-    /// Whether the session's server runs in this game.
-    pub(crate) is_hosting: bool,
-    /// Whether this player runs the server, or is the host and has host rights.
-    pub(crate) acts_as_server: bool,
-    pub(crate) roles: &'a [Role],
-}
-
-impl Myself<'_> {
-    /// Whether this player is the authority of an unowned node with this policy.
-    pub(crate) fn governs(self, policy: Policy) -> bool {
-        self.acts_as_server && policy.required_roles().all(|role| self.has_role(role))
-    }
-
-    fn has_role(self, role: Role) -> bool {
-        self.is_hosting || self.roles.contains(&role)
-    }
 }
 
 /// The player who moves a physics body.
@@ -186,26 +162,13 @@ impl NodeOwnership {
         self.claimed.take_if(|(claimed, _)| *claimed == seq);
     }
 
-    /// Whether any player could take the node now, and would then be allowed to write it.
-    pub(crate) fn could_take_and_write(&self, policy: Policy) -> bool {
-        self.owner == PlayerId::SERVER
-            && policy.write == Access::Owner
-            && matches!(policy.transfer, Transfer::WhenFree | Transfer::Always)
-    }
-
     /// Whether the unowned body is waiting for a player to resume its simulation.
     pub(crate) fn is_interrupted(&self) -> bool {
         self.simulator() == Simulator::INTERRUPTED
     }
 
-    /// Whether a node's policy lets this player write it.
-    pub(crate) fn may_write(&self, policy: Policy, me: Myself<'_>) -> bool {
-        let is_free = self.owner == PlayerId::SERVER;
-        match policy.write {
-            Access::Owner => self.is_held_by(me.id) || (is_free && me.governs(policy)),
-            Access::Anyone => true,
-            Access::Server => me.acts_as_server,
-            Access::Role(role) => me.has_role(role),
-        }
+    /// The owner once this player's pending request is granted.
+    pub(crate) fn expected_owner(&self, me: PlayerId) -> PlayerId {
+        if self.is_held_by(me) { me } else { self.owner }
     }
 }

@@ -11,6 +11,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
+use synced_world::Proposer;
 
 use super::{
     handles::NodeHandle,
@@ -259,6 +260,14 @@ impl SceneNode {
             host()
         } else {
             sender
+        })
+    }
+
+    /// Whether the node is bound, and this player's next write will have access to it.
+    pub(crate) fn is_writable_by(&self, me: Proposer<'_>) -> bool {
+        let policy = self.config().policy;
+        self.ownership().is_some_and(|ownership| {
+            me.has_access(policy.write, policy, ownership.expected_owner(me.player))
         })
     }
 
