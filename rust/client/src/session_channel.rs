@@ -335,12 +335,6 @@ impl SessionChannel {
         !self.is_commit_open && matches!(before_end, Some(SessionEvent::PlayerLeft(_)))
     }
 
-    /// The size of the buffer in which the game's thread collects a commit, in bytes.
-    #[must_use]
-    pub fn buffer_bytes(&self) -> usize {
-        self.commit.capacity() * size_of::<SessionEvent>()
-    }
-
     /// Whether the network end was dropped, so that no more events will be added.
     #[must_use]
     pub fn is_abandoned(&self) -> bool {

@@ -1,19 +1,15 @@
-//! This library's allocator. It measures the memory of each session, and counts allocations per
-//! thread, to verify that the per-frame path does not allocate.
-//!
-//! One byte behind each block names the account that pays for it. A block therefore stays charged
-//! to its session when it moves to another thread or buffer, until it is freed.
-//!
-//! The optimizer assumes that a block ends at its requested size. A caller that inlined the tag's
-//! access would have undefined behavior, so no method of the allocator is ever inlined.
+//! This library's allocator. It measures the library's memory, whose growth during a session is
+//! limited, and counts allocations per thread, to verify that the per-frame path does not allocate.
 
 #![allow(unsafe_code)]
 
 use std::{
     alloc::{GlobalAlloc, Layout, System},
     cell::Cell,
-    ptr,
-    sync::atomic::{AtomicUsize, Ordering::Relaxed},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
 };
 
 use synced_client::{MemoryGauge, limits::SESSION_MEMORY_MAX};
@@ -21,84 +17,148 @@ use synced_client::{MemoryGauge, limits::SESSION_MEMORY_MAX};
 /// A smaller session is not worth the time that trimming the heaps takes.
 const TRIMMED_BYTES_MIN: usize = 32 << 20;
 
-/// Wraps the system allocator.
-struct Counting;
-
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
-static BALANCES: [Balance; 256] = [const { Balance::new() }; 256];
+static HEAP: Heap = Heap::new();
 
 thread_local! {
     static COUNT: Cell<u64> = const { Cell::new(0) };
-    static PAYER: Cell<MemoryAccount> = const { Cell::new(MemoryAccount::NONE) };
 }
 
-/// The memory of an account, in bytes.
-struct Balance {
+/// Wraps the system allocator.
+#[derive(Debug)]
+struct Heap {
+    /// The [`cost`] of all blocks, in bytes.
     allocated: AtomicUsize,
-    allocated_peak: AtomicUsize,
-    reported_peak: AtomicUsize,
+    /// The least value of `allocated` that was seen since there was last no session.
+    baseline: AtomicUsize,
+    /// The number of sessions that still hold memory.
+    sessions: AtomicUsize,
+    /// The sum of all [`Exemption`]s, in bytes.
+    exempt: AtomicUsize,
 }
 
-impl Balance {
+impl Heap {
     const fn new() -> Self {
         Self {
             allocated: AtomicUsize::new(0),
-            allocated_peak: AtomicUsize::new(0),
-            reported_peak: AtomicUsize::new(0),
+            baseline: AtomicUsize::new(0),
+            sessions: AtomicUsize::new(0),
+            exempt: AtomicUsize::new(0),
         }
+    }
+
+    /// The growth that must be the newest session's, in bytes. Each earlier session that has not
+    /// been freed may hold up to its own limit.
+    fn growth(&self) -> usize {
+        let earlier = self.sessions.load(Relaxed).saturating_sub(1);
+        let (allocated, baseline) = (self.allocated.load(Relaxed), self.baseline.load(Relaxed));
+        if allocated < baseline {
+            self.baseline.fetch_min(allocated, Relaxed);
+        }
+        allocated
+            .saturating_sub(baseline + self.exempt.load(Relaxed) + earlier * SESSION_MEMORY_MAX)
+    }
+
+    /// Counts a block of `size` bytes, unless it is null. `replaced` is the cost of its
+    /// predecessor.
+    fn count(&self, block: *mut u8, size: usize, replaced: usize) -> *mut u8 {
+        // The counter is already destroyed while a thread exits.
+        let _ = COUNT.try_with(|count| count.set(count.get() + 1));
+        if !block.is_null() {
+            self.allocated
+                .fetch_add(cost(size).wrapping_sub(replaced), Relaxed);
+        }
+        block
     }
 }
 
-/// The memory of one session: what its threads allocate, and what the main thread reports.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct MemoryAccount(u8);
+// SAFETY: every call is forwarded unchanged to the system allocator. The counters do not allocate
+// and have no destructors.
+unsafe impl GlobalAlloc for Heap {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        // SAFETY: the caller has the same obligations.
+        self.count(unsafe { System.alloc(layout) }, layout.size(), 0)
+    }
 
-impl MemoryAccount {
-    /// Measures nothing.
-    pub(crate) const NONE: Self = Self(0);
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
+        self.allocated.fetch_sub(cost(layout.size()), Relaxed);
+        // SAFETY: the caller has the same obligations.
+        unsafe { System.dealloc(pointer, layout) };
+    }
 
-    /// Reuses the account of the 255th session before this one, whose blocks are long freed.
-    pub(crate) fn open() -> Self {
-        static OPENED: AtomicUsize = AtomicUsize::new(0);
-        let account = Self(1 + (OPENED.fetch_add(1, Relaxed) % 255) as u8);
-        if let Some(balance) = account.balance() {
-            balance.allocated_peak.store(0, Relaxed);
-            balance.reported_peak.store(0, Relaxed);
+    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        // SAFETY: the caller has the same obligations.
+        self.count(unsafe { System.alloc_zeroed(layout) }, layout.size(), 0)
+    }
+
+    unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, new_size: usize) -> *mut u8 {
+        // SAFETY: the caller has the same obligations.
+        let block = unsafe { System.realloc(pointer, layout, new_size) };
+        self.count(block, new_size, cost(layout.size()))
+    }
+}
+
+/// The memory of one session: the library's growth, and what the main thread reports. Whatever
+/// holds the session's data keeps a clone, and drops it after that data.
+#[derive(Debug, Clone)]
+pub(crate) struct SessionMemory(Arc<Usage>);
+
+/// All sizes are in bytes.
+#[derive(Debug)]
+struct Usage {
+    heap: &'static Heap,
+    limit: usize,
+    growth_peak: AtomicUsize,
+    engine_peak: AtomicUsize,
+}
+
+impl SessionMemory {
+    /// Starts to measure a session, which may take `limit` bytes.
+    pub(crate) fn open(limit: usize) -> Self {
+        Self::open_in(&HEAP, limit)
+    }
+
+    fn open_in(heap: &'static Heap, limit: usize) -> Self {
+        // A baseline that included an earlier session would raise the limit with each reconnection.
+        if heap.sessions.fetch_add(1, Relaxed) == 0 {
+            heap.baseline.store(heap.allocated.load(Relaxed), Relaxed);
         }
-        account
+        Self(Arc::new(Usage {
+            heap,
+            limit,
+            growth_peak: AtomicUsize::new(0),
+            engine_peak: AtomicUsize::new(0),
+        }))
     }
 
-    pub(crate) fn of_this_thread() -> Self {
-        PAYER.try_with(Cell::get).unwrap_or(Self::NONE)
+    /// Records how many bytes the engine holds for the session.
+    pub(crate) fn report(&self, in_engine: usize) {
+        raise(&self.0.engine_peak, in_engine);
     }
+}
 
-    /// Charges all later allocations of the calling thread to this account.
-    pub(crate) fn pay_for_this_thread(self) {
-        PAYER.set(self);
+impl MemoryGauge for SessionMemory {
+    fn is_exceeded(&self) -> bool {
+        let usage = &*self.0;
+        raise(&usage.growth_peak, usage.heap.growth());
+        usage.peak() > usage.limit
     }
+}
 
-    /// Records how many bytes the main thread and the engine now hold for the session.
-    pub(crate) fn report(self, bytes: usize) {
-        if let Some(balance) = self.balance() {
-            raise(&balance.reported_peak, bytes);
-        }
+impl Usage {
+    /// The two peaks are added, because an allocator may keep what one thread has freed from the
+    /// other threads.
+    fn peak(&self) -> usize {
+        self.growth_peak.load(Relaxed) + self.engine_peak.load(Relaxed)
     }
+}
 
-    pub(crate) fn has_room_for(self, bytes: usize) -> bool {
-        self.peak_bytes() + bytes <= SESSION_MEMORY_MAX
-    }
-
-    /// Whether the session has freed all but a tenth of its peak, as it does when it ends.
-    pub(crate) fn is_drained(self) -> bool {
-        self.balance()
-            .is_some_and(|it| it.allocated.load(Relaxed) < it.allocated_peak.load(Relaxed) / 10)
-    }
-
+impl Drop for Usage {
     /// Returns the pages that a large session has freed to the system. glibc would keep them in the
     /// heap of that session's thread, which the next session may not get.
-    pub(crate) fn trim(self) {
-        if self.peak_bytes() >= TRIMMED_BYTES_MIN {
+    fn drop(&mut self) {
+        self.heap.sessions.fetch_sub(1, Relaxed);
+        if self.peak() >= TRIMMED_BYTES_MIN {
             #[cfg(all(target_os = "linux", target_env = "gnu"))]
             // SAFETY: `malloc_trim` takes no pointers, locks each heap, and changes only free
             // memory.
@@ -107,42 +167,22 @@ impl MemoryAccount {
             }
         }
     }
+}
 
-    /// The two peaks are added, because an allocator may keep what one thread has freed from the
-    /// other threads.
-    fn peak_bytes(self) -> usize {
-        self.balance().map_or(0, |it| {
-            it.allocated_peak.load(Relaxed) + it.reported_peak.load(Relaxed)
-        })
-    }
+/// While it exists, this many bytes of the library count against no session's limit.
+#[derive(Debug)]
+pub(crate) struct Exemption(usize);
 
-    fn balance(self) -> Option<&'static Balance> {
-        if self.0 == Self::NONE.0 {
-            None
-        } else {
-            Some(&BALANCES[self.0 as usize])
-        }
-    }
-
-    fn charge(self, size: usize) {
-        if let Some(balance) = self.balance() {
-            let before = balance.allocated.fetch_add(cost(size), Relaxed);
-            raise(&balance.allocated_peak, before + cost(size));
-        }
-    }
-
-    fn refund(self, size: usize) {
-        if let Some(balance) = self.balance() {
-            balance.allocated.fetch_sub(cost(size), Relaxed);
-        }
+impl Exemption {
+    pub(crate) fn new(bytes: usize) -> Self {
+        HEAP.exempt.fetch_add(bytes, Relaxed);
+        Self(bytes)
     }
 }
 
-impl MemoryGauge for MemoryAccount {
-    fn is_exceeded(&self) -> bool {
-        // The transport starts the session's thread. The first call precedes any connection.
-        self.pay_for_this_thread();
-        !self.has_room_for(0)
+impl Drop for Exemption {
+    fn drop(&mut self) {
+        HEAP.exempt.fetch_sub(self.0, Relaxed);
     }
 }
 
@@ -158,113 +198,60 @@ fn raise(peak: &AtomicUsize, bytes: usize) {
     }
 }
 
-/// What a block takes with its tag, and with the header and the rounding of a usual allocator.
+/// What a block takes with the header and the rounding of a usual allocator.
 const fn cost(size: usize) -> usize {
-    if size < 24 {
+    if size <= 24 {
         32
     } else {
-        (size + 9).next_multiple_of(16)
-    }
-}
-
-/// Creates a block of `size` bytes and its tag by `allocate`, and charges it to the calling thread.
-///
-/// # Safety
-/// `allocate` must return null, or a block with the layout that it is given.
-unsafe fn tagged(size: usize, align: usize, allocate: impl FnOnce(Layout) -> *mut u8) -> *mut u8 {
-    // The counter is already destroyed while a thread exits.
-    let _ = COUNT.try_with(|count| count.set(count.get() + 1));
-    let block = Layout::from_size_align(size + 1, align).map_or(ptr::null_mut(), allocate);
-    if !block.is_null() {
-        let payer = MemoryAccount::of_this_thread();
-        payer.charge(size);
-        block.expose_provenance();
-        // SAFETY: the block has `size + 1` bytes.
-        unsafe { block.add(size).write(payer.0) };
-    }
-    block
-}
-
-/// Returns the account of a block, and the pointer and the layout that include the tag. The
-/// caller's pointer is valid only for the requested size.
-///
-/// # Safety
-/// The block must be alive, and must come from [`tagged`] with this size and alignment.
-unsafe fn read_tag(block: *mut u8, layout: Layout) -> (MemoryAccount, *mut u8, Layout) {
-    let block = ptr::with_exposed_provenance_mut::<u8>(block.addr());
-
-    // SAFETY: `tagged` has validated this layout and written this byte.
-    unsafe {
-        let whole = Layout::from_size_align_unchecked(layout.size() + 1, layout.align());
-        (MemoryAccount(block.add(layout.size()).read()), block, whole)
-    }
-}
-
-// SAFETY: every call is forwarded to the system allocator, with the same alignment and one more
-// byte, which the caller never touches. The counters do not allocate and have no destructors.
-unsafe impl GlobalAlloc for Counting {
-    #[inline(never)]
-    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        // SAFETY: the size is not zero.
-        unsafe { tagged(layout.size(), layout.align(), |it| System.alloc(it)) }
-    }
-
-    #[inline(never)]
-    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
-        // SAFETY: the caller passes a block of this allocator, with its layout.
-        unsafe {
-            let (payer, pointer, whole) = read_tag(pointer, layout);
-            payer.refund(layout.size());
-            System.dealloc(pointer, whole);
-        }
-    }
-
-    #[inline(never)]
-    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        // SAFETY: the size is not zero.
-        unsafe { tagged(layout.size(), layout.align(), |it| System.alloc_zeroed(it)) }
-    }
-
-    #[inline(never)]
-    unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, new_size: usize) -> *mut u8 {
-        // SAFETY: the caller passes a block of this allocator, with its layout. `tagged` validates
-        // the new size.
-        unsafe {
-            let (payer, pointer, whole) = read_tag(pointer, layout);
-            tagged(new_size, layout.align(), |new| {
-                let block = System.realloc(pointer, whole, new.size());
-                if !block.is_null() {
-                    payer.refund(layout.size());
-                }
-                block
-            })
-        }
+        (size + 8).next_multiple_of(16)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::hint::black_box;
-
     use super::*;
 
-    #[test]
-    fn a_block_is_charged_to_its_account_until_anyone_frees_it() {
-        let account = MemoryAccount::open();
-        let allocated = || account.balance().unwrap().allocated.load(Relaxed);
-        account.pay_for_this_thread();
-        let mut block = black_box(vec![0_u8; 100]);
-        block.resize(5_000, u8::MAX);
-        MemoryAccount::NONE.pay_for_this_thread();
-        let _unrelated = black_box(block.clone());
-        assert_eq!(allocated(), cost(5_000));
-        drop(black_box(block));
-        assert_eq!(allocated(), 0);
+    const LIMIT: usize = SESSION_MEMORY_MAX;
 
-        account.report(SESSION_MEMORY_MAX - cost(5_000));
-        assert!(account.has_room_for(0) && !account.has_room_for(1));
-        account.report(SESSION_MEMORY_MAX - cost(5_000) + 1);
-        account.report(0);
-        assert!(!account.has_room_for(0) && MemoryAccount::open().has_room_for(1));
+    #[test]
+    fn a_block_counts_with_its_present_size_until_it_is_freed() {
+        let heap = Heap::new();
+        // SAFETY: each call gets the previous one's block, which is not null, with its layout.
+        unsafe {
+            let block = heap.alloc(Layout::new::<[u8; 5_000]>());
+            assert_eq!(heap.growth(), cost(5_000));
+            let block = heap.realloc(block, Layout::new::<[u8; 5_000]>(), 100);
+            assert_eq!(heap.growth(), cost(100));
+            heap.dealloc(block, Layout::new::<[u8; 100]>());
+        }
+        assert_eq!(heap.growth(), 0);
+    }
+
+    #[test]
+    fn the_limit_applies_to_the_peaks_of_the_growth_and_of_the_engine() {
+        static HEAP: Heap = Heap::new();
+        HEAP.allocated.store(1_000, Relaxed);
+        let memory = SessionMemory::open_in(&HEAP, LIMIT);
+        HEAP.allocated.fetch_add(500, Relaxed);
+        HEAP.exempt.store(200, Relaxed);
+        memory.report(LIMIT - 300);
+        assert!(!memory.is_exceeded());
+        HEAP.allocated.fetch_sub(500, Relaxed);
+        memory.report(LIMIT - 299);
+        memory.report(0);
+        assert!(memory.is_exceeded());
+    }
+
+    #[test]
+    fn an_earlier_session_neither_uses_nor_raises_the_limit() {
+        static HEAP: Heap = Heap::new();
+        let earlier = SessionMemory::open_in(&HEAP, LIMIT);
+        HEAP.allocated.store(LIMIT, Relaxed);
+        let memory = SessionMemory::open_in(&HEAP, LIMIT);
+        HEAP.allocated.store(2 * LIMIT, Relaxed);
+        assert!(!memory.is_exceeded());
+        HEAP.allocated.store(LIMIT + 1, Relaxed);
+        drop(earlier);
+        assert!(memory.is_exceeded());
     }
 }

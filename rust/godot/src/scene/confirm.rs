@@ -141,7 +141,7 @@ pub(crate) fn confirm_value(
 pub(crate) fn confirm_again(state: &mut SessionState, at: PropertyKey) -> Option<PropertyWrite> {
     let versions = state.replicated.get(at.node)?.versions();
     let version = *versions.get(usize::from(at.property.0))?;
-    let value = state.replicated.value_mut(at)?.lend();
+    let value = state.replicated.value(at)?.clone();
     confirm_value(state, at, value, version)
 }
 

@@ -7,7 +7,8 @@ use std::{
 };
 
 use synced_client::{
-    RoomBrowser, config::SessionConfig, session::Session, session_channel::session_channel,
+    RoomBrowser, config::SessionConfig, limits::SESSION_MEMORY_MAX, session::Session,
+    session_channel::session_channel,
 };
 use synced_protocol::{
     id::LogIndex,
@@ -34,7 +35,7 @@ use super::{
     device_key::ServerKey, mods::GameMods, room_cache::RoomFiles, saved_world, server_log,
 };
 use crate::{
-    engine::heap::MemoryAccount,
+    engine::heap::SessionMemory,
     state::{HostedWorld, LocalSession, NetworkThreads, Route, SeenTimes},
 };
 
@@ -114,11 +115,11 @@ pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThrea
     let wake = waker.clone();
     let mut session = Session::new(session, JoinKey(random()?), u64::from_le_bytes(random()?));
     // A hosting game and a game server trust their server, and the whole room depends on them.
-    let memory = match route.config.host_token {
-        Some(_) => MemoryAccount::NONE,
-        None => MemoryAccount::open(),
-    };
-    session.limit_memory_by(Box::new(memory));
+    let memory = SessionMemory::open(match route.config.host_token {
+        Some(_) => usize::MAX,
+        None => SESSION_MEMORY_MAX,
+    });
+    session.limit_memory_by(Box::new(memory.clone()));
     if let Some(device) = device {
         session.identify_by(Box::new(device));
     }
@@ -136,6 +137,7 @@ pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThrea
             route.config.cache_bytes,
             route.config.game.clone(),
             server,
+            memory.clone(),
         )));
     }
     let (channel, logic) = session_channel(session, move || wake.wake());

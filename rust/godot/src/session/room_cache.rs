@@ -17,7 +17,7 @@ use synced_client::cache::{CacheFault, CacheLabel, CachedRoom, RoomCopy, RoomSto
 use synced_protocol::{message::Game, room::RoomCode};
 
 use super::server_log;
-use crate::engine::heap::MemoryAccount;
+use crate::engine::heap::SessionMemory;
 
 /// The upper limit of `cache_size_mb`.
 const SIZE_MB_MAX: i64 = 1_024;
@@ -65,10 +65,17 @@ pub(super) struct RoomFiles {
     bytes_max: usize,
     /// The label of the default room.
     label: CacheLabel,
+    memory: SessionMemory,
 }
 
 impl RoomFiles {
-    pub(super) const fn new(folder: PathBuf, bytes_max: usize, game: Game, server: String) -> Self {
+    pub(super) const fn new(
+        folder: PathBuf,
+        bytes_max: usize,
+        game: Game,
+        server: String,
+        memory: SessionMemory,
+    ) -> Self {
         Self {
             folder,
             bytes_max,
@@ -77,6 +84,7 @@ impl RoomFiles {
                 server,
                 room: None,
             },
+            memory,
         }
     }
 
@@ -154,7 +162,10 @@ impl RoomStore for RoomFiles {
     fn save(&mut self, room: Option<RoomCode>, copy: RoomCopy) {
         let ((path, label), folder, bytes_max) =
             (self.file(room), self.folder.clone(), self.bytes_max);
+        let memory = self.memory.clone();
         write_later(path, move |path| {
+            // A save that outlasts its session is the last owner of the world, which goes first.
+            let (_memory, copy) = (memory, copy);
             replace(path, |write| copy.encode(&label, bytes_max, write))?;
             evict(&folder, bytes_max as u64)
         });
@@ -169,11 +180,9 @@ fn writes() -> MutexGuard<'static, Writes> {
 fn write_later(path: PathBuf, change: impl FnOnce(&Path) -> io::Result<()> + Send + 'static) {
     let mut all = writes();
     let (previous, own) = (all.last.take(), path.clone());
-    let memory = MemoryAccount::of_this_thread();
     let thread = thread::Builder::new()
         .name("synced-cache".to_owned())
         .spawn(move || {
-            memory.pay_for_this_thread();
             _ = previous.map(JoinHandle::join);
             if let Err(error) = change(&own) {
                 server_log::warn(format!(
@@ -181,10 +190,6 @@ fn write_later(path: PathBuf, change: impl FnOnce(&Path) -> io::Result<()> + Sen
                      cache_size_mb to 0",
                     own.display()
                 ));
-            }
-            // A save that outlasts its session is the last owner of the world.
-            if memory.is_drained() {
-                memory.trim();
             }
             let mut all = writes();
             if let Some(index) = all.pending.iter().position(|other| *other == own) {

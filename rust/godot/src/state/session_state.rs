@@ -307,10 +307,10 @@ impl SessionState {
 
     /// Whether the session has exceeded its limit of memory, and must end.
     pub(crate) fn is_out_of_memory(&self) -> bool {
-        let bytes = self.replicated.memory_bytes() + self.references.memory_bytes();
+        let bytes = self.replicated.memory_bytes();
         self.connection
             .threads()
-            .is_some_and(|it| it.report_memory(bytes))
+            .is_some_and(|threads| threads.report_memory(bytes))
     }
 
     /// Registers a `SyncedNode` that entered the tree.

@@ -23,11 +23,15 @@ use super::{
     enums::class_enums,
 };
 use crate::{
+    engine::heap::Exemption,
     send::visibility::{to_centimeters, to_team},
     session::settings,
-    state::{LastOwner, ReplicationConfig, SpawnedPart},
+    state::{LastOwner, ReplicationConfig, SceneNode, SpawnedPart},
     tracker::TrackerSettings,
 };
+
+/// An estimate of the library's memory for a bound node with a few properties, in bytes.
+const FIXED_BYTES: usize = size_of::<SyncedNode>() + size_of::<SceneNode>() + 3_072;
 
 /// Synchronizes properties of its parent node with all players in the session.
 ///
@@ -206,6 +210,9 @@ pub(crate) struct SyncedNode {
     tracker_precision: PrecisionValue,
 
     visibility: VisibilityState,
+    /// The node's fixed state belongs to the game's scene, whose size no session limits.
+    #[init(val = Exemption::new(FIXED_BYTES))]
+    _exemption: Exemption,
     /// Set before the node enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnedPart>,
     /// Whether the session has despawned the node, which is now waiting to be freed.

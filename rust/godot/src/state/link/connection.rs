@@ -398,9 +398,7 @@ impl SessionConnection {
     /// Frees the worlds and the queues of earlier sessions whose threads have exited.
     pub(crate) fn release_retired(&mut self) {
         for threads in self.retired.extract_if(.., |it| it.is_finished()) {
-            let memory = threads.memory();
             threads.finish();
-            memory.trim();
         }
         self.retired_replays.retain(|thread| !thread.is_finished());
     }

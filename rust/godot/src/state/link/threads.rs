@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
-use synced_client::session_channel::{NetworkSession, SessionChannel};
+use synced_client::{
+    MemoryGauge as _,
+    session_channel::{NetworkSession, SessionChannel},
+};
 use synced_protocol::{hlc::HlcTimestamp, message::SignedToken, moderation::RoomBan, time::Micros};
 use synced_server_core::Server;
 use synced_transport::{ServerAddress, TransportStats, clock, lan::Announcer};
 
 use super::{route::Route, world_saves::HostedWorld};
-use crate::engine::heap::MemoryAccount;
+use crate::engine::heap::SessionMemory;
 
 /// How long an exiting game waits for its last message to be sent.
 const LEAVE_TIME_MAX: Micros = Micros::from_millis(300);
@@ -21,7 +24,8 @@ pub(crate) struct NetworkThreads {
     client: synced_transport::DriverHandle<NetworkSession>,
     host: Option<HostedServer>,
     route: Route,
-    memory: MemoryAccount,
+    /// The last field, so that it is dropped after the data that it measures.
+    memory: SessionMemory,
 }
 
 #[derive(Debug)]
@@ -38,7 +42,7 @@ impl NetworkThreads {
         channel: SessionChannel,
         client: synced_transport::DriverHandle<NetworkSession>,
         route: Route,
-        memory: MemoryAccount,
+        memory: SessionMemory,
     ) -> Self {
         Self {
             channel,
@@ -72,16 +76,11 @@ impl NetworkThreads {
         &mut self.channel
     }
 
-    /// Records the bytes that the main thread holds for the session's nodes. Returns whether the
+    /// Records the bytes that the engine holds for the session's nodes. Returns whether the
     /// session is out of memory.
     pub(in crate::state) fn report_memory(&self, bytes: usize) -> bool {
         self.memory.report(bytes);
-        // The buffer's peak does not count, because the system takes such a large block back.
-        !self.memory.has_room_for(self.channel.buffer_bytes())
-    }
-
-    pub(super) const fn memory(&self) -> MemoryAccount {
-        self.memory
+        self.memory.is_exceeded()
     }
 
     /// Whether the client thread has exited and all of its events have been read.

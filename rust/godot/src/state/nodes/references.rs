@@ -19,8 +19,6 @@ use crate::{
 const LAST_NODE: NodeId = NodeId(u64::MAX);
 /// The maximum number of tracked references. A world full of arrays could have six times as many.
 const REFERENCES_MAX: usize = 2 * MAX_NODES;
-/// The memory of a reference in the two sets that hold it, in bytes.
-const REFERENCE_BYTES: usize = 96;
 
 /// References to missing nodes. A property is set again once the node it refers to enters the
 /// scene.
@@ -39,10 +37,6 @@ pub(crate) struct NodeReferences {
 }
 
 impl NodeReferences {
-    pub(crate) fn memory_bytes(&self) -> usize {
-        self.by_property.len() * REFERENCE_BYTES
-    }
-
     /// Records the nodes that a property's new value refers to, replacing those of its
     /// previous value.
     pub(crate) fn add(&mut self, at: PropertyKey, value: &Value, directory: &NodeDirectory) {

@@ -15,13 +15,9 @@ use synced_protocol::{
 use super::node_map::NodeMap;
 use crate::{engine::variant::engine_bytes, state::values::synced_property::PropertyKey};
 
-/// The memory of a node's entries in the main thread's maps and sets, in bytes.
-const INDEX_BYTES: usize = 96;
-
 /// A node of the session.
 #[derive(Debug)]
 pub(crate) struct ReplicatedNode {
-    /// The network thread's allocation is kept, because it is charged to the session.
     spawned: Box<SpawnedNode>,
     /// False for this player's pending spawn, which holds the proposed state.
     is_confirmed: bool,
@@ -30,7 +26,7 @@ pub(crate) struct ReplicatedNode {
 impl ReplicatedNode {
     fn memory_bytes(&self) -> usize {
         let properties = self.spawn().properties.iter();
-        INDEX_BYTES + properties.map(|it| engine_bytes(&it.value)).sum::<usize>()
+        properties.map(|spec| engine_bytes(&spec.value)).sum()
     }
 
     pub(crate) const fn spawn(&self) -> &Spawn {
@@ -102,13 +98,6 @@ pub(crate) struct ConfirmedValue<'a> {
 }
 
 impl ConfirmedValue<'_> {
-    /// Returns the value itself, and leaves a copy until it is put back. Only the original is
-    /// charged to the session.
-    pub(crate) fn lend(self) -> Value {
-        let copy = self.value.clone();
-        std::mem::replace(self.value, copy)
-    }
-
     /// Returns whether the value has changed.
     pub(crate) fn replace(self, value: Value, version: LogIndex) -> bool {
         let is_other = *self.value != value;
@@ -139,8 +128,8 @@ impl ReplicatedNodes {
         self.nodes.get(&id)
     }
 
-    /// An estimate of the indexes, and of the engine's copies of the values, in bytes. It includes
-    /// the nodes that are not in the scene, because they can all enter it in one frame.
+    /// An estimate of the engine's copies of the values, in bytes. It includes the nodes that are
+    /// not in the scene, because they can all enter it in one frame.
     pub(crate) const fn memory_bytes(&self) -> usize {
         self.memory_bytes
     }

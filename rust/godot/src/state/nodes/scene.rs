@@ -21,7 +21,8 @@ use crate::{
 /// Every synced node in the scene, whether or not it is in the session.
 #[derive(Debug, Default)]
 pub(crate) struct SceneNodes {
-    nodes: NodeMap<SceneNode>,
+    /// A node is large, and the table's spare slots would count against the session's memory.
+    nodes: NodeMap<Box<SceneNode>>,
     spawners: HashMap<SpawnerId, SpawnerHandle>,
     /// Shared with this game's embedded server, if any.
     spawner_policies: SpawnerPolicies,
@@ -54,16 +55,16 @@ pub(crate) struct StaleNodes {
 
 impl SceneNodes {
     pub(crate) fn get(&self, id: NodeId) -> Option<&SceneNode> {
-        self.nodes.get(&id)
+        self.nodes.get(&id).map(Box::as_ref)
     }
 
     pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut SceneNode> {
-        self.nodes.get_mut(&id)
+        self.nodes.get_mut(&id).map(Box::as_mut)
     }
 
     /// The node, unless it or its root was freed.
     pub(crate) fn alive(&self, id: NodeId) -> Option<&SceneNode> {
-        self.nodes.get(&id).filter(|node| node.is_alive())
+        self.get(id).filter(|node| node.is_alive())
     }
 
     pub(crate) fn contains(&self, id: NodeId) -> bool {
@@ -71,17 +72,17 @@ impl SceneNodes {
     }
 
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (NodeId, &SceneNode)> {
-        self.nodes.iter().map(|(id, node)| (*id, node))
+        self.nodes.iter().map(|(id, node)| (*id, node.as_ref()))
     }
 
     pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut SceneNode> {
-        self.nodes.values_mut()
+        self.nodes.values_mut().map(Box::as_mut)
     }
 
     /// The nodes with a tracker.
     pub(crate) fn trackers(&self) -> impl Iterator<Item = (NodeId, &SceneNode, &Tracker)> {
         self.tracked.iter().filter_map(|id| {
-            let node = self.nodes.get(id)?;
+            let node = self.get(*id)?;
             Some((*id, node, node.tracker()?))
         })
     }
@@ -129,12 +130,12 @@ impl SceneNodes {
         let is_movable = node.tracker().is_none() && node.config().has_live_position();
         self.movable.extend(is_movable.then_some(id));
         self.tracked.extend(node.tracker().is_some().then_some(id));
-        self.nodes.insert(id, node);
+        self.nodes.insert(id, Box::new(node));
     }
 
     pub(crate) fn remove(&mut self, id: NodeId) -> Option<SceneNode> {
         self.changed(id);
-        let node = self.nodes.remove(&id)?;
+        let node = *self.nodes.remove(&id)?;
         self.bodies.remove(&id);
         self.confirming.remove(&id);
         self.movable.remove(&id);
@@ -146,7 +147,7 @@ impl SceneNodes {
 
     /// The properties of a bound node. Empty for any other node.
     pub(crate) fn properties_mut(&mut self, id: NodeId) -> &mut [SyncedProperty] {
-        let binding = self.nodes.get_mut(&id).and_then(SceneNode::binding_mut);
+        let binding = self.get_mut(id).and_then(SceneNode::binding_mut);
         binding.map_or(&mut [], |binding| binding.properties_mut())
     }
 
