@@ -11,6 +11,9 @@ const _MODEL_INTERVAL_MSEC := 500
 ## The range that XRServer accepts.
 const _SCALE_MIN := 0.01
 const _SCALE_MAX := 1000.0
+## The least determinant of a visible avatar's global basis, as it is and with normalized axes.
+const _VOLUME_MIN := 1e-12
+const _UNIT_VOLUME_MIN := 1e-3
 ## Spreads the hues of consecutive players evenly, however many there are.
 const _GOLDEN_RATIO := 0.618034
 
@@ -36,6 +39,7 @@ var humanoid: _Humanoid
 ## Differs from the player for a gift, which its owner must despawn.
 var _owner_id := 0
 var _shown_scale := 1.0
+var _is_collapsed := false
 var _shown_index := 0
 var _next_model_msec := 0
 var _models: Array[PackedScene] = []
@@ -145,7 +149,20 @@ func _resize() -> void:
 	_shown_scale = size
 
 
+## Each synced transform can be inverted, but the product of nested ones may not be. The skeleton's
+## modifiers would then print errors in every frame.
+func _hide_if_collapsed() -> void:
+	var axes := global_basis
+	var volume := absf(axes.determinant())
+	var is_solid := volume > _UNIT_VOLUME_MIN * axes.x.length() * axes.y.length() * axes.z.length()
+	var is_collapsed := not (is_solid and volume > _VOLUME_MIN and volume < 1.0 / _VOLUME_MIN)
+	if is_collapsed != _is_collapsed:
+		_is_collapsed = is_collapsed
+		humanoid.visible = not is_collapsed and not SyncedSession.is_game_server()
+
+
 func _animate() -> void:
+	_hide_if_collapsed()
 	if world_scale != _shown_scale:
 		_resize()
 	if model_index != _shown_index and Time.get_ticks_msec() >= _next_model_msec:

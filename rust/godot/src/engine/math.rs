@@ -48,7 +48,8 @@ pub(crate) fn rotation(basis: Basis) -> Quat {
     let x = vec3(basis.col_a()).normalize_or_zero();
     let y = vec3(basis.col_b());
     let y = (y - x * x.dot(y)).normalize_or_zero();
-    if x == Vec3::ZERO || y == Vec3::ZERO {
+    // Of two parallel axes, rounding leaves a remainder that points anywhere.
+    if ![x, y, x.cross(y)].into_iter().all(Vec3::is_normalized) {
         return Quat::IDENTITY;
     }
     Quat::from_mat3(&Mat3::from_cols(x, y, x.cross(y)))

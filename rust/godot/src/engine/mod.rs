@@ -14,6 +14,7 @@ pub(crate) mod generator;
 pub(crate) mod handle;
 pub(crate) mod heap;
 pub(crate) mod hierarchy;
+mod invertible;
 pub(crate) mod level_list;
 pub(crate) mod math;
 pub(crate) mod physics_interpolation;

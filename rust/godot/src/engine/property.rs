@@ -11,6 +11,7 @@ use synced_client::playout::Meaning;
 
 use super::{
     cache::{self, ObjectAddress},
+    invertible::Distortion,
     physics_interpolation, property_meaning,
     property_path::PropertyPath,
     raw::{self, EngineValue, NodeRef},
@@ -115,6 +116,7 @@ struct Resolved {
     is_scripted: bool,
     meaning: Meaning,
     motion: NodeMotion,
+    distortion: Option<Box<Distortion>>,
     /// `None` if the property cannot be synced.
     check: Option<ValueCheck>,
     /// The node, if the property is one of [`EFFECTS`].
@@ -212,6 +214,7 @@ impl PropertyTarget {
         let is_transform = path.property() == "transform" && raw::is_plain_node_3d(&node);
         let spatial = is_transform.then(|| node.instance_id());
         let motion = NodeMotion::of(&node, path.property());
+        let distortion = Distortion::of(&node, first).map(Box::new);
         let meaning = property_meaning::meaning(&node, path.property());
         let access = if first == path.property() {
             PropertyAccess::Plain(NodeRef::new(&node), first.into())
@@ -242,6 +245,7 @@ impl PropertyTarget {
             is_scripted,
             meaning,
             motion,
+            distortion,
             in_space: SpatialProperty::new(&node, path.property()).map(Box::new),
             is_rounded: Cell::new(false),
             effect: is_effect.then(|| node.clone()),
@@ -258,6 +262,7 @@ impl PropertyTarget {
             is_scripted: false,
             meaning: Meaning::Plain,
             motion: NodeMotion::None,
+            distortion: None,
             check: None,
             effect: None,
             in_space: None,
@@ -378,6 +383,13 @@ impl PropertyTarget {
             raw::set_transform(node, &value.to());
             return;
         }
+        self.write_by_name(value);
+        if let Some(distortion) = &self.0.distortion {
+            distortion.correct();
+        }
+    }
+
+    fn write_by_name(&self, value: &EngineValue) {
         let value = &*variant::without_freed(value);
         if !self
             .0

@@ -18,6 +18,8 @@ use godot::{
 };
 use synced_protocol::time::Micros;
 
+use super::invertible;
+
 /// The signature hash of `Object.has_connections`, which identifies the method in all engine
 /// versions.
 const HAS_CONNECTIONS: i64 = 2_619_796_661;
@@ -263,10 +265,12 @@ fn fetch(object: InstanceId) {
     }
 }
 
-/// Sets the transform of a `Node3D`, if it is alive.
+/// Sets the transform of a `Node3D`, if it is alive. A singular one is made [`invertible`].
 pub(crate) fn set_transform(node: InstanceId, transform: &Transform3D) {
     static METHOD: OnceLock<sys::ClassMethodBind> = OnceLock::new();
     let method = METHOD.get_or_init(|| find_method("Node3D", "set_transform", SET_TRANSFORM));
+    let basis = invertible::corrected(transform.basis).unwrap_or(transform.basis);
+    let transform = &Transform3D::new(basis, transform.origin);
     // SAFETY: as above.
     unsafe {
         let object = (interface().object_get_instance_from_id)(node.to_i64().cast_unsigned());

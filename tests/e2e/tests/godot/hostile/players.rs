@@ -235,3 +235,69 @@ fn an_avatar_without_its_parts_is_hidden_and_prints_no_error() -> Outcome {
     }
     session.end([late, stranger, victim])
 }
+
+#[test]
+fn a_singular_transform_of_an_avatar_prints_no_error() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-singular-avatar")?;
+    let [mut victim, mut stranger] = meet(&session)?;
+    // The stranger's own game would print the errors.
+    stranger.run(&format!(
+        "var own: Node = {AVATARS}.get_avatar()\nown.set_process(false)\n\
+         for part: Node in [own.humanoid, own.voice, own.name_tag]: part.free()"
+    ))?;
+    let bases = [
+        "Basis() * 0.0",
+        "Basis() * 1e-30",
+        "Basis() * 1e11",
+        "Basis.from_scale(Vector3(1, 0, 1))",
+        "Basis(Vector3.ONE, Vector3.ONE, Vector3.ONE)",
+        "Basis()",
+    ];
+    let avatar = format!("{AVATARS}.get_avatar(2)");
+    for (x, basis) in (10..).zip(bases) {
+        stranger.run(&format!(
+            "{avatar}.transform = Transform3D({basis}, Vector3({x}, 0, 0))"
+        ))?;
+        victim.until(&format!("{avatar}.position.x == {x}"))?;
+        victim.run(FRAMES)?;
+        assert!(victim.get::<bool>(&format!("{avatar}.basis.inverse().is_finite()"))?);
+        if basis.contains('*') || basis == "Basis()" {
+            let is_shown = basis == "Basis()";
+            victim.until(&format!("{avatar}.humanoid.visible == {is_shown}"))?;
+        }
+    }
+    session.end([stranger, victim])
+}
+
+#[test]
+fn no_synced_property_makes_a_transform_singular() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-singular-properties")?;
+    let [mut stranger, mut victim] = session.join_all(["stranger", "victim"], "nothing")?;
+    let cases = [
+        ("Node3D", "scale", "Vector3.ZERO"),
+        ("Node3D", "scale:y", "0.0"),
+        ("Node3D", "basis:x", "Vector3.UP"),
+        ("Node3D", "global_transform", "Transform3D() * 0.0"),
+        ("Node2D", "transform", "Transform2D() * 0.0"),
+    ];
+    for (index, (class, property, value)) in cases.into_iter().enumerate() {
+        let node = format!("world.get_node('Flat{index}')");
+        for player in [&mut stranger, &mut victim] {
+            player.run(&format!(
+                "var node := {class}.new()\nnode.name = 'Flat{index}'\n\
+                 var part := SyncedNode.new()\npart.write_access = SyncedNode.ACCESS_ANYONE\n\
+                 part.confirmed_properties = ['.:{property}', 'visible']\n\
+                 node.add_child(part, true)\nworld.add_child(node)"
+            ))?;
+            player.until(&format!(
+                "synced('Flat{index}').get_property_version('visible') > 0"
+            ))?;
+        }
+        stranger.run(&format!(
+            "{node}.set_indexed('{property}', {value})\n{node}.hide()"
+        ))?;
+        victim.until(&format!("not {node}.visible"))?;
+        assert!(victim.get::<bool>(&format!("{node}.transform.affine_inverse().is_finite()"))?);
+    }
+    session.end([victim, stranger])
+}
