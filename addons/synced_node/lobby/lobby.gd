@@ -12,6 +12,9 @@ signal room_entered(code: String)
 ## Emitted when the player has left the room, or has lost it.
 signal room_exited
 
+## A player who was removed also sees the players of that session, and can report them.
+enum _Notice { NONE, REFUSED, REMOVED }
+
 const _Keyboard := preload("keyboard.gd")
 ## The [member connection_options] that also apply to a game that anyone may have announced. The
 ## token is not among them, because such a host could use it to pose as the player.
@@ -57,6 +60,7 @@ const MESSAGES: Dictionary[String, String] = {
 @export var show_keyboard := true
 
 var _is_in_room := false
+var _notice := _Notice.NONE
 
 @onready var _code: LineEdit = %Code
 @onready var _password: LineEdit = %Password
@@ -81,9 +85,8 @@ func _ready() -> void:
 	%Players.kick_requested.connect(%ReasonForm.ask.bind(true))
 	%ReasonForm.status_changed.connect(_status.set_text)
 	%ReasonForm.banned.connect(%Players.offer_unban)
-	%Dismiss.pressed.connect(%Notice.hide)
-	for page: Control in [%ReasonForm, %Notice]:
-		page.visibility_changed.connect(_show_page)
+	%Dismiss.pressed.connect(_set_notice.bind(_Notice.NONE))
+	%ReasonForm.visibility_changed.connect(_show_page)
 
 	SyncedSession.session_joined.connect(_update.unbind(1))
 	SyncedSession.session_left.connect(_update)
@@ -287,7 +290,7 @@ func _on_session_failed(code: String, message: String) -> void:
 		%NoticeTitle.text = MESSAGES[code]
 		message = RegEx.create_from_string("^this player was").sub(message, "you were")
 		%NoticeText.text = message.left(1).to_upper() + message.substr(1)
-		%Notice.show()
+		_set_notice(_Notice.REMOVED if _is_in_room else _Notice.REFUSED)
 	else:
 		_show_error(code, message)
 	if code == "wrong_password":
@@ -306,7 +309,7 @@ func _update() -> void:
 	_is_in_room = SyncedSession.is_joined()
 	%ReasonForm.hide()
 	if _is_in_room:
-		%Notice.hide()
+		_notice = _Notice.NONE
 	_show_page()
 	_update_search.call_deferred()
 	if SyncedSession.get_error_code().is_empty():
@@ -330,9 +333,16 @@ func _update() -> void:
 			room_exited.emit()
 
 
+func _set_notice(notice: _Notice) -> void:
+	_notice = notice
+	_show_page()
+
+
 func _show_page() -> void:
-	%Menu.visible = not _is_in_room and not %Notice.visible
-	%Room.visible = _is_in_room and not %ReasonForm.visible
+	%Notice.visible = _notice != _Notice.NONE and not %ReasonForm.visible
+	%Menu.visible = not _is_in_room and _notice == _Notice.NONE
+	%Room.visible = (_is_in_room or _notice == _Notice.REMOVED) and not %ReasonForm.visible
+	%Top.visible = _is_in_room
 	_keyboard.visible = show_keyboard and (%Menu.visible or %ReasonForm.visible)
 	if %Menu.visible and not (%PlayerName.has_focus() or %RoomName.has_focus() or _password.has_focus()):
 		_type_into_code()

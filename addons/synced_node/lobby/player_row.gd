@@ -11,8 +11,12 @@ var identity := ""
 var player_name := ""
 ## Whether the player was banned from this list.
 var is_banned := false
+var is_own := false
+## The time at which the player left, or [code]-1[/code].
+var left_msec := -1
 
 var _is_present := false
+var _joined_msec := Time.get_ticks_msec()
 
 
 func _ready() -> void:
@@ -25,7 +29,6 @@ func _ready() -> void:
 
 func update(is_present: bool, is_identity_blocked: bool) -> void:
 	_is_present = is_present
-	var is_own := player_id == SyncedSession.get_player_id()
 	var is_blocked := SyncedSession.moderation.is_player_blocked(player_id) if is_present else is_identity_blocked
 	# A label of its own, so that no name can imitate it.
 	$Role.text = "You" if is_own else "Gone" if not is_present else "Host" if player_id == SyncedSession.get_host_id() else ""
@@ -40,8 +43,19 @@ func update(is_present: bool, is_identity_blocked: bool) -> void:
 	$Block.text = "Unblock" if is_blocked else "Block"
 	$Block.disabled = not is_present and identity.is_empty()
 	$Report.disabled = player_id == 0
-	$Kick.text = "Unban" if is_banned and not is_present else "Kick"
-	$Kick.disabled = not (SyncedSession.moderation.can_kick_player(player_id) if is_present else is_banned)
+	var offers_unban := is_banned and not is_present
+	$Kick.text = "Unban" if offers_unban else "Kick" if is_present else "Ban"
+	$Kick.disabled = not (SyncedSession.is_joined() and (offers_unban or SyncedSession.moderation.can_kick_player(player_id)))
+
+
+func mark_departed() -> void:
+	if left_msec < 0:
+		left_msec = Time.get_ticks_msec()
+
+
+## Returns how long a player who has left was listed as present.
+func get_stay_msec() -> int:
+	return left_msec - _joined_msec
 
 
 func _show_volume() -> void:
@@ -62,7 +76,7 @@ func _on_block_toggled(is_blocked: bool) -> void:
 
 
 func _on_kick_pressed() -> void:
-	if _is_present:
+	if _is_present or not is_banned:
 		kick_pressed.emit()
 	else:
 		SyncedSession.moderation.unban_player(player_id)

@@ -17,7 +17,7 @@ const OUTCOMES: Dictionary[String, String] = {
 	"stored": "Your report has been sent. The player is not told.",
 	"no_operator": "A player hosts this game, so there is nobody to report to. You can still block.",
 	"too_many": "You have sent too many reports. Try again later.",
-	"unknown_player": "The player left too long ago to be reported.",
+	"unknown_player": "It is too late to report this player.",
 	"unavailable": "The report could not be sent. Try again.",
 }
 
@@ -40,7 +40,7 @@ func _ready() -> void:
 	%Cancel.pressed.connect(hide)
 
 
-## Shows the empty form. It stays if the player leaves, who can still be reported.
+## Shows the empty form. It stays if the player leaves, who can still be reported or banned.
 func ask(player_id: int, player_name: String, is_kick: bool) -> void:
 	_player_id = player_id
 	_is_kick = is_kick
@@ -50,7 +50,9 @@ func ask(player_id: int, player_name: String, is_kick: bool) -> void:
 	%Details.clear()
 	%Details.max_length = _DETAILS_LENGTH_OF_KICK if is_kick else _DETAILS_LENGTH_OF_REPORT
 	%Ban.visible = is_kick
-	%Ban.button_pressed = false
+	# A kick alone does nothing to a player who has left.
+	%Ban.disabled = player_id not in SyncedSession.get_players()
+	%Ban.button_pressed = %Ban.disabled
 	%Send.text = "Kick" if is_kick else "Send report"
 	status_changed.emit("")
 	show()
@@ -66,9 +68,10 @@ func _send() -> void:
 	hide()
 	if not _is_kick:
 		status_changed.emit("Sending the report…")
+		var was_joined := SyncedSession.is_joined()
 		var outcome: String = await SyncedSession.moderation.report_player(_player_id, reason)
 		# The reason for which a session has ended matters more.
-		if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
+		if not was_joined or SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 			status_changed.emit(OUTCOMES[outcome])
 	elif SyncedSession.moderation.can_kick_player(_player_id):
 		SyncedSession.moderation.kick_player(_player_id, reason, BAN_SECONDS if %Ban.button_pressed else 0)

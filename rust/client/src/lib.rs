@@ -10,6 +10,7 @@
 //! | [`mod@session_channel`] | passes commands and events between threads without blocking |
 //! | [`spectator`] | turns a recording into the events of a session |
 //! | [`RoomBrowser`] | lists the public rooms of a game |
+//! | [`LateReporter`] | reports a player after the session has ended |
 //! | [`cache`] | the rooms and units that the player has visited |
 //! | [`messages`] | bytes to and from other players, outside the log |
 //! | [`feed`] | samples of a tracked controller |
@@ -33,6 +34,7 @@ mod event_queue;
 pub mod feed;
 pub mod inspection;
 mod interests;
+mod late_reporter;
 pub mod limits;
 pub mod messages;
 mod observers;
@@ -62,6 +64,7 @@ mod world_transfer;
 pub use config::{LiveConfig, PlayoutConfig, RetryPolicy, SessionConfig};
 pub use event_queue::MemoryGauge;
 pub use feed::TrackerFeed;
+pub use late_reporter::{FormerSession, LateReporter};
 pub use messages::{MessageQueue, OutgoingMessage, ReceivedMessage};
 pub use room_browser::RoomBrowser;
 pub use session::Session;

@@ -53,6 +53,10 @@ impl PlayerReports {
         });
     }
 
+    pub(crate) const fn last_number(&self) -> u32 {
+        self.last_number
+    }
+
     /// Handles a new connection of the same player, whose server may not know the reports.
     pub(crate) fn resumed(&mut self) {
         self.pending.iter_mut().for_each(|it| it.is_sent = false);

@@ -3,7 +3,11 @@
 //! Neither thread blocks. Commands and events pass through ring buffers, and the sender queues any
 //! overflow in order.
 
-use std::{collections::VecDeque, fmt, sync::Arc};
+use std::{
+    collections::VecDeque,
+    fmt,
+    sync::{Arc, OnceLock},
+};
 
 use rtrb::{Consumer, Producer, PushError, RingBuffer};
 use synced_protocol::{
@@ -24,6 +28,7 @@ use crate::{
     event::{CommitEnd, SessionEvent},
     event_queue::memory_bytes,
     feed::TrackerFeed,
+    late_reporter::FormerSession,
     limits::{COMMAND_RING, EVENT_RETRY, EVENT_RING, EVENT_RING_MEMORY_MAX},
     messages::{OutgoingMessage, ReceivedMessage},
     session::Session,
@@ -43,6 +48,7 @@ pub fn session_channel(
         commands,
         events,
         messages,
+        former: channel.former.clone(),
         now: Micros::ZERO,
     };
     (channel, network)
@@ -73,6 +79,7 @@ pub(crate) fn ring_buffers(
         seen,
         unflushed: false,
         is_inspecting: false,
+        former: Arc::default(),
         wake: Arc::new(wake),
     };
     let (events, messages) = (BoundedRing::new(events), BoundedRing::new(messages));
@@ -97,6 +104,7 @@ pub struct SessionChannel {
     seen: HlcTimestamp,
     unflushed: bool,
     is_inspecting: bool,
+    former: Arc<OnceLock<FormerSession>>,
     wake: Arc<dyn Fn() + Send + Sync>,
 }
 
@@ -224,6 +232,12 @@ impl SessionChannel {
             answer,
         });
         outcome
+    }
+
+    /// The result of [`Session::former`], which is known before [`SessionEvent::Ended`] arrives.
+    #[must_use]
+    pub fn former_session(&self) -> Option<&FormerSession> {
+        self.former.get()
     }
 
     /// Starts or stops the [reports for a debugger](SessionEvent::Inspection). Does nothing if that
@@ -390,6 +404,7 @@ pub struct NetworkSession {
     commands: Consumer<SessionCommand>,
     events: BoundedRing<SessionEvent>,
     messages: MessageRing,
+    former: Arc<OnceLock<FormerSession>>,
     now: Micros,
 }
 
@@ -492,6 +507,9 @@ impl Logic for NetworkSession {
         self.now = self.now.max(now);
         self.apply_commands(now);
         self.session.handle(now, event);
+        if let Some(former) = self.session.former() {
+            self.former.get_or_init(|| former);
+        }
         self.push_events();
     }
 

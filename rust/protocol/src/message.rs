@@ -33,7 +33,7 @@ pub use crate::{
 };
 
 /// A message from a client. The first message is [`ClientMessage::Hello`],
-/// [`ClientMessage::Watch`] or [`ClientMessage::ListRooms`].
+/// [`ClientMessage::Watch`], [`ClientMessage::ListRooms`] or [`ClientMessage::LateReport`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ClientMessage {
     /// Joins or resumes a session.
@@ -104,6 +104,20 @@ pub enum ClientMessage {
     /// Reports another player to the operator. The client resends this on each new connection until
     /// it is [answered](ServerMessage::Reported).
     Report(Box<PlayerReport>),
+    /// Reports a player after the reporter's session has ended. The server responds with
+    /// [`ServerMessage::Reported`], [`ServerMessage::Refused`] or [`ServerMessage::Leader`].
+    LateReport(Box<LateReport>),
+}
+
+/// A report by a player who has [recently](crate::moderation::DEPARTURE_TIME) left a room.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LateReport {
+    /// The room, or `None` for the default room.
+    pub room: Option<RoomCode>,
+    /// The last resume token of the session, which proves who reports.
+    pub token: ResumeToken,
+    /// Its number continues those of the session.
+    pub report: PlayerReport,
 }
 
 /// A request for the list of public rooms.

@@ -1,11 +1,12 @@
-//! Who may kick whom, and what a room remembers of a kick.
+//! Who may kick whom, and what a room remembers of kicks, mutes and departures.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    bounded,
     id::PlayerId,
     identity::PlayerIdentity,
-    message::{JoinKeyHash, NetworkHash, Refusal},
+    message::{AccountHash, JoinKeyHash, NetworkHash, Refusal},
     room::RoomCode,
     short_text::{Reason, Role, ShortText},
     time::Micros,
@@ -19,8 +20,15 @@ pub const MAX_BAN_S: u32 = 30 * 24 * 3_600;
 pub const MAX_HOST_BAN_S: u32 = 3_600;
 /// The maximum number of [`RoomBan`]s in one room.
 pub const MAX_ROOM_BANS: usize = 256;
+/// The maximum number of absent players whose [`Mute`] a room keeps.
+pub const MAX_ABSENT_MUTES: usize = 256;
+/// How long a player who has left can report, be reported and be banned.
+pub const DEPARTURE_TIME: Micros = Micros::from_secs(180);
+/// The maximum number of [`Departure`]s in one room. It exceeds the connections that four servers
+/// accept from one address within [`DEPARTURE_TIME`].
+pub const MAX_DEPARTURES: usize = 8_192;
 
-/// A player's standing. A player may kick those of a lower rank.
+/// A player's standing. A player may mute and kick those of a lower rank.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Rank {
     /// A player without special rights.
@@ -107,4 +115,70 @@ impl RoomBan {
             },
         }
     }
+}
+
+/// What a ban or a report needs to know about a player, who may have left.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownPlayer {
+    /// The id that the player has or had.
+    pub id: PlayerId,
+    /// The display name.
+    #[serde(deserialize_with = "bounded::text")]
+    pub name: String,
+    /// The account or device.
+    pub identity: Option<PlayerIdentity>,
+    /// The account, if the player has presented a token.
+    pub account: Option<AccountHash>,
+    /// The session.
+    pub key_hash: JoinKeyHash,
+    /// The network that the player has joined from.
+    pub network: NetworkHash,
+    /// The number of the oldest resume token that is still valid.
+    pub token_used: u32,
+    /// The rank without the host role, which passes to another player at a departure.
+    pub rank: Rank,
+}
+
+/// A player who has left a room. Only servers know it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Departure {
+    /// The player's last state.
+    pub player: KnownPlayer,
+    /// In session time.
+    pub at: Micros,
+}
+
+/// Keeps a player silent in one room, also after it has joined again. Only servers know it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mute {
+    /// The account or device. Without one, the mute ends when its player leaves.
+    pub identity: Option<PlayerIdentity>,
+    /// The highest rank that has muted the player.
+    pub by: Rank,
+    /// The session time of the mute, or of the player's last departure since.
+    pub renewed_at: Micros,
+}
+
+impl Mute {
+    /// The session time until which an absent player stays muted: as long as the longest ban of
+    /// the same rank in a persistent room.
+    #[must_use]
+    pub fn until(&self) -> Micros {
+        let seconds = match self.by {
+            Rank::Player | Rank::Host => MAX_HOST_BAN_S,
+            Rank::Moderator | Rank::Server => MAX_BAN_S,
+        };
+        self.renewed_at + Micros::from_secs(seconds.into())
+    }
+}
+
+/// An item of a replica's snapshot.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ModerationRecord {
+    /// A recent departure. The earliest comes first.
+    Departure(Departure),
+    /// A mute, with the last id of its player.
+    Mute(PlayerId, Mute),
+    /// The session time at which a player was last kicked out of the room.
+    LastKick(Micros),
 }

@@ -114,9 +114,9 @@ pub enum Mutation {
         #[serde(deserialize_with = "bounded::list")]
         nodes: Vec<(NodeId, Location)>,
     },
-    /// Mutes or unmutes a player's voice. The server, a host with host rights and a
-    /// [moderator](crate::moderation::MODERATOR_ROLE) may do this, but only a hosting game may
-    /// unmute itself.
+    /// Mutes or unmutes a player's voice. Muting another player needs a higher
+    /// [rank](crate::moderation::Rank). Unmuting needs the rank of the mute's author, and a higher
+    /// one to unmute oneself. The highest rank may do either to anyone.
     SetMuted {
         /// The player to mute or unmute.
         player: PlayerId,
@@ -127,6 +127,7 @@ pub enum Mutation {
     /// transaction has at most one such step.
     Kick {
         /// The player to remove, whose [rank](crate::moderation::Rank) is below the proposer's.
+        /// It may have left [recently](crate::moderation::DEPARTURE_TIME).
         player: PlayerId,
         /// What the player is told, which may be empty.
         reason: Reason,

@@ -30,7 +30,7 @@ pub enum ReportOutcome {
     NoOperator,
     /// The reporter's address has used up its reports.
     TooMany,
-    /// The id is not that of another present or recent player.
+    /// The id is not that of another present or recent player, or the reporter is neither.
     UnknownPlayer,
     /// The report was not confirmed in time. It may still have been stored.
     Unavailable,

@@ -15,7 +15,7 @@ use crate::{
     identity::PlayerIdentity,
     intent::{StoredIntent, TransactionMessage},
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
-    moderation::RoomBan,
+    moderation::{ModerationRecord, RoomBan},
     mutation::{Rejection, Transaction},
     refusal::GameId,
     short_text::Role,
@@ -59,6 +59,8 @@ pub enum ReplicaPart {
     Uninvited(#[serde(deserialize_with = "bounded::list")] Vec<NodeId>),
     /// All clients that the room keeps out.
     Bans(#[serde(deserialize_with = "bounded::list")] Vec<RoomBan>),
+    /// Recent departures and mutes.
+    Moderation(#[serde(deserialize_with = "bounded::list")] Vec<ModerationRecord>),
 }
 
 /// The per-player state that servers use to deduplicate retries and enforce rate limits. It is not

@@ -7,6 +7,7 @@ use synced_protocol::{
     identity::PlayerIdentity,
     limits::MAX_NAME_BYTES,
     message::{AccountHash, NetworkHash, Refusal},
+    moderation::KnownPlayer,
     short_text::Reason,
     time::Micros,
 };
@@ -29,10 +30,11 @@ impl BanTarget {
 
     /// Like [`Self::of`], but returns the device of a player on the server's own machine, whose
     /// network cannot be banned.
-    pub(crate) fn of_reported(player: &Player) -> Self {
-        match (Self::of(player), player.identity()) {
-            (Self::Network(NetworkHash::UNKNOWN), Some(identity)) => Self::Device(identity),
-            (target, _) => target,
+    pub(crate) const fn of_reported(player: &KnownPlayer) -> Self {
+        match (player.account, player.network, player.identity) {
+            (Some(account), ..) => Self::Account(account),
+            (None, NetworkHash::UNKNOWN, Some(identity)) => Self::Device(identity),
+            (None, network, _) => Self::Network(network),
         }
     }
 

@@ -12,7 +12,7 @@
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, mix},
     message::{NetworkHash, PlayerEntry},
-    moderation::RoomBan,
+    moderation::{Departure, ModerationRecord, RoomBan},
     mutation::{Access, Lane, Origin, ParentRef, Policy, Transfer},
     replica::PlayerRecord,
     short_text::Role,
@@ -190,6 +190,30 @@ pub(crate) fn hash_bans(bans: &[RoomBan]) -> u64 {
     })
 }
 
+/// Returns 0 for a room without records.
+pub(crate) fn hash_moderation(records: impl Iterator<Item = ModerationRecord>) -> u64 {
+    records.fold(0, |earlier, record| {
+        let mut hasher = Hasher::new(Domain::Moderation);
+        hasher.number(earlier);
+        match record {
+            ModerationRecord::Departure(Departure { player, at }) => {
+                hasher.numbers([0, player.id.0.into(), player.rank as u64, at.0]);
+                hasher.numbers([player.network.0, player.token_used.into()]);
+                hasher.bytes(player.name.as_bytes());
+                hasher.bytes(&player.key_hash.0);
+                hasher.bytes(player.identity.as_ref().map_or(&[], |identity| &identity.0));
+                hasher.bytes(player.account.as_ref().map_or(&[], |account| &account.0));
+            }
+            ModerationRecord::Mute(player, mute) => {
+                hasher.numbers([1, player.0.into(), mute.by as u64, mute.renewed_at.0]);
+                hasher.bytes(mute.identity.as_ref().map_or(&[], |identity| &identity.0));
+            }
+            ModerationRecord::LastKick(at) => hasher.numbers([2, at.0]),
+        }
+        hasher.0
+    })
+}
+
 /// Separates the hashes of different kinds of items.
 #[derive(Clone, Copy)]
 enum Domain {
@@ -202,6 +226,7 @@ enum Domain {
     Host = 7,
     Intents = 8,
     Bans = 9,
+    Moderation = 10,
 }
 
 struct Hasher(u64);

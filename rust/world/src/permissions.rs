@@ -200,12 +200,6 @@ impl<'a> Proposer<'a> {
         Rank::of(self.hosts, self.acts_as_server, self.roles)
     }
 
-    /// A muted player could otherwise become the host and unmute itself.
-    pub(crate) fn may_set_muted(self, player: PlayerId, is_muted: bool) -> bool {
-        let may_mute = self.rank() > Rank::Player;
-        self.hosts || (may_mute && (is_muted || player != self.player))
-    }
-
     pub(crate) fn may_write(self, node: &Node) -> Result<(), Rejection> {
         self.may(node.policy().write, node)
     }

@@ -4,7 +4,7 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     identity::PlayerIdentity,
     message::{Admission, JoinKeyHash, NetworkHash, PlayerEntry},
-    moderation::ClientMarks,
+    moderation::{ClientMarks, KnownPlayer, Rank},
     short_text::Role,
     view::Team,
     whereabouts::Whereabouts,
@@ -61,6 +61,19 @@ impl Player {
 
     pub(crate) fn hash(&self, id: PlayerId) -> u64 {
         digest::hash_player(&self.entry(id))
+    }
+
+    pub(crate) fn known_as(&self, id: PlayerId) -> KnownPlayer {
+        KnownPlayer {
+            id,
+            name: self.name.clone(),
+            identity: self.identity,
+            account: self.admission.map(|admission| admission.account),
+            key_hash: self.key_hash,
+            network: self.network,
+            token_used: self.token_used,
+            rank: Rank::of(self.hosts, false, &self.roles),
+        }
     }
 
     /// Returns the player's entry for snapshots and the log.

@@ -4,13 +4,38 @@ use std::sync::mpsc::Sender;
 
 use synced_protocol::{
     id::PlayerId,
-    link::ConnectionId,
+    link::{ConnectionId, Target},
     player_report::{ReportOutcome, ReportReason},
 };
 
 use super::Session;
+use crate::late_reporter::FormerSession;
 
 impl Session {
+    /// Returns what the player needs for further reports, once the session has ended. Returns
+    /// `None` if the player has never joined, or if a player hosted the game.
+    #[must_use]
+    pub fn former(&self) -> Option<FormerSession> {
+        let identity = self.identity.filter(|own| self.is_ended() && own.joined)?;
+        self.replica.as_ref().filter(|world| !world.is_hosted())?;
+        let mut servers = Vec::from_iter(self.cluster.servers());
+        // The player's own server has recorded what the player has seen.
+        let own = self.reported_server.map(|(server, _)| server);
+        servers.sort_by_key(|entry| Some(entry.server) != own);
+        let named = servers
+            .iter()
+            .map(|entry| Target::At(entry.address.clone()));
+        let mut targets = Vec::from_iter(named);
+        // The addresses in the list may all be unreachable from this network.
+        targets.insert(targets.len().min(1), Target::Configured);
+        Some(FormerSession::new(
+            self.room.code(),
+            identity.token,
+            self.player_reports.last_number(),
+            targets,
+        ))
+    }
+
     pub(super) fn report_player(
         &mut self,
         player: PlayerId,

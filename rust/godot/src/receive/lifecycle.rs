@@ -269,7 +269,7 @@ pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
     }
     session.with(|state| {
         state.peer().forget(player);
-        state.roster.remove_player(player);
+        state.roster.remove_player(clock::now(), player);
         state.clock.remove_player(player);
         state.simulators.remove(player);
     });

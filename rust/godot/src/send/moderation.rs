@@ -4,7 +4,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     moderation::{ClientMarks, MAX_BAN_S, Rank, RoomBan},
     mutation::Mutation,
-    short_text::{Reason, ShortText},
+    short_text::Reason,
     time::Micros,
 };
 use synced_transport::clock;
@@ -15,17 +15,23 @@ use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
 /// Proposes to mute or unmute a player, and returns the proposal's sequence number.
 ///
 /// # Errors
-/// Returns a message if the player is unknown, or this player is neither host nor moderator.
+/// Returns a message if the player is unknown, or this player's rank is too low.
 pub(crate) fn set_muted(
     session: &SessionHandle,
     player_id: i64,
     is_muted: bool,
 ) -> Result<i64, String> {
     change_player(session, player_id, |state, player| {
-        if state.roster.rank(state.connection.me()) == Rank::Player {
+        let rank = state.roster.rank(state.connection.me());
+        if rank == Rank::Player {
             return Err(
                 "only the host and players with the role \"moderator\" can mute a player for \
                  everyone. To stop hearing a player, call voice.set_player_volume()",
+            );
+        }
+        if is_muted && player != state.connection.me() && rank <= state.roster.rank(player) {
+            return Err(
+                "only a player of a lower rank can be muted. Check can_kick_player() first",
             );
         }
         Ok(Mutation::SetMuted { player, is_muted })
@@ -33,7 +39,8 @@ pub(crate) fn set_muted(
 }
 
 pub(crate) fn may_kick(state: &SessionState, player: PlayerId) -> bool {
-    state.roster.rank(state.connection.me()) > state.roster.rank(player)
+    let target = state.roster.kick_target(clock::now(), player);
+    target.is_some_and(|target| state.roster.rank(state.connection.me()) > target.rank)
 }
 
 /// Proposes to kick a player, and returns the proposal's sequence number.
@@ -54,23 +61,24 @@ pub(crate) fn kick(
     let sequence = change_player(session, player_id, |state, player| {
         if !may_kick(state, player) {
             return Err(
-                "only the host and moderators can kick, and only players of a lower rank. Check \
-                 can_kick_player() first",
+                "only the host and moderators can kick, and only players of a lower rank who are \
+                 present or have left in the last three minutes. Check can_kick_player() first",
             );
         }
-        let entry = state.roster.players().get(&player);
-        ban = entry
-            .filter(|it| ban_s > 0 && it.identity.is_some())
-            .map(|it| RoomBan {
+        ban = state
+            .roster
+            .kick_target(clock::now(), player)
+            .filter(|target| ban_s > 0 && target.identity.is_some())
+            .map(|target| RoomBan {
                 target: ClientMarks {
-                    identity: it.identity,
+                    identity: target.identity,
                     ..ClientMarks::default()
                 },
                 by: Some(Rank::Server),
                 until: clock::unix_now() + Micros::from_secs(ban_s.into()),
                 reason,
                 player,
-                name: ShortText::new(&it.name),
+                name: target.name,
             });
         Ok(Mutation::Kick {
             player,

@@ -116,7 +116,8 @@ pub(super) fn change_player(
     session.with(|state| {
         let player = PlayerId(player_id.try_into().unwrap_or_default());
         let mutation = mutation(state, player)?;
-        if !state.roster.players().contains_key(&player) {
+        let may_be_absent = matches!(mutation, Mutation::Kick { .. });
+        if !may_be_absent && !state.roster.players().contains_key(&player) {
             return Err(format!("player {player_id} is not in the session"));
         }
         let change = OptimisticChange::Visibility(NodeId::ROOT);

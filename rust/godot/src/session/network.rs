@@ -7,7 +7,7 @@ use std::{
 };
 
 use synced_client::{
-    RoomBrowser, config::SessionConfig, limits::SESSION_MEMORY_MAX, session::Session,
+    LateReporter, RoomBrowser, config::SessionConfig, limits::SESSION_MEMORY_MAX, session::Session,
     session_channel::session_channel,
 };
 use synced_protocol::{
@@ -104,13 +104,7 @@ pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThrea
         trust: route.trust.clone(),
         contact: route.contact.clone(),
     });
-    let mut config = ClientEndpointConfig::new(route.address.clone());
-    config.trust = route.trust.clone();
-    config.contact = route.contact.clone();
-    config.connect_timeout = route.timeout;
-    config.conditioner = route.conditioner.clone();
-    config.udp_history = route.udp_history.clone();
-    let endpoint = ClientEndpoint::new(config)?;
+    let endpoint = endpoint(&route)?;
     let waker = Waker::new();
     let wake = waker.clone();
     let mut session = Session::new(session, JoinKey(random()?), u64::from_le_bytes(random()?));
@@ -143,6 +137,24 @@ pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThrea
     let (channel, logic) = session_channel(session, move || wake.wake());
     let client = endpoint.spawn(logic, waker)?;
     Ok(NetworkThreads::new(channel, client, route, memory))
+}
+
+fn endpoint(route: &Route) -> Result<ClientEndpoint, TransportError> {
+    let mut config = ClientEndpointConfig::new(route.address.clone());
+    config.trust = route.trust.clone();
+    config.contact = route.contact.clone();
+    config.connect_timeout = route.timeout;
+    config.conditioner = route.conditioner.clone();
+    config.udp_history = route.udp_history.clone();
+    ClientEndpoint::new(config)
+}
+
+/// Starts sending a report by the route of a session that has ended.
+pub(crate) fn report_late(
+    route: &Route,
+    reporter: LateReporter,
+) -> Result<DriverHandle<LateReporter>, TransportError> {
+    endpoint(route)?.spawn(reporter, Waker::new())
 }
 
 /// Starts fetching a list of rooms from the server at `address`.

@@ -11,7 +11,7 @@ use synced_protocol::{
         AccountHash, Admission, Change, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash,
         SnapshotPart,
     },
-    moderation::{ClientMarks, Rank, RoomBan},
+    moderation::{ClientMarks, Departure, KnownPlayer, ModerationRecord, Mute, Rank, RoomBan},
     replica::{
         self, AgreementMessage, ExchangeStep, LiveSnapshot, PlayerRecord, ReplicaError,
         ReplicaPart, WantedState,
@@ -37,10 +37,10 @@ pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden
     let longer = [&golden, [0].as_slice()].concat();
     let trailing = ReplicaError::Broken(DecodeError::Trailing);
     assert_eq!(replica::decode::<M>(&longer), Err(trailing));
-    let later = [&[5], &golden[1..]].concat();
+    let later = [&[6], &golden[1..]].concat();
     assert_eq!(
         replica::decode::<M>(&later),
-        Err(ReplicaError::OtherVersion(5))
+        Err(ReplicaError::OtherVersion(6))
     );
 }
 
@@ -52,7 +52,7 @@ fn a_log_entry_matches_golden_bytes() {
             player: PlayerId(7),
         },
     };
-    assert_replica(&entry, "04 06 02 07 # version, hlc, left: player");
+    assert_replica(&entry, "05 06 02 07 # version, hlc, left: player");
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn each_agreement_message_matches_golden_bytes() {
         digest: 6,
         asks: true,
     };
-    assert_replica(&digest, "04 00 05 06 01");
+    assert_replica(&digest, "05 00 05 06 01");
     let key = SketchKey {
         seed: [7; 16],
         epsilon: Epsilon::DEFAULT,
@@ -111,7 +111,7 @@ fn each_agreement_message_matches_golden_bytes() {
     ] {
         assert_replica(
             &AgreementMessage::Exchange(9, step),
-            &format!("04 01 09 {golden}"),
+            &format!("05 01 09 {golden}"),
         );
     }
 }
@@ -131,7 +131,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::World(part),
-        "04  00  0c 03 00 00 00 01 05 00 00 01",
+        "05  00  0c 03 00 00 00 01 05 00 00 01",
     );
     let players = vec![PlayerRecord {
         player: PlayerId(1),
@@ -148,7 +148,7 @@ fn each_replica_part_matches_golden_bytes() {
     }];
     assert_replica(
         &ReplicaPart::PlayerRecords { players },
-        "04  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
+        "05  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
          01 41414141 41414141 41414141 41414141 04  03  fb2c01 02 05",
     );
     let end = ReplicaPart::End {
@@ -156,10 +156,10 @@ fn each_replica_part_matches_golden_bytes() {
         touched_until: Micros(6),
         digest: 0x0123_4567_89ab_cdef,
     };
-    assert_replica(&end, "04  02  09 06 fd efcdab8967452301");
+    assert_replica(&end, "05  02  09 06 fd efcdab8967452301");
     let creators = vec![(NodeId(5), NetworkHash(8))];
-    assert_replica(&ReplicaPart::Creators { creators }, "04  03  01  05 08");
-    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "04  05  01  05");
+    assert_replica(&ReplicaPart::Creators { creators }, "05  03  01  05 08");
+    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "05  05  01  05");
     let ban = RoomBan {
         target: ClientMarks {
             network: NetworkHash(8),
@@ -173,7 +173,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::Bans(vec![ban]),
-        "04  06  01  00 00 08  01 02  09 00  07 00",
+        "05  06  01  00 00 08  01 02  09 00  07 00",
     );
 }
 
@@ -195,9 +195,41 @@ fn a_live_snapshot_matches_golden_bytes() {
     };
     assert_replica(
         &standby,
-        "04
+        "05
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes
          09                           # required index",
+    );
+}
+
+#[test]
+fn departures_and_mutes_match_golden_bytes() {
+    let player = KnownPlayer {
+        id: PlayerId(7),
+        name: "go".to_owned(),
+        identity: None,
+        account: None,
+        key_hash: Default::default(),
+        network: NetworkHash(8),
+        token_used: 3,
+        rank: Rank::Moderator,
+    };
+    let mute = Mute {
+        identity: None,
+        by: Rank::Host,
+        renewed_at: Micros(5),
+    };
+    let records = vec![
+        ModerationRecord::Departure(Departure {
+            player,
+            at: Micros(9),
+        }),
+        ModerationRecord::Mute(PlayerId(7), mute),
+        ModerationRecord::LastKick(Micros(6)),
+    ];
+    let key = "00".repeat(16);
+    assert_replica(
+        &ReplicaPart::Moderation(records),
+        &format!("05  07 03  00 07 02 676f 00 00 {key} 08 03 02 09  01 07 00 01 05  02 06"),
     );
 }

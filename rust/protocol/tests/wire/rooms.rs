@@ -187,7 +187,7 @@ fn a_query_and_its_list_match_golden_bytes() {
         02 6575     # region
         01  01 6b  00 01  # properties";
     assert_frame(&list(), &["06 01", CODE, rest].concat());
-    assert_no_tag::<ClientMessage>("0e");
+    assert_no_tag::<ClientMessage>("0f");
     assert_no_tag::<ServerMessage>("0e");
 }
 

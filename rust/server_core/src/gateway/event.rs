@@ -6,7 +6,7 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     link::ConnectionId,
     live::{LiveDatagram, Positions},
-    message::{Hello, JoinKeyHash, RoomQuery},
+    message::{Hello, JoinKeyHash, LateReport, RoomQuery},
     messaging::Packets,
     mutation::{Rejection, Transaction},
     player_report::PlayerReport,
@@ -30,12 +30,17 @@ pub(crate) enum ConnectionState {
     Joining(PlayerId),
     /// The client was welcomed and receives every commit.
     Joined(PlayerId),
+    /// The client's session has ended. It can only report, until the connection is closed.
+    Departed(PlayerId),
 }
 
 impl ConnectionState {
     /// Whether the client is a player of this server, or is becoming one.
     pub(crate) const fn is_player(self) -> bool {
-        !matches!(self, Self::AwaitingHello | Self::Watching)
+        !matches!(
+            self,
+            Self::AwaitingHello | Self::Watching | Self::Departed(_)
+        )
     }
 
     pub(crate) const fn is_joined(self) -> bool {
@@ -69,6 +74,8 @@ pub(crate) enum ClientEvent {
     /// The player has new settings for voice, which are valid.
     Voice(ConnectionId, PlayerId, VoiceSettings),
     Report(ConnectionId, PlayerId, Box<PlayerReport>),
+    /// Its token is not verified yet.
+    LateReport(ConnectionId, Box<LateReport>),
     Proposal(Proposal),
 }
 

@@ -38,9 +38,10 @@ use std::{
 };
 
 use synced_protocol::{
-    id::GroupId,
+    id::{GroupId, PlayerId},
     link::{CloseCode, CloseReason, ConnectionId, PathStats},
     message::{Leader, NetworkHash, Refusal, ServerMessage},
+    player_report::REPORT_TIMEOUT,
     time::Micros,
     view::Observers,
 };
@@ -88,6 +89,7 @@ pub(crate) struct Gateway<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Timer {
     Handshake(ConnectionId),
+    Departed(ConnectionId),
     Backlog(ConnectionId),
     LeaderUpdate(ConnectionId),
     HelloRetry(ConnectionId),
@@ -284,11 +286,38 @@ impl Gateway<'_> {
     /// Sends a client the reason for its refusal and closes the connection. `detail` is only
     /// logged.
     pub(crate) fn refuse(&mut self, now: Micros, id: ConnectionId, refusal: Refusal, detail: &str) {
+        self.send_refusal(now, id, refusal, detail);
+        self.close(id, CloseCode::Refused);
+    }
+
+    /// Refuses a player whom another has kicked. The connection still takes reports, so that a
+    /// kick cannot overtake one that is on its way.
+    pub(crate) fn expel(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        player: PlayerId,
+        refusal: Refusal,
+    ) {
+        tracing::info!(connection = id.0, player = player.0, "player kicked");
+        self.release(id);
+        self.send_refusal(now, id, refusal, "");
+        self.keep_for_reports(now, id, player);
+    }
+
+    /// Lets a connection without a session report as `player`, for as long as a report can take.
+    pub(crate) fn keep_for_reports(&mut self, now: Micros, id: ConnectionId, player: PlayerId) {
+        self.set_state(id, ConnectionState::Departed(player));
+        self.clients
+            .timers
+            .set(now + REPORT_TIMEOUT, Timer::Departed(id));
+    }
+
+    fn send_refusal(&mut self, now: Micros, id: ConnectionId, refusal: Refusal, detail: &str) {
         if let Some((remote, _)) = self.address(id) {
             self.port.log_refusal(now, id, remote, &refusal, detail);
         }
         self.send_message(id, &ServerMessage::Refused(refusal));
-        self.close(id, CloseCode::Refused);
     }
 
     /// Detaches a connection from its player, but keeps the connection open.

@@ -146,6 +146,7 @@ impl Inquiry {
     ) -> Result<Answer, Obstacle> {
         let is_default = match event {
             ClientEvent::Hello(_, hello) => hello.room == RoomRequest::Default,
+            ClientEvent::LateReport(_, report) => report.room.is_none(),
             event => matches!(event, ClientEvent::Watch(_, None)),
         };
         match event {
@@ -177,6 +178,13 @@ impl Inquiry {
             ClientEvent::Watch(_, Some(code)) => {
                 Ok(Answer::Room(self.look_up(*code, None, io)?.id))
             }
+            // A wrong token gets the same answer as a wrong code, so no code can be guessed here.
+            ClientEvent::LateReport(_, report) => report
+                .room
+                .and_then(|code| io.directory.state().by_code(code))
+                .filter(|room| is_resume_token(io.secret.for_room(room.id), report.token))
+                .map(|room| Answer::Room(room.id))
+                .ok_or_else(|| RoomRefusal::Closed.into()),
             ClientEvent::ListRooms(_, query) => self.list(query, io).map(Answer::List),
             _ => Err(RoomRefusal::Unavailable.into()),
         }

@@ -137,8 +137,9 @@ impl Lobby {
                 return gateway.close(id, CloseCode::Done);
             }
             // A watcher presents no credentials, so it must not cause any work for the disk.
+            // A room that is not loaded has no evidence for a report.
             Ok(Answer::Room(room))
-                if matches!(event, ClientEvent::Watch(..))
+                if matches!(event, ClientEvent::Watch(..) | ClientEvent::LateReport(..))
                     && io.cluster.consensus().presence(room) == GroupPresence::Unloaded =>
             {
                 return self.refer(id, room, io);

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
-    identity::PlayerIdentity, player_report::ReportReason, room::RoomCode, time::Micros,
+    identity::PlayerIdentity, moderation::KnownPlayer, player_report::ReportReason, room::RoomCode,
+    time::Micros,
 };
-use synced_world::Player;
 
 pub(crate) use self::list::{ReportList, StoredReport};
 use crate::{bans::BanTarget, gateway::ledger::Payer};
@@ -46,11 +46,11 @@ pub(crate) struct Party {
     pub(crate) identity: Option<PlayerIdentity>,
 }
 
-impl From<&Player> for Party {
-    fn from(player: &Player) -> Self {
+impl From<KnownPlayer> for Party {
+    fn from(player: KnownPlayer) -> Self {
         Self {
-            name: player.name().to_owned(),
-            identity: player.identity(),
+            name: player.name,
+            identity: player.identity,
         }
     }
 }

@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::io::RoomIo;
+use super::{io::RoomIo, live::history::History};
 
 /// Returns what a client is told if the room keeps it out.
 pub(super) fn refusal(client: &ClientMarks, world: &World, io: &RoomIo<'_>) -> Option<Refusal> {
@@ -17,27 +17,33 @@ pub(super) fn refusal(client: &ClientMarks, world: &World, io: &RoomIo<'_>) -> O
     Some(ban.refusal(now, io.info().map(|info| info.code)))
 }
 
-/// Returns the players whom an applied entry kicks, and what each of them is told.
-pub(super) fn kicked_by(
+/// Returns the present player whom an applied entry kicks, and what that player is told. Keeps the
+/// evidence against the kick's author for that player.
+pub(super) fn on_applied(
     entry: &LogEntry,
     world: &World,
-    io: &RoomIo<'_>,
-) -> Vec<(PlayerId, Refusal)> {
-    let Change::Transaction { transaction, .. } = &entry.change else {
-        return Vec::new();
+    history: &mut History,
+    io: &mut RoomIo<'_>,
+) -> Option<(PlayerId, Refusal)> {
+    let Change::Transaction {
+        player: author,
+        transaction,
+        ..
+    } = &entry.change
+    else {
+        return None;
     };
-    let kicked = transaction.steps.iter().filter_map(|step| {
-        let Mutation::Kick { player, reason, .. } = *step else {
-            return None;
-        };
-        let at = entry.hlc.physical();
-        let refusal = match world.ban_of(at, &world.player(player)?.marks()) {
-            Some(ban) => ban.refusal(at, io.info().map(|info| info.code)),
-            None => Refusal::Removed { reason, minutes: 0 },
-        };
-        Some((player, refusal))
-    });
-    kicked.collect()
+    let (player, reason) = transaction.steps.iter().find_map(|step| match *step {
+        Mutation::Kick { player, reason, .. } => Some((world.present_as(player)?, reason)),
+        _ => None,
+    })?;
+    let (at, kicked) = (entry.hlc.physical(), world.player(player)?);
+    history.on_kick(*author, player, kicked.network(), io);
+    let refusal = match world.ban_of(at, &kicked.marks()) {
+        Some(ban) => ban.refusal(at, io.info().map(|info| info.code)),
+        None => Refusal::Removed { reason, minutes: 0 },
+    };
+    Some((player, refusal))
 }
 
 /// Limits a host's bans in a room that outlasts its players. Whoever finds such a room empty

@@ -421,6 +421,10 @@ impl Room {
                 self.reports
                     .on_report((id, player), &report, &self.world, self.live.history(), io)
             }
+            ClientEvent::LateReport(id, report) => {
+                self.reports
+                    .on_late_report(id, &report, &self.world, self.live.history(), io)
+            }
             ClientEvent::Leave(id) => {
                 self.leave(id, io);
                 io.gateway.close(id, CloseCode::Done);
@@ -509,8 +513,7 @@ impl Room {
         }
     }
 
-    /// Removes a player for the operator or the host. The player's own server sends the refusal;
-    /// the leader removes a player who is not connected.
+    /// The player's own server sends the refusal. The leader removes a disconnected player.
     pub(crate) fn kick(&mut self, player: PlayerId, refusal: &Refusal, io: &mut RoomIo<'_>) {
         let Some(id) = self.players.connection_of(player) else {
             return self.as_leader(io, |leader, context| {
@@ -1156,13 +1159,6 @@ impl Room {
         if !matches!(commit.entry.change, Change::Restore { .. }) {
             self.backup.abandon();
         }
-        if let Change::PlayerLeft { player } = commit.entry.change
-            && io.config.takes_reports()
-        {
-            self.live
-                .history_mut()
-                .on_leaving(io.now, player, &self.world);
-        }
         self.effects.clear();
         let (bill, effort) = (
             self.bill(&commit.entry.change, proposal, io),
@@ -1309,7 +1305,7 @@ impl Room {
     fn on_applied(&mut self, mut commit: Commit, edits: CommitEdits, io: &mut RoomIo<'_>) {
         self.log.count_commit();
         let mut joined = None;
-        let kicked = kicks::kicked_by(&commit.entry, &self.world, io);
+        let kicked = kicks::on_applied(&commit.entry, &self.world, self.live.history_mut(), io);
         match &mut commit.entry.change {
             Change::Transaction { .. } if self.log.reacts_on_append(io) => {}
             Change::Transaction {
@@ -1338,6 +1334,7 @@ impl Room {
             Change::PlayerLeft { player } => {
                 self.proposals.close(*player);
                 self.publisher.on_left(*player);
+                self.live.history_mut().on_left(io.now, *player);
                 // The player may have reconnected just as its grace period ended.
                 if let Some(id) = self.players.on_left(*player, io) {
                     self.link.redirect_player(id, io);
@@ -1354,8 +1351,11 @@ impl Room {
             Change::FinalValues { .. } | Change::HostChanged { .. } | Change::BetweenRooms(_) => {}
         }
         self.publish(commit, edits, io);
-        for (player, refusal) in kicked {
-            self.kick(player, &refusal, io);
+        if let Some((player, refusal)) = kicked {
+            if let Some(id) = self.players.connection_of(player) {
+                self.leave(id, io);
+                io.gateway.expel(io.now, id, player, refusal);
+            }
             // A player could otherwise escape to a server that has already applied this entry.
             self.as_leader(io, |leader, context| leader.kick(player, context));
         }

@@ -1,4 +1,4 @@
-//! Takes the reports of this server's players, and enters them in the directory.
+//! Takes the reports of present and recent players, and enters them in the directory.
 //!
 //! A report never enters the room's log, from which updates, events and recordings are made.
 
@@ -8,14 +8,14 @@ use synced_protocol::{
     hexadecimal,
     id::PlayerId,
     identity::PlayerIdentity,
-    link::ConnectionId,
-    message::ServerMessage,
+    link::{CloseCode, ConnectionId},
+    message::{LateReport, ServerMessage},
     player_report::{PlayerReport, REPORT_TIMEOUT, ReportOutcome},
     time::Micros,
 };
 use synced_world::World;
 
-use super::{io::RoomIo, live::history::History};
+use super::{io::RoomIo, live::history::History, players::resume_tokens::TokenGenerator};
 use crate::{
     bans::BanTarget,
     directory::{self, change::DirectoryChange},
@@ -75,6 +75,33 @@ impl ReportDesk {
         self.tick(io);
     }
 
+    /// Handles a report on a connection of its own. No ban applies to it.
+    pub(super) fn on_late_report(
+        &mut self,
+        id: ConnectionId,
+        late: &LateReport,
+        world: &World,
+        history: &History,
+        io: &mut RoomIo<'_>,
+    ) {
+        let now = io.cluster.session_time(io.now);
+        let token = TokenGenerator::new(self.secret)
+            .read(late.token)
+            .filter(|token| {
+                let reporter = world.known_player(now, token.player);
+                reporter.is_some_and(|reporter| reporter.token_used <= token.number)
+            });
+        if let Some(token) = token {
+            io.gateway.keep_for_reports(io.now, id, token.player);
+            self.on_report((id, token.player), &late.report, world, history, io);
+        } else {
+            let (number, outcome) = (late.report.number, ReportOutcome::UnknownPlayer);
+            io.gateway
+                .send_message(id, &ServerMessage::Reported { number, outcome });
+            io.gateway.close(id, CloseCode::Done);
+        }
+    }
+
     pub(super) fn deadline(&self) -> Option<Micros> {
         (!self.filings.is_empty()).then_some(self.check_at)
     }
@@ -104,16 +131,14 @@ impl ReportDesk {
             return Some(ReportOutcome::NoOperator);
         }
         io.gateway.charge(io.now, connection, price::REPORT);
-        let reported = world
-            .player(report.player)
-            .or_else(|| history.departed_player(report.player))
-            .filter(|it| {
-                report.player != player && it.identity() != Some(PlayerIdentity::GAME_SERVER)
-            });
-        let (Some(reporter), Some(reported)) = (world.player(player), reported) else {
+        let at = io.cluster.session_time(io.now);
+        let reported = world.known_player(at, report.player).filter(|reported| {
+            reported.id != player && reported.identity != Some(PlayerIdentity::GAME_SERVER)
+        });
+        let (Some(reporter), Some(reported)) = (world.known_player(at, player), reported) else {
             return Some(ReportOutcome::UnknownPlayer);
         };
-        let request = [&reporter.key_hash().0[..], &report.number.to_le_bytes()].concat();
+        let request = [&reporter.key_hash.0[..], &report.number.to_le_bytes()].concat();
         let id = hexadecimal::encode(&self.secret.hash("report", &request)[..ID_BYTES]);
         if let Some(filing) = self.filings.iter_mut().find(|it| it.head.id == id) {
             filing.connection = connection;
@@ -130,9 +155,8 @@ impl ReportDesk {
             return Some(ReportOutcome::TooMany);
         }
         let (until, evidence) = history
-            .evidence(report.player)
+            .evidence(report.player, player)
             .unwrap_or((io.now, Vec::new()));
-        let at = io.cluster.session_time(io.now);
         let head = ReportHead {
             id,
             at,
@@ -141,8 +165,8 @@ impl ReportDesk {
             room: io.info().map(|info| info.code),
             reporter: Some(reporter.into()),
             site: Requester::site_of(network),
+            ban_target: BanTarget::of_reported(&reported),
             reported: reported.into(),
-            ban_target: BanTarget::of_reported(reported),
             reason: report.reason,
         };
         self.filings.push(Filing {
@@ -177,7 +201,7 @@ impl Filing {
 }
 
 fn answer(to: ConnectionId, number: u32, outcome: ReportOutcome, io: &mut RoomIo<'_>) {
-    if io.gateway.state(to).is_some_and(ConnectionState::is_joined) {
+    if let Some(ConnectionState::Joined(_) | ConnectionState::Departed(_)) = io.gateway.state(to) {
         io.gateway
             .send_message(to, &ServerMessage::Reported { number, outcome });
     }

@@ -82,14 +82,15 @@ impl Tally {
             ledger.hold(now, room, Requester::site_of(site), holding(amount));
             rest = rest.minus(holding(amount));
         }
-        ledger.hold(now, room, creator, rest);
+        let departures = Holding::of_memory(world.moderation().memory_bytes());
+        ledger.hold(now, room, creator, rest.plus(departures));
         if !io.cluster.is_in_memory() {
             // Raft keeps a snapshot, and a log of the same size.
             ledger.hold(now, room, None, Holding::of_memory(2 * world.bytes()));
         }
         for (site, bytes) in live
             .bytes_by_site()
-            .chain(live.history().bytes_by_network(world))
+            .chain(live.history().bytes_by_network())
         {
             ledger.hold(
                 now,

@@ -203,6 +203,12 @@ impl Upkeep {
             room.release_buffers();
             self.abandoned_since.unwrap_or(io.now)
         });
+        // A host must not escape a report by kicking the last witness and leaving.
+        let session_time = io.cluster.session_time(io.now);
+        if let Some(time) = room.world().moderation().time_for_reports(session_time) {
+            self.check_by(io.now + time);
+            return Residence::Loaded;
+        }
         // A connection may be that of a player who is about to join.
         let has_expired = io.cluster.is_leader()
             && is_visit_listed

@@ -6,7 +6,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use synced_client::{RetryPolicy, Session, SessionConfig, command::SessionCommand};
+use synced_client::{LateReporter, RetryPolicy, Session, SessionConfig, command::SessionCommand};
 use synced_consensus::RaftConfig;
 use synced_protocol::{
     id::{ClientSeq, NodeId, ReplicaId, ServerId},
@@ -279,6 +279,14 @@ impl Net {
     /// Adds a player who starts to connect to the leader.
     pub fn begin(&mut self, name: &str) -> usize {
         self.begin_with(client_config(name), self.leader())
+    }
+
+    /// Adds a client that only sends a report, and returns its index.
+    pub fn begin_late_report(&mut self, reporter: LateReporter) -> usize {
+        let session = Session::new(client_config(""), messages::key(""), 0);
+        let mut client = Player::new(String::new(), session, None);
+        client.reporter = Some(reporter);
+        self.add_client(client, [192, 0, 2, 255], Micros::ZERO)
     }
 
     pub fn begin_at(&mut self, name: &str, entry: ServerId) -> usize {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use synced_client::{
-    ReceivedMessage, Session,
+    FormerSession, LateReporter, ReceivedMessage, Session,
     cache::RoomStore,
     command::SessionCommand,
     event::{EndReason, SessionEvent},
@@ -98,6 +98,8 @@ pub struct Player {
     pub ignores_sketch_requests: bool,
     /// If set, the events of the session go here instead of into `received`.
     pub log: Option<SessionLog>,
+    /// If set, this runs instead of the session.
+    pub reporter: Option<LateReporter>,
     session: Session,
     home: Option<(ServerId, ConnectionId)>,
     /// The connection whose frames no longer arrive.
@@ -124,6 +126,7 @@ impl Player {
             ignores_sketch_requests: false,
             suspended: None,
             log: None,
+            reporter: None,
             session,
             home: None,
             stalled: None,
@@ -143,6 +146,10 @@ impl Player {
 
     pub fn world(&self) -> &World {
         self.session.world().unwrap()
+    }
+
+    pub fn former(&self) -> FormerSession {
+        self.session.former().unwrap()
     }
 
     pub fn seen(&self) -> HlcTimestamp {
@@ -315,6 +322,9 @@ impl Player {
 
 impl Logic for Player {
     fn handle(&mut self, now: Micros, event: Event) {
+        if let Some(reporter) = &mut self.reporter {
+            return reporter.handle(now, event);
+        }
         if let Event::Closed { connection, .. } = event {
             self.forget(connection);
         }
@@ -372,6 +382,9 @@ impl Logic for Player {
     }
 
     fn poll_output(&mut self) -> Option<Output> {
+        if let Some(reporter) = &mut self.reporter {
+            return reporter.poll_output();
+        }
         let mut output = self
             .injected
             .pop_front()
@@ -415,6 +428,9 @@ impl Logic for Player {
     }
 
     fn poll_deadline(&self) -> Option<Micros> {
+        if let Some(reporter) = &self.reporter {
+            return reporter.poll_deadline();
+        }
         self.session
             .poll_deadline()
             .filter(|_| self.suspended.is_none())

@@ -20,6 +20,7 @@ use crate::{
     despawn::{Tombstones, despawn},
     effect::Effect,
     intents::Intents,
+    moderation::Moderation,
     node::{Node, check_name, encode_value, is_gift_from},
     permissions::Proposer,
     player::Player,
@@ -68,6 +69,7 @@ impl<'a> TransactionExecutor<'a> {
         mut self,
         transaction: &Transaction,
         intents: &Intents,
+        moderation: &Moderation,
     ) -> Result<u32, Rejection> {
         let Transaction { guards, steps } = transaction;
         if guards.len() > MAX_TRANSACTION_STEPS
@@ -98,7 +100,7 @@ impl<'a> TransactionExecutor<'a> {
             }
         }
         for (index, step) in steps.iter().enumerate() {
-            self.authorize(step)?;
+            self.authorize(step, moderation)?;
             self.step(index, step)?;
         }
         for guard in guards {
@@ -185,8 +187,10 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::SetVisibility { node, change } => self.set_visibility(*node, *change),
             Mutation::SetTeam { player, team } => self.check_team(*player, *team),
             Mutation::SetMuted { player, .. } => self.check_muted(*player),
-            Mutation::Kick { player, .. } => self.check_player(*player),
-            Mutation::Unban { .. } => Ok(()),
+            Mutation::Kick { player, .. } if self.proposer.is_deferred => {
+                Err(Rejection::PlayerMissing(*player))
+            }
+            Mutation::Kick { .. } | Mutation::Unban { .. } => Ok(()),
             Mutation::SetWhereabouts(_) => self.check_whereabouts(),
             Mutation::Locate { nodes } => self.locate(nodes),
             // No player is authorized for these steps.

@@ -15,13 +15,18 @@ use synced_protocol::{
 
 use super::TransactionExecutor;
 use crate::{
-    intents::Intents, node::Node, permissions::Proposer, spawn::check_id, spawn_counts::Account,
+    intents::Intents, moderation::Moderation, node::Node, permissions::Proposer, spawn::check_id,
+    spawn_counts::Account,
 };
 
 impl TransactionExecutor<'_> {
     /// Checks that the proposer has the rights for a step. A hidden node counts as missing, and the
     /// reason for a rejection does not depend on one.
-    pub(super) fn authorize(&self, step: &Mutation) -> Result<(), Rejection> {
+    pub(super) fn authorize(
+        &self,
+        step: &Mutation,
+        moderation: &Moderation,
+    ) -> Result<(), Rejection> {
         let proposer = self.proposer;
         match *step {
             Mutation::Spawn(ref spawn) => self.authorize_spawn(spawn),
@@ -58,20 +63,22 @@ impl TransactionExecutor<'_> {
             }),
             Mutation::SetWhereabouts(_) => Ok(()),
             Mutation::SetTeam { .. } => proposer.may_use(Access::Server, NodeId::ROOT),
+            // Searching the departures is not worth it for a player who outranks nobody.
+            Mutation::Kick { .. } if proposer.rank() == Rank::Player => {
+                Err(Rejection::ServerOnly(NodeId::ROOT))
+            }
             Mutation::Kick { player, .. } => {
-                match Proposer::find(self.players, self.host, player) {
-                    Some(target) if proposer.rank() > target.rank() => Ok(()),
+                match moderation.rank_of(player, self.players, self.host) {
+                    Some(rank) if proposer.rank() > rank => Ok(()),
                     Some(_) => Err(Rejection::ServerOnly(NodeId::ROOT)),
                     None => Err(Rejection::PlayerMissing(player)),
                 }
             }
-            Mutation::SetMuted { player, is_muted } if proposer.may_set_muted(player, is_muted) => {
-                Ok(())
+            Mutation::SetMuted { player, is_muted } => {
+                self.authorize_mute(player, is_muted, moderation.muted_by(player))
             }
             Mutation::Unban { .. } if proposer.rank() > Rank::Player => Ok(()),
-            Mutation::SetMuted { .. } | Mutation::Unban { .. } => {
-                Err(Rejection::ServerOnly(NodeId::ROOT))
-            }
+            Mutation::Unban { .. } => Err(Rejection::ServerOnly(NodeId::ROOT)),
             // These steps skip each node that fails `may_simulate` or `may_locate`.
             Mutation::Simulate { .. } | Mutation::Locate { .. } => Ok(()),
             // The leader replaces these steps before a transaction enters the log.
@@ -139,6 +146,28 @@ impl TransactionExecutor<'_> {
             return Err(Rejection::TooLarge(Limit::Spawns));
         }
         Ok(())
+    }
+
+    fn authorize_mute(
+        &self,
+        player: PlayerId,
+        is_muted: bool,
+        muted_by: Option<Rank>,
+    ) -> Result<(), Rejection> {
+        let target = Proposer::find(self.players, self.host, player);
+        let target = target.ok_or(Rejection::PlayerMissing(player))?;
+        let (rank, muted_by) = (self.proposer.rank(), muted_by.unwrap_or(Rank::Host));
+        let is_allowed = match (is_muted, player == self.proposer.player) {
+            _ if rank == Rank::Server => true,
+            (true, false) => rank > target.rank(),
+            (true, true) => rank > Rank::Player,
+            (false, false) => rank >= muted_by,
+            // A muted player could otherwise become the host and unmute itself.
+            (false, true) => rank > muted_by,
+        };
+        is_allowed
+            .then_some(())
+            .ok_or(Rejection::ServerOnly(NodeId::ROOT))
     }
 
     fn authorize_spawn(&self, spawn: &Spawn) -> Result<(), Rejection> {

@@ -77,7 +77,11 @@ impl World {
         reason: Reason,
         ban_s: u32,
     ) {
-        let Some(known) = self.player(player) else {
+        let present = self.present_as(player);
+        if present.is_some() {
+            self.moderation.on_kick(now);
+        }
+        let Some(known) = self.known_player(now, present.unwrap_or(player)) else {
             return;
         };
         let kick = RoomBan {
@@ -89,17 +93,20 @@ impl World {
             until: now + KICK_TIME,
             reason,
             player,
-            name: ShortText::new(known.name()),
+            name: ShortText::new(&known.name),
         };
         let author = self.proposer(author).unwrap_or(Proposer::SERVER);
         let mut ban = RoomBan {
-            target: known.marks(),
+            target: ClientMarks {
+                identity: known.identity,
+                ..kick.target
+            },
             by: Some(author.rank()),
             until: now + Micros::from_secs(ban_s.min(MAX_BAN_S).into()),
             ..kick
         };
         // A device key costs nothing, unlike an account. Nobody should lock themselves out.
-        if known.admission.is_none() && known.network != author.network {
+        if known.account.is_none() && known.network != author.network {
             ban.target.network = known.network;
         }
         if ban.until < kick.until {

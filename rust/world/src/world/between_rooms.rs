@@ -430,7 +430,7 @@ impl World {
             self.log_index,
             &mut effects,
         )
-        .execute(transaction, &self.intents);
+        .execute(transaction, &self.intents, &self.moderation);
         let result = result.map(|counter| (inspect(&self.tree, &effects), counter));
         self.tree.roll_back(savepoint);
         result

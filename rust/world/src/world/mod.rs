@@ -3,6 +3,7 @@
 mod bans;
 mod between_rooms;
 mod host_role;
+mod moderation;
 mod patch;
 mod restore;
 mod results;
@@ -31,6 +32,7 @@ use crate::{
     effect::{ApplyOutcome, Effect},
     intents::Intents,
     leaky_bucket::TouchBucket,
+    moderation::Moderation,
     node::{Node, Property, check_name},
     permissions::{Proposer, is_protected},
     player::Player,
@@ -58,6 +60,7 @@ pub struct World {
     players_digest: u64,
     intents: Intents,
     bans: Arc<[RoomBan]>,
+    moderation: Moderation,
 }
 
 impl World {
@@ -302,15 +305,14 @@ impl World {
             return Ok(ApplyOutcome::Duplicate);
         }
         self.log_index = log_index;
+        let now = entry.hlc.physical();
+        self.moderation.expire(now);
         match &entry.change {
             Change::Transaction {
                 player,
                 seq,
                 transaction,
-            } => {
-                let now = entry.hlc.physical();
-                self.apply_transaction(now, *player, *seq, transaction, effects)
-            }
+            } => self.apply_transaction(now, *player, *seq, transaction, effects),
             Change::PlayerJoined {
                 player,
                 key_hash,
@@ -320,6 +322,9 @@ impl World {
                 let joined = self.join(player, *key_hash, *admission, effects);
                 if let Some(known) = self.players.get_mut(&player.player) {
                     known.network = *network;
+                }
+                if joined == Ok(ApplyOutcome::Applied) {
+                    self.continue_mute(now, player.player);
                 }
                 joined
             }
@@ -337,7 +342,7 @@ impl World {
             Change::HostChanged { player } => self.change_host(*player, effects),
             Change::PlayerLeft { player } => match self.blocker_of_departure(*player) {
                 Some(blocker) => Err(Rejection::Locked(blocker.node)),
-                None => self.leave(*player, effects),
+                None => self.depart(now, *player, effects),
             },
             Change::FinalValues { player, values } => {
                 self.set_final_values(*player, values, effects)
@@ -345,7 +350,7 @@ impl World {
             Change::TokenUsed { player, number } => self.use_token(*player, *number),
             Change::Restore { .. } => Ok(ApplyOutcome::Applied),
             Change::BetweenRooms(record) => self
-                .run_record(entry.hlc.physical(), record, effects)
+                .run_record(now, record, effects)
                 .map(|_| ApplyOutcome::Applied),
         }
     }
@@ -584,7 +589,7 @@ impl World {
             self.log_index,
             effects,
         );
-        let mut result = executor.execute(transaction, &self.intents);
+        let mut result = executor.execute(transaction, &self.intents, &self.moderation);
         if let (Some(left_before), Ok(counter)) = (left_before, &result) {
             result = self
                 .check_intents(now, transaction, &effects[effects_before..], left_before)
@@ -606,7 +611,7 @@ impl World {
                 } => self.record_kick(now, author, player, reason, ban_s),
                 Mutation::Unban { player } => self.lift_bans(author, player),
                 Mutation::SetMuted { player, is_muted } => {
-                    self.change_player(player, |known| known.is_muted = is_muted)
+                    self.set_muted(now, author, player, is_muted)
                 }
                 _ => {}
             }

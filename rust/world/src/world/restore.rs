@@ -130,7 +130,7 @@ impl World {
 
     /// Returns the nodes of this world as the continuation of `previous`, another room's world or
     /// an earlier state. The players leave, and every value gets the version of `previous`'s last
-    /// entry. The bans of both worlds apply.
+    /// entry. The bans and mutes of both worlds apply.
     ///
     /// # Errors
     /// Returns a [`SnapshotError`] if the world exceeds a limit.
@@ -142,6 +142,7 @@ impl World {
         );
         let creators = self.creators(NodeId::ROOT, usize::MAX);
         let (uninvited, bans) = (self.uninvited(), std::mem::take(&mut self.bans));
+        let moderation = std::mem::take(&mut self.moderation);
         let mut reader = SnapshotReader::default();
         for mut part in SnapshotWriter::new(self, HlcTimestamp::default(), MAX_FRAME_BYTES / 2) {
             part.log_index = log_index;
@@ -158,6 +159,7 @@ impl World {
         world.last_player = last_player;
         world.intents = previous.intents.clone();
         world.bans = bans;
+        world.moderation = moderation.continuing(&previous.moderation);
         for ban in previous.bans() {
             world.add_ban(Micros::ZERO, *ban);
         }
@@ -165,11 +167,14 @@ impl World {
     }
 
     /// Moves a world without open transactions between rooms from one session time to another.
-    /// Bans keep the time that they have left. The players leave, as their clocks cannot follow.
+    /// Bans and mutes keep the time that they have left. The players leave, as their clocks cannot
+    /// follow.
     pub fn set_time(&mut self, from: Micros, to: Micros) {
         self.remove_players();
         self.shared_touched = TouchBucket::default();
         self.intents.restart_at(to);
+        self.forget_departures();
+        self.moderation.shift_mutes(to.offset_from(from));
         for ban in Arc::make_mut(&mut self.bans) {
             ban.until = ban.until.shifted(to.offset_from(from));
         }
@@ -208,6 +213,7 @@ impl World {
         digest
             .wrapping_add(shares)
             .wrapping_add(digest::hash_bans(&self.bans))
+            .wrapping_add(digest::hash_moderation(self.moderation.records()))
             .wrapping_add(digest::hash_intents(self.intents.summary()))
     }
 }

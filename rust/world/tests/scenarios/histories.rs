@@ -29,6 +29,7 @@ fn replica_of(world: &World) -> World {
     world
         .player_records()
         .for_each(|entry| replica.restore_player(entry).unwrap());
+    replica.restore_moderation(world.moderation().records().collect());
     let restored = replica.finish_restore(
         world.last_player(),
         world.touched_until(),

@@ -136,7 +136,7 @@ fn host_rights_follow_the_role_and_include_neither_roles_nor_ending_scenes() {
 }
 
 #[test]
-fn the_host_and_moderators_can_mute_anyone_but_cannot_unmute_themselves() {
+fn a_host_neither_mutes_a_moderator_nor_lifts_a_moderators_mute_nor_its_own() {
     let mut session = with_host_rights();
     let (moderator, role) = (PlayerId(9), Role::new(MODERATOR_ROLE));
     assert_eq!(session.join_as(moderator, vec![role]), Ok(Applied));
@@ -144,9 +144,16 @@ fn the_host_and_moderators_can_mute_anyone_but_cannot_unmute_themselves() {
         (B, A, true, false),
         (moderator, A, true, true),
         (A, A, false, false),
-        (A, moderator, true, true),
-        (moderator, moderator, false, false),
+        (A, moderator, true, false),
         (moderator, A, false, true),
+        (A, B, true, true),
+        (B, B, false, false),
+        (A, B, false, true),
+        (moderator, B, true, true),
+        (A, B, true, true),
+        (A, B, false, false),
+        (A, A, true, true),
+        (A, A, false, false),
     ] {
         let result = session.propose(proposer, Mutation::SetMuted { player, is_muted });
         let is_set = session.world.player(player).unwrap().is_muted() == is_muted;

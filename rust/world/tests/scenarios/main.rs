@@ -18,6 +18,7 @@ mod host_role;
 mod intents;
 mod limits;
 mod memory;
+mod moderation;
 mod reshaping;
 mod room_parts;
 mod shares;

@@ -84,6 +84,9 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     )?;
     bob.run("world.get_node('Camera').position.x = 1")?;
     bob.until("world.get_node('Panel').position.is_equal_approx(Vector3(1, 0, -0.8))")?;
+    click_in_row(&mut bob, "ann", "Report")?;
+    click(&mut bob, &["Harassment", "Send"])?;
+    bob.until("'has been sent' in world.part('Status').text")?;
     click(&mut bob, &["Dismiss"])?;
     bob.until("world.part('Menu').visible")?;
 
@@ -104,5 +107,17 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     click_in_row(&mut ann, "bob", "Block")?;
     ann.until("SyncedSession.moderation.get_blocked_players().is_empty()")?;
     session.connect(&mut bob)?;
+
+    ann.until("world.of('bob', 'Role').text == ''")?;
+    bob.run("SyncedSession.leave(); await SyncedSession.session_left")?;
+    ann.until("world.of('bob', 'Kick').text == 'Ban'")?;
+    click_in_row(&mut ann, "bob", "Kick")?;
+    click(&mut ann, &["Send"])?;
+    ann.until("world.of('bob', 'Kick').text == 'Unban'")?;
+    bob.run(&format!(
+        "SyncedSession.connect_to_server({:?})",
+        session.server().url()
+    ))?;
+    bob.until("SyncedSession.get_error_code() == 'banned'")?;
     session.end([ann, bob])
 }

@@ -11,6 +11,8 @@ use synced_harness::{
     voice::SoundServer,
 };
 
+use crate::moderation::is_told;
+
 const OWN: &str = "world.get_node(\"SyncedAvatar\").get_avatar()";
 const OTHER: &str = "world.get_node(\"SyncedAvatar\").get_avatar(1)";
 
@@ -32,6 +34,27 @@ fn a_hosted_game_has_no_operator() -> Outcome {
         ["no_operator"; 2]
     );
     session.end([ben, ann])
+}
+
+#[test]
+fn a_banned_player_reports_the_host_also_after_a_refused_join() -> Outcome {
+    let options = game_server().set("host_rights", true);
+    let session = GameSession::begin_with("reports-banned", &options)?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
+    ann.run("SyncedSession.moderation.kick_player(2, \"Be kind.\", 600)")?;
+    is_told(&mut ben, "banned")?;
+    assert_eq!(
+        [report(&mut ben, 1)?, report(&mut ben, 2)?],
+        ["stored", "unknown_player"]
+    );
+    ann.quit()?;
+    ben.run(&format!(
+        "SyncedSession.connect_to_server({:?})",
+        session.server().url()
+    ))?;
+    is_told(&mut ben, "banned")?;
+    assert_eq!(report(&mut ben, 1)?, "stored");
+    session.end([ben])
 }
 
 #[test]

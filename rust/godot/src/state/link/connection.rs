@@ -4,7 +4,7 @@ use std::thread::JoinHandle;
 
 use godot::obj::InstanceId;
 use synced_client::{
-    OutgoingMessage,
+    FormerSession, LateReporter, OutgoingMessage,
     event::{EndReason, Joined},
     session_channel::SessionChannel,
 };
@@ -19,7 +19,7 @@ use super::{
     local_session::LocalSession,
     presence::{AwayReason, Presence},
     replay::Replay,
-    route::SeenTimes,
+    route::{Route, SeenTimes},
     threads::NetworkThreads,
     world_saves::HostedWorld,
 };
@@ -88,6 +88,8 @@ pub(crate) struct SessionConnection {
     seen_before: SeenTimes,
     sessions_ended: u64,
     ended: Option<EndedSession>,
+    /// The last session on a dedicated server, until this game has joined another session.
+    former: Option<(Route, FormerSession)>,
 }
 
 impl SessionConnection {
@@ -327,6 +329,16 @@ impl SessionConnection {
         self.ended = ended;
     }
 
+    /// Prepares a report of a player of the last session, unless another one has been joined.
+    pub(crate) fn late_report(
+        &mut self,
+        player: PlayerId,
+        reason: &str,
+    ) -> Option<(&Route, LateReporter)> {
+        let (route, former) = self.former.as_mut()?;
+        Some((route, former.report(player, reason)))
+    }
+
     /// The room that scripts see.
     pub(crate) fn shown_room(&self) -> Option<&RoomInfo> {
         self.room().or_else(|| self.ended()?.room.as_ref())
@@ -373,6 +385,7 @@ impl SessionConnection {
         self.state = ConnectionState::Joined;
         if !self.is_implicit() {
             self.fault = "";
+            self.former = None;
         }
         self.me = joined.player;
         self.has_returned = joined.has_returned;
@@ -406,7 +419,10 @@ impl SessionConnection {
     /// Ends the session without waiting for its threads.
     pub(crate) fn end(&mut self) {
         match self.link.take() {
-            Some(SessionLink::Network(threads)) => {
+            Some(SessionLink::Network(mut threads)) => {
+                if let Some(former) = threads.channel().former_session().cloned() {
+                    self.former = Some((threads.route().clone(), former));
+                }
                 self.seen_before.record(threads.route(), threads.seen());
                 threads.stop();
                 self.retired.push(*threads);

@@ -3,7 +3,7 @@
 use std::sync::mpsc::{Receiver, TryRecvError};
 
 use godot::prelude::*;
-use synced_client::{RoomBrowser, event::EndReason};
+use synced_client::{LateReporter, RoomBrowser, event::EndReason};
 use synced_protocol::{link::CloseReason, player_report::ReportOutcome, room::RoomInfo};
 use synced_transport::DriverHandle;
 
@@ -12,6 +12,8 @@ use super::room_change::{ChangeStage, RoomChange};
 const SIGNAL: &str = "answered";
 /// The maximum number of lists that are being fetched at once. Each takes a thread.
 const LISTS_MAX: usize = 8;
+/// The same for reports after the end of their session.
+const LATE_REPORTS_MAX: usize = 8;
 
 /// The source of the signal that one request returns, so that a script never receives the answer to
 /// another request.
@@ -43,6 +45,7 @@ pub(crate) struct RoomRequests {
     change: Option<(RoomAnswer, RoomChange)>,
     lists: Vec<(RoomAnswer, DriverHandle<RoomBrowser>)>,
     reports: Vec<(RoomAnswer, Receiver<ReportOutcome>)>,
+    late_reports: Vec<(RoomAnswer, DriverHandle<LateReporter>)>,
 }
 
 impl RoomRequests {
@@ -100,8 +103,27 @@ impl RoomRequests {
         self.reports.push((answer, outcome));
     }
 
+    pub(crate) const fn may_begin_late_report(&self) -> bool {
+        self.late_reports.len() < LATE_REPORTS_MAX
+    }
+
+    pub(crate) fn begin_late_report(
+        &mut self,
+        answer: RoomAnswer,
+        reporter: DriverHandle<LateReporter>,
+    ) {
+        self.late_reports.push((answer, reporter));
+    }
+
     /// Takes a report that has an outcome, or whose session is gone.
     pub(crate) fn take_report(&mut self) -> Option<(RoomAnswer, ReportOutcome)> {
+        let mut finished = self
+            .late_reports
+            .extract_if(.., |(_, thread)| thread.is_finished());
+        if let Some((answer, thread)) = finished.next() {
+            let outcome = thread.join().map(|reporter| reporter.outcome());
+            return Some((answer, outcome.unwrap_or(ReportOutcome::Unavailable)));
+        }
         let mut reports = self.reports.iter().enumerate();
         let (index, outcome) = reports.find_map(|(index, (_, it))| match it.try_recv() {
             Err(TryRecvError::Empty) => None,
@@ -114,6 +136,9 @@ impl RoomRequests {
     pub(crate) fn finish(self) {
         for (_, browser) in self.lists {
             let _ = browser.join();
+        }
+        for (_, reporter) in self.late_reports {
+            let _ = reporter.join();
         }
     }
 }

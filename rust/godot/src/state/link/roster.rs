@@ -1,21 +1,34 @@
 //! The players and servers of the session.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use synced_protocol::{
     id::{PlayerId, ServerId},
+    identity::PlayerIdentity,
     message::{PlayerEntry, ServerEntry},
-    moderation::Rank,
-    short_text::Role,
+    moderation::{DEPARTURE_TIME, MAX_DEPARTURES, Rank},
+    short_text::{Role, ShortText},
+    time::Micros,
     view::Team,
     whereabouts::Whereabouts,
 };
 use synced_world::Proposer;
 
+/// What a kick needs to know about a player, who may have left.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct KickTarget {
+    id: PlayerId,
+    pub name: ShortText<32>,
+    pub identity: Option<PlayerIdentity>,
+    pub rank: Rank,
+}
+
 /// The session's players and servers.
 #[derive(Debug, Default)]
 pub(crate) struct SessionRoster {
     players: BTreeMap<PlayerId, PlayerEntry>,
+    /// The players who have left, each with the local time. The earliest comes first.
+    departed: VecDeque<(Micros, KickTarget)>,
     /// The player with the host role; [`PlayerId::SERVER`] without a session.
     host: PlayerId,
     /// The host that `host_changed` last named.
@@ -169,8 +182,39 @@ impl SessionRoster {
             .is_some_and(|entry| std::mem::replace(&mut entry.team, team) != team)
     }
 
-    pub(crate) fn remove_player(&mut self, player: PlayerId) {
-        self.players.remove(&player);
+    pub(crate) fn remove_player(&mut self, now: Micros, player: PlayerId) {
+        if self.departed.len() == MAX_DEPARTURES {
+            self.departed.pop_front();
+        }
+        if let Some(entry) = self.players.remove(&player) {
+            self.departed.push_back((now, self.to_kick_target(&entry)));
+        }
+    }
+
+    /// Returns the player whom a kick of this id would affect. A player who has recently left may
+    /// be back with another id.
+    pub(crate) fn kick_target(&self, now: Micros, player: PlayerId) -> Option<KickTarget> {
+        if let Some(entry) = self.players.get(&player) {
+            return Some(self.to_kick_target(entry));
+        }
+        let latest_first = self.departed.iter().rev();
+        let mut recent = latest_first.take_while(|(at, _)| now.since(*at) < DEPARTURE_TIME);
+        let (_, departed) = recent.find(|(_, departed)| departed.id == player)?;
+        let mut present = self
+            .players
+            .values()
+            .filter(|entry| entry.identity.is_some());
+        let back = present.find(|entry| entry.identity == departed.identity);
+        Some(back.map_or(*departed, |entry| self.to_kick_target(entry)))
+    }
+
+    fn to_kick_target(&self, entry: &PlayerEntry) -> KickTarget {
+        KickTarget {
+            id: entry.player,
+            name: ShortText::new(&entry.name),
+            identity: entry.identity,
+            rank: Rank::of(entry.hosts, self.acts_as_server(entry.player), &entry.roles),
+        }
     }
 
     pub(crate) const fn server(&self) -> ServerId {

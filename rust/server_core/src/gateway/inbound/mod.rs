@@ -50,7 +50,7 @@ impl Gateway<'_> {
         id: ConnectionId,
         frame: Bytes,
     ) -> Result<Option<ClientEvent>, CloseCode> {
-        use ConnectionState::{AwaitingHello, Joined, Watching};
+        use ConnectionState::{AwaitingHello, Departed, Joined, Watching};
 
         let Some(client) = self.clients.connections.get_mut(&id) else {
             return Ok(None);
@@ -86,7 +86,11 @@ impl Gateway<'_> {
                 client.limits.charge_query(now)?;
                 Ok(Some(ClientEvent::Watch(id, room)))
             }
-            (Watching, ClientMessage::Leave) => Err(CloseCode::Done),
+            (Watching | Departed(_), ClientMessage::Leave) => Err(CloseCode::Done),
+            (Departed(player), report @ ClientMessage::Report(_)) => {
+                client.on_request(now, id, player, report, frame.len())
+            }
+            (Departed(_), _) => Ok(None),
             // The client has just been redirected. It will resend these messages on its next
             // connection.
             (
@@ -133,6 +137,9 @@ impl Gateway<'_> {
             }
             FirstFrame::SameVersion(ClientMessage::ListRooms(query)) => {
                 Ok(Some(ClientEvent::ListRooms(id, Box::new(query))))
+            }
+            FirstFrame::SameVersion(ClientMessage::LateReport(report)) => {
+                Ok(Some(ClientEvent::LateReport(id, report)))
             }
             FirstFrame::SameVersion(_) => Err(CloseCode::Malformed),
             FirstFrame::OtherVersion(client) => {
@@ -226,11 +233,15 @@ impl Gateway<'_> {
                         self.close(id, CloseCode::HandshakeTimeout);
                     }
                 }
+                Timer::Departed(id) => self.close(id, CloseCode::Refused),
                 Timer::Backlog(id) => self.send_backlog(now, id),
                 Timer::LeaderUpdate(id) => return Some(ClientEvent::LeaderQuery(id)),
                 Timer::HelloRetry(id) => {
                     if let Some(hello) = self.port.admission.take_deferred(id)
-                        && self.state(id).is_some_and(|state| !state.is_player())
+                        && matches!(
+                            self.state(id),
+                            Some(ConnectionState::AwaitingHello | ConnectionState::Watching)
+                        )
                     {
                         return Some(ClientEvent::Hello(id, Box::new(hello)));
                     }

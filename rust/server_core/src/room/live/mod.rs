@@ -224,6 +224,10 @@ impl LiveLane {
             if let Some(recorded) = recorded.as_mut().filter(|_| !is_superseded) {
                 recorded.push(LiveData::Value(Box::new(entry.clone())));
             }
+            if has_history && !is_superseded {
+                let poses = Poses::new(player, world, &self.values);
+                self.history.on_value(now, streamed, &entry, poses);
+            }
             if is_local {
                 self.values.insert_from(entry, site, |bytes| {
                     let fits = (grown_bytes + bytes) as u64 <= free_bytes;
@@ -232,10 +236,6 @@ impl LiveLane {
                 })
             } else {
                 self.values.insert_replicated(entry)
-            }
-            if has_history {
-                let poses = Poses::new(player, world, &self.values);
-                self.history.on_value(now, streamed, property, poses);
             }
             !is_superseded
         };
@@ -335,12 +335,10 @@ impl LiveLane {
         world: &World,
         io: &RoomIo<'_>,
     ) -> bool {
-        if matches!(block.kind, BlockKind::Input { .. })
-            && io.config.takes_reports()
-            && let Some(newest) = self.trackers.decoded().last()
-        {
+        if matches!(block.kind, BlockKind::Input { .. }) && io.config.takes_reports() {
             let poses = Poses::new(player, world, &self.values);
-            return self.history.on_tracker(io.now, block.node, newest, poses)
+            let frames = self.trackers.decoded();
+            return self.history.on_tracker(io.now, block.node, frames, poses)
                 || world.game_server() == Some(player);
         }
         true
@@ -608,7 +606,6 @@ impl LiveLane {
         self.writer = RelayWriter::default();
         self.push.release_buffers();
         self.fanout = Fanout::default();
-        self.history = History::default();
     }
 
     pub(super) fn remove_peer(&mut self, server: ServerId) {

@@ -46,6 +46,7 @@ pub fn without_players(parts: &[Bytes]) -> Result<World, RestoreError> {
         // The departure of a present player is never rejected.
         let _ = world.apply(world.log_index().next(), &entry, &mut Vec::new());
     }
+    world.forget_departures();
     Ok(world)
 }
 
@@ -131,6 +132,7 @@ impl SnapshotContent {
         world.abandon_intents();
         world.forget_uninvited();
         world.restore_bans(&[]);
+        world.forget_moderation();
         Self {
             world: Some(world),
             hlc,
@@ -175,6 +177,10 @@ impl SnapshotContent {
             ReplicaPart::Bans(bans) => {
                 let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
                 world.restore_bans(&bans);
+            }
+            ReplicaPart::Moderation(records) => {
+                let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
+                world.restore_moderation(records);
             }
             ReplicaPart::End {
                 last_player,

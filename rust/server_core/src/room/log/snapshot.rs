@@ -18,6 +18,9 @@ use crate::config::{
     CREATORS_PART_NODES, INTENTS_PART_ITEMS, LEDGER_PART_PLAYERS, LOG_SNAPSHOT_PART_BYTES,
 };
 
+/// This many departures with the longest names fit into a frame.
+const MODERATION_PART_RECORDS: usize = 128;
+
 /// An iterator over the parts of a snapshot.
 #[derive(Debug)]
 pub(crate) struct ReplicaParts {
@@ -82,7 +85,8 @@ impl Iterator for ReplicaParts {
     }
 }
 
-/// Returns the player records, the intents, the uninvited nodes, the bans and the final part.
+/// Returns the player records, the intents, the uninvited nodes, the bans, the departures, the
+/// mutes and the final part.
 pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let ledger: Vec<PlayerRecord> = world.player_records().collect();
     let ledgers = ledger.chunks(LEDGER_PART_PLAYERS).map(|players| {
@@ -106,10 +110,15 @@ pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let uninvited = uninvited
         .chunks(CREATORS_PART_NODES)
         .map(|nodes| ReplicaPart::Uninvited(nodes.to_vec()));
+    let moderation: Vec<_> = world.moderation().records().collect();
+    let moderation = moderation
+        .chunks(MODERATION_PART_RECORDS)
+        .map(|records| ReplicaPart::Moderation(records.to_vec()));
     let parts: Vec<_> = ledgers
         .chain(intents)
         .chain(uninvited)
         .chain((!world.bans().is_empty()).then(|| ReplicaPart::Bans(world.bans().to_vec())))
+        .chain(moderation)
         .chain([end])
         .collect();
     parts.into_iter()

@@ -650,7 +650,9 @@ impl Players {
             ConnectionState::AwaitingJoin(key_hash) => {
                 self.sessions.abandon_join(key_hash, id, departure)
             }
-            ConnectionState::AwaitingHello | ConnectionState::Watching => {}
+            ConnectionState::AwaitingHello
+            | ConnectionState::Watching
+            | ConnectionState::Departed(_) => {}
         }
         None
     }

@@ -131,7 +131,7 @@ impl VoiceRelay {
         };
         let mut recorded_games = io.config.voice_in_reports.iter();
         if recorded_games.any(|name| *name == io.game().name) {
-            history.on_speech(now, player, &speech.frame);
+            history.on_speech(now, player, &speech.frame, world);
         }
         reserve_shared(&mut self.buffer, 2 * MAX_DATAGRAM_BYTES);
         speech.encode_for_listeners(player, &mut self.buffer);

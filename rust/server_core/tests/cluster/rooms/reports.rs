@@ -10,6 +10,7 @@ use std::{
 
 use serde_json::{Value as Json, json};
 use synced_client::{
+    LateReporter,
     command::SessionCommand,
     event::SessionEvent,
     voice::{Spoken, voice_channel},
@@ -17,8 +18,9 @@ use synced_client::{
 use synced_protocol::{
     id::{PlayerId, PropertyId},
     link::{Event, Logic as _},
+    moderation::DEPARTURE_TIME,
     mutation::{Lane, Mutation, Spawn},
-    player_report::{ReportOutcome, ReportReason},
+    player_report::{REPORT_TIMEOUT, ReportOutcome, ReportReason},
     room::RoomRequest,
     time::Micros,
     value::Value,
@@ -60,6 +62,18 @@ fn finish(net: &mut Net, outcome: &Receiver<ReportOutcome>) -> ReportOutcome {
 fn report(net: &mut Net, reporter: usize, player: PlayerId) -> ReportOutcome {
     let outcome = begin(net, reporter, player);
     finish(net, &outcome)
+}
+
+/// Lets a player whose session has ended send a report.
+fn report_late(net: &mut Net, reporter: usize, player: PlayerId) -> ReportOutcome {
+    let mut former = net.client(reporter).former();
+    let sender = net.begin_late_report(former.report(player, REASON));
+    net.run(REPORT_TIMEOUT);
+    net.client(sender)
+        .reporter
+        .as_ref()
+        .map(LateReporter::outcome)
+        .unwrap()
 }
 
 fn list(net: &mut Net) -> Vec<Json> {
@@ -288,7 +302,48 @@ fn reports_are_hidden_from_the_host_and_limited_per_address_in_all_rooms() {
         json!(["Cleo", code.to_string(), true, false])
     );
     net.leave(mallory);
-    net.run(Micros::from_secs(121));
+    net.run(DEPARTURE_TIME + SECOND);
     assert_eq!(report(&mut net, ann, id), ReportOutcome::UnknownPlayer);
     assert_eq!(report(&mut net, neighbor, other), ReportOutcome::Stored);
+}
+
+#[test]
+fn a_banned_player_reports_what_the_host_did_before_the_ban_although_the_room_is_empty() {
+    for servers in [1, 5] {
+        let mut net = cluster(servers, |net| net.config.host_rights = true);
+        let mallory = net.enter("Mallory", create(replicas(3)));
+        let (code, id) = (net.code(mallory), net.client(mallory).id());
+        let ann = net.enter("Ann", by_code(code));
+        misbehave(&mut net, mallory, 2);
+        net.kick(mallory, ann, 3_600);
+        net.run(Micros::from_secs(40));
+        let resting = samples(999, net.session_time(server(1)), &[net.own(mallory, 2)]);
+        net.send_datagram(mallory, resting);
+        net.run(SECOND);
+        net.leave(mallory);
+        net.run(Micros::from_secs(100));
+        assert_eq!(report_late(&mut net, ann, id), ReportOutcome::Stored);
+        let stored = list(&mut net)[0]["id"].clone();
+        let details = net.operate(&json!({"do": "report", "report": stored}));
+        assert_eq!(details["report"]["reporter"]["name"], "Ann");
+        assert!(details["movement"][0]["samples"].as_array().unwrap().len() > 15);
+
+        net.run(Micros::from_secs(30));
+        assert_eq!(net.holders(code), []);
+        assert_eq!(report_late(&mut net, ann, id), ReportOutcome::UnknownPlayer);
+    }
+}
+
+#[test]
+fn a_player_who_has_left_reports_for_a_while_even_if_its_server_has_failed() {
+    let mut net = cluster(3, |_| ());
+    let leader = net.leader().unwrap();
+    let [mallory, ann] = ["Mallory", "Ann"].map(|name| net.join_at(name, leader));
+    let id = net.client(mallory).id();
+    net.leave(ann);
+    net.run(SECOND);
+    net.kill(leader);
+    assert_eq!(report_late(&mut net, ann, id), ReportOutcome::Stored);
+    net.run(DEPARTURE_TIME);
+    assert_eq!(report_late(&mut net, ann, id), ReportOutcome::UnknownPlayer);
 }

@@ -28,7 +28,7 @@ impl Net {
         })
     }
 
-    fn kick(&mut self, host: usize, guest: usize, ban_s: u32) {
+    pub(super) fn kick(&mut self, host: usize, guest: usize, ban_s: u32) {
         let (player, reason) = (self.client(guest).id(), Reason::new("spam"));
         self.propose(
             host,
@@ -135,4 +135,39 @@ fn a_quick_match_passes_over_a_room_until_its_ban_has_ended() {
     net.run(Micros::from_secs(3));
     let back = net.knock(2, 2, by_code(code));
     assert_eq!(net.sentence(back), None);
+}
+
+#[test]
+fn departures_and_mutes_outlast_every_leader_and_disk() {
+    let mut net = cluster(3, |net| {
+        net.config.host_rights = true;
+        net.cluster.consensus.log_bytes_kept_max = 256;
+    });
+    let bank = net.bank(replicas(3));
+    let [gone, muted] = [1, 2].map(|person| net.knock(person, person, by_code(bank.code)));
+    let (player, is_muted) = (net.client(muted).id(), true);
+    net.propose(bank.player, Mutation::SetMuted { player, is_muted });
+    net.run(SECOND);
+    net.leave(gone);
+    net.leave(muted);
+    (0..100).for_each(|number| net.paint(bank.player, bank.purse, number));
+    for id in net.server_ids() {
+        net.kill(id);
+        net.wipe_disk(id, 3);
+        net.start(id);
+        net.run(Micros::from_secs(3));
+        net.run_until(Micros::from_secs(20), |net| net.has_copies(bank.player, 3));
+    }
+    let back = net.knock(2, 3, by_code(bank.code));
+    let world = net.client(back).world();
+    assert!(world.player(net.client(back).id()).unwrap().is_muted());
+
+    net.kick(bank.player, gone, 60);
+    net.kick(bank.player, muted, 60);
+    net.run(SECOND);
+    let again = net.knock(1, 4, by_code(bank.code));
+    assert_eq!(
+        [again, back].map(|player| net.sentence(player)),
+        [Some(1); 2]
+    );
 }

@@ -117,7 +117,7 @@ impl Session {
         self.add(player, NetworkHash::UNKNOWN)
     }
 
-    fn add(
+    pub fn add(
         &mut self,
         player: PlayerEntry,
         network: NetworkHash,

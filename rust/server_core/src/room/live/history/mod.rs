@@ -3,6 +3,8 @@
 //! Each server records what it relays, including the players of other servers. All times are local
 //! times of arrival, which no player can choose.
 
+mod archive;
+mod draw;
 mod movement;
 mod poses;
 mod speech;
@@ -12,43 +14,38 @@ mod tests;
 use std::{collections::BTreeMap, sync::Arc};
 
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId},
+    id::{NodeId, PlayerId},
     input::InputFrame,
-    message::NetworkHash,
+    message::{LiveEntry, NetworkHash},
     time::Micros,
     voice::Frame,
 };
 use synced_world::{Node, Player, World};
 
 pub(super) use self::poses::Poses;
-use self::{movement::Movement, speech::SpeechHistory};
-use crate::reports::Evidence;
-
-/// How long a player who has left can be reported.
-const DEPARTED_TIME: Micros = Micros::from_secs(120);
-/// The maximum number of such players per room.
-const DEPARTED_MAX: usize = 128;
+use self::{
+    archive::{Archive, Excerpt},
+    movement::Movement,
+    speech::SpeechHistory,
+};
+use crate::{
+    gateway::{attempts::Requester, ledger::Holding},
+    reports::Evidence,
+    room::io::RoomIo,
+};
 
 #[derive(Debug, Default)]
 pub(in crate::room) struct History {
     present: BTreeMap<PlayerId, Record>,
-    /// The earliest departure first.
-    departed: Vec<Departed>,
+    archive: Archive,
 }
 
 #[derive(Debug, Default)]
 struct Record {
+    network: NetworkHash,
     movement: Movement,
     speech: SpeechHistory,
     active_at: Micros,
-}
-
-#[derive(Debug)]
-struct Departed {
-    id: PlayerId,
-    player: Player,
-    record: Record,
-    expires_at: Micros,
 }
 
 impl History {
@@ -57,60 +54,73 @@ impl History {
         &mut self,
         now: Micros,
         node: NodeId,
-        newest: &InputFrame,
+        frames: &[InputFrame],
         poses: Poses<'_>,
     ) -> bool {
-        let record = self.active(now, poses.player);
-        record.movement.on_tracker(now, node, newest, poses)
+        let record = self.active(now, poses.player, poses.world);
+        record.movement.on_tracker(now, node, frames, poses)
     }
 
-    /// Handles a live value that is already stored.
+    /// Handles a live value that is relayed, whether or not the server can store it.
     pub(super) fn on_value(
         &mut self,
         now: Micros,
         node: &Node,
-        property: PropertyId,
+        entry: &LiveEntry,
         poses: Poses<'_>,
     ) {
         if node.owner() == poses.player
-            && let Some(target) = node.property(property).and_then(poses::moved_by)
+            && let Some(target) = node.property(entry.property).and_then(poses::moved_by)
         {
-            let record = self.active(now, poses.player);
-            record.movement.on_value(now, node, target, poses);
+            let record = self.active(now, poses.player, poses.world);
+            record
+                .movement
+                .on_value(now, node, entry.property, target, poses.with_arrival(entry));
         }
     }
 
     /// Handles a frame that listeners may hear. Any other could displace such a frame.
-    pub(in crate::room) fn on_speech(&mut self, now: Micros, player: PlayerId, frame: &Frame) {
-        self.active(now, player).speech.push(now, frame);
+    pub(in crate::room) fn on_speech(
+        &mut self,
+        now: Micros,
+        player: PlayerId,
+        frame: &Frame,
+        world: &World,
+    ) {
+        self.active(now, player, world).speech.push(now, frame);
     }
 
-    /// Handles a departure that the world has yet to apply.
-    pub(in crate::room) fn on_leaving(&mut self, now: Micros, id: PlayerId, world: &World) {
-        let mut record = self.present.remove(&id).unwrap_or_default();
-        let Some(player) = world.player(id).cloned() else {
-            return;
-        };
-        // Nobody is left who could make a report, and an empty room must have no deadline.
-        if world.players().len() == 1 {
-            self.departed = Vec::new();
-            return;
-        }
-        record.movement.shrink();
-        record.speech.shrink();
-        // Brief visits must not displace a player who has done something.
-        if self.departed.len() == DEPARTED_MAX
-            && let Some(least) =
-                (0..DEPARTED_MAX).min_by_key(|it| self.departed[*it].record.bytes())
+    pub(in crate::room) fn on_left(&mut self, now: Micros, id: PlayerId) {
+        if let Some(record) = self.present.remove(&id)
+            && let Some(excerpt) = record.excerpt()
         {
-            self.departed.remove(least);
+            self.archive.add(now, id, None, record.network, excerpt);
         }
-        self.departed.push(Departed {
-            id,
-            player,
-            record,
-            expires_at: now + DEPARTED_TIME,
-        });
+    }
+
+    /// Keeps what `author` did before kicking a player, who needs some time to write a report. The
+    /// kicked player's `network` pays for it, because the author could use up its own memory.
+    pub(in crate::room) fn on_kick(
+        &mut self,
+        author: PlayerId,
+        kicked: PlayerId,
+        network: NetworkHash,
+        io: &mut RoomIo<'_>,
+    ) {
+        let (payer, ledger) = (Requester::site_of(network), io.gateway.ledger());
+        if self.archive.get(author, Some(kicked)).is_none()
+            && let Some(excerpt) = self.present.get(&author).and_then(Record::excerpt)
+            && excerpt.bytes() as u64 <= ledger.free_memory(payer)
+        {
+            ledger.hold(
+                io.now,
+                io.cluster.id(),
+                payer,
+                Holding::of_memory(excerpt.bytes()),
+            );
+            self.archive
+                .add(io.now, author, Some(kicked), network, excerpt);
+        }
     }
 
     pub(super) fn retain_existing(&mut self, world: &World) {
@@ -118,52 +128,59 @@ impl History {
     }
 
     pub(in crate::room) fn deadline(&self) -> Option<Micros> {
-        Some(self.departed.first()?.expires_at)
+        self.archive.deadline()
     }
 
     pub(in crate::room) fn expire(&mut self, now: Micros) {
-        if self.deadline().is_some_and(|at| at <= now) {
-            self.departed.retain(|it| now < it.expires_at);
-        }
+        self.archive.expire(now);
     }
 
-    pub(in crate::room) fn departed_player(&self, id: PlayerId) -> Option<&Player> {
-        Some(&self.find_departed(id)?.player)
+    /// Returns the evidence for a report of `accused`, and the time at which it ends.
+    pub(in crate::room) fn evidence(
+        &self,
+        accused: PlayerId,
+        reporter: PlayerId,
+    ) -> Option<(Micros, Vec<Arc<Evidence>>)> {
+        let archived = [Some(reporter), None]
+            .into_iter()
+            .find_map(|reporter| self.archive.get(accused, reporter));
+        let excerpt = archived
+            .cloned()
+            .or_else(|| self.present.get(&accused)?.excerpt())?;
+        Some((excerpt.until, excerpt.pieces))
     }
 
-    /// Returns the time of a player's last activity, and the evidence that ends with it.
-    pub(in crate::room) fn evidence(&self, id: PlayerId) -> Option<(Micros, Vec<Arc<Evidence>>)> {
-        let departed = || Some(&self.find_departed(id)?.record);
-        let record = self.present.get(&id).or_else(departed)?;
-        let mut pieces = record.movement.evidence(record.active_at);
-        pieces.extend(record.speech.evidence(record.active_at));
-        (!pieces.is_empty()).then(|| (record.active_at, pieces.into_iter().map(Arc::new).collect()))
+    /// Returns the memory of the histories, with the networks that pay for them.
+    pub(in crate::room) fn bytes_by_network(&self) -> impl Iterator<Item = (NetworkHash, usize)> {
+        self.present
+            .values()
+            .map(|record| (record.network, record.bytes()))
+            .chain(self.archive.bytes_by_site())
     }
 
-    /// Returns the memory of each player's history, with the player's network.
-    pub(in crate::room) fn bytes_by_network<'a>(
-        &'a self,
-        world: &'a World,
-    ) -> impl Iterator<Item = (NetworkHash, usize)> {
-        let present = self.present.iter();
-        present
-            .filter_map(|(id, record)| Some((world.player(*id)?, record)))
-            .chain(self.departed.iter().map(|it| (&it.player, &it.record)))
-            .map(|(player, record)| (player.network(), record.bytes()))
-    }
-
-    fn find_departed(&self, id: PlayerId) -> Option<&Departed> {
-        self.departed.iter().find(|it| it.id == id)
-    }
-
-    fn active(&mut self, now: Micros, player: PlayerId) -> &mut Record {
-        let record = self.present.entry(player).or_default();
+    fn active(&mut self, now: Micros, player: PlayerId, world: &World) -> &mut Record {
+        let record = self.present.entry(player).or_insert_with(|| Record {
+            network: world
+                .player(player)
+                .map_or(NetworkHash::UNKNOWN, Player::network),
+            ..Record::default()
+        });
         record.active_at = now;
         record
     }
 }
 
 impl Record {
+    /// Returns the evidence that ends with the player's last activity, if there is any.
+    fn excerpt(&self) -> Option<Excerpt> {
+        let mut pieces = self.movement.evidence(self.active_at);
+        pieces.extend(self.speech.evidence(self.active_at));
+        (!pieces.is_empty()).then(|| Excerpt {
+            until: self.active_at,
+            pieces: pieces.into_iter().map(Arc::new).collect(),
+        })
+    }
+
     fn bytes(&self) -> usize {
         self.movement.bytes() + self.speech.bytes()
     }

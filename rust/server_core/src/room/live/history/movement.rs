@@ -3,10 +3,18 @@
 use std::collections::VecDeque;
 
 use glam::{Affine3A, Quat, Vec3};
-use synced_protocol::{id::NodeId, input::InputFrame, short_text::ShortText, time::Micros};
+use synced_protocol::{
+    id::{NodeId, PropertyId},
+    input::InputFrame,
+    short_text::ShortText,
+    time::Micros,
+};
 use synced_world::Node;
 
-use super::poses::Poses;
+use super::{
+    draw::{Draw, Ticket},
+    poses::Poses,
+};
 use crate::reports::{EVIDENCE_SPAN, Evidence, PackedPose, Track, TrackSample, evidence_offset};
 
 const SAMPLE_INTERVAL: Micros = Micros::from_millis(100);
@@ -16,13 +24,27 @@ const PIECE_BYTES: usize = 32 * 1024;
 
 #[derive(Debug, Default)]
 pub(super) struct Movement {
-    trackers: Recorder<TrackerPose, 8, 128>,
-    /// Each with the path from its synced node to the node that moves. They have their own limits,
-    /// so that no thrown thing takes samples from a hand.
-    nodes: Recorder<String, 4, 16>,
+    trackers: Recorder<Tracker, 8, 128>,
+    /// They have their own limits, so that no thrown thing takes samples from a hand.
+    nodes: Recorder<MovingNode, 4, 16>,
 }
 
-/// The newest sample of a tracker, in the space of its node's parent.
+#[derive(Debug, Default)]
+struct Tracker {
+    /// The sample at which receivers stay when no further one arrives.
+    newest: Option<TrackerPose>,
+    drawn: Option<(Ticket, TrackerPose)>,
+}
+
+#[derive(Debug, Default)]
+struct MovingNode {
+    /// The path from the synced node to the node that moves.
+    target: String,
+    /// With the time of its arrival, in shared space.
+    drawn: Option<(Ticket, Micros, Affine3A)>,
+}
+
+/// A sample of a tracker, in the space of its node's parent.
 #[derive(Debug, Default, Clone, Copy)]
 struct TrackerPose {
     sampled_at: Micros,
@@ -37,6 +59,7 @@ struct Recorder<S, const FULL_RATE: usize, const MAX: usize> {
     slots: Vec<Slot<S>>,
     samples: VecDeque<Sample>,
     sample_at: Micros,
+    draw: Draw,
     /// The earliest time of another search for a slot, after one has failed.
     search_at: Micros,
 }
@@ -64,7 +87,7 @@ impl Movement {
         &mut self,
         now: Micros,
         node: NodeId,
-        newest: &InputFrame,
+        frames: &[InputFrame],
         poses: Poses<'_>,
     ) -> bool {
         let recorder = &mut self.trackers;
@@ -75,29 +98,41 @@ impl Movement {
         };
         let slot = &mut recorder.slots[index];
         slot.active_at = now;
-        if slot.source.sampled_at <= newest.sampled_at {
-            slot.source = TrackerPose {
-                sampled_at: newest.sampled_at,
-                position: newest.position,
-                orientation: newest.orientation,
-            };
-        }
+        slot.source.add(frames, recorder.draw);
         self.sample_if_due(now, poses);
         true
     }
 
-    pub(super) fn on_value(&mut self, now: Micros, node: &Node, target: &str, poses: Poses<'_>) {
+    pub(super) fn on_value(
+        &mut self,
+        now: Micros,
+        node: &Node,
+        property: PropertyId,
+        target: &str,
+        poses: Poses<'_>,
+    ) {
         let recorder = &mut self.nodes;
-        let is_same = |it: &&mut Slot<String>| it.node == node.id() && it.source == target;
+        let is_same =
+            |slot: &Slot<MovingNode>| slot.node == node.id() && slot.source.target == target;
         let name = if target.is_empty() {
             node.name()
         } else {
             target
         };
-        if let Some(slot) = recorder.slots.iter_mut().find(is_same) {
-            slot.active_at = now;
-        } else if let Some(index) = recorder.claim(now, node.id(), name, poses) {
-            target.clone_into(&mut recorder.slots[index].source);
+        let known = recorder.slots.iter().position(is_same);
+        if let Some(index) = known.or_else(|| recorder.claim(now, node.id(), name, poses)) {
+            let Slot {
+                source, active_at, ..
+            } = &mut recorder.slots[index];
+            *active_at = now;
+            if known.is_none() {
+                target.clone_into(&mut source.target);
+            }
+            let (position, rotation) = poses.part(node, property, target);
+            let ticket = recorder.draw.ticket(position, rotation);
+            if source.drawn.is_none_or(|(lowest, ..)| ticket < lowest) {
+                source.drawn = Some((ticket, now, poses.of(node, target)));
+            }
         }
         self.sample_if_due(now, poses);
     }
@@ -105,22 +140,23 @@ impl Movement {
     /// Samples all nodes, because a resting hand moves with its body.
     fn sample_if_due(&mut self, now: Micros, poses: Poses<'_>) {
         if self.trackers.sample_at <= now {
-            self.trackers.sample(now, poses, |node, it| {
-                poses.beside(
-                    node,
-                    Affine3A::from_rotation_translation(it.orientation, it.position),
-                )
+            self.trackers.sample(now, poses, |node, tracker| {
+                (now, poses.beside(node, tracker.take()))
             });
         }
         if self.nodes.sample_at <= now {
             self.nodes
-                .sample(now, poses, |node, target| poses.of(node, target));
+                .sample(now, poses, |node, moving| match moving.drawn.take() {
+                    Some((_, at, pose)) => (at, pose),
+                    None => (now, poses.of(node, &moving.target)),
+                });
         }
     }
 
     pub(super) fn evidence(&self, until: Micros) -> Vec<Evidence> {
         let mut pieces = Vec::<Evidence>::new();
-        for track in self.trackers.tracks(until).chain(self.nodes.tracks(until)) {
+        for mut track in self.trackers.tracks(until).chain(self.nodes.tracks(until)) {
+            track.samples.shrink_to_fit();
             match pieces.last_mut().filter(|it| it.bytes() < PIECE_BYTES) {
                 Some(Evidence::Movement(tracks)) => tracks.push(track),
                 _ => pieces.push(Evidence::Movement(vec![track])),
@@ -129,13 +165,45 @@ impl Movement {
         pieces
     }
 
-    pub(super) fn shrink(&mut self) {
-        self.trackers.samples.shrink_to_fit();
-        self.nodes.samples.shrink_to_fit();
-    }
-
     pub(super) fn bytes(&self) -> usize {
         self.trackers.bytes() + self.nodes.bytes()
+    }
+}
+
+impl Tracker {
+    fn add(&mut self, frames: &[InputFrame], draw: Draw) {
+        // Receivers may still show this sample, because all that follow can be too old.
+        if let (None, Some(newest)) = (&self.drawn, self.newest) {
+            self.enter(newest, draw);
+        }
+        for frame in frames {
+            let pose = TrackerPose {
+                sampled_at: frame.sampled_at,
+                position: frame.position,
+                orientation: frame.orientation,
+            };
+            self.enter(pose, draw);
+            if self
+                .newest
+                .is_none_or(|newest| newest.sampled_at < pose.sampled_at)
+            {
+                self.newest = Some(pose);
+            }
+        }
+    }
+
+    fn enter(&mut self, pose: TrackerPose, draw: Draw) {
+        let ticket = draw.ticket(pose.position, pose.orientation);
+        if self.drawn.is_none_or(|(lowest, _)| ticket <= lowest) {
+            self.drawn = Some((ticket, pose));
+        }
+    }
+
+    /// Ends an interval, and returns its pose.
+    fn take(&mut self) -> Affine3A {
+        let drawn = self.drawn.take().map(|(_, pose)| pose);
+        let pose = drawn.or(self.newest).unwrap_or_default();
+        Affine3A::from_rotation_translation(pose.orientation, pose.position)
     }
 }
 
@@ -180,9 +248,14 @@ impl<S: Default, const FULL_RATE: usize, const MAX: usize> Recorder<S, FULL_RATE
         Some(slots.len() - 1)
     }
 
-    fn sample(&mut self, now: Micros, poses: Poses<'_>, pose: impl Fn(&Node, &S) -> Affine3A) {
+    fn sample(
+        &mut self,
+        now: Micros,
+        poses: Poses<'_>,
+        take: impl Fn(&Node, &mut S) -> (Micros, Affine3A),
+    ) {
         let mut count = 0;
-        for (index, slot) in self.slots.iter().enumerate() {
+        for (index, slot) in self.slots.iter_mut().enumerate() {
             // What another player does with a node is no evidence against its former owner.
             let Some(node) = poses.streamed(slot.node) else {
                 continue;
@@ -191,7 +264,8 @@ impl<S: Default, const FULL_RATE: usize, const MAX: usize> Recorder<S, FULL_RATE
             if self.samples.len() == self.samples.capacity() {
                 self.samples.pop_front();
             }
-            let (_, rotation, position) = pose(node, &slot.source).to_scale_rotation_translation();
+            let (at, pose) = take(node, &mut slot.source);
+            let (_, rotation, position) = pose.to_scale_rotation_translation();
             let pose = PackedPose {
                 position: position.into(),
                 rotation: rotation
@@ -199,11 +273,12 @@ impl<S: Default, const FULL_RATE: usize, const MAX: usize> Recorder<S, FULL_RATE
                     .map(|it| (it * f32::from(i8::MAX)).round() as i8),
             };
             self.samples.push_back(Sample {
-                at: now,
+                at,
                 slot: index,
                 pose,
             });
         }
+        self.draw = self.draw.next(now);
         let interval = SAMPLE_INTERVAL.0 * count / FULL_RATE as u64;
         self.sample_at = now + SAMPLE_INTERVAL.max(Micros(interval));
     }

@@ -4,6 +4,7 @@
 use glam::{Affine3A, EulerRot, Mat3A, Quat, Vec3, Vec3A};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
+    message::LiveEntry,
     mutation::Lane,
     value::Value,
 };
@@ -23,6 +24,7 @@ pub(in crate::room::live) struct Poses<'a> {
     pub(super) player: PlayerId,
     pub(super) world: &'a World,
     values: &'a LiveValues,
+    arrival: Option<&'a LiveEntry>,
 }
 
 impl<'a> Poses<'a> {
@@ -35,6 +37,22 @@ impl<'a> Poses<'a> {
             player,
             world,
             values,
+            arrival: None,
+        }
+    }
+
+    /// Lets a value that has just arrived replace the stored one, whatever their timestamps are.
+    pub(super) const fn with_arrival(self, entry: &'a LiveEntry) -> Self {
+        Self {
+            arrival: Some(entry),
+            ..self
+        }
+    }
+
+    fn live(self, node: NodeId, property: PropertyId) -> Option<&'a Value> {
+        match self.arrival {
+            Some(entry) if (entry.node, entry.property) == (node, property) => Some(&entry.value),
+            _ => self.values.get((node, property)),
         }
     }
 
@@ -42,6 +60,29 @@ impl<'a> Poses<'a> {
     pub(super) fn streamed(self, node: NodeId) -> Option<&'a Node> {
         let node = self.world.node(node)?;
         self.world.may_stream(self.player, node).then_some(node)
+    }
+
+    /// Returns the position and the rotation that one live property contributes to its target.
+    pub(super) fn part(self, node: &Node, id: PropertyId, target: &str) -> (Vec3, Quat) {
+        let mut part = Affine3A::IDENTITY;
+        if let Some(name) = node
+            .property(id)
+            .and_then(|property| name_in(property, target))
+            && let Some(value) = self.live(node.id(), id)
+        {
+            set(
+                &mut part,
+                name.strip_prefix("global_").unwrap_or(name),
+                value,
+            );
+        }
+        // The conversion needs axes of length 1, but a player can send any scale.
+        let [x, y, z] = [0, 1, 2].map(|index| match part.matrix3.col(index) {
+            axis if axis.length() > SCALE_MIN => axis.normalize_or(Vec3A::AXES[index]),
+            _ => Vec3A::AXES[index],
+        });
+        let rotation = Quat::from_mat3a(&Mat3A::from_cols(x, y, z));
+        (part.translation.into(), rotation)
     }
 
     /// Converts a pose from the space of a node's parent.
@@ -81,7 +122,7 @@ impl<'a> Poses<'a> {
                 if property.lane().is_live() == is_live
                     && let Some(name) = name_in(property, target)
                 {
-                    let live = self.values.get((node.id(), PropertyId(index as _)));
+                    let live = self.live(node.id(), PropertyId(index as _));
                     let value = live.unwrap_or(property.value());
                     let local_name = name.strip_prefix("global_");
                     if set(&mut transform, local_name.unwrap_or(name), value) {

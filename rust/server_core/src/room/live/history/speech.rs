@@ -68,13 +68,10 @@ impl SpeechHistory {
                 bytes.push(packet.len() as u8);
                 bytes.extend_from_slice(packet);
             }
+            bytes.shrink_to_fit();
             Evidence::Speech(bytes)
         });
         pieces.collect()
-    }
-
-    pub(super) fn shrink(&mut self) {
-        self.0.shrink_to_fit();
     }
 
     pub(super) fn bytes(&self) -> usize {

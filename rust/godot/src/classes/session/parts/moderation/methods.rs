@@ -15,7 +15,8 @@ use crate::{
     features::blocking::parse_identity,
     receive::reports,
     send::moderation,
-    state::RoomAnswer,
+    session::network,
+    state::{RoomAnswer, SessionState},
 };
 
 #[godot_api(secondary)]
@@ -63,10 +64,13 @@ impl SyncedSessionModeration {
     }
 
     /// Mutes or unmutes a player's voice for everyone, so that the server no longer forwards it.
-    /// Only the host and players whose token has the role `"moderator"` can call this. Nobody but a
-    /// hosting game can unmute themselves. A mute lasts while the player stays in the room. Returns
-    /// the proposal's sequence number, and [signal player_muted_changed] is emitted once it is
-    /// confirmed. If the call is invalid, prints an error and returns `0`.
+    /// Muting needs a higher rank than the player has (see [method can_kick_player]). Unmuting
+    /// needs the rank of whoever has muted the player, and a higher one to unmute yourself. A
+    /// hosting game can do either to anyone. A player who leaves and joins again is still muted.
+    ///
+    /// Returns the proposal's sequence number. [signal player_muted_changed] or
+    /// [signal SyncedSession.mutation_rejected] follows. If the call is invalid, prints an error
+    /// and returns `0`.
     #[func(gd_self)]
     fn set_player_muted(
         _this: Gd<Self>,
@@ -94,7 +98,8 @@ impl SyncedSessionModeration {
     ///
     /// With `ban_seconds` from `1` to `2592000` (30 days), the code is `banned`, and the room
     /// refuses the player for that long. In a persistent or default room of a dedicated server, a
-    /// ban by a host who is no moderator lasts at most an hour.
+    /// ban by a host who is no moderator lasts at most an hour. A player who has left in the last
+    /// three minutes can still be banned, and is removed if they have joined again.
     ///
     /// Returns the proposal's sequence number, and [signal SyncedSession.player_left] follows. If
     /// an argument is invalid or [method can_kick_player] is `false`, prints an error and returns
@@ -125,26 +130,27 @@ impl SyncedSessionModeration {
         })
     }
 
-    /// Returns `true` if the player is in the session and has a lower rank than this player. From
-    /// the highest, the ranks are: a hosting game or a game server, a player whose token has the
-    /// role `"moderator"`, a host with host rights, and any other player.
+    /// Returns `true` if the player is in the session or has left in the last three minutes, and
+    /// has a lower rank than this player. From the highest, the ranks are: a hosting game or a game
+    /// server, a player whose token has the role `"moderator"`, a host with host rights, and any
+    /// other player.
     #[func]
     fn can_kick_player(&self, player_id: i64) -> bool {
-        let state = context::state();
-        let state = state.borrow();
-        read_player(&state, player_id, |it| {
-            moderation::may_kick(&state, it.player)
-        })
+        u32::try_from(player_id)
+            .is_ok_and(|id| moderation::may_kick(&context::state().borrow(), PlayerId(id)))
     }
 
     /// Reports a player to the operator of the dedicated server, which adds both identities, the
     /// room and the last 30 seconds of that player's movement. No other player is told. The player
-    /// may be blocked, or may have left in the last two minutes. `reason` is cut at 255 bytes.
+    /// may be blocked, or may have left in the last three minutes. `reason` is cut at 255 bytes.
+    ///
+    /// This also works for three minutes after this player was kicked or banned or has left, with
+    /// the ids of that session, until another session is joined.
     /// ```gdscript
     /// var outcome: String = await SyncedSession.moderation.report_player(2, "Harassment")
     /// ```
     /// The result is `"stored"` once the servers have the report; `"no_operator"` in a game that a
-    /// player hosts and without a session, where nothing is sent; `"too_many"` if this address has
+    /// player hosts and before any session, where nothing is sent; `"too_many"` if this address has
     /// used up its reports; `"unknown_player"` for an id of no other present or recent player; or
     /// `"unavailable"` if the session ends first, or no server confirms it within about 15 seconds.
     #[func(gd_self)]
@@ -154,21 +160,37 @@ impl SyncedSessionModeration {
         #[opt(default = "")] reason: GString,
     ) -> Signal {
         let player = u32::try_from(player_id).map_or(PlayerId::SERVER, PlayerId);
-        let sent = context::session().with(|state| {
-            state.connection.threads()?;
-            let channel = state.connection.channel()?;
-            let outcome = channel.report_player(player, &reason.to_string());
-            let answer = RoomAnswer::new();
-            state.room_requests.begin_report(answer.clone(), outcome);
-            Some(answer.signal())
-        });
-        sent.unwrap_or_else(|| {
-            SyncedSession::answer_soon(
-                SyncedSession::singleton(),
-                &reports::code(ReportOutcome::NoOperator),
-            )
+        let sent = context::session().with(|state| send_report(state, player, &reason.to_string()));
+        sent.unwrap_or_else(|outcome| {
+            SyncedSession::answer_soon(SyncedSession::singleton(), &reports::code(outcome))
         })
     }
+}
+
+/// Returns the signal of the outcome, or the outcome itself if nothing is sent.
+fn send_report(
+    state: &mut SessionState,
+    player: PlayerId,
+    reason: &str,
+) -> Result<Signal, ReportOutcome> {
+    let (answer, requests) = (RoomAnswer::new(), &mut state.room_requests);
+    if let Some((route, reporter)) = state.connection.late_report(player, reason) {
+        if !requests.may_begin_late_report() {
+            return Err(ReportOutcome::TooMany);
+        }
+        let thread = network::report_late(route, reporter).or(Err(ReportOutcome::Unavailable))?;
+        requests.begin_late_report(answer.clone(), thread);
+    } else {
+        let threads = state
+            .connection
+            .threads_mut()
+            .ok_or(ReportOutcome::NoOperator)?;
+        requests.begin_report(
+            answer.clone(),
+            threads.channel().report_player(player, reason),
+        );
+    }
+    Ok(answer.signal())
 }
 
 impl SyncedSessionModeration {
