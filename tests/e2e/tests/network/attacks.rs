@@ -5,7 +5,10 @@ use std::net::Ipv4Addr;
 
 use synced_harness::{
     Failure, Outcome,
-    attack::{self, ATTACKS, Attack, Attacker, CHEATS, Ending, LARGE_NODES, Target},
+    attack::{
+        self, ATTACKS, Attack, Attacker, CHEATS, Ending, LARGE_NODES, Operator, Target,
+        WITH_ACCOUNTS,
+    },
     folder,
     server::{ServerOptions, SyncedServer},
 };
@@ -62,7 +65,10 @@ fn all_other_attacks_end_as_expected_and_players_notice_nothing() -> Outcome {
     let (mut server, target) = start("attacks-others", &server())?;
     let bystanders = start_bystanders(&server)?;
     let is_other = |attack: &&Attack| {
-        !is_cut_off(attack) && !ON_QUOTAS.contains(&attack.name) && !CHEATS.contains(&attack.name)
+        !is_cut_off(attack)
+            && !ON_QUOTAS.contains(&attack.name)
+            && !CHEATS.contains(&attack.name)
+            && !WITH_ACCOUNTS.contains(&attack.name)
     };
     for (host, attack) in (1..).zip(ATTACKS.iter().filter(is_other)) {
         // Each attack has its own address, so that it finds its quotas unused.
@@ -88,6 +94,25 @@ fn no_cheat_works_on_a_server_with_scene_rules() -> Outcome {
         Attack::named(name)?.run(&attacker)?;
     }
     server.stop()
+}
+
+#[test]
+fn no_account_exceeds_its_token_or_evades_moderation() -> Outcome {
+    let folder = folder::fresh("attacks-accounts")?;
+    let operator = Operator::new(&folder);
+    let options = server()
+        .set("host_rights", true)
+        .set("tokens", operator.create_key()?.display());
+    let server = SyncedServer::start(&folder, &options)?;
+    for (host, name) in (1..).zip(WITH_ACCOUNTS) {
+        let attacker = Attacker::new(Ipv4Addr::new(127, 0, 1, host), &target(&server, &folder))?;
+        Attack::named(name)?.run(&attacker.with_operator(operator.clone()))?;
+    }
+    server.stop()?;
+    let log = std::fs::read_to_string(folder.join("server.log")).map_err(Failure::new)?;
+    // Every token begins with the Base64 of a brace and a quotation mark.
+    assert!(!log.contains("eyJ"), "the log has a token");
+    Ok(())
 }
 
 #[test]

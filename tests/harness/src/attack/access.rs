@@ -219,7 +219,7 @@ async fn present(attacker: &Attacker, code: RoomCode, token: ResumeToken) -> Out
     .await
 }
 
-async fn answer(attacker: &Attacker, hello: Hello) -> Outcome<Ending> {
+pub(super) async fn answer(attacker: &Attacker, hello: Hello) -> Outcome<Ending> {
     Ok(attacker
         .ask(hello)
         .await?

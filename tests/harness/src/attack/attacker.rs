@@ -20,6 +20,7 @@ use tokio::{runtime::Runtime, task::yield_now, time::timeout};
 
 use super::{
     intruder::Intruder,
+    operator::Operator,
     raw::{Dialer, RawClient, runtime},
 };
 use crate::{Failure, Outcome};
@@ -52,6 +53,7 @@ pub(super) enum Effort {
 pub struct Attacker {
     dialer: Dialer,
     game: Game,
+    operator: Option<Operator>,
     on_left: OnOwnerLeft,
     effort: Cell<Effort>,
     connections: Cell<u64>,
@@ -69,6 +71,7 @@ impl Attacker {
         Ok(Self {
             dialer: Dialer::new(from, target.server, &target.certificate)?,
             game: target.game.clone(),
+            operator: None,
             on_left: OnOwnerLeft::Release,
             effort: Cell::new(Effort::Single),
             connections: Cell::new(0),
@@ -84,6 +87,17 @@ impl Attacker {
     pub const fn without_leftovers(mut self) -> Self {
         self.on_left = OnOwnerLeft::Despawn;
         self
+    }
+
+    /// Enables the attacks that need [accounts](super::WITH_ACCOUNTS).
+    #[must_use]
+    pub fn with_operator(mut self, operator: Operator) -> Self {
+        self.operator = Some(operator);
+        self
+    }
+
+    pub(super) const fn operator(&self) -> Option<&Operator> {
+        self.operator.as_ref()
     }
 
     /// Sets whether a node outlasts the client that spawns it.

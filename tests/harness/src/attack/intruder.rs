@@ -95,9 +95,15 @@ impl Intruder {
     /// # Errors
     /// Fails if a message cannot be decoded, or like [`RawClient::ending`].
     pub async fn request(&mut self, transaction: impl Into<Transaction>) -> Outcome<Ending> {
+        let proposal = self.proposal(transaction);
+        self.exchange(&proposal).await
+    }
+
+    /// Like [`request`](Self::request), for a report or the latest proposal.
+    pub(super) async fn exchange(&mut self, message: &ClientMessage) -> Outcome<Ending> {
         let (listener, mut frames) = unbounded_channel();
         self.listener.send_replace(Some(listener));
-        self.propose(transaction).await?;
+        self.raw.send(message).await?;
         loop {
             let frame = select! {
                 biased;
@@ -130,6 +136,7 @@ impl Intruder {
                     intent::Outcome::Aborted(abort) => Ending::Rejected(abort.reason),
                 })
             }
+            ServerMessage::Reported { outcome, .. } => Some(Ending::Reported(outcome)),
             _ => None,
         }
     }

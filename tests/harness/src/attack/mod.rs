@@ -11,10 +11,14 @@
 //! | `connections` | too many connections, and connections that stall |
 //! | `world` | valid changes that cost the server much |
 //! | `access` | guessed codes and passwords, and forged tokens and senders |
+//! | `accounts` | forged and misused signed tokens |
+//! | `moderation` | ways around mutes, bans and reports |
+//! | `sketches` | false summaries of a player's world |
 //! | `cheats` | requests that would copy an item, reveal hidden state or bypass a right |
 //! | `rooms` | requests in rooms of the attacker that use up what all rooms share |
 
 mod access;
+mod accounts;
 mod attacker;
 mod cheats;
 mod connections;
@@ -22,8 +26,11 @@ mod ending;
 mod floods;
 mod intruder;
 mod malformed;
+mod moderation;
+mod operator;
 mod raw;
 mod rooms;
+mod sketches;
 mod table;
 mod world;
 
@@ -32,6 +39,7 @@ pub use cheats::scene_rules;
 pub use connections::FORGED_LINE;
 pub use ending::Ending;
 pub use intruder::Intruder;
+pub use operator::Operator;
 pub use raw::RawClient;
-pub use table::{ATTACKS, Attack, CHEATS, IN_OWN_ROOMS};
+pub use table::{ATTACKS, Attack, CHEATS, IN_OWN_ROOMS, WITH_ACCOUNTS};
 pub use world::LARGE_NODES;

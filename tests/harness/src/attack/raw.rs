@@ -117,7 +117,12 @@ impl RawClient {
 
     /// Sends a hello as the first message, and returns the response.
     pub async fn say_hello(&mut self, hello: Hello) -> Outcome<ServerMessage> {
-        self.send_first(&ClientMessage::Hello(hello)).await?;
+        self.open_with(&ClientMessage::Hello(hello)).await
+    }
+
+    /// Sends any first message, and returns the response.
+    pub(super) async fn open_with(&mut self, message: &ClientMessage) -> Outcome<ServerMessage> {
+        self.send_first(message).await?;
         let unread = self.unread.as_mut();
         let stream = unread.ok_or_else(|| Failure::new("the hello was already answered"))?;
         match control::decode_first(&read_frame(stream).await?).map_err(Failure::new)? {

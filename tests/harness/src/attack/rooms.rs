@@ -232,10 +232,11 @@ pub(super) async fn enter(
     name: &str,
     room: RoomRequest,
 ) -> Outcome<(Intruder, RoomCode)> {
-    let (raw, welcome) = attacker
-        .ask(hello(attacker, name, room))
-        .await?
-        .map_err(Failure::new)?;
+    enter_with(attacker, hello(attacker, name, room)).await
+}
+
+pub(super) async fn enter_with(attacker: &Attacker, hello: Hello) -> Outcome<(Intruder, RoomCode)> {
+    let (raw, welcome) = attacker.ask(hello).await?.map_err(Failure::new)?;
     let code = welcome
         .room
         .as_ref()

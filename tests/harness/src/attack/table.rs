@@ -7,6 +7,7 @@ use synced_protocol::{
     message::{Refusal, TokenFault},
     mutation::{Limit, Rejection},
     network::Resource,
+    player_report::ReportOutcome,
     room::RoomRefusal,
     room_part::RoomFault,
     time::Micros,
@@ -14,11 +15,11 @@ use synced_protocol::{
 use tokio::time::timeout;
 
 use super::{
-    access,
+    access, accounts,
     attacker::{Attacker, Effort},
     cheats, connections,
     ending::Ending,
-    floods, malformed, rooms, world,
+    floods, malformed, moderation, rooms, sketches, world,
 };
 use crate::{Failure, Outcome};
 
@@ -228,6 +229,51 @@ pub static ATTACKS: &[Attack] = &[
         code: |it| Box::pin(rooms::guess_names(it)),
     },
     Attack {
+        name: "a gesture between decoys",
+        expected: moderation::STORED,
+        code: |attacker| Box::pin(moderation::hide_a_gesture(attacker)),
+    },
+    Attack {
+        name: "a ban of the witness",
+        expected: moderation::STORED,
+        code: |attacker| Box::pin(moderation::ban_a_witness(attacker)),
+    },
+    Attack {
+        name: "leaving before a ban",
+        expected: Ending::Rejected(Rejection::Room(RoomFault::Banned)),
+        code: |attacker| Box::pin(moderation::leave_before_a_ban(attacker)),
+    },
+    Attack {
+        name: "overruling a moderator",
+        expected: moderation::RANK_TOO_LOW,
+        code: |attacker| Box::pin(moderation::overrule_a_moderator(attacker)),
+    },
+    Attack {
+        name: "kicks of higher ranks",
+        expected: moderation::RANK_TOO_LOW,
+        code: |attacker| Box::pin(moderation::exceed_a_rank(attacker)),
+    },
+    Attack {
+        name: "false reports",
+        expected: Ending::Reported(ReportOutcome::TooMany),
+        code: |attacker| Box::pin(moderation::abuse_reports(attacker)),
+    },
+    Attack {
+        name: "forged signed tokens",
+        expected: Ending::Refused(Refusal::Token(TokenFault::Invalid)),
+        code: |attacker| Box::pin(accounts::forge_tokens(attacker)),
+    },
+    Attack {
+        name: "a token for another room",
+        expected: access::refused_visit(RoomRefusal::NotAllowed),
+        code: |attacker| Box::pin(accounts::leave_the_granted_room(attacker)),
+    },
+    Attack {
+        name: "forged sketches",
+        expected: Ending::Completed,
+        code: |attacker| Box::pin(sketches::forge(attacker)),
+    },
+    Attack {
         name: "forged senders",
         expected: Ending::Completed,
         code: |it| Box::pin(access::forge_senders(it)),
@@ -321,6 +367,19 @@ pub const CHEATS: [&str; 8] = [
     "a flood of avatars",
     "a write to a released body",
     "minted coins",
+];
+
+/// The attacks whose endings need an [operator](Attacker::with_operator), and a server with that
+/// operator's key and with host rights.
+pub const WITH_ACCOUNTS: [&str; 8] = [
+    "a gesture between decoys",
+    "a ban of the witness",
+    "leaving before a ban",
+    "overruling a moderator",
+    "kicks of higher ranks",
+    "false reports",
+    "forged signed tokens",
+    "a token for another room",
 ];
 
 impl Attack {
